@@ -61,6 +61,7 @@ export {
   type SessionConfig,
   type SessionLimits,
 } from './sessions/state.ts'
+export { mergeAt, rests, splitAt } from './sharding/bounds.ts'
 export { type DirectoryMachine, directoryMachine } from './sharding/directory.ts'
 export {
   assignments,
@@ -70,8 +71,9 @@ export {
   type Layout,
   quorums,
 } from './sharding/initial-map.ts'
+export { familyOf, laterGroup, needlessGroups } from './sharding/later-groups.ts'
 export * from './sharding/messages.ts'
-export { movingShard, type NamedShard, shardNamed } from './sharding/moves.ts'
+export { allShards, movingShard, type NamedShard, nextPart, partsOf } from './sharding/moves.ts'
 export * from './sharding/shard-map.ts'
 export { successorOf } from './sharding/successor.ts'
 export { type Measure, measures } from './shop/measures.ts'
@@ -80,13 +82,13 @@ export { shopKeyspaces } from './shop/order.ts'
 export { mostIdLength, mostPrefixLength, mostRows } from './shop/parameters.ts'
 export { orders, payment, stock } from './shop/shop.ts'
 export type { Audit } from './transactions/audit.ts'
-export { regroup, type ShardPlaces } from './transactions/carry.ts'
+export { addTallies, regroup, type ShardPlaces } from './transactions/carry.ts'
 export type { TransactionsStatus } from './transactions/leader/status.ts'
 export { sizeOf, sizeOfResult } from './transactions/limits.ts'
 export { shardMachine } from './transactions/machine.ts'
 export type * from './transactions/messages.ts'
-export { mostRowBytes, type RowPlace } from './transactions/moved-rows.ts'
 export type * from './transactions/operations.ts'
+export { talliesIn } from './transactions/rows.ts'
 export { settle } from './transactions/settle.ts'
 export {
   type ChangeListener,

@@ -8,6 +8,7 @@ import { coordinatorType } from './registers/quorum.ts'
 import { replicaMessages } from './replica/messages.ts'
 import { fromRelayMessages, relayMessages, relayType } from './replicated/detour.ts'
 import { replicaType } from './replicated/group.ts'
+import type { HasGroupEnded } from './replicated/group-life.ts'
 import type { MessageKind, Messages } from './replicated/log.ts'
 import { fromLogMessages } from './replicated/log-messages.ts'
 import { replications } from './replications.ts'
@@ -24,7 +25,10 @@ const toDirectory: Record<DirectoryMessage['type'], MessageKind> = {
   assigned: shardMap,
   notLeader: shardMap,
 }
-const toMapReader: Record<MapAnswer['type'], MessageKind> = { map: shardMap }
+const toMapReader: Record<(MapAnswer | HasGroupEnded)['type'], MessageKind> = {
+  map: shardMap,
+  hasGroupEnded: { ...shardMap, reach: 'local' },
+}
 
 const asked = { reach: 'local', about: 'transaction', call: 'asks' } as const
 const requests: Record<SessionRequest['type'], MessageKind> = {

@@ -16,6 +16,7 @@ import type { ServiceConfig } from './services/state.ts'
 import { session } from './sessions/session.ts'
 import type { SessionConfig, SessionLimits } from './sessions/state.ts'
 import { directoryMachine } from './sharding/directory.ts'
+import { familyOf } from './sharding/later-groups.ts'
 import { directoryGroup } from './sharding/messages.ts'
 import type { ShardMap } from './sharding/shard-map.ts'
 import { measures } from './shop/measures.ts'
@@ -54,16 +55,22 @@ export function nodeActors(config: NodeActorsConfig): Placement[] {
   return [...groups, ...registerActors(config), own, relayFor(config, hosted), ...shopActors(config)]
 }
 
-/** Finds the actors of groups that this node hosts since other members succeeded the first ones. */
+/** Finds the actors of groups that this node hosts since other members succeeded the first ones, or since they began. */
 export function laterActors(
   config: NodeActorsConfig,
 ): (id: ActorId, first?: unknown) => Placement | undefined {
   const { node, map, replications } = config
   return (id, first) => {
     const name = id.slice(id.indexOf('/') + 1).replace(/~\d+$/, '')
-    const group = Object.hasOwn(map.groups, name) ? map.groups[name] : undefined
+    const group = Object.hasOwn(map.groups, name) ? map.groups[name] : likeFirst(map, name)
     return group && laterActor(node, id, first, logOf(config, group), machineIn(config, group), replications)
   }
+}
+
+/** [SH15] A group that began later has the log of the first one with its name. Its members come by message. */
+function likeFirst({ groups }: ShardMap, group: string): GroupConfig | undefined {
+  const first = groups[`${familyOf(group)}.0`]
+  return first && { ...first, group, members: [] }
 }
 
 function relayFor({ node, map }: NodeActorsConfig, hosted: readonly GroupConfig[]): Placement {

@@ -25,6 +25,8 @@ export function groupActors(config: LogConfig, machine: StateMachine, known = re
   return [...own, { type: replica(machine), name, config: { ...config, beside: { log, lead } }, group: name }]
 }
 
+const beginsReplica: readonly string[] = ['replica.begins', 'replica.succeeds', 'log.started']
+
 /**
  * An actor of the group that begins while the node runs, because other members succeed the first ones
  * (replica/SPEC.md). `first`: the message for which it begins; missing at a later start, which needs rows. Undefined if
@@ -44,7 +46,7 @@ export function laterActor(
   if (type === replicaType) {
     // The host starts those of the first members itself, after their logs.
     if (group.members.includes(node)) return undefined
-    if (begin !== undefined && !['replica.succeeds', 'log.started'].includes(begin.type)) return undefined
+    if (begin !== undefined && !beginsReplica.includes(begin.type)) return undefined
     const nobody = { ...group, members: [] }
     const own = { ...config, group: nobody, beside: { log, lead } }
     return { type: replica(machine), name, config: own, group: group.group }

@@ -41,7 +41,7 @@ export const houses: Readonly<Record<string, House>> = {
       replica: { holds: 'the applied state, the same for every log', imports: ['replicated'] },
       detours: { holds: 'a way around a broken link, by a third node', imports: ['replicated'] },
       objects: { holds: 'replicated objects of programs', imports: ['replicated', 'replications.ts'] },
-      sharding: { holds: 'which group has which keys', imports: ['replicated'] },
+      sharding: { holds: 'which group has which keys', imports: ['replicated', 'exact.ts'] },
       transactions: {
         holds: 'the state machine of a shard',
         imports: ['replicated', 'concurrency', 'sharding', 'exact.ts'],
@@ -141,9 +141,13 @@ export const houses: Readonly<Record<string, House>> = {
         holds: 'which nodes belong to the cluster, and which of them have each group',
         imports: ['config', 'recording', 'node/log', 'node/level', 'node/edge', 'node/http', 'node/state'],
       },
+      'node/shards': {
+        holds: 'shards that move, split and merge, and the balancer',
+        imports: ['recording', 'node/log', 'node/edge', 'node/members'],
+      },
       'node/keyspaces': {
         holds: 'keyspaces that begin and end while the cluster serves',
-        imports: ['config', 'node/edge', 'node/members'],
+        imports: ['config', 'node/edge', 'node/members', 'node/shards'],
       },
       'node/admin': {
         holds: 'the routes under `/admin`, for operators',
@@ -158,6 +162,7 @@ export const houses: Readonly<Record<string, House>> = {
           'node/edge',
           'node/state',
           'node/members',
+          'node/shards',
           'node/keyspaces',
         ],
       },
@@ -194,6 +199,8 @@ export const houses: Readonly<Record<string, House>> = {
           'node/http',
           'node/admin',
           'node/members',
+          'node/shards',
+          'node/state',
           'launcher',
           'overview',
         ],
@@ -211,6 +218,7 @@ export const houses: Readonly<Record<string, House>> = {
           'recording',
           'node/log',
           'node/admin',
+          'node/shards',
           'launcher',
           'verify',
           'overview',

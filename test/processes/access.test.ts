@@ -54,7 +54,8 @@ const ofNodes = {
     GET /admin/txns/:group                   GET /admin/backup                     POST /admin/leads ALL /admin/faults/*
     GET /admin/level      POST /admin/level                    GET /admin/plan       POST /admin/place
     POST /admin/nodes     PUT /admin/keyspaces/:name           DELETE /admin/keyspaces/:name
-    POST /admin/move`,
+    POST /admin/move      POST /admin/split     POST /admin/merge
+    GET /admin/balance    POST /admin/balance`,
 }
 const ofDashboards = {
   everybody: 'GET /healthz',

@@ -1,23 +1,27 @@
 /** Changes the shard map again and again, as an operator would: by the latest map, and again if that was too old. */
 import {
-  type Change,
   type Changed,
   directoryGroup,
   frontDoor,
+  type GroupConfig,
   type MapAnswer,
+  movingShard,
   type NotLeader,
   type ShardMap,
 } from '@synod/actors'
 import type { Random } from '@synod/runtime/simulation'
+import { goalOf, type Order } from './map-changes.ts'
 import type { Run } from './suite.ts'
 
 /** Undefined: nothing can be changed at the moment. */
-type Draw = (map: ShardMap, random: Random) => Omit<Change, 'type' | 'epoch'> | undefined
+type Draw = (map: ShardMap, random: Random) => Order | undefined
 
 export class MapChanger {
   /** The latest that was heard. At the end, it counts for all that is checked after the faults. */
   map: ShardMap
   isDone = false
+  /** The first groups, and all that were ever asked to begin. */
+  readonly everGroups: GroupConfig[]
   readonly #run: Run
   readonly #random: Random
   readonly #untilMs: number
@@ -30,6 +34,7 @@ export class MapChanger {
     this.#untilMs = untilMs
     this.#draw = draw
     this.map = map
+    this.everGroups = Object.values(map.groups)
   }
 
   /** `mostMs`: the longest pause between two changes. */
@@ -45,10 +50,17 @@ export class MapChanger {
   #look(): void {
     this.#ask<MapAnswer>({ type: 'getMap' }, ({ map }) => {
       this.map = map
-      const isMoving = Object.values(map.keyspaces).some(({ shards }) => shards.some(one => one.source))
-      this.isDone = this.#run.sim.now > this.#untilMs && !isMoving
-      if (!this.isDone) this.#change()
+      const isOver = this.#run.sim.now > this.#untilMs && !movingShard(map) && !map.phases
+      if (!isOver) this.#change()
+      else if (map.ended === undefined || map.nodes !== undefined) this.isDone = true
+      else this.#tellAll()
     })
+  }
+
+  /** As real nodes are told a map that they missed (ME5): a group that has ended corrects nobody. */
+  #tellAll(): void {
+    const nodes = Object.fromEntries(this.#run.sim.nodes.map(node => [node, {}]))
+    this.#ask<Changed>({ type: 'change', epoch: this.map.epoch, nodes }, () => this.#again())
   }
 
   #change(): void {
@@ -58,8 +70,10 @@ export class MapChanger {
       this.#again()
       return
     }
+    const goal = goalOf(change, this.map)
+    if (goal === 'group begins') this.everGroups.push(...Object.values(change.groups ?? {}))
     this.#ask<Changed>({ type: 'change', epoch: this.map.epoch, ...change }, ({ isDone }) => {
-      if (isDone) this.#run.reached(change.move === undefined ? 'members changed' : 'shard moves')
+      if (isDone) this.#run.reached(goal)
       this.#again()
     })
   }

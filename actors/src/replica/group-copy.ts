@@ -3,7 +3,7 @@ import { decode, encode, nodeId, type Outbox, type Rows } from '@synod/runtime/p
 import type { PlacedRow } from '../replicated/captured-rows.ts'
 import { applyBatch, encodeBatch, type Host, newHost } from '../replicated/machine-host.ts'
 import type { GroupAudit } from '../replicated/queries.ts'
-import type { Applied, ReadonlyStore, StateMachine } from '../replicated/state-machine.ts'
+import type { Applied, ReadonlyStore, StateMachine, Store } from '../replicated/state-machine.ts'
 import { StoreReader, StoreWriter } from '../replicated/store.ts'
 import { settleLoaded, tablesOf, valueIn } from '../replicated/store-data.ts'
 import { finished } from '../replicated/walk.ts'
@@ -89,9 +89,10 @@ export class GroupCopy {
     if (applied?.ok !== true) throw new Error(`${this.group}: ${applied?.failed ?? 'nothing was applied'}`)
   }
 
-  remove(key: string): void {
+  /** Changes rows without a command. */
+  edit(change: (store: Store) => void): void {
     const writer = new StoreWriter(this.#host.store)
-    writer.delete(key)
+    change(writer)
     writer.commit()
   }
 

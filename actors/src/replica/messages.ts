@@ -3,6 +3,7 @@
  * (../replicated/log.ts).
  */
 import type { GroupConfig } from '../replicated/group.ts'
+import type { GroupBegins, GroupEnds } from '../replicated/group-life.ts'
 import type { FormerLog, FromLog, Messages } from '../replicated/log.ts'
 import type { ChunkAsked } from '../replicated/queries.ts'
 
@@ -37,6 +38,8 @@ export type ReplicaMessage =
       readonly isDone: boolean
       readonly isOver: boolean
     }
+  | GroupBegins
+  | GroupEnds
   /** Host → replica (local), again and again while it is so: the disk has no room to write the state once more. */
   | { readonly type: 'replica.noSweep' }
 
@@ -71,5 +74,7 @@ export const replicaMessages: Messages[string] = {
   'replica.time': { reach: 'between nodes', about: 'heartbeat' },
   'replica.succeeds': { reach: 'between nodes', about: 'shard map' },
   'replica.succeeded': { reach: 'between nodes', about: 'shard map' },
+  'replica.begins': { reach: 'between nodes', about: 'shard map' },
+  'replica.ends': { reach: 'local', about: 'shard map' },
   'replica.noSweep': { reach: 'local', about: 'log' },
 }

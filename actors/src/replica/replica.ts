@@ -34,7 +34,10 @@ import { cleanStale } from './stale.ts'
 import { startReplica } from './start.ts'
 import { askForReplay, type ReplicaState, toLead } from './state.ts'
 import {
+  askWhetherEnded,
   endWhenDone,
+  onBegins,
+  onEnds,
   onInstalled,
   onOtherLog,
   onPeerBack,
@@ -203,6 +206,12 @@ function receiveOwn(
     case 'replica.succeeded':
       onSucceeded(state, machine, event.from, message, out)
       return
+    case 'replica.begins':
+      onBegins(state, machine, message.group, out)
+      return
+    case 'replica.ends':
+      onEnds(state, machine, out)
+      return
     case 'replica.timeAsked':
       onTimeAsked(state, nodeOf(event.from), message, out)
       return
@@ -238,6 +247,7 @@ function onTimer(
       if (state.chosen > state.host.applied && state.incoming === undefined) askForReplay(state, out)
       askAgain(state, out)
       tellAgain(state, out)
+      askWhetherEnded(state, out)
       out.setTimer('tick', state.place.tuning.flushMs)
       return
     case 'succession':

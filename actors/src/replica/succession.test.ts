@@ -1,11 +1,19 @@
 /** A group goes on under other members: one replica, and the messages that it gets. */
 import { nodeId, nodeOf } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import { at, batch, sent } from '../replicated/group.fixture.ts'
+import { at, batch, groupOf, sent } from '../replicated/group.fixture.ts'
 import type { GroupConfig } from '../replicated/group.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { listMachine } from './list-machine.fixture.ts'
-import { decided, items, list, type Replica, slot, tell } from './replica.fixture.ts'
+import {
+  decided,
+  items,
+  list,
+  type Replica,
+  slot,
+  aReplica as startReplica,
+  tell,
+} from './replica.fixture.ts'
 
 const all = ['n1', 'n2', 'n3', 'n4']
 const n1 = nodeId('n1')
@@ -105,4 +113,46 @@ test('[RP16] whoever has not answered is told again, and once a minute everybody
   expect(told('tick')).toEqual([])
   replica.nowMs += 60_000
   expect(told('tick')).toEqual(['n2', 'n4', 'n3'])
+})
+
+const born: GroupConfig = { ...next('n1 n2 n3'), former: [], since: 7 }
+/** As a host starts it for the first message of a group that its configuration does not have. */
+const stranger = () =>
+  startReplica(machine, {}, { config: { group: { ...groupOf(3).group, members: [] } } }) as unknown as Replica
+
+test('[RP17] a new group begins with an empty log, once, and knows its members after a crash without any state', () => {
+  const replica = stranger()
+  const begins = { type: 'replica.begins', group: born }
+  const logs = ['n1/acceptor/g~1', 'n1/proposer/g~1']
+  expect(sent(tell(replica, begins), 'begin').map(({ to }) => to)).toEqual(logs)
+  expect(sent(tell(replica, begins), 'begin')).toEqual([])
+  expect(sent(replica.restart(), 'begin').map(({ to }) => to)).toEqual(logs)
+  expect(replica.state.succession).toMatchObject({ isOver: true })
+})
+
+test('[RP18] a group that has ended erases its state and its log, and never begins again', () => {
+  const replica = stranger()
+  tell(replica, { type: 'replica.begins', group: born })
+  tell(
+    replica,
+    { type: 'log.decided', from: 1, values: [slot('a')], more: false, chosen: 1 },
+    'n1/acceptor/g~1' as never,
+  )
+  expect(sent(replica.timer('tick'), 'hasGroupEnded')).toMatchObject([
+    { to: 'n1/session/main', message: { since: 7 } },
+  ])
+  const effects = tell(replica, { type: 'replica.ends' })
+  expect(sent(effects, 'end').map(({ to }) => to)).toEqual(['n1/acceptor/g~1', 'n1/proposer/g~1'])
+  while (replica.out.armed.has('clean')) replica.timer('clean')
+  expect([items(replica), replica.rows.keys()]).toEqual([[], ['left']])
+  replica.restart()
+  expect(sent(tell(replica, { type: 'replica.begins', group: born }), 'begin')).toEqual([])
+  expect(sent(replica.timer('tick'), 'hasGroupEnded')).toEqual([])
+})
+
+test('[RP18] a first group does not end', () => {
+  const replica = aReplica()
+  decided(replica, 1, [slot('a')])
+  tell(replica, { type: 'replica.ends' })
+  expect(items(replica)).toEqual(['a'])
 })

@@ -3,8 +3,9 @@
  * RP16). After Lamport, Malkhi, Zhou, "Reconfiguring a State Machine" (SIGACT News 2010): the next configuration is a
  * command of the present one.
  */
-import { type Address, type NodeId, nodeOf, type Outbox, type Rows } from '@synod/runtime/protocol'
+import { type Address, address, type NodeId, nodeOf, type Outbox, type Rows } from '@synod/runtime/protocol'
 import { type GroupConfig, majority, successionOf, successionOfLog } from '../replicated/group.ts'
+import type { HasGroupEnded } from '../replicated/group-life.ts'
 import type { FormerLog } from '../replicated/log.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { StoreReader } from '../replicated/store.ts'
@@ -35,7 +36,7 @@ const patience = 20
 /** A member whose disk was replaced knows only the first members, and may have no other way to hear of the present ones. */
 const tellAgainMs = 60_000
 
-/** A replica that has left its group, or never had its state, keeps this row (RP15). */
+/** Names the members where no state does: a replica has left its group (RP15), or the group has just begun (RP17). */
 export const leftRow = 'left'
 export interface Left {
   readonly group: GroupConfig
@@ -78,7 +79,8 @@ function goOn(
   state.calls = 0
   for (const node of clock.others.keys()) if (!group.members.includes(node)) clock.others.delete(node)
   // One member tells it for all.
-  if (after.heir === place.node)
+  if (after.slot === 0) out.save(leftRow, { group, after } satisfies Left)
+  else if (after.heir === place.node)
     out.note('other members', { group: place.group, members: group.members.join(' '), former })
   beginSuccession(state, after, out)
   askAgain(state, out)
@@ -91,10 +93,15 @@ export function restartSuccession(state: ReplicaState, rows: Rows, out: Outbox):
   const left = rows.get(leftRow) as Left | undefined
   const after = place.isMember ? undefined : left?.after
   beginSuccession(state, after ?? { slot: flushed, term: '0', heir: undefined }, out)
+  // [RP18] Nobody is left who could say so.
+  if (place.members.length === 0 && state.succession !== undefined) state.succession.isOver = true
 }
 
 function beginSuccession(state: ReplicaState, after: FormerLog, out: Outbox): void {
-  state.succession = { after, done: new Set(), isOver: false, toldMs: state.clock.now.monotonicMs }
+  const { since, succession } = state.place.config
+  // [RP17] There is no former log to wait for.
+  const isOver = since !== undefined && succession === 1
+  state.succession = { after, done: new Set(), isOver, toldMs: state.clock.now.monotonicMs }
   beginLog(state, out)
   tellOthers(state, out)
 }
@@ -148,6 +155,32 @@ export function onPeerBack(state: ReplicaState, node: NodeId, out: Outbox): void
 
 function tell(state: ReplicaState, { after, isOver }: Succession, node: NodeId, out: Outbox): void {
   toOtherReplica(state, node, { type: 'replica.succeeds', group: state.place.config, after, isOver }, out)
+}
+
+/** [RP17] */
+export function onBegins(state: ReplicaState, machine: StateMachine, group: GroupConfig, out: Outbox): void {
+  if (successionOf(state.place.config) > 0) return
+  goOn(state, machine, group, { slot: 0, term: '0', heir: group.preferred }, out)
+}
+
+/** [RP18] Called now and then. */
+export function askWhetherEnded({ place }: ReplicaState, out: Outbox): void {
+  const { group, since } = place.config
+  if (since === undefined) return
+  out.send(address(place.node, 'session', 'main'), {
+    type: 'hasGroupEnded',
+    group,
+    since,
+  } satisfies HasGroupEnded)
+}
+
+/** [RP18] Nobody succeeds the members, and no succession can follow. */
+export function onEnds(state: ReplicaState, machine: StateMachine, out: Outbox): void {
+  const { group, protocol, preferred, since } = state.place.config
+  if (since === undefined) return
+  const nobody = { group, protocol, preferred, members: [], succession: Number.MAX_SAFE_INTEGER }
+  goOn(state, machine, nobody, { slot: 0, term: '0', heir: undefined }, out)
+  end(state, machine, out)
 }
 
 export function onSucceeds(

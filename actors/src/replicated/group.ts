@@ -24,6 +24,8 @@ export interface GroupConfig {
   readonly former?: readonly NodeId[]
   /** Member → its incarnation when it was chosen. In this one, it has forgotten nothing of the present log (PX30). */
   readonly born?: Readonly<Record<NodeId, string>>
+  /** The epoch of the map with which it began, as its own first successor (RP17). Missing: it began with the cluster. */
+  readonly since?: number
 }
 
 export function successionOf({ succession = 0 }: Pick<GroupConfig, 'succession'>): number {

@@ -209,7 +209,13 @@ export function retryCalls(context: SessionContext): void {
     if (call.retryAt > context.nowMs || isTooLate(context, call)) continue
     if (call.phase === 'sent' && isSlow(context, call)) continue
     call.hops = 0
-    sendTo(context, call, retryTarget(context, call))
+    if (call.group in context.state.map.groups) sendTo(context, call, retryTarget(context, call))
+    else {
+      // [SH16] Its keys are in other groups.
+      waitAfter(context, call, `the shard map has no group ${call.group}`)
+      call.phase = 'stale'
+      fetchMap(context)
+    }
   }
 }
 

@@ -3,6 +3,8 @@
  * also tells a new map unasked.
  */
 import type { NodeId } from '@synod/runtime/protocol'
+import { frontDoor } from '../replicated/group.ts'
+import type { GroupEnds, HasGroupEnded } from '../replicated/group-life.ts'
 import type { MapAnswer } from '../sharding/messages.ts'
 import { sharesOf } from '../transactions/shares.ts'
 import { answered, closeCall, sendTo, waitAfter } from './calls.ts'
@@ -31,6 +33,12 @@ export function onMap(context: SessionContext, from: NodeId, message: MapAnswer)
     if (news) replan(context, stale)
     else waitAfter(context, stale, 'the shard map is being changed')
   }
+}
+
+/** [RP18] */
+export function onHasGroupEnded({ state, out }: SessionContext, { group, since }: HasGroupEnded): void {
+  if (state.map.epoch < since || group in state.map.groups) return
+  out.send(frontDoor(state.node, group), { type: 'replica.ends' } satisfies GroupEnds)
 }
 
 function replan(context: SessionContext, call: SessionCall) {

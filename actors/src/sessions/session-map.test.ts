@@ -1,5 +1,5 @@
 /** Which maps are accepted, and which calls wait for one. */
-import { nodeId } from '@synod/runtime/protocol'
+import { address, nodeId } from '@synod/runtime/protocol'
 import { beforeEach, expect, it } from 'vitest'
 import { initialMap } from '../sharding/initial-map.ts'
 import { locate, type ShardMap } from '../sharding/shard-map.ts'
@@ -67,4 +67,30 @@ it('[EX8, EX12] a lookup planned with an old map is planned again with the new o
   expect(
     answers(actor.message(again.to, { type: 'submitted', id, outcome, tag: message.tag })),
   ).toMatchObject([{ outcome }])
+})
+
+it('[SH16] a call to a group that has ended goes where its keys are now', () => {
+  const gone = locate(map, 'kv', k0)?.group ?? ''
+  const { [gone]: _, ...groups } = map.groups
+  const group = Object.keys(groups).find(name => name !== 'directory') ?? ''
+  const shards = [{ shard: 'kv.0', group, from: 0, to: 2 ** 32 }]
+  const after: ShardMap = { epoch: 5, groups, keyspaces: { kv: { partition: 'hash', shards } } }
+  const { to } = only(sentOf(actor.request(transact([put(k0)], { id }))))
+  actor.message(to, { type: 'map', map: after })
+  const fetch = only(sentOf(tickUntil(anySent)))
+  const { tag } = fetch.message as unknown as { tag: number }
+  expect(only(submits(actor.message(fetch.to, { type: 'map', map: after, tag }))).to).toContain(`/${group}`)
+})
+
+it.each([
+  ['kv.7', 1, true],
+  ['kv.7', 2, false],
+  ['kv.0', 1, false],
+])('[RP18] by the first map, %s of epoch %i has ended: %s', (group, since, hasEnded) => {
+  const { sent } = actor.message(address(nodeId('n1'), 'learner', group), {
+    type: 'hasGroupEnded',
+    group,
+    since,
+  })
+  expect(sent.map(({ message }) => message)).toEqual(hasEnded ? [{ type: 'replica.ends' }] : [])
 })

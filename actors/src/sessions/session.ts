@@ -13,6 +13,7 @@ import {
 import { firstNumber } from '../first-number.ts'
 import { cutLastsMs, markIn } from '../replicated/cut-mark.ts'
 import { arriving } from '../replicated/detour.ts'
+import type { HasGroupEnded } from '../replicated/group-life.ts'
 import type { MapAnswer } from '../sharding/messages.ts'
 import type { ToSession } from '../transactions/messages.ts'
 import { type Asker, answer } from './asker.ts'
@@ -20,7 +21,7 @@ import { onBulk, onBulkDeadline } from './bulk.ts'
 import { keepTicking, onNotLeader, onOverloaded, onPeer, onWrongEpoch, retryCalls } from './calls.ts'
 import { onLookedUp, onLookup, onLookupDeadline } from './lookup.ts'
 import type { SessionRequest } from './messages.ts'
-import { onMap } from './new-map.ts'
+import { onHasGroupEnded, onMap } from './new-map.ts'
 import { openSession } from './own-session.ts'
 import { check, describe } from './picture.ts'
 import { onKeysRead, onRead, onReadDeadline } from './read.ts'
@@ -37,7 +38,7 @@ import {
 } from './state.ts'
 import { giveUp, onSubmitted, onTransact, onTransactDeadline } from './transact.ts'
 
-export type SessionMessage = SessionRequest | ToSession | MapAnswer
+export type SessionMessage = SessionRequest | ToSession | MapAnswer | HasGroupEnded
 
 export const session: ActorType<SessionState, SessionMessage, SessionConfig> = {
   type: 'session',
@@ -139,7 +140,7 @@ function refuse(context: SessionContext, asker: Asker, request: Exclude<SessionR
   answer(asker, { type: types[request.type], status, detail }, context.out)
 }
 
-function onAnswer(context: SessionContext, from: NodeId, message: ToSession | MapAnswer) {
+function onAnswer(context: SessionContext, from: NodeId, message: Exclude<SessionMessage, SessionRequest>) {
   switch (message.type) {
     case 'submitted':
       // [EX12] The answer to a lookup says nothing about a submit, which may be a different request.
@@ -147,6 +148,8 @@ function onAnswer(context: SessionContext, from: NodeId, message: ToSession | Ma
       return onCall(context, message, call => onLookedUp(context, call, from, message))
     case 'map':
       return onMap(context, from, message)
+    case 'hasGroupEnded':
+      return onHasGroupEnded(context, message)
     case 'keysRead':
       return onCall(context, message, call => onKeysRead(context, call, from, message))
     case 'keysScanned':

@@ -7,6 +7,7 @@ import { StoreWriter } from '../replicated/store.ts'
 import { storeData } from '../replicated/store-data.ts'
 import { type DirectoryCommand, directoryMachine, type ManagerState } from './directory.ts'
 import { assignments, initialMap } from './initial-map.ts'
+import { laterGroup } from './later-groups.ts'
 import type { Change, Changed, DirectoryMessage } from './messages.ts'
 import type { MapKeyspace, ShardMap } from './shard-map.ts'
 import { successorOf } from './successor.ts'
@@ -163,7 +164,7 @@ describe('the directory', () => {
     leader.apply(store)
     const change = (shard: string, group: string) => {
       const epoch = (store.get('map') as ShardMap).epoch
-      leader.request({ node: n1, id: epoch }, { type: 'change', epoch, move: { shard, group } })
+      leader.request({ node: n1, id: epoch }, { type: 'change', epoch, piece: { shard, group } })
       leader.apply(store)
       return leader.outbox.take().replies.map(({ result }) => (result as Changed).isDone)
     }
@@ -192,6 +193,41 @@ describe('the directory', () => {
     expect(shards()?.[0]).toEqual({ ...map.keyspaces.kv?.shards[0], group: 'kv.1' })
     // On its way, it may go back.
     expect([change('kv.0', 'kv.0'), change('kv.0', 'kv.1')]).toEqual([[true], [true]])
+  })
+
+  it('[SH15, SH16] the members of a new group are told until it answers, and an empty one ends with its answer', () => {
+    const leader = new Leader(store)
+    leader.apply(store)
+    const present = () => store.get('map') as ShardMap
+    const order = (change: Omit<Change, 'type' | 'epoch'>) => {
+      leader.request({ node: n1, id: 1 }, { type: 'change', epoch: present().epoch, ...change })
+      leader.apply(store)
+    }
+    const answer = (more = {}) => {
+      leader.message(address(n1, 'learner', 'kv.2'), {
+        type: 'assigned',
+        group: 'kv.2',
+        epoch: present().epoch,
+        ...more,
+      })
+      leader.apply(store)
+    }
+    const told = () =>
+      leader
+        .timer('assign')
+        .sent.filter(({ message }) => (message as { type: string }).type === 'replica.begins')
+    order({ groups: { 'kv.2': laterGroup(map, map.groups['kv.0'] as GroupConfig, [n2, n3, n1], {}) } })
+    leader.outbox.take()
+    expect(told().map(({ to }) => to)).toEqual(['n2/learner/kv.2', 'n3/learner/kv.2', 'n1/learner/kv.2'])
+    answer()
+    leader.outbox.take()
+    expect([present().phases, told()]).toEqual([undefined, []])
+    order({ ends: 'kv.2' })
+    expect(assignments(present()).get('kv.2')).toMatchObject({ ends: true })
+    const tallies = { 'stock/goods': { in: 5, out: 2 } }
+    answer({ tallies })
+    expect(present()).toMatchObject({ groups: map.groups, ended: { number: 2, tallies } })
+    expect(Object.keys(present().groups)).toEqual(Object.keys(map.groups))
   })
 
   it('[SH5] a map is answered only at a read point that was requested after the question', () => {

@@ -7,6 +7,7 @@
  */
 import { type Address, address, type Event, type NodeId, nodeOf, type Request } from '@synod/runtime/protocol'
 import { frontDoor, type GroupConfig } from '../replicated/group.ts'
+import type { GroupBegins } from '../replicated/group-life.ts'
 import type { NotLeader } from '../replicated/not-leader.ts'
 import type {
   LeaderOutbox,
@@ -15,7 +16,9 @@ import type {
   Seat,
   StateMachine,
 } from '../replicated/state-machine.ts'
+import { withChange } from './changes.ts'
 import { assignments } from './initial-map.ts'
+import { afterPhase } from './later-groups.ts'
 import {
   type Assigned,
   type Change,
@@ -24,7 +27,7 @@ import {
   directoryGroup,
   type GetMap,
 } from './messages.ts'
-import { movingShard, withMove, withoutMove } from './moves.ts'
+import { movingShard, withOpenMoves, withoutPiece } from './moves.ts'
 import type { ShardMap } from './shard-map.ts'
 
 export type DirectoryCommand =
@@ -34,6 +37,8 @@ export type DirectoryCommand =
   | (Change & { readonly tag: number })
   /** [SH11] The new group of a shard has all its rows. `since`: names the move. */
   | { readonly type: 'arrived'; readonly since: number }
+  /** [SH15, SH16] A group has begun, or is ready to end. */
+  | ({ readonly type: 'answered' } & Pick<Assigned, 'group' | 'tallies'>)
 export interface DirectoryResult {
   readonly epoch: number
   readonly isDone?: boolean
@@ -79,27 +84,13 @@ export function directoryMachine(initial: ShardMap): DirectoryMachine {
 }
 
 function changed(map: ShardMap, command: Exclude<DirectoryCommand, { type: 'init' }>): ShardMap {
-  if (command.type === 'arrived') return withoutMove(map, command.since)
-  const { epoch, groups, nodes, witnesses, keyspaces, move } = command
-  if (map.epoch !== epoch) return map
-  if (move !== undefined) return withMove(map, move)
-  return {
-    ...map,
-    epoch: epoch + 1,
-    keyspaces: merged(map.keyspaces, keyspaces),
-    groups: { ...map.groups, ...groups },
-    ...((map.nodes ?? nodes) && { nodes: merged(map.nodes, nodes) }),
-    ...(witnesses && { witnesses }),
-  }
-}
-
-/** Null takes an entry away. */
-function merged<Value>(
-  entries: Readonly<Record<string, Value>> | undefined,
-  changes: Readonly<Record<string, Value | null>> | undefined,
-): Record<string, Value> {
-  const all = Object.entries({ ...entries, ...changes })
-  return Object.fromEntries(all.filter((entry): entry is [string, Value] => entry[1] !== null))
+  const next =
+    command.type === 'arrived'
+      ? withoutPiece(map, command.since)
+      : command.type === 'answered'
+        ? afterPhase(map, command.group, command.tallies)
+        : withChange(map, command)
+  return next === map ? map : withOpenMoves(next)
 }
 
 export function mapOf(store: ReadonlyStore): ShardMap | undefined {
@@ -200,12 +191,18 @@ function onConfirmed(state: ManagerState, seat: Seat, token: number, out: Out): 
   }
 }
 
-function onAssigned(state: ManagerState, { store }: Seat, { group, epoch }: Assigned, out: Out): void {
+function onAssigned(
+  state: ManagerState,
+  { store }: Seat,
+  { group, epoch, tallies }: Assigned,
+  out: Out,
+): void {
   const map = mapOf(store)
   if (map === undefined || epoch < map.epoch) return
   state.unassigned.delete(group)
   const moving = movingShard(map)
   if (moving?.group === group) out.propose({ type: 'arrived', since: moving.source.since })
+  if (map.phases?.[group] !== undefined) out.propose({ type: 'answered', group, ...(tallies && { tallies }) })
 }
 
 /** A hint is followed at once. Without a hint, the timer asks the next member. */
@@ -228,6 +225,7 @@ function onNotLeader(
 function assignAll(state: ManagerState, seat: Seat, out: Out): void {
   const map = mapOf(seat.store)
   if (map === undefined) return
+  state.unassigned.clear()
   for (const group of assignments(map).keys()) {
     const config = map.groups[group]
     if (config !== undefined) state.unassigned.set(group, config.preferred)
@@ -256,9 +254,16 @@ function sendAssignments(state: ManagerState, seat: Seat, out: Out, to: 'same me
     const next = to === 'same member' ? asked : members[(members.indexOf(asked) + 1) % members.length]
     if (next === undefined) continue
     state.unassigned.set(group, next)
+    if (config !== undefined && map.phases?.[group] === 'begins') tellMembers(config, out)
     sendAssignment(map, group, next, out)
   }
   out.setTimer('assign', assignAgainMs * (0.75 + out.random() / 2))
+}
+
+/** [SH15] */
+function tellMembers(group: GroupConfig, out: Out): void {
+  for (const member of group.members)
+    out.send(frontDoor(member, group.group), { type: 'replica.begins', group } satisfies GroupBegins)
 }
 
 function sendAssignment(map: ShardMap, group: string, member: NodeId, out: Out): void {

@@ -83,7 +83,8 @@ export function assignments(map: ShardMap): Map<string, Assignment> {
   return new Map(
     [...shards].map(([group, own]) => {
       const { epoch, groups, keyspaces } = map
-      const assignment = { epoch, shards: own, groups, keyspaces }
+      const ends = map.phases?.[group] === 'ends'
+      const assignment = { epoch, shards: own, groups, keyspaces, ...(ends && { ends }) }
       const takesPart = moving?.group === group || moving?.source.group === group
       return [group, takesPart ? { ...assignment, moving } : assignment]
     }),

@@ -1,10 +1,9 @@
 /** The messages of the shard map, to and from the leader side of the group `directory`. */
 import type { NodeId } from '@synod/runtime/protocol'
 import type { NotLeader } from '../replicated/not-leader.ts'
-import type { Assignment, MapKeyspace, MapNode, ShardMap } from './shard-map.ts'
+import type { Assignment, MapKeyspace, MapNode, Move, ShardMap, Tallies } from './shard-map.ts'
 
-/** The replicated group that holds the shard map. */
-export const directoryGroup = 'directory'
+export { directoryGroup } from './shard-map.ts'
 
 /**
  * Any actor or client → directory, by message or request. Answered linearizably with `MapAnswer`, or with `NotLeader`.
@@ -20,7 +19,7 @@ export interface MapAnswer {
 }
 /**
  * A request to the directory to change the map, if it still has this epoch. `groups`: each goes on under other members
- * (see `successorOf`). `nodes`: null for one that the map forgets. Answered by `Changed`, or with `NotLeader`; after that,
+ * (`successorOf`), or begins (`laterGroup`). `nodes`: null for one that the map forgets. Answered by `Changed`, or with `NotLeader`; after that,
  * the change may still happen.
  */
 export interface Change {
@@ -31,13 +30,19 @@ export interface Change {
   readonly witnesses?: NonNullable<ShardMap['witnesses']>
   /** Null for one that ends. */
   readonly keyspaces?: Readonly<Record<string, MapKeyspace | null>>
-  /** [SH11] */
-  readonly move?: Move
+  /** [SH13] In place of those in the map. */
+  readonly moves?: readonly Move[]
+  /** Null: as usual again. */
+  readonly balance?: NonNullable<ShardMap['balance']> | null
+  /** [SH11] With it, nothing else changes. */
+  readonly piece?: Piece
+  /** [SH16] A group. With it, nothing else changes. */
+  readonly ends?: string
 }
-/** A shard goes to another group. */
-export interface Move {
-  readonly shard: string
-  readonly group: string
+/** The first part of a shard that is not in this group goes there. */
+export interface Piece extends Move {
+  /** Only the positions below this one. */
+  readonly upTo?: number
 }
 export interface Changed {
   readonly type: 'changed'
@@ -60,6 +65,8 @@ export interface Assigned {
   readonly type: 'assigned'
   readonly group: string
   readonly epoch: number
+  /** [SH16] Its last ones, if it is to end. */
+  readonly tallies?: Tallies
 }
 
 export type DirectoryMessage = GetMap | Change | Assigned | NotLeader

@@ -1,5 +1,6 @@
 /** The map from keys to groups. It is data with an epoch, replicated by the directory group; nodes cache it. */
 import type { NodeId } from '@synod/runtime/protocol'
+import type { Exact } from '../exact.ts'
 import type { GroupConfig } from '../replicated/group.ts'
 
 export interface Shard {
@@ -45,6 +46,33 @@ export interface ShardMap {
   readonly witnesses?: readonly (readonly NodeId[])[]
   /** The keyspaces without a log, and the replica sets of each (../registers). Missing if there are none. */
   readonly registers?: Readonly<Record<string, readonly ReplicaSet[]>>
+  /** [SH13] The shards that are yet to move, in order. */
+  readonly moves?: readonly Move[]
+  /** [SH15, SH16] The groups that begin or end at the moment. They have no shards. */
+  readonly phases?: Readonly<Record<string, 'begins' | 'ends'>>
+  /** [SH16] What is left of the groups that have ended: the highest number in their names, and the sum of their tallies. */
+  readonly ended?: { readonly number: number; readonly tallies: Tallies }
+  /** Whether the balancer rests, or acts without waiting. Missing: it acts when nodes have been unequal for long. */
+  readonly balance?: 'off' | 'now'
+}
+/** A shard goes to another group. */
+export interface Move {
+  readonly shard: string
+  readonly group: string
+}
+/** By `keyspace/measure`: the amounts that came from and went to the outside world. */
+export type Tallies = Readonly<Record<string, { readonly in: Exact; readonly out: Exact }>>
+
+/** The replicated group that holds the shard map. */
+export const directoryGroup = 'directory'
+
+/** Whether shards may move to this group now. */
+export function takesShards({ groups, phases }: ShardMap, group: string): boolean {
+  return Object.hasOwn(groups, group) && group !== directoryGroup && phases?.[group] === undefined
+}
+/** The groups that have data, or may have. */
+export function dataGroups({ groups, phases }: ShardMap): readonly GroupConfig[] {
+  return Object.values(groups).filter(({ group }) => group !== directoryGroup && phases?.[group] !== 'begins')
 }
 export interface NodeAddress {
   readonly host: string
@@ -99,6 +127,8 @@ export interface Assignment {
   readonly keyspaces?: ShardMap['keyspaces']
   /** [SH11] A shard that comes or goes. It is none of `shards`. */
   readonly moving?: MovingShard
+  /** [SH16] The group is to end. */
+  readonly ends?: true
 }
 
 const prefixed = /^([0-9a-f]{8})~/

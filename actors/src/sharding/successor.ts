@@ -14,12 +14,21 @@ export function successorOf(
   members: readonly NodeId[],
   born: GroupConfig['born'],
 ): GroupConfig {
-  const { group, protocol } = config
+  const { group, protocol, since } = config
   const staying = members.filter(member => config.members.includes(member))
   const preferred = staying.find(member => member === config.preferred) ?? staying[0]
   if (preferred === undefined) throw new RangeError(`${group}: at least one of its members must stay`)
   const all = new Set([...(config.former ?? []), ...config.members])
   const former = [...all].filter(node => !members.includes(node)).slice(-mostFormer)
   const succession = successionOf(config) + 1
-  return { group, protocol, members, preferred, succession, former, ...(born && { born }) }
+  return {
+    group,
+    protocol,
+    members,
+    preferred,
+    succession,
+    former,
+    ...(born && { born }),
+    ...(since && { since }),
+  }
 }

@@ -22,7 +22,8 @@ export const toShardMessages: Record<TransactionMessage['type'], MessageKind> = 
   assign: { reach: 'between nodes', about: 'shard map' },
   takeRows: { reach: 'between nodes', about: 'shard map' },
   movedRows: { reach: 'between nodes', about: 'shard map' },
-  measureRows: { reach: 'between nodes', about: 'shard map' },
+  measure: { reach: 'between nodes', about: 'shard map' },
+  heat: { reach: 'between nodes', about: 'shard map' },
   transactions: { reach: 'local', about: 'transaction' },
 }
 

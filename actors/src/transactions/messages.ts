@@ -5,7 +5,7 @@
  * This is two-phase commit after Gray. The group of the first key coordinates, and its log holds the decision. SPEC.md
  * has the termination rules.
  */
-import type { Json } from '@synod/runtime/protocol'
+import type { Json, NodeId } from '@synod/runtime/protocol'
 import type { NotLeader } from '../replicated/not-leader.ts'
 import type { Assign } from '../sharding/messages.ts'
 import type { PrepareShare } from './commands.ts'
@@ -217,18 +217,32 @@ export interface MovedRows extends Portion {
   readonly group: string
 }
 
-/** A request, for operators: the first of the rows after `after` that would go with a shard. */
-export interface MeasureRows {
-  readonly type: 'measureRows'
-  readonly shard: { readonly keyspace: string; readonly from: number; readonly to: number }
-  readonly after: RowPlace | null
+/** [TX39] An amount that stands for the keys of a keyspace near a position (`placement`). */
+export type Mark = readonly [keyspace: string, at: number, amount: number]
+
+/** A request: where do the bytes of the next values lie? `after`: null, and then the `last` of each answer. */
+export interface MeasureValues {
+  readonly type: 'measure'
+  readonly after: string | null
 }
-export interface MeasuredRows {
-  readonly type: 'measuredRows'
-  readonly rows: number
-  readonly bytes: number
-  /** Null if there are no more rows. */
-  readonly last: RowPlace | null
+export interface Measured {
+  readonly type: 'measured'
+  readonly marks: readonly Mark[]
+  /** Values that no command could carry to another group. */
+  readonly tooLarge: readonly Mark[]
+  /** Null if there are no more values. */
+  readonly last: string | null
+}
+/** A request: where did the changes of the last minute go? */
+export interface AskHeat {
+  readonly type: 'heat'
+}
+export interface Heated {
+  readonly type: 'heated'
+  readonly group: string
+  readonly leader: NodeId
+  /** In changes a second. */
+  readonly marks: readonly Mark[]
 }
 
 /** Lists the current transactions, for operators. Answered by `TransactionsStatus` (status.ts). */
@@ -252,5 +266,6 @@ export type TransactionMessage =
   | Assign
   | TakeRows
   | MovedRows
-  | MeasureRows
+  | MeasureValues
+  | AskHeat
 export type ToSession = Submitted | KeysRead | KeysScanned | NotLeader | WrongEpoch | Overloaded

@@ -27,7 +27,11 @@ const moving = { ...whole, group: elsewhere, source: { group: here, since: 2 } }
 /** The shard of `from` goes to another group, whose commands then have epoch 9. */
 function moved(from: OneShard, to = oneShard()): OneShard {
   const map = { keyspaces: { kv: { shards: [{ ...whole, group: elsewhere }] } } }
-  regroup(copiesOf({ [here]: from, [elsewhere]: to }), new Map([['kv.0', here]]), map as unknown as ShardMap)
+  regroup(
+    copiesOf({ [here]: from, [elsewhere]: to }),
+    [{ ...whole, group: here }],
+    map as unknown as ShardMap,
+  )
   to.apply({ type: 'assign', assignment: { epoch: 9, shards: [{ ...whole, group: elsewhere }], groups: {} } })
   return to
 }
@@ -89,7 +93,7 @@ test('[SH11] only the rows of the shard go, in portions that count once and in t
     shard.apply({ type: 'assign', assignment: { epoch: 2, shards: [], groups: {}, moving: half } })
   const portions: AdoptRows[] = []
   for (let last: AdoptRows['last'] = null, more = true; more; more = last !== null) {
-    const { portion } = rowsAfter(from.store, half, last, { rows: 7, bytes: 1_000 })
+    const portion = rowsAfter(from.store, half, last, { rows: 7, bytes: 1_000 })
     portions.push({ type: 'adopt', since: 2, ...portion, position: 100, timeMs: 1 })
     last = portion.last
   }

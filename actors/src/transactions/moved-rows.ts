@@ -52,18 +52,14 @@ export interface PortionLimits {
 export const usualPortion: PortionLimits = { rows: 10_000, bytes: 1 << 20 }
 
 type Range = Pick<MovingShard, 'keyspace' | 'from' | 'to'>
-interface Sized {
-  readonly portion: Pick<Portion, 'after' | 'rows' | 'last'>
-  /** About. Only the last row may exceed the limit. */
-  readonly bytes: number
-}
 
+/** Only the last row may exceed the bytes. */
 export function rowsAfter(
   store: ReadonlyStore,
   shard: Range,
   after: RowPlace | null,
   most = usualPortion,
-): Sized {
+): Pick<Portion, 'after' | 'rows' | 'last'> {
   const rows: Portion['rows'][number][] = []
   let last: RowPlace | null = null
   let [seen, bytes] = [0, 0]
@@ -74,10 +70,10 @@ export function rowsAfter(
         rows.push([kind, name, row])
         bytes += name.length + sizeOf(row as Json, mostRowBytes)
       }
-      if (++seen >= most.rows || bytes >= most.bytes) return { portion: { after, rows, last }, bytes }
+      if (++seen >= most.rows || bytes >= most.bytes) return { after, rows, last }
     }
   }
-  return { portion: { after, rows, last }, bytes }
+  return { after, rows, last }
 }
 
 function rowsOf(store: ReadonlyStore, { keyspace }: Range, kind: Kind, after: RowPlace | null) {

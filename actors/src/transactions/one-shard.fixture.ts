@@ -1,7 +1,7 @@
 /** A single shard whose commands are applied one after the other, without a leader or messages. */
 import type { Json } from '@synod/runtime/protocol'
 import { currentRules } from '../replicated/machine-host.ts'
-import type { TellChange } from '../replicated/state-machine.ts'
+import type { Store, TellChange } from '../replicated/state-machine.ts'
 import { StoreReader, StoreWriter } from '../replicated/store.ts'
 import { storeData } from '../replicated/store-data.ts'
 import { finished } from '../replicated/walk.ts'
@@ -49,9 +49,9 @@ export function oneShard(measures: Measures = {}, rows: Iterable<readonly [key: 
 
   return {
     apply,
-    remove(key: string) {
+    edit(change: (store: Store) => void) {
       const writer = new StoreWriter(data)
-      writer.delete(key)
+      change(writer)
       writer.commit()
     },
     store,
@@ -108,9 +108,9 @@ export function oneShard(measures: Measures = {}, rows: Iterable<readonly [key: 
 
 export function copiesOf(shards: Readonly<Record<string, OneShard>>): ReadonlyMap<string, ShardCopy> {
   return new Map(
-    Object.entries(shards).map(([group, { store, apply, remove, index, clock }]) => {
+    Object.entries(shards).map(([group, { store, apply, edit, index, clock }]) => {
       const copy: ShardCopy = {
-        ...{ group, store, remove },
+        ...{ group, store, edit },
         get position() {
           return { index: index(), timeMs: clock.timeMs }
         },

@@ -5,7 +5,7 @@ import type { Pending } from '../concurrency/escrow.ts'
 import type { Age } from '../concurrency/waiting.ts'
 import type { Exact } from '../exact.ts'
 import type { ReadonlyStore, ReadonlyTable, Store, Table } from '../replicated/state-machine.ts'
-import type { Assignment } from '../sharding/shard-map.ts'
+import type { Assignment, Tallies } from '../sharding/shard-map.ts'
 import type { NumberedResult } from './commands.ts'
 import type { Attempt, Numbered, TxKey } from './messages.ts'
 import type { RowPlace } from './moved-rows.ts'
@@ -127,6 +127,10 @@ export const rowKey = {
 
 export function assignmentOf(store: ReadonlyStore): Assignment | undefined {
   return store.get(rowKey.assignment) as Assignment | undefined
+}
+
+export function talliesIn(store: ReadonlyStore): Tallies {
+  return Object.fromEntries(table.tallies(store).scan())
 }
 
 export function txKey(id: TxId): TxKey {

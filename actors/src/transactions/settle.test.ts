@@ -11,7 +11,7 @@ function transfer(isDecided: boolean): { readonly from: OneShard; readonly to: O
   if (vote?.vote !== 'yes') throw new Error('it refuses')
   const votes = [{ group: here, prepared: vote.prepared, results: [] }]
   if (isDecided) to.decide('t:1', [add('b', 10)], { votes })
-  settle(copiesOf({ [here]: from, [elsewhere]: to }))
+  settle(copiesOf({ [here]: from, [elsewhere]: to }), { epoch: 1, keyspaces: {}, groups: {} })
   return { from, to }
 }
 

@@ -2,12 +2,13 @@
  * Finishes the transactions of a consistent cut, as the groups would do after a crash of all nodes: a share that is
  * prepared is committed if its coordinator's part owes it, and aborted otherwise.
  */
-import { endMove, type ShardCopy, type ShardPlaces } from './carry.ts'
+import type { ShardMap } from '../sharding/shard-map.ts'
+import { addTallies, endMove, type ShardCopy, type ShardPlaces } from './carry.ts'
 import type { FinishShares, Forget } from './commands.ts'
 import { table } from './rows.ts'
 
-/** `copies`: by group. A shard that moves arrives, too. */
-export function settle(copies: ReadonlyMap<string, ShardCopy>): ShardPlaces {
+/** `copies`: by group. A shard that moves arrives, too, and one of them takes the tallies that the map has (TX38). */
+export function settle(copies: ReadonlyMap<string, ShardCopy>, map: ShardMap): ShardPlaces {
   for (const { group, store } of copies.values()) {
     for (const [tx, { attempt, coordinator, prepared }] of [...table.prepared(store).scan()]) {
       const home = copies.get(coordinator)
@@ -29,5 +30,7 @@ export function settle(copies: ReadonlyMap<string, ShardCopy>): ShardPlaces {
     if (finished.length === 0) continue
     copy.apply({ type: 'forget', finished, records: [], tombstones: [], sessions: [] } satisfies Forget)
   }
-  return endMove(copies)
+  const [first] = copies.values()
+  if (first !== undefined && map.ended !== undefined) addTallies(first, map.ended.tallies)
+  return endMove(copies, map)
 }

@@ -1,4 +1,4 @@
-import { type GroupQuery, initialMap } from '@synod/actors'
+import { type GroupConfig, type GroupQuery, initialMap } from '@synod/actors'
 import { encode, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { collect } from './collect.ts'
@@ -8,7 +8,7 @@ const map = initialMap({ nodes: [nodeId('n1')], keyspaces: { bank: { shards: 1, 
 const outside = { nowMs: () => 0, sleep: async () => {}, unique: () => 'one' }
 
 /** Each round of questions about a cut is answered by the next of these leader sides. */
-async function groupsWith(...sides: readonly number[]): Promise<number> {
+async function groupsWith(sides: readonly number[], now = async () => map): Promise<number> {
   let round = 0
   const answerTo = (query: GroupQuery) => {
     if (query.type === 'group.status') return { role: 'leader', node: 'n1', applied: 3 }
@@ -17,12 +17,20 @@ async function groupsWith(...sides: readonly number[]): Promise<number> {
   }
   const ask = async (_: string, query: unknown) =>
     ({ outcome: 'answered', result: answerTo(query as GroupQuery) }) as const
-  const { groups } = await copiesIn(collect({ ask, outside }, { cluster: 'bank', map, madeMs: 0 }))
+  const { groups } = await copiesIn(collect({ ask, outside }, { cluster: 'bank', map: now, madeMs: 0 }))
   return groups.size
 }
 
 test('[RP10] a cut counts only if each group had the same leader since before it began', async () => {
-  expect(await groupsWith(1, 1, 1)).toBe(1)
-  await expect(groupsWith(1, 2, 2)).rejects.toThrow('groups keep changing their leaders')
-  await expect(groupsWith(1, 1, 2)).rejects.toThrow('groups keep changing their leaders')
+  expect(await groupsWith([1, 1, 1])).toBe(1)
+  await expect(groupsWith([1, 2, 2])).rejects.toThrow('groups keep changing their leaders')
+  await expect(groupsWith([1, 1, 2])).rejects.toThrow('groups keep changing their leaders')
+})
+
+test('[BU14] a cut is made again if a group has begun meanwhile', async () => {
+  const more = { ...(map.groups['bank.0'] as GroupConfig), group: 'bank.1', since: 2 }
+  const later = { ...map, groups: { ...map.groups, 'bank.1': more } }
+  const maps = [{ ...later, phases: { 'bank.1': 'begins' as const } }]
+  const leads = [1, 1, 1]
+  expect(await groupsWith(leads, async () => maps.shift() ?? later)).toBe(2)
 })

@@ -7,20 +7,24 @@ import {
   type Asker,
   type CutAnswer,
   coordinatorType,
-  directoryGroup,
+  dataGroups,
   frontDoor,
   type GroupConfig,
   type GroupLog,
   type GroupQuery,
   type GroupStatus,
   type ScanAnswer,
+  type ShardMap,
   type SnapshotChunk,
 } from '@synod/actors'
 import { address, encode, type NodeId } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { type BackupFrame, type Begin, backupFormat } from './format.ts'
 
-export type About = Pick<Begin, 'cluster' | 'map' | 'keyspaces' | 'madeMs'>
+export interface About extends Pick<Begin, 'cluster' | 'keyspaces' | 'madeMs'> {
+  /** As the directory has it now. Throws `Failure` if nobody can tell. */
+  map(): Promise<ShardMap>
+}
 export type Asking = Asker & Required<Pick<Asker, 'outside'>>
 
 const answerMs = 3_000
@@ -32,11 +36,10 @@ const mostCutMs = 5_000
 
 /** Throws `Failure` if a group cannot take part. */
 export async function* collect(asker: Asking, about: About): AsyncGenerator<BackupFrame> {
-  const { map } = about
-  const groups = Object.values(map.groups).filter(({ group }) => group !== directoryGroup)
-  const parts = await begin(asker, groups)
+  const { map, parts } = await begin(asker, about)
+  const groups = dataGroups(map)
   const id = asker.outside.unique()
-  yield { type: 'begin', format: backupFormat, id, ...about } satisfies Begin
+  yield { type: 'begin', format: backupFormat, id, ...about, map } satisfies Begin
   for (const { group, cut, chunk, values } of parts) {
     const { slot, index, timeMs, digest } = chunk
     yield { type: 'group', group, slot, index, timeMs, digest, cut }
@@ -83,10 +86,15 @@ interface Part {
   readonly values: readonly Uint8Array[]
 }
 
-async function begin(asker: Asking, groups: readonly GroupConfig[]): Promise<readonly Part[]> {
+interface Cut {
+  readonly map: ShardMap
+  readonly parts: readonly Part[]
+}
+
+async function begin(asker: Asking, about: About): Promise<Cut> {
   for (let tries = 1; ; tries++) {
     try {
-      return await tryToBegin(asker, groups)
+      return await tryToBegin(asker, about)
     } catch (error) {
       if (!(error instanceof Failure) || tries === mostTries) throw error
       await asker.outside.sleep(pauseMs * tries)
@@ -94,15 +102,27 @@ async function begin(asker: Asking, groups: readonly GroupConfig[]): Promise<rea
   }
 }
 
-async function tryToBegin(asker: Asking, groups: readonly GroupConfig[]): Promise<readonly Part[]> {
+async function tryToBegin(asker: Asking, about: About): Promise<Cut> {
+  const before = await about.map()
+  const groups = dataGroups(before)
   const captured = await Promise.all(groups.map(group => capture(asker, group)))
   const cuts = await cutThrough(asker, groups)
-  return Promise.all(
+  const parts = await Promise.all(
     captured.map(async (one, at) => {
       const cut = cuts[at] ?? 0
       return { ...one, cut, values: await valuesBetween(asker, one, cut) }
     }),
   )
+  const after = await about.map()
+  if (!hasSameGroups(before, after)) throw new Failure('groups begin and end: try again')
+  // A keyspace may have begun or ended during the cut. Then the backup has one that is empty, or about to be.
+  return { map: { ...before, keyspaces: { ...after.keyspaces, ...before.keyspaces } }, parts }
+}
+
+/** [BU14] Whether no group with data has begun or ended between two maps. */
+export function hasSameGroups(one: ShardMap, other: ShardMap): boolean {
+  const [first, second] = [one, other].map(map => [dataGroups(map).map(({ group }) => group), map.ended])
+  return isDeepStrictEqual(first, second)
 }
 
 type Captured = Pick<Part, 'group' | 'node' | 'chunk'>

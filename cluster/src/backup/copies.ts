@@ -10,7 +10,7 @@ export interface Copies {
   readonly begin: Begin
   /** By group. */
   readonly groups: ReadonlyMap<string, GroupCopy>
-  /** Other than in the map, if shards have moved since the backup began. */
+  /** Other than in the map, if shards have moved since it was read. */
   readonly places: ShardPlaces
   /** The keys on quorums, by keyspace. */
   readonly keys: ReadonlyMap<string, Keys>
@@ -39,7 +39,7 @@ export async function copiesIn(frames: AsyncIterable<BackupFrame>, moment?: Mome
   }
   if (begin === undefined) throw new Failure('a backup has at least a map')
   if (moment !== undefined) checkReached(groups, moment)
-  const places = settle(groups)
+  const places = settle(groups, begin.map)
   return { begin: moment === undefined ? begin : momentOf(begin, moment), groups, places, keys }
 }
 

@@ -42,7 +42,7 @@ function momentsOf(bank: Bank, app: Application, node = 'n1'): Moments {
 async function backUp(bank: Bank, app: Application, moments: Moments): Promise<void> {
   const frames = collect(
     { ask: app.through('n2').ask, outside: app },
-    { cluster: 'bank', map: bank.map, madeMs: 0 },
+    { cluster: 'bank', map: async () => bank.map, madeMs: 0 },
   )
   const { mark, begun } = await moments.before(() => frames.next())
   const madeMs = clockMs(app)

@@ -2,9 +2,9 @@
 import { constants, createReadStream, createWriteStream, rmSync } from 'node:fs'
 import { type FileHandle, open, stat, truncate, writeFile } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
-import { directoryGroup, type GroupConfig, type ShardMap } from '@synod/actors'
+import { dataGroups, type GroupConfig, type ShardMap } from '@synod/actors'
 import { Failure } from '../process/failure.ts'
-import { type Asking, cutThrough } from './collect.ts'
+import { type Asking, cutThrough, hasSameGroups } from './collect.ts'
 import { chosenAfter, endOf, isHistory, positionsNow, RangeEnded } from './follow.ts'
 import { encodeFrame, type Moment, type Position, pack } from './format.ts'
 import { nextSecond } from './moment-time.ts'
@@ -135,7 +135,7 @@ export class Moments {
     const place = known && isSame(known.map, map) ? known : await this.#find(asker, map)
     this.#place = place
     try {
-      await this.#addTo(place, asker, isDue || asker.outside.nowMs() >= this.#dueMs)
+      await this.#addTo(place, asker, dataGroups(map), isDue || asker.outside.nowMs() >= this.#dueMs)
     } catch (error) {
       // Unless the cluster could not answer, the file may be other than we left it.
       if (!(error instanceof Failure) || error instanceof RangeEnded) this.#place = undefined
@@ -144,12 +144,11 @@ export class Moments {
     return place
   }
 
-  async #addTo(place: Place, asker: Asking, isDue: boolean): Promise<void> {
-    const groups = groupsOf(place.map)
+  async #addTo(place: Place, asker: Asking, groups: readonly GroupConfig[], isDue: boolean): Promise<void> {
     for (const group of groups) await follow(asker, group, place)
     if (!isDue) return
     const slots = await cutThrough(asker, groups)
-    // The file may lack a keyspace that has begun before the cut.
+    // The file may lack a keyspace or a group that has begun before the cut.
     if (!isSame((await this.#ports.cluster()).map, place.map))
       throw new Failure('the shard map has just changed')
     const nowMs = this.#ports.nowMs()
@@ -165,7 +164,7 @@ export class Moments {
   /** Goes on in the last backup, if it is of the same history, and the logs still have what follows. */
   async #find(asker: Asking, map: ShardMap): Promise<Place> {
     const { newest, spare, nowMs } = this.#ports
-    const groups = groupsOf(map)
+    const groups = dataGroups(map)
     const file = newest()
     const { begin, last, backupBytes = 0, bytes = 0 } = (file && (await tailOf(file))) || {}
     if (file !== undefined && last !== undefined && begin !== undefined && isSame(begin.map, map)) {
@@ -227,12 +226,12 @@ async function append(file: FileHandle, place: Place, bytes: Uint8Array): Promis
 
 const nothingWaits = () => ({ waiting: new Map(), waitingBytes: 0 })
 
-function groupsOf({ groups }: ShardMap): readonly GroupConfig[] {
-  return Object.values(groups).filter(({ group }) => group !== directoryGroup)
-}
-
 function lengthOf({ bytes, backupBytes }: Place): number {
   return bytes - backupBytes
 }
 
-const isSame = (one: ShardMap, other: ShardMap) => one.id === other.id && one.epoch === other.epoch
+/** [BU14] Shards may have moved, and groups may have other members. */
+function isSame(one: ShardMap, other: ShardMap): boolean {
+  const names = ({ keyspaces }: ShardMap) => Object.keys(keyspaces).sort().join()
+  return one.id === other.id && hasSameGroups(one, other) && names(one) === names(other)
+}

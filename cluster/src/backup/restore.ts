@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { placement, quorumReplicaType, regroup, replicaType, restoredRow, type ShardMap } from '@synod/actors'
+import { placement, quorumReplicaType, replicaType, restoredRow, type ShardMap } from '@synod/actors'
 import { newestLevel, openSqlite, type Write } from '@synod/runtime/host'
 import { type ActorId, actorId, type NodeId } from '@synod/runtime/protocol'
 import { keepMap, keyspacesOf, settingsOf } from '../config/kept-map.ts'
@@ -11,6 +11,7 @@ import { syncFolder } from '../process/durable-file.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import type { Copies } from './copies.ts'
 import type { Begin } from './format.ts'
+import { regrouped } from './regrouped.ts'
 
 /** What a new cluster begins with. */
 export interface Restore {
@@ -37,18 +38,16 @@ export function hasStore(data: string): boolean {
 }
 
 /** Throws `Failure` if the new cluster has other keyspaces. */
-export function restoreNode(
-  { begin, groups, places, keys }: Copies,
-  { cluster, data, node, map }: RestoreTarget,
-): void {
+export function restoreNode(copies: Copies, { cluster, data, node, map }: RestoreTarget): void {
+  const { begin, keys } = copies
   refuseOther(begin, map)
-  regroup(groups, places, map)
+  const groups = regrouped(copies, map)
   const draft = join(data, 'restored')
   rmSync(draft, { recursive: true, force: true })
   mkdirSync(draft, { recursive: true })
   const storage = openSqlite(draft)
   try {
-    for (const copy of groups.values()) {
+    for (const copy of groups) {
       const actor = actorId(replicaType, copy.group)
       if (map.groups[copy.group]?.members.includes(node)) writeRows(storage, actor, copy.rows())
     }
@@ -107,22 +106,15 @@ function writeRows(
   commit()
 }
 
-/** [BU5] Groups and shards are those of the backup. Only their members may be others, and the shards that a group has. */
+/** [BU5] Only the keyspaces are those of the backup, each with a log or on quorums as before. */
 function refuseOther(begin: Begin, asked: ShardMap): void {
   const made = begin.map
-  const isSame = keyspacesOf(made).every(name => {
-    const [was, now] = [made, asked].map(map => rangesOf(map, name))
-    return was === now
-  })
+  const isSame = keyspacesOf(made).every(
+    name => keyspacesOf(asked).includes(name) && name in made.keyspaces === name in asked.keyspaces,
+  )
   if (isSame) return
   const keyspaces = written(layoutOf(begin, nodesOf(asked).length))
   throw new Failure(`the backup has other keyspaces: use ${keyspaces} in the configuration`, exitCode.usage)
-}
-
-function rangesOf({ keyspaces, groups }: ShardMap, name: string): string {
-  const shards = (keyspaces[name]?.shards ?? []).map(({ shard, from, to }) => [shard, from, to])
-  const own = Object.keys(groups).filter(group => group.startsWith(`${name}.`))
-  return JSON.stringify([shards, own.sort()])
 }
 
 /** The keyspaces of a backup for a cluster with so many nodes. */

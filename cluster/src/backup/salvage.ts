@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import {
+  dataGroups,
   decodeBatch,
   defaultReplication,
-  directoryGroup,
   GroupCopy,
   logName,
   machineOf,
@@ -35,7 +35,7 @@ export function salvaged(folder: string): Salvaged {
   const identity = storage.identity()
   if (identity === undefined) throw new Failure(`${folder}: its node has never taken part in a cluster`)
   const { node, cluster } = identity
-  const all = Object.values(map.groups).filter(({ group }) => group !== directoryGroup)
+  const all = dataGroups(map)
   const own = all.filter(({ members }) => members.includes(node))
   const copies = own.map(({ group, protocol = defaultReplication }) => {
     const config = map.groups[group]

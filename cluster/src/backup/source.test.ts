@@ -11,7 +11,7 @@ test('[BU1] a keyspace that begins during the cut is in the backup', async () =>
     ...map,
     keyspaces: { ...map.keyspaces, carts: { partition: 'hash', shards: [] } },
   }
-  const maps = [{ ...map, groups: {} }, later]
+  const maps = [map, later].map(one => ({ ...one, groups: {} }))
   const source = new BackupSource({
     node: { ask: () => Promise.reject(new Error('there is no group to ask')) },
     cluster: 'test',

@@ -10,7 +10,8 @@ export interface SourcePorts {
   readonly node: Pick<RunningNode, 'ask'>
   readonly cluster: string
   readonly keyspaces: NonNullable<Begin['keyspaces']>
-  map(): Promise<ShardMap>
+  /** As the directory has it now. Throws `Failure` if nobody can tell. */
+  readonly map: () => Promise<ShardMap>
   /** Connected nodes of releases that do not know cuts. */
   earlier(): readonly string[]
 }
@@ -24,26 +25,23 @@ export class BackupSource {
 
   /** For further cuts. Throws `Failure` with what keeps the cluster from them. */
   async cluster(): Promise<{ readonly asker: Asking; readonly map: ShardMap }> {
-    const { node, map, earlier } = this.#ports
+    return { asker: this.#asker(), map: await this.#ports.map() }
+  }
+
+  #asker(): Asking {
+    const { node, earlier } = this.#ports
     const old = earlier()
-    if (old.length > 0) {
-      throw new Failure(`${old.join(' and ')} run an earlier release: restart them with this one first`)
-    }
-    return { asker: { ask: node.ask.bind(node), outside }, map: await map() }
+    if (old.length === 0) return { ask: node.ask.bind(node), outside }
+    throw new Failure(`${old.join(' and ')} run an earlier release: restart them with this one first`)
   }
 
   /** Resolves when the cut is made. Throws `Failure` with what keeps the cluster from it. */
   async begin(): Promise<AsyncIterable<Uint8Array>> {
-    const { cluster, keyspaces } = this.#ports
-    const { asker, map } = await this.cluster()
-    const frames = collect(asker, { cluster, keyspaces, map, madeMs: 0 })
+    const { cluster, keyspaces, map } = this.#ports
+    const frames = collect(this.#asker(), { cluster, keyspaces, map, madeMs: 0 })
     const begun = await frames.next()
-    if (begun.value?.type === 'begin') {
-      // A keyspace may have begun or ended during the cut. Then the backup has one that is empty, or about to be.
-      const keyspaces = { ...map.keyspaces, ...(await this.#ports.map()).keyspaces }
-      // [BU9] Everything in it began before this time.
-      begun.value = { ...begun.value, map: { ...map, keyspaces }, madeMs: nextSecond(Date.now()) }
-    }
+    // [BU9] Everything in it began before this time.
+    if (begun.value?.type === 'begin') begun.value = { ...begun.value, madeMs: nextSecond(Date.now()) }
     return encoded(begun, frames)
   }
 }

@@ -9,7 +9,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { quorums, type ReplicaSet, replicaSetsOf, type ShardMap } from '@synod/actors'
+import { familyOf, quorums, type ReplicaSet, replicaSetsOf, type ShardMap } from '@synod/actors'
 import { writeDurably } from '../process/durable-file.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { clusterLine } from './command.ts'
@@ -78,10 +78,13 @@ export function settingsOf(map: ShardMap, name: string): Partial<KeyspaceSetting
   const [first] = shards
   if (first === undefined) return {}
   const host = keyspaces[name]?.home ?? first.group.slice(0, first.group.indexOf('.'))
-  const own = Object.keys(groups).filter(group => group.startsWith(`${name}.`)).length
+  const own = Object.values(groups).filter(
+    ({ group, since }) => familyOf(group) === name && since === undefined,
+  ).length
+  const count = new Set(shards.map(({ shard }) => shard)).size
   const group = groups[first.group]
   return {
-    shards: shards.length,
+    shards: Math.max(count, own),
     groups: own > 0 ? own : host,
     ...(group && { replicas: group.members.length, replication: group.protocol }),
   }

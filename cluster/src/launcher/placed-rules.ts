@@ -27,7 +27,9 @@ export function placedRules(id: string, order: RuleOrder, names: Names): Placed[
     }
     case 'crash': {
       const { kind, node, restart, ...rest } = order
-      if (rest.group !== undefined) known('group', rest.group, names.groups)
+      // Groups that began later have the name of a first one, and a higher number.
+      const isLater = names.groups.includes(rest.group?.replace(/\.\d+$/, '.0') ?? '')
+      if (rest.group !== undefined && !isLater) known('group', rest.group, names.groups)
       return [{ node: known('node', node, names.nodes), rule: { id, action: kind, ...defined(rest) } }]
     }
     default:

@@ -5,6 +5,7 @@ import type { BackupSource } from '../backup/source.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { urlOfMember } from '../config/endpoint.ts'
 import { type AdminOptions, adminApp } from './admin/admin.ts'
+import { handOver } from './admin/leads.ts'
 import { Admission, admitting, defaultAdmission } from './edge/admission.ts'
 import { DashboardAddress } from './edge/dashboard-address.ts'
 import { Edge } from './edge/edge.ts'
@@ -22,6 +23,8 @@ import { recorderMetrics } from './metrics/recorder-metrics.ts'
 import { createGateway } from './routes/app.ts'
 import { shopRoutes } from './routes/shop.ts'
 import { directShop } from './routes/shop-direct.ts'
+import { Mover } from './shards/mover.ts'
+import { Surveyor } from './shards/survey.ts'
 import { serveClients } from './socket/socket.ts'
 import type { StartedActors } from './start-actors.ts'
 import { startBackups } from './start-backups.ts'
@@ -81,6 +84,9 @@ export function serve(
     level,
     first: config.members.map(({ id }) => nodeId(id)),
     isEverywhere: config.isEverywhere === true,
+    isApplication: config.isEverywhere === true,
+    room: (id: NodeId) => fullness.roomOn(id),
+    surveyor: new Surveyor(running),
   }
   const part = new Part(running.node, ports)
   const planner = new Planner({
@@ -93,6 +99,14 @@ export function serve(
     take: async step => void (await place(step, ports)),
     changeWitnesses: () => changeWitnesses(ports),
     tellLate: () => present.tellLate(level.mapsKept()),
+    log,
+  })
+  const mover = new Mover({
+    ...ports,
+    leads: () => leadsDirectory(running),
+    hasPlan: () => planner.next() !== undefined,
+    lead: (group, node) => handOver({ group, node }, { ...ports, monotonicMs: () => performance.now() }),
+    note: (name, attributes) => running.note(name, attributes),
     log,
   })
   const backups = startBackups(config, actors, log)
@@ -168,6 +182,7 @@ export function serve(
     hasHeardLeader: () => readiness.hasHeardLeader(now.look().groups),
     stop() {
       planner.stop()
+      mover.stop()
       part.stop()
       backups.stop()
       closeClients()

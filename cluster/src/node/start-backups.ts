@@ -2,6 +2,7 @@
 import { BackupHabit, type LastBackup } from '../backup/habit.ts'
 import { BackupSource } from '../backup/source.ts'
 import type { NodeConfig } from '../config/config.ts'
+import { Failure } from '../process/failure.ts'
 import type { Log } from './log/log.ts'
 import { currentMap, leadsDirectory } from './members/directory.ts'
 import type { StartedActors } from './start-actors.ts'
@@ -23,7 +24,11 @@ export function startBackups(
     cluster,
     keyspaces,
     earlier: agreement.earlier,
-    map: async () => (await currentMap(running, present.now)).map,
+    async map() {
+      const { source, map } = await currentMap(running, present.now)
+      if (source !== 'directory') throw new Failure('the directory has no leader')
+      return map
+    },
   })
   const leads = () => leadsDirectory(running)
   const ports = { source, cluster, node, log, nowMs: () => Date.now(), leads }

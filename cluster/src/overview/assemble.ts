@@ -68,8 +68,8 @@ export function overviewOf(told: ClusterAnswers): Overview {
     ...fullnessOf(answers),
   }
   // A former leader of the directory may still tell an old one.
-  const plan = answers.find(({ node }) => node === groups.directory?.leader)?.plan
-  const progress = progressOf(judged, plan)
+  const { plan, move } = answers.find(({ node }) => node === groups.directory?.leader) ?? {}
+  const progress = progressOf(judged, plan, move)
   return { ...judged, ...(progress !== '' && { progress }), verdict: verdictOf(judged) }
 }
 

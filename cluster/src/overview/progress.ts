@@ -1,11 +1,12 @@
 /** How nodes come in and leave, and groups move to them: in sentences, for people who watch (SPEC.md, OV26). */
+import type { MoveNow } from '../node/state/move-now.ts'
 import type { PlanNow } from '../node/state/node-now.ts'
 import { counted, have, listed } from '../recording/words.ts'
 import { inPlace, takesPart } from './majority.ts'
 import type { Judged } from './overview.ts'
 
 /** `plan`: absent if nobody joined or left, or if nobody knows now. Empty if everything is in its place. */
-export function progressOf(overview: Judged, plan?: PlanNow): string {
+export function progressOf(overview: Judged, plan?: PlanNow, move?: MoveNow): string {
   const nodes = inPlace(overview.nodes)
   const joins = nodes.flatMap(([id, { change, detail }]) =>
     change === 'joins' ? [`${id} joins${detail ? `: ${detail}` : ''}`] : [],
@@ -14,8 +15,19 @@ export function progressOf(overview: Judged, plan?: PlanNow): string {
     change === 'left' && state === 'ready' ? [id] : [],
   )
   const gone = left.length === 0 ? [] : [`${listed(left)} ${have(left.length)} no group any more`]
-  const sentences = [...joins, ...moves(overview, plan), ...stays(overview, plan), ...gone]
+  const sentences = [
+    ...joins,
+    ...moves(overview, plan),
+    ...stays(overview, plan),
+    ...(move ? [moveText(move)] : []),
+    ...gone,
+  ]
   return sentences.map(sentence => `${sentence}.`).join(' ')
+}
+
+export function moveText({ shard, group, done, more, waits }: MoveNow): string {
+  const state = waits ? ', which begins' : done > 0 ? `: ${Math.round(100 * done)} % are there` : ''
+  return `The keys of ${shard} go to ${group}${state}${more > 0 ? `; ${counted(more, 'more shard')} to follow` : ''}`
 }
 
 function moves(overview: Judged, { next, left, problem }: PlanNow = { left: 0 }): string[] {

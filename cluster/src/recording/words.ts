@@ -40,6 +40,18 @@ export function span(ms: number): string {
   return seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`
 }
 
+/** `340 B`, `12 kB`, `1.5 MB`, `2.0 GB` */
+export function size(bytes: number): string {
+  if (bytes < 1e3) return `${Math.round(bytes)} B`
+  if (bytes < 1e6) return `${Math.round(bytes / 1e3)} kB`
+  return bytes < 1e9 ? `${(bytes / 1e6).toFixed(bytes < 1e7 ? 1 : 0)} MB` : `${(bytes / 1e9).toFixed(1)} GB`
+}
+
+/** The place of a key, as a key that chooses it begins: `9f02ab31` */
+export function position(at: number): string {
+  return at.toString(16).padStart(8, '0')
+}
+
 /** What to do about nodes that lost their data, if the others cannot give it back. */
 export function putBack(nodes: readonly string[]): string {
   const [disks, folders] =

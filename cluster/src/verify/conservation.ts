@@ -3,7 +3,7 @@
  * held now. This covers all keyspaces together, because a checkout moves both from one keyspace to another.
  * Everything starts empty.
  */
-import { exact } from '@synod/actors'
+import { exact, type Tallies } from '@synod/actors'
 import { tooFew } from './answering.ts'
 import type { Finding } from './finding.ts'
 import { latest } from './latest.ts'
@@ -18,13 +18,18 @@ interface Sum {
 }
 const nothing: Sum = { in: 0n, out: 0n, held: 0n }
 
-export function checkConservation(views: readonly GroupView[], moved: readonly string[]): Finding {
+/** `ended`: the tallies of groups that have ended. */
+export function checkConservation(
+  views: readonly GroupView[],
+  moved: readonly string[],
+  ended: Tallies = {},
+): Finding {
   const shards = views.flatMap(view => latest(view)?.audit?.moving ?? [])
   const open = [...moved, ...new Set(shards.map(shard => `${shard} moves to another group`))]
   if (open.length > 0) return { check, verdict: 'unknown', detail: `not at rest: ${open.join('; ')}` }
   const few = tooFew(views)
   if (few !== undefined) return { check, verdict: 'unknown', detail: few }
-  const all = parts(views)
+  const all = [...parts(views), ...Object.entries(ended).map(passed)]
   const byMeasure = sums(all, part => part.measure)
   const evidence = Object.fromEntries(
     Object.entries(sums(all, part => `${part.keyspace} ${part.measure}`)).map(([name, sum]) => [
@@ -58,6 +63,11 @@ function describe([measure, sum]: readonly [string, Sum]): string {
 
 type Part = Sum & { readonly keyspace: string; readonly measure: string }
 
+function passed([name, tally]: readonly [string, Tallies[string]]): Part {
+  const [keyspace = '', measure = ''] = name.split('/')
+  return { keyspace, measure, in: BigInt(tally.in), out: BigInt(tally.out), held: 0n }
+}
+
 function parts(views: readonly GroupView[]): Part[] {
   return views.flatMap(view => {
     const { held = {}, tallies = {} } = latest(view)?.audit ?? {}
@@ -70,13 +80,7 @@ function parts(views: readonly GroupView[]): Part[] {
       })),
     )
     const passing = Object.entries(tallies).flatMap(([keyspace, measures]) =>
-      Object.entries(measures).map(([measure, tally]) => ({
-        keyspace,
-        measure,
-        in: BigInt(tally.in),
-        out: BigInt(tally.out),
-        held: 0n,
-      })),
+      Object.entries(measures).map(([measure, tally]) => passed([`${keyspace}/${measure}`, tally])),
     )
     return [...holding, ...passing]
   })

@@ -66,13 +66,16 @@ export async function positions(cluster: Cluster): Promise<Positions> {
   return found
 }
 
+const begun = ({ groups, phases }: ShardMap) =>
+  Object.values(groups).filter(({ group }) => phases?.[group] !== 'begins')
+
 /** Millions of rows take some seconds, and much longer on a busy machine. */
 const countedWithinMs = 60_000
 
 /** Audits one group after the other, so that no node has to count everything at once. */
 export async function auditGroups(cluster: Cluster, map: ShardMap): Promise<GroupView[]> {
   const views: GroupView[] = []
-  for (const { group, members } of Object.values(map.groups)) {
+  for (const { group, members } of begun(map)) {
     const answers = await Promise.all(members.map(node => auditMember(cluster, node, group)))
     views.push({
       group,
@@ -93,7 +96,7 @@ export async function lookAtLogs(cluster: Cluster, map: ShardMap): Promise<Group
       async ({ id, url }) => [id, await attempt(() => cluster.get(`${url}/admin/now`))] as const,
     ),
   )
-  return Object.values(map.groups).map(({ group, members }) => {
+  return begun(map).map(({ group, members }) => {
     const audits: MemberAudit[] = []
     const silent: { node: string; why: string }[] = []
     for (const [node, answer] of nodes.filter(([id]) => members.includes(nodeId(id)))) {

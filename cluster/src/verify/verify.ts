@@ -44,8 +44,8 @@ const busyLooks = 5
 
 export async function verifyCluster(cluster: Cluster, options: VerifyOptions): Promise<Verification> {
   const began = performance.now()
-  const map = await shardMap(askingOnce(cluster))
-  const keyspaces = options.rows ? shopKeyspaces.filter(keyspace => keyspace in map.keyspaces) : []
+  const first = await shardMap(askingOnce(cluster))
+  const keyspaces = options.rows ? shopKeyspaces.filter(keyspace => keyspace in first.keyspaces) : []
   const rest = new Rest(options.stillForMs)
   let busy = 0
   for (let looks = 1; ; looks++) {
@@ -54,13 +54,16 @@ export async function verifyCluster(cluster: Cluster, options: VerifyOptions): P
     const isStill = rest.observe(before)
     busy = isStill ? 0 : busy + 1
     if (busy === busyLooks && options.judgeCut !== undefined) {
-      const findings = [checkLogs(await lookAtLogs(asked, map)), ...(await options.judgeCut())]
+      const findings = [
+        checkLogs(await lookAtLogs(asked, await shardMap(asked))),
+        ...(await options.judgeCut()),
+      ]
       return { verdict: worst(findings), findings, looks, tookMs: performance.now() - began }
     }
     const late = performance.now() - began > options.patienceMs
     // On a busy cluster, a first look would be useless, so it waits for a still one. When the time is up, any look is
     // better than none.
-    const findings = isStill || late ? await look(asked, map, keyspaces, before, rest) : undefined
+    const findings = isStill || late ? await look(asked, keyspaces, before, rest) : undefined
     const verdict = findings === undefined ? 'unknown' : worst(findings)
     if (findings !== undefined && (verdict !== 'unknown' || late)) {
       return { verdict, findings, looks, tookMs: performance.now() - began }
@@ -74,18 +77,21 @@ export async function verifyCluster(cluster: Cluster, options: VerifyOptions): P
 
 async function look(
   cluster: Cluster,
-  map: Awaited<ReturnType<typeof shardMap>>,
   keyspaces: readonly string[],
   before: Positions,
   rest: Rest,
 ): Promise<Finding[]> {
+  const map = await shardMap(cluster)
   const views = await auditGroups(cluster, map)
   const moved = movedBetween(before, views, await positions(cluster))
+  // An old map may lack a group.
+  const ahead = views.find(({ audits }) => audits.some(({ audit }) => (audit?.epoch ?? 0) > map.epoch))
+  if (ahead !== undefined) moved.push(`${ahead.group} knows a later shard map`)
   const stillForMs = moved.length > 0 ? 0 : rest.stillForMs()
   const locks = checkLocks(views, stillForMs)
   // A prepared transaction may already be decided elsewhere. Until it is finished here, the sums do not match.
   const underWay = locks.verdict === 'ok' ? moved : [...moved, locks.detail]
-  const findings = [checkReplicas(views), checkConservation(views, underWay), locks]
+  const findings = [checkReplicas(views), checkConservation(views, underWay, map.ended?.tallies), locks]
   // There are many rows, so they are read only once everything else is settled.
   if (keyspaces.length === 0 || worst(findings) !== 'ok') return findings
   const readings = await readAll(cluster, keyspaces)

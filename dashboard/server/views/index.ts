@@ -10,6 +10,7 @@ import { instances } from '../actors/instances.view.ts'
 import { overview } from '../cluster/overview.view.ts'
 import { heat } from '../groups/heat.view.ts'
 import { log } from '../groups/log.view.ts'
+import { shards } from '../groups/shards.view.ts'
 import { slot } from '../groups/slot.view.ts'
 import { versions } from '../groups/versions.view.ts'
 import { closeup } from '../past/closeup.view.ts'
@@ -41,6 +42,7 @@ export const views = {
   past,
   requests,
   search,
+  shards,
   slot,
   stories,
   story,

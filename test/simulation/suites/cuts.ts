@@ -1,14 +1,16 @@
 /**
- * Backups of a bank, collected at random moments while money moves between groups, and in half of the runs shards do, too.
- * Each has all the money that was put
- * in, whatever fails meanwhile. When the faults end, a backup succeeds.
+ * Backups of a bank, collected at random moments while money moves between groups. In half of the runs shards do, too, and
+ * groups begin and end. Each backup has all the money that was put in, whatever fails meanwhile. When the faults end, a
+ * backup succeeds.
  */
-import { type ShardMap, valuesIn } from '@synod/actors'
+import { locate, type ShardMap, valuesIn } from '@synod/actors'
 import { assert } from '@synod/runtime/protocol'
 import type { Application, ApplicationNode } from '@synod/runtime/simulation'
 import { collect } from '../../../cluster/src/backup/collect.ts'
 import { copiesIn } from '../../../cluster/src/backup/copies.ts'
 import type { BackupFrame } from '../../../cluster/src/backup/format.ts'
+import { regrouped } from '../../../cluster/src/backup/regrouped.ts'
+import { type Asking, currentMap } from '../../../cluster/src/node/members/directory.ts'
 import { Failure } from '../../../cluster/src/process/failure.ts'
 import { loseMemory } from '../amnesia.ts'
 import { Clients } from '../clients.ts'
@@ -16,10 +18,10 @@ import { drawTuning } from '../drawn-tuning.ts'
 import { groupGoals, memoryGoals } from '../goals.ts'
 import { leaderOf } from '../group-status.ts'
 import { MapChanger } from '../map-changer.ts'
+import { someReshaping } from '../map-changes.ts'
 import { settles, startSharded } from '../sharded.ts'
 import type { Run, Suite } from '../suite.ts'
 import { Bank } from '../workloads/bank.ts'
-import { someMove } from './moves.ts'
 
 async function runCuts(run: Run): Promise<void> {
   const { random } = run
@@ -32,16 +34,15 @@ async function runCuts(run: Run): Promise<void> {
     tuning: drawTuning(random),
     amnesia: size > 1 && random.chance(0.2),
   }
-  const cluster = startSharded(run, ['bank'], drawn)
-  const { sim, map } = cluster
+  const { sim, map } = startSharded(run, ['bank'], drawn)
   const bank = new Bank({ sim, random: random.fork('workload'), reached: goal => run.reached(goal) })
   const clients = new Clients(run, bank, drawn.clients, drawn.faultsMs + 500)
   run.setup.mix = run.faults(() => leaderOf(sim, random.pick(Object.keys(map.groups))))
-  if (drawn.amnesia) loseMemory(run, Object.values(map.groups), drawn.faultsMs)
-  const changer = new MapChanger(run, map, drawn.faultsMs, (now, own) => someMove(sim, now, own))
+  const changer = new MapChanger(run, map, drawn.faultsMs, (now, own) => someReshaping(sim, now, own))
+  if (drawn.amnesia) loseMemory(run, changer.everGroups, drawn.faultsMs)
   // This draw has its own random stream, so that the other draws stay the same.
   const moves = run.random.fork('moves').chance(0.5)
-  if (moves) changer.begin()
+  if (moves) changer.begin(300)
   sim.at(drawn.faultsMs, () => sim.heal())
   await sim.play(async app => {
     for (let isWhole = false; !isWhole || sim.now < drawn.faultsMs; ) {
@@ -50,7 +51,7 @@ async function runCuts(run: Run): Promise<void> {
     }
   })
   sim.run(() => clients.done && (!moves || changer.isDone), { maxMs: 180_000 })
-  settles(cluster)
+  settles({ sim, map: changer.map })
   clients.finish()
 }
 
@@ -72,7 +73,12 @@ async function backUp(run: Run, map: ShardMap, bank: Bank, app: Application): Pr
     if (random.chance(0.3)) await app.sleep(random.between(0, 100))
     return door.ask(...request)
   }
-  const frames = collect({ ask, outside: app }, { cluster: 'bank', map, madeMs: 0 })
+  const now = async () => {
+    const found = await currentMap({ ask } as Asking, map)
+    if (found.source !== 'directory') throw new Failure('the directory has no leader')
+    return found.map
+  }
+  const frames = collect({ ask, outside: app }, { cluster: 'bank', map: now, madeMs: 0 })
   const copies = await copiesIn(noted(frames)).catch((error: unknown) => {
     if (error instanceof Failure) return undefined
     throw error
@@ -86,6 +92,14 @@ async function backUp(run: Run, map: ShardMap, bank: Bank, app: Application): Pr
   if (groups.some(({ group, position }) => position.slot > (ends.get(group) ?? 0))) {
     run.reached('backup: finished a transaction')
   }
+  // [BU5] In a new cluster, each account is where its map says.
+  const restored = regrouped(copies, map).flatMap(({ group, store }) =>
+    [...valuesIn(store, 'bank', '')].map(([key]) => locate(map, 'bank', key)?.group === group),
+  )
+  assert(
+    restored.length === balances.length && restored.every(Boolean),
+    'bank: a restored account is in the wrong group',
+  )
   return true
 }
 
@@ -99,6 +113,7 @@ export const cuts: Suite = {
     'backup: none',
     'backup: finished a transaction',
     'shard moves',
+    'group begins',
     ...groupGoals,
     ...memoryGoals,
   ],

@@ -1,27 +1,21 @@
 /**
- * Shards go from group to group, and some of them back again, while transactions run, leaders are lost, and nodes lose
- * their disks or groups their members. The promises are those of the suite `transactions`. At the end, each key is in one
- * group, and each group has only its own.
+ * Shards go from group to group, whole or in pieces, and some of them back again. They are split and merged, and groups
+ * begin and end. Meanwhile transactions run, leaders are lost, and nodes lose their disks or groups their members. The
+ * promises are those of the suite `transactions`. At the end, each key is in one group, and each group has only its own.
  */
 
-import {
-  type Change,
-  directoryGroup,
-  frontDoor,
-  type GroupAudit,
-  type ScanAnswer,
-  type ShardMap,
-} from '@synod/actors'
+import { directoryGroup, frontDoor, type GroupAudit, type ScanAnswer, type ShardMap } from '@synod/actors'
 import { newestLevel } from '@synod/runtime/host'
 import { address, assert } from '@synod/runtime/protocol'
-import type { Random, Simulation } from '@synod/runtime/simulation'
+import type { Simulation } from '@synod/runtime/simulation'
 import type { Audit } from '../../../actors/src/transactions/audit.ts'
 import { loseMemory } from '../amnesia.ts'
 import { Clients } from '../clients.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { groupGoals, memoryGoals, shardGoals } from '../goals.ts'
-import { leaderOf } from '../group-status.ts'
+import { leaderOf, statusOn } from '../group-status.ts'
 import { MapChanger } from '../map-changer.ts'
+import { someReshaping } from '../map-changes.ts'
 import { moveBugs } from '../planted/transactions.ts'
 import { answerTo } from '../replicated-checks.ts'
 import { settles, startSharded } from '../sharded.ts'
@@ -51,26 +45,33 @@ function runMoves(run: Run): void {
   run.setup.workload = workload.name
   const clients = new Clients(run, workload, drawn.clients, drawn.faultsMs + 500)
   run.setup.mix = run.faults(() => leaderOf(sim, random.pick(Object.keys(map.groups))))
-  if (drawn.also === 'amnesia') loseMemory(run, Object.values(map.groups), drawn.faultsMs)
   const changer = new MapChanger(run, map, drawn.faultsMs, (now, own) => {
     const isOthers = drawn.also === 'members' && own.chance(0.3)
-    return isOthers ? otherMembers(sim, now, own) : someMove(sim, now, own)
+    return isOthers ? otherMembers(sim, now, own) : someReshaping(sim, now, own)
   })
-  changer.begin(300)
+  if (drawn.also === 'amnesia') loseMemory(run, changer.everGroups, drawn.faultsMs)
+  changer.begin(200)
   sim.run(drawn.faultsMs)
   sim.heal()
   sim.run(() => changer.isDone && clients.done, { maxMs: 180_000 })
   settles({ sim, map: changer.map })
   clients.finish()
   for (const keyspace of Object.keys(map.keyspaces)) eachKeyOnce(sim, changer.map, keyspace)
+  endedGroupsAreGone(sim, changer)
 }
 
-/** Earlier levels know no shards that move. */
-export function someMove(sim: Simulation, map: ShardMap, random: Random): Pick<Change, 'move'> | undefined {
-  if (sim.nodes.some(node => sim.levelOf(node) < newestLevel)) return undefined
-  const { shard } = random.pick(Object.values(map.keyspaces).flatMap(({ shards }) => shards))
-  const groups = Object.keys(map.groups).filter(group => group !== directoryGroup)
-  return { move: { shard, group: random.pick(groups) } }
+/** [RP18] */
+function endedGroupsAreGone(sim: Simulation, { map, everGroups }: MapChanger): void {
+  const ended = everGroups.filter(({ group }) => !(group in map.groups))
+  const left = () =>
+    ended.flatMap(({ group }) =>
+      sim.nodes
+        .filter(node => (statusOn(sim, node, group)?.applied ?? 0) > 0)
+        .map(node => `${group} on ${node}`),
+    )
+  const untilMs = sim.now + 10_000
+  while (left().length > 0 && sim.now < untilMs) sim.run(sim.now + 100)
+  assert(left().length === 0, `groups have ended, and still have their state: ${left()}`)
 }
 
 /** [SH11] A scan finds each key once, and there are no others in the groups. */
@@ -102,6 +103,10 @@ export const moves: Suite = {
     'committed',
     'committed after a retry',
     'shard moves',
+    'a piece moves',
+    'other bounds',
+    'group begins',
+    'group ends',
     'members changed',
     ...groupGoals,
     ...memoryGoals,

@@ -7,7 +7,7 @@ import { patienceMs } from '../../answer-times.ts'
 import type { Attempt, Finished } from '../messages.ts'
 import { table } from '../rows.ts'
 import { hearAge } from './ages.ts'
-import { heardFrom, isSilentSince, toLeader, turnTo } from './routes.ts'
+import { hasEnded, heardFrom, isSilentSince, toLeader, turnTo } from './routes.ts'
 import { armFlush, armTick, attemptKey, type Owed, type Turn, tuning } from './state.ts'
 
 const finishPatience = { firstMs: tuning.finishAgainMs, mostMs: 4 * tuning.finishAgainMs }
@@ -95,7 +95,11 @@ export function sendOwedAgain(turn: Turn): void {
     for (const [group, debt] of entry.groups) {
       if (debt.dueAt > state.nowMs) continue
       if (!entry.commit && debt.sends >= tuning.abortSends) entry.groups.delete(group)
-      else {
+      else if (hasEnded(turn, group)) {
+        // [TX38] It had nothing prepared, so only its answer was lost.
+        entry.groups.delete(group)
+        if (entry.commit) state.paid.push({ ...entry.attempt, group })
+      } else {
         if (isSilentSince(turn, group, debt.saidAt)) silent.add(group)
         enlist(turn, entry, group)
       }

@@ -4,16 +4,18 @@
  */
 import { type Address, type Event, type NodeId, type Request, unreachable } from '@synod/runtime/protocol'
 import type { Applied, LeaderOutbox, LeaderSide, Seat } from '../../replicated/state-machine.ts'
-import type { Assign, Assigned } from '../../sharding/messages.ts'
 import type { AbortResult, Command, Decision, MoveResult, PrepareResult, Result } from '../commands.ts'
-import type { TransactionMessage } from '../messages.ts'
-import { assignmentOf, table } from '../rows.ts'
+import { measure } from '../marks.ts'
+import type { Heated, TransactionMessage } from '../messages.ts'
+import { table } from '../rows.ts'
 import { answer } from './askers.ts'
+import { onAssign, onAssigned } from './assignment.ts'
 import { endClaimsOn, serveClaims } from './claims.ts'
 import { entrantOf, go, onDecision, onFailed, onVote } from './coordinator.ts'
 import { onFinished, oweCommit } from './decisions.ts'
+import { heatOf } from './heat.ts'
 import { changed, serveQueue } from './lock-queue.ts'
-import { askForRows, comingShard, onMeasure, onMovedRows, onReleased, onTakeRows } from './moves.ts'
+import { askForRows, onMovedRows, onReleased, onTakeRows } from './moves.ts'
 import { refuseMessage, tellAll } from './not-leading.ts'
 import {
   adopt,
@@ -122,8 +124,18 @@ function onMessage(turn: Turn, from: Address | Request, message: TransactionMess
       return answer(turn, from, statusOf(turn))
     case 'assign':
       return onAssign(turn, from, message)
-    case 'measureRows':
-      return onMeasure(turn, from, message)
+    case 'measure':
+      return answer(turn, from, measure(turn.seat.store, message.after))
+    case 'heat': {
+      const { state, seat } = turn
+      const marks = heatOf(state.heat, state.nowMs)
+      return answer(turn, from, {
+        type: 'heated',
+        group: seat.group,
+        leader: seat.node,
+        marks,
+      } satisfies Heated)
+    }
     default:
       if (typeof from === 'string') onLeadersMessage(turn, from, message)
   }
@@ -199,6 +211,8 @@ function onApplied(turn: Turn, command: Command, applied: Applied<Result>) {
     case 'finish':
       return onFinishApplied(turn, command)
     case 'assign':
+      // [TX39] What was changed here may be elsewhere now.
+      turn.state.heat.periods = []
       return onAssigned(turn)
     case 'release':
       return onReleased(turn, command, applied.result as MoveResult | null)
@@ -214,27 +228,4 @@ function onApplied(turn: Turn, command: Command, applied: Applied<Result>) {
 
 function hasCommitted(decision: Decision): boolean {
   return decision.status === 'decided' && decision.outcome.status === 'committed'
-}
-
-/** The shard manager assigns shards to this group, and is told when the assignment is replicated. */
-function onAssign(turn: Turn, from: Address | Request, { assignment }: Assign) {
-  const { state, seat, out } = turn
-  const isNews = (assignmentOf(seat.store)?.epoch ?? 0) < assignment.epoch
-  if (!isNews && comingShard(turn) === undefined) return answer(turn, from, assigned(turn))
-  if (typeof from === 'string') state.assigners.add(from)
-  if (isNews) out.propose({ type: 'assign', assignment })
-}
-
-/** [SH11] The answer means that a shard that comes here is complete, too. */
-function onAssigned(turn: Turn): void {
-  if (comingShard(turn) !== undefined) {
-    askForRows(turn)
-    return
-  }
-  for (const to of turn.state.assigners) turn.out.send(to, assigned(turn))
-  turn.state.assigners.clear()
-}
-
-function assigned({ seat }: Turn): Assigned {
-  return { type: 'assigned', group: seat.group, epoch: assignmentOf(seat.store)?.epoch ?? 0 }
 }

@@ -92,3 +92,65 @@ test('[SH6, SH11] the directory hears of the new epoch when all rows have come',
   expect(bench.takeType('assigned')).toMatchObject([{ to: directory, message: { group: 'kv.0', epoch: 2 } }])
   expect(bench.store.get(`v/${last.name}`)).toEqual(row)
 })
+
+const assign = (groups: readonly string[], more = {}) => {
+  const config = (group: string) => ({
+    group,
+    protocol: 'paxos',
+    members: [nodeId('n2')],
+    preferred: nodeId('n2'),
+  })
+  const all = Object.fromEntries(groups.map(group => [group, config(group)]))
+  return { type: 'assign', assignment: { epoch: 2, shards: [], groups: all, ...more } } as const
+}
+
+test('[TX38] a group that ends answers when nothing is prepared in it, and tells its tallies', () => {
+  const bench = leaderBench({ measures: { kv: (_, value) => ({ goods: Number(value ?? 0) }) } })
+  const directory = address(nodeId('n1'), 'learner', 'directory')
+  bench.message(
+    client,
+    submit(1, { 'kv.0': [{ op: 'put', keyspace: 'kv', key: 'a', value: 7, external: true }] }),
+  )
+  bench.message(other, prepareOf('t:1', [put('b', 1)]))
+  bench.applyAll()
+  const ends = assign(['kv.0', 'kv.1'], { ends: true })
+  bench.message(directory, ends)
+  bench.applyAll()
+  bench.message(directory, ends)
+  expect(bench.takeType('assigned')).toEqual([])
+  bench.message(other, {
+    type: 'finish',
+    coordinator: 'kv.1',
+    commit: [],
+    abort: [{ tx: 't:1', attempt: 1 }],
+  })
+  bench.applyAll()
+  bench.message(directory, ends)
+  expect(bench.takeType('assigned')).toMatchObject([
+    { message: { tallies: { 'kv/goods': { in: 7, out: 0 } } } },
+  ])
+})
+
+test('[TX38] a share whose coordinator has ended is aborted', () => {
+  const bench = leaderBench()
+  bench.message(other, prepareOf('t:1', [put('a', 1)]))
+  bench.applyAll()
+  bench.applyForeign(assign(['kv.0']))
+  bench.pass(2_000)
+  expect(bench.applyAll()).toContain('finish')
+  expect([bench.store.get('p/t:1'), bench.store.get('v/kv/a')]).toEqual([undefined, undefined])
+})
+
+test('[TX38] nothing is owed to a group that has ended, and it ends only when it owes nothing itself', () => {
+  const bench = leaderBench({ rows: [['u/t:1', { attempt: 1, owing: { 'kv.1': 5 } }]] })
+  const directory = address(nodeId('n1'), 'learner', 'directory')
+  const ends = assign(['kv.0'], { ends: true })
+  bench.message(directory, ends)
+  bench.applyAll()
+  expect(bench.takeType('assigned')).toEqual([])
+  bench.pass(2_000)
+  bench.applyAll()
+  expect(bench.store.get('u/t:1')).toBeUndefined()
+  bench.message(directory, ends)
+  expect(bench.takeType('assigned')).toHaveLength(1)
+})

@@ -2,13 +2,12 @@
  * Both sides of a shard that moves (../../sharding/SPEC.md, SH11). The leader of its new group asks for the rows, portion
  * by portion. The leader of the old one waits until nobody uses them.
  */
-import type { Address, Request } from '@synod/runtime/protocol'
+import type { Address } from '@synod/runtime/protocol'
 import type { MovingShard } from '../../sharding/shard-map.ts'
 import type { MoveResult, ReleaseRows } from '../commands.ts'
-import type { MeasuredRows, MeasureRows, MovedRows, TakeRows } from '../messages.ts'
+import type { MovedRows, TakeRows } from '../messages.ts'
 import { arrivalOf, isInUse, isNext, rowsAfter } from '../moved-rows.ts'
 import { assignmentOf } from '../rows.ts'
-import { answer } from './askers.ts'
 import { heardFrom, isSilentSince, toLeader, turnTo } from './routes.ts'
 import { armTick, type Turn, tuning } from './state.ts'
 
@@ -47,17 +46,11 @@ export function onReleased(turn: Turn, { since, last, to }: ReleaseRows, result:
   const { state, seat, out } = turn
   const moving = assignmentOf(seat.store)?.moving
   if (result === null || moving?.source.since !== since) return
-  const { portion } = rowsAfter(seat.store, moving, last, state.portion)
+  const portion = rowsAfter(seat.store, moving, last, state.portion)
   const { group } = seat
   const { position } = result
   const message: MovedRows = { type: 'movedRows', since, group, ...portion, position, timeMs: out.timeMs }
   out.send(to, message)
-}
-
-export function onMeasure(turn: Turn, from: Address | Request, { shard, after }: MeasureRows): void {
-  const { portion, bytes } = rowsAfter(turn.seat.store, shard, after)
-  const { rows, last } = portion
-  answer(turn, from, { type: 'measuredRows', rows: rows.length, bytes, last } satisfies MeasuredRows)
 }
 
 export function onMovedRows(turn: Turn, from: Address, message: MovedRows): void {

@@ -40,7 +40,8 @@ function subject(message: TransactionMessage): Pick<NotLeader, 'tx' | 'tag' | 's
     case 'inquire':
     case 'assign':
     case 'takeRows':
-    case 'measureRows':
+    case 'measure':
+    case 'heat':
     case 'transactions':
       return {}
     case 'vote':

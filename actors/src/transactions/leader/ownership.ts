@@ -2,13 +2,14 @@
 import { type Assignment, placement } from '../../sharding/shard-map.ts'
 import type { Numbered } from '../messages.ts'
 import { mayHold } from '../moved-rows.ts'
+import { noteChange } from './heat.ts'
+import type { LeaderState } from './state.ts'
 
 export function owns(assignment: Assignment, group: string, keyspace: string, key: string): boolean {
-  return shardOf(assignment, group, keyspace, key) !== undefined
+  return shardAt(assignment, group, keyspace, placement(key)) !== undefined
 }
 
-function shardOf(assignment: Assignment, group: string, keyspace: string, key: string) {
-  const at = placement(key)
+function shardAt(assignment: Assignment, group: string, keyspace: string, at: number) {
   return assignment.shards.find(
     shard => shard.group === group && shard.keyspace === keyspace && at >= shard.from && at < shard.to,
   )
@@ -28,19 +29,20 @@ export function epochTold(assignment: Assignment | undefined): number {
   return moving === undefined ? epoch : epoch - 1
 }
 
-/** [TX11] Counts the changes that are asked for, by shard, for readers. */
+/** [TX11] Notes the changes that are asked for. */
 export function ownsAll(
   assignment: Assignment,
   group: string,
   operations: readonly Numbered[],
-  changes: Map<string, number>,
+  { heat, nowMs }: Pick<LeaderState, 'heat' | 'nowMs'>,
 ): boolean {
   return operations.every(({ operation }) => {
     const { op, keyspace, key } = operation
-    const shard = shardOf(assignment, group, keyspace, key)?.shard
+    const at = placement(key)
+    const shard = shardAt(assignment, group, keyspace, at)
     if (shard === undefined) return false
     if (operation.op === 'scan' && isMoving(assignment, keyspace, operation.prefix)) return false
-    if (op !== 'get' && op !== 'scan' && op !== 'check') changes.set(shard, (changes.get(shard) ?? 0) + 1)
+    if (op !== 'get' && op !== 'scan' && op !== 'check') noteChange(heat, shard, at, nowMs)
     return true
   })
 }

@@ -82,10 +82,7 @@ function askAgain(share: ShareState, asker: VoteAsker, { epoch }: PrepareShare):
 function admit(turn: Turn, asker: VoteAsker, prepare: PrepareShare): void {
   const { state, seat } = turn
   const assignment = assignmentOf(seat.store)
-  if (
-    assignment?.epoch !== prepare.epoch ||
-    !ownsAll(assignment, seat.group, prepare.operations, state.changes)
-  ) {
+  if (assignment?.epoch !== prepare.epoch || !ownsAll(assignment, seat.group, prepare.operations, state)) {
     // [SH12] It may go on when the shard has arrived, so its coordinator tries again.
     const isWaiting = assignment?.moving !== undefined && assignment.epoch === prepare.epoch
     vote(turn, asker, prepare, { vote: 'retry', why: isWaiting ? 'wounded' : 'wrongEpoch' })

@@ -16,6 +16,12 @@ export function leaderOf({ state, seat }: Turn, group: string): NodeId | undefin
   return state.routes.get(group) ?? assignmentOf(seat.store)?.groups[group]?.preferred
 }
 
+/** [TX38] Each group that this one has dealt with was in its assignment once. */
+export function hasEnded({ seat }: Turn, group: string): boolean {
+  const groups = assignmentOf(seat.store)?.groups
+  return groups !== undefined && !(group in groups)
+}
+
 export function toLeader(turn: Turn, group: string, message: unknown): void {
   const node = leaderOf(turn, group)
   if (node !== undefined) turn.out.send(frontDoor(node, group), message)

@@ -2,6 +2,7 @@
  * The state that only a leader has: waiting callers, coordinated transactions, unfinished decisions. All of it is
  * volatile. A new leader starts from the prepared and the unfinished rows, and waiting callers ask again.
  */
+
 import { type Address, type NodeId, type Request, SlabMap } from '@synod/runtime/protocol'
 import type { AnswerTimes } from '../../answer-times.ts'
 import type { LockRequest } from '../../concurrency/lock-modes.ts'
@@ -12,6 +13,7 @@ import type { Command, PrepareShare, YesVote } from '../commands.ts'
 import type { Attempt, Commitment, Lookup, ReadKeys, ScanKeys, Submit, TakeRows, TxKey } from '../messages.ts'
 import type { PortionLimits } from '../moved-rows.ts'
 import type { Claims } from './claims.ts'
+import { type Heat, noHeat } from './heat.ts'
 import type { Planner } from './planned.ts'
 
 /**
@@ -157,8 +159,7 @@ export interface LeaderState {
   rowsAskedAt: number
   /** Who waits for rows of a shard that leaves, until nobody uses them. */
   taker: { readonly from: Address; readonly message: TakeRows } | undefined
-  /** Shard → how many changes were asked for, since this leader began. For readers only. */
-  readonly changes: Map<string, number>
+  readonly heat: Heat
   armed: { tick: boolean; flush: boolean }
   forgetAt: number
   readonly sweep: { records: string; tombstones: string; sessions: string }
@@ -206,7 +207,7 @@ export function emptyState(random: number, { planner, portion }: LeaderOptions =
     assigners: new Set(),
     rowsAskedAt: 0,
     taker: undefined,
-    changes: new Map(),
+    heat: noHeat(),
     armed: { tick: false, flush: false },
     forgetAt: 0,
     sweep: { records: '', tombstones: '', sessions: '' },

@@ -66,7 +66,7 @@ function start(
   if (
     assignment?.epoch !== message.epoch ||
     own === undefined ||
-    !ownsAll(assignment, group, own.operations, state.changes)
+    !ownsAll(assignment, group, own.operations, state)
   ) {
     const epoch = epochTold(assignment)
     answer(turn, from, { type: 'wrongEpoch', group, epoch, tx, ...echo(message) })

@@ -10,7 +10,7 @@ import type { Attempt, Inquire, TxKey, Wound } from '../messages.ts'
 import { table, txId } from '../rows.ts'
 import { close, onClosed } from './coordinator.ts'
 import { owe, say } from './decisions.ts'
-import { groupOf, toLeader, turnTo } from './routes.ts'
+import { groupOf, hasEnded, toLeader, turnTo } from './routes.ts'
 import type { Turn } from './state.ts'
 import { tuning } from './state.ts'
 
@@ -28,6 +28,11 @@ export function inquireAll(turn: Turn): void {
     attempts.push({ tx, attempt })
   }
   for (const [coordinator, attempts] of doubts) {
+    if (hasEnded(turn, coordinator)) {
+      // [TX38] It owed no commit.
+      out.propose({ type: 'finish', coordinator, commit: [], abort: attempts })
+      continue
+    }
     if (state.silent.has(coordinator)) turnTo(turn, coordinator)
     state.silent.add(coordinator)
     toLeader(turn, coordinator, { type: 'inquire', group: seat.group, attempts })

@@ -89,8 +89,26 @@ export const verbs: readonly ListedVerb[] = [
   {
     name: 'move',
     chapter: 'Running',
-    summary: 'move a shard to another group, while all others serve',
+    summary: 'move a shard to another group, or to a new one, while all serve',
     load: async () => (await import('./move.ts')).move,
+  },
+  {
+    name: 'split',
+    chapter: 'Running',
+    summary: 'make two shards of one, so that a part can move',
+    load: async () => (await import('./bounds.ts')).split,
+  },
+  {
+    name: 'merge',
+    chapter: 'Running',
+    summary: 'make one shard of two neighbours',
+    load: async () => (await import('./bounds.ts')).merge,
+  },
+  {
+    name: 'balance',
+    chapter: 'Running',
+    summary: 'the work and the data of each node, and what moves to even them out',
+    load: async () => (await import('./balance.ts')).balance,
   },
   {
     name: 'keyspace',

@@ -1,6 +1,7 @@
 /** `cluster shards`: the shard map. */
 import type { Shard, ShardMap } from '@synod/actors'
 import { askAny } from '../../admin-client/ask-nodes.ts'
+import { position } from '../../recording/words.ts'
 import { look } from '../look.ts'
 import { table } from '../output.ts'
 
@@ -17,8 +18,8 @@ export const shards = look<object, Seen>({
       { title: 'keyspace', value: row => row.keyspace },
       { title: 'shard', value: row => row.shard },
       { title: 'partition', value: row => row.partition },
-      { title: 'from', value: row => hex(row.from) },
-      { title: 'to', value: row => hex(row.to) },
+      { title: 'from', value: row => position(row.from) },
+      { title: 'to', value: row => position(row.to) },
       { title: 'group', value: row => (row.source ? `${row.source.group} → ${row.group}` : row.group) },
       { title: 'protocol', value: row => row.protocol },
       { title: 'members', value: row => row.members },
@@ -54,8 +55,4 @@ function shardsWithVotes({ registers = {} }: ShardMap): Row[] {
       return { ...row, members: `${members.join(' ')} ${needed}` }
     }),
   )
-}
-
-function hex(hash: number): string {
-  return hash.toString(16).padStart(8, '0')
 }

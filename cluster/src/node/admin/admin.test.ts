@@ -5,6 +5,7 @@ import { describe, expect, test, vi } from 'vitest'
 import { Failure } from '../../process/failure.ts'
 import { DashboardAddress } from '../edge/dashboard-address.ts'
 import { EventRing } from '../log/event-ring.ts'
+import { Surveyor } from '../shards/survey.ts'
 import { type AdminNode, adminApp } from './admin.ts'
 import { toJson } from './json.ts'
 
@@ -75,6 +76,9 @@ function appWith({ answers = {}, faults = true }: Given = {}) {
     map: () => map,
     first: [],
     isEverywhere: false,
+    isApplication: false,
+    room: () => undefined,
+    surveyor: new Surveyor(node),
     anchors: 'kv',
     now: () => ({
       cluster: 'test',

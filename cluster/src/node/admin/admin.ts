@@ -24,11 +24,14 @@ import type { FullnessStatus } from '../fullness/watch.ts'
 import { deleteKeyspace, putKeyspace } from '../keyspaces/keyspaces.ts'
 import type { ClusterLevel } from '../level/level.ts'
 import { currentMap } from '../members/directory.ts'
-import { moveShard } from '../members/move.ts'
 import type { Step } from '../members/next-step.ts'
 import { changeNode, type NodesPorts } from '../members/nodes.ts'
 import { isQuiet, type MembersPorts, placeGroup } from '../members/place.ts'
 import { areWitnessesSettled } from '../members/witnesses.ts'
+import { switchBalance, tellBalance } from '../shards/balance.ts'
+import { mergeShards, splitShard } from '../shards/bounds.ts'
+import { moveShard } from '../shards/move.ts'
+import type { ShardsPorts } from '../shards/ports.ts'
 import type { NodeNow } from '../state/node-now.ts'
 import { audited } from './audit.ts'
 import { askedEvents, type EventSource, wholeOr } from './event-query.ts'
@@ -61,7 +64,9 @@ export interface StuckSaga {
   readonly forMs: number
 }
 
-export interface AdminOptions extends Pick<MembersPorts, 'first' | 'isEverywhere'> {
+export interface AdminOptions
+  extends Pick<MembersPorts, 'first' | 'isEverywhere'>,
+    Pick<ShardsPorts, 'room' | 'surveyor' | 'isApplication'> {
   readonly node: AdminNode
   readonly cluster: string
   /** All nodes of the cluster. */
@@ -123,6 +128,10 @@ export function adminApp(options: AdminOptions): Hono {
   })
   app.post('/place', c => placeGroup(c, options))
   app.post('/move', c => moveShard(c, options))
+  app.post('/split', c => splitShard(c, options))
+  app.post('/merge', c => mergeShards(c, options))
+  app.get('/balance', c => tellBalance(c, options))
+  app.post('/balance', c => switchBalance(c, options))
   app.post('/nodes', c => changeNode(c, options))
   app.put('/keyspaces/:name', c => putKeyspace(c, options))
   app.delete('/keyspaces/:name', c => deleteKeyspace(c, options))

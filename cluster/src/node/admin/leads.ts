@@ -7,7 +7,7 @@ import { z } from 'zod'
 import { jsonBody } from '../edge/body.ts'
 import type { GatewayNode } from '../edge/node.ts'
 import { parse } from '../edge/parse.ts'
-import { BadInput, problem } from '../edge/problem.ts'
+import { BadInput } from '../edge/problem.ts'
 
 const schema = z.strictObject({ group: z.string(), node: z.string() })
 export type LeadOrder = z.output<typeof schema>
@@ -23,8 +23,14 @@ interface Options {
   readonly monotonicMs: () => number
 }
 
-export async function moveLead(c: Context, { node, map, monotonicMs }: Options): Promise<Response> {
-  const order = parse(schema, await jsonBody(c))
+export async function moveLead(c: Context, options: Options): Promise<Response> {
+  return c.json(await handOver(parse(schema, await jsonBody(c)), options))
+}
+
+const unavailable = (detail: string) => new BadInput(detail, 503, 'unavailable')
+
+/** Resolves when the node leads. Throws `BadInput` with what keeps it from that. */
+export async function handOver(order: LeadOrder, { node, map, monotonicMs }: Options): Promise<Lead> {
   const { group } = order
   const to = memberIn(order, map())
   const ask = async (member: NodeId, query: GroupQuery) => {
@@ -33,19 +39,18 @@ export async function moveLead(c: Context, { node, map, monotonicMs }: Options):
   }
   const deadline = monotonicMs() + takenWithinMs
   let status = await ask(to, { type: 'group.status' })
-  if (status === undefined) return problem(c, 503, 'unavailable', `${to} does not answer`)
-  if (status.leader === null) return problem(c, 503, 'unavailable', `${group} has no leader now`)
+  if (status === undefined) throw unavailable(`${to} does not answer`)
+  if (status.leader === null) throw unavailable(`${group} has no leader now`)
   await ask(status.leader, { type: 'group.handOver', to })
   while (status?.role !== 'leader') {
     if (monotonicMs() >= deadline) {
       const why = 'it is cut off, or lacks recent slots'
-      return problem(c, 503, 'unavailable', `${to} does not take over ${group}: ${why}`)
+      throw unavailable(`${to} does not take over ${group}: ${why}`)
     }
     await pause(lookMs)
     status = await ask(to, { type: 'group.status' })
   }
-  const lead: Lead = { group, node: to, ballot: status.ballot }
-  return c.json(lead)
+  return { group, node: to, ballot: status.ballot }
 }
 
 function memberIn({ group, node }: LeadOrder, { groups }: ShardMap): NodeId {

@@ -11,7 +11,7 @@ import type { Metric } from '../metrics/metric.ts'
 import { DiskGauge } from './disk-gauge.ts'
 import { type ClientRequest, leaves, leftBy, rowsOfBatch } from './growth.ts'
 import { HeapGauge } from './heap-gauge.ts'
-import { type Fullness, refusedByAll, refusesNone, verdictOn } from './judgement.ts'
+import { type Fullness, mostShare, refusedByAll, refusesNone, verdictOn } from './judgement.ts'
 import { fullnessMetrics } from './metrics.ts'
 import { type Answered, question, teller } from './teller.ts'
 import { noRoomForBatch, refusal } from './words.ts'
@@ -99,6 +99,14 @@ export class FullnessWatch {
 
   /** The reason why an application may not leave this much behind (`leaves`), or undefined if it may. */
   readonly noRoom = (left: number): string | undefined => (left >= this.#refuses ? this.#refusal : undefined)
+
+  /** How many more bytes of rows a node takes. Undefined if it is not heard. */
+  roomOn(node: NodeId): number | undefined {
+    const { heap, disk } = this.#heard.get(node) ?? {}
+    return (
+      heap && disk && Math.min(mostShare * heap.limitBytes - heap.usedBytes, disk.freeBytes - disk.lowBytes)
+    )
+  }
 
   told(): FullnessStatus {
     return { ...this.#own, refusal: this.#refusal ?? null }

@@ -10,6 +10,7 @@ import { parse } from '../edge/parse.ts'
 import { BadInput } from '../edge/problem.ts'
 import { changeMap } from '../members/directory.ts'
 import type { MembersPorts } from '../members/place.ts'
+import { mostShards, refused } from '../shards/ports.ts'
 import { clear, isEmpty, type RowsPorts, whenKept, whenOnLevel } from './rows.ts'
 
 /** `groups`: the keyspace whose groups it shares. */
@@ -32,9 +33,6 @@ export interface KeyspacesPorts extends RowsPorts, Pick<MembersPorts, 'map' | 'i
   /** The keyspace that keeps the answers to requests with an `Idempotency-Key`. */
   readonly anchors: string
 }
-
-/** Each operation looks through the shards of its group. */
-const mostShards = 512
 
 export async function putKeyspace(c: Context, ports: KeyspacesPorts): Promise<Response> {
   const order = parse(schema, (await c.req.text()) === '' ? {} : await jsonBody(c))
@@ -101,8 +99,6 @@ export async function endKeyspace(
   await whenKept(last, ports)
   return { keyspace: name, isGone: true }
 }
-
-const refused = (detail: string) => new BadInput(detail, 409, 'refused')
 
 /** [KS5] */
 async function check(name: string, { level, isEverywhere }: KeyspacesPorts): Promise<void> {

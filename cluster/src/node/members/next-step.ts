@@ -28,14 +28,16 @@ export const mostMembers = 7
  * have; infinitely many for a replica on each node. A cluster that began with one node has groups of one.
  */
 export function nextStep(
-  { groups }: Pick<ShardMap, 'groups'>,
+  { groups, phases }: Pick<ShardMap, 'groups' | 'phases'>,
   nodes: readonly NodeFacts[],
   replicas: (group: string) => number,
 ): Step | undefined {
-  const all = Object.values(groups)
+  const all = Object.values(groups).filter(({ group }) => phases?.[group] !== 'begins')
   const able = nodes.filter(({ isAble, leaves }) => isAble && !leaves).map(({ id }) => id)
   const leaving = new Set(nodes.filter(({ leaves }) => leaves).map(({ id }) => id))
-  const load = new Map(able.map(id => [id, all.filter(({ members }) => members.includes(id)).length]))
+  const loadOf = (some: readonly GroupConfig[]) =>
+    new Map(able.map(id => [id, some.filter(({ members }) => members.includes(id)).length]))
+  const load = loadOf(all)
   const free = (group: GroupConfig) =>
     able
       .filter(id => !group.members.includes(id))
@@ -63,22 +65,24 @@ export function nextStep(
     const [taker] = free(group)
     if (gone !== undefined && taker !== undefined) return replaced(group, gone, taker)
   }
-  return evened(shared, load)
+  // The balancer has placed later groups by what they hold.
+  const isFirst = ({ since }: GroupConfig) => since === undefined
+  return evened(shared.filter(isFirst), loadOf(all.filter(isFirst)))
 }
 
 /** What is left of the plan, in order. */
 export function stepsLeft(
-  { groups }: Pick<ShardMap, 'groups'>,
+  map: Pick<ShardMap, 'groups' | 'phases'>,
   nodes: readonly NodeFacts[],
   replicas: (group: string) => number,
 ): readonly Step[] {
   const steps: Step[] = []
-  let after = groups
-  for (let step = nextStep({ groups }, nodes, replicas); step !== undefined; ) {
+  let after = map.groups
+  for (let step = nextStep(map, nodes, replicas); step !== undefined; ) {
     steps.push(step)
     const { group, members } = step
     after = { ...after, [group]: { ...(after[group] as GroupConfig), members } }
-    step = steps.length < mostSteps ? nextStep({ groups: after }, nodes, replicas) : undefined
+    step = steps.length < mostSteps ? nextStep({ ...map, groups: after }, nodes, replicas) : undefined
   }
   return steps
 }

@@ -68,15 +68,19 @@ export async function place(order: PlaceOrder, ports: MembersPorts): Promise<Pla
 }
 
 /** Nodes of the first level do not know groups that change their members. */
+export function mayChange(level: Pick<ClusterLevel, 'told'>): boolean {
+  return level.told().written >= withSuccession
+}
+
 export function refuseEarlier(level: Pick<ClusterLevel, 'told'>): void {
-  if (level.told().written >= withSuccession) return
+  if (mayChange(level)) return
   throw new BadInput('end the way back to the last release first: upgrade --confirm', 409, 'refused')
 }
 
 /** Undefined if these are the members already. */
 function successor(
   { group, members }: PlaceOrder,
-  { groups }: ShardMap,
+  { groups, phases }: ShardMap,
   { level, isEverywhere }: MembersPorts,
 ): GroupConfig | undefined {
   const incarnations = level.incarnations()
@@ -84,6 +88,7 @@ function successor(
   if (config === undefined) {
     throw new BadInput(`there is no group ${group}; there are ${Object.keys(groups).sort().join(', ')}`)
   }
+  if (phases?.[group] === 'begins') throw new BadInput(`${group} has yet to begin`, 409, 'refused')
   const chosen = [...new Set(members)] as NodeId[]
   if (chosen.length % 2 === 0 && !isEverywhere) {
     throw new BadInput(

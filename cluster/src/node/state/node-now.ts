@@ -2,6 +2,7 @@
 import type { ReplicaNow } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import type { LastBackup } from '../../backup/habit.ts'
+import type { MoveNow } from './move-now.ts'
 
 /** Messages wait this long at a slow node, at least. */
 export const longWaitMs = 10
@@ -24,7 +25,8 @@ export interface NodeNow {
   readonly nodes: readonly KnownNode[]
   /** What is left of the plan (members/SPEC.md). Only the node that leads the directory tells it. */
   readonly plan?: PlanNow
-  /** All groups of the cluster, in the order of their creation. */
+  readonly move?: MoveNow
+  /** All groups of the cluster, in the order of their creation, but those that begin or end at the moment. */
   readonly groups: readonly GroupNow[]
   /** The replica sets of keyspaces without a log. Absent if there are none. */
   readonly replicaSets?: readonly ReplicaSetNow[]

@@ -7,6 +7,7 @@ import type { LinkStatus, RunningNode } from '@synod/runtime/host'
 import { actorId } from '@synod/runtime/protocol'
 import type { LastBackup } from '../../backup/habit.ts'
 import { release } from '../../config/release.ts'
+import { moveNow } from './move-now.ts'
 import {
   type GroupNow,
   type LevelNow,
@@ -56,12 +57,16 @@ export class Now {
     const figuresNow = second()
     const slowForMs = this.#forMs('wait', Number(figuresNow.node?.waitMs ?? 0) > longWaitMs)
     const figures = this.#node.kernel?.figures()
-    const groups = Object.values(map().groups).map(({ group, members }): GroupNow => {
-      const own = members.includes(this.#node.node)
-      const figuresOf = figures?.get(actorId(replicaType, group)) as GroupFigures
-      const member = own ? this.#member(group, links, figuresOf) : undefined
-      return { group, members, ...(member && { member }) }
-    })
+    const { groups: all, phases } = map()
+    const move = moveNow(map())
+    const groups = Object.values(all)
+      .filter(({ group }) => phases?.[group] === undefined)
+      .map(({ group, members }): GroupNow => {
+        const own = members.includes(this.#node.node)
+        const figuresOf = figures?.get(actorId(replicaType, group)) as GroupFigures
+        const member = own ? this.#member(group, links, figuresOf) : undefined
+        return { group, members, ...(member && { member }) }
+      })
     const waits = this.#readiness.waits()
     const replicaSets = replicaSetsNow(this.#node.kernel, registers)
     return {
@@ -76,6 +81,7 @@ export class Now {
       faultsAllowed: this.#node.faults !== undefined,
       nodes: nodes(),
       ...(plan && { plan }),
+      ...(move && { move }),
       groups,
       ...(replicaSets.length > 0 && { replicaSets }),
       links: Object.fromEntries([...links].map(([peer, link]) => [peer, this.#link(link)])),

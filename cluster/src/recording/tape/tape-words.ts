@@ -34,6 +34,10 @@ const known: Readonly<Record<string, (about: Attributes, who: string) => Words>>
   'other members': ({ group, members }) => ({
     text: `${group} goes on under ${String(members).split(' ').sort().join(', ')}`,
   }),
+  balances: ({ step }) => ({ text: String(step), why: 'to make the nodes more equal' }),
+  'shard moves': ({ shard, group }) => ({ text: `${shard} begins to move to ${group}` }),
+  'shard stays': ({ shard, group, why }) => ({ text: `${shard} does not move to ${group}`, ...because(why) }),
+  'group ends': ({ group }) => ({ text: `${group} ends`, why: 'it has no shards any more' }),
   'needs a snapshot': ({ group, from }, who) => ({
     text: `${who} fetches a snapshot of ${group} from ${from}`,
   }),

@@ -1,9 +1,11 @@
 /** A running cluster as the stage of a story. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { partsOf } from '@synod/actors'
 import { orderAny } from '../../admin-client/ask-nodes.ts'
 import { bodyOf } from '../../admin-client/call-node.ts'
 import { answerOf, getJson, type NodeAt, request } from '../../admin-client/find-cluster.ts'
 import { joinNode } from '../../admin-client/join-node.ts'
+import { moveShard, presentMap } from '../../admin-client/move-shard.ts'
 import type { FaultOrderInput } from '../../launcher/fault-requests.ts'
 import { ClusterObserver } from '../../overview/observe.ts'
 import type { Overview } from '../../overview/overview.ts'
@@ -36,6 +38,8 @@ export class LiveStage implements Stage {
   readonly #nodes: NodeAt[]
   /** They joined for this story. */
   readonly #guests = new Set<string>()
+  /** Shard → its group before this story. */
+  readonly #homes = new Map<string, string>()
   #canStop = true
   #shoppers: Shoppers | undefined
 
@@ -125,8 +129,16 @@ export class LiveStage implements Stage {
     for (const node of nodes) this.#guests.delete(node)
   }
 
+  async move(shard: string, group: string): Promise<string> {
+    this.#mayGoOn()
+    const [home] = partsOf(await presentMap(this.#cluster), shard)
+    if (home !== undefined && !this.#homes.has(shard)) this.#homes.set(shard, home.group)
+    return (await moveShard(this.#cluster, { shard, group }, line => this.say(line))).group
+  }
+
   async undo(): Promise<void> {
     await this.#askLauncher('DELETE', 'faults')
+    for (const [shard, group] of this.#homes) await this.move(shard, group)
     if (this.#guests.size > 0) await this.leave([...this.#guests])
   }
 

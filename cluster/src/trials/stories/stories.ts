@@ -4,6 +4,7 @@ import { coordinatorDies } from './coordinator-dies.ts'
 import { deadlock } from './deadlock.ts'
 import { diskLost } from './disk-lost.ts'
 import { grow } from './grow.ts'
+import { hot } from './hot.ts'
 import { leaderCutOff, oneWayDeaf } from './leader-cut-off.ts'
 import { leaderDies } from './leader-dies.ts'
 import { majorityGone } from './majority-gone.ts'
@@ -26,6 +27,7 @@ export const stories: readonly Story[] = [
   deadlock,
   allAtOnce,
   grow,
+  hot,
 ]
 
 /** With the steps that undo and prove. */

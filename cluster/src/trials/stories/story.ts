@@ -75,7 +75,9 @@ export interface Scene {
   join(): Promise<string>
   /** Resolves when the nodes have given all their groups to the others. */
   leave(nodes: readonly string[]): Promise<void>
-  /** Undoes all faults, and lets the nodes leave that have joined. Throws `Ended`. */
+  /** Resolves to the group of the shard, when it has arrived. `group`: as for `cluster move`. */
+  move(shard: string, group: string): Promise<string>
+  /** Undoes all faults, moves shards back, and lets the nodes leave that have joined. Throws `Ended`. */
   undo(): Promise<void>
   /** Takes the data of a node that is down. Returns its size in bytes. */
   loseDisk(node: string): number

@@ -14,6 +14,7 @@ import { HandOver } from './hand-over.tsx'
 import { HeatMap } from './heat-map.tsx'
 import { Leaders } from './leaders.tsx'
 import { Log } from './log.tsx'
+import { Shards } from './shards.tsx'
 import { ReplicaSet } from './versions.tsx'
 
 export function Groups(): ReactNode {
@@ -57,7 +58,7 @@ function Chosen({ overview, group, slot }: Props): ReactNode {
         <OneGroup
           name={name}
           view={view}
-          nodes={overview.nodes}
+          overview={overview}
           slot={slot === undefined ? undefined : Number(slot)}
         />
       )}
@@ -68,11 +69,12 @@ function Chosen({ overview, group, slot }: Props): ReactNode {
 interface OneProps {
   readonly name: string
   readonly view: GroupView
-  readonly nodes: Overview['nodes']
+  readonly overview: Overview
   readonly slot: number | undefined
 }
 
-function OneGroup({ name, view, nodes, slot }: OneProps): ReactNode {
+function OneGroup({ name, view, overview: { nodes, groups }, slot }: OneProps): ReactNode {
+  const { isLive } = useMoment()
   return (
     <div className="min-w-0">
       <div className="flex flex-wrap items-center gap-x-4 gap-y-1">
@@ -90,6 +92,7 @@ function OneGroup({ name, view, nodes, slot }: OneProps): ReactNode {
       </p>
       <Log group={name} view={view} slot={slot} />
       <HeatMap group={name} place={view.place} />
+      {isLive && <Shards groups={groups} chosen={name} />}
     </div>
   )
 }

@@ -1,0 +1,41 @@
+/** Shards are split and merged (SPEC.md, SH14). Only their bounds in the map change: no row moves. */
+import { joined } from './moves.ts'
+import type { MapKeyspace } from './shard-map.ts'
+
+/**
+ * The shard that has this position ends before it, and a new one in the same group has the rest. The same keyspace if a
+ * shard begins there, or if that shard moves.
+ */
+export function splitAt(name: string, keyspace: MapKeyspace, at: number): MapKeyspace {
+  const { shards } = keyspace
+  const whole = shards.find(({ from, to }) => from < at && at < to)
+  if (whole === undefined || !rests(keyspace, whole.shard)) return keyspace
+  let number = 0
+  while (shards.some(({ shard }) => shard === `${name}.${number}`)) number++
+  const halves = [
+    { ...whole, to: at },
+    { ...whole, shard: `${name}.${number}`, from: at },
+  ]
+  return { ...keyspace, shards: shards.flatMap(one => (one === whole ? halves : [one])) }
+}
+
+/**
+ * The shard that begins at this position becomes a part of the one before it. The same keyspace unless both rest in one
+ * group.
+ */
+export function mergeAt(keyspace: MapKeyspace, at: number): MapKeyspace {
+  const { shards } = keyspace
+  const [lower, upper] = [shards.find(({ to }) => to === at), shards.find(({ from }) => from === at)]
+  if (lower === undefined || lower.group !== upper?.group) return keyspace
+  if (!rests(keyspace, lower.shard) || !rests(keyspace, upper.shard)) return keyspace
+  return {
+    ...keyspace,
+    shards: joined(shards.map(one => (one === upper ? { ...one, shard: lower.shard } : one))),
+  }
+}
+
+/** Whether all of the shard is in one group. */
+export function rests({ shards }: MapKeyspace, name: string): boolean {
+  const parts = shards.filter(({ shard }) => shard === name)
+  return parts.length === 1 && parts[0]?.source === undefined
+}

@@ -1,0 +1,51 @@
+/** Lets a shard go to another group, and waits until it has arrived. */
+import { setTimeout as pause } from 'node:timers/promises'
+import { partsOf, type ShardMap } from '@synod/actors'
+import { clusterLine } from '../config/command.ts'
+import type { MoveBegun, MoveOrder } from '../node/shards/move.ts'
+import { moveNow } from '../node/state/move-now.ts'
+import { moveText } from '../overview/progress.ts'
+import { Failure } from '../process/failure.ts'
+import { listed } from '../recording/words.ts'
+import { askAny, orderAny } from './ask-nodes.ts'
+import type { FoundCluster } from './find-cluster.ts'
+
+export interface Moved extends MoveBegun {
+  /** Of its group. */
+  readonly members: readonly string[]
+}
+
+const lookMs = 100
+
+/** `say` gets each new state of the moves. Throws `Failure` if the shard is refused, or stays on its way. */
+export async function moveShard(
+  found: FoundCluster,
+  order: MoveOrder,
+  say: (line: string) => void,
+): Promise<Moved> {
+  const begun = await orderAny<MoveBegun>(found, '/move', order)
+  const { shard, group } = begun
+  for (let last = ''; ; await pause(lookMs)) {
+    const map = await presentMap(found)
+    const now = map.moves?.some(move => move.shard === shard) ? moveNow(map) : undefined
+    if (now === undefined) {
+      const groups = [...new Set(partsOf(map, shard).map(part => part.group))]
+      if (groups.every(one => one === group))
+        return { ...begun, members: map.groups[group]?.members.toSorted() ?? [] }
+      throw new Failure(
+        `${shard} is in ${listed(groups)}, not in ${group}: ${clusterLine('events')} says why`,
+      )
+    }
+    const line = moveText(now)
+    if (line !== last) say(line)
+    last = line
+  }
+}
+
+/** Waits for a leader of the directory: without one, a node tells the last map that it knows. */
+export async function presentMap(found: FoundCluster): Promise<ShardMap> {
+  for (; ; await pause(lookMs)) {
+    const map = await askAny<ShardMap & { readonly source: string }>(found, '/map')
+    if (map.source === 'directory') return map
+  }
+}

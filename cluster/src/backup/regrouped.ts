@@ -1,0 +1,46 @@
+/** Brings the rows of a backup into the groups of a new cluster, whatever groups and shards the old one had (SPEC.md, BU5). */
+import {
+  addTallies,
+  anchorsOf,
+  dataGroups,
+  GroupCopy,
+  machineOf,
+  regroup,
+  type ShardMap,
+  talliesIn,
+} from '@synod/actors'
+import type { Copies } from './copies.ts'
+
+/** The nodes on one machine share the copies. */
+const done = new WeakMap<Copies, readonly GroupCopy[]>()
+
+/** The groups of the map that have something. The copies serve no other map afterwards. */
+export function regrouped(copies: Copies, map: ShardMap): readonly GroupCopy[] {
+  const groups = done.get(copies) ?? regroupOnce(copies, map)
+  done.set(copies, groups)
+  return groups
+}
+
+function regroupOnce({ begin, groups, places }: Copies, map: ShardMap): readonly GroupCopy[] {
+  // Timers are due by the clock of their group.
+  const timeMs = Math.max(0, ...Array.from(groups.values(), ({ position }) => position.timeMs))
+  const empty = { slot: 0, index: 0, timeMs, digest: 0 }
+  const all = new Map(groups)
+  const staying = dataGroups(map).map(config => {
+    const copy = groups.get(config.group) ?? new GroupCopy(config.group, machineOf(map, config), empty)
+    all.set(copy.group, copy)
+    return copy
+  })
+  // [KS4] Answers go with any range. If a later keyspace keeps them from now on, they must go where that one goes.
+  const anchors = anchorsOf(map)
+  const answers =
+    begin.map.keyspaces[anchors]?.home === undefined
+      ? []
+      : places.map(place => ({ ...place, keyspace: anchors }))
+  regroup(all, [...places, ...answers], map)
+  const taken = staying.filter(({ position }) => position.slot > 0)
+  const [heir] = taken
+  for (const copy of all.values())
+    if (heir && !staying.includes(copy)) addTallies(heir, talliesIn(copy.store))
+  return taken
+}

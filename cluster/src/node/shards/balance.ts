@@ -1,0 +1,122 @@
+/** `/admin/balance`: what each node and each shard has, and what the balancer would do. Any node can be asked. */
+import { allShards, dataGroups, type NamedShard, type ShardMap } from '@synod/actors'
+import type { Context } from 'hono'
+import { z } from 'zod'
+import { listed } from '../../recording/words.ts'
+import { jsonBody } from '../edge/body.ts'
+import { parse } from '../edge/parse.ts'
+import { changeMap, currentMap } from '../members/directory.ts'
+import { type Burden, burdenOf } from './burden.ts'
+import { type Judgement, nextShift } from './next-shift.ts'
+import { refuseFixed, type ShardsPorts, stayingNodes } from './ports.ts'
+import { shiftText } from './shift.ts'
+import type { Survey } from './survey.ts'
+
+const schema = z.strictObject({ mode: z.enum(['on', 'off', 'now']) })
+export type BalanceOrder = z.output<typeof schema>
+
+export interface Balance extends BalanceOrder {
+  readonly nodes: readonly NodeBalance[]
+  /** A shard that moves has several. */
+  readonly shards: readonly (NamedShard & Burden)[]
+  /** What the balancer would do, or null. */
+  readonly next: string | null
+  /** Whether the nodes are equal, and if nothing helps, why. */
+  readonly says: string
+  /** A sentence for each key that gets most changes of its group. */
+  readonly hot: readonly string[]
+}
+export interface NodeBalance extends Burden {
+  readonly node: string
+  readonly groups: readonly string[]
+  readonly leads: readonly string[]
+}
+
+/** [BL1] Less is not worth a move, unless somebody asks for it. */
+const least = {
+  on: { work: 500, bytes: 32e6 },
+  now: { work: 10, bytes: 1e5 },
+} as const satisfies Record<string, Burden>
+/** With two, each group is on one node. */
+const fewestNodes = 3
+/** Of the changes of a group. */
+const hotShare = 0.5
+
+/** `?fresh=true`: measures all sizes again. */
+export async function tellBalance(c: Context, ports: ShardsPorts): Promise<Response> {
+  const { map } = await currentMap(ports.node, ports.map())
+  const survey = await ports.surveyor.survey(map, c.req.query('fresh') === 'true')
+  const judgement = judge(survey, ports)
+  const groups = dataGroups(map)
+  const nodes = Array.from(judgement.burdens, ([node, burden]): NodeBalance => {
+    const own = groups.filter(({ members }) => members.includes(node)).map(({ group }) => group)
+    return {
+      node,
+      ...rounded(burden),
+      groups: own,
+      leads: own.filter(group => survey.leaders.get(group) === node),
+    }
+  })
+  return c.json({
+    mode: map.balance ?? 'on',
+    nodes,
+    shards: allShards(map).map(shard => ({ ...shard, ...rounded(burdenOf([shard], survey)) })),
+    next: judgement.shift === undefined ? null : shiftText(map, judgement.shift),
+    says: verdictOn(judgement, map),
+    hot: hotKeys(survey),
+  } satisfies Balance)
+}
+
+export async function switchBalance(c: Context, ports: ShardsPorts): Promise<Response> {
+  const order = parse(schema, await jsonBody(c))
+  refuseFixed(ports)
+  await setMode(order.mode, ports)
+  return c.json(order)
+}
+
+/** `from`: only if that is the mode. */
+export async function setMode(
+  mode: BalanceOrder['mode'],
+  { node, map }: ShardsPorts,
+  from?: 'now',
+): Promise<void> {
+  await changeMap(node, map(), ({ balance = 'on' }) =>
+    balance === mode || balance !== (from ?? balance) ? undefined : { balance: mode === 'on' ? null : mode },
+  )
+}
+
+export function judge(survey: Survey, ports: ShardsPorts): Judgement {
+  const { map } = survey
+  const nodes = stayingNodes(map, ports)
+  const judgement = nextShift({
+    survey,
+    nodes,
+    room: ports.room,
+    least: least[map.balance === 'now' ? 'now' : 'on'],
+  })
+  const isFixed = ports.isApplication || nodes.length < fewestNodes || map.moves !== undefined
+  return isFixed ? { ...judgement, shift: undefined } : judgement
+}
+
+function verdictOn({ burdens, unequal, shift }: Judgement, map: ShardMap): string {
+  const [move] = map.moves ?? []
+  if (move !== undefined) return `The keys of ${move.shard} go to ${move.group}.`
+  if (unequal.length === 0)
+    return shift ? 'There are more groups than the nodes need.' : 'No node has much more than another.'
+  const differ = `The nodes differ in ${listed(unequal)}`
+  if (shift !== undefined) return `${differ}.`
+  const isEverywhere = dataGroups(map).every(({ members }) => members.length >= burdens.size)
+  return `${differ}, and no move helps${isEverywhere ? ': each of them has every group' : ''}.`
+}
+
+function hotKeys({ map, heat }: Survey): string[] {
+  const shards = allShards(map)
+  return shards.flatMap(shard => {
+    const all = heat.sum(...shards.filter(({ group }) => group === shard.group))
+    const share = heat.peak(shard) / all
+    if (all < least.now.work || share < hotShare) return []
+    return `One key or prefix of ${shard.shard} gets ${Math.round(100 * share)} % of the changes of ${shard.group}: no move can divide that.`
+  })
+}
+
+const rounded = ({ work, bytes }: Burden): Burden => ({ work: Math.round(work), bytes: Math.round(bytes) })

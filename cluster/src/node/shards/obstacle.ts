@@ -1,0 +1,39 @@
+/** What keeps keys from moving (SPEC.md, MV2). */
+import type { NamedShard, ShardMap } from '@synod/actors'
+import type { NodeId } from '@synod/runtime/protocol'
+import { size } from '../../recording/words.ts'
+import type { ShardsPorts } from './ports.ts'
+import type { Sizes } from './survey.ts'
+
+export interface Obstacle {
+  readonly why: string
+  readonly lacksRoom?: true
+}
+
+/** The keys of a piece wait while it moves. With more, that would take longer than callers are patient. */
+const mostAtOnce = 64e6
+/** In memory, a value takes more than its JSON. */
+const inMemory = 2
+
+/** Undefined if these parts can go to a group with these members. */
+export function obstacleTo(
+  members: readonly NodeId[],
+  parts: readonly NamedShard[],
+  { map, bytes, tooLarge }: Sizes & { readonly map: ShardMap },
+  room: ShardsPorts['room'],
+): Obstacle | undefined {
+  for (const part of parts) {
+    if (tooLarge.sum(part) > 0) return { why: `${part.shard} has a value that is too large to move` }
+    if (bytes.sum(part) > mostAtOnce && bytes.peak(part) > mostAtOnce)
+      return {
+        why: `${part.shard} has more than ${size(mostAtOnce)} under one prefix, whose keys would wait too long`,
+      }
+  }
+  for (const node of members) {
+    const coming = parts.filter(({ group }) => map.groups[group]?.members.includes(node) !== true)
+    const lacks = inMemory * bytes.sum(...coming) - Math.max(0, room(node) ?? Number.POSITIVE_INFINITY)
+    if (lacks > 0)
+      return { why: `${node} lacks ${size(lacks)} of room for ${parts[0]?.shard}`, lacksRoom: true }
+  }
+  return undefined
+}

@@ -1,0 +1,63 @@
+/** What orders for shards need of their node, and what all of them check first. */
+import {
+  allShards,
+  type GroupConfig,
+  laterGroup,
+  type NamedShard,
+  partsOf,
+  type ShardMap,
+} from '@synod/actors'
+import type { NodeId } from '@synod/runtime/protocol'
+import { BadInput } from '../edge/problem.ts'
+import { type MembersPorts, refuseEarlier } from '../members/place.ts'
+import type { Surveyor } from './survey.ts'
+
+export interface ShardsPorts extends Pick<MembersPorts, 'node' | 'map' | 'level'> {
+  /** The nodes that take part. */
+  readonly ids: () => readonly NodeId[]
+  /** How many more bytes a node takes. Undefined if it does not tell. */
+  readonly room: (node: NodeId) => number | undefined
+  readonly surveyor: Surveyor
+  readonly isApplication: boolean
+}
+
+/** Each operation looks through the shards of its group. */
+export const mostShards = 512
+
+export const refused = (detail: string): BadInput => new BadInput(detail, 409, 'refused')
+
+/** Throws `BadInput` if the shards of this cluster stay as they are. */
+export function refuseFixed({ level, isApplication }: ShardsPorts): void {
+  if (isApplication) throw refused('the actors of an application stay in their groups')
+  refuseEarlier(level)
+}
+
+/** Throws `BadInput` if there is no such shard, or if it is about to end. */
+export function partsNamed(map: ShardMap, name: string): readonly [NamedShard, ...NamedShard[]] {
+  const [first, ...others] = partsOf(map, name)
+  if (first === undefined) {
+    const known = [...new Set(allShards(map).map(({ shard }) => shard))].sort().join(', ')
+    throw new BadInput(`there is no shard ${name}; there are ${known}`, 404, 'not-found')
+  }
+  if (map.keyspaces[first.keyspace]?.ends) throw refused(`${first.keyspace} is being removed`)
+  return [first, ...others]
+}
+
+/** Those that do not leave. */
+export function stayingNodes({ nodes }: ShardMap, { ids }: Pick<ShardsPorts, 'ids'>): readonly NodeId[] {
+  return ids().filter(id => nodes?.[id]?.leaves !== true)
+}
+
+/** For a change of this map. Throws `BadInput` if a member does not answer. */
+export function newGroup(
+  map: ShardMap,
+  like: string,
+  members: readonly NodeId[],
+  { level }: Pick<ShardsPorts, 'level'>,
+): GroupConfig {
+  const born = [...level.incarnations()].filter(([node]) => members.includes(node))
+  const [first, ...others] = members
+  if (first === undefined || born.length < members.length)
+    throw new BadInput(`a new group needs ${members.length} nodes that answer`, 503, 'unavailable')
+  return laterGroup(map, map.groups[like] as GroupConfig, [first, ...others], Object.fromEntries(born))
+}

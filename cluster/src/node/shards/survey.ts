@@ -1,0 +1,98 @@
+/** Asks the leaders of groups where their bytes lie, and where their changes go. Throws `BadInput` if one has no leader. */
+import {
+  type AskHeat,
+  dataGroups,
+  type GroupConfig,
+  type Heated,
+  type Mark,
+  type Measured,
+  type MeasureValues,
+  type ShardMap,
+} from '@synod/actors'
+import type { NodeId } from '@synod/runtime/protocol'
+import { BadInput } from '../edge/problem.ts'
+import { type Asking, askLeader } from '../members/directory.ts'
+import { Amounts } from './amounts.ts'
+
+export interface Sizes {
+  readonly bytes: Amounts
+  /** Of values that no command could carry. */
+  readonly tooLarge: Amounts
+}
+
+export interface Survey extends Sizes {
+  readonly map: ShardMap
+  /** Changes a second. */
+  readonly heat: Amounts
+  /** By group. */
+  readonly leaders: ReadonlyMap<string, NodeId>
+}
+
+/** [BL5] Sizes count for this many times as long as it took to measure them. */
+const lasts = { times: 100, leastMs: 5_000 } as const
+
+export class Surveyor {
+  readonly #node: Asking
+  #sizes: Promise<Sizes> | undefined
+  /** Infinite while they are measured. */
+  #untilMs = 0
+
+  constructor(node: Asking) {
+    this.#node = node
+  }
+
+  /** `isFresh`: sizes that are known do not count. */
+  async survey(map: ShardMap, isFresh = false): Promise<Survey> {
+    const groups = dataGroups(map).filter(({ group }) => map.phases?.[group] === undefined)
+    const sizes = await this.#measured(map, groups, isFresh)
+    const told = await Promise.all(groups.map(group => ask<Heated>(this.#node, group, { type: 'heat' })))
+    const leaders = new Map(told.map(({ group, leader }) => [group, leader]))
+    return { map, ...sizes, heat: new Amounts(told.flatMap(({ marks }) => marks)), leaders }
+  }
+
+  /** Marks name positions and no groups, so they hold after a move. But rows that move may be counted twice, or never. */
+  #measured({ moves }: ShardMap, groups: readonly GroupConfig[], isFresh: boolean): Promise<Sizes> {
+    const beganMs = performance.now()
+    const isDue = Number.isFinite(this.#untilMs) && (isFresh || (beganMs > this.#untilMs && !moves))
+    if (this.#sizes !== undefined && !isDue) return this.#sizes
+    this.#untilMs = Number.POSITIVE_INFINITY
+    const sizes = sizesIn(this.#node, groups)
+    this.#sizes = sizes
+    sizes.then(
+      () => {
+        const nowMs = performance.now()
+        this.#untilMs = moves ? 0 : nowMs + Math.max(lasts.leastMs, lasts.times * (nowMs - beganMs))
+      },
+      // The caller gets the error.
+      () => {
+        this.#sizes = undefined
+      },
+    )
+    return sizes
+  }
+}
+
+/** Looks at each value, one group after the other. */
+export async function sizesIn(node: Asking, groups: readonly GroupConfig[]): Promise<Sizes> {
+  const [marks, tooLarge]: [Mark[], Mark[]] = [[], []]
+  for (const group of groups) {
+    let after: string | null = null
+    do {
+      const found: Measured = await ask<Measured>(node, group, { type: 'measure', after })
+      marks.push(...found.marks)
+      tooLarge.push(...found.tooLarge)
+      after = found.last
+    } while (after !== null)
+  }
+  return { bytes: new Amounts(marks), tooLarge: new Amounts(tooLarge) }
+}
+
+async function ask<Answer extends Heated | Measured>(
+  node: Asking,
+  group: GroupConfig,
+  message: AskHeat | MeasureValues,
+): Promise<Answer> {
+  const answer = await askLeader<Answer>(node, group, message)
+  if (answer === undefined) throw new BadInput(`${group.group} has no leader now`, 503, 'unavailable')
+  return answer
+}

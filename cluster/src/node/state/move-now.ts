@@ -1,0 +1,21 @@
+/** How far the shards are that move, as the map shows it. */
+import { type Move, partsOf, type ShardMap } from '@synod/actors'
+
+export interface MoveNow extends Move {
+  /** The share of its range that has arrived, from 0 to 1. */
+  readonly done: number
+  /** How many moves follow. */
+  readonly more: number
+  /** Its group has yet to begin. */
+  readonly waits?: true
+}
+
+/** Undefined if no shard moves. */
+export function moveNow(map: ShardMap): MoveNow | undefined {
+  const [move, ...others] = map.moves ?? []
+  if (move === undefined) return undefined
+  const parts = partsOf(map, move.shard)
+  const width = (some: typeof parts) => some.reduce((sum, { from, to }) => sum + to - from, 0)
+  const done = width(parts.filter(({ group, source }) => group === move.group && !source)) / width(parts)
+  return { ...move, done, more: others.length, ...(map.phases?.[move.group] === 'begins' && { waits: true }) }
+}

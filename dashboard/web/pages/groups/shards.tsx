@@ -1,0 +1,105 @@
+/** All keys, a band for each keyspace, in the colours of their groups. A move is a wave from one colour to another. */
+import type { Overview } from '@synod/cluster/overview'
+import type { CSSProperties, ReactNode } from 'react'
+import type { ShardsView } from '../../../server/groups/shards.view.ts'
+import { useView } from '../../feed/index.ts'
+import { coloursOf } from '../../parts/groups.tsx'
+import { hoversGroup } from '../../parts/hovered-group.ts'
+import { bytes, digits } from '../../parts/numbers.ts'
+
+type Part = ShardsView['shards'][number]
+
+interface Props {
+  readonly groups: Overview['groups']
+  /** The shards of other groups are paler. */
+  readonly chosen: string
+}
+
+export function Shards({ groups, chosen }: Props): ReactNode {
+  const { value, problem } = useView('shards', {})
+  const keyspaces = Map.groupBy(value?.shards ?? [], ({ keyspace }) => keyspace)
+  const colourOf = coloursOf(groups)
+  return (
+    <section aria-label="All keys" className="mt-6">
+      <h3 className="font-semibold">
+        All keys{' '}
+        <span className="ml-4 font-normal text-ink2">
+          shards by group, with their size and changes a second
+        </span>
+      </h3>
+      {value === undefined ? (
+        <p className="mt-2 text-ink3">{problem ?? 'Measuring the shards…'}</p>
+      ) : (
+        <>
+          {[...keyspaces].map(([keyspace, parts]) => (
+            <div key={keyspace} className="mt-2 flex">
+              <span className="w-16 shrink-0 truncate font-semibold">{keyspace}</span>
+              <ul aria-label={keyspace} className="flex min-w-0 flex-1 gap-x-0.5">
+                {[...Map.groupBy(parts, ({ shard }) => shard)].map(([name, own]) => (
+                  <Shard key={name} name={name} parts={own} chosen={chosen} colourOf={colourOf} />
+                ))}
+              </ul>
+            </div>
+          ))}
+          <p className="mt-2 pl-16 text-ink2">{sentences(value)}</p>
+        </>
+      )}
+    </section>
+  )
+}
+
+function sentences({ says, hot, next, mode }: ShardsView): string {
+  const plan =
+    mode === 'off'
+      ? 'The balancer is off.'
+      : next && `${mode === 'on' ? 'After ten minutes of this' : 'Next'}, ${next}.`
+  return [says, ...hot, plan ?? ''].join(' ')
+}
+
+const sum = (parts: readonly Part[], of: (part: Part) => number) =>
+  parts.reduce((all, part) => all + of(part), 0)
+const width = ({ from, to }: Part) => to - from
+
+interface ShardProps {
+  readonly name: string
+  readonly parts: readonly Part[]
+  readonly chosen: string
+  readonly colourOf: (group: string) => string
+}
+
+function Shard({ name, parts, chosen, colourOf }: ShardProps): ReactNode {
+  const [first] = parts
+  const last = parts.at(-1)
+  if (first === undefined || last === undefined) return null
+  const [to, from] = [first.group, last.source?.group ?? last.group]
+  const share = (isIn: (part: Part) => boolean) =>
+    `${(100 * sum(parts.filter(isIn), width)) / sum(parts, width)}%`
+  const { value, unit } = bytes(sum(parts, part => part.bytes))
+  const figures = `${value} ${unit}, ${digits(sum(parts, part => part.work))}/s`
+  const where = to === from ? to : `${from} → ${to}`
+  const fill = (group: string, style: CSSProperties) => (
+    <div
+      className="absolute inset-y-0 left-0 duration-1000 ease-linear motion-safe:transition-[width]"
+      style={{ background: colourOf(group), ...style }}
+    />
+  )
+  return (
+    // A narrow range may have most of the keys, if they choose their places.
+    <li
+      className="min-w-0 basis-0"
+      style={{ flexGrow: Math.max(sum(parts, width), 2 ** 29) }}
+      title={`${name} in ${where}: ${figures}`}
+      {...hoversGroup(to)}
+    >
+      <div className="relative h-3" style={{ opacity: [to, from].includes(chosen) ? 1 : 0.4 }}>
+        {fill(from, { width: '100%' })}
+        {fill(to, { width: to === from ? 0 : share(part => part.group === to), opacity: 0.5 })}
+        {fill(to, { width: to === from ? 0 : share(part => part.group === to && !part.source) })}
+      </div>
+      <p className="truncate pr-2 text-ink2 text-label">
+        <span className="font-code text-ink">{name}</span> in {where}
+      </p>
+      <p className="truncate pr-2 text-ink2 text-label">{figures}</p>
+    </li>
+  )
+}
