@@ -12,6 +12,7 @@ import { benchDashboard } from './dashboard.ts'
 import { benchFailover } from './failover.ts'
 import { type BenchReport, misses, printReport } from './figures/figure.ts'
 import { thisMachine } from './figures/machine.ts'
+import { benchGrow } from './grow.ts'
 import type { BenchOptions } from './options.ts'
 import { benchPut } from './put.ts'
 import { benchReady } from './ready.ts'
@@ -40,6 +41,7 @@ const benches: Readonly<Record<string, Bench>> = {
   failover: { run: benchFailover },
   change: { run: benchChange },
   scaling: { run: benchScaling, seconds: scalingSeconds },
+  grow: { run: benchGrow },
   size: { run: benchSize },
   ready: { run: benchReady },
   simulation: { run: benchSimulation },

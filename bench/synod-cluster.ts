@@ -32,7 +32,7 @@ export interface SynodOptions {
 }
 
 /** For the nodes and the launcher. */
-const mostPorts = 6
+const mostPorts = 8
 
 export async function startSynod(options: SynodOptions = {}): Promise<SynodCluster> {
   const { config, faults, data: given, program = clusterProgram } = options

@@ -6,7 +6,7 @@ import { readArguments } from '../arguments.ts'
 import type { Stage } from './stage.ts'
 import { stages } from './stages.ts'
 
-const usage = `pnpm test:chaos [stage …] [--seconds N] [--cycles N] [--trials N]
+const usage = `pnpm test:chaos [stage …] [--seconds N] [--cycles N] [--trials N] [--megabytes N]
 
 ${stages.map(({ name, summary, long, unit }) => `  ${name.padEnd(14)} ${summary} (${long} ${unit})`).join('\n')}`
 
@@ -23,7 +23,7 @@ async function passes(stage: Stage, size: number): Promise<boolean> {
   }
 }
 
-const { numbers, names } = readArguments(['seconds', 'cycles', 'trials'], {
+const { numbers, names } = readArguments(['seconds', 'cycles', 'trials', 'megabytes'], {
   usage,
   names: stages.map(({ name }) => name),
 })

@@ -10,7 +10,7 @@ import { localMembers, Nodes, type NodesOptions } from '../processes/nodes.fixtu
 export interface Stage {
   readonly name: string
   readonly summary: string
-  readonly unit: 'seconds' | 'cycles' | 'trials'
+  readonly unit: 'seconds' | 'cycles' | 'trials' | 'megabytes'
   /** The size in `pnpm test:chaos`, unless an option sets it. */
   readonly long: number
   /** The size in `pnpm test all`. */

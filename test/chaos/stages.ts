@@ -4,6 +4,7 @@ import { fullDisk, slowDisk } from './disks.ts'
 import { killingStages } from './killing.ts'
 import { leaderStopped, partitions } from './leaders.ts'
 import { members } from './members.ts'
+import { moves } from './moves.ts'
 import { replacedStages } from './replaced.ts'
 import type { Stage } from './stage.ts'
 
@@ -15,5 +16,6 @@ export const stages: readonly Stage[] = [
   fullDisk,
   ...replacedStages,
   members,
+  moves,
   damage,
 ]

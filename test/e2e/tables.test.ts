@@ -32,6 +32,19 @@ test('the newest slots of a log are applied everywhere; one of them names its re
   await expect(page).not.toHaveURL(before)
 })
 
+test('all keys are shown with their groups and sizes, also after a shard has moved', async ({
+  page,
+  cluster,
+}) => {
+  await cluster.run('kv', 'put', 'ffffffff~large', JSON.stringify('x'.repeat(50_000)))
+  await page.goto('/groups/kv.0')
+  const shard = page.getByRole('list', { name: 'kv' }).getByRole('listitem').last()
+  await expect(shard).toContainText(/^kv\.2 in kv\.050(\.\d)? kB/)
+  await cluster.run('move', 'kv.2', 'stock.0')
+  await expect(shard).toContainText(/^kv\.2 in stock\.050(\.\d)? kB/)
+  await cluster.run('move', 'kv.2', 'kv.0')
+})
+
 test('actors are found by their names, and inspected with the keyboard', async ({ page }) => {
   await page.goto('/actors')
   await page.getByRole('searchbox', { name: 'Find actors' }).fill('acceptor orders n2')

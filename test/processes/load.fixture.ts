@@ -147,6 +147,27 @@ export async function put(url: string, key: string, value: unknown): Promise<voi
   assert.equal(response.status, 200, `PUT ${key}: ${await response.text()}`)
 }
 
+/** Puts so many rows into kv, each with this value. */
+export async function fill(
+  url: string,
+  rows: number,
+  keyOf: (row: number) => string,
+  value: string,
+): Promise<void> {
+  const headers = { 'Content-Type': 'application/json' }
+  const atOnce = Math.min(1_000, Math.floor(500_000 / value.length))
+  for (let from = 0; from < rows; from += atOnce) {
+    const keys = Array.from({ length: Math.min(atOnce, rows - from) }, (_, at) => keyOf(from + at))
+    const body = JSON.stringify({ operations: keys.map(key => ({ op: 'put', keyspace: 'kv', key, value })) })
+    // A busy machine may keep a group without a leader for a while.
+    await until(`rows from ${from} are put`, async () => {
+      const response = await fetch(`${url}/tx`, { method: 'POST', headers, body })
+      assert.equal(response.status, 200, await response.text())
+      return true
+    })
+  }
+}
+
 /** Starts a load. Resolves when its users have completed some steps; rejects if it ended before that. */
 export async function startLoad(workload: WorkloadName, url: string, options: LoadOptions): Promise<Load> {
   const load = new Load(workload, url, options)

@@ -1,10 +1,12 @@
-/** A shard goes to another group and back while clients buy, write and read, and the leaders of both groups die. */
+/** Data moves by itself while clients buy, write and read, and by the commands of docs/scaling.md. */
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ShardMap } from '@synod/actors'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { Balance } from '../../cluster/src/node/shards/balance.ts'
 import { asOwner } from '../as-owner.fixture.ts'
-import { RealCluster, until } from './cluster.fixture.ts'
-import { historyFolder, startLoad } from './load.fixture.ts'
+import { cli, RealCluster, root, until } from './cluster.fixture.ts'
+import { fill, historyFolder, startLoad } from './load.fixture.ts'
 
 let cluster: RealCluster
 beforeAll(async () => {
@@ -12,42 +14,91 @@ beforeAll(async () => {
 })
 afterAll(() => cluster?.destroy())
 
-async function fill(keys: number): Promise<void> {
-  const headers = { 'Content-Type': 'application/json' }
-  for (let from = 0; from < keys; from += 1_000) {
-    const operations = Array.from({ length: 1_000 }, (_, at) => {
-      return { op: 'put', keyspace: 'kv', key: `row${from + at}`, value: at }
-    })
-    const body = JSON.stringify({ operations })
-    const response = await fetch(`${cluster.url(0)}/tx`, { method: 'POST', headers, body })
-    expect({ status: response.status, text: await response.text() }).toMatchObject({ status: 200 })
+/** While a group elects a leader, orders are refused. */
+async function run(verb: string, ...args: readonly string[]): Promise<string> {
+  let said = ''
+  await until([verb, ...args].join(' '), async () => {
+    const { code, stdout, stderr } = await cluster.cli(verb, ...args)
+    said = stdout
+    if (code !== 0) throw new Error(stderr)
+    return true
+  })
+  return said
+}
+
+const mapNow = async () => (await (await asOwner(`${cluster.url(0)}/admin/map`)).json()) as ShardMap
+const firstGroups = ['orders.0', 'stock.0', 'kv.0', 'directory']
+
+/** The same request each time: a cluster that has its answer appends nothing. */
+async function appendOnce(url: string): Promise<unknown> {
+  const operations = [{ op: 'append', keyspace: 'kv', key: 'once', value: 1 }]
+  const headers = { 'Content-Type': 'application/json', 'Idempotency-Key': 'once' }
+  await until(
+    'it is answered',
+    async () =>
+      (await fetch(`${url}/tx`, { method: 'POST', headers, body: JSON.stringify({ operations }) })).ok,
+  )
+  return ((await (await fetch(`${url}/kv/kv/once`)).json()) as { value: unknown }).value
+}
+
+test('[MV1, MV3] the commands of the page do what it says, and leave the first groups', async () => {
+  const page = readFileSync(join(root, 'docs', 'scaling.md'), 'utf8')
+  const lines = [...page.matchAll(/^npx -y pnpm cluster (.*?)(?: +# (.*))?$/gm)].slice(1)
+  expect(lines.length).toBeGreaterThan(8)
+  for (const [, line = '', says = ''] of lines) {
+    const [verb = '', ...args] = line.split(' ')
+    expect(await run(verb, ...args)).toContain(says.startsWith('→ ') ? says.slice(2) : '')
   }
-}
+  await until(
+    'the empty groups have ended',
+    async () => Object.keys((await mapNow()).groups).join() === firstGroups.join(),
+  )
+})
 
-async function groupOf(name: string): Promise<string | undefined> {
-  const map = (await (await asOwner(`${cluster.url(0)}/admin/map`)).json()) as ShardMap
-  return map.keyspaces.kv?.shards.find(({ shard }) => shard === name)?.group
-}
-
-test('[SH11] a shard moves there and back, while the leader of its old and of its new group dies', async () => {
-  await fill(30_000)
-  const history = join(historyFolder(), 'registers.jsonl')
+test('[BL2, BL3, BU5] two more nodes take their share under load, a backup has all of it, and they give it back', async () => {
+  await fill(cluster.url(0), 6_000, row => `row${row}`, 'v'.repeat(1_000))
+  expect(await appendOnce(cluster.url(0))).toEqual([1])
+  const folder = historyFolder()
   const loads = [
-    await startLoad('shop', cluster.url(0), { create: true, users: 4 }),
-    await startLoad('register', cluster.url(0), { history, users: 4 }),
+    await startLoad('shop', cluster.url(0), { create: true, users: 2 }),
+    await startLoad('append', cluster.url(0), { history: join(folder, 'lists.jsonl'), users: 2 }),
   ]
-  for (const to of ['stock.0', 'kv.0']) {
-    const moving = cluster.cli('move', 'kv.0', to)
-    await until(`kv.0 is on its way to ${to}`, async () => (await groupOf('kv.0')) === to)
-    await cluster.signal(await cluster.leaderOf('kv.0'), 'SIGKILL')
-    const { code, stdout, stderr } = await moving
-    expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
-    expect(stdout).toContain(`kv.0 is in ${to} now`)
-    await cluster.allReady()
-  }
+  for (const _ of ['n4', 'n5']) await run('join')
+  // Money comes in through a group that ends.
+  await run('move', 'payment.0', 'new')
+  const paysIn = `${cluster.url(0)}/payment/batch_init/1/100/00000001~ann`
+  await until('a user has money', async () => (await fetch(paysIn, { method: 'POST' })).ok)
+  const balancing = run('balance', '--now')
+  await until('the balancer has begun', async () => (await mapNow()).balance === 'now')
   for (const load of loads) await load.end()
+  await cluster.signal(await cluster.leaderOf('directory'), 'SIGKILL')
+  await balancing
+  await cluster.allReady()
+  // Without load, only bytes count.
+  const { nodes } = JSON.parse(await run('balance', '--now', '--json')) as Balance
+  const bytes = nodes.map(node => node.bytes)
+  expect(Math.min(...bytes)).toBeGreaterThan(2e6)
+  expect(Math.max(...bytes)).toBeLessThan(5.5e6)
+  const file = join(folder, 'five.synod')
+  await run('backup', file)
+  for (const node of ['n4', 'n5']) await run('drain', node)
+  await run('balance', '--now')
+  await until(
+    'the later groups have ended',
+    async () => Object.keys((await mapNow()).groups).join() === firstGroups.join(),
+  )
+  expect((await mapNow()).ended?.tallies).toHaveProperty('payment/money')
+  expect(await appendOnce(cluster.url(0))).toEqual([1])
   await cluster.verified()
-}, 400_000)
+  expect(await cli('verify', file)).toMatchObject({ code: 0 })
+  const restored = await RealCluster.start('--restore', file, '--nodes', '1')
+  try {
+    expect(await appendOnce(restored.url(0))).toEqual([1])
+    await restored.verified()
+  } finally {
+    await restored.destroy()
+  }
+}, 600_000)
 
 test.each([
   ['kv.99', 'kv.0', 'there is no shard kv.99; there are '],

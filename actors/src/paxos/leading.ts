@@ -61,7 +61,7 @@ export function beginLeading(
 
 /** For readers of the note: `why`, and the facts that belong to it. */
 function whyLeading({ reason, leader, heardAt, lostLink, place }: ProposerState, chosen: number, now: Now) {
-  if (leader === undefined && place.after?.slot === chosen) return { why: 'other members' }
+  if (leader === undefined && chosen > 0 && place.after?.slot === chosen) return { why: 'other members' }
   if (place.others.length === 0) return { why: 'only member' }
   if (leader === undefined) return { why: chosen === 0 ? 'first leader' : 'no leader' }
   if (reason === 'transfer') return { why: 'handed over', from: leader }

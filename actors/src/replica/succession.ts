@@ -178,6 +178,7 @@ export function askWhetherEnded({ place }: ReplicaState, out: Outbox): void {
 export function onEnds(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   const { group, protocol, preferred, since } = state.place.config
   if (since === undefined) return
+  if (state.lead !== undefined) out.note('lost the lead', { group, why: 'the group has ended' })
   const nobody = { group, protocol, preferred, members: [], succession: Number.MAX_SAFE_INTEGER }
   goOn(state, machine, nobody, { slot: 0, term: '0', heir: undefined }, out)
   end(state, machine, out)

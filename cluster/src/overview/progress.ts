@@ -27,7 +27,7 @@ export function progressOf(overview: Judged, plan?: PlanNow, move?: MoveNow): st
 
 export function moveText({ shard, group, done, more, waits }: MoveNow): string {
   const state = waits ? ', which begins' : done > 0 ? `: ${Math.round(100 * done)} % are there` : ''
-  return `The keys of ${shard} go to ${group}${state}${more > 0 ? `; ${counted(more, 'more shard')} to follow` : ''}`
+  return `The shard ${shard} goes to the group ${group}${state}${more > 0 ? `; ${counted(more, 'more shard')} to follow` : ''}`
 }
 
 function moves(overview: Judged, { next, left, problem }: PlanNow = { left: 0 }): string[] {

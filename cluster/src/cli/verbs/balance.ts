@@ -65,7 +65,7 @@ async function follow(found: FoundCluster, say: (line: string) => void): Promise
     const map = await presentMap(found)
     if (map.balance !== 'now' && !map.moves && !map.phases) return
     for (const { shard, group } of map.moves ?? []) {
-      const line = `${shard} goes to ${group}, on ${listed(map.groups[group]?.members.toSorted() ?? [])}`
+      const line = `the shard ${shard} goes to the group ${group}, on ${listed(map.groups[group]?.members.toSorted() ?? [])}`
       if (!said.has(line)) say(line)
       said.add(line)
     }

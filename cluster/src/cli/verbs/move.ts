@@ -14,5 +14,5 @@ export const move = look({
   see: (found, _, [shard = '', group = '']) =>
     moveShard(found, { shard, group }, progress).finally(endProgress),
   show: ({ shard, group, members, bytes }) =>
-    `${shard} is in ${group} now, on ${listed(members)}: ${size(bytes)} moved`,
+    `the shard ${shard} is in the group ${group} now, on ${listed(members)}: ${size(bytes)} moved`,
 })

@@ -100,7 +100,7 @@ export function judge(survey: Survey, ports: ShardsPorts): Judgement {
 
 function verdictOn({ burdens, unequal, shift }: Judgement, map: ShardMap): string {
   const [move] = map.moves ?? []
-  if (move !== undefined) return `The keys of ${move.shard} go to ${move.group}.`
+  if (move !== undefined) return `The shard ${move.shard} goes to the group ${move.group}.`
   if (unequal.length === 0)
     return shift ? 'There are more groups than the nodes need.' : 'No node has much more than another.'
   const differ = `The nodes differ in ${listed(unequal)}`
@@ -115,7 +115,7 @@ function hotKeys({ map, heat }: Survey): string[] {
     const all = heat.sum(...shards.filter(({ group }) => group === shard.group))
     const share = heat.peak(shard) / all
     if (all < least.now.work || share < hotShare) return []
-    return `One key or prefix of ${shard.shard} gets ${Math.round(100 * share)} % of the changes of ${shard.group}: no move can divide that.`
+    return `One key or prefix in the shard ${shard.shard} gets ${Math.round(100 * share)} % of its group's changes: no move can divide that.`
   })
 }
 

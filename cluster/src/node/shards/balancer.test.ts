@@ -92,7 +92,9 @@ test('[BL2] another leader comes before a move, and one hot key is named instead
   const { says, hot } = await balanced(cluster)
   expect(shifts(cluster)).toEqual(['balances n2 leads a.0'])
   expect(says).toBe('The nodes differ in work, and no move helps: each of them has every group.')
-  expect(hot).toEqual(['One key or prefix of b.0 gets 95 % of the changes of b.0: no move can divide that.'])
+  expect(hot).toEqual([
+    "One key or prefix in the shard b.0 gets 95 % of its group's changes: no move can divide that.",
+  ])
 })
 
 test('[BL3] when the nodes are three again, the later groups give their shards back, and end', async () => {

@@ -35,9 +35,12 @@ const known: Readonly<Record<string, (about: Attributes, who: string) => Words>>
     text: `${group} goes on under ${String(members).split(' ').sort().join(', ')}`,
   }),
   balances: ({ step }) => ({ text: String(step), why: 'to make the nodes more equal' }),
-  'shard moves': ({ shard, group }) => ({ text: `${shard} begins to move to ${group}` }),
-  'shard stays': ({ shard, group, why }) => ({ text: `${shard} does not move to ${group}`, ...because(why) }),
-  'group ends': ({ group }) => ({ text: `${group} ends`, why: 'it has no shards any more' }),
+  'shard moves': ({ shard, group }) => ({ text: `The shard ${shard} begins to move to the group ${group}` }),
+  'shard stays': ({ shard, group, why }) => ({
+    text: `The shard ${shard} does not move to the group ${group}`,
+    ...because(why),
+  }),
+  'group ends': ({ group }) => ({ text: `The group ${group} ends`, why: 'it has no shards any more' }),
   'needs a snapshot': ({ group, from }, who) => ({
     text: `${who} fetches a snapshot of ${group} from ${from}`,
   }),

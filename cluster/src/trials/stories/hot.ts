@@ -34,7 +34,7 @@ export const hot: Story = {
       run: scene =>
         rush(scene, async () => {
           const { shard, home } = saleOf(scene)
-          return `${shard} is in ${await scene.move(shard, 'new')}, and ${home} keeps the other items`
+          return `The new group is ${await scene.move(shard, 'new')}; the other shards stay in the group ${home}`
         }),
     },
     { expected: 'The heat has gone with it', run: scene => rush(scene, () => heat(scene)) },
@@ -91,7 +91,8 @@ function heat(scene: Scene): Promise<string> {
     const work = shards.find(one => one.shard === shard)?.work ?? 0
     const sentence = named.find(one => one.includes(` ${shard} `))
     return (
-      sentence ?? (tookMs > mostRushMs && work > 0 ? `${shard} gets ${work} changes a second` : undefined)
+      sentence ??
+      (tookMs > mostRushMs && work > 0 ? `The shard ${shard} gets ${work} changes a second` : undefined)
     )
   })
 }

@@ -60,11 +60,10 @@ export function LogGrid({ group, members, place, log, slot }: Props): ReactNode 
           title={log.slots[number]?.type}
           onClick={() => open(number)}
           // Down to the last of its cells, which are drawn over it.
-          className={`flex justify-center self-stretch overflow-hidden text-center text-[0.65625rem] leading-3.5 ${number === slot ? 'font-semibold text-ink' : 'text-ink2 hover:bg-wash hover:text-ink'}`}
+          className={`flex flex-col items-center self-stretch overflow-hidden text-center text-[0.65625rem] leading-3.5 ${number === slot ? 'font-semibold text-ink' : 'text-ink2 hover:bg-wash hover:text-ink'}`}
           style={{ gridRow: `2 / span ${nodes.length + 1}`, gridColumn: index + 2, fontStretch: '85%' }}
         >
           <span className="@max-[560px]:hidden">{number % 10_000}</span>
-          <br />
           {/* In a narrow window they would be cut. */}
           <span className="@max-[920px]:hidden">{log.slots[number]?.type ?? ' '}</span>
         </button>

@@ -3,7 +3,7 @@ import type { Overview } from '@synod/cluster/overview'
 import type { CSSProperties, ReactNode } from 'react'
 import type { ShardsView } from '../../../server/groups/shards.view.ts'
 import { useView } from '../../feed/index.ts'
-import { coloursOf } from '../../parts/groups.tsx'
+import { lookOf } from '../../parts/groups.tsx'
 import { hoversGroup } from '../../parts/hovered-group.ts'
 import { bytes, digits } from '../../parts/numbers.ts'
 
@@ -18,7 +18,6 @@ interface Props {
 export function Shards({ groups, chosen }: Props): ReactNode {
   const { value, problem } = useView('shards', {})
   const keyspaces = Map.groupBy(value?.shards ?? [], ({ keyspace }) => keyspace)
-  const colourOf = coloursOf(groups)
   return (
     <section aria-label="All keys" className="mt-6">
       <h3 className="font-semibold">
@@ -36,7 +35,7 @@ export function Shards({ groups, chosen }: Props): ReactNode {
               <span className="w-16 shrink-0 truncate font-semibold">{keyspace}</span>
               <ul aria-label={keyspace} className="flex min-w-0 flex-1 gap-x-0.5">
                 {[...Map.groupBy(parts, ({ shard }) => shard)].map(([name, own]) => (
-                  <Shard key={name} name={name} parts={own} chosen={chosen} colourOf={colourOf} />
+                  <Shard key={name} name={name} parts={own} chosen={chosen} groups={groups} />
                 ))}
               </ul>
             </div>
@@ -64,10 +63,15 @@ interface ShardProps {
   readonly name: string
   readonly parts: readonly Part[]
   readonly chosen: string
-  readonly colourOf: (group: string) => string
+  readonly groups: Props['groups']
 }
 
-function Shard({ name, parts, chosen, colourOf }: ShardProps): ReactNode {
+function paintOf(place = Number.POSITIVE_INFINITY): string {
+  const { colour, isStriped } = lookOf(place)
+  return isStriped ? `linear-gradient(${colour} 42%, var(--paper) 42% 58%, ${colour} 58%)` : colour
+}
+
+function Shard({ name, parts, chosen, groups }: ShardProps): ReactNode {
   const [first] = parts
   const last = parts.at(-1)
   if (first === undefined || last === undefined) return null
@@ -80,7 +84,7 @@ function Shard({ name, parts, chosen, colourOf }: ShardProps): ReactNode {
   const fill = (group: string, style: CSSProperties) => (
     <div
       className="absolute inset-y-0 left-0 duration-1000 ease-linear motion-safe:transition-[width]"
-      style={{ background: colourOf(group), ...style }}
+      style={{ background: paintOf(groups[group]?.place), ...style }}
     />
   )
   return (
