@@ -5,9 +5,9 @@ import type { GroupConfig } from '../replicated/group.ts'
 import { allShards } from './moves.ts'
 import type { ShardMap, Tallies } from './shard-map.ts'
 
-/** The keyspace after which a group is named: `kv` of `kv.3`. */
+/** The keyspace after which a group is named: `kv` of `kv.3`. Empty for the directory. */
 export function familyOf(group: string): string {
-  return group.slice(0, group.lastIndexOf('.'))
+  return group.slice(0, Math.max(0, group.lastIndexOf('.')))
 }
 
 const numberOf = (group: string) => Number(group.slice(group.lastIndexOf('.') + 1))

@@ -6,6 +6,7 @@ import { listed } from '../../recording/words.ts'
 import { jsonBody } from '../edge/body.ts'
 import { parse } from '../edge/parse.ts'
 import { changeMap, currentMap } from '../members/directory.ts'
+import { refuseEarlier } from '../members/place.ts'
 import { type Burden, burdenOf } from './burden.ts'
 import { type Judgement, nextShift } from './next-shift.ts'
 import { refuseFixed, type ShardsPorts, stayingNodes } from './ports.ts'
@@ -44,8 +45,10 @@ const hotShare = 0.5
 
 /** `?fresh=true`: measures all sizes again. */
 export async function tellBalance(c: Context, ports: ShardsPorts): Promise<Response> {
+  // Leaders of the first level cannot be asked.
+  refuseEarlier(ports.level)
   const { map } = await currentMap(ports.node, ports.map())
-  const survey = await ports.surveyor.survey(map, c.req.query('fresh') === 'true')
+  const survey = await ports.surveyor.survey(map, c.req.query('fresh') === 'true' ? 'fresh' : 'known')
   const judgement = judge(survey, ports)
   const groups = dataGroups(map)
   const nodes = Array.from(judgement.burdens, ([node, burden]): NodeBalance => {
@@ -98,6 +101,11 @@ export function judge(survey: Survey, ports: ShardsPorts): Judgement {
   return isFixed ? { ...judgement, shift: undefined } : judgement
 }
 
+/** Then all nodes have the same bytes. */
+export function allHaveAll(map: ShardMap, nodes: number): boolean {
+  return dataGroups(map).every(({ members }) => members.length >= nodes)
+}
+
 function verdictOn({ burdens, unequal, shift }: Judgement, map: ShardMap): string {
   const [move] = map.moves ?? []
   if (move !== undefined) return `The shard ${move.shard} goes to the group ${move.group}.`
@@ -105,8 +113,7 @@ function verdictOn({ burdens, unequal, shift }: Judgement, map: ShardMap): strin
     return shift ? 'There are more groups than the nodes need.' : 'No node has much more than another.'
   const differ = `The nodes differ in ${listed(unequal)}`
   if (shift !== undefined) return `${differ}.`
-  const isEverywhere = dataGroups(map).every(({ members }) => members.length >= burdens.size)
-  return `${differ}, and no move helps${isEverywhere ? ': each of them has every group' : ''}.`
+  return `${differ}, and no move helps${allHaveAll(map, burdens.size) ? ': each of them has every group' : ''}.`
 }
 
 function hotKeys({ map, heat }: Survey): string[] {

@@ -2,7 +2,7 @@
 import type { GroupConfig, ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { changeMap } from '../members/directory.ts'
-import { judge, setMode } from './balance.ts'
+import { allHaveAll, judge, setMode } from './balance.ts'
 import type { Shift } from './next-shift.ts'
 import { newGroup, type ShardsPorts, stayingNodes } from './ports.ts'
 import { movesOf, shiftText } from './shift.ts'
@@ -47,10 +47,13 @@ export class Balancer {
     if (map.balance === 'off') this.forget()
     if (map.balance === 'off' || nowMs < this.#lookAtMs || !this.#isCalm(map)) return
     this.#lookAtMs = nowMs + (isAsked ? balancing.settleMs : balancing.lookEveryMs)
-    const { shift } = judge(
-      await this.#ports.surveyor.survey(map, isAsked && this.#shifts === 0),
-      this.#ports,
-    )
+    const isFirst = isAsked && this.#shifts === 0
+    const sizes = allHaveAll(map, stayingNodes(map, this.#ports).length)
+      ? 'none'
+      : isFirst
+        ? 'fresh'
+        : 'known'
+    const { shift } = judge(await this.#ports.surveyor.survey(map, sizes), this.#ports)
     if (shift === undefined || this.#shifts >= balancing.mostShifts) {
       this.forget()
       if (isAsked) await setMode('on', this.#ports, 'now')

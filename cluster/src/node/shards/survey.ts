@@ -41,10 +41,12 @@ export class Surveyor {
     this.#node = node
   }
 
-  /** `isFresh`: sizes that are known do not count. */
-  async survey(map: ShardMap, isFresh = false): Promise<Survey> {
+  /** `wanted`: the sizes. With `none`, all are 0. */
+  async survey(map: ShardMap, wanted: 'fresh' | 'known' | 'none'): Promise<Survey> {
     const groups = dataGroups(map).filter(({ group }) => map.phases?.[group] === undefined)
-    const sizes = await this.#measured(map, groups, isFresh)
+    const sizes = await (wanted === 'none'
+      ? sizesIn(this.#node, [])
+      : this.#measured(map, groups, wanted === 'fresh'))
     const told = await Promise.all(groups.map(group => ask<Heated>(this.#node, group, { type: 'heat' })))
     const leaders = new Map(told.map(({ group, leader }) => [group, leader]))
     return { map, ...sizes, heat: new Amounts(told.flatMap(({ marks }) => marks)), leaders }
