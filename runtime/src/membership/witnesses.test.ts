@@ -24,7 +24,7 @@ describe('the answers that count', () => {
     expect(witnesses.counted()).toEqual([n2])
     witnesses.heard(n2, life('b'), testimony(false), 9)
     expect(witnesses.counted()).toEqual([n2])
-    expect(witnesses.confirmed(n2, 'c', 9)).toBe(true)
+    expect(witnesses.confirmed(n2, life('c'), 9)).toBe(true)
   })
 
   test('[AM13] an answer of an unsettled node counts once the node was seen to be there after it', () => {
@@ -32,34 +32,34 @@ describe('the answers that count', () => {
     witnesses.heard(n2, life('a'), testimony(false), 5)
     expect(witnesses.counted()).toEqual([])
     // This ping was sent before the first answer arrived.
-    expect(witnesses.confirmed(n2, 'a', 4.5)).toBe(true)
+    expect(witnesses.confirmed(n2, life('a'), 4.5)).toBe(true)
     expect(witnesses.counted()).toEqual([])
-    expect(witnesses.confirmed(n2, 'a', 7)).toBe(true)
+    expect(witnesses.confirmed(n2, life('a'), 7)).toBe(true)
     expect(witnesses.counted()).toEqual([n2])
   })
 
   test('[AM13] two such answers count together only if both nodes were there at one moment', () => {
     const witnesses = new Witnesses(n1)
     witnesses.heard(n2, life('a'), testimony(false), 5)
-    witnesses.confirmed(n2, 'a', 6)
+    witnesses.confirmed(n2, life('a'), 6)
     // n2 may have settled, recovered, and lost nothing since; n3 may have lost its memory after that.
     witnesses.heard(n3, life('a'), testimony(false), 20)
-    witnesses.confirmed(n3, 'a', 21)
+    witnesses.confirmed(n3, life('a'), 21)
     expect(witnesses.counted()).toHaveLength(1)
     witnesses.heard(n4, life('a'), testimony(true), 22)
     expect(witnesses.counted()).toHaveLength(2)
-    witnesses.confirmed(n2, 'a', 22)
+    witnesses.confirmed(n2, life('a'), 22)
     expect(witnesses.counted().sort()).toEqual([n2, n3, n4])
   })
 
   test('[AM13] a new life must be asked again, and starts from the beginning', () => {
     const witnesses = new Witnesses(n1)
     witnesses.heard(n2, life('a'), testimony(false), 5)
-    expect(witnesses.confirmed(n2, 'b', 6)).toBe(false)
+    expect(witnesses.confirmed(n2, life('b'), 6)).toBe(false)
     expect(witnesses.counted()).toEqual([])
     witnesses.heard(n2, life('b'), testimony(false), 8)
     expect(witnesses.counted()).toEqual([])
-    expect(witnesses.confirmed(n2, 'b', 9)).toBe(true)
+    expect(witnesses.confirmed(n2, life('b'), 9)).toBe(true)
     expect(witnesses.counted()).toEqual([n2])
   })
 
@@ -79,11 +79,11 @@ describe('the witnesses that have their memory', () => {
     const witnesses = new Witnesses(n1)
     witnesses.heard(n2, second, testimony(false), 5)
     witnesses.heard(n3, third, testimony(false, ...seen), 5)
-    for (const [peer, { id }] of [
+    for (const [peer, own] of [
       [n2, second],
       [n3, third],
     ] as const) {
-      witnesses.confirmed(peer, id, 6)
+      witnesses.confirmed(peer, own, 6)
     }
     return witnesses
   }
@@ -106,6 +106,20 @@ describe('the witnesses that have their memory', () => {
     expect(witnesses.remembering()).toEqual([])
     expect(witnesses.counted()).toEqual([n2])
   })
+
+  test.each([false, true])(
+    '[AM21] one that has settled since its answer has it (it took part before: %s)',
+    tookPart => {
+      const witnesses = new Witnesses(n1)
+      if (tookPart) witnesses.heard(n2, life('before'), testimony(true), 1)
+      witnesses.heard(n2, life('a'), testimony(false), 5)
+      witnesses.confirmed(n2, life('a'), 6)
+      witnesses.heard(n3, life('a'), testimony(true, [n2, saw('1-a', 1_007)]), 7)
+      expect(witnesses.remembering()).toEqual([n3])
+      witnesses.confirmed(n2, { id: 'a', disk: saw('1-a', 1_007) }, 8)
+      expect(witnesses.remembering().sort()).toEqual([n2, n3])
+    },
+  )
 })
 
 describe('sightings of others', () => {

@@ -86,13 +86,13 @@ export class Witnesses {
 
   /**
    * Records a sign of life that was asked for at `askedMs`. Returns false if the peer is in a new life, and must be
-   * asked for its sightings again.
+   * asked for its sightings again. The peer may have settled since, and written turns that others have seen (AM21).
    */
-  confirmed(peer: NodeId, lifeId: string, askedMs: number): boolean {
+  confirmed(peer: NodeId, life: Life, askedMs: number): boolean {
     const answer = this.#answers.get(peer)
-    if (answer === undefined || answer.settled) return true
-    if (answer.life.id !== lifeId) return false
-    this.#answers.set(peer, { ...answer, until: Math.max(answer.until, askedMs) })
+    if (answer === undefined) return true
+    if (!answer.settled && answer.life.id !== life.id) return false
+    this.#answers.set(peer, { ...answer, life, until: Math.max(answer.until, askedMs) })
     return true
   }
 

@@ -86,7 +86,7 @@ export class MemoryCheck {
    * must be asked for its sightings again (AM13).
    */
   confirmed(peer: NodeId, claim: Claim, askedMs: number): boolean {
-    return this.#settled || this.#witnesses.confirmed(peer, this.#life(peer, claim).id, askedMs)
+    return this.#settled || this.#witnesses.confirmed(peer, this.#life(peer, claim), askedMs)
   }
 
   /** Tries to settle. If it succeeds, the identity is durable. */

@@ -95,7 +95,7 @@ export class SimMembership {
     const wasRunning = this.#node.status === 'running'
     if (boot !== this.#node.boot || (wasRunning && witnesses.has(from))) return
     // As with the pings of a production node, a peer that has answered is only asked whether it is still there.
-    const isNew = !witnesses.has(from) || !witnesses.confirmed(from, life.id, askedMs)
+    const isNew = !witnesses.has(from) || !witnesses.confirmed(from, life, askedMs)
     if (isNew) witnesses.heard(from, life, testimony, this.#world.scheduler.now)
     if (!wasRunning || this.#forgot(testimony.sightings.get(this.#node.id))) this.#settle()
     if (this.#node.status === 'running') this.#node.linked(from)

@@ -92,7 +92,9 @@ function hasVote(sim: Simulation, node: NodeId): boolean {
 function becomeEqual(sim: Simulation, replicas: readonly Address[]): void {
   const pictures = () =>
     replicas.map(replica => {
-      const { leaves, deleted } = sim.state(replica) as ReplicaState
+      const state = sim.state(replica) as ReplicaState | undefined
+      if (state === undefined) return 'it does not run'
+      const { leaves, deleted } = state
       const entries = leaves.flatMap(leaf => [...(leaf ?? [])])
       return `${deleted.size} deleted, ${JSON.stringify(entries.sort())}`
     })
