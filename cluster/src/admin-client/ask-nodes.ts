@@ -78,21 +78,27 @@ export async function askAny<Answer>(found: FoundCluster, path: string): Promise
   throw last
 }
 
+/** For orders that first look at every value: a million of them take some seconds, and much longer on a busy machine. */
+export const measuredWithinMs = 240_000
+
 /** Gives an order that any node can carry out to the first one that answers. Throws `Failure` if that one refuses. */
 export async function orderAny<Answer>(
   found: FoundCluster,
   path: string,
   body?: unknown,
   method = 'POST',
+  timeoutMs = 15_000,
 ): Promise<Answer> {
   let last = new Failure('no node runs')
   const stopped = await stoppedNodes(found)
   for (const node of found.nodes.filter(({ id }) => !stopped.has(id))) {
     const url = `${node.url}/admin${path}`
-    const response = await request(url, { method, body, token: found.token }).catch((error: unknown) => {
-      if (!(error instanceof Failure)) throw error
-      last = error
-    })
+    const response = await request(url, { method, body, token: found.token, timeoutMs }).catch(
+      (error: unknown) => {
+        if (!(error instanceof Failure)) throw error
+        last = error
+      },
+    )
     if (response !== undefined) return (await answerOf(response, url)) as Answer
   }
   throw last

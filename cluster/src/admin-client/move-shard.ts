@@ -7,7 +7,7 @@ import { moveNow } from '../node/state/move-now.ts'
 import { moveText } from '../overview/progress.ts'
 import { Failure } from '../process/failure.ts'
 import { listed } from '../recording/words.ts'
-import { askAny, orderAny } from './ask-nodes.ts'
+import { askAny, measuredWithinMs, orderAny } from './ask-nodes.ts'
 import type { FoundCluster } from './find-cluster.ts'
 
 export interface Moved extends MoveBegun {
@@ -23,7 +23,7 @@ export async function moveShard(
   order: MoveOrder,
   say: (line: string) => void,
 ): Promise<Moved> {
-  const begun = await orderAny<MoveBegun>(found, '/move', order)
+  const begun = await orderAny<MoveBegun>(found, '/move', order, 'POST', measuredWithinMs)
   const { shard, group } = begun
   for (let last = ''; ; await pause(lookMs)) {
     const map = await presentMap(found)

@@ -1,7 +1,7 @@
 /** `cluster balance`: the work and the bytes of each node, and what moves next. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { Option } from 'commander'
-import { orderAny } from '../../admin-client/ask-nodes.ts'
+import { measuredWithinMs, orderAny } from '../../admin-client/ask-nodes.ts'
 import type { FoundCluster } from '../../admin-client/find-cluster.ts'
 import { presentMap } from '../../admin-client/move-shard.ts'
 import { overviewOf } from '../../admin-client/observer.ts'
@@ -35,7 +35,7 @@ export const balance = look<Options, Balance>({
     const mode = (['now', 'off', 'on'] as const).find(one => options[one])
     if (mode !== undefined) await orderAny(found, '/balance', { mode } satisfies BalanceOrder)
     if (mode === 'now') await follow(found, options.json === true ? () => undefined : print)
-    return orderAny(found, '/balance?fresh=true', undefined, 'GET')
+    return orderAny(found, '/balance?fresh=true', undefined, 'GET', measuredWithinMs)
   },
   show({ mode, nodes, next, says, hot }) {
     const rows = table(nodes, [

@@ -1,5 +1,5 @@
 /** `cluster split` and `cluster merge`: shards get other bounds. No row moves. */
-import { orderAny } from '../../admin-client/ask-nodes.ts'
+import { measuredWithinMs, orderAny } from '../../admin-client/ask-nodes.ts'
 import type { MergeOrder, NewBounds, SplitOrder } from '../../node/shards/bounds.ts'
 import { position } from '../../recording/words.ts'
 import { type LookOptions, look } from '../look.ts'
@@ -15,7 +15,13 @@ export const split = look<LookOptions & { readonly at?: string }, NewBounds>({
       )
   },
   see: (found, { at }, [shard = '']) =>
-    orderAny(found, '/split', { shard, ...(at !== undefined && { at }) } satisfies SplitOrder),
+    orderAny(
+      found,
+      '/split',
+      { shard, ...(at !== undefined && { at }) } satisfies SplitOrder,
+      'POST',
+      measuredWithinMs,
+    ),
   show,
 })
 

@@ -77,7 +77,10 @@ export class Surveyor {
 /** Looks at each value, one group after the other. */
 export async function sizesIn(node: Asking, groups: readonly GroupConfig[]): Promise<Sizes> {
   const [marks, tooLarge]: [Mark[], Mark[]] = [[], []]
-  for (const group of groups) {
+  for (const config of groups) {
+    // The first member is asked first.
+    const { leader } = await ask<Heated>(node, config, { type: 'heat' })
+    const group = { ...config, members: [leader, ...config.members.filter(member => member !== leader)] }
     let after: string | null = null
     do {
       const found: Measured = await ask<Measured>(node, group, { type: 'measure', after })
