@@ -139,7 +139,16 @@ export const houses: Readonly<Record<string, House>> = {
       },
       'node/members': {
         holds: 'which nodes belong to the cluster, and which of them have each group',
-        imports: ['config', 'recording', 'node/log', 'node/level', 'node/edge', 'node/http', 'node/state'],
+        imports: [
+          'config',
+          'recording',
+          'node/log',
+          'node/level',
+          'node/fullness',
+          'node/edge',
+          'node/http',
+          'node/state',
+        ],
       },
       'node/shards': {
         holds: 'shards that move, split and merge, and the balancer',

@@ -50,7 +50,8 @@ export async function startHost(
   const ended = new AbortController()
   const joins = config.later?.find(({ id }) => id === config.node)
   // Also one that they know: they may have forgotten it while it was away, or look for it at an earlier address.
-  if (joins !== undefined) void announce(config, joins, log, ended.signal, parts.hopeless)
+  if (joins !== undefined)
+    void announce(config, { ...joins, clusterId: actors.level.named() }, log, ended.signal, parts.hopeless)
   const { calls, backups, part, hasHeardLeader, stop } = serve(config, actors, door, logs)
   const { running, fullness } = actors
   const map = () => actors.present.now

@@ -11,19 +11,19 @@ const answerWithinMs = 15_000
 const patienceMs = { refused: 5_000, unanswered: 30_000 }
 
 export async function announce(
-  { members, later = [], secret }: NodeConfig,
-  joins: Member,
+  { cluster, members, later = [], secret }: NodeConfig,
+  { id: node, clusterId, ...at }: Member & { readonly clusterId: string | undefined },
   log: Log,
   ended: AbortSignal,
   hopeless: (why: string) => void = () => undefined,
 ): Promise<void> {
-  const { id: node, ...at } = joins
   // All first members may have been replaced since.
   const others = [...members, ...later].filter(({ id }) => id !== node)
   const headers = { Authorization: `Bearer ${adminToken(secret)}`, 'Content-Type': 'application/json' }
-  const body = JSON.stringify({ node, at })
+  const body = JSON.stringify({ node, at, of: { cluster, id: clusterId } })
   const beganMs = performance.now()
-  let last = ''
+  /** Member → its last refusal. */
+  const last = new Map<string, string>()
   let isTold = false
   for (let turn = 0; !ended.aborted; turn++) {
     const member = others[turn % others.length] as Member
@@ -42,8 +42,8 @@ export async function announce(
       })
     if (refusal === undefined) return
     const { why, isRefused = false } = refusal
-    if (why !== last) log('info', 'waits to be taken in', { why })
-    last = why
+    if (why !== last.get(member.id)) log(isRefused ? 'warn' : 'info', 'waits to be taken in', { why })
+    last.set(member.id, why)
     const waitsMs = performance.now() - beganMs
     if (!isTold && waitsMs > (isRefused ? patienceMs.refused : patienceMs.unanswered)) {
       hopeless(`waits to be taken in: ${why}`)

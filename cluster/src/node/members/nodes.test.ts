@@ -1,7 +1,9 @@
 import { type DirectoryMessage, initialMap, type ShardMap } from '@synod/actors'
 import { type NodeId, nodeId } from '@synod/runtime/protocol'
+import { Hono } from 'hono'
 import { expect, test } from 'vitest'
-import { type NodeOrder, type NodesPorts, orderNode } from './nodes.ts'
+import { question } from '../fullness/teller.ts'
+import { changeNode, type NodeOrder, type NodesPorts, orderNode } from './nodes.ts'
 import { PresentMap } from './present-map.ts'
 
 const member = (id: string) => ({ id, host: '10.0.0.1', port: 8_000 + Number(id.slice(1)) })
@@ -12,28 +14,42 @@ const first = members.map(({ id }) => nodeId(id))
 class Cluster {
   map: ShardMap = initialMap({ nodes: first, keyspaces: { kv: { shards: 1, replicas: 3 } } })
 
+  /** Node → the megabytes in use of a heap of 1,000. Others do not answer. */
+  heaps: Readonly<Record<string, number>> = {}
+
   order(order: NodeOrder) {
+    return orderNode(order, this.ports())
+  }
+
+  ports(): NodesPorts {
     const present = new PresentMap(
       { node: 'n1', members },
       this.map,
       () => undefined,
       () => undefined,
     )
-    const ports: NodesPorts = {
+    return {
       node: {
-        ask: async (_to, message) => ({ outcome: 'answered', result: this.#answer(message as never) }),
+        ask: async (to, message) => {
+          if (message !== question) return { outcome: 'answered', result: this.#answer(message as never) }
+          const used = this.heaps[to.slice(0, to.indexOf('/'))]
+          if (used === undefined) return { outcome: 'refused', reason: 'unreachable' }
+          return {
+            outcome: 'answered',
+            result: { heap: { usedBytes: used * 2 ** 20, limitBytes: 1_000 * 2 ** 20 } },
+          }
+        },
       },
       map: () => this.map,
       ids: () => present.ids(),
       first,
       isEverywhere: false,
       level: {
-        told: () => ({ written: 2 }) as never,
+        told: () => ({ written: 2, identity: { id: 'ours', isNamed: true } }) as never,
         incarnations: () => new Map(),
         mapsKept: () => new Map(),
       },
     }
-    return orderNode(order, ports)
   }
 
   joins(id: string) {
@@ -84,4 +100,44 @@ test('an order for a node that nobody knows names those that take part', async (
     'there is no node n9; there are n1, n2, n3',
   )
   await expect(cluster.joins('n2')).rejects.toThrow('the cluster began with a node n2: choose another name')
+})
+
+test('[ME4] a drain that would leave two nodes names the command that replaces one', async () => {
+  await expect(new Cluster().order({ node: 'n2', leaves: true })).rejects.toThrow(
+    /^2 nodes would be left, .*, or do both with: cluster replace n2$/,
+  )
+})
+
+test('[ME9] a node of another cluster is not taken in, although it has the secret', async () => {
+  const cluster = new Cluster()
+  const app = new Hono()
+    .post('/', c => changeNode(c, { ...cluster.ports(), cluster: 'shop' }))
+    .onError((error, c) => c.text(error.message))
+  const { id: node, ...at } = member('n4')
+  const answer = async (of: NodeOrder['of']) =>
+    (await app.request('/', { method: 'POST', body: JSON.stringify({ node, at, of }) })).text()
+  expect(await answer({ cluster: 'shpo' })).toMatch(/^n4 is set up for the cluster shpo, and this is shop/)
+  expect(await answer({ cluster: 'shop', id: 'theirs' })).toMatch(/^n4 has the data of another cluster/)
+  expect(cluster.map.nodes).toBeUndefined()
+  for (const id of [{}, { id: 'ours' }]) await answer({ cluster: 'shop', ...id })
+  expect(cluster.map.nodes).toEqual({ n4: { at } })
+})
+
+test.each([
+  ['a living', { n2: 500 }],
+  ['a dead', {}],
+])('[ME10] %s node stays if the others lack the memory for its groups', async (_, own) => {
+  const cluster = new Cluster()
+  await cluster.joins('n4')
+  cluster.heaps = { n1: 500, n3: 500, n4: 150, ...own }
+  await expect(cluster.order({ node: 'n2', leaves: true })).rejects.toMatchObject({
+    status: 507,
+    message: expect.stringMatching(
+      /^the groups of n2 need about 500 MB, and n4 lacks 50 MB of heap for them: /,
+    ),
+  })
+  expect(cluster.map.nodes).not.toHaveProperty('n2')
+  await cluster.joins('n5')
+  cluster.heaps = { ...cluster.heaps, n5: 150 }
+  expect(await cluster.order({ node: 'n2', leaves: true })).toEqual({ leaves: true })
 })

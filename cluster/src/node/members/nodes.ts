@@ -10,6 +10,7 @@ import { BadInput } from '../edge/problem.ts'
 import { changeMap } from './directory.ts'
 import { whyNotLeave } from './next-step.ts'
 import { type MembersPorts, refuseEarlier } from './place.ts'
+import { whyNoRoom } from './room.ts'
 
 const at = z.strictObject({
   host: z.string(),
@@ -22,6 +23,8 @@ const schema = z.strictObject({
   /** Where the others reach it. */
   at: at.exactOptional(),
   leaves: z.boolean().exactOptional(),
+  /** The cluster in the configuration of a node that joins, and the id that its data has (LV8). */
+  of: z.strictObject({ cluster: z.string(), id: z.string().exactOptional() }).exactOptional(),
 })
 export type NodeOrder = z.output<typeof schema>
 
@@ -35,14 +38,28 @@ export interface NodesPorts extends MembersPorts {
   readonly ids: () => readonly NodeId[]
 }
 
-export async function changeNode(c: Context, options: NodesPorts): Promise<Response> {
+type Receiver = NodesPorts & { readonly cluster: string }
+
+export async function changeNode(c: Context, options: Receiver): Promise<Response> {
   const order = parse(schema, await jsonBody(c))
+  const refusal = whyStranger(order, options)
+  if (refusal !== undefined) throw new BadInput(refusal, 409, 'refused')
   return c.json({ node: order.node, ...(await orderNode(order, options)) })
+}
+
+/** [ME9] */
+function whyStranger({ node, of }: NodeOrder, { cluster, level }: Receiver): string | undefined {
+  if (of === undefined) return undefined
+  if (of.cluster !== cluster)
+    return `${node} is set up for the cluster ${of.cluster}, and this is ${cluster}: correct the name, or the addresses`
+  const { identity } = level.told()
+  if (of.id === undefined || identity?.isNamed !== true || of.id === identity.id) return undefined
+  return `${node} has the data of another cluster with this name and secret: correct the addresses, or start it with an empty folder`
 }
 
 /** Throws `BadInput` if it is refused, or has to wait. */
 export async function orderNode(
-  { node: id, ...order }: NodeOrder,
+  { node: id, of, ...order }: NodeOrder,
   { node, map: known, ids: takingPart, first, level, isEverywhere }: NodesPorts,
 ): Promise<MapNode | undefined> {
   refuseEarlier(level)
@@ -50,6 +67,8 @@ export async function orderNode(
   if (order.at === undefined && !ids.includes(id as NodeId) && !Object.hasOwn(known().nodes ?? {}, id)) {
     throw new BadInput(`there is no node ${id}; there are ${ids.toSorted().join(', ')}`, 404, 'not-found')
   }
+  const lack = order.leaves === true ? await whyNoRoom(id as NodeId, { node, map: known(), ids }) : undefined
+  if (lack !== undefined) throw new BadInput(lack, 507, 'insufficient-storage')
   const { nodes } = await changeMap(node, known(), map => {
     const present = map.nodes?.[id as NodeId]
     const refusal = order.at && whyNotIn(id, order.at, present, first, level)
@@ -58,7 +77,8 @@ export async function orderNode(
     if (isDeepStrictEqual({ ...present }, next)) return undefined
     const stays = { groups: map.groups, nodes: { ...map.nodes, [id]: next } }
     const problem = order.leaves === true ? whyNotLeave(ids, stays, isEverywhere) : whyNoMore(id, next, ids)
-    if (problem !== undefined) throw new BadInput(problem, 409, 'refused')
+    const both = order.leaves === true && !isEverywhere ? `, or do both with: cluster replace ${id}` : ''
+    if (problem !== undefined) throw new BadInput(`${problem}${both}`, 409, 'refused')
     return { nodes: { ...leftLongAgo(map), [id]: next } }
   })
   return nodes?.[id as NodeId]
