@@ -1,4 +1,5 @@
 /** A cluster grows from one node to five and shrinks again, while clients buy, write and read. */
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
@@ -39,6 +40,7 @@ test('[ME1, ME2] nodes join and leave, one of them dies in between, and no clien
     await startLoad('shop', cluster.url(0), { create: true, users: 2 }),
     await startLoad('register', cluster.url(0), { history, users: 2 }),
   ]
+  expect((await cluster.cli('replace', 'n1')).stderr).toContain('n1 has the only copy of ')
   expect(await run('join')).toMatch(/^n2 has joined: .*\nevery group is in its place\n$/)
   expect(await run('join')).toMatch(/^n3 has joined: /)
   await allOn('n1', 'n2', 'n3')
@@ -55,7 +57,7 @@ test('[ME1, ME2] nodes join and leave, one of them dies in between, and no clien
   expect(await run('drain', 'n3')).toMatch(/\nn3 has no group any more\n$|^n3 has no group any more\n$/)
   await allOn('n1', 'n4', 'n5')
   const refused = await cluster.cli('drain', 'n4')
-  expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('let another node join first') })
+  expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('cluster replace n4') })
   for (const load of loads) await load.end()
   await cluster.verified()
 }, 400_000)
@@ -63,7 +65,7 @@ test('[ME1, ME2] nodes join and leave, one of them dies in between, and no clien
 test('[ME8] after a stop of all nodes, the cluster is as it was, and one that had left can join again', async () => {
   const before = await places()
   await cluster.stop()
-  await cluster.start()
+  await cluster.start('--faults')
   expect(cluster.urls).toHaveLength(5)
   await until('the directory answers', async () => Object.keys(await places()).length > 0)
   expect(await places()).toEqual(before)
@@ -75,4 +77,19 @@ test('[ME8] after a stop of all nodes, the cluster is as it was, and one that ha
       .includes('n2'),
   )
   expect(await cluster.nodes()).toHaveLength(5)
+})
+
+test('a dead node is replaced with one command, and its disk is not needed again', async () => {
+  await cluster.fault({ kind: 'kill', node: 'n1' })
+  const folder = join(cluster.data, 'n1')
+  const said = (await run('replace', 'n1')).trim().split('\n')
+  expect(said[0]).toBe('n3 has joined')
+  expect(said.at(-1)).toBe(
+    `n3 has replaced n1, which has no group any more. Destroy its disk: after the next stop, remove ${folder}`,
+  )
+  expect((await cluster.cli('replace', 'n1')).stderr).toContain('n1 has been told to leave already')
+  await cluster.stop()
+  rmSync(folder, { recursive: true })
+  await cluster.start()
+  await cluster.verified()
 })

@@ -128,7 +128,7 @@ export class Nodes {
   }
 
   async stopAll(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
-    await Promise.all(this.ids.map(id => this.stop(id, signal)))
+    await Promise.all([...this.#running.keys()].map(id => this.stop(id, signal)))
   }
 
   async ready(id: string): Promise<void> {

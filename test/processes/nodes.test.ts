@@ -19,6 +19,12 @@ afterEach(() => nodes.destroy())
 
 const url = (id: string) => nodes.url(id)
 
+/** The environment of a node whose wall clock is wrong. */
+function hoursAhead(hours: number): Readonly<Record<string, string>> {
+  const code = `const { now } = Date; Date.now = () => now() + ${hours * 3_600_000}`
+  return { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(code)}` }
+}
+
 describe('nodes without a launcher', () => {
   test('find each other, serve, can be inspected by URL, and end with 0 on SIGTERM', async () => {
     const started = nodes.ids.map(id => nodes.start(id))
@@ -132,7 +138,7 @@ describe('nodes without a launcher', () => {
     await until('all agree', async () => (await seen()).disagreements.length === 0)
   })
 
-  test('[ME1, ME8] one on the folder of another is not taken in, and one that had left says why it does nothing', async () => {
+  test('[ME1, ME8] one on the folder of another is not taken in; one with a wrong clock replaces a dead one, which returns and says why it does nothing', async () => {
     await nodes.startAll()
     const later = { n4: `127.0.0.1:${base + 4}` }
     nodes.configure('n4', { later, data: nodes.data('n2') })
@@ -143,12 +149,23 @@ describe('nodes without a launcher', () => {
     expect((await drain('n4')).stderr).toContain('there is no node n4; there are n1, n2, n3')
     expect((await drain('n3')).stderr).toContain('2 nodes would be left, but groups have 3 members')
 
+    await nodes.stop('n3', 'SIGKILL')
+    const status = async () => (await cli('status', '--url', url('n1'))).stdout
+    await until('n3 is missed', async () => (await status()).includes('gone for good: cluster replace n3.'))
+    const replace = (...args: readonly string[]) => cli('replace', 'n3', ...args, '--url', url('n1'))
+    expect((await replace()).stderr).toContain('replace n3 NAME --url')
+    expect((await replace('n2')).stderr).toContain('n2 is no new node')
+    expect(await replace('n4', '--wait', '0')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/later: \{ n4: HOST:PORT \}.*n4 has not joined within 0 s, so n3 keeps/s),
+    })
     nodes.configure('n4', { later })
-    nodes.start('n4')
-    const joined = `http://${later.n4}`
-    await nodes.reaches('n4', 'n4 is ready', async () => (await fetch(`${joined}/readyz`)).status === 200)
-    expect(await drain('n3')).toMatchObject({ code: 0, stderr: '' })
-    await nodes.stop('n3')
+    nodes.start('n4', hoursAhead(5))
+    expect(await replace('n4')).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/^n4 has joined\n.*n4 has replaced n3, .* destroy its disk\n$/s),
+    })
+    await until('its clock is named', async () => (await status()).includes('n4 is 5.0 h ahead'))
     const returned = nodes.start('n3')
     await nodes.ready('n3')
     expect(returned.said()).toMatch(

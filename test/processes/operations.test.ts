@@ -70,6 +70,7 @@ test('the commands of the page do what it says', async () => {
     'join',
     'drain n2',
     'place orders.0 n1,n3,n4',
+    'replace n4',
     'stop',
     'backup --from .synod/n3 last.synod',
     'verify last.synod',

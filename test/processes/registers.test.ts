@@ -106,3 +106,12 @@ test('a dead node makes no request fail or wait for an election, and gets everyt
     return first !== '[]' && rest.every(one => one === first)
   })
 })
+
+test('a node that votes is not replaced: the answer names the keyspace, and the way out', async () => {
+  const { code, stderr } = await cluster.cli('replace', 'n2')
+  expect(code).toBe(1)
+  expect(stderr).toContain(
+    `n2 votes for ${keyspace}, and such votes cannot move: start the new machine as n2`,
+  )
+  expect(await cluster.nodes()).toHaveLength(3)
+})

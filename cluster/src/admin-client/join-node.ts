@@ -1,8 +1,13 @@
-/** One more node for a cluster on this machine, which joins it while the others serve. */
+/** One more node, which joins a cluster while the others serve: the launcher starts it, or somebody on another machine. */
+import { setTimeout as pause } from 'node:timers/promises'
+import type { ShardMap } from '@synod/actors'
+import { clusterLine } from '../config/command.ts'
 import type { NodeStatus } from '../launcher/node-process.ts'
 import type { NodeOrder } from '../node/members/nodes.ts'
+import { hasMajority, takesPart } from '../overview/majority.ts'
+import type { Overview } from '../overview/overview.ts'
 import { Failure } from '../process/failure.ts'
-import { orderAny } from './ask-nodes.ts'
+import { askAny, orderAny } from './ask-nodes.ts'
 import { answerOf, type FoundCluster, type NodeAt, request } from './find-cluster.ts'
 import { overviewOf } from './observer.ts'
 
@@ -10,6 +15,7 @@ import { overviewOf } from './observer.ts'
 const readyWithinMs = 150_000
 /** The directory takes in a node. Electing its leader takes seconds on a busy machine. */
 const electionMs = 10_000
+const lookMs = 250
 
 /**
  * Resolves when the node is ready. One that has left and still runs takes part again, unless it is among `guests`. So the
@@ -19,10 +25,7 @@ export async function joinNode(
   found: FoundCluster & { readonly launcher: string },
   guests: ReadonlySet<string> = new Set(),
 ): Promise<NodeAt> {
-  const { nodes, groups, verdict, atMs } = await overviewOf(found)
-  if (atMs - (groups.directory?.leaderlessSinceMs ?? atMs) > electionMs) {
-    throw new Failure(`no node can join now. ${verdict.headline} ${verdict.reason}`)
-  }
+  const { nodes } = await whenOpen(found)
   const back = Object.entries(nodes).find(
     ([id, { change, state }]) => change === 'left' && state === 'ready' && !guests.has(id),
   )
@@ -34,4 +37,42 @@ export async function joinNode(
   const url = `${found.launcher}/api/nodes`
   const answer = await request(url, { method: 'POST', token: found.token, timeoutMs: readyWithinMs })
   return (await answerOf(answer, url)) as NodeStatus
+}
+
+/** Resolves when the directory can take a node in. Throws `Failure` with the verdict if it gets no leader. */
+export async function whenOpen(found: FoundCluster): Promise<Overview> {
+  const beganMs = performance.now()
+  for (;;) {
+    const overview = await overviewOf(found)
+    const { groups, verdict, atMs } = overview
+    const { directory } = groups
+    if (directory?.leader !== undefined && hasMajority(overview, directory)) return overview
+    if (Math.max(performance.now() - beganMs, atMs - (directory?.leaderlessSinceMs ?? atMs)) > electionMs)
+      throw new Failure(`no node can join now. ${verdict.headline} ${verdict.reason}`)
+    await pause(lookMs)
+  }
+}
+
+/** Whether a node that somebody starts on another machine takes part within the time. */
+export async function joinsWithin(found: FoundCluster, id: string, withinMs: number): Promise<boolean> {
+  const deadline = performance.now() + withinMs
+  // Configurations may name it, and it may run, before it is taken in.
+  const isIn = async () => Object.hasOwn((await askAny<ShardMap>(found, '/map')).nodes ?? {}, id)
+  while (!((await isIn()) && takesPart(await overviewOf(found), id))) {
+    if (performance.now() >= deadline) return false
+    await pause(lookMs)
+  }
+  return true
+}
+
+/** What to do on the other machine. The paths of an application's nodes begin with that of its own server. */
+export function howToStart({ nodes }: FoundCluster, id: string): string {
+  if (nodes.some(({ url }) => new URL(url).pathname !== '/'))
+    return `Start one more process with an empty folder, and the options of the others, but: name: '${id}', address: 'HOST:PORT'`
+  return [
+    'On the new machine, take the secret and the configuration of another node, and an empty data folder. Set',
+    `  node: ${id}`,
+    `  later: { ${id}: HOST:PORT }   # where the others reach it`,
+    `and run: ${clusterLine('node', '--config', 'node.yaml')}`,
+  ].join('\n')
 }

@@ -1,21 +1,14 @@
-/** `cluster drain`: a node gives its groups away, and may then be stopped for good. A dead one is replaced. */
+/** `cluster drain`: a node gives its groups away, and may then be stopped for good. It may be dead. */
 import { type ShardMap, votesFor } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import { askAny, orderAny } from '../../admin-client/ask-nodes.ts'
-import {
-  type FoundCluster,
-  findCluster,
-  type WhereOptions,
-  whereOptions,
-} from '../../admin-client/find-cluster.ts'
-import { followPlan } from '../../admin-client/follow-plan.ts'
+import { orderAny } from '../../admin-client/ask-nodes.ts'
+import { drainNode } from '../../admin-client/drain-node.ts'
+import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
+import { followPlan, tellingSteps } from '../../admin-client/follow-plan.ts'
 import type { NodeOrder } from '../../node/members/nodes.ts'
-import { Failure } from '../../process/failure.ts'
 import { listed } from '../../recording/words.ts'
 import { print, printJson } from '../output.ts'
 import type { Verb } from '../verb.ts'
-
-const takersWithinMs = 20_000
 
 interface Options extends WhereOptions {
   readonly back?: true
@@ -36,30 +29,13 @@ export const drain: Verb = {
 async function act(node: string, options: Options): Promise<void> {
   const found = await findCluster(options)
   const order: NodeOrder = { node, leaves: options.back !== true }
-  await orderAny(found, '/nodes', order)
   const say = options.json === true ? () => undefined : print
-  const follow = () => followPlan(found, ({ group, members }) => say(`${group} goes to ${listed(members)}`))
-  await follow()
-  const map = order.leaves === true ? await emptied(found, node as NodeId, follow) : undefined
+  if (options.back === true) {
+    await orderAny(found, '/nodes', order)
+    await followPlan(found, tellingSteps(say))
+    say(`${node} has its part again`)
+  } else say(goodbye(await drainNode(found, node, tellingSteps(say)), node as NodeId))
   if (options.json === true) printJson(order)
-  else print(map === undefined ? `${node} has its part again` : goodbye(map, node as NodeId))
-}
-
-/** Nodes that could take over may be busy, or start. Throws `Failure` if none does. */
-async function emptied(found: FoundCluster, node: NodeId, follow: () => Promise<void>): Promise<ShardMap> {
-  const deadline = performance.now() + takersWithinMs
-  for (;;) {
-    const map = await askAny<ShardMap>(found, '/map')
-    const kept = Object.values(map.groups).filter(({ members }) => members.includes(node))
-    if (kept.length === 0) return map
-    if (performance.now() > deadline) {
-      const groups = listed(kept.map(({ group }) => group))
-      throw new Failure(
-        `${node} keeps ${groups}, because no other node can take over: start or join one, and they move by themselves`,
-      )
-    }
-    await follow()
-  }
 }
 
 function goodbye(map: ShardMap, node: NodeId): string {

@@ -81,6 +81,12 @@ export const verbs: readonly ListedVerb[] = [
     load: async () => (await import('./drain.ts')).drain,
   },
   {
+    name: 'replace',
+    chapter: 'Running',
+    summary: 'let a new node take the place of another one, also of one that is dead',
+    load: async () => (await import('./replace.ts')).replace,
+  },
+  {
     name: 'place',
     chapter: 'Running',
     summary: 'move a group to other nodes, while it serves',

@@ -1,9 +1,8 @@
 /** `cluster join`: one more node, which takes its part of the groups while they serve. */
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
-import { followPlan } from '../../admin-client/follow-plan.ts'
-import { joinNode } from '../../admin-client/join-node.ts'
+import { followPlan, tellingSteps } from '../../admin-client/follow-plan.ts'
+import { howToStart, joinNode } from '../../admin-client/join-node.ts'
 import { Failure } from '../../process/failure.ts'
-import { listed } from '../../recording/words.ts'
 import { print, printJson } from '../output.ts'
 import type { Verb } from '../verb.ts'
 
@@ -21,13 +20,13 @@ async function act(options: WhereOptions & { readonly json?: true }): Promise<vo
   const { launcher } = found
   if (launcher === undefined) {
     throw new Failure(
-      'its nodes run on several machines: start another one there, with an address of its own',
+      `its nodes run on several machines, where starting is joining.\n${howToStart(found, 'NAME')}`,
     )
   }
   const { id, url } = await joinNode({ ...found, launcher })
   const say = options.json === true ? () => undefined : print
   say(`${id} has joined: ${url}`)
-  await followPlan(found, ({ group, members }) => say(`${group} goes to ${listed(members)}`))
+  await followPlan(found, tellingSteps(say))
   if (options.json === true) printJson({ id, url })
   else print('every group is in its place')
 }

@@ -1,0 +1,50 @@
+/** A node gives its groups to the others, while they serve. It may be dead. */
+import type { ShardMap } from '@synod/actors'
+import type { NodeId } from '@synod/runtime/protocol'
+import type { Step } from '../node/members/next-step.ts'
+import type { NodeOrder } from '../node/members/nodes.ts'
+import { Failure } from '../process/failure.ts'
+import { listed } from '../recording/words.ts'
+import { askAny, orderAny } from './ask-nodes.ts'
+import type { FoundCluster } from './find-cluster.ts'
+import { followPlan } from './follow-plan.ts'
+
+/** Nodes that could take over may be busy, or start. */
+const takersWithinMs = 20_000
+
+/** Resolves to the map in which the node has no group. Throws `Failure` if it may not leave, or nobody takes over. */
+export async function drainNode(
+  cluster: FoundCluster,
+  node: string,
+  tell: (step: Step) => void,
+): Promise<ShardMap> {
+  const found = askingLast(cluster, node)
+  await orderAny(found, '/nodes', { node, leaves: true } satisfies NodeOrder)
+  let deadline: number | undefined
+  for (;;) {
+    await followPlan(found, tell)
+    const map = await askAny<ShardMap>(found, '/map')
+    const kept = Object.values(map.groups).filter(({ members }) => members.includes(node as NodeId))
+    if (kept.length === 0) return map
+    deadline ??= performance.now() + takersWithinMs
+    if (performance.now() < deadline) continue
+    const groups = listed(kept.map(({ group }) => group))
+    throw new Failure(
+      whyOnlyCopy(map, node) ??
+        `${node} keeps ${groups}, because no other node can take over: start or join one, and they move by themselves`,
+    )
+  }
+}
+
+/** A machine that is dead lets each request wait for seconds. */
+export function askingLast(found: FoundCluster, node: string): FoundCluster {
+  return { ...found, nodes: found.nodes.toSorted((a, b) => Number(a.id === node) - Number(b.id === node)) }
+}
+
+/** A group of one member does not move, it only grows (ME3). */
+export function whyOnlyCopy({ groups }: ShardMap, node: string): string | undefined {
+  const alone = Object.values(groups).filter(({ members }) => members.length === 1 && members[0] === node)
+  if (alone.length === 0) return undefined
+  const names = listed(alone.map(({ group }) => group))
+  return `${node} has the only copy of ${names}: join nodes until there are three, or place each group on three. If its disk is lost, begin with a backup`
+}
