@@ -58,3 +58,13 @@ test('[OV26] what stands still has a reason', () => {
   const waits = node('n4', { state: 'starting', change: 'joins', detail: 'it waits for n1' })
   expect(progressOf(overviewWith(4, ...on('n1', 'n2', 'n3'), waits))).toBe('n4 joins: it waits for n1.')
 })
+
+test('[OV27] a node that may be dead, or has joined by a typing error, is told with the command that ends it', () => {
+  const told = (nodes: number, ...changes: readonly ReturnType<typeof down>[]) =>
+    verdictOf(overviewWith(nodes, ...on('n1', 'n2', 'n3'), ...changes)).requests
+  expect(told(3, down('n2', 'silent'))).toMatch(/ If n2 is gone for good: cluster replace n2\.$/)
+  expect(told(4, down('n4', 'silent'))).toMatch(/replace n4, or go on without it: cluster drain n4\.$/)
+  expect(told(4, down('n2', 'silent'), down('n4', 'stopped'))).not.toContain('drain')
+  expect(told(3, down('n2', 'killed'))).not.toContain('replace')
+  expect(told(4, down('n2', 'silent'), change('n2', 'leaves'))).not.toContain('replace')
+})

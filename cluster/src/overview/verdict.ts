@@ -239,7 +239,7 @@ const down: Judge = overview => {
     level: 'warn',
     headline: `${capitalized(inWords(nodes.length))} ${nodes.length === 1 ? 'node is' : 'nodes are'} down.`,
     reason: `${missing(overview)}. ${margin(overview)}`,
-    requests: `${whatNodesServe(overview)}.${byItself(nodes)}`,
+    requests: `${whatNodesServe(overview)}.${byItself(nodes)}${forGood(overview, nodes)}`,
     wayOut: waysOut(overview, after => downNodes(after).length === 0),
     ...since(nodes.map(([, { sinceMs }]) => sinceMs)),
   }
@@ -254,6 +254,20 @@ function byItself(nodes: readonly [string, NodeView][]): string {
     return state === 'starting' ? [`${id} serves again once it has what it missed.`] : [`Start ${id} again.`]
   })
   return told.map(sentence => ` ${sentence}`).join('')
+}
+
+/** [OV27] Only the operator knows whether a node comes back. */
+function forGood({ nodes, groups }: Judged, down: readonly [string, NodeView][]): string {
+  const staying = Object.keys(nodes).filter(id => nodes[id]?.change === undefined)
+  const others = staying.filter(id => !down.some(([one]) => one === id))
+  const mayShrink = Object.values(groups).every(({ members }) => members.length <= others.length)
+  return down
+    .filter(([id, { state }]) => staying.includes(id) && ['silent', 'stopped', 'refused'].includes(state))
+    .map(([id]) => {
+      const without = mayShrink ? `, or go on without it: cluster drain ${id}` : ''
+      return ` If ${id} is gone for good: cluster replace ${id}${without}.`
+    })
+    .join('')
 }
 
 const cutOff: Judge = overview => {
