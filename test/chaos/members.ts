@@ -1,6 +1,6 @@
 /**
- * A cluster grows from one node to seven, and shrinks to three, while clients buy and write. In each change from three
- * nodes on, a node is killed; from five on, another one loses its disk, too.
+ * A cluster grows from one node to seven, and shrinks to three, while clients buy, write, and append to lists. In each
+ * change from three nodes on, a node is killed; from five on, another one loses its disk, too.
  */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
@@ -20,11 +20,11 @@ export const members: Stage = {
     onCluster(
       say,
       async ({ cluster, folder }) => {
-        const history = join(folder, 'register.jsonl')
         const url = cluster.url(0)
         const loads = [
           await startLoad('shop', url, { create: true, keys: 50, users: 4 }),
-          await startLoad('register', url, { history, users: 4 }),
+          await startLoad('register', url, { history: join(folder, 'register.jsonl'), users: 4 }),
+          await startLoad('append', url, { history: join(folder, 'append.jsonl'), users: 4 }),
         ]
         const present = new Set(['n1'])
         for (let cycle = 1; cycle <= cycles; cycle++)
