@@ -89,7 +89,7 @@ const steps: Readonly<Record<string, () => Promise<void>>> = {
   },
   async 'nothing is lost'() {
     for (const load of loads) {
-      console.log(`    ${await load.end()} steps done; not done: ${load.reasons().join(', ') || 'none'}`)
+      console.log(`    ${await load.end()} steps done; answers: ${load.reasons().join(', ')}`)
       assert.deepEqual(
         load.reasons().filter(reason => /^5\d\d$/.test(reason) && reason !== '503'),
         [],
