@@ -94,7 +94,7 @@ export function serve(
     map: ports.map,
     nodes: ids,
     replicas: group => wantedReplicas(config, group),
-    isAble: id => level.incarnations().has(id),
+    isAble: id => level.incarnations().has(id) && (fullness.roomOn(id) ?? 1) > 0,
     isQuiet: () => isQuiet(ports),
     take: async step => void (await place(step, ports)),
     changeWitnesses: () => changeWitnesses(ports),
