@@ -9,19 +9,24 @@ import {
   type ShardMap,
   talliesIn,
 } from '@synod/actors'
+import { type Carried, carrying } from './carrying.ts'
 import type { Copies } from './copies.ts'
 
 /** The nodes on one machine share the copies. */
 const done = new WeakMap<Copies, readonly GroupCopy[]>()
 
 /** The groups of the map that have something. The copies serve no other map afterwards. */
-export function regrouped(copies: Copies, map: ShardMap): readonly GroupCopy[] {
-  const groups = done.get(copies) ?? regroupOnce(copies, map)
+export function regrouped(copies: Copies, map: ShardMap, carried?: Carried): readonly GroupCopy[] {
+  const groups = done.get(copies) ?? regroupOnce(copies, map, carried)
   done.set(copies, groups)
   return groups
 }
 
-function regroupOnce({ begin, groups, places }: Copies, map: ShardMap): readonly GroupCopy[] {
+function regroupOnce(
+  { begin, groups, places }: Copies,
+  map: ShardMap,
+  carried?: Carried,
+): readonly GroupCopy[] {
   // Timers are due by the clock of their group.
   const timeMs = Math.max(0, ...Array.from(groups.values(), ({ position }) => position.timeMs))
   const empty = { slot: 0, index: 0, timeMs, digest: 0 }
@@ -37,7 +42,8 @@ function regroupOnce({ begin, groups, places }: Copies, map: ShardMap): readonly
     begin.map.keyspaces[anchors]?.home === undefined
       ? []
       : places.map(place => ({ ...place, keyspace: anchors }))
-  regroup(all, [...places, ...answers], map)
+  const takers = carried && new Map(Array.from(all, ([group, copy]) => [group, carrying(copy, carried)]))
+  regroup(takers ?? all, [...places, ...answers], map)
   const taken = staying.filter(({ position }) => position.slot > 0)
   const [heir] = taken
   for (const copy of all.values())

@@ -9,6 +9,7 @@ import { keepMap, keyspacesOf, settingsOf } from '../config/kept-map.ts'
 import { type KeyspaceSettings, written } from '../config/keyspaces.ts'
 import { syncFolder } from '../process/durable-file.ts'
 import { exitCode, Failure } from '../process/failure.ts'
+import type { Carried } from './carrying.ts'
 import type { Copies } from './copies.ts'
 import type { Begin } from './format.ts'
 import { regrouped } from './regrouped.ts'
@@ -19,6 +20,8 @@ export interface Restore {
   readonly path: string
   /** In Unix milliseconds. Without it, the last moment counts. */
   readonly atMs?: number | undefined
+  /** For values that name a time by the clock of their group. */
+  readonly carried?: Carried | undefined
 }
 export interface RestoreTarget {
   readonly cluster: string
@@ -27,6 +30,7 @@ export interface RestoreTarget {
   readonly node: NodeId
   /** Of the new cluster. */
   readonly map: ShardMap
+  readonly carried?: Carried | undefined
 }
 
 const storeFile = 'node.db'
@@ -38,10 +42,10 @@ export function hasStore(data: string): boolean {
 }
 
 /** Throws `Failure` if the new cluster has other keyspaces. */
-export function restoreNode(copies: Copies, { cluster, data, node, map }: RestoreTarget): void {
+export function restoreNode(copies: Copies, { cluster, data, node, map, carried }: RestoreTarget): void {
   const { begin, keys } = copies
   refuseOther(begin, map)
-  const groups = regrouped(copies, map)
+  const groups = regrouped(copies, map, carried)
   const draft = join(data, 'restored')
   rmSync(draft, { recursive: true, force: true })
   mkdirSync(draft, { recursive: true })

@@ -26,7 +26,7 @@ export async function openData(
   if (restore !== undefined && !hasStore(data)) {
     const copies = await readBackup(restore.path, restore.atMs)
     log('info', 'begins with a backup', { of: momentText(copies.begin.madeMs) })
-    restoreNode(copies, { cluster, data, node: nodeId(node), map: mapOf(config) })
+    restoreNode(copies, { cluster, data, node: nodeId(node), map: mapOf(config), carried: restore.carried })
   }
   const isNew = !hasStore(data)
   return { folder: data, isNew, map: keepMap(data, mapOf(config)) }
