@@ -3,7 +3,7 @@ import { type Application as Outside, Simulation } from '@synod/runtime/simulati
 import type { Application } from './application.ts'
 import { type Actor, actor } from './definition.ts'
 import type { Saga } from './saga.ts'
-import { Process } from './simulation/process.ts'
+import { nodesFor, Process } from './simulation/process.ts'
 import type { Update } from './watch.ts'
 
 export interface Cluster {
@@ -34,6 +34,35 @@ export async function play<T>(
     })
     return program({ sim, outside, apps: apps as unknown as Cluster['apps'] })
   })
+}
+
+/** Five processes with `replicas: 3`: `app.0` is on n1 to n3, `app.1` on n2 to n4, and so on. */
+export function playGroups<T>(
+  actors: (process: number) => Actors,
+  program: (cluster: Five) => Promise<T>,
+  sagas: Sagas = [],
+): Promise<T> {
+  const sim = new Simulation({ seed: 1, nodes: nodesFor(3) })
+  return sim.play(outside => {
+    const processes = sim.nodes.map((node, at) => {
+      return new Process(
+        { sim, node, outside, asleepMs: () => 0 },
+        { actors: actors(at), sagas, replicas: 3 },
+      )
+    })
+    const apps = processes.map(({ application }) => application) as unknown as Five['apps']
+    return program({ sim, outside, processes, apps })
+  })
+}
+
+export interface Five extends Omit<Cluster, 'apps'> {
+  readonly processes: readonly Process[]
+  readonly apps: readonly [...Cluster['apps'], Application, Application]
+}
+
+/** A key that lies in this one of five groups. */
+export function keyIn(group: number, name = ''): string {
+  return `${(Math.ceil((16 * group) / 5) * 2 ** 28).toString(16).padStart(8, '0')}~${name}`
 }
 
 export class SoldOut extends Error {}

@@ -1,15 +1,13 @@
 /** An application's way to its actors. */
-import type { Operation } from '@synod/actors'
-import { milliseconds } from '@synod/runtime/protocol'
+import { milliseconds, type Request } from '@synod/runtime/protocol'
 import { Bodies } from '../client/bodies.ts'
-import { Unavailable } from '../client/errors.ts'
 import type { StuckSaga } from '../node/admin/admin.ts'
 import type { OpenRequest } from '../node/edge/edge.ts'
+import { Asking } from './asking.ts'
 import type { CallLog } from './call-log.ts'
 import { withCallSite } from './call-site.ts'
+import { catchUp, mark, nowhereIn, type Points } from './catch-up.ts'
 import { Cells } from './cells.ts'
-import { Choices, type Share } from './choices.ts'
-import { ClusterClock, type ClusterTime } from './cluster-clock.ts'
 import {
   type Actor,
   byType,
@@ -19,40 +17,39 @@ import {
   type StateOf,
   type ValueOf,
 } from './definition.ts'
-import type { ChangeFeed } from './feed.ts'
-import { Indexes } from './indexes.ts'
+import { type Group, Groups } from './groups.ts'
 import { isOver } from './journal.ts'
-import { actorIn, checkKey, keyspace } from './keys.ts'
+import { actorIn, checkKey } from './keys.ts'
 import { find, type Listing, type ListOptions, type ListPorts, list } from './list.ts'
+import type { MergePorts } from './merge.ts'
 import { OpenCalls } from './open-calls.ts'
 import type { Caller, Outside, SessionNode } from './outside.ts'
 import { asBody, refuseInBody } from './own-calls.ts'
+import type { Question } from './questions.ts'
 import { refTo } from './ref.ts'
+import type { Replica } from './replicas.ts'
 import type { ResultsOf, RunInput, Saga, Steps } from './saga.ts'
 import { jsonIn, once, Sagas } from './sagas.ts'
 import { type NoRoom, Store } from './store.ts'
 import { Timekeeper } from './timekeeper.ts'
 import { type Transaction, transact } from './transaction.ts'
-import { type Update, type WatchOptions, watch } from './watch.ts'
+import { type Update, type WatchOptions, watch, watchGroups } from './watch.ts'
 
 export interface ApplicationPorts {
   readonly actors: readonly Actor[]
   readonly sagas?: readonly Saga[] | undefined
   readonly doors: readonly SessionNode[]
   readonly outside: Outside
-  readonly feed: ChangeFeed
-  /**
-   * The time by the clock of the group that keeps the actors. Undefined until this process has learnt it from the others.
-   */
-  clusterTime(): ClusterTime | undefined
+  /** One for each group. */
+  readonly replicas: readonly Replica[]
+  /** Whether a process may lack the replica of a group. */
+  readonly isPartial: boolean
   /** The reason why the node of this process does not take part yet. */
   readonly waits?: (() => string | undefined) | undefined
-  /** Whether the replica in this process leads. */
-  leads(): boolean
+  /** Whether it fires the timers of the groups that its node leads; by default it does. */
+  readonly mayLead?: boolean | undefined
   readonly deadlineMs?: number | undefined
   readonly noRoom?: NoRoom | undefined
-  /** Which of the processes this one is; by default the only one. */
-  readonly share?: (() => Share) | undefined
   /** Records the calls. */
   readonly log?: CallLog | undefined
   /** Writes to the log of the process. */
@@ -64,26 +61,18 @@ export interface ApplicationPorts {
 const defaultDeadlineMs = 10_000
 /** More than the store waits for an answer after the deadline. */
 const bodyGraceMs = 600
-/** Never has a value. No actor has such a type. */
-const nowhere = { keyspace, key: '/~' } as const
-const noChange: Operation = { op: 'check', ...nowhere, version: 0 }
-/** Changes nothing either, and its answer tells its place in the history. */
-const marker: Operation = { op: 'delete', ...nowhere }
-/** The pause before this process looks whether it has caught up. */
-const catchUpMs = 10
-/** How long a list waits for that. Then it asks the leader for everything. */
+/** How long a list waits until this process has caught up. Then it asks the leader for everything. */
 const patienceMs = 1_000
 
 export class Application {
   readonly #store: Store
   readonly #cells: Cells
-  readonly #feed: ChangeFeed
-  readonly #indexes: Indexes
-  readonly #choices: Choices
+  readonly #groups: Groups
   readonly #actors: ReadonlyMap<string, Actor>
   readonly #sagas: Sagas
   readonly #deadlineMs: number
-  readonly #clock: ClusterClock
+  /** What a call waits for, if not for the time. */
+  readonly #isReady: (() => boolean) | undefined
   readonly #log: CallLog | undefined
   readonly #open = new OpenCalls()
   readonly #bodies: Bodies
@@ -95,31 +84,34 @@ export class Application {
     sagas = [],
     doors,
     outside,
-    feed,
-    clusterTime,
+    replicas,
+    isPartial,
     waits,
-    leads,
+    mayLead = true,
     deadlineMs,
     log,
     warn = () => undefined,
     noRoom,
     cluster,
-    share = () => ({ at: 0, of: 1 }),
   }: ApplicationPorts) {
     this.#deadlineMs = milliseconds('deadlineMs', deadlineMs ?? defaultDeadlineMs, { least: 1 })
     this.#actors = byType([...actors, once, ...sagas.map(({ journal }) => journal)])
-    this.#clock = new ClusterClock(outside, clusterTime, waits)
-    this.#store = new Store(doors, outside, noRoom)
-    this.#cells = new Cells(this.#store, feed, this.#now)
+    const asking = isPartial ? new Asking(doors, { outside, actors: this.#actors }) : undefined
+    const journals = [once, ...sagas].map(({ type }) => type)
+    const groups = new Groups(replicas, { outside, asking, journals, waits })
+    this.#groups = groups
+    this.#isReady = asking && (() => waits?.() === undefined)
+    this.#store = new Store(doors, outside, noRoom, replicas.length > 1 ? row => groups.of(row) : undefined)
+    this.#cells = new Cells(this.#store, groups)
     this.#bodies = new Bodies(outside, this.#deadlineMs, bodyGraceMs)
     this.#cluster = cluster ?? this
-    this.#feed = feed
-    this.#indexes = new Indexes(feed)
-    this.#choices = new Choices(feed, share, outside.random)
     this.#log = log
     this.#sagas = new Sagas(sagas, {
-      feed,
-      clusterMs: () => this.#now().earliestMs,
+      groups,
+      watch:
+        asking &&
+        ((journal, key, signal) =>
+          watchGroups(this.#merging(asking, journal, key), journal, key, { signal, lasts: true })),
       get: (actor, key, open) =>
         refTo(actor, async method =>
           this.#cells.call(actor, key, method, { dueAt: await this.#begin(), open }),
@@ -129,15 +121,20 @@ export class Application {
       sleep: ms => outside.sleep(ms),
       warn,
     })
-    const fire = (row: string) => this.#fire(row)
-    const writeTime = async () => this.#store.commit([noChange], { dueAt: await this.#begin() })
+    for (const group of groups.all) this.#keepTime(group, mayLead)
+  }
+
+  #keepTime(group: Group, mayLead: boolean): void {
+    const { feed, replica } = group
+    const noChange = { op: 'check', ...nowhereIn(group, this.#groups), version: 0 } as const
     void new Timekeeper({
       feed,
-      outside,
-      clusterMs: () => this.#now().earliestMs,
-      leads,
-      fire,
-      writeTime,
+      outside: this.#store.outside,
+      clusterMs: () => group.now().earliestMs,
+      leads: () => mayLead && replica.leads,
+      fire: row => this.#fire(row),
+      writeTime: async () => this.#store.commit([noChange], { dueAt: await this.#begin() }),
+      look: this.#groups.asking && (() => feed.notice()),
     }).run()
   }
 
@@ -189,15 +186,23 @@ export class Application {
       const known = await journal.look()
       if (isOver(known)) return known.done[0]?.result as Result
       const result = jsonIn(await body(tx), `the answer for ${key}`)
-      await journal.did({ step: '', result, next: '', isChange: true, ...this.#sagas.worker })
+      await journal.did({ step: '', result, next: '', isChange: true, ...this.#sagas.worker(once, key) })
       return result as Result
     }
     return withCallSite(() => this.#run('once', key, this.#transact(attempt)))
   }
 
-  /** The sagas that have made no progress for a minute. @internal */
+  /** The sagas in the groups of this process that have made no progress for a minute. @internal */
   stuck(): readonly StuckSaga[] {
-    return this.#sagas.journals.stuck(this.#now().earliestMs)
+    return this.#groups.all.flatMap(({ journals, now }) => journals.stuck(now().earliestMs))
+  }
+
+  /** Answers the question of another process. @internal */
+  serve(name: string, question: Question, request: Request): void {
+    const { all, asking } = this.#groups
+    const group = all.find(one => one.name === name)
+    // The node is in the middle of a turn.
+    if (group !== undefined) queueMicrotask(() => void asking?.serve(group, question, request))
   }
 
   #transact<Result>(body: (tx: Transaction) => Promise<Result>): (caller: Caller) => Promise<Result> {
@@ -205,10 +210,7 @@ export class Application {
       store: this.#store,
       cells: this.#cells,
       bodies: this.#bodies,
-      feed: this.#feed,
-      indexes: this.#indexes,
-      choices: this.#choices,
-      now: this.#now,
+      groups: this.#groups,
       catchUp: (caller: Caller) => this.#catchUp(caller),
       sagas: this.#sagas,
     }
@@ -250,8 +252,7 @@ export class Application {
     const dueAt = Math.min(caller.dueAt, this.#store.outside.nowMs() + patienceMs)
     return {
       store: this.#store,
-      feed: this.#feed,
-      indexes: this.#indexes,
+      groups: this.#groups,
       catchUp: () => this.#catchUp({ ...caller, dueAt }),
     }
   }
@@ -267,28 +268,22 @@ export class Application {
     options: WatchOptions = {},
   ): AsyncGenerator<Update<State>, void, undefined> {
     refuseInBody(this.#cluster, `${actor.type} watch`)
-    const catchUp = () => this.#run(`${actor.type} watch`, keys, caller => this.#catchUp(caller))
-    return watch(this.#feed, actor, keys, options, catchUp)
+    const { all, asking } = this.#groups
+    if (asking !== undefined) return watchGroups(this.#merging(asking, actor, keys), actor, keys, options)
+    const caughtUp = () => this.#run(`${actor.type} watch`, keys, caller => this.#catchUp(caller))
+    return watch(all[0].feed, actor, keys, options, caughtUp)
   }
 
-  /** Resolves when the replica in this process has every change that was confirmed before. */
-  async #catchUp(caller: Caller): Promise<void> {
-    const mark = async () => {
-      const [written] = await this.#store.commit([marker], caller)
-      return written !== undefined && 'version' in written ? written.version : 0
-    }
-    const point = await mark()
-    // A replica learns of a command with the next one, or a tenth of a second later.
-    if (this.#feed.point < point) await mark()
-    while (this.#feed.point < point) {
-      if (this.#store.outside.nowMs() > caller.dueAt) {
-        throw new Unavailable('this process is behind the others: ask another one, or try again later')
-      }
-      await this.#store.outside.sleep(catchUpMs)
-    }
+  #merging(asking: Asking, { type }: Pick<Actor, 'type'>, keys: string): MergePorts {
+    const [store, groups] = [this.#store, this.#groups]
+    const marked = (group: Group) =>
+      this.#run(`${type} watch`, keys, caller => mark(store, groups, group, caller))
+    return { groups, asking, outside: store.outside, mark: marked }
   }
 
-  readonly #now = (): ClusterTime => this.#clock.now()
+  #catchUp(caller: Caller): Promise<Points> {
+    return catchUp(this.#store, this.#groups, caller)
+  }
 
   #run<Result>(name: string, key: string, call: (caller: Caller) => Promise<Result>): Promise<Result> {
     return this.#open.run(() => {
@@ -304,7 +299,7 @@ export class Application {
 
   /** Ends the subscriptions and refuses later calls. Resolves when the present ones have ended. @internal */
   async end(): Promise<void> {
-    this.#feed.end()
+    for (const { feed } of this.#groups.all) feed.end()
     const ended = this.#open.end()
     await this.#sagas.leave()
     return ended
@@ -313,7 +308,7 @@ export class Application {
   /** Returns the time by which a call that begins now must end. */
   async #begin(): Promise<number> {
     const dueAt = this.#store.outside.nowMs() + this.#deadlineMs
-    await this.#clock.known(dueAt)
+    await this.#groups.all[0].clock.known(dueAt, this.#isReady)
     return dueAt
   }
 

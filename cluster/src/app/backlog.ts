@@ -1,9 +1,9 @@
 /** What a subscription still has to tell. */
 import { type Change, type ChangeFeed, type Commit, type Follower, mostKept } from './feed.ts'
 
-export class Backlog implements Follower {
+export class Backlog<Kept extends Commit = Commit> implements Follower {
   readonly #isWatched: (change: Change) => boolean
-  #commits: Commit[] = []
+  #commits: Kept[] = []
   #bytes = 0
   /** Everything up to here was told, or waits. */
   #position = 0
@@ -17,7 +17,7 @@ export class Backlog implements Follower {
     this.#isWatched = isWatched
   }
 
-  follow(feed: ChangeFeed, signal?: AbortSignal): void {
+  follow(feed: Pick<ChangeFeed, 'follow'>, signal?: AbortSignal): void {
     if (signal?.aborted === true) {
       this.ended()
       return
@@ -33,13 +33,13 @@ export class Backlog implements Follower {
   }
 
   /** Everything up to `point` was told, and `commits` came later. */
-  goOn(point: number, commits: readonly Commit[] = []): void {
+  goOn(point: number, commits: readonly Kept[] = []): void {
     this.#needsSnapshot = false
     this.#position = point
     for (const commit of commits) this.changed(commit)
   }
 
-  changed(commit: Commit): void {
+  changed(commit: Kept): void {
     // After a restart, the replica applies older commands again.
     if (commit.point <= this.#position || this.#needsSnapshot) return
     this.#position = commit.point
@@ -68,7 +68,7 @@ export class Backlog implements Follower {
     return this.#needsSnapshot
   }
 
-  take(): Commit | undefined {
+  take(): Kept | undefined {
     const commit = this.#commits.shift()
     if (commit !== undefined) this.#bytes -= commit.size
     return commit

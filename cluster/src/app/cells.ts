@@ -7,11 +7,10 @@ import type { Operation } from '@synod/actors'
 import { type Ahead, type Attempt, placeOf, untilCommitted } from '../client/attempts.ts'
 import { Refused } from '../client/errors.ts'
 import { Pace } from '../client/pace.ts'
-import type { ClusterTime } from './cluster-clock.ts'
 import { copyOf } from './copy.ts'
 import type { Actor } from './definition.ts'
 import { Draft, type Method } from './draft.ts'
-import type { ChangeFeed } from './feed.ts'
+import type { Group, Groups } from './groups.ts'
 import { keyspace, rowKey } from './keys.ts'
 import { type Caller, dueSecond } from './outside.ts'
 import { firstState, type Kept } from './row.ts'
@@ -25,6 +24,7 @@ interface Call {
 }
 
 interface Cell {
+  readonly group: Group
   readonly waiting: Call[]
   isBusy: boolean
   /** The row after the last call of this process. Another process may have changed it since. */
@@ -58,22 +58,21 @@ const cellLimits = { known: 10_000, together: 100 }
 
 export class Cells {
   readonly #store: Store
-  readonly #feed: ChangeFeed
-  readonly #now: () => ClusterTime
+  readonly #groups: Groups
   readonly #cells = new Map<string, Cell>()
 
-  /** `now`: by the clock of the cluster. */
-  constructor(store: Store, feed: ChangeFeed, now: () => ClusterTime) {
+  constructor(store: Store, groups: Groups) {
     this.#store = store
-    this.#feed = feed
-    this.#now = now
-    feed.follow({
-      changed: ({ changes, point }) => {
-        for (const { row } of changes) this.#replicated(row, point)
-      },
-      skipped: () => undefined,
-      ended: () => undefined,
-    })
+    this.#groups = groups
+    for (const { feed } of groups.all) {
+      feed.follow({
+        changed: ({ changes, point }) => {
+          for (const { row } of changes) this.#replicated(row, point)
+        },
+        skipped: () => undefined,
+        ended: () => undefined,
+      })
+    }
   }
 
   /** Without a method, only the timers of the actor fire that are due. */
@@ -87,13 +86,14 @@ export class Cells {
 
   /** A transaction has changed the actor. Its next call here would otherwise find that the replica is behind. */
   changed(draft: Draft, version: number): void {
-    this.#keep(this.#cellOf(draft.actor, draft.rowKey), draft, version)
+    if (this.#groups.of(draft.rowKey).isHere)
+      this.#keep(this.#cellOf(draft.actor, draft.rowKey), draft, version)
   }
 
   #keep(cell: Cell, draft: Draft, version: number): void {
     cell.known = draft.keptAs(version)
     cell.knownAt = Math.max(version, cell.known.version)
-    this.#replicated(draft.rowKey, this.#feed.kept(draft.rowKey)?.version ?? 0)
+    this.#replicated(draft.rowKey, cell.group.feed.kept(draft.rowKey)?.version ?? 0)
   }
 
   /** The replica in this process has the row as it was at this point. A second copy would only take memory. */
@@ -105,7 +105,7 @@ export class Cells {
 
   /** Moves the cell to the end, so that the first ones were not used for the longest time. */
   #cellOf(actor: Actor, row: string): Cell {
-    const cell = this.#cells.get(row) ?? newCell(actor)
+    const cell = this.#cells.get(row) ?? newCell(actor, this.#groups.of(row))
     this.#cells.delete(row)
     this.#cells.set(row, cell)
     for (const [other, { isBusy }] of this.#cells) {
@@ -119,6 +119,10 @@ export class Cells {
     cell.isBusy = true
     while (cell.waiting.length > 0) await this.#serve(cell, actor, key, takeTogether(cell.waiting))
     cell.isBusy = false
+    if (cell.group.isHere) return
+    // Nothing would tell that others have changed the row, and a conflict costs more than a read.
+    cell.known = undefined
+    cell.isContended = false
   }
 
   async #serve(cell: Cell, actor: Actor, key: string, calls: readonly Call[]): Promise<void> {
@@ -173,16 +177,18 @@ export class Cells {
   }
 
   /** The newer one of what this process did last and what its replica has. */
-  #known({ known, knownAt, hasCounters }: Cell, row: string): Kept | undefined {
-    if (hasCounters) return known
-    const replicated = this.#feed.kept(row)
+  #known({ group, known, knownAt, hasCounters }: Cell, row: string): Kept | undefined {
+    if (hasCounters || !group.isHere) return known
+    const replicated = group.feed.kept(row)
     return known === undefined || (replicated?.version ?? 0) > knownAt ? replicated : known
   }
 
   async #attempt(batch: Batch, ahead: Ahead, known?: Kept): Promise<Attempt<Ran>> {
-    const { actor, key, calls, caller } = batch
+    const { cell, actor, key, calls, caller } = batch
     const kept = known ?? (await this.#store.readActor(actor, key, caller, ahead))
-    const draft = new Draft(actor, key, kept, this.#now)
+    const time = cell.group.timeFor(kept.row, caller)
+    if (time !== undefined) await time
+    const draft = new Draft(actor, key, kept, cell.group.now)
     const ends = calls.map(call => endOf(draft, call))
     const isChecked = draft.isChanged && !draft.isDoubtful
     // No commit would show that these answers are outdated.
@@ -192,9 +198,10 @@ export class Cells {
   }
 }
 
-function newCell(actor: Actor): Cell {
+function newCell(actor: Actor, group: Group): Cell {
   const hasCounters = firstState(actor).counters.size > 0
   return {
+    group,
     waiting: [],
     isBusy: false,
     known: undefined,

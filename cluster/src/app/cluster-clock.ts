@@ -56,9 +56,19 @@ export class ClusterClock {
     return plus(this.#ahead, nowMs)
   }
 
-  /** Resolves when the time is known. Throws `Unavailable` at `dueAt`, by the clock of this process. */
-  async known(dueAt: number): Promise<void> {
-    while (this.now().earliestMs === Number.NEGATIVE_INFINITY) {
+  /** By the answer of a member, for a process that has no replica. */
+  set(time: ClusterTime): void {
+    this.#ahead = plus(time, -this.#outside.nowMs())
+  }
+
+  readonly #isKnown = (): boolean => this.now().earliestMs !== Number.NEGATIVE_INFINITY
+
+  /**
+   * Resolves when the time is known, or when `isEnough` says so. Throws `Unavailable` at `dueAt`, by the clock of this
+   * process.
+   */
+  async known(dueAt: number, isEnough = this.#isKnown): Promise<void> {
+    while (!isEnough()) {
       if (this.#outside.nowMs() > dueAt) {
         throw new Unavailable(
           `${this.#waits() ?? 'no other member of the cluster could be reached in time'}; nothing happened. ` +

@@ -1,4 +1,4 @@
-/** The changes of all actors, as the replica in this process applies them: for subscriptions, and for timers. */
+/** The changes of the actors of a group, as the replica in this process applies them: for subscriptions, and for timers. */
 import {
   type ChangeListener,
   type ReplicaData,
@@ -52,6 +52,8 @@ export class ChangeFeed implements ChangeListener {
   #types: RowsByType | undefined
   /** The contents of the replica from which they were made. */
   #typesOf: object | undefined
+  /** The contents of the replica when changes were last skipped. */
+  #toldOf: object | undefined
   #hasEnded = false
 
   /** `replica`: undefined while the node starts. */
@@ -88,13 +90,19 @@ export class ChangeFeed implements ChangeListener {
     this.#bytes = 0
     this.#since = { point: index - 1, history }
     this.#types = undefined
+    this.#toldOf = this.contents
     for (const follower of this.#followers) follower.skipped(index - 1)
+  }
+
+  /** Tells the followers if the replica has got all values anew, or has given them away. No command need come after that. */
+  notice(): void {
+    if (this.contents !== this.#toldOf) this.skipped(this.point + 1)
   }
 
   /** Returns the function that ends it. */
   follow(follower: Follower): () => void {
     if (this.#hasEnded) follower.ended()
-    else this.#followers.add(follower)
+    this.#followers.add(follower)
     return () => this.#followers.delete(follower)
   }
 
@@ -108,9 +116,10 @@ export class ChangeFeed implements ChangeListener {
     const { point, history } = place
     const isRemembered = point === this.point || (this.#since !== undefined && point >= this.#since.point)
     if (!isRemembered || point > this.point) return undefined
-    const own = [this.#since, ...this.#recent].find(known => known?.point === point)
-    if (history !== undefined && own?.history !== history) return undefined
-    return this.#recent.filter(commit => commit.point > point)
+    const last = this.#recent.findLastIndex(commit => commit.point <= point)
+    const own = this.#recent[last] ?? this.#since
+    if (history !== undefined && (own?.point !== point || own.history !== history)) return undefined
+    return this.#recent.slice(last + 1)
   }
 
   /** The last place that is known. No actor has changed since. */

@@ -10,7 +10,7 @@ import { endpointForm, splitEndpoint } from '../config/endpoint.ts'
 import { pathFrom } from '../config/path.ts'
 import { defaultLimits } from '../config/schema.ts'
 import { type Actor, byType } from './definition.ts'
-import { layoutFor } from './keys.ts'
+import { carried, layoutFor } from './layout.ts'
 import type { Saga } from './saga.ts'
 
 export interface JoinOptions {
@@ -33,6 +33,11 @@ export interface JoinOptions {
    * `host:port` of the server of this process, if its name is none of `members`. It then joins them, while they serve.
    */
   readonly address?: string | undefined
+  /**
+   * How many processes keep each actor: 3 or 5, the same in all processes. If the cluster begins with more members, each
+   * has only a part of the actors. Default: every process keeps all.
+   */
+  readonly replicas?: number | undefined
   /** At least 16 characters, the same in all processes. */
   readonly secret?: string | undefined
   /**
@@ -73,7 +78,7 @@ const alone = { name: 'n1', members: { n1: '127.0.0.1:1' } }
 
 /** Throws a `TypeError` that says what to change. */
 export function configOf(options: JoinOptions): NodeConfig {
-  const { actors, sagas = [], data, secret, deadlineMs = 10_000 } = options
+  const { actors, sagas = [], data, secret, replicas, deadlineMs = 10_000 } = options
   byType([...actors, ...sagas.map(({ journal }) => journal)])
   if (typeof data !== 'string') throw new TypeError('data: name a folder for this process')
   const { self, members, later } = membersOf(options)
@@ -87,9 +92,10 @@ export function configOf(options: JoinOptions): NodeConfig {
     listen: self,
     members,
     ...(later && { later }),
-    isEverywhere: true,
+    isApplication: true,
+    isEverywhere: replicas === undefined,
     data: folder,
-    keyspaces: layoutFor(members.length),
+    keyspaces: layoutFor(members.length, replicas),
     secret: secret ?? randomBytes(16).toString('hex'),
     token: undefined,
     hosts: [],
@@ -109,7 +115,7 @@ export function restoreOf({ restore, at }: JoinOptions): Restore | undefined {
   const atMs = at instanceof Date ? at.getTime() : at && parseMoment(at, Date.now())
   if (at !== undefined && !Number.isFinite(atMs))
     throw new TypeError(`at: ${JSON.stringify(at)} is not ${momentForm}`)
-  return { path: pathFrom(process.cwd(), restore), atMs: atMs || undefined }
+  return { path: pathFrom(process.cwd(), restore), atMs: atMs || undefined, carried }
 }
 
 function backupOf({ backup }: JoinOptions): BackupSettings | undefined {

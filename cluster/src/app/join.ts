@@ -1,12 +1,13 @@
 /** Makes a process of an application a member of its own cluster. */
 import type { Server } from 'node:http'
-import { frontDoor, replicaData } from '@synod/actors'
+import { frontDoor } from '@synod/actors'
 import { monotonicMs } from '@synod/runtime/host'
-import { actorOf, address, type NodeId, nodeId } from '@synod/runtime/protocol'
+import { actorOf, address, nodeId } from '@synod/runtime/protocol'
 import { writeBackup } from '../backup/file.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { urlOfMember } from '../config/endpoint.ts'
 import { pathFrom } from '../config/path.ts'
+import { mapOf } from '../config/shard-map.ts'
 import { type HostedNode, startHost } from '../node/host.ts'
 import { adminToken } from '../node/http/access.ts'
 import { createNodeServer } from '../node/http/server.ts'
@@ -17,13 +18,12 @@ import { writableFolder } from '../process/failure.ts'
 import { leaveToken } from '../process/port-token.ts'
 import { type App, Application } from './application.ts'
 import { CallLog } from './call-log.ts'
-import type { Share } from './choices.ts'
-import { clusterTime } from './cluster-clock.ts'
-import { ChangeFeed } from './feed.ts'
+import { deskFor } from './desk.ts'
 import { configOf, type JoinOptions, path, restoreOf } from './join-options.ts'
-import { keyspace } from './keys.ts'
+import { refuseOtherLayout } from './layout.ts'
 import { mount } from './mount.ts'
 import type { Outside, SessionNode } from './outside.ts'
+import { listenerFor, replicasOf } from './replicas.ts'
 
 /**
  * Starts this process's node. Calls wait until a majority of the members is there, so the order in which processes start
@@ -39,6 +39,8 @@ import type { Outside, SessionNode } from './outside.ts'
 export async function join(options: JoinOptions): Promise<Joined> {
   const config = configOf(options)
   writableFolder(config.data)
+  const first = mapOf(config)
+  refuseOtherLayout(config.data, first)
   const output = new LogOutput(config.logFile)
   const log = logTo(output, { node: config.node })
   const admin = adminToken(config.secret)
@@ -48,47 +50,48 @@ export async function join(options: JoinOptions): Promise<Joined> {
   const onFatal = options.onFatal ?? throwLater
   let hosted: HostedNode | undefined
   const own = nodeId(config.node)
-  const replica = () => {
-    const state = hosted?.running.kernel?.state(actorOf(frontDoor(own, group)))
-    return state === undefined ? undefined : replicaData(state)
-  }
-  const feed = new ChangeFeed(replica)
+  const replicas = replicasOf(first, {
+    node: own,
+    state: group => hosted?.running.kernel?.state(actorOf(frontDoor(own, group))),
+    members: group => hosted?.map().groups[group]?.members ?? [],
+    monotonicMs,
+  })
+  const isPartial = options.replicas !== undefined
+  let application: Application | undefined
   hosted = await startHost(config, door, { log, output }, onFatal, {
-    changes: feed,
+    changes: group => listenerFor(replicas, group),
+    beside: isPartial ? [deskFor((...asked) => application?.serve(...asked))] : [],
     begin: options.begin,
     restore: restoreOf(options),
   })
-  const { running, calls, noRoom, backups, part, map, stop } = hosted
+  const { running, calls, noRoom, backups, part, stop } = hosted
   const session = address(own, 'session', 'main')
   const { actors, sagas, deadlineMs } = options
   const ask: SessionNode['ask'] = (to, message, timeoutMs, open) =>
     calls.edge.asking(open, () => running.ask(to, message, timeoutMs))
   const doors = [{ session, ask }]
-  const now = () => clusterTime(replica(), monotonicMs())
   const waits = () => {
     const wait = running.waitsFor()
     return wait === undefined ? part.lacks() : waitText(own, wait)
   }
-  const leads = () => replica()?.leads === true
-  const application = new Application({
+  const app = new Application({
     actors,
     sagas,
     doors,
     outside,
-    feed,
-    clusterTime: now,
+    replicas,
+    isPartial,
     waits,
-    leads,
-    share: () => shareOf(own, map().groups[group]?.members),
     deadlineMs,
     noRoom,
     log: new CallLog({ ...calls, url: () => urlOf(config, options.server) }),
     warn: reason => log('warn', reason),
   })
-  calls.sagas.stuck = () => application.stuck()
+  application = app
+  calls.sagas.stuck = () => app.stuck()
   void running.whenReady.then(() => part.begin())
   const end = async (forGood: boolean) => {
-    await application.end()
+    await app.end()
     if (forGood) await part.given()
     await stop('the application leaves')
     dismount?.()
@@ -104,7 +107,7 @@ export async function join(options: JoinOptions): Promise<Joined> {
     await running.whenReady
     await writeBackup(pathFrom(process.cwd(), file), await backups.begin())
   }
-  return Object.assign(application, { ready: running.whenReady, leave, backup })
+  return Object.assign(app, { ready: running.whenReady, leave, backup })
 }
 
 export interface LeaveOptions {
@@ -129,14 +132,6 @@ export interface Joined extends App {
    * A new cluster begins with it by the option `restore`. Throws an error that says what keeps it from being made.
    */
   backup(file: string): Promise<void>
-}
-
-/** All processes share the actors of this group, and each has a replica of it. */
-const group = `${keyspace}.0`
-
-/** The same in all processes, in whichever order their options name the members. */
-function shareOf(own: NodeId, holders: readonly NodeId[] = []): Share {
-  return { at: Math.max(0, holders.toSorted().indexOf(own)), of: Math.max(1, holders.length) }
 }
 
 /** Where commands can ask this process. A process that is alone does not know its address, but the port of its server. */

@@ -5,12 +5,15 @@
  */
 import type { Operation, OperationResult } from '@synod/actors'
 import { isLongerThan } from '@synod/runtime/protocol'
-import { isConflict } from '../client/attempts.ts'
+import { isConflict, type OnKey } from '../client/attempts.ts'
 import { Refused } from '../client/errors.ts'
 import { copyOf } from './copy.ts'
 import { type Caller, dueSecond } from './outside.ts'
 
 export type Commit = (operations: readonly Operation[], caller: Caller) => Promise<readonly OperationResult[]>
+
+/** The same for all rows of one group. */
+export type GroupOf = (row: string) => unknown
 
 interface Part {
   readonly operations: readonly Operation[]
@@ -24,9 +27,12 @@ const jointLimits = { parts: 16, length: 10_000 }
 
 export class JointCommits {
   readonly #commit: Commit
+  readonly #groupOf: GroupOf | undefined
   #parts: Part[] = []
 
-  constructor(commit: Commit) {
+  /** `groupOf`: if there are several. All operations of a part are in one group. */
+  constructor(commit: Commit, groupOf?: GroupOf) {
+    this.#groupOf = groupOf
     this.#commit = commit
   }
 
@@ -43,10 +49,11 @@ export class JointCommits {
   readonly #flush = (): void => {
     const parts = this.#parts
     this.#parts = []
-    for (const due of Map.groupBy(parts, ({ caller }) => dueSecond(caller)).values()) {
-      for (let at = 0; at < due.length; at += jointLimits.parts)
-        void this.#together(due.slice(at, at + jointLimits.parts))
-    }
+    const groupOf = this.#groupOf
+    // [AP70] Parts of several groups would need a two-phase commit.
+    const groups = groupOf && Map.groupBy(parts, ({ operations }) => groupOf((operations[0] as OnKey).key))
+    for (const own of groups?.values() ?? [parts])
+      for (const joint of jointParts(own)) void this.#together(joint)
   }
 
   async #together(parts: readonly Part[]): Promise<void> {
@@ -90,8 +97,17 @@ export class JointCommits {
   }
 }
 
+/** Those that may go together. */
+export function* jointParts<One extends Pick<Part, 'caller'>>(
+  parts: readonly One[],
+): Iterable<readonly One[]> {
+  for (const due of Map.groupBy(parts, ({ caller }) => dueSecond(caller)).values()) {
+    for (let at = 0; at < due.length; at += jointLimits.parts) yield due.slice(at, at + jointLimits.parts)
+  }
+}
+
 /** The first part is the cause of the work for all. */
-function callerOf(parts: readonly Part[]): Caller {
+export function callerOf(parts: readonly Pick<Part, 'caller'>[]): Caller {
   const dueAt = Math.max(...parts.map(({ caller }) => caller.dueAt))
   return { dueAt, open: parts.find(({ caller }) => caller.open !== undefined)?.caller.open }
 }

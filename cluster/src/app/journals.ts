@@ -1,4 +1,4 @@
-/** The journals of all sagas, as the replica in this process has them: who waits for an end, what is stuck, and their room. */
+/** The journals of a group, as the replica in this process has them: who waits for an end, what is stuck, and their room. */
 import { sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import type { StuckSaga } from '../node/admin/admin.ts'
@@ -21,10 +21,13 @@ export class Journals {
   readonly #open = new Map<string, Row>()
   /** By row: the bytes of those that have ended, and are remembered. */
   readonly #ended = new Map<string, number>()
+  readonly #groups: number
   #bytes = 0
   #left: Error | undefined
 
-  constructor(feed: ChangeFeed, types: readonly string[]) {
+  /** `groups`: how many share the room. */
+  constructor(feed: ChangeFeed, types: readonly string[], groups = 1) {
+    this.#groups = groups
     this.#feed = feed
     this.#types = new Set(types)
     feed.follow({
@@ -60,7 +63,7 @@ export class Journals {
 
   /** How long an end is remembered: the fuller the room, the shorter. */
   get rememberMs(): number {
-    const taken = Math.max(this.#ended.size / room.journals, this.#bytes / room.bytes)
+    const taken = this.#groups * Math.max(this.#ended.size / room.journals, this.#bytes / room.bytes)
     return Math.max(leastRememberedMs, rememberedMs * Math.max(0, 1 - taken) ** 4)
   }
 
@@ -90,6 +93,11 @@ export class Journals {
       this.#ended.set(row, bytes)
       this.#bytes += bytes
     } else this.#open.set(row, kept)
+    this.tell(row, journal)
+  }
+
+  /** For those who wait. The journal may be from the replica of another process. */
+  tell(row: string, journal: JournalState): void {
     // The changes are undone when the reason is noted.
     if (journal.reason === null && !isOver(journal)) return
     this.#waiting.get(row)?.resolve(journal)

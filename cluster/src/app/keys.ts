@@ -2,14 +2,7 @@
  * The place of an actor in the store. All actors share one keyspace. Actors with the same part before the first `/` lie
  * together, so that they can change together in one group.
  */
-import { defaultReplication } from '@synod/actors'
-
 export const keyspace = 'app'
-
-/** Every process has a replica of all actors. */
-export function layoutFor(processes: number) {
-  return { [keyspace]: { shards: 16, groups: 1, replicas: processes, replication: defaultReplication } }
-}
 
 /** `abba/a1` of type `seats` → `abba/seats/a1` */
 export function rowKey(type: string, key: string): string {

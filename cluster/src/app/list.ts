@@ -1,11 +1,15 @@
 /** Lists actors page by page. Every change that was confirmed before is there. */
 import { sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
+import type { Points } from './catch-up.ts'
 import type { Actor, IndexValue, Methods, StateOf } from './definition.ts'
-import type { Change, ChangeFeed } from './feed.ts'
-import { checkIndex, type Indexes, valueIn } from './indexes.ts'
+import type { Change } from './feed.ts'
+import type { Groups } from './groups.ts'
+import { checkIndex, valueIn } from './indexes.ts'
 import { actorIn, checkKey, rowKey } from './keys.ts'
 import type { Caller } from './outside.ts'
+import { pagesIn } from './pages.ts'
+import { type IndexName, indexName } from './questions.ts'
 import { type Listed, Readable, type Unreadable } from './readable.ts'
 import type { Row } from './row.ts'
 import type { Store } from './store.ts'
@@ -29,13 +33,12 @@ const mostBytes = 32 << 20
 
 /** From so many rows on, of all types together, it pays to look for those of one type in this process. */
 const manyRows = 1_000
+const leastOnPage = 100
 
 export interface ListPorts {
   readonly store: Store
-  readonly feed: ChangeFeed
-  readonly indexes: Indexes
-  /** Resolves when the replica in this process has every change that was confirmed before. */
-  catchUp(): Promise<void>
+  readonly groups: Groups
+  catchUp(): Promise<Points>
 }
 
 /** Throws a `RangeError` if there are too many actors for a list without a `limit`, or if their states are too large. */
@@ -48,8 +51,9 @@ export async function list<On extends Methods, State extends object>(
 ): Promise<Listing<State>> {
   const { type } = actor
   checkRange(type, prefix, options)
-  const { feed } = ports
-  const isLong = prefix === '' && feed.size > manyRows
+  const { all } = ports.groups
+  const [{ feed }] = all
+  const isLong = prefix === '' && all.reduce((sum, group) => sum + group.feed.size, 0) > manyRows
   const near = isLong ? (last?: string) => feed.ofType(type, last) : undefined
   return listed(ports, new Readable(actor), { type, prefix, near }, options, caller)
 }
@@ -66,20 +70,23 @@ export async function find<Type extends Actor>(
   const { type } = actor
   checkIndex(actor, name, value)
   checkRange(type, '', options)
-  const near = (last?: string) => ports.indexes.find(actor, name, value, last)
+  const near = (last?: string) => ports.groups.all[0].indexes.find(actor, name, value, last)
+  const index = ports.groups.asking && indexName(actor, name, value)
   const found = new Readable(
     actor as Actor<Methods, StateOf<Type>>,
     false,
     change => valueIn(actor, name, change) === value,
   )
-  return listed(ports, found, { type, prefix: '', near }, options, caller)
+  return listed(ports, found, { type, prefix: '', near, index }, options, caller)
 }
 
 interface Range {
   readonly type: string
   readonly prefix: string
-  /** The rows after another one, as this process knows them. Undefined: only the leader is asked. */
+  /** The rows after another one, as a process knows them that has all. Undefined: only the leader is asked. */
   readonly near: ((last?: string) => Iterable<Change>) | undefined
+  /** For the members of the groups, where no process has all rows. */
+  readonly index?: IndexName | undefined
 }
 
 async function listed<State extends object>(
@@ -104,26 +111,29 @@ async function listed<State extends object>(
     return states.length === limit
   }
   const last = after === undefined ? undefined : rowKey(type, after)
-  for await (const page of pages(ports, range, last, caller)) {
+  for await (const page of pages(ports, range, last, limit ?? longestList + 1, caller)) {
     for (const change of page) if (take(change)) return listing(found)
   }
   return listing(found)
 }
 
-/** The rows of a type after another row. Those of a page are of one moment. */
+/** The rows of a type after another row. Those of a page are of one moment in each group. */
 async function* pages(
-  { store, catchUp }: ListPorts,
-  { type, prefix, near }: Range,
+  { store, groups: { asking }, catchUp }: ListPorts,
+  { type, prefix, near, index }: Range,
   last: string | undefined,
+  limit: number,
   caller: Caller,
 ): AsyncGenerator<Iterable<Change>, void, undefined> {
   if (near !== undefined) {
     // A replica that is far behind is of no use here. The leader finds the rows, too, among those of all types.
-    const hasCaughtUp = await catchUp().then(
-      () => true,
-      () => false,
-    )
-    if (hasCaughtUp) return yield near(last)
+    const points = await catchUp().catch(() => undefined)
+    if (points !== undefined) {
+      if (asking === undefined) return yield near(last)
+      // Most rows may not count, so a short list does not ask for them one by one.
+      const page = { of: type, index, after: last, limit: Math.max(limit, leastOnPage) }
+      return yield* pagesIn(asking, points, page, caller)
+    }
   }
   const start = prefix === '' ? '' : rowKey(type, prefix)
   for (let after = last; ; ) {

@@ -73,6 +73,11 @@ export function isRow(value: unknown): value is Row {
   return Number.isInteger(form) && isFields(timers) && Object.values(timers).every(Number.isFinite)
 }
 
+/** When the first timer of a row is due. Infinitely late if it has none. */
+export function firstDue(row: Row | undefined): number {
+  return Math.min(...Object.values((isRow(row) && row.timers) || {}))
+}
+
 function isFields(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -6,7 +6,7 @@ import { flawOf, flawText, isPlainJson, type Json } from '@synod/runtime/protoco
 import { IndefiniteError, Unavailable } from '../client/errors.ts'
 import type { OpenRequest } from '../node/edge/edge.ts'
 import type { Actor, Methods, Ref } from './definition.ts'
-import type { ChangeFeed } from './feed.ts'
+import type { Group, Groups } from './groups.ts'
 import {
   type Entry,
   isOver,
@@ -17,16 +17,18 @@ import {
   type SagaJournal,
   type Worker,
 } from './journal.ts'
-import { Journals } from './journals.ts'
 import { rowKey } from './keys.ts'
 import { isRow, NewerState } from './row.ts'
 import { Impossible, type Saga, type Step, type Steps, Undone } from './saga.ts'
 import type { Transaction } from './transaction.ts'
+import type { Update } from './watch.ts'
 
 export interface SagasPorts {
-  readonly feed: ChangeFeed
-  /** By the clock of the cluster. */
-  clusterMs(): number
+  readonly groups: Groups
+  /** Follows a journal, also while the application leaves. Undefined if each process has all actors. */
+  readonly watch:
+    | ((journal: SagaJournal, key: string, signal: AbortSignal) => AsyncIterable<Update<JournalState>>)
+    | undefined
   /** As for callers, but also while the application leaves. */
   get<On extends Methods>(actor: Actor<On>, key: string, open?: OpenRequest): Ref<On>
   /** Records a request with this name. */
@@ -52,30 +54,52 @@ export class Sagas {
   readonly #ports: SagasPorts
   readonly #types: ReadonlyMap<string, Saga>
   readonly #working = new Map<Begun, Promise<void>>()
-  readonly journals: Journals
   /** This process begins no more steps. */
   #leaves = false
 
   constructor(sagas: readonly Saga[], ports: SagasPorts) {
     this.#types = new Map(sagas.map(saga => [saga.type, saga]))
     this.#ports = ports
-    this.journals = new Journals(ports.feed, [once.type, ...this.#types.keys()])
   }
 
   /** Resolves to the results of the steps once all have happened. Throws `Undone` if they will not. */
-  async end({ type }: Saga, key: string): Promise<Readonly<Record<string, unknown>>> {
-    const { reason, done } = await this.journals.end(rowKey(type, key))
+  async end(saga: Saga, key: string): Promise<Readonly<Record<string, unknown>>> {
+    const end = this.#groupOf(saga, key).journals.end(rowKey(saga.type, key))
+    const { reason, done } = await (this.#ports.watch === undefined ? end : this.#follow(saga, key, end))
     if (reason !== null) throw new Undone(reason.message, reason.step)
     return resultsOf(done)
   }
 
+  /** This process may have no replica of the journal, or give it away meanwhile. */
+  async #follow(saga: Saga, key: string, end: Promise<JournalState>): Promise<JournalState> {
+    const over = new AbortController()
+    const { journals } = this.#groupOf(saga, key)
+    const follow = async () => {
+      for await (const { actors } of this.#ports.watch?.(saga.journal, key, over.signal) ?? []) {
+        for (const { state } of actors) journals.tell(rowKey(saga.type, key), state as JournalState)
+      }
+    }
+    const [journal] = await Promise.all([end.finally(() => over.abort()), follow()])
+    return journal
+  }
+
+  #groupOf({ type }: Pick<Saga, 'type'>, key: string): Group {
+    return this.#ports.groups.of(rowKey(type, key))
+  }
+
+  /** By the clock that the timers of the journal follow. */
+  #nowMs(saga: Saga, key: string): number {
+    return this.#groupOf(saga, key).now().earliestMs
+  }
+
   /** The others go on with what does not end within a second, and those who wait for it must ask one of them. */
   async leave(): Promise<void> {
-    await this.#soon([...this.#working.values(), ...this.journals.waiting])
+    const all = this.#ports.groups.all.map(({ journals }) => journals)
+    await this.#soon([...this.#working.values(), ...all.flatMap(({ waiting }) => waiting)])
     this.#leaves = true
     const begun = [...this.#working.keys()]
     await this.#soon(begun.map(({ saga, key }) => this.#ports.get(saga.journal, key).handOver()))
-    this.journals.leave(new IndefiniteError(goesOn))
+    for (const journals of all) journals.leave(new IndefiniteError(goesOn))
   }
 
   /** Waits for their ends, but for a second at most. */
@@ -95,10 +119,10 @@ export class Sagas {
   async resume(type: string, key: string): Promise<boolean> {
     const saga = this.#types.get(type)
     if (saga === undefined) return false
-    const kept = this.#ports.feed.kept(rowKey(saga.type, key))?.row
+    const kept = this.#groupOf(saga, key).feed.kept(rowKey(saga.type, key))?.row
     // Newer code knows these steps.
     if (isRow(kept) && unknownStep(saga, kept.state as unknown as JournalState) !== undefined) return true
-    const journal = await this.#ports.get(saga.journal, key).take({ nowMs: this.#ports.clusterMs() })
+    const journal = await this.#ports.get(saga.journal, key).take({ nowMs: this.#nowMs(saga, key) })
     if (journal !== undefined) void this.work({ saga, key, journal })
     return true
   }
@@ -122,8 +146,12 @@ export class Sagas {
     }
   }
 
-  get worker(): Worker {
-    return { rememberMs: this.journals.rememberMs, leaves: this.#leaves }
+  get leaves(): boolean {
+    return this.#leaves
+  }
+
+  worker(saga: Pick<Saga, 'type'>, key: string): Worker {
+    return { rememberMs: this.#groupOf(saga, key).rememberMs, leaves: this.#leaves }
   }
 
   /** Returns the journal after the step, or undefined if this process has nothing more to do. */
@@ -142,10 +170,10 @@ export class Sagas {
         : await this.#undoCall(saga, key, journal, undone)
     } catch (error) {
       const own = this.#ports.get(saga.journal, key)
-      if (error instanceof Overtaken) return own.take({ nowMs: this.#ports.clusterMs() })
+      if (error instanceof Overtaken) return own.take({ nowMs: this.#nowMs(saga, key) })
       const message = textOf(error)
       if (trouble === null) this.#ports.warn(`${saga.type} ${key}: ${name} is tried again: ${message}`)
-      await own.failed({ step: name, message, nowMs: this.#ports.clusterMs() })
+      await own.failed({ step: name, message, nowMs: this.#nowMs(saga, key) })
       return undefined
     }
   }
@@ -160,7 +188,9 @@ export class Sagas {
       if (change === undefined) return await this.#call(saga, key, journal, name, next)
       return await this.#ports.transaction(`${saga.type}.${name}`, key, async tx => {
         const result = resultIn(saga, journal, name, await change(tx, argsIn(journal), key))
-        return tx.get(saga.journal, key).did({ step: name, result, next, isChange: true, ...this.worker })
+        return tx
+          .get(saga.journal, key)
+          .did({ step: name, result, next, isChange: true, ...this.worker(saga, key) })
       })
     } catch (error) {
       if (step.call === undefined ? isCluster(error) : !(error instanceof Impossible)) throw error
@@ -173,12 +203,13 @@ export class Sagas {
       const answer = await saga.steps[step]?.call?.(argsIn(journal), callKey(saga, key, step))
       const result = resultIn(saga, journal, step, answer)
       const own = this.#ports.get(saga.journal, key, open)
-      return own.did({ step, result, next, isChange: false, ...this.worker })
+      return own.did({ step, result, next, isChange: false, ...this.worker(saga, key) })
     })
   }
 
   /** Undoes all changes at once. Calls follow, the last one first. */
-  #undo({ type, steps, journal: actor }: Saga, key: string, reason: Reason): Promise<JournalState> {
+  #undo(saga: Saga, key: string, reason: Reason): Promise<JournalState> {
+    const { type, steps, journal: actor } = saga
     return this.#ports.transaction(`${type} undo`, key, async tx => {
       const own = tx.get(actor, key)
       const journal = await own.look()
@@ -188,12 +219,12 @@ export class Sagas {
       // It may have happened, but for one that said that it never will.
       if (journal.isLate && steps[journal.next]?.call !== undefined) names.unshift(journal.next)
       const undo = names.filter(name => steps[name]?.undo?.call !== undefined)
-      return own.undo({ reason, undo, ...this.worker })
+      return own.undo({ reason, undo, ...this.worker(saga, key) })
     })
   }
 
   async #undoCall(saga: Saga, key: string, journal: JournalState, name: string): Promise<JournalState> {
-    const undid = () => this.#ports.get(saga.journal, key).undid({ step: name, ...this.worker })
+    const undid = () => this.#ports.get(saga.journal, key).undid({ step: name, ...this.worker(saga, key) })
     if (!journal.done.some(({ step }) => step === name)) {
       // Only its answer tells whether it has happened.
       try {

@@ -1,6 +1,7 @@
 /** Runs a program of an application against its actors in virtual time, under faults. One seed draws everything. */
 import type { App } from './application.ts'
 import type { Actor } from './definition.ts'
+import { checkReplicas } from './layout.ts'
 import type { Saga } from './saga.ts'
 
 export interface SimulateOptions {
@@ -18,6 +19,8 @@ export interface SimulateOptions {
   readonly record?: string
   /** As in `join`: how long a call is tried, in virtual milliseconds; default 10,000. */
   readonly deadlineMs?: number
+  /** As in `join`. Then there are two more processes than that, and each has a part of the actors. */
+  readonly replicas?: number
 }
 
 /**
@@ -68,6 +71,7 @@ export async function simulate(
   const { seeds = 100, from = 1, callers = 1 } = options
   if (!(Number.isSafeInteger(seeds) && seeds >= 1)) throw new RangeError('seeds: use 1 or more')
   if (!(Number.isSafeInteger(callers) && callers >= 1)) throw new RangeError('callers: use 1 or more')
+  checkReplicas(options.replicas)
   // An application that serves does not load the simulator.
   const { runSeed } = await import('./simulation/run-seed.ts')
   const programs = { program, afterwards: afterwards as (app: App, result: unknown) => Promise<unknown> }

@@ -14,7 +14,8 @@ import { Paces } from '../client/pace.ts'
 import { Session } from '../client/session.ts'
 import { leaves } from '../node/fullness/growth.ts'
 import type { Actor } from './definition.ts'
-import { JointCommits } from './joint-commits.ts'
+import { type GroupOf, JointCommits } from './joint-commits.ts'
+import { jointReads, type Read } from './joint-reads.ts'
 import { keyspace, rowKey } from './keys.ts'
 import { CallQueue } from './line.ts'
 import type { Caller, Outside, SessionNode } from './outside.ts'
@@ -45,12 +46,25 @@ export class Store {
   /** For commits with claims, because a claim ends with the next commit of its session. */
   readonly #turns: Session
   readonly #noRoom: NoRoom
-  readonly #joint = new JointCommits((operations, caller) => this.commitAlone(operations, caller, false))
+  readonly #joint: JointCommits
+  /** The rows of one actor, as they are at one time. */
+  readonly readRows: Read
   readonly #paces = new Paces(() => this.outside.nowMs())
   #door = 0
   #claims = 0
 
-  constructor(doors: readonly SessionNode[], outside: Outside, noRoom: NoRoom = () => undefined) {
+  constructor(
+    doors: readonly SessionNode[],
+    outside: Outside,
+    noRoom: NoRoom = () => undefined,
+    groupOf?: GroupOf,
+  ) {
+    this.#joint = new JointCommits(
+      (operations, caller) => this.commitAlone(operations, caller, false),
+      groupOf,
+    )
+    const read: Read = (rows, caller) => this.read(rows, caller)
+    this.readRows = groupOf === undefined ? read : jointReads(read, groupOf)
     this.#noRoom = noRoom
     this.#doors = doors
     this.outside = outside
@@ -105,12 +119,12 @@ export class Store {
   /** An actor with its counters, as they are at one time. `ahead`: what was just read. */
   async readActor(actor: Actor, key: string, caller: Caller, ahead: Ahead): Promise<Kept> {
     const rows = rowsOf(actor, key)
-    return keptOf(actor, foundIn(ahead, rows) ?? (await this.read(rows, caller)))
+    return keptOf(actor, foundIn(ahead, rows) ?? (await this.readRows(rows, caller)))
   }
 
   /** A page of the rows with this prefix, after another row. */
-  async scan(prefix: string, after: string | undefined, caller: Caller): Promise<Page> {
-    const range = { keyspace, prefix, limit: mostOnPage, ...(after !== undefined && { after }) }
+  async scan(prefix: string, after: string | undefined, caller: Caller, limit = mostOnPage): Promise<Page> {
+    const range = { keyspace, prefix, limit, ...(after !== undefined && { after }) }
     const answer = await this.#ask(deadlineMs => ({ type: 'scan', ...range, deadlineMs }), caller)
     if (answer.type === 'scanned' && answer.status === 'ok') return answer
     throw readError(answer)
@@ -173,7 +187,7 @@ function isFinal(answer: CallAnswer): boolean {
 
 const counterNames = new WeakMap<Actor, readonly string[]>()
 
-function countersOf(actor: Actor): readonly string[] {
+export function countersOf(actor: Actor): readonly string[] {
   const known = counterNames.get(actor)
   if (known !== undefined) return known
   const names = [...firstState(actor).counters.keys()]

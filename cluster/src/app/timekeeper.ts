@@ -1,11 +1,11 @@
 /**
- * Fires the timers of actors that nobody calls. Each process knows all timers, and the one whose replica leads fires
- * them. A timer is part of its actor's row, so it fires once, whoever tries.
+ * Fires the timers of a group's actors that nobody calls. Each member knows them all, and the one whose replica leads
+ * fires them. A timer is part of its actor's row, so it fires once, whoever tries.
  */
 import { type Due, DueHeap } from '@synod/runtime/host'
 import type { Change, ChangeFeed } from './feed.ts'
 import type { Outside } from './outside.ts'
-import { isRow } from './row.ts'
+import { firstDue } from './row.ts'
 
 interface Waiting extends Due {
   readonly row: string
@@ -23,13 +23,15 @@ const againMs = 500
 export interface TimekeeperPorts {
   readonly feed: ChangeFeed
   readonly outside: Outside
-  /** The clock of the cluster. */
+  /** The clock of the group. */
   clusterMs(): number
   leads(): boolean
   /** Lets the timers of an actor fire that are due. */
   fire(row: string): Promise<unknown>
   /** Writes the cluster's time down, as every change does. */
   writeTime(): Promise<unknown>
+  /** Called at least once a second. */
+  readonly look?: (() => void) | undefined
 }
 
 export class Timekeeper {
@@ -59,6 +61,7 @@ export class Timekeeper {
   async run(): Promise<void> {
     this.#noteAll()
     while (!this.#isOver) {
+      this.#ports.look?.()
       const nowMs = this.#ports.clusterMs()
       for (let next = this.#heap.takeDue(nowMs); next !== undefined; next = this.#heap.takeDue(nowMs)) {
         void this.#fire(next, nowMs)
@@ -102,7 +105,7 @@ export class Timekeeper {
   }
 
   #note({ row, kept }: Change): void {
-    const due = Math.min(...Object.values((isRow(kept) && kept.timers) || {}))
+    const due = firstDue(kept)
     const known = this.#waiting.get(row)
     if (due === Number.POSITIVE_INFINITY) {
       if (known !== undefined) this.#heap.remove(known)

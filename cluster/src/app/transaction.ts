@@ -3,13 +3,12 @@ import { defaultSessionLimits, type Operation } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { type Ahead, type Found, type OnKey, untilCommitted } from '../client/attempts.ts'
 import { type Bodies, resultOf } from '../client/bodies.ts'
+import type { Points } from './catch-up.ts'
 import type { Cells } from './cells.ts'
-import type { Choices } from './choices.ts'
-import type { ClusterTime } from './cluster-clock.ts'
 import type { Actor, IndexOf, IndexValue, Methods, Ref, Taken, ValueOf } from './definition.ts'
 import { Draft } from './draft.ts'
-import type { ChangeFeed } from './feed.ts'
-import { checkIndex, type Indexes } from './indexes.ts'
+import type { Group, Groups } from './groups.ts'
+import { checkIndex } from './indexes.ts'
 import { actorIn, checkKey, rowKey } from './keys.ts'
 import type { Caller } from './outside.ts'
 import { refTo } from './ref.ts'
@@ -25,7 +24,7 @@ export interface Transaction {
   /**
    * Any one of the actors that `index` has with this value, such as a courier who is free. Call a method that changes the
    * value: until then, others may take the same one, and only one of them keeps it. Undefined if at some moment of this
-   * attempt there was none.
+   * attempt there was none; with several groups, each had such a moment.
    *
    * @example
    * const courier = await tx.take(Courier, 'free', 'north')
@@ -46,21 +45,17 @@ export interface Transaction {
 }
 
 export interface Parts {
-  readonly sagas: Pick<Sagas, 'check' | 'work' | 'worker'>
+  readonly sagas: Pick<Sagas, 'check' | 'work' | 'leaves'>
   readonly store: Store
   readonly cells: Cells
   readonly bodies: Bodies
-  readonly feed: ChangeFeed
-  readonly indexes: Indexes
-  readonly choices: Choices
-  now(): ClusterTime
-  /** Resolves when the replica in this process has every change that was confirmed before. */
-  catchUp(caller: Caller): Promise<void>
+  readonly groups: Groups
+  catchUp(caller: Caller): Promise<Points>
 }
 
 /** Runs `body` until it commits without a conflict, or until the caller's deadline. */
 export async function transact<Result>(
-  { store, cells, bodies, feed, indexes, choices, sagas, now, catchUp }: Parts,
+  { store, cells, bodies, groups, sagas, catchUp }: Parts,
   body: (tx: Transaction) => Promise<Result>,
   caller: Caller,
 ): Promise<Result> {
@@ -68,16 +63,16 @@ export async function transact<Result>(
   // Those who wait for its claims may have all places in the line.
   const inTurn = <T>(hasClaims: boolean, work: () => Promise<T>) =>
     hasClaims ? work() : store.line.run(caller, work)
-  const taking = new Taking({ indexes, choices, catchUp: () => catchUp(caller) })
-  let point = 0
+  const taking = new Taking({ groups, outside: store.outside, caller, catchUp: () => catchUp(caller) })
+  const points = new Map<Group, number>()
   let changed: readonly Draft[] = []
   const attempt = async (ahead: Ahead) => {
     taking.end()
     const read: ReadRows = async rows => {
       if (committer.leftMs() <= 0) throw bodies.late()
-      return inTurn(ahead.size > 0, () => store.read(rows, caller))
+      return inTurn(ahead.size > 0, () => store.readRows(rows, caller))
     }
-    const drafts = new Drafts({ read, ahead, feed, taking, sagas, now })
+    const drafts = new Drafts({ read, ahead, groups, taking, sagas, caller })
     const run = async () => {
       const value = await body(drafts)
       return { value, used: await drafts.end(), begun: drafts.begun }
@@ -94,8 +89,12 @@ export async function transact<Result>(
   }
   const commit: typeof committer.commit = async (operations, hasClaims) => {
     const results = await inTurn(hasClaims, () => store.commitAlone(operations, caller, hasClaims))
-    for (const result of results) if ('version' in result) point = Math.max(point, result.version)
-    for (const draft of changed) cells.changed(draft, point)
+    for (const [at, result] of results.entries()) {
+      if (!('version' in result)) continue
+      const group = groups.of((operations[at] as OnKey).key)
+      points.set(group, Math.max(points.get(group) ?? 0, result.version))
+    }
+    for (const draft of changed) cells.changed(draft, points.get(groups.of(draft.rowKey)) ?? 0)
     return results
   }
   try {
@@ -103,7 +102,7 @@ export async function transact<Result>(
     for (const one of begun) void sagas.work(one)
     return value
   } finally {
-    taking.end(point)
+    taking.end(points)
   }
 }
 
@@ -112,10 +111,10 @@ type ReadRows = (rows: readonly OnKey[]) => Promise<readonly Found[]>
 interface DraftPorts {
   readonly read: ReadRows
   readonly ahead: Ahead
-  readonly feed: ChangeFeed
+  readonly groups: Groups
   readonly taking: Taking
-  readonly sagas: Pick<Sagas, 'check' | 'worker'>
-  now(): ClusterTime
+  readonly sagas: Pick<Sagas, 'check' | 'leaves'>
+  readonly caller: Caller
 }
 
 /** The actors that the body of a transaction has used. */
@@ -151,8 +150,9 @@ class Drafts implements Transaction {
       index,
       value,
       ahead: this.#ports.ahead,
-      isOpen: one => this.#drafts.has(one),
-      open: one => this.#openWith(actor, one, index, value),
+      opened: this.#drafts,
+      open: (one, found) => this.#openWith(actor, one, found, index, value),
+      read: one => this.#ports.read(rowsOf(actor, actorIn(one)?.key ?? '')),
       own: () => this.#ownWith(actor, index, value),
     })
     if (row === undefined) return undefined
@@ -160,16 +160,15 @@ class Drafts implements Transaction {
     return { ...this.get(actor, key), key } as unknown as Taken<Type>
   }
 
-  /** Opens the actor as this process knows it, if it has the value. A timer that is due may change it. */
-  #openWith(actor: Actor, row: string, index: string, value: IndexValue): boolean {
-    const { ahead, feed, now } = this.#ports
+  /** Opens the actor as a replica knows it, if it has the value. A timer that is due may change it. */
+  #openWith(actor: Actor, row: string, known: readonly Found[], index: string, value: IndexValue): boolean {
+    const { ahead, groups } = this.#ports
     const key = actorIn(row)?.key ?? ''
     const rows = rowsOf(actor, key)
-    const known = rows.map(one => feed.found(one.key))
     const claimed = foundIn(ahead, rows)
     const isNewer = (claimed?.[0]?.version ?? 0) > (known[0]?.version ?? 0)
     const found = isNewer && claimed !== undefined ? claimed : known
-    const draft = new Draft(actor, key, keptOf(actor, found), now)
+    const draft = new Draft(actor, key, keptOf(actor, found), groups.of(row).now)
     if (draft.valueIn(index) !== value) return false
     this.#check(rows, found)
     this.#drafts.set(row, Promise.resolve(draft))
@@ -198,7 +197,7 @@ class Drafts implements Transaction {
     const [given = {}, options = {}] = input as [args?: object, options?: RunOptions]
     const args = jsonIn(given, `the arguments of ${saga.type}`) as Json
     const [step = ''] = Object.keys(saga.steps)
-    const own = this.#ports.sagas.worker.leaves ? { delayMs: 0 } : {}
+    const own = this.#ports.sagas.leaves ? { delayMs: 0 } : {}
     const journal = await this.get(saga.journal, key).begin({ args, step, ...own, ...options })
     if (journal !== undefined) this.begun.push({ saga, key, journal })
   }
@@ -231,7 +230,11 @@ class Drafts implements Transaction {
     const rows = rowsOf(actor, key)
     const found = foundIn(this.#ports.ahead, rows) ?? (await this.#ports.read(rows))
     this.#check(rows, found)
-    return new Draft(actor, key, keptOf(actor, found), this.#ports.now)
+    const kept = keptOf(actor, found)
+    const group = this.#ports.groups.of(rowKey(actor.type, key))
+    const time = group.timeFor(kept.row, this.#ports.caller)
+    if (time !== undefined) await time
+    return new Draft(actor, key, kept, group.now)
   }
 
   #check(rows: readonly OnKey[], found: readonly Found[]): void {

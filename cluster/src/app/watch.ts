@@ -2,8 +2,9 @@
 import { Backlog } from './backlog.ts'
 import { cursorOf, type LogPosition, placeOf } from './cursor.ts'
 import type { Actor, Methods } from './definition.ts'
-import type { Change, ChangeFeed } from './feed.ts'
-import { actorIn, rowKey } from './keys.ts'
+import type { Change, ChangeFeed, Commit } from './feed.ts'
+import { Merge, type MergePorts, type Step } from './merge.ts'
+import { type RangeName, rangeOf } from './range.ts'
 import { type Listed, Readable, type Unreadable } from './readable.ts'
 
 export interface WatchOptions {
@@ -13,7 +14,7 @@ export interface WatchOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** What a transaction has changed, or calls of the same moment. */
+/** What a transaction has changed in one group, or calls of the same moment. */
 export interface Update<State> {
   /** The actors that changed, as they are now. */
   readonly actors: readonly Listed<State>[]
@@ -29,12 +30,12 @@ export interface Update<State> {
   readonly isSnapshot: boolean
   /** Pass it as `after` to go on from here, in any process. A line of text that fits into a header. */
   readonly cursor: string
-  /** The same as a number, which cannot tell other data from this. */
+  /** The same as a number, which cannot tell other data from this. With several groups, `after` does not take it. */
   readonly point: number
 }
 
 /** Ends those that a program has dropped without a word. */
-const dropped = new FinalizationRegistry<Backlog>(backlog => backlog.ended())
+const dropped = new FinalizationRegistry<Pick<Backlog, 'ended'>>(backlog => backlog.ended())
 
 /** `catchUp` resolves when the replica in this process has every change that was confirmed before. */
 export function watch<State extends object, On extends Methods>(
@@ -42,14 +43,12 @@ export function watch<State extends object, On extends Methods>(
   actor: Actor<On, State>,
   keys: string,
   { after, signal }: WatchOptions,
-  catchUp: () => Promise<void>,
+  catchUp: () => Promise<unknown>,
 ): AsyncGenerator<Update<State>, void, undefined> {
-  const range = rangeOf(actor, keys)
+  const range = rangeOf({ type: actor.type, keys })
   const backlog = new Backlog(range.has)
   const told = (changes: Iterable<Change>, isSnapshot: boolean, place: LogPosition, point = place.point) => {
-    const found = new Readable(actor, range.isOne)
-    for (const change of changes) found.add(change)
-    return { actors: found.states, unreadable: found.unreadable, isSnapshot, cursor: cursorOf(place), point }
+    return { ...statesIn(actor, changes, range.isOne), isSnapshot, cursor: cursorOf(place), point }
   }
   async function* tell(): AsyncGenerator<Update<State>, void, undefined> {
     try {
@@ -76,7 +75,59 @@ export function watch<State extends object, On extends Methods>(
       backlog.ended()
     }
   }
-  const updates = tell()
+  return ending(tell(), backlog)
+}
+
+/** The same where the members of the groups are asked. `lasts`: it goes on while the application leaves. */
+export function watchGroups<State extends object, On extends Methods>(
+  ports: MergePorts,
+  actor: Actor<On, State>,
+  keys: string,
+  { after, signal, lasts = false }: WatchOptions & { readonly lasts?: boolean },
+): AsyncGenerator<Update<State>, void, undefined> {
+  const name: RangeName = { type: actor.type, keys }
+  const { has, isOne } = rangeOf(name)
+  const backlog = new Backlog<Commit & Step>(has)
+  const merge = new Merge(ports, name, backlog)
+  const told = ({ changes, cursor, sum }: Step, isSnapshot: boolean) => {
+    return { ...statesIn(actor, changes, isOne), isSnapshot, cursor, point: sum }
+  }
+  const follow = () =>
+    ports.groups.all[0].feed.follow({ changed() {}, skipped() {}, ended: () => lasts || backlog.ended() })
+  async function* tell(): AsyncGenerator<Update<State>, void, undefined> {
+    try {
+      backlog.follow({ follow }, signal)
+      if (!backlog.hasEnded) await Promise.race([merge.resume(after), backlog.more()])
+      while (!backlog.hasEnded) {
+        const step = backlog.take()
+        if (step !== undefined) yield told(step, false)
+        else if (backlog.isClosed) return
+        else if (backlog.needsSnapshot) {
+          const all = await Promise.race([merge.snapshot(), backlog.more()])
+          if (all !== undefined) yield told(all, true)
+        } else await backlog.more()
+      }
+    } finally {
+      backlog.ended()
+    }
+  }
+  return ending(tell(), backlog)
+}
+
+function statesIn<State extends object>(
+  actor: Actor<Methods, State>,
+  changes: Iterable<Change>,
+  isOne: boolean,
+) {
+  const found = new Readable(actor, isOne)
+  for (const change of changes) found.add(change)
+  return { actors: found.states, unreadable: found.unreadable }
+}
+
+function ending<Told>(
+  updates: AsyncGenerator<Told, void, undefined>,
+  backlog: Pick<Backlog, 'close' | 'ended'>,
+): AsyncGenerator<Told, void, undefined> {
   dropped.register(updates, backlog)
   // By itself, a generator would end only after the next change.
   const { return: end, throw: fail } = updates
@@ -90,26 +141,4 @@ export function watch<State extends object, On extends Methods>(
       return fail.call(updates, error)
     },
   })
-}
-
-/** The rows that a subscription follows. */
-interface Range {
-  readonly isOne: boolean
-  has(change: Change): boolean
-  now(feed: ChangeFeed): Iterable<Change>
-}
-
-function rangeOf({ type }: Actor, keys: string): Range {
-  if (keys === '') {
-    return { isOne: false, has: ({ row }) => actorIn(row)?.type === type, now: feed => feed.ofType(type) }
-  }
-  const own = rowKey(type, keys)
-  if (keys.endsWith('/')) {
-    return { isOne: false, has: ({ row }) => row.startsWith(own), now: feed => feed.snapshot(own) }
-  }
-  return {
-    isOne: true,
-    has: ({ row }) => row === own,
-    now: feed => [{ row: own, kept: feed.kept(own)?.row }],
-  }
 }

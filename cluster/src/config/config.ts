@@ -76,7 +76,9 @@ export interface NodeConfig extends Settings {
   readonly members: readonly Member[]
   /** Those that have joined since, or are about to, as far as the configuration knows. */
   readonly later?: readonly Member[]
-  /** Whether each node has a replica of each group, as the processes of an application do. */
+  /** Whether the nodes are the processes of an application. Its shards stay in their groups. */
+  readonly isApplication?: boolean
+  /** Whether each node has a replica of each group, as in an application without the option `replicas`. */
   readonly isEverywhere?: boolean
   readonly data: string
   readonly secret: string

@@ -18,11 +18,11 @@ import { changedSettings, type KeyspaceSettings, written } from './keyspaces.ts'
 /** Returns the map with what was learned. Throws `Failure` if the data was created with a different map. */
 export function keepMap(data: string, map: ShardMap): ShardMap & Learned {
   const path = join(data, 'map.json')
-  if (!existsSync(path)) {
+  const kept = keptMap(data)
+  if (kept === undefined) {
     writeDurably(path, `${JSON.stringify(map)}\n`)
     return map
   }
-  const kept = JSON.parse(readFileSync(path, 'utf8')) as ShardMap & Learned
   const difference = differenceOf(kept, map)
   if (difference !== undefined)
     throw new Failure(`the data in ${data} was created ${difference}`, exitCode.usage)
@@ -35,6 +35,12 @@ export function keepMap(data: string, map: ShardMap): ShardMap & Learned {
     ...(held !== undefined && { held }),
     ...(level !== undefined && { written: level }),
   }
+}
+
+/** Undefined if the folder is new. */
+export function keptMap(data: string): (ShardMap & Learned) | undefined {
+  const path = join(data, 'map.json')
+  return existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : undefined
 }
 
 const sameOrOther = 'use the same configuration, or another data folder'

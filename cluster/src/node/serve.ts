@@ -84,7 +84,7 @@ export function serve(
     level,
     first: config.members.map(({ id }) => nodeId(id)),
     isEverywhere: config.isEverywhere === true,
-    isApplication: config.isEverywhere === true,
+    isApplication: config.isApplication === true,
     room: (id: NodeId) => fullness.roomOn(id),
     surveyor: new Surveyor(running),
   }

@@ -1,6 +1,13 @@
 /** Starts the runtime's node with the actors of this cluster, and what watches them. */
 import type { Server } from 'node:http'
-import { type ChangeListener, laterActors, nodeActors, type ShardMap, tellingMachines } from '@synod/actors'
+import {
+  type ChangeListener,
+  type GroupConfig,
+  laterActors,
+  nodeActors,
+  type ShardMap,
+  tellingMachines,
+} from '@synod/actors'
 import { monotonicMs, type NodeOptions, oldestLevel, type RunningNode, startNode } from '@synod/runtime/host'
 import { nodeId, type Placement } from '@synod/runtime/protocol'
 import { agreementOf, type NodeAgreement } from '../config/agreement.ts'
@@ -21,8 +28,10 @@ import { type WatchOptions, watch } from './state/observer.ts'
 
 /** `openStorage`: a test can replace the disk with one that is slow, full or forgetful. */
 export type ActorParts = Pick<NodeOptions, 'openStorage' | 'begin' | 'port'> & {
-  /** Gets the changes of all values that this node's replicas apply. */
-  readonly changes?: ChangeListener | undefined
+  /** Who gets the changes of all values that this node's replica of a group applies. */
+  readonly changes?: ((group: string) => ChangeListener | undefined) | undefined
+  /** Further actors of the node. */
+  readonly beside?: readonly Placement[] | undefined
   readonly hopeless?: WatchOptions['hopeless']
 }
 
@@ -51,7 +60,7 @@ export async function startActors(
   config: NodeConfig,
   records: Records,
   { server, log, onFatal }: ActorPorts,
-  { changes, hopeless, ...parts }: ActorParts,
+  { changes, beside = [], hopeless, ...parts }: ActorParts,
 ): Promise<StartedActors> {
   const { data, events, metrics, recording } = records
   const { folder, isNew, map } = data
@@ -83,7 +92,10 @@ export async function startActors(
     () => level.told().stored,
     () => level.named(),
   )
-  const machine = changes && tellingMachines(map, changes)
+  const machine = (group: GroupConfig) => {
+    const listener = changes?.(group.group)
+    return listener && tellingMachines(map, listener)(group)
+  }
   const hosted = { node, map, present: present.now, registers, machine }
   const actors: Placement[] = nodeActors(hosted)
   const running = await startNode({
@@ -96,7 +108,7 @@ export async function startActors(
     asked: () => present.asked,
     groups: groups().map(group => group.members),
     server,
-    actors: [...actors, fullness.placement, recording.placement],
+    actors: [...actors, ...beside, fullness.placement, recording.placement],
     activate: laterActors(hosted),
     observer: watch({ node, events, metrics, log, hopeless }),
     recorder: recording.recordings.recorder,

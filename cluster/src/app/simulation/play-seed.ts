@@ -1,9 +1,9 @@
-/** Three processes of an application in virtual time, with faults, and a user's program that calls their actors. */
+/** The processes of an application in virtual time, with faults, and a user's program that calls their actors. */
 import { type Application as Outside, type Recording, Simulation } from '@synod/runtime/simulation'
 import type { App } from '../application.ts'
 import { AnyProcess } from './any-process.ts'
 import { Caller } from './caller.ts'
-import { Process, type ProcessOptions } from './process.ts'
+import { nodesFor, Process, type ProcessOptions } from './process.ts'
 import { Program } from './program.ts'
 import { Storms } from './storms.ts'
 import { within } from './virtual-globals.ts'
@@ -25,7 +25,7 @@ export async function playSeed(
   { seed, recording, callers, ...options }: ClusterOptions,
   { program, afterwards }: Programs,
 ): Promise<void> {
-  const sim = new Simulation({ seed, nodes: ['n1', 'n2', 'n3'], ...(recording && { recording }) })
+  const sim = new Simulation({ seed, nodes: nodesFor(options.replicas), ...(recording && { recording }) })
   const play = async (outside: Outside) => {
     const user = new Program(outside)
     const storms = new Storms(sim, outside.beside('storms'), user)

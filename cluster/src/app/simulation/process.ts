@@ -1,20 +1,21 @@
-/** One process of an application in the simulator, with its node, its replica of all actors, and their timers. */
+/** One process of an application in the simulator, with its node, its replicas, and their timers. */
 import {
   type ChangeListener,
   frontDoor,
+  type GroupConfig,
   initialMap,
   nodeActors,
-  type ReplicaData,
-  replicaData,
+  type ShardMap,
   tellingMachines,
 } from '@synod/actors'
 import { address, type NodeId } from '@synod/runtime/protocol'
 import type { Application as Outside, Simulation } from '@synod/runtime/simulation'
 import { Application } from '../application.ts'
-import { type ClusterTime, clusterTime } from '../cluster-clock.ts'
 import type { Actor } from '../definition.ts'
-import { ChangeFeed } from '../feed.ts'
-import { keyspace, layoutFor } from '../keys.ts'
+import { deskFor } from '../desk.ts'
+import { layoutFor } from '../layout.ts'
+import { listenerFor, type Replica, replicasOf } from '../replicas.ts'
+import { firstDue } from '../row.ts'
 import type { Saga } from '../saga.ts'
 import type { Caller } from './caller.ts'
 
@@ -24,6 +25,7 @@ export interface ProcessOptions {
   // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
   readonly sagas?: readonly Saga<any>[] | undefined
   readonly deadlineMs?: number | undefined
+  readonly replicas?: number | undefined
 }
 
 export interface ProcessPorts {
@@ -39,11 +41,19 @@ type Mortal = Pick<Caller, 'hears' | 'sending'>
 
 const immortal: Mortal = { hears: promise => promise, sending: send => send() }
 
+/** With `replicas`, there are enough for several groups. */
+export function nodesFor(replicas: number | undefined): string[] {
+  const count = replicas === undefined ? 3 : replicas === 5 ? 7 : 5
+  return Array.from({ length: count }, (_, at) => `n${at + 1}`)
+}
+
 export class Process {
   readonly node: NodeId
   readonly application: Application
+  readonly replicas: readonly Replica[]
+  /** Of which it is a member, with the directory. */
+  readonly groups: readonly string[]
   readonly #sim: Simulation
-  readonly #feed: ChangeFeed
   readonly #ports: ProcessPorts
   readonly #options: ProcessOptions
 
@@ -53,23 +63,33 @@ export class Process {
     this.#sim = sim
     this.#ports = ports
     this.#options = options
-    this.#feed = new ChangeFeed(() => this.#replica())
-    this.#place(outside)
-    this.application = this.#join(immortal, () => this.leads)
+    const map = initialMap({ nodes: sim.nodes, keyspaces: layoutFor(sim.nodes.length, options.replicas) })
+    this.replicas = replicasOf(map, {
+      node,
+      state: group => sim.state(frontDoor(node, group)),
+      members: group => map.groups[group]?.members ?? [],
+      monotonicMs: () => sim.monotonicMs(node),
+    })
+    this.groups = Object.values(map.groups)
+      .filter(({ members }) => members.includes(node))
+      .map(({ group }) => group)
+    this.#place(map, outside)
+    this.application = this.#join(immortal, true)
   }
 
   /** The application as this caller sees it. Timers are left to that of the process. */
   joinedBy(caller: Mortal): Application {
-    return this.#join(caller, () => false)
+    return this.#join(caller, false)
   }
 
-  #join(caller: Mortal, leads: () => boolean): Application {
+  #join(caller: Mortal, mayLead: boolean): Application {
     const { sim, node, outside, asleepMs } = this.#ports
     // A call goes on in another process if this one dies.
     const doors = [node, ...sim.nodes.filter(other => other !== node)]
     return new Application({
       ...this.#options,
-      feed: this.#feed,
+      replicas: this.replicas,
+      isPartial: this.#options.replicas !== undefined,
       outside: {
         nowMs: () => outside.nowMs(),
         random: () => outside.random(),
@@ -83,9 +103,7 @@ export class Process {
           ask: (to, message, timeoutMs) => caller.sending(() => ask(to, message, timeoutMs)),
         }
       }),
-      clusterTime: () => this.#clusterTime(),
-      leads,
-      share: () => ({ at: sim.nodes.indexOf(node), of: sim.nodes.length }),
+      mayLead,
       cluster: sim,
     })
   }
@@ -94,46 +112,45 @@ export class Process {
     return this.#sim.status(this.node) === 'running'
   }
 
-  /** The position of the last command that its replica applied. */
-  get point(): number {
-    return this.#feed.point
-  }
-
   get leads(): boolean {
-    return this.#replica()?.leads === true
+    return this.replicas.some(({ leads }) => leads)
   }
 
   /** How long no timer of an actor is due. 0 while the process does not know. */
   get idleMs(): number {
-    const now = this.#clusterTime()
-    if (now === undefined) return 0
-    const due = this.#feed.snapshot().flatMap(({ kept }) => Object.values(kept?.timers ?? {}))
-    return Math.min(...due) - now.earliestMs
+    return Math.min(...this.replicas.map(idleMs))
   }
 
-  #replica(): ReplicaData | undefined {
-    const state = this.#sim.state(frontDoor(this.node, `${keyspace}.0`))
-    return state === undefined ? undefined : replicaData(state)
-  }
-
-  #clusterTime(): ClusterTime | undefined {
-    return clusterTime(this.#replica(), this.#sim.monotonicMs(this.node))
-  }
-
-  #place(outside: Outside): void {
-    const { nodes } = this.#sim
-    const map = initialMap({ nodes, keyspaces: layoutFor(nodes.length) })
-    const feed: ChangeListener = {
-      changed: (changes, history) => {
-        this.#feed.changed(changes, history)
-        outside.stir()
-      },
-      skipped: (index, history) => {
-        this.#feed.skipped(index, history)
-        outside.stir()
-      },
+  #place(map: ShardMap, outside: Outside): void {
+    const machine = (group: GroupConfig) => {
+      const feed = listenerFor(this.replicas, group.group)
+      return feed && tellingMachines(map, stirring(feed, outside))(group)
     }
-    const machine = tellingMachines(map, feed)
-    for (const actor of nodeActors({ node: this.node, map, machine })) this.#sim.place(this.node, actor)
+    const desk = deskFor((...asked) => {
+      this.application.serve(...asked)
+      outside.stir()
+    })
+    const actors = nodeActors({ node: this.node, map, machine })
+    for (const actor of this.#options.replicas === undefined ? actors : [...actors, desk])
+      this.#sim.place(this.node, actor)
+  }
+}
+
+export function idleMs({ node, members, feed, time }: Replica): number {
+  if (!members.includes(node)) return Number.POSITIVE_INFINITY
+  if (time === undefined) return 0
+  return Math.min(...feed.snapshot().map(({ kept }) => firstDue(kept))) - time.earliestMs
+}
+
+function stirring(feed: ChangeListener, outside: Outside): ChangeListener {
+  return {
+    changed(changes, history) {
+      feed.changed(changes, history)
+      outside.stir()
+    },
+    skipped(index, history) {
+      feed.skipped(index, history)
+      outside.stir()
+    },
   }
 }

@@ -3,8 +3,9 @@
  * anything for a while, the processes sleep instead, so that long waits cost nothing.
  */
 import { drawMix, type Application as Outside, type Random, type Simulation } from '@synod/runtime/simulation'
+import type { Replica } from '../replicas.ts'
 import { loseDisk } from './lost-disk.ts'
-import type { Process } from './process.ts'
+import { idleMs as idleMsOf, type Process } from './process.ts'
 import type { Program } from './program.ts'
 
 const lookMs = 200
@@ -52,7 +53,7 @@ export class Storms {
     for (let busyMs = 0; busyMs < mostBusyMs; busyMs += lookMs) {
       await this.#outside.sleep(lookMs)
       if (this.#losesDisk && !this.#isOver && this.#random.chance(0.1)) {
-        this.#losesDisk = !loseDisk(this.#sim, this.#random)
+        this.#losesDisk = !loseDisk(this.#sim, this.#random, processes)
       }
       if (this.#idleMs(processes.filter(({ isUp }) => isUp)) < quietMs) continue
       this.#sim.heal()
@@ -71,14 +72,21 @@ export class Storms {
 
   async #sleep(sleepMs: number, processes: readonly Process[]): Promise<void> {
     const sim = this.#sim
-    const point = () => Math.max(...processes.map(process => process.point))
-    const before = point()
+    const groups = [
+      ...Map.groupBy(
+        processes.flatMap(({ replicas }) => replicas),
+        ({ group }) => group,
+      ).values(),
+    ]
+    const point = (replicas: readonly Replica[]) => Math.max(...replicas.map(({ feed }) => feed.point))
+    const before = groups.map(point)
     this.#wakesAtMs = sim.now + sleepMs
     for (const node of sim.nodes) sim.pause(node, sleepMs)
     await this.#outside.sleep(sleepMs + calmMs)
     // The processes write the time down if timers wait (timekeeper.ts). Before that, a restart of all would lose it.
-    const hasTimers = processes.some(({ idleMs }) => idleMs < Number.POSITIVE_INFINITY)
-    while (hasTimers && point() === before) await this.#outside.sleep(lookMs)
+    const haveTimers = groups.map(replicas => replicas.some(one => idleMsOf(one) < Number.POSITIVE_INFINITY))
+    while (groups.some((replicas, at) => haveTimers[at] && point(replicas) === before[at]))
+      await this.#outside.sleep(lookMs)
   }
 }
 

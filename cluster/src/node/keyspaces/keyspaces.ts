@@ -32,6 +32,7 @@ export interface KeyspaceEnd {
 export interface KeyspacesPorts extends RowsPorts, Pick<MembersPorts, 'map' | 'isEverywhere'> {
   /** The keyspace that keeps the answers to requests with an `Idempotency-Key`. */
   readonly anchors: string
+  readonly isApplication?: boolean
 }
 
 export async function putKeyspace(c: Context, ports: KeyspacesPorts): Promise<Response> {
@@ -101,8 +102,8 @@ export async function endKeyspace(
 }
 
 /** [KS5] */
-async function check(name: string, { level, isEverywhere }: KeyspacesPorts): Promise<void> {
-  if (isEverywhere) throw refused('an application has actors, and no keyspaces of its own')
+async function check(name: string, { level, isEverywhere, isApplication }: KeyspacesPorts): Promise<void> {
+  if (isEverywhere || isApplication) throw refused('an application has actors, and no keyspaces of its own')
   const { error } = keyspaceName.safeParse(name)
   if (error !== undefined) throw new BadInput(`${JSON.stringify(name)}: ${error.issues[0]?.message}`)
   if (shopKeyspaces.includes(name)) throw refused(`${name} belongs to the shop`)
