@@ -1,34 +1,34 @@
 /** Actors of an application beside the client library: three processes each, on the same machine, in turns. */
-import { join } from 'node:path'
-import { freePorts, newFolder, removeFolder } from '../cluster/src/launcher/places.ts'
-import { keepScript } from './children.ts'
-import type { BenchReport, Figure, Measured } from './figures/figure.ts'
-import type { AppLoad, AppLoadKind, AppResult } from './loads/app-load.ts'
+
+import { benchMembers } from './app-members.ts'
+import { couriers, startApp } from './app-processes.ts'
+import type { BenchReport, Figure } from './figures/figure.ts'
 import type { BenchOptions } from './options.ts'
 import { besidePostgres, missingPostgres } from './peers/postgres.ts'
 import { couriers as couriersTask } from './peers/postgres-tasks.ts'
-import { inRounds, keyspaceSide, type Side } from './put.ts'
+import { inRounds, keyspaceSide } from './put.ts'
 import { startSynod } from './synod-cluster.ts'
 
-const names = ['n1', 'n2', 'n3']
+const processes = 3
 /** In each process. */
 const callers = 64
 /** In all processes together. */
 const takers = 50
-const couriers = 600
 
-export async function benchApp({ seconds, progress }: BenchOptions): Promise<BenchReport> {
+export async function benchApp(options: BenchOptions): Promise<BenchReport> {
+  const { seconds, members, progress } = options
+  if (members !== undefined) return benchMembers(members, options)
   const figures: Figure[] = []
   const notes = [
     `${callers} callers in each of 3 processes; a call changes one actor, a transfer two`,
     `${takers} callers together take a courier in one transaction, and let him go in the next`,
   ]
-  const app = await startApp()
+  const app = await startApp(processes)
   const cluster = await startSynod()
   const library = keyspaceSide(cluster)
   try {
     progress('app: method calls')
-    const [ours, peer] = await inRounds([app.side('call'), library], callers * names.length, seconds)
+    const [ours, peer] = await inRounds([app.side('call'), library], callers * processes, seconds)
     if (ours !== undefined && peer !== undefined) {
       const floor = { ratio: 0.7 }
       figures.push({
@@ -40,7 +40,7 @@ export async function benchApp({ seconds, progress }: BenchOptions): Promise<Ben
     }
     for (const work of ['spread', 'contended'] as const) {
       progress(`app: transactions, ${work}`)
-      const [measured] = await inRounds([app.side(work)], callers * names.length, seconds)
+      const [measured] = await inRounds([app.side(work)], callers * processes, seconds)
       const what = work === 'spread' ? 'transfers, 10,000 accounts' : 'transfers, 6 accounts'
       if (measured !== undefined) figures.push({ what, ours: measured })
     }
@@ -61,49 +61,4 @@ export async function benchApp({ seconds, progress }: BenchOptions): Promise<Ben
     await app.stop()
   }
   return { bench: 'app', title: 'actors in the processes of an application', figures, notes }
-}
-
-async function startApp() {
-  const folder = newFolder('app')
-  const port = await freePorts(names.length)
-  const members = Object.fromEntries(names.map((name, at) => [name, `127.0.0.1:${port + at}`]))
-  const processes = names.map(name => ({ name, script: keepScript<AppResult>('./loads/app-load.ts') }))
-  const measure = async (load: Pick<AppLoad, 'work' | 'warmUpSeconds' | 'seconds'>): Promise<Measured> => {
-    const callersOf = (at: number) =>
-      load.work === 'take' ? Math.floor((takers + at) / names.length) : callers
-    const timeoutMs = (load.warmUpSeconds + load.seconds + 60) * 1_000
-    const results = await Promise.all(
-      processes.map(({ name, script }, at) =>
-        script.ask(
-          {
-            ...load,
-            name,
-            members,
-            callers: callersOf(at),
-            couriers,
-            data: join(folder, name),
-          } satisfies AppLoad,
-          timeoutMs,
-        ),
-      ),
-    )
-    const mean = (of: (result: AppResult) => number | undefined) =>
-      results.reduce((sum, result) => sum + (of(result) ?? 0), 0) / results.length
-    return {
-      rate: 3 * mean(({ rate }) => rate),
-      p50Ms: mean(one => one.p50Ms),
-      p99Ms: mean(one => one.p99Ms),
-    }
-  }
-  const side = (work: AppLoadKind): Side => ({
-    measure: ({ warmUpSeconds, seconds }) => measure({ work, warmUpSeconds, seconds }),
-    stop: async () => undefined,
-  })
-  return {
-    side,
-    async stop() {
-      for (const { script } of processes) await script.stop()
-      removeFolder(folder)
-    },
-  }
 }

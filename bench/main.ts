@@ -57,6 +57,7 @@ interface Flags {
   readonly seconds?: number
   readonly callers?: readonly number[]
   readonly replication?: string
+  readonly members?: number
   readonly kills?: number
   readonly rows?: number
   readonly against?: string
@@ -68,6 +69,11 @@ function positive(text: string): number {
   const number = Number(text)
   if (Number.isInteger(number) && number > 0 && number <= 100_000) return number
   throw new InvalidArgumentError('use a whole number above 0.')
+}
+
+function fiveOrSeven(text: string): number {
+  if (text === '5' || text === '7') return Number(text)
+  throw new InvalidArgumentError('use 5 or 7.')
 }
 
 async function bench(name: string, flags: Flags): Promise<void> {
@@ -100,14 +106,18 @@ await new Command('bench')
     ).argParser(positive),
   )
   .addOption(
-    new Option('--callers <list>', 'callers of the put bench, for example 1,64').argParser((text: string) =>
-      text.split(',').map(positive),
-    ),
+    new Option(
+      '--callers <list>',
+      'callers of the put bench, for example 1,64; with --members, of each process',
+    ).argParser((text: string) => text.split(',').map(positive)),
   )
   .addOption(
     new Option('--replication <name>', 'put: compare quorums with Paxos, instead of Paxos with etcd').choices(
       [quorums],
     ),
+  )
+  .addOption(
+    new Option('--members <n>', 'app: 5 or 7 processes with three replicas, beside 3').argParser(fiveOrSeven),
   )
   .addOption(new Option('--kills <n>', 'kills of the failover bench (default 50)').argParser(positive))
   .addOption(

@@ -1,6 +1,7 @@
 /** A process of an application that calls its own actors, turn by turn. */
 import { createServer } from 'node:http'
 import { type Application, actor, join } from '../../cluster/src/app/index.ts'
+import { adminToken } from '../../cluster/src/node/http/access.ts'
 import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
 
@@ -10,6 +11,7 @@ export type AppLoadKind = 'call' | 'spread' | 'contended' | 'take'
 export interface AppLoad {
   readonly name: string
   readonly members: Readonly<Record<string, string>>
+  readonly replicas: number | undefined
   readonly data: string
   readonly work: AppLoadKind
   readonly callers: number
@@ -21,6 +23,9 @@ export interface AppResult extends Measured {
   /** Of the whole turn, with the warm-up. */
   readonly done: number
   readonly givenUp: number
+  readonly cpuUs: number
+  /** In the groups of this process: actors, and what is kept for retries. */
+  readonly rows: number
 }
 
 const Account = actor({
@@ -51,10 +56,11 @@ const Courier = actor({
   },
 })
 
+const secret = 'a secret of the bench'
 let app: Application | undefined
 
 async function load(options: AppLoad): Promise<AppResult> {
-  const { name, members, data, work, callers, warmUpSeconds, seconds } = options
+  const { name, members, replicas, data, work, callers, warmUpSeconds, seconds } = options
   if (app === undefined) {
     const server = createServer().listen(Number(members[name]?.split(':')[1]), '127.0.0.1')
     app = await join({
@@ -62,7 +68,8 @@ async function load(options: AppLoad): Promise<AppResult> {
       members,
       data,
       server,
-      secret: 'a secret of the bench',
+      replicas,
+      secret,
       actors: [Account, Courier],
     })
   }
@@ -85,8 +92,18 @@ async function load(options: AppLoad): Promise<AppResult> {
     }
   }
   const own = app
+  const before = process.cpuUsage()
   await Promise.all(Array.from({ length: callers }, () => caller(own)))
-  return { ...latencies.measured(seconds), done, givenUp }
+  const { user, system } = process.cpuUsage(before)
+  return { ...latencies.measured(seconds), done, givenUp, cpuUs: user + system, rows: await rowsIn(options) }
+}
+
+async function rowsIn({ name, members }: AppLoad): Promise<number> {
+  const headers = { Authorization: `Bearer ${adminToken(secret)}` }
+  const response = await fetch(`http://${members[name]}/_synod/admin/groups`, { headers })
+  if (!response.ok) throw new Error(`${name} does not tell its groups: ${await response.text()}`)
+  const groups = (await response.json()) as readonly { readonly keys?: number }[]
+  return groups.reduce((sum, { keys = 0 }) => sum + keys, 0)
 }
 
 let haveStarted = false

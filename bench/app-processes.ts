@@ -1,0 +1,48 @@
+/** The processes of an application, which call their own actors turn by turn. */
+import { join } from 'node:path'
+import { freePorts, newFolder, removeFolder } from '../cluster/src/launcher/places.ts'
+import { keepScript } from './children.ts'
+import type { AppLoad, AppLoadKind, AppResult } from './loads/app-load.ts'
+import type { Side } from './put.ts'
+
+export const couriers = 600
+
+/** `replicas`: as in `join`. */
+export async function startApp(count: number, replicas?: number) {
+  const folder = newFolder('app')
+  const port = await freePorts(count)
+  const names = Array.from({ length: count }, (_, at) => `n${at + 1}`)
+  const members = Object.fromEntries(names.map((name, at) => [name, `127.0.0.1:${port + at}`]))
+  const processes = names.map(name => ({ name, script: keepScript<AppResult>('./loads/app-load.ts') }))
+  let results: readonly AppResult[] = []
+  const sum = (of: (result: AppResult) => number | undefined) =>
+    results.reduce((all, result) => all + (of(result) ?? 0), 0)
+  const side = (work: AppLoadKind): Side => ({
+    async measure({ callers, warmUpSeconds, seconds }) {
+      const timeoutMs = (warmUpSeconds + seconds + 60) * 1_000
+      const load = { work, warmUpSeconds, seconds, members, replicas, couriers }
+      results = await Promise.all(
+        processes.map(({ name, script }, at) => {
+          const own = { name, callers: Math.floor((callers + at) / count), data: join(folder, name) }
+          return script.ask({ ...load, ...own } satisfies AppLoad, timeoutMs)
+        }),
+      )
+      return {
+        rate: sum(({ rate }) => rate),
+        p50Ms: sum(one => one.p50Ms) / count,
+        p99Ms: sum(one => one.p99Ms) / count,
+        serverCpuUs: sum(one => one.cpuUs) / sum(one => one.done - one.givenUp),
+      }
+    },
+    stop: async () => undefined,
+  })
+  return {
+    side,
+    /** Of each process, after the last turn. */
+    rows: () => results.map(({ rows }) => rows),
+    async stop() {
+      for (const { script } of processes) await script.stop()
+      removeFolder(folder)
+    },
+  }
+}
