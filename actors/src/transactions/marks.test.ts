@@ -33,8 +33,7 @@ test('[TX39] the marks of many values are few, their sums are exact, and a large
 test('[TX39] the heat is a bounded sample of the last minute, also of changes that take turns', () => {
   const heat = noHeat()
   for (let nowMs = 0; nowMs < 100_000; nowMs++) {
-    for (const keyspace of ['orders', 'payment'])
-      noteChange(heat, { shard: `${keyspace}.0`, keyspace }, nowMs, nowMs)
+    for (const keyspace of ['orders', 'payment']) noteChange(heat, keyspace, nowMs, nowMs)
   }
   const marks = heatOf(heat, 100_000)
   expect(marks.length).toBeLessThanOrEqual(2_048)

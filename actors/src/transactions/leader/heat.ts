@@ -2,8 +2,6 @@
 import type { Mark } from '../messages.ts'
 
 export interface Heat {
-  /** Shard → how many changes were asked for, since this leader began. */
-  readonly changes: Map<string, number>
   /** The present period, and the one before. */
   periods: readonly Period[]
 }
@@ -23,16 +21,10 @@ const mostKept = 1_024
 const leastMs = 1_000
 const lots = 2 ** 32
 
-export const noHeat = (): Heat => ({ changes: new Map(), periods: [] })
+export const noHeat = (): Heat => ({ periods: [] })
 
 /** `at`: the `placement` of the key. */
-export function noteChange(
-  heat: Heat,
-  { shard, keyspace }: { readonly shard: string; readonly keyspace: string },
-  at: number,
-  nowMs: number,
-): void {
-  heat.changes.set(shard, (heat.changes.get(shard) ?? 0) + 1)
+export function noteChange(heat: Heat, keyspace: string, at: number, nowMs: number): void {
   let period = heat.periods[0]
   if (period === undefined || nowMs - period.sinceMs > periodMs) {
     period = { sinceMs: nowMs, count: 0, limit: lots, kept: [] }

@@ -34,15 +34,17 @@ export function ownsAll(
   assignment: Assignment,
   group: string,
   operations: readonly Numbered[],
-  { heat, nowMs }: Pick<LeaderState, 'heat' | 'nowMs'>,
+  { changes, heat, nowMs }: Pick<LeaderState, 'changes' | 'heat' | 'nowMs'>,
 ): boolean {
   return operations.every(({ operation }) => {
     const { op, keyspace, key } = operation
     const at = placement(key)
-    const shard = shardAt(assignment, group, keyspace, at)
+    const shard = shardAt(assignment, group, keyspace, at)?.shard
     if (shard === undefined) return false
     if (operation.op === 'scan' && isMoving(assignment, keyspace, operation.prefix)) return false
-    if (op !== 'get' && op !== 'scan' && op !== 'check') noteChange(heat, shard, at, nowMs)
+    if (op === 'get' || op === 'scan' || op === 'check') return true
+    changes.set(shard, (changes.get(shard) ?? 0) + 1)
+    noteChange(heat, keyspace, at, nowMs)
     return true
   })
 }

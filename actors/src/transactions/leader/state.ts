@@ -159,6 +159,8 @@ export interface LeaderState {
   rowsAskedAt: number
   /** Who waits for rows of a shard that leaves, until nobody uses them. */
   taker: { readonly from: Address; readonly message: TakeRows } | undefined
+  /** Shard → how many changes were asked for, since this leader began. For readers only. */
+  readonly changes: Map<string, number>
   readonly heat: Heat
   armed: { tick: boolean; flush: boolean }
   forgetAt: number
@@ -207,6 +209,7 @@ export function emptyState(random: number, { planner, portion }: LeaderOptions =
     assigners: new Set(),
     rowsAskedAt: 0,
     taker: undefined,
+    changes: new Map(),
     heat: noHeat(),
     armed: { tick: false, flush: false },
     forgetAt: 0,

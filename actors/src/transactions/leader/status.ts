@@ -147,7 +147,7 @@ export type TransactionFigures = Readonly<
 >
 
 export function figures(
-  { running, queue, shares, owed, heat }: LeaderState,
+  { running, queue, shares, owed, changes }: LeaderState,
   nowMs: number,
 ): TransactionFigures {
   let waitingSince = nowMs
@@ -167,6 +167,6 @@ export function figures(
     inDoubt,
     longestDoubtMs: nowMs - doubtSince,
     unfinished: owed.size,
-    ...Object.fromEntries(Array.from(heat.changes, ([shard, count]) => [`changes ${shard}`, count])),
+    ...Object.fromEntries(Array.from(changes, ([shard, count]) => [`changes ${shard}`, count])),
   }
 }

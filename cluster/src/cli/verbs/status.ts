@@ -131,11 +131,9 @@ interface StatusAnswer {
 
 const mostSagas = 5
 
-/** All nodes know the same ones, perhaps a moment apart. */
+/** Each node knows those of its groups. */
 function stuckSagas(answers: readonly StatusAnswer[]): string[] {
-  const all = answers
-    .map(({ stuck = [] }) => stuck)
-    .reduce((one, other) => (other.length > one.length ? other : one), [])
+  const all = [...new Map(answers.flatMap(({ stuck = [] }) => stuck).map(one => [one.saga, one])).values()]
   const shown = all
     .slice(0, mostSagas)
     .map(({ saga, why, forMs }) => `${saga} is stuck for ${duration(forMs)} at ${why}`)
