@@ -110,6 +110,10 @@ class TableView implements Table {
   scan(from?: string, to?: string): Iterable<readonly [name: string, value: unknown]> {
     return scanTable(this.data, this.rows, from, to)
   }
+  names(from: string, to?: string): Iterable<string> {
+    sortWaiting(this.data)
+    return keysBetween(this.rows.names, from, to)
+  }
   put(name: string, value: unknown): void {
     assert(this.journal !== undefined, 'only `apply` writes')
     this.journal.change(this.data, entryOf(this.rows, name), value)
@@ -118,6 +122,16 @@ class TableView implements Table {
     assert(this.journal !== undefined, 'only `apply` writes')
     deleteFrom(this.data, this.rows, name, this.journal)
   }
+}
+
+/**
+ * The names of a scan, several times as fast, because no row is looked up. Some may be those of deleted rows, and other
+ * ones on each member. Nothing may be put meanwhile.
+ */
+export function namesIn(table: ReadonlyTable, from: string, to?: string): Iterable<string> {
+  return table instanceof TableView
+    ? table.names(from, to)
+    : Array.from(table.scan(from, to), ([name]) => name)
 }
 
 /** The changes of the current command, with the previous values. The arrays are reused by every command. */

@@ -4,6 +4,7 @@
  */
 import type { Json } from '@synod/runtime/protocol'
 import type { ApplyContext, ReadonlyStore, Store } from '../replicated/state-machine.ts'
+import { namesIn } from '../replicated/store.ts'
 import { type MovingShard, placement, placementOfAll } from '../sharding/shard-map.ts'
 import type { AdoptRows, MoveResult, ReleaseRows } from './commands.ts'
 import { keepAnswer } from './kept-answers.ts'
@@ -44,12 +45,13 @@ export interface Portion {
 export const mostRowBytes = 8 << 20
 
 export interface PortionLimits {
-  /** How many rows are looked at. */
+  /** How many names of values are looked at. Any other row counts as `rowCost` of them. */
   readonly rows: number
   readonly bytes: number
 }
-/** Keeps turns short: looking at a row takes about a microsecond. */
-export const usualPortion: PortionLimits = { rows: 10_000, bytes: 1 << 20 }
+/** Keeps turns short: looking at a row takes about a microsecond, and at a name a fifth of that. */
+export const usualPortion: PortionLimits = { rows: 50_000, bytes: 1 << 20 }
+const rowCost = 5
 
 type Range = Pick<MovingShard, 'keyspace' | 'from' | 'to'>
 
@@ -64,28 +66,32 @@ export function rowsAfter(
   let last: RowPlace | null = null
   let [seen, bytes] = [0, 0]
   for (const kind of kinds.slice(after === null ? 0 : kinds.indexOf(after.kind))) {
-    for (const [name, row] of rowsOf(store, shard, kind, after)) {
+    const all = store.table(kind)
+    for (const name of namesAfter(store, shard, kind, after)) {
       last = { kind, name }
-      if (goesWith(shard, kind, name, row)) {
+      const row = kind === 'v' && !hasItem(shard, name) ? undefined : all.get(name)
+      if (row !== undefined && (kind !== 'r' || hasRecord(shard, row as RecordRow))) {
         rows.push([kind, name, row])
         bytes += name.length + sizeOf(row as Json, mostRowBytes)
       }
-      if (++seen >= most.rows || bytes >= most.bytes) return { after, rows, last }
+      seen += kind === 'v' ? 1 : rowCost
+      if (seen >= most.rows || bytes >= most.bytes) return { after, rows, last }
     }
   }
   return { after, rows, last }
 }
 
-function rowsOf(store: ReadonlyStore, { keyspace }: Range, kind: Kind, after: RowPlace | null) {
+function namesAfter(store: ReadonlyStore, { keyspace }: Range, kind: Kind, after: RowPlace | null) {
   const first = kind === 'v' ? `${keyspace}/` : ''
   const from = after?.kind === kind ? `${after.name}\u0000` : first
-  return store.table(kind).scan(from, first === '' ? undefined : afterPrefix(first))
+  return namesIn(store.table(kind), from, first === '' ? undefined : afterPrefix(first))
 }
 
-function goesWith(shard: Range, kind: Kind, name: string, row: unknown): boolean {
-  if (kind === 'v') return isWithin(shard, placement(name.slice(shard.keyspace.length + 1)))
-  if (kind !== 'r') return true
-  const { at } = row as RecordRow
+function hasItem(shard: Range, item: string): boolean {
+  return isWithin(shard, placement(item.slice(shard.keyspace.length + 1)))
+}
+
+function hasRecord(shard: Range, { at }: RecordRow): boolean {
   return at === undefined || isWithin(shard, at)
 }
 
@@ -122,9 +128,9 @@ export function applyRelease(
   const gone: string[] = []
   if (last?.kind === 'v') {
     const values = table.values(store)
-    for (const [name] of rowsOf(store, moving, 'v', after)) {
+    for (const name of namesAfter(store, moving, 'v', after)) {
       if (name > last.name) break
-      if (goesWith(moving, 'v', name, undefined)) gone.push(name)
+      if (hasItem(moving, name) && values.has(name)) gone.push(name)
     }
     for (const name of gone) values.delete(name)
   }

@@ -31,7 +31,7 @@ function runMoves(run: Run): void {
     clients: run.clients(random.integer(1, 6)),
     faultsMs: random.integer(2_000, 6_000),
     tuning: drawTuning(random),
-    portion: { rows: random.integer(1, 20), bytes: random.integer(1, 2_000) },
+    portion: { rows: random.integer(1, 100), bytes: random.integer(1, 2_000) },
     also: random.pick(['amnesia', 'members', 'nothing'] as const),
   }
   const cluster = startSharded(run, ['kv', 'bank', 'stock'], drawn)
