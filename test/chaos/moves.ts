@@ -18,7 +18,7 @@ export const moves: Stage = {
   summary: 'a large shard moves to a new group, and the leaders of both groups are killed',
   unit: 'megabytes',
   long: 1_000,
-  short: 40,
+  short: 24,
   run: (megabytes, say) =>
     onCluster(say, async ({ cluster, folder }) => {
       const url = cluster.url(0)

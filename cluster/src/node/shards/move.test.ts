@@ -31,11 +31,11 @@ async function steps(cluster: FakeCluster, count: number): Promise<number[]> {
 
 test('[MV1] a large shard moves in pieces, another leader goes on, and later moves wait for their turn', async () => {
   const cluster = twoGroups()
-  cluster.bytes = spread('kv', 150e6)
-  expect(await cluster.order(moveShard, move)).toEqual([200, { ...move, bytes: 50e6, after: 0 }])
+  cluster.bytes = spread('kv', 75e6)
+  expect(await cluster.order(moveShard, move)).toEqual([200, { ...move, bytes: 25e6, after: 0 }])
   expect(await cluster.order(moveShard, { shard: 'kv.2', group: 'kv.0' })).toMatchObject([200, { after: 1 }])
   const pieces = [...(await steps(cluster, 2)), ...(await steps(cluster, 9))]
-  expect(pieces).toEqual([16e6, 16e6, 16e6, 2e6, 16e6, 16e6, 16e6, 2e6])
+  expect(pieces).toEqual([8e6, 8e6, 8e6, 1e6, 8e6, 8e6, 8e6, 1e6])
   expect(cluster.map.keyspaces.kv?.shards.map(({ group }) => group)).toEqual(['kv.1', 'kv.0', 'kv.0'])
   expect(cluster.map.moves).toBeUndefined()
 })
@@ -44,7 +44,7 @@ test('[MV1] a new group begins on the nodes with the fewest, and ends when its s
   const cluster = new FakeCluster()
   cluster.nodes = nodesUpTo(6)
   cluster.away = ['n4']
-  cluster.bytes = spread('kv', 150e6)
+  cluster.bytes = spread('kv', 75e6)
   expect(await cluster.order(moveShard, { shard: 'kv.2', group: 'new' })).toMatchObject([
     200,
     { group: 'kv.1' },
@@ -81,14 +81,14 @@ test.each<[string, number, Partial<FakeCluster>]>([
 })
 
 test('[MV2] the rest of a shard stays when a new holder runs out of room, and an event says so', async () => {
-  const cluster = Object.assign(new FakeCluster(), { nodes: nodesUpTo(4), bytes: spread('kv', 150e6) })
+  const cluster = Object.assign(new FakeCluster(), { nodes: nodesUpTo(4), bytes: spread('kv', 75e6) })
   await cluster.order(moveShard, { ...move, group: 'new' })
   await steps(cluster, 2)
   cluster.room = 0
   expect(await steps(cluster, 2)).toEqual([])
   expect([cluster.map.moves, cluster.notes.at(-1)]).toEqual([
     undefined,
-    'shard stays kv.0 kv.1 n4 lacks 32 MB of room for kv.0',
+    'shard stays kv.0 kv.1 n4 lacks 16 MB of room for kv.0',
   ])
 })
 

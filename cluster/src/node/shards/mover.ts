@@ -23,8 +23,8 @@ export interface MoverPorts extends BalancerPorts {
   readonly log: Log
 }
 
-/** The keys of a piece wait while it moves. Smaller ones would not wait less: each looks through all keys of its group. */
-export const pieceBytes = 16e6
+/** The keys of a piece wait while it moves. Smaller ones would wait little less: each looks through all keys of its group. */
+const pieceBytes = 8e6
 /** A shard grows while it moves. */
 const sizesLastMs = 60_000
 
