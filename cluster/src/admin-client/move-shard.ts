@@ -5,7 +5,7 @@ import { clusterLine } from '../config/command.ts'
 import type { MoveBegun, MoveOrder } from '../node/shards/move.ts'
 import { moveNow } from '../node/state/move-now.ts'
 import { moveText } from '../overview/progress.ts'
-import { Failure } from '../process/failure.ts'
+import { exitCode, Failure } from '../process/failure.ts'
 import { listed } from '../recording/words.ts'
 import { askAny, measuredWithinMs, orderAny } from './ask-nodes.ts'
 import type { FoundCluster } from './find-cluster.ts'
@@ -16,6 +16,7 @@ export interface Moved extends MoveBegun {
 }
 
 const lookMs = 100
+const leaderWithinMs = 120_000
 
 /** `say` gets each new state of the moves. Throws `Failure` if the shard is refused, or stays on its way. */
 export async function moveShard(
@@ -42,10 +43,21 @@ export async function moveShard(
   }
 }
 
-/** Waits for a leader of the directory: without one, a node tells the last map that it knows. */
+/**
+ * Waits for a leader of the directory: without one, a node tells the last map that it knows. A move outlasts nodes that
+ * die, so this does too. Throws `Failure` after two minutes.
+ */
 export async function presentMap(found: FoundCluster): Promise<ShardMap> {
-  for (; ; await pause(lookMs)) {
-    const map = await askAny<ShardMap & { readonly source: string }>(found, '/map')
-    if (map.source === 'directory') return map
+  let problem = ''
+  for (const endMs = performance.now() + leaderWithinMs; performance.now() < endMs; await pause(lookMs)) {
+    try {
+      const map = await askAny<ShardMap & { readonly source: string }>(found, '/map')
+      if (map.source === 'directory') return map
+      problem = 'the directory has no leader'
+    } catch (error) {
+      if (!(error instanceof Failure) || error.exitCode === exitCode.usage) throw error
+      problem = error.message
+    }
   }
+  throw new Failure(`${problem}. A move that has begun goes on by itself: ${clusterLine('status')} shows it`)
 }

@@ -181,6 +181,29 @@ describe('the journal', () => {
     expect([...reopened.rows(actors[0] as never).entries()]).toHaveLength(2_000)
   })
 
+  it('[ST30] turns that erase ranges of the table move a few at a time', () => {
+    const folder = newFolder()
+    const [actor, other] = [actorId('acceptor', 'a'), actorId('learner', 'a')]
+    const key = (at: number) => `k${String(at).padStart(3, '0')}`
+    const first = openSqlite(folder)
+    first.commit(
+      1,
+      Array.from({ length: 100 }, (_, at) => ({ actor, key: key(at), value: at })),
+    )
+    first.close()
+    const store = openSqlite(folder, { limits: { journalBytes: 20_000 } })
+    later(() => store.close())
+    for (let at = 0; at < 100; at++)
+      store.commit(2 + at, [{ actor, erase: { from: key(at), to: key(at + 1) } }])
+    const erasing = store.journalBytes
+    store.commit(102, [{ actor: other, key: 'full', value: 'v'.repeat(20_000) }])
+    const full = store.journalBytes
+    store.commit(103, [{ actor: other, key: 'next', value: 1 }])
+    expect(store.journalBytes).toBeLessThan(full)
+    expect(store.journalBytes).toBeGreaterThan(20_000 + 0.8 * erasing)
+    expect([...store.rows(actor).entries()]).toEqual([])
+  })
+
   it('[ST29] the sightings of a turn outlive its rows when later turns overwrite the rows', () => {
     const folder = newFolder()
     const store = openSqlite(folder, { limits: tiny })

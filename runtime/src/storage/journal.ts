@@ -21,6 +21,9 @@ import type { ActorWrites } from './turn-writes.ts'
 /** How much an open moves at a time: it has more time and memory than a commit. */
 const moveAllBytes = 4 << 20
 
+/** A turn that erases a range is tiny here, and may erase megabytes of the table. So few of them move together. */
+const erasuresPerMove = 8
+
 /** The latest write to a key. Without `put`, the key is erased. */
 type Found = Pick<Move, 'key' | 'put' | 'value'>
 
@@ -185,13 +188,17 @@ export class Journal {
   #begin(bytes: number, rows: RowWriter): Moving {
     const found: (readonly [number, TurnEntry])[] = []
     let sum = 0
+    let erasures = 0
     let last = this.#begun
     for (const { turn, bytes: size } of this.#turns) {
       const isDead = this.#pending.isDead(turn)
       if (!isDead) sum += size
       if (found.length > 0 && sum > bytes) break
-      if (!isDead) found.push([turn, this.#read(turn)])
       last = turn
+      if (isDead) continue
+      const entry = this.#read(turn)
+      found.push([turn, entry])
+      if (entry.actors.some(({ ranges }) => ranges.length > 0) && ++erasures === erasuresPerMove) break
     }
     for (const [node, { turn, sighting }] of this.#seen) {
       if (turn > last) continue

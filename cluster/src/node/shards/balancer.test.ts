@@ -101,7 +101,11 @@ test('[BL3] when the nodes are three again, the later groups give their shards b
   const cluster = grown(5, { bytes: spread('kv', 60e6) })
   await balanced(cluster)
   cluster.nodes = nodesUpTo(3)
-  const groups = Object.values(cluster.map.groups).map(one => [one.group, { ...one, members: cluster.nodes }])
+  const groups = Object.values(cluster.map.groups).map(one => [
+    one.group,
+    { ...one, members: cluster.nodes, preferred: cluster.nodes[0] },
+  ])
+  cluster.leaders.clear()
   cluster.map = { ...cluster.map, groups: Object.fromEntries(groups) }
   expect((await told(cluster)).says).toBe('There are more groups than the nodes need.')
   await balanced(cluster)
