@@ -215,7 +215,9 @@ function onNotLeader(
   out: Out,
 ): void {
   const map = mapOf(seat.store)
-  const hinted = map?.groups[group]?.members.find(member => member === leader)
+  const config = map?.groups[group]
+  // [SH6] The leader may be one that this map lets go.
+  const hinted = config && everMembers(config).find(member => member === leader)
   if (map === undefined || hinted === undefined || hinted === from) return
   if (state.unassigned.get(group) !== from) return
   state.unassigned.set(group, hinted)

@@ -1,15 +1,14 @@
 import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { initialMap } from '@synod/actors'
-import { nodeId } from '@synod/runtime/protocol'
+import type { ShardMap } from '@synod/actors'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Failure } from '../process/failure.ts'
 import { type Begin, backupFormat, encodeFrame } from './format.ts'
 import { BackupHabit, type HabitPorts } from './habit.ts'
 
 const hourMs = 3_600_000
-const map = initialMap({ nodes: [nodeId('n1')], keyspaces: { kv: { shards: 1, replicas: 1 } } })
+const map: ShardMap = { id: 'first', epoch: 1, keyspaces: {}, groups: {} }
 const begin: Begin = { type: 'begin', format: backupFormat, id: 'b', cluster: 'shop', madeMs: 0, map }
 
 let folder: string
@@ -19,19 +18,19 @@ let pieces: () => Uint8Array[]
 let habit: BackupHabit
 let ports: HabitPorts
 /** Of the map. With another one, nothing can go on. */
-let epoch: number
+let id: string
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'synod-habit-'))
   nowMs = Date.parse('2026-12-24T07:52:00Z')
   leads = true
   pieces = () => [encodeFrame(begin), encodeFrame({ type: 'end', groups: [] })]
-  epoch = 1
+  id = 'first'
   const asker = {
     ask: () => Promise.reject(new Error('there are no groups')),
     outside: { nowMs: () => nowMs, sleep: () => Promise.resolve(), unique: () => 'a' },
   }
   const source = {
-    cluster: async () => ({ asker, map: { epoch, keyspaces: {}, groups: {} } }),
+    cluster: async () => ({ asker, map: { ...map, id } }),
     async begin() {
       return (async function* () {
         yield* pieces()
@@ -140,7 +139,7 @@ test('[BU11, BU13] a backup that fails is not tried again each second', async ()
 test('[BU13] the number of backups has a limit, and none of the last days is removed for others', async () => {
   habit = new BackupHabit({ folder, everyMs: hourMs, keep: 2, momentsMs: 1_000 }, ports)
   for (let minute = 0; minute < 180; minute++) {
-    epoch += 1
+    id = `minute ${minute}`
     await habit.follow()
     await habit.look()
     nowMs += 60_000

@@ -126,6 +126,8 @@ describe('a keyspace begins', () => {
     const told = { release: '', knows: 2, stored: 1, written: 1, held: 0, isNew: false }
     const level = { told: () => told, incarnations: () => new Map(), mapsKept: () => new Map() }
     await expect(new Cluster(shop, 'orders', { level }).begin('carts')).rejects.toThrow('upgrade --confirm')
+    told.stored = 2
+    await expect(new Cluster(shop, 'orders', { level }).begin('carts')).rejects.toMatchObject({ status: 503 })
   })
 
   test('[KS5] up to a number of shards, and not in an application', async () => {

@@ -74,6 +74,13 @@ export function mayChange(level: Pick<ClusterLevel, 'told'>): boolean {
 
 export function refuseEarlier(level: Pick<ClusterLevel, 'told'>): void {
   if (mayChange(level)) return
+  // The way back has ended, and the nodes take a moment to hear that from each other.
+  if (level.told().stored >= withSuccession)
+    throw new BadInput(
+      'the nodes have not all heard that the way back has ended: try again',
+      503,
+      'unavailable',
+    )
   throw new BadInput('end the way back to the last release first: upgrade --confirm', 409, 'refused')
 }
 
