@@ -127,7 +127,10 @@ describe('a keyspace begins', () => {
     const level = { told: () => told, incarnations: () => new Map(), mapsKept: () => new Map() }
     await expect(new Cluster(shop, 'orders', { level }).begin('carts')).rejects.toThrow('upgrade --confirm')
     told.stored = 2
-    await expect(new Cluster(shop, 'orders', { level }).begin('carts')).rejects.toMatchObject({ status: 503 })
+    const begun = new Cluster(shop, 'orders', { level }).begin('carts')
+    await new Promise(resolve => setImmediate(resolve))
+    told.written = 2
+    await expect(begun).resolves.not.toBeInstanceOf(Error)
   })
 
   test('[KS5] up to a number of shards, and not in an application', async () => {

@@ -10,8 +10,9 @@ import { parse } from '../edge/parse.ts'
 import { BadInput } from '../edge/problem.ts'
 import { changeMap } from '../members/directory.ts'
 import type { MembersPorts } from '../members/place.ts'
+import { whenOnLevel } from '../members/place.ts'
 import { mostShards, refused } from '../shards/ports.ts'
-import { clear, isEmpty, type RowsPorts, whenKept, whenOnLevel } from './rows.ts'
+import { clear, isEmpty, type RowsPorts, whenKept } from './rows.ts'
 
 /** `groups`: the keyspace whose groups it shares. */
 const schema = z.strictObject({ groups: z.string().exactOptional() })

@@ -1,11 +1,10 @@
 /** What a change of keyspaces waits for: the nodes that must know it, and the rows that must be gone. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { type BulkAnswer, type ScanAnswer, type SessionRequest, type ShardMap, session } from '@synod/actors'
-import { newestLevel } from '@synod/runtime/host'
 import { address } from '@synod/runtime/protocol'
 import type { GatewayNode } from '../edge/node.ts'
 import { BadInput } from '../edge/problem.ts'
-import { type MembersPorts, refuseEarlier } from '../members/place.ts'
+import type { MembersPorts } from '../members/place.ts'
 
 export interface RowsPorts {
   readonly node: Pick<GatewayNode, 'node' | 'ask'>
@@ -22,17 +21,6 @@ const clearMs = 5_000
 const rowsAtOnce = 1_000
 
 const unavailable = (detail: string) => new BadInput(detail, 503, 'unavailable')
-
-/** [LV6] A cluster that has just begun rises by itself. Throws `BadInput` if an operator has to confirm it. */
-export async function whenOnLevel(level: MembersPorts['level']): Promise<void> {
-  const untilMs = performance.now() + patienceMs
-  const rises = () => {
-    const { isNew, stored, written } = level.told()
-    return written < newestLevel && (isNew || stored > written)
-  }
-  while (rises() && performance.now() < untilMs) await pause(lookMs)
-  refuseEarlier(level)
-}
 
 /** [KS2] Resolves when all nodes that answer have this map on their disks, or a later one. */
 export async function whenKept({ epoch }: ShardMap, { level }: RowsPorts): Promise<void> {

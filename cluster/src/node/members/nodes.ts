@@ -9,7 +9,7 @@ import { parse } from '../edge/parse.ts'
 import { BadInput } from '../edge/problem.ts'
 import { changeMap } from './directory.ts'
 import { whyNotLeave } from './next-step.ts'
-import { type MembersPorts, refuseEarlier } from './place.ts'
+import { type MembersPorts, whenOnLevel } from './place.ts'
 import { whyNoRoom } from './room.ts'
 
 const at = z.strictObject({
@@ -62,7 +62,7 @@ export async function orderNode(
   { node: id, of, ...order }: NodeOrder,
   { node, map: known, ids: takingPart, first, level, isEverywhere }: NodesPorts,
 ): Promise<MapNode | undefined> {
-  refuseEarlier(level)
+  await whenOnLevel(level)
   const ids = takingPart()
   if (order.at === undefined && !ids.includes(id as NodeId) && !Object.hasOwn(known().nodes ?? {}, id)) {
     throw new BadInput(`there is no node ${id}; there are ${ids.toSorted().join(', ')}`, 404, 'not-found')

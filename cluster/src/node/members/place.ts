@@ -34,6 +34,8 @@ const askMs = 1_000
 const lookMs = 25
 /** An election takes some milliseconds, and under bad conditions some seconds. */
 const mostLooks = 400
+/** Nodes tell each other their levels once a second. */
+const levelWithinMs = 7_000
 
 export interface MembersPorts {
   readonly node: Asking
@@ -53,7 +55,7 @@ export async function placeGroup(c: Context, ports: MembersPorts): Promise<Respo
 /** Resolves when the group is led under its new members. Throws `BadInput` with what is wrong, or missing. */
 export async function place(order: PlaceOrder, ports: MembersPorts): Promise<PlacedGroup> {
   const { node, level } = ports
-  refuseEarlier(level)
+  await whenOnLevel(level)
   const { groups } = await changeMap(node, ports.map(), map => {
     const next = successor(order, map, ports)
     return next && { groups: { [next.group]: next } }
@@ -72,16 +74,19 @@ export function mayChange(level: Pick<ClusterLevel, 'told'>): boolean {
   return level.told().written >= withSuccession
 }
 
-export function refuseEarlier(level: Pick<ClusterLevel, 'told'>): void {
-  if (mayChange(level)) return
-  // The way back has ended, and the nodes take a moment to hear that from each other.
-  if (level.told().stored >= withSuccession)
-    throw new BadInput(
-      'the nodes have not all heard that the way back has ended: try again',
-      503,
-      'unavailable',
-    )
-  throw new BadInput('end the way back to the last release first: upgrade --confirm', 409, 'refused')
+/**
+ * [LV6] Waits while the cluster rises by itself: it has just begun, or has just been confirmed. Throws `BadInput` if an
+ * operator has to confirm it, or if a node does not follow.
+ */
+export async function whenOnLevel(level: Pick<ClusterLevel, 'told'>): Promise<void> {
+  const untilMs = performance.now() + levelWithinMs
+  while (!mayChange(level)) {
+    const { isNew, stored, written } = level.told()
+    if ((isNew || stored > written) && performance.now() < untilMs) await pause(lookMs)
+    else if (stored > written)
+      throw new BadInput('a node has not heard yet that the way back has ended', 503, 'unavailable')
+    else throw new BadInput('end the way back to the last release first: upgrade --confirm', 409, 'refused')
+  }
 }
 
 /** Undefined if these are the members already. */

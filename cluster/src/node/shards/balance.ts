@@ -6,7 +6,7 @@ import { listed } from '../../recording/words.ts'
 import { jsonBody } from '../edge/body.ts'
 import { parse } from '../edge/parse.ts'
 import { changeMap, currentMap } from '../members/directory.ts'
-import { refuseEarlier } from '../members/place.ts'
+import { whenOnLevel } from '../members/place.ts'
 import { type Burden, burdenOf } from './burden.ts'
 import { type Judgement, nextShift } from './next-shift.ts'
 import { refuseFixed, type ShardsPorts, stayingNodes } from './ports.ts'
@@ -46,7 +46,7 @@ const hotShare = 0.5
 /** `?fresh=true`: measures all sizes again. */
 export async function tellBalance(c: Context, ports: ShardsPorts): Promise<Response> {
   // Leaders of the first level cannot be asked.
-  refuseEarlier(ports.level)
+  await whenOnLevel(ports.level)
   const { map } = await currentMap(ports.node, ports.map())
   const survey = await ports.surveyor.survey(map, c.req.query('fresh') === 'true' ? 'fresh' : 'known')
   const judgement = judge(survey, ports)
@@ -72,7 +72,7 @@ export async function tellBalance(c: Context, ports: ShardsPorts): Promise<Respo
 
 export async function switchBalance(c: Context, ports: ShardsPorts): Promise<Response> {
   const order = parse(schema, await jsonBody(c))
-  refuseFixed(ports)
+  await refuseFixed(ports)
   await setMode(order.mode, ports)
   return c.json(order)
 }

@@ -32,7 +32,7 @@ export interface NewBounds {
 
 export async function splitShard(c: Context, ports: ShardsPorts): Promise<Response> {
   const order = parse(splitSchema, await jsonBody(c))
-  refuseFixed(ports)
+  await refuseFixed(ports)
   const { map } = await currentMap(ports.node, ports.map())
   const whole = resting(map, order.shard)
   const at = order.at === undefined ? await middleOf(map, whole, ports) : placement(order.at)
@@ -52,7 +52,7 @@ export async function splitShard(c: Context, ports: ShardsPorts): Promise<Respon
 
 export async function mergeShards(c: Context, ports: ShardsPorts): Promise<Response> {
   const order = parse(mergeSchema, await jsonBody(c))
-  refuseFixed(ports)
+  await refuseFixed(ports)
   const { map } = await currentMap(ports.node, ports.map())
   const [lower, upper] = neighbours(map, order)
   return c.json(

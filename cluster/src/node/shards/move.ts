@@ -36,7 +36,7 @@ export const mostGroups = 128
 /** Answers when the move is in the map, which also shows when it is over. */
 export async function moveShard(c: Context, ports: ShardsPorts): Promise<Response> {
   const order = parse(schema, await jsonBody(c))
-  refuseFixed(ports)
+  await refuseFixed(ports)
   const { map: before } = await currentMap(ports.node, ports.map())
   const parts = partsNamed(before, order.shard).filter(({ group }) => group !== order.group)
   const sources = dataGroups(before).filter(({ group }) => parts.some(part => part.group === group))

@@ -9,7 +9,7 @@ import {
 } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { BadInput } from '../edge/problem.ts'
-import { type MembersPorts, refuseEarlier } from '../members/place.ts'
+import { type MembersPorts, whenOnLevel } from '../members/place.ts'
 import type { Surveyor } from './survey.ts'
 
 export interface ShardsPorts extends Pick<MembersPorts, 'node' | 'map' | 'level'> {
@@ -27,9 +27,9 @@ export const mostShards = 512
 export const refused = (detail: string): BadInput => new BadInput(detail, 409, 'refused')
 
 /** Throws `BadInput` if the shards of this cluster stay as they are. */
-export function refuseFixed({ level, isApplication }: ShardsPorts): void {
+export async function refuseFixed({ level, isApplication }: ShardsPorts): Promise<void> {
   if (isApplication) throw refused('the actors of an application stay in their groups')
-  refuseEarlier(level)
+  await whenOnLevel(level)
 }
 
 /** Throws `BadInput` if there is no such shard, or if it is about to end. */
