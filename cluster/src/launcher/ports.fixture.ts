@@ -9,10 +9,10 @@ const [firstPort, lastPort] = (process.env.SYNOD_TEST_PORTS ?? '20000-29999').sp
 
 /**
  * Test files that run side by side use separate ports: while a test restarts its cluster, no other may take its port.
- * Vitest counts its workers from 1.
+ * Vitest and Playwright both number their workers.
  */
 const lanes = 4
-const lane = Number(process.env.VITEST_POOL_ID ?? 0) % lanes
+const lane = Number(process.env.VITEST_POOL_ID ?? process.env.TEST_PARALLEL_INDEX ?? 0) % lanes
 const perLane = Math.floor((lastPort + 1 - firstPort) / 10 / lanes)
 
 /** A base port with seven free ports above it. */
