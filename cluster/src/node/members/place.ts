@@ -84,7 +84,7 @@ export async function whenOnLevel(level: Pick<ClusterLevel, 'told'>): Promise<vo
     const { isNew, stored, written } = level.told()
     if ((isNew || stored > written) && performance.now() < untilMs) await pause(lookMs)
     else if (stored > written)
-      throw new BadInput('a node has not heard yet that the way back has ended', 503, 'unavailable')
+      throw new BadInput('a node has not taken the new level yet: see that all nodes run', 503, 'unavailable')
     else throw new BadInput('end the way back to the last release first: upgrade --confirm', 409, 'refused')
   }
 }
