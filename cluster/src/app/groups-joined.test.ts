@@ -9,31 +9,9 @@ import { keptMap } from '../config/kept-map.ts'
 import { freeBasePort } from '../launcher/ports.fixture.ts'
 import { adminToken } from '../node/http/access.ts'
 import { keyIn } from './app.fixture.ts'
-import { actor } from './definition.ts'
+import { Bell } from './bell.fixture.ts'
 import { type Joined, join } from './join.ts'
 import type { JoinOptions } from './join-options.ts'
-
-const Bell = actor({
-  type: 'bells',
-  state: () => ({ changes: 0, rung: 0, isTaken: false }),
-  index: { free: bell => !bell.isTaken },
-  timers: {
-    ring(bell) {
-      bell.changes += 1
-      bell.rung += 1
-    },
-  },
-  on: {
-    arm(bell, ms: number, { timer }) {
-      bell.changes += 1
-      timer('ring', ms)
-    },
-    take(bell) {
-      bell.changes += 1
-      bell.isTaken = true
-    },
-  },
-})
 
 const keys = [0, 1, 2, 3, 4].flatMap(group => [keyIn(group, 'a'), keyIn(group, 'b')])
 const secret = 'a secret of the test'

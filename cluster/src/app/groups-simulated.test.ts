@@ -3,31 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { keyIn } from './app.fixture.ts'
 import type { App } from './application.ts'
-import { actor } from './definition.ts'
+import { Bell } from './bell.fixture.ts'
 import { saga } from './saga.ts'
 import { simulate } from './simulate.ts'
-
-const Bell = actor({
-  type: 'bells',
-  state: () => ({ changes: 0, rung: 0, isTaken: false }),
-  index: { free: bell => !bell.isTaken },
-  timers: {
-    ring(bell) {
-      bell.changes += 1
-      bell.rung += 1
-    },
-  },
-  on: {
-    arm(bell, ms: number, { timer }) {
-      bell.changes += 1
-      timer('ring', ms)
-    },
-    take(bell) {
-      bell.changes += 1
-      bell.isTaken = true
-    },
-  },
-})
 
 const Taking = saga({
   type: 'takings',
