@@ -90,6 +90,9 @@ test('a dead node is replaced with one command, and its disk is not needed again
   expect((await cluster.cli('replace', 'n1')).stderr).toContain('n1 has been told to leave already')
   await cluster.stop()
   rmSync(folder, { recursive: true })
-  await cluster.start()
+  await cluster.start('--faults')
+  await cluster.verified()
+  // Nobody tells it the map now: it has left, and the directory keeps its leader.
+  await cluster.loseDisk('n1')
   await cluster.verified()
 })

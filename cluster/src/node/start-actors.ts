@@ -132,6 +132,7 @@ export async function startActors(
   void running.whenReady.then(() => fullness.begin(running))
   const stop = async () => {
     endWatch()
+    present.stop()
     fullness.stop()
     await running.stop()
   }

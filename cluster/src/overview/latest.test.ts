@@ -1,21 +1,24 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { Latest } from './latest.ts'
 
-afterEach(() => void vi.restoreAllMocks())
+afterEach(() => {
+  vi.useRealTimers()
+  vi.restoreAllMocks()
+})
 
 test('[OV11] whoever stood still hears what was answered meanwhile', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
   const latest = new Latest<{ readonly answer: number }>()
-  let answer: (value: { readonly answer: number }) => void = () => undefined
-  const ask = () => new Promise<{ readonly answer: number }>(resolve => (answer = resolve))
-  const first = latest.read(ask, 0)
+  const asked = Promise.withResolvers<{ readonly answer: number }>()
+  const first = latest.read(() => asked.promise, 0)
   // The three seconds of the request are over, so only the 100 ms count.
-  const { now } = performance
-  vi.spyOn(performance, 'now').mockImplementation(() => now.call(performance) + 3_000)
-  const second = latest.read(ask, 100)
-  const until = performance.now() + 200
-  while (performance.now() < until);
-  // As a socket does: after the timers that are due.
-  setTimeout(() => setImmediate(answer, { answer: 42 }))
+  clock.mockReturnValue(3_000)
+  const second = latest.read(() => asked.promise, 100)
+  // After standing still, a process runs the timers that are due, and then reads its sockets.
+  clock.mockReturnValue(3_200)
+  await vi.advanceTimersToNextTimerAsync()
+  asked.resolve({ answer: 42 })
   expect(await second).toEqual({ value: { answer: 42 } })
   expect(await first).toEqual({ value: { answer: 42 } })
 })

@@ -106,6 +106,32 @@ test('[ME5] a node that knows an older map is told the latest', () => {
   expect(told).toEqual(['n2/session/main 5'])
 })
 
+test('[ME5] a node with an emptied disk finds a directory that has moved, once that has a leader', async () => {
+  const config = { node: 'n1', members: [member('n1')], later: [member('n2'), member('n3')] }
+  const latest = { ...mapOf({ directory: 'n3' }), epoch: 5 }
+  const present = new PresentMap(
+    config,
+    mapOf({ directory: 'n1' }),
+    () => undefined,
+    () => undefined,
+  )
+  let asked = 0
+  const told = await new Promise(resolve =>
+    present.begin({
+      node: 'n1' as NodeId,
+      kernel: undefined,
+      ask: async to =>
+        to.startsWith('n3/') && ++asked > 2
+          ? { outcome: 'answered', result: { type: 'map', map: latest } }
+          : { outcome: 'refused', reason: 'unreachable' },
+      tell: (to, message) => resolve({ to, message }),
+      whenReady: Promise.resolve(),
+      meet: () => undefined,
+    }),
+  )
+  expect(told).toEqual({ to: 'n1/session/main', message: { type: 'map', map: latest } })
+})
+
 test('[ME8] a node that has left is met as such, and one that the map forgets is not looked for', () => {
   const nodes = Object.fromEntries(['n2', 'n3'].map(id => [id, { at: member(id), leaves: id === 'n2' }]))
   const session = { map: { ...mapOf({ a: 'n1' }), nodes } as ShardMap }

@@ -2,16 +2,19 @@
  * The latest shard map that this node knows. Its session hears of each change; a node that was away asks the directory.
  * A file keeps it, because the members in the configuration may all have been replaced since.
  */
-import { hasLeft, type ShardMap, sessionMap } from '@synod/actors'
+import { setTimeout as pause } from 'node:timers/promises'
+import { directoryGroup, hasLeft, type MapAnswer, type ShardMap, sessionMap } from '@synod/actors'
 import type { RunningNode, WitnessLists } from '@synod/runtime/host'
 import { actorId, address, type NodeId, nodeId } from '@synod/runtime/protocol'
 import { clusterLine } from '../../config/command.ts'
 import type { Member, NodeConfig } from '../../config/config.ts'
 import type { Log } from '../log/log.ts'
-import { currentMap } from './directory.ts'
+import { askLeader } from './directory.ts'
 
 type Running = Pick<RunningNode, 'node' | 'kernel' | 'ask' | 'tell' | 'whenReady' | 'meet'>
 type MapMember = Member & { readonly hasLeft?: true }
+
+const againMs = 1_000
 
 export class PresentMap {
   readonly #config: Pick<NodeConfig, 'node' | 'members' | 'later'>
@@ -20,6 +23,7 @@ export class PresentMap {
   #map: ShardMap
   #hasLeft = false
   #node: Running | undefined
+  #isOver = false
 
   /** `keep` writes a newer map to the disk. */
   constructor(
@@ -40,10 +44,25 @@ export class PresentMap {
     // A node may have moved while no other could hear of it. Then the configuration knows better than the map.
     node.meet(this.#configured())
     node.meet(this.nodes())
-    void node.whenReady.then(async () => {
-      const { source, map } = await currentMap(node, this.now)
-      if (source === 'directory') node.tell(address(node.node, 'session', 'main'), { type: 'map', map })
-    })
+    void node.whenReady.then(() => this.#catchUp(node))
+  }
+
+  stop(): void {
+    this.#isOver = true
+  }
+
+  /** [ME5] The directory may have moved to any node since this one last heard of it, or have no leader yet. */
+  async #catchUp(node: Running): Promise<void> {
+    while (!this.#isOver) {
+      const directory = this.now.groups[directoryGroup]
+      if (directory === undefined) return
+      const others = this.nodes().flatMap(({ id, hasLeft }) => (hasLeft ? [] : nodeId(id)))
+      const members = [...new Set([...directory.members, ...others])]
+      const answer = await askLeader<MapAnswer>(node, { ...directory, members }, { type: 'getMap' })
+      if (answer !== undefined)
+        return node.tell(address(node.node, 'session', 'main'), { type: 'map', map: answer.map })
+      await pause(againMs, undefined, { ref: false })
+    }
   }
 
   get now(): ShardMap {
