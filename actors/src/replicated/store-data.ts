@@ -18,8 +18,8 @@ export class Entry {
   value: unknown
   /** Whether the rows on disk contain this row. */
   hasRow: boolean
-  /** Whether the entry is listed in `changed`. */
-  isChanged = false
+  /** Its position in `changed`, or -1. */
+  changedAt = -1
   /** Whether its table still finds this entry under its name. False once the entry is settled or dropped. */
   isFound = true
   /**
@@ -36,6 +36,10 @@ export class Entry {
     this.hasRow = value !== undefined
     this.order = this.hasRow ? 'sorted' : 'none'
   }
+
+  get isChanged(): boolean {
+    return this.changedAt >= 0
+  }
 }
 
 export interface TableData {
@@ -43,9 +47,9 @@ export interface TableData {
   readonly prefix: string
   /**
    * Rows by name. A settled row, as most rows of a large state are, has only its value here; any other has an entry.
-   * The entry of a deleted row stays until the next pass over the changes. The reason is V8's `Map`: every delete
-   * leaves a dead place in the key's hash chain until the map is rebuilt. So a key of a large map that comes and goes
-   * (a lock, say) would become slower and slower: 100 µs after some thousand times.
+   * In a large table, the entry of a deleted row stays until the next pass over the changes. The reason is V8's `Map`:
+   * every delete leaves a dead place in the key's hash chain until the map is rebuilt. So a key of a large map that
+   * comes and goes (a lock, say) would become slower and slower: 100 µs after some thousand times.
    */
   readonly rows: Map<string, unknown>
   /** The number of rows that have a value. */
@@ -198,8 +202,7 @@ export function setValue(data: StoreData, entry: Entry, value: unknown): void {
     data.waiting.push(entry)
   }
   if (!entry.isChanged) {
-    entry.isChanged = true
-    data.changed.push(entry)
+    entry.changedAt = data.changed.push(entry) - 1
     data.dirty++
   } else if (was !== is && !entry.hasRow) data.dirty += is ? 1 : -1
 }
@@ -238,7 +241,7 @@ export function writeChanges(data: StoreData, write: WriteRow): void {
   data.written = []
   for (const entry of data.changed) {
     const { table, name, value, hasRow } = entry
-    entry.isChanged = false
+    entry.changedAt = -1
     entry.hasRow = value !== undefined
     if (value !== undefined || hasRow) write(table.prefix, name, value)
     if (value === undefined) drop(entry)
@@ -250,6 +253,24 @@ export function writeChanges(data: StoreData, write: WriteRow): void {
   data.waiting = data.waiting.filter(entry => entry.value !== undefined)
 }
 
+/** A map of up to so many rows is rebuilt often enough (see `TableData.rows`). */
+const fewRows = 2_048
+
+/**
+ * Drops the entry at once if its row came and went since the last flush, as the record of most answers does. The table
+ * then stays small enough for the processor's cache. Runs only between commands.
+ */
+export function dropIfGone({ changed }: StoreData, entry: Entry): void {
+  if (entry.value !== undefined || entry.hasRow || !entry.isChanged || entry.table.rows.size > fewRows) return
+  const last = changed.pop() as Entry
+  if (last !== entry) {
+    last.changedAt = entry.changedAt
+    changed[last.changedAt] = last
+  }
+  entry.changedAt = -1
+  drop(entry)
+}
+
 /** Sorts names, and drops rows that came and went. Runs only between commands, because `undo` needs the entries. */
 export function tidy(data: StoreData): void {
   if (data.waiting.length > unsettled) sortWaiting(data)
@@ -259,9 +280,9 @@ export function tidy(data: StoreData): void {
 function dropGone(data: StoreData): void {
   const kept: Entry[] = []
   for (const entry of data.changed) {
-    if (entry.value !== undefined || entry.hasRow) kept.push(entry)
+    if (entry.value !== undefined || entry.hasRow) entry.changedAt = kept.push(entry) - 1
     else {
-      entry.isChanged = false
+      entry.changedAt = -1
       drop(entry)
     }
   }

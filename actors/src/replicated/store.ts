@@ -6,6 +6,7 @@ import { assert } from '@synod/runtime/protocol'
 import { keysBetween } from './sorted-keys.ts'
 import type { ReadonlyStore, ReadonlyTable, Store, Table } from './state-machine.ts'
 import {
+  dropIfGone,
   type Entry,
   entryOf,
   liveEntryOf,
@@ -76,7 +77,7 @@ export class StoreWriter extends StoreReader implements Store {
     deleteFrom(this.data, table, nameIn(table, key), this.#journal)
   }
   commit(): void {
-    this.#journal.commit()
+    this.#journal.commit(this.data)
     tidy(this.data)
   }
   /** Goes back to the last commit. Rows stay marked as changed: writing an unchanged row again is harmless. */
@@ -145,7 +146,8 @@ class Journal {
     this.#before[this.#changes++] = entry.value
     setValue(data, entry, value)
   }
-  commit(): void {
+  commit(data: StoreData): void {
+    for (let at = 0; at < this.#changes; at++) dropIfGone(data, this.#entries[at] as Entry)
     this.#changes = 0
   }
   undo(data: StoreData): void {

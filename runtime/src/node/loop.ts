@@ -13,6 +13,8 @@ export class TurnLoop {
   #kernel: Kernel | undefined
   #immediate: NodeJS.Immediate | undefined
   #timeout: NodeJS.Timeout | undefined
+  /** When it rings. It outlasts turns: ringing in vain costs less than a new timeout after each of them. */
+  #ringsAtMs = Number.POSITIVE_INFINITY
 
   /** `onFatal` gets the error of a turn: that kernel is dead, and the loop has stopped. */
   constructor(monotonicMs: () => number, onFatal: (error: unknown) => void) {
@@ -24,41 +26,35 @@ export class TurnLoop {
   run(kernel: Kernel): void {
     this.stop()
     this.#kernel = kernel
-    this.#schedule()
+    this.wake()
   }
 
   stop(): void {
-    this.#unschedule()
+    clearImmediate(this.#immediate)
+    clearTimeout(this.#timeout)
+    this.#immediate = undefined
+    this.#ringsAtMs = Number.POSITIVE_INFINITY
     this.#kernel = undefined
   }
 
   /** The kernel's `wake` port: there is work, or a nearer timer. */
   readonly wake = (): void => {
-    if (this.#immediate === undefined) this.#schedule()
-  }
-
-  #schedule(): void {
-    if (this.#kernel === undefined) return
-    this.#unschedule()
-    const waitMs = this.#kernel.nextTurnAt() - this.#monotonicMs()
+    if (this.#kernel === undefined || this.#immediate !== undefined) return
+    const dueMs = this.#kernel.nextTurnAt()
+    const waitMs = dueMs - this.#monotonicMs()
     if (waitMs <= 0) this.#immediate = setImmediate(this.#turn)
-    // Rounded up, because a timer that fires too early would fire in vain.
-    else if (waitMs < Number.POSITIVE_INFINITY) {
+    else if (dueMs < this.#ringsAtMs) {
+      clearTimeout(this.#timeout)
+      this.#ringsAtMs = dueMs
+      // Rounded up, because a timer that fires too early would fire in vain.
       this.#timeout = setTimeout(this.#ring, Math.min(Math.ceil(waitMs), longestMs))
     }
   }
 
-  #unschedule(): void {
-    if (this.#immediate !== undefined) clearImmediate(this.#immediate)
-    if (this.#timeout !== undefined) clearTimeout(this.#timeout)
-    this.#immediate = undefined
-    this.#timeout = undefined
-  }
-
   /** Timers fire before sockets are read, so the turn waits until they have been read. */
   readonly #ring = (): void => {
-    this.#timeout = undefined
-    this.#schedule()
+    this.#ringsAtMs = Number.POSITIVE_INFINITY
+    this.wake()
   }
 
   readonly #turn = (): void => {
@@ -71,6 +67,6 @@ export class TurnLoop {
       this.#onFatal(error)
       return
     }
-    this.#schedule()
+    this.wake()
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Answers on their way to one client. Small answers of one round of the event loop share frames; a large answer has
+ * Answers on their way to one client. Small answers of one turn share frames; a large answer has
  * its own.
  */
 import { encode } from '@synod/runtime/protocol'
@@ -30,7 +30,7 @@ export class AnswerFrames {
   }
 
   add(number: number, answer: unknown): void {
-    if (this.#small.length === 0) setImmediate(() => this.flush())
+    if (this.#small.length === 0) queueMicrotask(this.flush)
     this.#small.push([number, answer])
   }
 
@@ -40,7 +40,7 @@ export class AnswerFrames {
     if (this.#large.length === 1) this.sendLarge()
   }
 
-  flush(): void {
+  readonly flush = (): void => {
     const answers = this.#small
     this.#small = []
     for (let at = 0; at < answers.length; at += answersInFrame) {
