@@ -10,8 +10,8 @@ export function drawTuning(random: Random): Partial<Tuning> {
 }
 
 function smallLimits(random: Random): Partial<Tuning> {
-  // So most flushes take several turns.
-  return { ...drawLimits(random), flushSlice: 1 }
+  // So most flushes take several turns, and every value is a large one.
+  return { ...drawLimits(random), flushSlice: 1, voteFirstBytes: 0 }
 }
 
 function drawLimits(random: Random) {

@@ -43,6 +43,17 @@ test('[PX9] the acceptor vouches only for values accepted at the ballot of the c
   ])
 })
 
+test('[PX31] the vote for a large value leaves before the slot before it is applied', () => {
+  const acceptor = anAcceptor()
+  acceptor.message(at('n1', 'learner'), { type: 'replay', from: 1, flushed: 0 })
+  acceptor.message(n2, accept(1, 1, 'a'))
+  const large = acceptor.message(n2, accept(1, 2, 'b'.repeat(3_000), 1))
+  expect(large.sent).toMatchObject([{ to: n2, message: { type: 'accepted', slot: 2 } }])
+  expect(sent(acceptor.timer('held'), 'log.decided')).toMatchObject([{ message: { values: [batch('a')] } }])
+  const small = acceptor.message(n2, accept(1, 3, 'c', 2))
+  expect(sent(small, 'log.decided')).toMatchObject([{ message: { from: 2 } }])
+})
+
 test('[PX9] a gap ends the vouched prefix, until it is filled', () => {
   const acceptor = anAcceptor()
   acceptor.message(n2, accept(1, 1, 'a'))

@@ -54,8 +54,19 @@ function vouchedMore(state: AcceptorState, out: Outbox): void {
   handOver(state, out)
 }
 
+/** [PX31] The replica gets nothing until the next turn, because the messages of this one leave only at its end. */
+export function holdBack(state: AcceptorState, out: Outbox): void {
+  state.holdsBack = true
+  out.setTimer('held', 0)
+}
+
+export function onHeldTimer(state: AcceptorState, out: Outbox): void {
+  state.holdsBack = false
+  handOver(state, out)
+}
+
 function handOver(state: AcceptorState, out: Outbox): void {
-  if (state.handed === undefined || state.handed >= state.vouched) return
+  if (state.holdsBack || state.handed === undefined || state.handed >= state.vouched) return
   const from = state.handed + 1
   const { pvalues, next } = pvaluesBetween(state, from, state.vouched)
   assert(pvalues[0]?.slot === from, 'PX9: the log holds every vouched slot')

@@ -47,6 +47,8 @@ export interface AcceptorState {
   heardAt: number
   /** The last slot that was handed to the replica. Undefined until the replica asks. */
   handed: number | undefined
+  /** A vote is about to leave (rule PX31). */
+  holdsBack: boolean
   /** Chosen slots that are missing here, and the member that should have them. */
   catchUp: CatchUp | undefined
   recovery: Recovery | undefined
@@ -95,6 +97,7 @@ export function startAcceptor(start: Start<PaxosConfig>, rows: Rows): AcceptorSt
     leader: undefined,
     heardAt: used && place.others.length > 0 ? start.now.monotonicMs : Number.NEGATIVE_INFINITY,
     handed: undefined,
+    holdsBack: false,
     catchUp: undefined,
     recovery: undefined,
   }
@@ -109,7 +112,7 @@ export function endAcceptor(state: AcceptorState, out: Outbox): void {
   state.base = state.vouched = state.top
   state.logBytes = 0
   eraseLog(state.place.after, out)
-  for (const timer of ['catchUp', 'recover']) out.cancelTimer(timer)
+  for (const timer of ['catchUp', 'held', 'recover']) out.cancelTimer(timer)
 }
 
 type SlotRow = readonly [round: number, by: string, value: Uint8Array, vouched: number]

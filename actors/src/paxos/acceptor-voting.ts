@@ -3,7 +3,7 @@
  * and the pre-vote.
  */
 import { type Address, assert, type NodeId, type Now, nodeOf, type Outbox } from '@synod/runtime/protocol'
-import { claimChosen, vouch } from './acceptor-log.ts'
+import { claimChosen, holdBack, vouch } from './acceptor-log.ts'
 import {
   type AcceptorState,
   pvaluesBetween,
@@ -68,6 +68,8 @@ export function onAccept(
   if (!state.votes || refused(state, from, message.ballot, now, out)) return
   const { ballot, slot, value } = message
   raisePromise(state, ballot, out)
+  const { node, tuning } = state.place
+  if (nodeOf(from) !== node && value.length >= tuning.voteFirstBytes) holdBack(state, out)
   claimChosen(state, ballot, message.chosen, out)
   if (slot > state.vouched) {
     const before = state.log.get(slot)

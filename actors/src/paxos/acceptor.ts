@@ -11,6 +11,7 @@ import {
   onFetch,
   onFetched,
   onFlushed,
+  onHeldTimer,
   onReadLog,
   onReplay,
 } from './acceptor-log.ts'
@@ -40,6 +41,7 @@ export const acceptor: ActorType<AcceptorState, AcceptorMessage, PaxosConfig> = 
       case 'message':
         return receiveMessage(state, event, out)
       case 'timer':
+        if (event.name === 'held') return onHeldTimer(state, out)
         return event.name === 'recover' ? askForRecovery(state, out) : onCatchUpTimer(state, out)
       case 'peer':
         return onPeer(state, event.node, event.reachable)

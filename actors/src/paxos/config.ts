@@ -20,6 +20,8 @@ export interface PaxosTuning {
    * group.
    */
   readonly commandBytes: number
+  /** From this size of a value on, a follower sends its vote before it applies the slots before. */
+  readonly voteFirstBytes: number
   /** The limits of one message of a promise, a catch-up or a recovery. */
   readonly chunkSlots: number
   readonly chunkBytes: number
@@ -43,6 +45,7 @@ export const defaultTuning: PaxosTuning = {
   batchCommands: 1_000,
   batchBytes: 1 << 20,
   commandBytes: 16 << 20,
+  voteFirstBytes: 2_048,
   chunkSlots: 512,
   chunkBytes: 1 << 20,
   tailSlots: 10_000,

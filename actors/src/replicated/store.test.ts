@@ -149,6 +149,26 @@ describe('the store', () => {
     expect(data.dirty).toBe(0)
   })
 
+  test.each([
+    [10, 0],
+    [3_000, 4_200],
+  ])('[RM4] beside %i rows, at most %i that came and went stay in the table', (rows, most) => {
+    const data = storeData(Array.from({ length: rows }, (_, at) => [`row${at}`, at] as const))
+    const writer = new StoreWriter(data)
+    for (let at = 0; at < 10_000; at++) {
+      writer.put(`record${at}`, at)
+      writer.put(`row${at % 10}`, at)
+      writer.delete(`record${at - 3}`)
+      writer.commit()
+      expect(data.rest.rows.size - data.size).toBeLessThanOrEqual(most)
+    }
+    checkStore(data)
+    const written: string[] = []
+    writeChanges(data, (_, name) => written.push(name))
+    const rest = Array.from({ length: 10 }, (_, at) => `row${at}`)
+    expect(written.toSorted()).toEqual(['record9997', 'record9998', 'record9999', ...rest])
+  })
+
   test('[RM3, RM4] after any commands, a scan returns each key once, and a flush makes the rows equal to the entries', () => {
     const key = fc.constantFrom('a/1', 'a/2', 'b')
     const step = fc.oneof(

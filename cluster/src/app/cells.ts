@@ -53,8 +53,8 @@ interface Ran {
   readonly ends: readonly (() => void)[]
 }
 
-/** How many rows are remembered, and how many calls share a commit. */
-const cellLimits = { known: 10_000, together: 100 }
+/** How many rows are remembered, how many are then forgotten, and how many calls share a commit. */
+const cellLimits = { known: 10_000, forgotten: 1_000, together: 100 }
 
 export class Cells {
   readonly #store: Store
@@ -108,11 +108,16 @@ export class Cells {
     const cell = this.#cells.get(row) ?? newCell(actor, this.#groups.of(row))
     this.#cells.delete(row)
     this.#cells.set(row, cell)
-    for (const [other, { isBusy }] of this.#cells) {
-      if (this.#cells.size <= cellLimits.known || isBusy) break
-      this.#cells.delete(other)
-    }
+    if (this.#cells.size > cellLimits.known) this.#forgetSome()
     return cell
+  }
+
+  /** Many at a time, because each pass over a `Map` first steps over all that were deleted from its beginning. */
+  #forgetSome(): void {
+    for (const [row, { isBusy }] of this.#cells) {
+      if (this.#cells.size <= cellLimits.known - cellLimits.forgotten || isBusy) return
+      this.#cells.delete(row)
+    }
   }
 
   async #work(cell: Cell, actor: Actor, key: string): Promise<void> {

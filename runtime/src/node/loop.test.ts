@@ -73,6 +73,20 @@ test('timers fire, and an idle kernel does not run', async () => {
   loop.stop()
 })
 
+test('a nearer timer fires while the loop waits for a later one', async () => {
+  const { loop, kernel } = setUp()
+  const near = probe('a', (event, out) => event.kind !== 'timer' && out.setTimer('near', 5), {
+    begin: out => out.setTimer('far', 3_600_000),
+  })
+  kernel.spawn({ type: near, name: 'x' })
+  await vi.waitFor(() => expect(kernel.nextTurnAt()).toBeGreaterThan(monotonicMs()), deadline)
+  for (const events of [2, 4]) {
+    kernel.tell(at('a'), 'm')
+    await vi.waitFor(() => expect(kernel.stats().events).toBe(events), deadline)
+  }
+  loop.stop()
+})
+
 test('a turn that throws stops the loop and is reported', async () => {
   const storage = new MemoryStorage()
   storage.failNextCommit('error')
