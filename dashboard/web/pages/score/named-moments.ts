@@ -65,6 +65,7 @@ export function takeOversIn({ leads, groups }: Pick<PastView, 'leads' | 'groups'
       found[found.length - 1] = {
         ...took,
         fromMs: Math.min(last.fromMs, took.fromMs),
+        isDeath: last.isDeath || isDeath,
         groups: [...last.groups, lead.group],
       }
     }
@@ -74,6 +75,12 @@ export function takeOversIn({ leads, groups }: Pick<PastView, 'leads' | 'groups'
     ...one,
     groups: one.groups.toSorted((group, other) => placeOf(group) - placeOf(other)),
   }))
+}
+
+/** The one that a span of time is about: the last that ends in it. A death counts more than what followed it. */
+export function takeOverIn(all: readonly TakeOver[], fromMs: number, toMs: number): TakeOver | undefined {
+  const within = all.filter(one => one.toMs >= fromMs && one.toMs <= toMs)
+  return within.findLast(({ isDeath }) => isDeath) ?? within.at(-1)
 }
 
 export function takeOverWords({ node, from, groups }: TakeOver): string {

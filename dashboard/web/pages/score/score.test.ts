@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { PastView } from '../../../server/past/past.view.ts'
 import { placeLanes } from '../../marks/lanes.ts'
 import { outlineIn, scaleFor } from './drawing.ts'
-import { momentsIn, takeOversIn, takeOverWords } from './named-moments.ts'
+import { momentsIn, takeOverIn, takeOversIn, takeOverWords } from './named-moments.ts'
 import { askedAround, longestMs, quietRange, rangeOf, zoomedRange } from './range.ts'
 import { arrowAt, notationOf, sceneOf, usualLanes } from './scene.ts'
 import { sidesOf } from './uprights.tsx'
@@ -114,6 +114,21 @@ describe('take-overs', () => {
     const found = takeOversIn({ leads, groups })
     expect(found.map(takeOverWords)).toEqual(['n3 takes over orders.0 and directory from n1'])
     expect(found[0]).toMatchObject({ fromMs: 5_000, toMs: 7_100 })
+  })
+
+  test('after a death come first, also if another lead has moved since', () => {
+    const all = takeOversIn({
+      groups,
+      leads: {
+        a: { ...leads.a, end: 'died' },
+        b: lead('directory', 'n2', 0, 7_050),
+        c: leads.c,
+        d: leads.d,
+      },
+    })
+    expect(takeOverIn(all, 4_000, 8_000)).toMatchObject({ from: 'n1', groups: ['orders.0'] })
+    expect(takeOverIn(all, 7_010, 8_000)).toMatchObject({ from: 'n2', groups: ['directory'] })
+    expect(takeOverIn(all, 7_200, 8_000)).toBeUndefined()
   })
 
   test('begin when the next leader asks for votes', () => {

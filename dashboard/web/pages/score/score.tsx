@@ -12,7 +12,7 @@ import { visited } from '../../parts/visited.ts'
 import { useScore } from '../../score/context.tsx'
 import { Filters } from './filters.tsx'
 import { Legend } from './legend.tsx'
-import { takeOversIn, takeOverWords } from './named-moments.ts'
+import { takeOverIn, takeOversIn, takeOverWords } from './named-moments.ts'
 import { Picture } from './picture.tsx'
 import { askedAround } from './range.ts'
 import { usualLanes } from './scene.ts'
@@ -29,7 +29,7 @@ export function ScorePage(): ReactNode {
   const [filters, choose] = useFilters<'groups' | 'kinds'>()
   const { fromMs, toMs } = range
   const takeOvers = useMemo(() => (past === undefined ? [] : takeOversIn(past)), [past])
-  const shown = takeOvers.findLast(one => one.toMs >= fromMs && one.toMs <= toMs)
+  const shown = takeOverIn(takeOvers, fromMs, toMs)
   const isDeath = shown?.isDeath === true
   useEffect(() => {
     if (isDeath) visited('takeover')
