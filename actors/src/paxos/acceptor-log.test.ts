@@ -54,6 +54,15 @@ test('[PX31] the vote for a large value leaves before the slot before it is appl
   expect(sent(small, 'log.decided')).toMatchObject([{ message: { from: 2 } }])
 })
 
+test('[PX31] slots that are held back are not compacted', () => {
+  const acceptor = anAcceptor({}, { config: groupOf(3, { tailSlots: 0 }) })
+  acceptor.message(n2, accept(1, 1, 'a'))
+  acceptor.message(n2, accept(1, 2, 'b'.repeat(3_000), 1))
+  acceptor.message(at('n1', 'learner'), { type: 'replay', from: 1, flushed: 0 })
+  acceptor.message(at('n1', 'learner'), { type: 'flushed', slot: 1 })
+  expect(sent(acceptor.timer('held'), 'log.decided')).toMatchObject([{ message: { values: [batch('a')] } }])
+})
+
 test('[PX9] a gap ends the vouched prefix, until it is filled', () => {
   const acceptor = anAcceptor()
   acceptor.message(n2, accept(1, 1, 'a'))

@@ -183,7 +183,8 @@ export function onCompacted(state: AcceptorState, from: Address, base: number, o
  */
 export function onFlushed(state: AcceptorState, slot: number, out: Outbox): void {
   const { tailSlots, tailBytes } = state.place.tuning
-  const limit = Math.min(slot, state.vouched)
+  // [PX31] Slots that are held back have yet to be handed over.
+  const limit = Math.min(slot, state.handed ?? state.vouched)
   let base = state.base
   let bytes = state.logBytes
   while (base < limit && (state.vouched - base > tailSlots || bytes > tailBytes)) {
