@@ -56,6 +56,7 @@ test('actors are found by their names, and inspected with the keyboard', async (
   await expect(inspector.getByText('heartbeat').first()).toBeVisible()
   await expect(inspector.getByText('promise').first()).toBeVisible()
   await page.keyboard.press('Escape')
+  await expect(page.getByText('No actor is open.')).toBeVisible()
   await expect(inspector).toBeHidden()
 })
 

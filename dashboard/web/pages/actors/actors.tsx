@@ -8,6 +8,7 @@ import { useMoment } from '../../moment/moment.ts'
 import { useFilters } from '../../parts/filters.ts'
 import { LiveOnly } from '../../parts/live-only.tsx'
 import { counted } from '../../parts/numbers.ts'
+import { Empty } from '../../parts/panel.tsx'
 import { Seen } from '../../parts/seen.tsx'
 import { ActorTable, type Row } from './actor-table.tsx'
 import { Inspector } from './inspector.tsx'
@@ -72,7 +73,17 @@ function NodesActors(): ReactNode {
   if (longest !== undefined && isOther) setFirst(longest)
   const chosen =
     type !== undefined && name !== undefined && node !== undefined ? { node, type, name } : undefined
-  const open = chosen ?? first
+  const [isClosed, setClosed] = useState(false)
+  const open = chosen ?? (isClosed ? undefined : first)
+  const navigate = useNavigate()
+  const close = () => {
+    setClosed(true)
+    void navigate({
+      to: '/actors/{-$node}/{-$type}/{-$name}',
+      params: { node: undefined, type: undefined, name: undefined },
+      search: before => before,
+    })
+  }
   return (
     <div className="grid min-h-full grid-cols-1 min-[1100px]:grid-cols-[minmax(0,1fr)_448px]">
       <div className="px-6 pt-3 pb-4">
@@ -83,7 +94,10 @@ function NodesActors(): ReactNode {
         </Seen>
       </div>
       <aside className="border-rule2 px-5 pt-3 pb-4 min-[1100px]:border-l">
-        {open !== undefined && <Inspector key={idOf(open)} {...open} />}
+        {open !== undefined && <Inspector key={idOf(open)} {...open} close={close} />}
+        {open === undefined && isClosed && (
+          <Empty title="No actor is open.">Choose one to see its messages and its state.</Empty>
+        )}
       </aside>
     </div>
   )

@@ -1,7 +1,6 @@
 /** One actor in full, at the right of the table. */
 import { longWaitMs } from '@synod/cluster/overview'
-import { useNavigate } from '@tanstack/react-router'
-import { type ReactNode, useCallback } from 'react'
+import type { ReactNode } from 'react'
 import type { ActorDetail, Message } from '../../../server/actors/actor.view.ts'
 import { useView } from '../../feed/index.ts'
 import { useKeys } from '../../keys/keys.ts'
@@ -17,18 +16,8 @@ interface Props {
   readonly name: string
 }
 
-export function Inspector(props: Props): ReactNode {
+export function Inspector({ close, ...props }: Props & { readonly close: () => void }): ReactNode {
   const { node, type, name } = props
-  const navigate = useNavigate()
-  const close = useCallback(
-    () =>
-      void navigate({
-        to: '/actors/{-$node}/{-$type}/{-$name}',
-        params: { node: undefined, type: undefined, name: undefined },
-        search: before => before,
-      }),
-    [navigate],
-  )
   useKeys([{ key: 'Escape', words: 'close the actor', act: close }])
   const { isLive, query } = useMoment()
   const news = useView('actor', { node, type, name, ...query })
