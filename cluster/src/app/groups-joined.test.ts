@@ -132,6 +132,39 @@ test('[AP77] a sixth process takes its part, and another one leaves for good', p
   }
 })
 
+test(
+  '[AP70] [AP77] three processes become five under load, and each then has three fifths',
+  patience,
+  async () => {
+    const members = Object.fromEntries([0, 1, 2].map(at => [`n${at + 1}`, `127.0.0.1:${base + at}`]))
+    const [n1] = await Promise.all([start(1, { members }), start(2, { members }), start(3, { members })])
+    const { told, stop } = await follow(n1)
+    const groups = () =>
+      Object.entries(keptMap(inFolder(folder, 'n1'))?.present?.groups ?? {})
+        .filter(([name]) => name.startsWith('app.'))
+        .map(([, group]) => group)
+    const shares = () =>
+      ['n1', 'n2', 'n3', 'n4', 'n5'].map(node => groups().filter(one => one.members.includes(node)).length)
+    await armAll(n1, 3_600_000)
+    let rounds = 1
+    const grown = async (number: number, share: number) => {
+      const app = await start(number, { members })
+      for (; shares()[number - 1] !== share; rounds++) await armAll(n1, 3_600_000)
+      return app
+    }
+    const later = [await grown(4, 4), await grown(5, 3)]
+    expect(shares()).toEqual([3, 3, 3, 3, 3])
+    expect(new Set(groups().map(({ preferred }) => preferred)).size).toBe(5)
+    for (const app of later) await armAll(app, 3_600_000)
+    rounds += later.length
+    for (const app of [n1, ...later])
+      expect(await statesIn(app)).toEqual(keys.map(() => ({ changes: rounds, rung: 0, isTaken: false })))
+    const all = Array.from({ length: rounds }, (_, at) => at + 1)
+    await expect.poll(told, patience).toEqual(keys.map(() => all))
+    await stop()
+  },
+)
+
 test('[AP75] actors and timers get from one group into five, and back', patience, async () => {
   const [there, back] = [inFolder(folder, 'there.synod'), inFolder(folder, 'back.synod')]
   const one = await join({ actors: [Bell], data: inFolder(folder, 'one') })

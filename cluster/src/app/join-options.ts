@@ -34,8 +34,8 @@ export interface JoinOptions {
    */
   readonly address?: string | undefined
   /**
-   * How many processes keep each actor: 3 or 5, the same in all processes. If the cluster begins with more members, each
-   * has only a part of the actors. Default: every process keeps all.
+   * How many processes keep each actor: 3 or 5, the same in all processes. Once there are more, from the start or
+   * later, each has only a part of the actors. Default: every process keeps all.
    */
   readonly replicas?: number | undefined
   /** At least 16 characters, the same in all processes. */

@@ -1,6 +1,6 @@
 /** In how many groups the actors lie, and how data gets from one layout into another. */
 import { inspect } from 'node:util'
-import { defaultReplication, fewestGroups, type ShardMap } from '@synod/actors'
+import { defaultReplication, type ShardMap } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { keptMap, settingsOf } from '../config/kept-map.ts'
 import { exitCode, Failure } from '../process/failure.ts'
@@ -16,11 +16,18 @@ export function checkReplicas(replicas: unknown): void {
   }
 }
 
-/** Without `replicas`, every process has a replica of all actors. */
+/** [AP70] Without `replicas`, every process has a replica of all actors. */
 export function layoutFor(processes: number, replicas?: number) {
   checkReplicas(replicas)
-  const own = { groups: fewestGroups(processes, replicas ?? processes), replicas: replicas ?? processes }
-  return { [keyspace]: { shards: 16, ...own, replication: defaultReplication } }
+  const groups = replicas === undefined ? 1 : Math.max(processes, fewestThatShare(replicas))
+  return {
+    [keyspace]: { shards: 16, groups, replicas: replicas ?? processes, replication: defaultReplication },
+  }
+}
+
+/** The smallest cluster in which a process has only a part of the actors. */
+export function fewestThatShare(replicas: number): number {
+  return replicas + 2
 }
 
 /** [AP75] Throws `Failure` if the folder was made with another option `replicas`. */

@@ -56,7 +56,7 @@ export function otherMembers(
       return incarnation === undefined ? [] : [[node, incarnation]]
     }),
   )
-  const next = successorOf(config, chosen, born)
+  const next = successorOf(config, chosen, born, map.groups)
   return { groups: { [next.group]: next } }
 }
 

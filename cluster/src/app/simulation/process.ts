@@ -13,7 +13,7 @@ import type { Application as Outside, Simulation } from '@synod/runtime/simulati
 import { Application } from '../application.ts'
 import type { Actor } from '../definition.ts'
 import { deskFor } from '../desk.ts'
-import { layoutFor } from '../layout.ts'
+import { fewestThatShare, layoutFor } from '../layout.ts'
 import { listenerFor, type Replica, replicasOf } from '../replicas.ts'
 import { firstDue } from '../row.ts'
 import type { Saga } from '../saga.ts'
@@ -43,7 +43,7 @@ const immortal: Mortal = { hears: promise => promise, sending: send => send() }
 
 /** With `replicas`, there are enough for several groups. */
 export function nodesFor(replicas: number | undefined): string[] {
-  const count = replicas === undefined ? 3 : replicas === 5 ? 7 : 5
+  const count = replicas === undefined ? 3 : fewestThatShare(replicas)
   return Array.from({ length: count }, (_, at) => `n${at + 1}`)
 }
 

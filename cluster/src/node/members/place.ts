@@ -124,6 +124,7 @@ function successor(
     config,
     chosen,
     Object.fromEntries([...incarnations].filter(([node]) => chosen.includes(node))),
+    groups,
   )
 }
 
