@@ -112,7 +112,7 @@ function moveShards({ sim }: Cluster): void {
 
 test.each([
   ['[PX29] nodes restart in turn', 400, nodes, restartInTurn],
-  ['[RP11] groups get other members', 500, [...nodes, guest], replaceLeaders],
+  ['[RP11] [RP19] groups get other members', 280, [...nodes, guest], replaceLeaders],
   ['[SH11] shards move', 200, nodes, moveShards],
 ])(
   '%s: no request waits %i ms',

@@ -93,7 +93,7 @@ function hearsMajority(phase: Leading, majority: number): boolean {
   return heard >= majority
 }
 
-function beat(state: ProposerState, phase: Leading, out: Outbox): void {
+export function beat(state: ProposerState, phase: Leading, out: Outbox): void {
   const { ballot, chosen } = phase
   toAcceptors(state, { type: 'heartbeat', ballot, round: ++phase.confirmRound, chosen }, out)
   out.setTimer('tick', state.place.tuning.heartbeatMs)

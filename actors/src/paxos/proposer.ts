@@ -17,7 +17,7 @@ import {
   onVoting,
   startElections,
 } from './election.ts'
-import { onHandOver, onLeaderTick } from './leading.ts'
+import { beat, onHandOver, onLeaderTick } from './leading.ts'
 import type { ProposerMessage } from './messages.ts'
 import { endSide, type ProposerState, startProposer, tellWhoLeads } from './proposer-state.ts'
 import { onConfirmed } from './reads.ts'
@@ -136,6 +136,8 @@ function receiveMessage(
       tellWhoLeads(state, out)
       return
     case 'begin':
+      // [RP19]
+      if (state.phase.name === 'leading') beat(state, state.phase, out)
       return
     case 'end':
       endElections(state, out)

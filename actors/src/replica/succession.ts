@@ -71,6 +71,8 @@ function goOn(
   const { place, clock } = state
   const former = place.config.members.join(' ')
   stopSide(state, machine, out)
+  // [RP19]
+  if (state.lead !== undefined) toLead(state, { type: 'begin', group, after }, out)
   if (place.isMember) for (const log of [place.log, place.lead]) state.otherLogs.add(log)
   state.place = placeIn(group, place)
   state.lead = undefined

@@ -14,7 +14,8 @@ export type Term = string
 
 /**
  * Replica → both actors of a log beside it. `begin`, with the log's configuration, starts a log that succeeds another
- * one, and a log that runs ignores it. After `end` nobody needs the log any more: it erases its rows and is silent.
+ * one. A log that runs may ignore it. Its leader gets that of the next log, and had better tell the others at once what
+ * is chosen (RP19). After `end` nobody needs the log any more: it erases its rows and is silent.
  */
 export type LogLife = ({ readonly type: 'begin' } & LogConfig) | { readonly type: 'end' }
 
