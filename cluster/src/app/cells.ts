@@ -60,6 +60,8 @@ export class Cells {
   readonly #store: Store
   readonly #groups: Groups
   readonly #cells = new Map<string, Cell>()
+  /** The methods that changed their actor in their last call to a group elsewhere, like `seats.hold`. */
+  readonly #changing = new Set<string>()
 
   constructor(store: Store, groups: Groups) {
     this.#store = store
@@ -173,7 +175,12 @@ export class Cells {
     const nowMs = this.#store.outside.nowMs()
     const mustClaim = cell.pace.mustClaim(nowMs, cell.isContended)
     if (mustClaim) cell.pace.hadTurn(nowMs)
+    const remote = cell.group.isHere ? undefined : `${actor.type}.${batch.calls[0]?.method?.name}`
+    // [AP78]
+    if (remote !== undefined && this.#changing.has(remote) && !mustClaim)
+      known ??= await this.#store.guessActor(actor, key, caller)
     const { draft, ends } = await untilCommitted(attempt, ways, mustClaim ? [at] : [])
+    if (remote !== undefined) this.#changing[draft.isChanged ? 'add' : 'delete'](remote)
     this.#keep(cell, draft, version)
     for (const { caller: own } of batch.calls) {
       if (own.open !== undefined) own.open.transaction = caller.open?.transaction

@@ -63,6 +63,23 @@ test('[AP70] calls share a read, unless their actors are too large together', ()
     expect(await addAll()).toEqual([2, 3, 4, 5, 6, 7])
   }))
 
+test('[AP78] a method that changes actors begins with a guess, and an outdated one is never its answer', () =>
+  play(async ({ apps: [app] }) => {
+    const shelf = app.get(Shelf, keyIn(1))
+    const guesses = vi.spyOn(Store.prototype, 'guessActor')
+    await shelf.take({ by: 'a' })
+    await shelf.look()
+    await shelf.look()
+    expect(guesses).not.toHaveBeenCalled()
+    await shelf.take({ by: 'b' })
+    const outdated = (left: number) => ({ row: { state: { left, sold: [] } }, version: 1 })
+    guesses.mockResolvedValueOnce(outdated(3)).mockResolvedValueOnce(outdated(0))
+    expect(await shelf.take({ by: 'c' })).toEqual({ left: 0, sold: ['a', 'b', 'c'] })
+    await shelf.putBack()
+    expect(await shelf.take({ by: 'd' })).toEqual({ left: 2, sold: ['d'] })
+    expect(guesses).toHaveBeenCalledTimes(3)
+  }))
+
 test('[AP70] a call after a transaction over groups of different ages sees what others have done since', () =>
   play(async ({ apps: [app, other], outside }) => {
     const [old, young] = [keyIn(4), keyIn(0)]

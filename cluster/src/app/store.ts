@@ -1,12 +1,5 @@
 /** Reads and commits rows through a session. Each commit happens once, however often it is sent. */
-import type {
-  Operation,
-  OperationResult,
-  ReadClaim,
-  ScanAnswer,
-  SessionRequest,
-  TransactAnswer,
-} from '@synod/actors'
+import type { Operation, OperationResult, ScanAnswer, SessionRequest, TransactAnswer } from '@synod/actors'
 import { type CallAnswer, readError, results } from '../client/answers.ts'
 import { type Ahead, type Committer, type Found, type OnKey, placeOf } from '../client/attempts.ts'
 import { Refused, Unavailable } from '../client/errors.ts'
@@ -29,6 +22,7 @@ const mostOnPage = 1_000
 /** More at a time would not be faster. */
 const mostWorking = 1_000
 
+type How = Pick<Extract<SessionRequest, { type: 'read' }>, 'claim' | 'fast'>
 type Page = Extract<ScanAnswer, { status: 'ok' }>
 
 /** The reason why the nodes do not take a change that leaves this much behind (`leaves`). */
@@ -49,6 +43,8 @@ export class Store {
   readonly #joint: JointCommits
   /** The rows of one actor, as they are at one time. */
   readonly readRows: Read
+  /** The same as their leader has them, without a round of the group. Good only if a commit checks them. */
+  readonly #guessRows: Read
   readonly #paces = new Paces(() => this.outside.nowMs())
   #door = 0
   #claims = 0
@@ -63,8 +59,9 @@ export class Store {
       (operations, caller) => this.commitAlone(operations, caller, false),
       groupOf,
     )
-    const read: Read = (rows, caller) => this.read(rows, caller)
-    this.readRows = groupOf === undefined ? read : jointReads(read, groupOf)
+    const joint = (read: Read) => (groupOf === undefined ? read : jointReads(read, groupOf))
+    this.readRows = joint((rows, caller) => this.read(rows, caller))
+    this.#guessRows = joint((rows, caller) => this.read(rows, caller, () => ({ fast: true })))
     this.#noRoom = noRoom
     this.#doors = doors
     this.outside = outside
@@ -95,21 +92,21 @@ export class Store {
       commit: (operations, hasClaims) =>
         hasClaims ? this.commitAlone(operations, caller, true) : this.commit(operations, caller),
       paces: this.#paces,
-      claim: keys => this.#claiming.run(caller, () => this.read(keys, caller, claim)),
+      claim: keys => this.#claiming.run(caller, () => this.read(keys, caller, () => ({ claim: claim() }))),
       giveUp: keys => {
         // If this is lost, the claims end by themselves.
-        this.read(keys, { dueAt: outside.nowMs() + graceMs }, () => ({ ...claim(), over: true })).catch(
-          () => undefined,
-        )
+        this.read(keys, { dueAt: outside.nowMs() + graceMs }, () => ({
+          claim: { ...claim(), over: true },
+        })).catch(() => undefined)
       },
       leftMs: () => caller.dueAt - outside.nowMs(),
     }
   }
 
   /** The rows as they are at one time. */
-  async read(keys: readonly OnKey[], caller: Caller, claim?: () => ReadClaim): Promise<readonly Found[]> {
+  async read(keys: readonly OnKey[], caller: Caller, how?: () => How): Promise<readonly Found[]> {
     const request = (deadlineMs: number): SessionRequest => {
-      return { type: 'read', keys, ...(claim && { claim: claim() }), deadlineMs }
+      return { type: 'read', keys, ...how?.(), deadlineMs }
     }
     const answer = await this.#ask(request, caller)
     if (answer.type === 'read' && answer.status === 'ok') return answer.values
@@ -120,6 +117,11 @@ export class Store {
   async readActor(actor: Actor, key: string, caller: Caller, ahead: Ahead): Promise<Kept> {
     const rows = rowsOf(actor, key)
     return keptOf(actor, foundIn(ahead, rows) ?? (await this.readRows(rows, caller)))
+  }
+
+  /** [AP78] The actor as its leader has it. It may be outdated. */
+  async guessActor(actor: Actor, key: string, caller: Caller): Promise<Kept> {
+    return keptOf(actor, await this.#guessRows(rowsOf(actor, key), caller))
   }
 
   /** A page of the rows with this prefix, after another row. */
