@@ -5,41 +5,42 @@
 import { startApp } from './app-processes.ts'
 import { type BenchReport, count, type Figure, type Measured } from './figures/figure.ts'
 import type { BenchOptions } from './options.ts'
-import { inRounds } from './put.ts'
+import { inRounds, type Side } from './put.ts'
 
-const works = { call: 'method calls', spread: 'transfers, 10,000 accounts' } as const
+const accounts = 100_000
+const works = { call: 'method calls', spread: 'transfers' } as const
+/** Each process compiles its code by itself, and five get fewer calls for that than three. */
+const warmUp = { seconds: 120, callers: 256 }
 
 export async function benchMembers(
   members: number,
-  { seconds, progress, callers: [callers = 64] = [] }: BenchOptions,
+  { seconds, progress, callers: counts = [64, 256] }: BenchOptions,
 ): Promise<BenchReport> {
   const figures: Figure[] = []
   const notes = [
-    `${callers} callers in each process; µs CPU: of one process, for each call of any process; the callers' own is part of it`,
+    `${count(accounts)} accounts; callers: in each process; µs CPU: of one process, for each call of any process; the callers' own is part of it`,
   ]
   const apps: Awaited<ReturnType<typeof startApp>>[] = []
   const sizes = [members, 3]
+  const sidesFor = (work: keyof typeof works) =>
+    apps.map((app, at): Side => {
+      const { measure, stop } = app.side(work, accounts)
+      return { stop, measure: load => measure({ ...load, callers: load.callers * (sizes[at] as number) }) }
+    })
   try {
     for (const size of sizes) apps.push(await startApp(size, size > 3 ? 3 : undefined))
+    progress('app: warming up')
+    const load = { ...warmUp, warmUpSeconds: 0, keys: accounts, valueBytes: 0 }
+    await Promise.all(sidesFor('call').map(side => side.measure(load)))
+    for (const [at, app] of apps.entries()) {
+      notes.push(`rows in each of ${sizes[at]} processes: ${app.rows().map(count).join(' · ')}`)
+    }
     for (const work of ['call', 'spread'] as const) {
-      progress(`app: ${works[work]}`)
-      const sides = apps.map((app, at) => {
-        const side = app.side(work)
-        const own = { callers: callers * (sizes[at] as number) }
-        return {
-          ...side,
-          measure: (load: Parameters<typeof side.measure>[0]) => side.measure({ ...load, ...own }),
-        }
-      })
-      const [ours, three] = (await inRounds(sides, callers, seconds)) as [Measured, Measured]
-      figures.push({
-        what: works[work],
-        ours: each(ours, members),
-        peer: { name: '3 members', ...each(three, 3) },
-      })
-      if (work !== 'call') continue
-      for (const [at, app] of apps.entries()) {
-        notes.push(`rows in each of ${sizes[at]} processes: ${app.rows().map(count).join(' · ')}`)
+      for (const callers of counts) {
+        const what = `${works[work]}, ${callers} callers`
+        progress(`app: ${what}`)
+        const [ours, three] = (await inRounds(sidesFor(work), callers, seconds)) as [Measured, Measured]
+        figures.push({ what, ours: each(ours, members), peer: { name: '3 members', ...each(three, 3) } })
       }
     }
   } finally {

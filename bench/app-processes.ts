@@ -17,10 +17,10 @@ export async function startApp(count: number, replicas?: number) {
   let results: readonly AppResult[] = []
   const sum = (of: (result: AppResult) => number | undefined) =>
     results.reduce((all, result) => all + (of(result) ?? 0), 0)
-  const side = (work: AppLoadKind): Side => ({
+  const side = (work: AppLoadKind, accounts = work === 'contended' ? 6 : 10_000): Side => ({
     async measure({ callers, warmUpSeconds, seconds }) {
       const timeoutMs = (warmUpSeconds + seconds + 60) * 1_000
-      const load = { work, warmUpSeconds, seconds, members, replicas, couriers }
+      const load = { work, warmUpSeconds, seconds, members, replicas, couriers, accounts }
       results = await Promise.all(
         processes.map(({ name, script }, at) => {
           const own = { name, callers: Math.floor((callers + at) / count), data: join(folder, name) }

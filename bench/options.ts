@@ -2,7 +2,7 @@
 export interface BenchOptions {
   /** The measured seconds of each line. The warm-up comes before. */
   readonly seconds: number
-  /** Callers of the put bench, instead of its default. With `members`, the first number: those of each process. */
+  /** Callers of the put bench, instead of its default. With `members`: those of each process. */
   readonly callers?: readonly number[]
   /** `registers`: puts on quorums beside Paxos, instead of Paxos beside etcd. */
   readonly replication?: string

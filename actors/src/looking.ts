@@ -47,9 +47,7 @@ export function replicaData(state: unknown): ReplicaData {
     contents: host.store,
     index: host.index,
     aheadMs: isKnown(clock) ? clock.aheadMs : undefined,
-    get mostAheadMs() {
-      return mostAheadMs(clock)
-    },
+    mostAheadMs: mostAheadMs(clock),
     leads: side !== undefined,
   }
 }

@@ -16,6 +16,7 @@ export interface AppLoad {
   readonly work: AppLoadKind
   readonly callers: number
   readonly couriers: number
+  readonly accounts: number
   readonly warmUpSeconds: number
   readonly seconds: number
 }
@@ -39,7 +40,6 @@ const Account = actor({
     },
   },
 })
-const accounts = { call: 10_000, spread: 10_000, contended: 6 }
 
 const Courier = actor({
   type: 'couriers',
@@ -81,7 +81,7 @@ async function load(options: AppLoad): Promise<AppResult> {
   const caller = async (own: Application) => {
     while (performance.now() < until) {
       const began = performance.now()
-      const isDone = await workOn(own, work).then(
+      const isDone = await workOn(own, options).then(
         () => true,
         () => false,
       )
@@ -131,10 +131,10 @@ async function takeOne(own: Application): Promise<void> {
   await own.get(Courier, key).start()
 }
 
-async function workOn(own: Application, work: AppLoadKind): Promise<void> {
+async function workOn(own: Application, { work, accounts }: AppLoad): Promise<void> {
   if (work === 'take') return takeOne(own)
-  const call = Math.floor(Math.random() * accounts[work])
-  const key = (number: number) => `a${number % accounts[work]}`
+  const call = Math.floor(Math.random() * accounts)
+  const key = (number: number) => `a${number % accounts}`
   if (work === 'call') {
     await own.get(Account, key(call)).add({ amount: 1 })
     return

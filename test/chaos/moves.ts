@@ -51,6 +51,8 @@ export const moves: Stage = {
       for (const load of loads)
         say(`${await load.end()} steps done; others: ${load.reasons().join(', ') || 'none'}`)
       assert.ok((await bytesOfShard(cluster)) >= 0.99 * before, 'all rows have arrived')
+      // A replica that fell behind fetches all rows again.
+      await cluster.verified(60 + Math.ceil(megabytes / 4))
     }),
 }
 

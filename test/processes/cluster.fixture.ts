@@ -189,8 +189,8 @@ export class RealCluster {
   }
 
   /** Runs `verify` on the data, and throws if it finds a fault or cannot prove everything. */
-  async verified(): Promise<void> {
-    const { code, stdout, stderr } = await this.cli('verify', '--wait', '60', '--json')
+  async verified(waitSeconds = 60): Promise<void> {
+    const { code, stdout, stderr } = await this.cli('verify', '--wait', `${waitSeconds}`, '--json')
     if (code !== 0) throw new Error(`verify ended with ${code}: ${stdout}${stderr}`)
   }
 }

@@ -11,8 +11,11 @@ import { appendAll, load, noSegments, partsOf, segmentRange } from './segments.t
 import { install, letGo } from './snapshot-installing.ts'
 import { type Incoming, type ReplicaState, toOtherReplica } from './state.ts'
 
-/** After this many unanswered requests, the replica asks another member. */
-const patience = 3
+/**
+ * [RP3] After so many unanswered requests, the replica asks another member, and begins again. So it waits longer the more
+ * it has: one request more for each `bytes`. The sender keeps its capture for longer than the `most`.
+ */
+const patience = { least: 3, bytes: 8 << 20, most: 75 }
 
 export function onNeedSnapshot(state: ReplicaState, message: Of<'log.needSnapshot'>, out: Outbox): void {
   const { host, incoming, place } = state
@@ -59,7 +62,7 @@ export function onSnapshotTimer(state: ReplicaState, out: Outbox): void {
   const { incoming, place } = state
   if (incoming === undefined) return
   incoming.tries++
-  if (incoming.tries > patience) {
+  if (incoming.tries > Math.min(patience.least + incoming.segments.bytes / patience.bytes, patience.most)) {
     const at = place.others.findIndex(other => other.node === incoming.node)
     const next = place.others[(at + 1) % place.others.length]
     const silent = incoming.silent + 1

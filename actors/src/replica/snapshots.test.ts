@@ -279,6 +279,20 @@ test('[RP3] a member that lags as well does not answer, and another one is asked
   ])
 })
 
+test('[RP3] the more of a snapshot has arrived, the longer its sender may be silent', () => {
+  const other = aReplica(
+    listMachine,
+    {},
+    { self: at('n2', 'learner'), config: groupOf(3) },
+  ) as unknown as Replica
+  const long = Array.from({ length: 50 }, (_, number) => `${number}`.padEnd(500_000))
+  decided(other, 1, [slot('a'), slot(...long)])
+  const replica = list()
+  pull(replica, other, () => (replica.state.incoming?.segments.bytes ?? 0) > 16 << 20)
+  const asked = () => sent(replica.timer('snapshot'), 'replica.snapshotAsked')[0]?.to
+  expect(Array.from({ length: 6 }, asked)).toEqual([...Array(5).fill(other.self), at('n3', 'learner')])
+})
+
 test('[RP7] the replaced state comes back if nobody sends the rest of the snapshot', () => {
   const replica = list({ flushSlots: 1 })
   decided(replica, 1, [slot('x')])

@@ -46,8 +46,8 @@ function sizeOfList(list: readonly Json[], enough: number): number {
 
 function sizeOfFields(fields: Readonly<Record<string, Json>>, enough: number): number {
   let size = 2
-  for (const [key, part] of Object.entries(fields)) {
-    size += key.length + 4 + sizeOf(part, enough - size)
+  for (const key of Object.keys(fields)) {
+    size += key.length + 4 + sizeOf(fields[key] as Json, enough - size)
     if (size > enough) break
   }
   return size

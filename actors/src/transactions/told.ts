@@ -41,23 +41,17 @@ export function telling(machine: StateMachine, listener: ChangeListener): StateM
         },
       })
       if (items.size > 0) {
-        const changeOf = ([item, isNew]: [string, boolean]) => {
-          return { ...placeOf(item), value: valueNow(store, item), index, isNew }
+        const changes: ValueChange[] = []
+        for (const [item, isNew] of items) {
+          const slash = item.indexOf('/')
+          const value = table.values(store).get(item)?.value
+          changes.push({ keyspace: item.slice(0, slash), key: item.slice(slash + 1), value, index, isNew })
         }
-        listener.changed(Array.from(items, changeOf), history)
+        listener.changed(changes, history)
       }
       return result
     },
   }
-}
-
-function valueNow(store: ReadonlyStore, item: string): Json | undefined {
-  return table.values(store).get(item)?.value
-}
-
-function placeOf(item: string): Pick<ValueChange, 'keyspace' | 'key'> {
-  const slash = item.indexOf('/')
-  return { keyspace: item.slice(0, slash), key: item.slice(slash + 1) }
 }
 
 /** A value that a replica holds, and its version. */

@@ -19,8 +19,16 @@ const halfMb = 32
  */
 const createYoung = '--no-allocation-site-pretenuring'
 
+/**
+ * V8 would go through the whole heap after each 64 MB of buffers, however short they live. With a gigabyte of data, that
+ * takes half of a node's time while a shard moves. A V8 that does not know the flag would refuse to start.
+ */
+const countBuffers = process.versions.v8.startsWith('13.')
+  ? ['--external-memory-accounted-in-global-limit']
+  : []
+
 /** For the command line of a node. */
-export const nodeFlags: readonly string[] = [`${flag}=${halfMb}`, createYoung]
+export const nodeFlags: readonly string[] = [`${flag}=${halfMb}`, createYoung, ...countBuffers]
 
 const heapFlag = '--max-old-space-size'
 /** By default, in Node 24. Earlier versions have less. */

@@ -1,7 +1,7 @@
 /**
  * Keeps the bytes of large rows in a separate table, where the row refers to them by number. When SQLite looks for a
  * key, it reads each row that it compares as a whole. A row of 300 MB would cost a second for every row written
- * beside it.
+ * beside it, and a log of large values much more than its own bytes.
  */
 import type Database from 'better-sqlite3'
 import type { ActorId } from '../address.ts'
@@ -67,8 +67,8 @@ export class LargeRows {
   }
 }
 
-/** Moves the large rows of older versions, which lie among the others. */
-export function setApart(database: Database.Database, leastBytes: number): void {
+/** Moves the largest rows of older versions, which lie among the others. To copy all would make the open slow. */
+export function setApart(database: Database.Database, leastBytes = 2 << 20): void {
   const found = database.prepare<[number], [string, string]>(
     'SELECT actor, key FROM rows WHERE length(value) > ?',
   )

@@ -11,7 +11,6 @@ import { largeSchema, setApart } from './large-rows.ts'
 import { renewLog } from './left-log.ts'
 import { findDamagedRows } from './sqlite-damage.ts'
 import { StorageError, type StoreSpace } from './storage.ts'
-import { storeLimits } from './store-limits.ts'
 import { syncFolders } from './sync-folders.ts'
 import { reserveWal } from './wal-space.ts'
 
@@ -183,7 +182,7 @@ function create(database: Database.Database): void {
 function bringUp(database: Database.Database, file: string): void {
   const from = version(database)
   database.exec(largeSchema)
-  if (from < 6) setApart(database, storeLimits.largeBytes)
+  if (from < 6) setApart(database)
   if (from < 2) database.exec(journalSchema)
   if (from >= 3) return
   const table = JSON.stringify([findDamagedRows(database, file).stored, 0])

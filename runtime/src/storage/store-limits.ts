@@ -21,5 +21,5 @@ export const storeLimits: StoreLimits = {
   rowsPerCommit: 500,
   turnBytes: 32 << 20,
   rowBytes: mostRowBytes,
-  largeBytes: 2 << 20,
+  largeBytes: 64 << 10,
 }
