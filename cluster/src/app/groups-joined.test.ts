@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join as inFolder } from 'node:path'
+import { nodeId } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { keptMap } from '../config/kept-map.ts'
 import { freeBasePort } from '../launcher/ports.fixture.ts'
@@ -144,7 +145,9 @@ test(
         .filter(([name]) => name.startsWith('app.'))
         .map(([, group]) => group)
     const shares = () =>
-      ['n1', 'n2', 'n3', 'n4', 'n5'].map(node => groups().filter(one => one.members.includes(node)).length)
+      ['n1', 'n2', 'n3', 'n4', 'n5']
+        .map(nodeId)
+        .map(node => groups().filter(one => one.members.includes(node)).length)
     await armAll(n1, 3_600_000)
     let rounds = 1
     const grown = async (number: number, share: number) => {
