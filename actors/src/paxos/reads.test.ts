@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { at, sent } from '../replicated/group.fixture.ts'
+import { at, groupOf, sent } from '../replicated/group.fixture.ts'
 import { decodeBatch } from '../replicated/machine-host.ts'
 import { ballot } from './actors.fixture.ts'
 import { printBallot } from './ballot.ts'
@@ -95,4 +95,13 @@ test('[PX23] tokens of an earlier leader side are dropped', () => {
   })
   flush(proposer)
   expect(proposer.state.phase).toMatchObject({ reads: [{ side: 8, tokens: [1] }] })
+})
+
+test('[RP19] when the next log begins, the leader tells at once what is chosen', () => {
+  const begin = {
+    type: 'begin',
+    group: groupOf(3).group,
+    after: { slot: 1, term: '0', heir: undefined },
+  } as const
+  expect(sent(leading().message(learner, begin), 'heartbeat')).toHaveLength(3)
 })

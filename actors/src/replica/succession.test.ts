@@ -156,3 +156,10 @@ test('[RP18] a first group does not end', () => {
   tell(replica, { type: 'replica.ends' })
   expect(items(replica)).toEqual(['a'])
 })
+
+test('[RP19] the leader of the former log hears of the next one', () => {
+  const replica = aReplica()
+  tell(replica, { type: 'log.lead', term: '1.n1', slot: 1 }, at('n1', 'proposer'))
+  const effects = decided(replica, 1, [changes(next('n2 n3 n4'))])
+  expect(sent(effects, 'begin').map(({ to }) => to)).toEqual(['n1/proposer/g'])
+})
