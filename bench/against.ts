@@ -9,13 +9,11 @@ import { checkOut } from '../test/releases/released.ts'
 import { checkouts, puts, repeatedCheckouts } from './cluster-loads.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'
 import type { BenchOptions } from './options.ts'
-import { meanOf } from './put.ts'
+import { warmUpSeconds } from './put.ts'
 import { type SynodCluster, startSynod } from './synod-cluster.ts'
-import { inTurns, type Load, secondsOf } from './turns.ts'
+import { inTurns, type Load } from './turns.ts'
 
 const callerCounts = [1, 64, 512]
-/** A checkout costs up to half as much again until all of its code is compiled. */
-const warmUpSeconds = 20
 const comparable: ReadonlySet<string> = new Set(['put', 'checkout', 'all'])
 
 /** `name`: `put`, `checkout`, or `all` of both. */
@@ -38,9 +36,7 @@ export async function benchAgainst(
       for (const count of callers) await compare(`put, ${count} callers`, cluster => puts(cluster, count))
     }
     if (name !== 'put') {
-      await compare('checkout, 64 users', cluster =>
-        checkouts(cluster, warmUpSeconds + secondsOf({ seconds })),
-      )
+      await compare('checkout, 64 users', cluster => checkouts(cluster, warmUpSeconds + seconds))
       await compare('checkout of a paid order', repeatedCheckouts)
     }
   } finally {
@@ -58,35 +54,16 @@ interface Comparison {
   loadOn(cluster: SynodCluster): Load
 }
 
-/** The side that begins has run for longer. So each of them begins once. */
-async function beside(comparison: Comparison): Promise<Figure> {
-  const halves = [await half(comparison, 'ours'), await half(comparison, 'theirs')]
-  const [first] = halves
-  if (first?.peer === undefined) throw new Error('a comparison has two sides')
-  const product = halves.reduce((sum, { cpuRatio = Number.NaN }) => sum * cpuRatio, 1)
-  return {
-    ...first,
-    ours: meanOf(halves.map(({ ours }) => ours)),
-    peer: { ...first.peer, ...meanOf(halves.flatMap(({ peer }) => peer ?? [])) },
-    cpuRatio: Math.sqrt(product),
-  }
-}
-
-async function half(comparison: Comparison, first: 'ours' | 'theirs'): Promise<Figure> {
-  const { what, seconds, commit, released, loadOn } = comparison
-  const programs = { ours: clusterProgram, theirs: join(released, 'cluster/src/cli/main.ts') }
+async function beside({ what, seconds, commit, released, loadOn }: Comparison): Promise<Figure> {
   const clusters: SynodCluster[] = []
-  const start = async (side: keyof typeof programs) => {
-    const cluster = await startSynod({ program: programs[side] })
+  const start = async (program: string) => {
+    const cluster = await startSynod({ program })
     clusters.push(cluster)
-    const load = loadOn(cluster)
-    await load.run(warmUpSeconds)
-    return load
+    return loadOn(cluster)
   }
   try {
-    const one = await start(first)
-    const other = await start(first === 'ours' ? 'theirs' : 'ours')
-    const [ours, theirs] = first === 'ours' ? [one, other] : [other, one]
+    const ours = await start(clusterProgram)
+    const theirs = await start(join(released, 'cluster/src/cli/main.ts'))
     let current = ours
     const load: Load = {
       run: howLong => current.run(howLong),
@@ -95,7 +72,7 @@ async function half(comparison: Comparison, first: 'ours' | 'theirs'): Promise<F
     const turn = async (on: boolean) => {
       current = on ? ours : theirs
     }
-    return await inTurns({ what, seconds: seconds / 2, off: commit, load, turn })
+    return await inTurns({ what, seconds, warmUpSeconds, off: commit, load, turn })
   } finally {
     for (const cluster of clusters) await cluster.stop()
   }

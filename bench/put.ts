@@ -20,8 +20,13 @@ const heldToFloor = new Set([64, 512])
 
 /** How many turns each side gets. */
 const rounds = 4
-/** Warm-up seconds before everything, and in each turn. */
-const warmUpSeconds = { first: 10, turn: 1 }
+/**
+ * Before anything counts. A request costs up to twice as much until a node has compiled its code, and has been through its
+ * files once.
+ */
+export const warmUpSeconds = 30
+/** Again, in each turn. */
+const turnWarmUpSeconds = 1
 
 type Load = Omit<PutLoad, 'urls' | 'keyspace'>
 /** A running cluster, or a keyspace of one. */
@@ -74,11 +79,11 @@ export async function inRounds(
   seconds: number,
 ): Promise<Measured[]> {
   const load = { callers, keys: 10_000, valueBytes: 100 }
-  for (const side of sides) await side.measure({ ...load, warmUpSeconds: 0, seconds: warmUpSeconds.first })
+  for (const side of sides) await side.measure({ ...load, warmUpSeconds: 0, seconds: warmUpSeconds })
   const turns: Measured[][] = sides.map(() => [])
   for (let round = 0; round < rounds; round++) {
     for (const [at, side] of sides.entries()) {
-      const turn = { ...load, warmUpSeconds: warmUpSeconds.turn, seconds: seconds / rounds }
+      const turn = { ...load, warmUpSeconds: turnWarmUpSeconds, seconds: seconds / rounds }
       turns[at]?.push(await side.measure(turn))
     }
   }

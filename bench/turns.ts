@@ -3,7 +3,8 @@ import type { Figure, Measured } from './figures/figure.ts'
 import { meanOf } from './put.ts'
 
 const rounds = 20
-const warmUpSeconds = 8
+/** For each side, in turns. */
+const warmUp = { seconds: 4, turnSeconds: 2 }
 /** No more than this part of a rate may be lost. */
 const floor = { ratio: 0.95 }
 
@@ -19,18 +20,24 @@ export interface Turns {
   readonly seconds: number
   /** What the other side is called. */
   readonly off: string
+  /** For each side, if it has its own processes. */
+  readonly warmUpSeconds?: number
   turn(on: boolean): Promise<void>
 }
 
 /** How long the load runs in all. */
 export function secondsOf({ seconds }: Pick<Turns, 'seconds'>): number {
-  return warmUpSeconds + 2 * seconds
+  return 2 * (warmUp.seconds + seconds)
 }
 
-export async function inTurns({ what, load, seconds, off, turn }: Turns): Promise<Figure> {
+export async function inTurns(given: Turns): Promise<Figure> {
+  const { what, load, seconds, off, turn, warmUpSeconds = warmUp.seconds } = given
   const turns: Record<'on' | 'off', Measured[]> = { on: [], off: [] }
   try {
-    await load.run(warmUpSeconds)
+    for (let step = 0; step < (2 * warmUpSeconds) / warmUp.turnSeconds; step++) {
+      await turn(step % 2 === 1)
+      await load.run(warmUp.turnSeconds)
+    }
     for (let round = 0; round < rounds; round++) {
       // The order changes, so that neither side always profits from being second.
       for (const side of round % 2 === 0 ? (['on', 'off'] as const) : (['off', 'on'] as const)) {

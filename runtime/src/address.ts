@@ -23,8 +23,14 @@ export function actorId(type: string, name: string): ActorId {
   return `${type}/${name}` as ActorId
 }
 
+let last = { node: '', type: '', name: '', address: '//' }
+
+/** Requests in a row get the same string, which maps have hashed already. */
 export function address(node: NodeId, type: string, name: string): Address {
-  return `${node}/${type}/${name}` as Address
+  if (name !== last.name || type !== last.type || node !== last.node) {
+    last = { node, type, name, address: `${node}/${type}/${name}` }
+  }
+  return last.address as Address
 }
 
 export function nodeOf(to: Address): NodeId {

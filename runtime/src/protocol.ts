@@ -1,4 +1,5 @@
 /** The only parts of the runtime that a protocol may use. */
+export { crc32 } from 'node:zlib'
 export * from './actor.ts'
 export * from './address.ts'
 export { decode, decodeReceived, encode, encodeKept, hasDoubtfulText } from './codec.ts'

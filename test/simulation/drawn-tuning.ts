@@ -5,13 +5,15 @@ import type { Tuning } from '@synod/actors'
 import type { Random } from '@synod/runtime/simulation'
 
 export function drawTuning(random: Random): Partial<Tuning> {
-  const handOver = { handOverMs: random.pick([200, 1000, 3000]) }
-  return random.chance(0.6) ? { ...handOver, ...smallLimits(random) } : handOver
+  const handOverMs = random.pick([200, 1000, 3000])
+  // As on the nodes of a cluster, or on those of an application.
+  const times = { handOverMs, lagMs: handOverMs === 1000 ? 0 : 20 }
+  return random.chance(0.6) ? { ...times, ...smallLimits(random) } : times
 }
 
 function smallLimits(random: Random): Partial<Tuning> {
   // So most flushes take several turns, and every value is a large one.
-  return { ...drawLimits(random), flushSlice: 1, voteFirstBytes: 0 }
+  return { ...drawLimits(random), flushSlice: 1, flushLogBytes: 1_000, voteFirstBytes: 0 }
 }
 
 function drawLimits(random: Random) {

@@ -54,6 +54,22 @@ test('[PX31] the vote for a large value leaves before the slot before it is appl
   expect(sent(small, 'log.decided')).toMatchObject([{ message: { from: 2 } }])
 })
 
+test('[PX31] a follower that may lag collects slots until its time is over, or until it leads', () => {
+  const acceptor = anAcceptor({}, { config: groupOf(3, { lagMs: 20 }) })
+  acceptor.message(at('n1', 'learner'), { type: 'replay', from: 1, flushed: 0 })
+  const held = ['a', 'b', 'c'].map((value, before) =>
+    acceptor.message(n2, accept(1, before + 1, value, before)),
+  )
+  expect(held.flatMap(effects => sent(effects, 'accepted'))).toHaveLength(3)
+  expect(held.flatMap(effects => sent(effects, 'log.decided'))).toEqual([])
+  expect(held.flatMap(({ timers }) => timers)).toEqual([{ name: 'held', delayMs: 20 }])
+  const values = [batch('a'), batch('b')]
+  expect(sent(acceptor.timer('held'), 'log.decided')).toMatchObject([{ message: { from: 1, values } }])
+  acceptor.message(n2, accept(1, 4, 'd', 3))
+  const leads = acceptor.message(at('n1', 'proposer'), accept(2, 5, 'e', 0, 'n1'))
+  expect(sent(leads, 'log.decided')).toMatchObject([{ message: { from: 3, values: [batch('c')] } }])
+})
+
 test('[PX31] slots that are held back are not compacted', () => {
   const acceptor = anAcceptor({}, { config: groupOf(3, { tailSlots: 0 }) })
   acceptor.message(n2, accept(1, 1, 'a'))

@@ -54,13 +54,15 @@ function vouchedMore(state: AcceptorState, out: Outbox): void {
   handOver(state, out)
 }
 
-/** [PX31] The replica gets nothing until the next turn, because the messages of this one leave only at its end. */
+/** [PX31] The replica gets nothing before the next turn, because the messages of this one leave only at its end. */
 export function holdBack(state: AcceptorState, out: Outbox): void {
+  if (!state.holdsBack) out.setTimer('held', state.place.tuning.lagMs)
   state.holdsBack = true
-  out.setTimer('held', 0)
 }
 
-export function onHeldTimer(state: AcceptorState, out: Outbox): void {
+/** The time is over, or this member leads now. */
+export function handOverHeld(state: AcceptorState, out: Outbox): void {
+  if (!state.holdsBack) return
   state.holdsBack = false
   handOver(state, out)
 }

@@ -47,7 +47,7 @@ export interface AcceptorState {
   heardAt: number
   /** The last slot that was handed to the replica. Undefined until the replica asks. */
   handed: number | undefined
-  /** A vote is about to leave (rule PX31). */
+  /** Chosen slots wait for a timer (rule PX31). */
   holdsBack: boolean
   /** Chosen slots that are missing here, and the member that should have them. */
   catchUp: CatchUp | undefined

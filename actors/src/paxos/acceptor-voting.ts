@@ -3,7 +3,7 @@
  * and the pre-vote.
  */
 import { type Address, assert, type NodeId, type Now, nodeOf, type Outbox } from '@synod/runtime/protocol'
-import { claimChosen, holdBack, vouch } from './acceptor-log.ts'
+import { claimChosen, handOverHeld, holdBack, vouch } from './acceptor-log.ts'
 import {
   type AcceptorState,
   pvaluesBetween,
@@ -69,7 +69,8 @@ export function onAccept(
   const { ballot, slot, value } = message
   raisePromise(state, ballot, out)
   const { node, tuning } = state.place
-  if (nodeOf(from) !== node && value.length >= tuning.voteFirstBytes) holdBack(state, out)
+  if (nodeOf(from) === node) handOverHeld(state, out)
+  else if (tuning.lagMs > 0 || value.length >= tuning.voteFirstBytes) holdBack(state, out)
   claimChosen(state, ballot, message.chosen, out)
   if (slot > state.vouched) {
     const before = state.log.get(slot)

@@ -5,13 +5,13 @@
 import { type ActorType, assert, type Event, type Outbox, unreachable } from '@synod/runtime/protocol'
 import {
   claimChosen,
+  handOverHeld,
   lookFor,
   onCatchUpTimer,
   onCompacted,
   onFetch,
   onFetched,
   onFlushed,
-  onHeldTimer,
   onReadLog,
   onReplay,
 } from './acceptor-log.ts'
@@ -41,7 +41,7 @@ export const acceptor: ActorType<AcceptorState, AcceptorMessage, PaxosConfig> = 
       case 'message':
         return receiveMessage(state, event, out)
       case 'timer':
-        if (event.name === 'held') return onHeldTimer(state, out)
+        if (event.name === 'held') return handOverHeld(state, out)
         return event.name === 'recover' ? askForRecovery(state, out) : onCatchUpTimer(state, out)
       case 'peer':
         return onPeer(state, event.node, event.reachable)

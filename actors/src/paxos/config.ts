@@ -22,6 +22,8 @@ export interface PaxosTuning {
   readonly commandBytes: number
   /** From this size of a value on, a follower sends its vote before it applies the slots before. */
   readonly voteFirstBytes: number
+  /** Unless this is 0, it does so for every value, and collects the slots of this time for its replica. */
+  readonly lagMs: number
   /** The limits of one message of a promise, a catch-up or a recovery. */
   readonly chunkSlots: number
   readonly chunkBytes: number
@@ -46,6 +48,7 @@ export const defaultTuning: PaxosTuning = {
   batchBytes: 1 << 20,
   commandBytes: 16 << 20,
   voteFirstBytes: 2_048,
+  lagMs: 0,
   chunkSlots: 512,
   chunkBytes: 1 << 20,
   tailSlots: 10_000,

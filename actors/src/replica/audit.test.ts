@@ -25,7 +25,7 @@ test('[VF8] an audit in steps pauses, and counts the same as one at once', () =>
 
 test.each<[string, (replica: Replica) => unknown]>([
   ['a command', replica => decided(replica, 2, [slot('another')])],
-  ['a flush', replica => replica.timer('tick')],
+  ['a flush', replica => [replica.timer('tick'), replica.timer('tick')]],
 ])('[VF8] after %s between its steps, an audit says that the rows were not counted', (_what, change) => {
   const replica = large()
   const walk = auditInSteps(replica.state, listMachine)

@@ -17,7 +17,9 @@ export interface ReplicaTuning {
   readonly flushBytes: number
   /** The most bytes for a value of the applied state. A longer value does not fit into a row. */
   readonly rowBytes: number
+  /** The time between two ticks. A tick flushes, unless the replica is busy and has applied less log than this. */
   readonly flushMs: number
+  readonly flushLogBytes: number
   /** The size of one message of a snapshot. */
   readonly chunkBytes: number
   /** How long a replica waits for an answer before it asks again, or asks another member. */
@@ -33,6 +35,7 @@ export const defaultReplicaTuning: ReplicaTuning = {
   flushBytes: 4 << 20,
   rowBytes: mostRowBytes - (1 << 20),
   flushMs: 2_000,
+  flushLogBytes: 8 << 20,
   chunkBytes: 1 << 20,
   retryMs: 200,
   snapshotIdleMs: 30_000,

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { at, sent } from '../replicated/group.fixture.ts'
 import { aMap, bytesOf, entries, mapMachine, run } from './map-machine.fixture.ts'
-import { own, tell } from './replica.fixture.ts'
+import { decided, list, own, slot, tell } from './replica.fixture.ts'
 
 const large = (count: number, length = 300) =>
   Array.from({ length: count }, (_, at) => ({ key: `t/${at}`, value: `${at}`.padEnd(length) }))
@@ -17,6 +17,23 @@ test('[RP1] a turn writes few bytes, however many values are due', () => {
   }
   replica.restart()
   expect(entries(replica)).toHaveLength(100)
+})
+
+test('[RP20] a busy replica puts a large flush off until its log is long, or it is idle', () => {
+  const flushed = (tuning: object, busyTicks: number, idleTicks: number) => {
+    const replica = list({ flushSlice: 4, ...tuning })
+    for (let tick = 1; tick <= busyTicks + idleTicks; tick++) {
+      if (tick <= busyTicks) decided(replica, tick, [slot(...[...'abcdef'].map(id => id + tick))])
+      replica.timer('tick')
+      while (replica.state.flushing !== undefined) replica.timer('flush')
+    }
+    return replica.state.flushed
+  }
+  const bytes = slot(...[...'abcdef'].map(id => `${id}1`)).length
+  expect(flushed({}, 5, 0)).toBe(0)
+  expect(flushed({}, 5, 1)).toBe(5)
+  expect(flushed({ flushLogBytes: 3 * bytes }, 5, 0)).toBe(3)
+  expect(flushed({ flushSlice: 100 }, 5, 0)).toBe(5)
 })
 
 test('[RP4] large values are not encoded together, once they are known to be large', () => {

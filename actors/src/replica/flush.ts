@@ -37,10 +37,22 @@ function keysAreDue({ dirty, erased }: StoreData, flushKeys: number): boolean {
   return dirty >= flushKeys && (dirty >= 6 * erased || dirty >= 4 * flushKeys)
 }
 
+/**
+ * [RP20] Under load, many keys change again within seconds. So a flush of more than one slice waits for the log to be
+ * worth it, or for the load to end.
+ */
+export function flushOnTick(state: ReplicaState, out: Outbox): void {
+  const { unflushed, host, place } = state
+  const isBusy = unflushed.bytes > unflushed.bytesAtTick && host.store.dirty > place.tuning.flushSlice
+  unflushed.bytesAtTick = unflushed.bytes
+  if (!isBusy || unflushed.bytes >= place.tuning.flushLogBytes) flush(state, out)
+}
+
 /** Starts a flush, unless one is running, nothing has happened since the last one, or it would be postponed again. */
 export function flush(state: ReplicaState, out: Outbox): void {
   if (state.flushing !== undefined || state.host.applied === state.flushed || isPutOff(state)) return
   state.flushing = capture(state)
+  state.unflushed = { bytes: 0, bytesAtTick: 0 }
   writeSlice(state, out)
 }
 

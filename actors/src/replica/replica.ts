@@ -13,7 +13,7 @@ import type { Applied, StateMachine, TellChange, TellStep } from '../replicated/
 import { checkStoreAfter } from '../replicated/store-check.ts'
 import { liveEntries } from '../replicated/store-data.ts'
 import type { ReplicaConfig } from './config.ts'
-import { flush, flushWhenDue, writeSlice } from './flush.ts'
+import { flushOnTick, flushWhenDue, writeSlice } from './flush.ts'
 import { askAgain, onPeer, onTime, onTimeAsked, settleTime } from './group-time.ts'
 import {
   answerReads,
@@ -145,7 +145,8 @@ function counts(incoming: { slot: number; offset: number }) {
 }
 
 function isOwn(message: Received): message is OwnMessage {
-  return typeof message?.type === 'string' && /^(log|replica)\./.test(message.type)
+  const type: unknown = message?.type
+  return typeof type === 'string' && (type.startsWith('log.') || type.startsWith('replica.'))
 }
 
 /** A late answer to somebody who looks into a log is no matter of the replica. */
@@ -243,7 +244,7 @@ function onTimer(
   }
   switch (event.name) {
     case 'tick':
-      flush(state, out)
+      flushOnTick(state, out)
       if (state.chosen > state.host.applied && state.incoming === undefined) askForReplay(state, out)
       askAgain(state, out)
       tellAgain(state, out)
@@ -311,6 +312,7 @@ function perform(state: ReplicaState, machine: StateMachine, value: Uint8Array, 
       applyBatch(host, machine, value, onApplied, changed)
     })
   }
+  state.unflushed.bytes += value.length
   follow(state.clock, host.timeMs)
   state.digests.set(host.applied, host.digest)
   state.digests.delete(host.applied - digestsKept)

@@ -65,6 +65,7 @@ export function startReplica(
     stale: [],
     outdated: undefined,
     flushing: undefined,
+    unflushed: { bytes: 0, bytesAtTick: 0 },
     holdsSweeps: false,
     putOff: undefined,
     succession: undefined,

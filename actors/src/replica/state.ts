@@ -56,6 +56,8 @@ export interface ReplicaState {
   /** The rows of the state that a snapshot is about to replace. That state is no longer in memory (RP7). */
   outdated: Stale | undefined
   flushing: Flushing | undefined
+  /** The bytes of the slots that were applied since the last flush began: now, and at the last tick. */
+  unflushed: { bytes: number; bytesAtTick: number }
   /** No sweep begins: the disk has no room for it. */
   holdsSweeps: boolean
   putOff: PutOff | undefined

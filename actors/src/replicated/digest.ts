@@ -2,37 +2,13 @@
  * Two checks that replicas agree. Equal logs have the same running digest over the chosen values. Equal states have the
  * same hash over the applied state, whatever the order of keys and of an object's fields.
  */
+import { crc32 } from '@synod/runtime/protocol'
 import { finished, rowsPerStep, type Walk } from './walk.ts'
-
-const crcTable = Int32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte
-  for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0xedb88320 : crc >>> 1
-  return crc
-})
-/**
- * The effect of a byte that is one, two or three places further from the end, so that each step takes four bytes
- * instead of one.
- */
-const one = crcTable.map(after)
-const two = one.map(after)
-const three = two.map(after)
-
-function after(crc: number): number {
-  return (crc >>> 8) ^ (crcTable[crc & 0xff] ?? 0)
-}
 
 /** CRC-32 of `bytes`, chained: `previous` is the digest of everything before. */
 export function chain(previous: number, bytes: Uint8Array): number {
-  let crc = ~previous
-  let at = 0
-  for (; at + 4 <= bytes.length; at += 4) {
-    crc ^= (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8)
-    crc ^= ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24)
-    const near = (crcTable[crc >>> 24] ?? 0) ^ (one[(crc >>> 16) & 0xff] ?? 0)
-    crc = near ^ (two[(crc >>> 8) & 0xff] ?? 0) ^ (three[crc & 0xff] ?? 0)
-  }
-  for (; at < bytes.length; at++) crc = after(crc ^ (bytes[at] ?? 0))
-  return ~crc >>> 0
+  // For bytes without memory, zlib returns its first value instead of the given one.
+  return bytes.length === 0 ? previous : crc32(bytes, previous)
 }
 
 export function hashEntries(entries: Iterable<readonly [string, unknown]>): string {

@@ -2,6 +2,7 @@
 import { assert, unreachable } from '@synod/runtime/protocol'
 import { usualMs } from '../answer-times.ts'
 import type { GetMap } from '../sharding/messages.ts'
+import { retained } from '../transactions/exactly-once.ts'
 import type { Claim, Lookup, ReadKeys, ScanKeys, Submit } from '../transactions/messages.ts'
 import type { Key, ReadAsk, SessionCall, SessionContext, SubmitWork } from './state.ts'
 
@@ -38,20 +39,11 @@ export function messageOf(
 }
 
 function submit(context: SessionContext, call: SessionCall, work: SubmitWork): Submit {
-  const { id, shares, epoch, firstIncomplete, fingerprint, retainMs, after } = work
+  const { id, shares, epoch, firstIncomplete, after } = work
   const left = call.deadlineAt - context.nowMs
-  return {
-    type: 'submit',
-    id,
-    shares,
-    epoch,
-    firstIncomplete,
-    ...(fingerprint === undefined ? undefined : { fingerprint }),
-    ...(retainMs === undefined ? undefined : { retainMs }),
-    patienceMs: Math.max(1, Math.floor(left - marginOf(context, call.group, left))),
-    send: context.state.firstTag + call.send,
-    after,
-  }
+  const patienceMs = Math.max(1, Math.floor(left - marginOf(context, call.group, left)))
+  const send = context.state.firstTag + call.send
+  return retained({ type: 'submit', id, shares, epoch, firstIncomplete, patienceMs, send, after }, work)
 }
 
 function marginOf({ state }: SessionContext, group: string, left: number): number {

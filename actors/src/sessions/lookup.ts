@@ -3,18 +3,12 @@ import type { NodeId } from '@synod/runtime/protocol'
 import { locate } from '../sharding/shard-map.ts'
 import type { Submitted } from '../transactions/messages.ts'
 import type { Outcome } from '../transactions/operations.ts'
+import { txKey } from '../transactions/rows.ts'
 import { unknownKeyspace } from '../transactions/shares.ts'
 import { type Asker, answer } from './asker.ts'
 import { answered, closeCall, openCall } from './calls.ts'
 import type { SessionRequest, TransactAnswer } from './messages.ts'
-import {
-  type LookupAsk,
-  openSubmit,
-  type SessionCall,
-  type SessionContext,
-  takeNumber,
-  txKey,
-} from './state.ts'
+import { type LookupAsk, openSubmit, type SessionCall, type SessionContext, takeNumber } from './state.ts'
 
 type LookupRequest = Extract<SessionRequest, { type: 'lookup' }>
 

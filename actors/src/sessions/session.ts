@@ -16,6 +16,7 @@ import { arriving } from '../replicated/detour.ts'
 import type { HasGroupEnded } from '../replicated/group-life.ts'
 import type { MapAnswer } from '../sharding/messages.ts'
 import type { ToSession } from '../transactions/messages.ts'
+import { txKey } from '../transactions/rows.ts'
 import { type Asker, answer } from './asker.ts'
 import { onBulk, onBulkDeadline } from './bulk.ts'
 import { keepTicking, onNotLeader, onOverloaded, onPeer, onWrongEpoch, retryCalls } from './calls.ts'
@@ -34,7 +35,6 @@ import {
   type SessionConfig,
   type SessionContext,
   type SessionState,
-  txKey,
 } from './state.ts'
 import { giveUp, onSubmitted, onTransact, onTransactDeadline } from './transact.ts'
 

@@ -196,10 +196,6 @@ export interface SessionContext {
   readonly out: Outbox
 }
 
-export function txKey(id: TxId): TxKey {
-  return `${id.session}:${id.sequence}`
-}
-
 export function takeNumber(state: SessionState): number {
   const number = state.nextNumber
   state.nextNumber += 1

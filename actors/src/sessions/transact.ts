@@ -2,6 +2,7 @@
 import { assert, type NodeId } from '@synod/runtime/protocol'
 import type { Share, Submitted, TxKey } from '../transactions/messages.ts'
 import type { Operation, Outcome, TxId } from '../transactions/operations.ts'
+import { txKey } from '../transactions/rows.ts'
 import { sharesOf } from '../transactions/shares.ts'
 import { type Asker, answer } from './asker.ts'
 import { onChunkOutcome } from './bulk.ts'
@@ -16,7 +17,6 @@ import {
   type SessionContext,
   type SubmitWork,
   takeNumber,
-  txKey,
 } from './state.ts'
 
 type Transact = Extract<SessionRequest, { type: 'transact' }>

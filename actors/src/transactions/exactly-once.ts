@@ -28,6 +28,22 @@ const crowdedRetentionMs = 15 * 60 * 1_000
 /** How long any answer is kept at most while the room for answers is more than half full. */
 export const tightRetentionMs = 60 * 60 * 1_000
 
+/** A message or command with the fingerprint and the retention of its request. Most requests have neither. */
+export function retained<const Plain extends object>(
+  plain: Plain,
+  {
+    fingerprint,
+    retainMs,
+  }: { readonly fingerprint?: string | undefined; readonly retainMs?: number | undefined },
+): Plain & Omit<Retention, 'firstIncomplete'> {
+  if (fingerprint === undefined && retainMs === undefined) return plain
+  return {
+    ...plain,
+    ...(fingerprint === undefined ? {} : { fingerprint }),
+    ...(retainMs === undefined ? {} : { retainMs }),
+  }
+}
+
 type Known = Extract<Decision, { status: 'decided' | 'expired' | 'conflictingRequest' }>
 
 /** [EO1, EO2] The final answer for an id, if there is one. Undefined if the id may still execute. */

@@ -24,3 +24,16 @@ test('[EO1] sessions keep their names even if there are more than the cache hold
       expect(txId(`session${at}:7`)).toEqual({ session: `session${at}`, sequence: 7 })
   }
 })
+
+test('ids and their keys agree, whichever came before', () => {
+  const sessions = ['s', 's:1', 'ts', 's1', '', 'é']
+  const sequences = [0, 1, 7, 2_049, 4_097, 10 ** 15 - 1, 10 ** 15, Number.MAX_SAFE_INTEGER]
+  const ids = sessions.flatMap(session => sequences.map(sequence => ({ session, sequence })))
+  for (const before of ids) {
+    for (const id of ids) {
+      txId(txKey(before))
+      expect(txKey(id)).toBe(`${id.session}:${id.sequence}`)
+      expect(txId(txKey(id))).toEqual(id)
+    }
+  }
+})

@@ -133,15 +133,44 @@ export function talliesIn(store: ReadonlyStore): Tallies {
   return Object.fromEntries(table.tallies(store).scan())
 }
 
-export function txKey(id: TxId): TxKey {
-  return `${id.session}:${id.sequence}`
+/** Each place holds the key of one recent id. */
+const recent = Array.from({ length: 2_048 }, () => ({ session: '', sequence: -1, key: '' }))
+
+/**
+ * A node looks for the key of a transaction up to six times in its maps. So it gets the same string each time, which
+ * V8 hashes once, and compares by its address.
+ */
+export function txKey({ session, sequence }: TxId): TxKey {
+  const spread = 251 * session.charCodeAt(session.length - 1)
+  const place = recent[(sequence + spread) & (recent.length - 1)] as (typeof recent)[number]
+  if (place.sequence !== sequence || place.session !== session) {
+    place.session = session
+    place.sequence = sequence
+    place.key = `${session}:${sequence}`
+  }
+  return place.key
 }
 
 export function txId(tx: TxKey): TxId {
-  const colon = tx.lastIndexOf(':')
-  if (colon !== lastSession.length || !tx.startsWith(lastSession))
-    lastSession = ownSession(tx.slice(0, colon))
-  return { session: lastSession, sequence: Number(tx.slice(colon + 1)) }
+  const sequence = tx.charCodeAt(lastSession.length) === colon ? digitsFrom(tx, lastSession.length + 1) : -1
+  if (sequence >= 0 && tx.startsWith(lastSession)) return { session: lastSession, sequence }
+  const end = tx.lastIndexOf(':')
+  lastSession = ownSession(tx.slice(0, end))
+  return { session: lastSession, sequence: Number(tx.slice(end + 1)) }
+}
+
+const [colon, zero] = [58, 48]
+
+/** The number with which a text ends, or -1 unless there are only digits, and few enough to be exact. */
+function digitsFrom(text: string, from: number): number {
+  if (text.length - from > 15) return -1
+  let number = 0
+  for (let at = from; at < text.length; at++) {
+    const digit = text.charCodeAt(at) - zero
+    if (digit < 0 || digit > 9) return -1
+    number = 10 * number + digit
+  }
+  return number
 }
 
 /** Most transactions follow another one of the same session. */

@@ -96,7 +96,9 @@ export async function startActors(
     const listener = changes?.(group.group)
     return listener && tellingMachines(map, listener)(group)
   }
-  const hosted = { node, map, present: present.now, registers, machine }
+  // An application reads its own replica, so that must not lag.
+  const tuning = { lagMs: changes === undefined ? followerLagMs : 0 }
+  const hosted = { node, map, present: present.now, registers, machine, tuning }
   const actors: Placement[] = nodeActors(hosted)
   const running = await startNode({
     cluster: config.cluster,
@@ -153,3 +155,6 @@ function kernelLimits({ limits: { mailbox, requests, turnEvents, turnMs } }: Nod
 function briefly(error: unknown): string {
   return (error instanceof Error ? error.message : String(error)).slice(0, 300)
 }
+
+/** [PX31] A fifth of a heartbeat, for which a follower waits anyway until it learns that the last slot is chosen. */
+const followerLagMs = 20

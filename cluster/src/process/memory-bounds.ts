@@ -21,14 +21,27 @@ const createYoung = '--no-allocation-site-pretenuring'
 
 /**
  * V8 would go through the whole heap after each 64 MB of buffers, however short they live. With a gigabyte of data, that
- * takes half of a node's time while a shard moves. A V8 that does not know the flag would refuse to start.
+ * takes half of a node's time while a shard moves.
  */
-const countBuffers = process.versions.v8.startsWith('13.')
-  ? ['--external-memory-accounted-in-global-limit']
-  : []
+const countBuffers = '--external-memory-accounted-in-global-limit'
+
+/**
+ * V8 compiles a function well after some thousand calls. Half of a node's time goes into code that runs once in a turn,
+ * and would wait minutes for it. With still lower numbers, much is compiled before its types are known, and again.
+ */
+const compileSoon = ['--invocation-count-for-maglev=200', '--invocation-count-for-turbofan=700']
+
+/**
+ * A young collection takes some milliseconds. Where cores are busy, its helper threads wait as long for one, and the node
+ * waits for them.
+ */
+const collectAlone = '--no-parallel-scavenge'
+
+/** A V8 that does not know a flag would refuse to start. */
+const ofNode24 = process.versions.v8.startsWith('13.') ? [countBuffers, collectAlone, ...compileSoon] : []
 
 /** For the command line of a node. */
-export const nodeFlags: readonly string[] = [`${flag}=${halfMb}`, createYoung, ...countBuffers]
+export const nodeFlags: readonly string[] = [`${flag}=${halfMb}`, createYoung, ...ofNode24]
 
 const heapFlag = '--max-old-space-size'
 /** By default, in Node 24. Earlier versions have less. */

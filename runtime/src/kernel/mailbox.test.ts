@@ -16,7 +16,7 @@ test('[KN11] a flooded actor does not starve another', () => {
   node.kernel.tell(at('quiet'), 'm')
   node.kernel.turn()
   expect(order).toHaveLength(1_001)
-  expect(order.indexOf('quiet')).toBeLessThan(20)
+  expect(order.indexOf('quiet')).toBeLessThanOrEqual(64)
 })
 
 test('[KN12] urgent messages go first, then due timers, then the rest', () => {

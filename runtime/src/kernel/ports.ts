@@ -141,8 +141,10 @@ export interface TurnRecorder {
   replied(actor: Address, request: Request): void
   /** The rows of a turn are durable. */
   committed(turn: number, writes: readonly Write[], beganMs: number): void
-  /** The turn is over. */
-  flush(): void
+  /** No event follows in this turn. */
+  rest(): void
+  /** The turn is over, and its answers are on their way. */
+  flushSoon(): void
 }
 
 export interface KernelPorts {

@@ -8,8 +8,8 @@ import type { Mailbox, WaitingEvent } from './mailbox.ts'
 import { merge } from './merge.ts'
 import type { TurnReport } from './ports.ts'
 
-/** How many messages an actor handles before the next actor has its turn. */
-const quantum = 16
+/** How many messages an actor handles before the next actor has its turn. Each change of actor empties some caches. */
+const quantum = 64
 /** How many events pass between two readings of the clock; a power of two. */
 const clockEvery = 16
 /** How many events of one actor pass between two checks of its invariants, outside tests; a power of two. */
@@ -174,6 +174,7 @@ export function release(core: Core, report: TurnReport): void {
   }
   observer?.turnEnded?.(report)
   core.delivery.release(ports)
-  ports.recorder?.flush()
+  ports.recorder?.rest()
   core.requests.release()
+  ports.recorder?.flushSoon()
 }

@@ -2,7 +2,7 @@
  * Checks the form of a peer's envelopes before the kernel sees them (SPEC.md, MS9). A peer may send from its own
  * actors to this node's actors, send requests in its own name, and answer requests of this node.
  */
-import { type Address, type NodeId, nodeId } from '../address.ts'
+import type { Address, NodeId } from '../address.ts'
 import type { Answer, Envelope } from '../kernel/ports.ts'
 import { FrameError, isCount } from './frame-error.ts'
 
@@ -19,7 +19,7 @@ export function readEnvelopes(fields: readonly unknown[], peer: NodeId, self: No
     throw new FrameError('not the fields of a frame of envelopes')
   }
   if (routes.length !== messages.length * 2) throw new FrameError('not one route for each message')
-  const owners = strings.map(ownerOf)
+  const owners = strings.map(text => (isOf(self, text) ? self : isOf(peer, text) ? peer : undefined))
   const envelopes = new Array<Mutable<Arriving>>(messages.length)
   for (let index = 0; index < messages.length; index++) {
     const to = routes[2 * index]
@@ -70,15 +70,10 @@ function isAnswer(message: unknown): message is Answer {
   )
 }
 
-/** The node in `node/type/name`, or undefined for any other string. */
-function ownerOf(text: unknown): NodeId | undefined {
+/** Whether the text has the form `node/type/name`, with this node. */
+function isOf(node: NodeId, text: unknown): boolean {
   if (typeof text !== 'string') throw new FrameError('a table of strings that holds something else')
-  const end = text.indexOf('/')
-  const next = text.indexOf('/', end + 1)
-  if (end <= 0 || next <= end + 1 || next === text.length - 1) return undefined
-  try {
-    return nodeId(text.slice(0, end))
-  } catch {
-    return undefined
-  }
+  if (text[node.length] !== '/' || !text.startsWith(node)) return false
+  const next = text.indexOf('/', node.length + 1)
+  return next > node.length + 1 && next < text.length - 1
 }

@@ -215,7 +215,8 @@ export class Link {
     this.#ports.lost(envelopes, why)
   }
 
-  #write(bytes: Uint8Array, then: (error?: Error | null) => void = written): void {
+  /** A failed write is lost with its link, which reports the failure by closing. */
+  #write(bytes: Uint8Array, then?: (error?: Error | null) => void): void {
     this.#traffic.sentBytes += bytes.length
     this.#socket.send(bytes, then)
   }
@@ -242,9 +243,6 @@ export class Link {
     return decodeFrame(bytes, this.peer, this.#ports.node)
   }
 }
-
-/** A failed write is lost with its link, which reports the failure by closing. */
-function written(): void {}
 
 /**
  * Puts each long message into a part of its own, because it would otherwise be encoded again with every smaller part.

@@ -87,7 +87,9 @@ export class BlockWriter {
 
   /** Writes a text at a word, as its length and its bytes. Returns the word after it. */
   bytes(at: number, value: string, most: number): number {
-    const length = this.#bytes.write(value, (at + 1) * 4, most, 'utf8')
+    const offset = (at + 1) * 4
+    const isCopied = value.length <= Math.min(most, shortText) && copyAscii(value, this.#bytes, offset)
+    const length = isCopied ? value.length : this.#bytes.write(value, offset, most, 'utf8')
     this.words[at] = length
     return at + 1 + ((length + 3) >> 2)
   }
@@ -163,4 +165,17 @@ export class BlockWriter {
       this.close(kinds.text, 0, this.bytes(this.at + 2, news[index] ?? '', mostTextBytes))
     }
   }
+}
+
+/** Up to this length, as for the path of most requests, a loop is faster than a call into the engine. */
+const shortText = 48
+
+/** False if the text has other characters. */
+function copyAscii(text: string, to: Uint8Array, offset: number): boolean {
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at)
+    if (unit > 0x7f) return false
+    to[offset + at] = unit
+  }
+  return true
 }

@@ -46,6 +46,7 @@ describe('a recorder', () => {
     )
     node.ask(a, { type: 'first' })
     node.settle()
+    recorder.flush()
     const [first, next] = handled(sink.entries())
     expect(first).toMatchObject({ actor: a, type: 'first', cause: 0 })
     expect(next).toMatchObject({ actor: b, type: 'next', from: a, cause: first?.event })
@@ -58,6 +59,7 @@ describe('a recorder', () => {
     node.spawn(probe('type'), 'a')
     node.kernel.receive(n2, [{ to: a, from: far, message: { type: 'hello' }, cause: -17 }])
     node.settle()
+    recorder.flush()
     expect(handled(sink.entries())).toMatchObject([{ type: 'hello', from: far, cause: -17 }])
   })
 
@@ -167,6 +169,7 @@ describe('a recorder', () => {
     node.spawn(probe('type'), 'b')
     node.ask(a, { type: 'go' })
     node.settle()
+    recorder.flush()
     const [go, ...balls] = handled(sink.entries())
     expect(written(sink, kinds.handled)).toBe(2)
     expect(balls.map(({ event, cause }) => [event, cause])).toEqual(
@@ -225,6 +228,37 @@ describe('a recorder', () => {
     expect(events.map(event => event.type)).toEqual(
       Array.from({ length: 500 }, (_, event) => `event ${event}`),
     )
+  })
+
+  test.each<[string, Parameters<typeof probe>[1]]>([
+    ['writes a row', (_, out) => out.save('row', 1)],
+    ['answers', (event, out) => event.kind === 'request' && out.reply(event.request, 1)],
+    ['makes a note', (_, out) => out.note('seen')],
+    ['loses a message', (_, out) => out.send('n1/type/nobody' as Address, { type: 'lost' })],
+  ])('[RC3] a turn that nobody notices is written with the next one that %s', (_what, act) => {
+    const { recorder, sink } = recorded()
+    const node = testNode({ recorder })
+    node.spawn(probe('type'), 'a')
+    node.spawn(probe('type', act), 'b')
+    node.kernel.tell(a, { type: 'quiet' })
+    node.settle()
+    expect(sink.writes).toBe(0)
+    node.ask(b, { type: 'loud' })
+    node.kernel.turn()
+    expect(handled(sink.entries())).toMatchObject([{ type: 'quiet' }, { type: 'loud' }])
+  })
+
+  test('[RC3] a turn is written after its answers', () => {
+    const { recorder, sink } = recorded()
+    const node = testNode({ recorder })
+    node.spawn(
+      probe('type', (event, out) => event.kind === 'request' && out.reply(event.request, 1)),
+      'a',
+    )
+    const writes: number[] = []
+    node.kernel.ask(a, { type: 'ask' }, 1_000, () => writes.push(sink.writes))
+    node.kernel.turn()
+    expect([...writes, sink.writes]).toEqual([0, 1])
   })
 
   test('[RC3] writes once a turn, and the commit names the actors that wrote', () => {

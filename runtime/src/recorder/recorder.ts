@@ -26,6 +26,8 @@ export class Recorder implements TurnRecorder {
   event = 0
   /** Called for each note, which may be the reason to keep the records around it. */
   noted: ((name: string) => void) | undefined
+  /** Runs the write of a turn. A host whose answers leave a moment after the turn lets them go first. */
+  afterAnswers = (write: () => void): void => write()
   /** Takes what transactions change. Without it, this is not recorded. */
   changes: Changes | undefined
   /** Milliseconds, as precise as the machine can tell. */
@@ -37,6 +39,8 @@ export class Recorder implements TurnRecorder {
   readonly #transactions: ConcernRecords
   readonly #messages: MessageRecords
   #last = 0
+  /** Whether anything was recorded since the last write that others may have noticed. */
+  #isNoticeable = false
   /** Of the last event. Others like it often follow. */
   #actor = ''
   #type = ''
@@ -83,6 +87,7 @@ export class Recorder implements TurnRecorder {
 
   /** The actor has handled the event, and its messages and answers are on their way. */
   ended(wrote: boolean, threw: boolean): void {
+    if (threw) this.#isNoticeable = true
     if (this.isOn) this.#events.end((wrote ? flags.wrote : 0) | (threw ? flags.threw : 0))
   }
 
@@ -112,6 +117,7 @@ export class Recorder implements TurnRecorder {
   /** Messages leave for a peer, in one frame. The first has this position on the link. */
   sent(envelopes: readonly Envelope[], first: number): void {
     if (!this.isOn) return
+    this.#isNoticeable = true
     const nowMs = this.clock()
     this.#events.restart(nowMs)
     this.#messages.sent(envelopes, first, nowMs)
@@ -124,11 +130,13 @@ export class Recorder implements TurnRecorder {
 
   /** A message will never be handled. */
   lost(envelope: Envelope, reason: string): void {
+    this.#isNoticeable = true
     this.#messages.lost(envelope, reason, this.clock())
   }
 
   /** An actor answered a request of this node. */
   replied(actor: Address, request: { readonly node: NodeId; readonly id: number }): void {
+    this.#isNoticeable = true
     if (!this.isOn || this.#events.answered(request)) return
     const nowMs = this.#events.now()
     this.#block.reserve()
@@ -144,6 +152,7 @@ export class Recorder implements TurnRecorder {
   /** The rows of a turn are durable. */
   committed(turn: number, writes: readonly Write[], beganMs: number, endedMs = this.clock()): void {
     if (!this.isOn) return
+    this.#isNoticeable = true
     this.#events.restart(beganMs)
     this.#block.reserve()
     const { words, at } = this.#block
@@ -176,19 +185,33 @@ export class Recorder implements TurnRecorder {
   /** A request at an edge has ended. */
   request(request: EdgeRequest): void {
     if (!this.isOn) return
+    this.#isNoticeable = true
     writeRequest(this.#block, this.#subject, request)
   }
 
   note(actor: string, name: string, attributes: Readonly<Record<string, Json>>): void {
+    this.#isNoticeable = true
     writeNote(this.#block, this.event, this.clock(), actor, name, attributes)
     this.noted?.(name)
   }
 
-  /** Hands the new records on, once a turn. */
-  flush(): void {
+  /** No event follows in this turn. */
+  rest(): void {
     this.#events.rest()
     this.#transactions.flush()
     this.event = 0
+  }
+
+  /** [RC3] Once a turn. */
+  flushSoon(): void {
+    if (this.#isNoticeable) this.afterAnswers(this.flush)
+    else this.#block.renew()
+  }
+
+  /** Hands the new records on. */
+  readonly flush = (): void => {
+    this.rest()
+    this.#isNoticeable = false
     this.#block.flush()
   }
 }

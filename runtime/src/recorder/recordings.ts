@@ -86,6 +86,7 @@ export class Recordings {
     this.#values = begin(values)
     const changes = new Changes()
     this.recorder.changes = changes
+    this.recorder.afterAnswers = write => queueMicrotask(write)
     const ports = {
       detail,
       kept: this.#kept,
@@ -116,6 +117,7 @@ export class Recordings {
   /** The blocks of a recording that overlap this time, by the node's wall clock, oldest first. */
   read(name: RecordingName, fromMs: number, toMs: number, after?: Position): Iterable<Uint8Array> {
     this.#requests.flush()
+    this.recorder.flush()
     if (name === 'tape') return this.tape.read(fromMs, toMs, after)
     return excerpt(this.files[name], fromMs, toMs, after)
   }
@@ -129,6 +131,7 @@ export class Recordings {
   #tick(): void {
     this.retention.nodes = this.#links().length + 1
     this.#requests.flush()
+    this.recorder.flush()
     this.retention.copied(this.keeper.spentMs - this.#spentMs, monotonicMs())
     this.#spentMs = this.keeper.spentMs
     void this.keeper.work()

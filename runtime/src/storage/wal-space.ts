@@ -6,7 +6,8 @@
  */
 import { closeSync, fstatSync, fsyncSync, openSync, writeSync } from 'node:fs'
 
-const chunk = Buffer.alloc(1 << 20)
+/** Linux caches a file in units as large as its first writes, and each commit then goes through a whole unit. */
+const chunk = Buffer.alloc(16 << 10)
 
 /**
  * Writes zeros behind the end of the log, which SQLite takes for frames that were never written. `file` is the open

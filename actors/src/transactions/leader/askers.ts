@@ -27,7 +27,11 @@ export function echo({ send, tag }: Echoed): { readonly send?: number; readonly 
 export function submitted(turn: Turn, asker: Asker, id: TxId, outcome: Outcome, closed?: number): void {
   // The answer is recorded, so a caller that gets none can ask again.
   if (outcome.status === 'committed' && !mayLeave(turn, asker.to, outcome.results)) return
-  const message: Submitted = { type: 'submitted', id, outcome, ...echo(asker) }
+  const { send } = asker
+  const message: Submitted =
+    send === undefined
+      ? { type: 'submitted', id, outcome, ...echo(asker) }
+      : { type: 'submitted', id, outcome, send }
   answer(turn, asker.to, closed === undefined ? message : { ...message, closed })
 }
 

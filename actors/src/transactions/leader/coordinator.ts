@@ -8,6 +8,7 @@ import { noteAnswer } from '../../answer-times.ts'
 import { rulesFor } from '../../replicated/machine-host.ts'
 import type { Decide, Decision, Execute, RefusedOperation, Retention, YesVote } from '../commands.ts'
 import { evaluate } from '../evaluate.ts'
+import { retained } from '../exactly-once.ts'
 import { limits, resultsTooLarge, roomFor } from '../limits.ts'
 import type { Attempt, Numbered, Prepare, Share, Submit, TxKey, Vote } from '../messages.ts'
 import { assignmentOf, type RecordRow, table } from '../rows.ts'
@@ -63,7 +64,7 @@ export function go(turn: Turn, running: Running): void {
   }
   if (isSingle(running)) {
     running.phase = { at: 'proposed' }
-    turn.out.propose({ type: 'execute', ...common(running), operations: ownOperations(running) })
+    turn.out.propose(executeOf(running))
     return
   }
   const own = evaluate(turn.seat.store, workOf(ownOperations(running)), {
@@ -284,14 +285,16 @@ function placeFor({ out }: Turn, running: Running): { readonly at?: number } {
 
 /** The fields that every command about the transaction needs. */
 function common({ tx, attempt, submit }: Running): Attempt & Retention & { readonly epoch: number } {
-  const { epoch, firstIncomplete, fingerprint, retainMs } = submit
-  const about = { tx, attempt, epoch, firstIncomplete }
-  if (fingerprint === undefined && retainMs === undefined) return about
-  return {
-    ...about,
-    ...(fingerprint === undefined ? {} : { fingerprint }),
-    ...(retainMs === undefined ? {} : { retainMs }),
-  }
+  const { epoch, firstIncomplete } = submit
+  return retained({ tx, attempt, epoch, firstIncomplete }, submit)
+}
+
+/** Without `common`: spreading an object takes several times as long as writing it out. */
+function executeOf(running: Running): Execute {
+  const { tx, attempt, submit } = running
+  const { epoch, firstIncomplete } = submit
+  const operations = ownOperations(running)
+  return retained({ type: 'execute', tx, attempt, epoch, firstIncomplete, operations }, submit)
 }
 
 function participantShares({ submit }: Running): readonly Share[] {
