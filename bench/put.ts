@@ -25,6 +25,8 @@ const rounds = 4
  * files once.
  */
 export const warmUpSeconds = 30
+/** The sides warm up in turns, because V8 drops the compiled code of a process that has been idle for some time. */
+const warmUpTurnSeconds = 5
 /** Again, in each turn. */
 const turnWarmUpSeconds = 1
 
@@ -79,7 +81,9 @@ export async function inRounds(
   seconds: number,
 ): Promise<Measured[]> {
   const load = { callers, keys: 10_000, valueBytes: 100 }
-  for (const side of sides) await side.measure({ ...load, warmUpSeconds: 0, seconds: warmUpSeconds })
+  for (let warm = 0; warm < warmUpSeconds; warm += warmUpTurnSeconds) {
+    for (const side of sides) await side.measure({ ...load, warmUpSeconds: 0, seconds: warmUpTurnSeconds })
+  }
   const turns: Measured[][] = sides.map(() => [])
   for (let round = 0; round < rounds; round++) {
     for (const [at, side] of sides.entries()) {
