@@ -10,7 +10,7 @@ import { inRounds, type Side } from './put.ts'
 const accounts = 100_000
 const works = { call: 'method calls', spread: 'transfers' } as const
 /** Each process compiles its code by itself, and five get fewer calls for that than three. */
-const warmUp = { seconds: 120, callers: 256 }
+const warmUp = { seconds: 120, callers: 256, lineSeconds: 10 }
 
 export async function benchMembers(
   members: number,
@@ -30,7 +30,13 @@ export async function benchMembers(
   try {
     for (const size of sizes) apps.push(await startApp(size, size > 3 ? 3 : undefined))
     progress('app: warming up')
-    const load = { ...warmUp, warmUpSeconds: 0, keys: accounts, valueBytes: 0 }
+    const load = {
+      seconds: warmUp.seconds,
+      callers: warmUp.callers,
+      warmUpSeconds: 0,
+      keys: accounts,
+      valueBytes: 0,
+    }
     await Promise.all(sidesFor('call').map(side => side.measure(load)))
     for (const [at, app] of apps.entries()) {
       notes.push(`rows in each of ${sizes[at]} processes: ${app.rows().map(count).join(' · ')}`)
@@ -39,7 +45,8 @@ export async function benchMembers(
       for (const callers of counts) {
         const what = `${works[work]}, ${callers} callers`
         progress(`app: ${what}`)
-        const [ours, three] = (await inRounds(sidesFor(work), callers, seconds)) as [Measured, Measured]
+        const measured = await inRounds(sidesFor(work), callers, seconds, warmUp.lineSeconds)
+        const [ours, three] = measured as [Measured, Measured]
         figures.push({ what, ours: each(ours, members), peer: { name: '3 members', ...each(three, 3) } })
       }
     }

@@ -15,6 +15,9 @@ const callers = 64
 /** In all processes together. */
 const takers = 50
 
+/** For another kind of work in processes that are warm. */
+const warmAgainSeconds = 10
+
 export async function benchApp(options: BenchOptions): Promise<BenchReport> {
   const { seconds, members, progress } = options
   if (members !== undefined) return benchMembers(members, options)
@@ -40,12 +43,12 @@ export async function benchApp(options: BenchOptions): Promise<BenchReport> {
     }
     for (const work of ['spread', 'contended'] as const) {
       progress(`app: transactions, ${work}`)
-      const [measured] = await inRounds([app.side(work)], callers * processes, seconds)
+      const [measured] = await inRounds([app.side(work)], callers * processes, seconds, warmAgainSeconds)
       const what = work === 'spread' ? 'transfers, 10,000 accounts' : 'transfers, 6 accounts'
       if (measured !== undefined) figures.push({ what, ours: measured })
     }
     progress('app: one of many')
-    const [taken] = await inRounds([app.side('take')], takers, seconds)
+    const [taken] = await inRounds([app.side('take')], takers, seconds, warmAgainSeconds)
     const postgres = await besidePostgres(couriersTask({ users: takers, seconds, count: couriers }))
     if (postgres === undefined) notes.push(missingPostgres)
     if (taken !== undefined) {

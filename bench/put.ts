@@ -79,9 +79,10 @@ export async function inRounds(
   sides: readonly Side[],
   callers: number,
   seconds: number,
+  warmUp = warmUpSeconds,
 ): Promise<Measured[]> {
   const load = { callers, keys: 10_000, valueBytes: 100 }
-  for (let warm = 0; warm < warmUpSeconds; warm += warmUpTurnSeconds) {
+  for (let warm = 0; warm < warmUp; warm += warmUpTurnSeconds) {
     for (const side of sides) await side.measure({ ...load, warmUpSeconds: 0, seconds: warmUpTurnSeconds })
   }
   const turns: Measured[][] = sides.map(() => [])
