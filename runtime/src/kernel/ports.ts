@@ -141,10 +141,10 @@ export interface TurnRecorder {
   replied(actor: Address, request: Request): void
   /** The rows of a turn are durable. */
   committed(turn: number, writes: readonly Write[], beganMs: number): void
-  /** No event follows in this turn. */
-  rest(): void
-  /** The turn is over, and its answers are on their way. */
-  flushSoon(): void
+  /** The turn is over. */
+  flush(): void
+  /** Called instead, if it exists. Must call `answer`, which hands on the answers of the turn. */
+  flushAfter?(answer: () => void): void
 }
 
 export interface KernelPorts {

@@ -174,7 +174,10 @@ export function release(core: Core, report: TurnReport): void {
   }
   observer?.turnEnded?.(report)
   core.delivery.release(ports)
-  ports.recorder?.rest()
-  core.requests.release()
-  ports.recorder?.flushSoon()
+  const { recorder } = ports
+  if (recorder?.flushAfter !== undefined) recorder.flushAfter(() => core.requests.release())
+  else {
+    recorder?.flush()
+    core.requests.release()
+  }
 }

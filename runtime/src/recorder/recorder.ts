@@ -26,12 +26,11 @@ export class Recorder implements TurnRecorder {
   event = 0
   /** Called for each note, which may be the reason to keep the records around it. */
   noted: ((name: string) => void) | undefined
-  /** Runs the write of a turn. A host whose answers leave a moment after the turn lets them go first. */
-  afterAnswers = (write: () => void): void => write()
   /** Takes what transactions change. Without it, this is not recorded. */
   changes: Changes | undefined
   /** Milliseconds, as precise as the machine can tell. */
   readonly clock: () => number
+  readonly #soon: (write: () => void) => void
   readonly #block: BlockWriter
   readonly #subject: SubjectWriter
   readonly #subjects: MessageSubjects
@@ -48,7 +47,14 @@ export class Recorder implements TurnRecorder {
   #kind = ''
   #about: MessageSubject = noSubject
 
-  constructor(block: BlockWriter, subjects: MessageSubjects, clock: () => number) {
+  /** `soon` runs the write of a turn. A host whose answers leave a moment after the turn lets them go first. */
+  constructor(
+    block: BlockWriter,
+    subjects: MessageSubjects,
+    clock: () => number,
+    soon = (write: () => void) => write(),
+  ) {
+    this.#soon = soon
     this.#block = block
     this.#subject = new SubjectWriter(block)
     this.#subjects = subjects
@@ -195,24 +201,25 @@ export class Recorder implements TurnRecorder {
     this.noted?.(name)
   }
 
-  /** No event follows in this turn. */
-  rest(): void {
-    this.#events.rest()
-    this.#transactions.flush()
-    this.event = 0
-  }
-
-  /** [RC3] Once a turn. */
-  flushSoon(): void {
-    if (this.#isNoticeable) this.afterAnswers(this.flush)
+  /** [RC3] Ends a turn. */
+  flushAfter?(answer: () => void): void {
+    this.#rest()
+    answer()
+    if (this.#isNoticeable) this.#soon(() => this.flush())
     else this.#block.renew()
   }
 
   /** Hands the new records on. */
-  readonly flush = (): void => {
-    this.rest()
+  flush(): void {
+    this.#rest()
     this.#isNoticeable = false
     this.#block.flush()
+  }
+
+  #rest(): void {
+    this.#events.rest()
+    this.#transactions.flush()
+    this.event = 0
   }
 }
 

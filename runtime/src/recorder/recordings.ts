@@ -79,14 +79,13 @@ export class Recordings {
     this.files = { detail, requests, kept, values }
     this.tape = new Tape(join(folder, tapeFile), 'node', about)
     const hasDied = keepLastMoment(detail, kept)
-    this.recorder = new Recorder(begin(detail), subjects, monotonicMs)
+    this.recorder = new Recorder(begin(detail), subjects, monotonicMs, write => queueMicrotask(write))
     this.#requests = begin(requests)
     this.#subject = new SubjectWriter(this.#requests)
     this.#kept = begin(kept, kept.next + (hasDied ? 1 : 0))
     this.#values = begin(values)
     const changes = new Changes()
     this.recorder.changes = changes
-    this.recorder.afterAnswers = write => queueMicrotask(write)
     const ports = {
       detail,
       kept: this.#kept,
