@@ -29,8 +29,6 @@ function list(keys: readonly string[]): void {
 
 /** Set when a written value will, or may, come back as a different value: see `encodeKept`. */
 let isDoubtful = false
-/** Whether somebody wants to know. */
-let isJudging = false
 function doubt(): undefined {
   isDoubtful = true
 }
@@ -40,22 +38,16 @@ function doubt(): undefined {
  * write a definition of their shape, and every reader would generate code for that definition and remember it.
  */
 function isListed(object: object): boolean {
-  if (isJudging && !isBare(object)) return doubt() ?? false
+  const prototype: unknown = Object.getPrototypeOf(object)
+  // Inherited fields would be counted here, but not written.
+  if (prototype !== Object.prototype && prototype !== null) return doubt() ?? false
   let at = root
   for (const key in object) {
     const next = at.next[key]
-    // Inherited fields are not written. In this form, V8 answers without a call.
-    // biome-ignore lint/suspicious/noPrototypeBuiltins: see above
-    if (next === undefined || !Object.prototype.hasOwnProperty.call(object, key)) return false
+    if (next === undefined) return false
     at = next
   }
   return at.listed
-}
-
-/** Asks the engine, which takes as long as writing a small object. */
-function isBare(object: object): boolean {
-  const prototype: unknown = Object.getPrototypeOf(object)
-  return prototype === Object.prototype || prototype === null
 }
 
 const plain = {
@@ -141,15 +133,12 @@ export function encode(value: unknown): Uint8Array {
  */
 export function encodeKept(value: unknown): Uint8Array | undefined {
   isDoubtful = false
-  isJudging = true
   try {
     const bytes = encode(value)
     return isDoubtful ? undefined : bytes
   } catch {
     // A symbol, or an object that contains itself.
     return undefined
-  } finally {
-    isJudging = false
   }
 }
 

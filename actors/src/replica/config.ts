@@ -17,8 +17,9 @@ export interface ReplicaTuning {
   readonly flushBytes: number
   /** The most bytes for a value of the applied state. A longer value does not fit into a row. */
   readonly rowBytes: number
-  /** The time between two ticks. A tick flushes, unless the replica is busy and has applied less log than this. */
+  /** The time between two ticks. */
   readonly flushMs: number
+  /** A tick flushes, unless the replica is busy and has applied less log than this (RP20). */
   readonly flushLogBytes: number
   /** The size of one message of a snapshot. */
   readonly chunkBytes: number

@@ -1,5 +1,5 @@
 /**
- * Limits a node's memory from its start, with flags for V8 and environment variables for glibc.
+ * Limits a node's memory from its start, and tunes its compiler: flags for V8, and environment variables for glibc.
  *
  * V8 would let each half of the young generation grow to 64 MB under load and keep it. After loading 300,000 rows,
  * that is a quarter of a node's memory. V8 and glibc read these settings only when a process starts. So whoever
@@ -26,7 +26,7 @@ const createYoung = '--no-allocation-site-pretenuring'
 const countBuffers = '--external-memory-accounted-in-global-limit'
 
 /**
- * V8 compiles a function well after some thousand calls. Half of a node's time goes into code that runs once in a turn,
+ * V8 compiles a function well after some thousand calls. Much of a node's time goes into code that runs once in a turn,
  * and would wait minutes for it. With still lower numbers, much is compiled before its types are known, and again.
  */
 const compileSoon = ['--invocation-count-for-maglev=200', '--invocation-count-for-turbofan=700']
