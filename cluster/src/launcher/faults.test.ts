@@ -174,6 +174,16 @@ test('a node that dies while its fault is ended has no rules left', async () => 
   expect(faults.list()).toEqual([])
 })
 
+test('a reset starts a node that its crash kills at the last moment, and without that rule', async () => {
+  const { cause, faults, nodes } = cluster()
+  await cause({ kind: 'crash', node: 'n2', messageType: 'vote' })
+  const started: unknown[] = []
+  const ended = faults.reset()
+  Object.assign(nodes[1] ?? {}, { state: 'killed', start: () => started.push(nodes[1]?.firstFaults()) })
+  await ended
+  expect(started).toEqual([[]])
+})
+
 describe('a rule for one node', () => {
   test('lies at that node only, until the reset', async () => {
     const { cause, faults, planes } = cluster()

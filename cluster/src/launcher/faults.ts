@@ -106,11 +106,13 @@ export class Faults {
 
   /** Undoes all faults: removes rules, resumes paused nodes and starts killed ones. */
   async reset(): Promise<void> {
-    for (const node of this.#nodes) {
-      node.resume()
-      if (node.state === 'killed') node.start()
+    for (const node of this.#nodes) node.resume()
+    try {
+      await this.#end(() => true)
+    } finally {
+      // Only now: until its rule was gone, a crash could still kill a node.
+      for (const node of this.#nodes) if (node.state === 'killed') node.start()
     }
-    await this.#end(() => true)
   }
 
   /**

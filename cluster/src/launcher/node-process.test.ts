@@ -1,8 +1,8 @@
-/** A process that its launcher no longer wants stays down, whatever it still says. */
+/** A process that its launcher no longer wants stays down, whatever it still says. One that it wants again comes back. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { NodeProcess } from './node-process.ts'
 
 /** A program that says, when it is stopped, that it cannot start. */
@@ -49,4 +49,25 @@ test('a node that has ended for good is not started by a fault', async () => {
   const restarted = node.stop(5000, 'restarted by a fault').then(() => node.start())
   await Promise.all([restarted, node.end(5000)])
   expect([node.state, node.process]).toEqual(['stopped', undefined])
+})
+
+test('a node that is started while its killed process still ends gets a new process', async () => {
+  const node = await running()
+  const killed = node.process?.pid
+  node.kill()
+  expect(node.pause()).toBe(false)
+  node.start()
+  expect(node.status()).toMatchObject({ state: 'waiting', pid: killed })
+  await vi.waitUntil(() => node.state === 'ready', { timeout: 60_000 })
+  expect(node.process?.pid).not.toBe(killed)
+  expect(node.status().restarts).toBe(0)
+})
+
+test.each(['kill', 'stop'])('a %s takes back the start that waits for the end of a process', async order => {
+  const node = await running()
+  node.kill()
+  node.start()
+  await (order === 'kill' ? node.kill() : node.stop(5000))
+  await vi.waitUntil(() => node.process === undefined, { timeout: 60_000 })
+  expect(node.state).toBe(order === 'kill' ? 'killed' : 'stopped')
 })

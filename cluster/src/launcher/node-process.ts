@@ -114,7 +114,11 @@ export class NodeProcess {
     }
   }
 
+  /** A killed process may take seconds to end, for example in an fsync. The new one follows it. */
   start(): void {
+    if (this.#child !== undefined && this.#state === 'killed') {
+      this.#set('waiting', 'it starts when its killed process has ended')
+    }
     if (this.#child !== undefined || this.#isOver) return
     clearTimeout(this.#retry)
     let child: ChildProcess
@@ -147,9 +151,9 @@ export class NodeProcess {
   }
 
   pause(): boolean {
-    if (this.#child === undefined || this.#state === 'paused') return false
+    if (this.#state !== 'ready' && this.#state !== 'starting') return false
     this.#beforePause = this.#state
-    this.#child.kill('SIGSTOP')
+    this.#child?.kill('SIGSTOP')
     this.#note('paused', { why: byFault })
     this.#set('paused', byFault)
     return true
@@ -185,6 +189,8 @@ export class NodeProcess {
   }
 
   #heard(message: ToLauncher): void {
+    // The last words of a killed process do not hold for the one that follows it.
+    if (this.#state === 'waiting') return
     switch (message.type) {
       case 'listening':
         return
@@ -221,10 +227,11 @@ export class NodeProcess {
       this.#afterRefusal()
       return
     }
-    if (this.#state === 'killed' || this.#state === 'stopped') {
-      this.#note('ended', { why: this.#state === 'killed' ? 'killed by a fault' : this.#stopWhy })
+    if (this.#state === 'killed' || this.#state === 'stopped' || this.#state === 'waiting') {
+      this.#note('ended', { why: this.#state === 'stopped' ? this.#stopWhy : 'killed by a fault' })
       this.#sinceMs = Date.now()
       this.#changed(this)
+      if (this.#state === 'waiting') this.start()
       return
     }
     const why = endCause(how, this.spec.logFile, this.#killsBefore) + this.#failure
