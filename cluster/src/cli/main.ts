@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /** `pnpm cluster …` */
 import { enableCompileCache } from 'node:module'
-import { beginWithNodeFlags } from '../process/memory-bounds.ts'
+import { beginWithNodeFlags } from '../process/node-flags.ts'
 
 // Restart with the right flags first; loading the rest before that would be wasted.
 if (process.argv[2] === 'node') beginWithNodeFlags()

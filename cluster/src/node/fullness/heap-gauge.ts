@@ -12,7 +12,7 @@ import {
 } from 'node:perf_hooks'
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { oldLimitBytes } from '../../process/memory-bounds.ts'
+import { oldLimitBytes } from '../../process/node-flags.ts'
 import type { HeapUse } from './judgement.ts'
 
 /** The largest share of time for collections on request. They stop the node, for a second at some gigabytes. */

@@ -3,7 +3,7 @@
  * applies a node's flags.
  */
 import { getHeapStatistics } from 'node:v8'
-import { beginWithNodeFlags } from './memory-bounds.ts'
+import { beginWithNodeFlags } from './node-flags.ts'
 
 if (process.argv[2] === 'as a node') beginWithNodeFlags()
 

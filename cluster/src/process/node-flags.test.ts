@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
-import { heapFlags, nodeFlags, oldLimitBytes } from './memory-bounds.ts'
+import { heapFlags, nodeFlags, oldLimitBytes } from './node-flags.ts'
 
-const fixture = fileURLToPath(new URL('./memory-bounds.fixture.ts', import.meta.url))
+const fixture = fileURLToPath(new URL('./node-flags.fixture.ts', import.meta.url))
 
 /** The output of the fixture, and whether it came from the process that was spawned. */
 async function heapOf(flags: readonly string[], ...args: readonly string[]) {
