@@ -2,11 +2,15 @@
 export { crc32 } from 'node:zlib'
 export * from './actor.ts'
 export * from './address.ts'
+export {
+  ChurnMap,
+  /** @deprecated The earlier name of `ChurnMap`. */
+  ChurnMap as SlabMap,
+} from './churn-map.ts'
 export { decode, decodeReceived, encode, encodeKept, hasDoubtfulText } from './codec.ts'
 export { milliseconds } from './duration.ts'
 export { deepFreeze } from './kernel/freeze.ts'
 export { isLongerThan } from './length.ts'
 export { newestLevel } from './levels.ts'
 export * from './plain-data.ts'
-export { SlabMap } from './slab-map.ts'
 export { type Nothing, type Synchronous, synchronous } from './synchronous.ts'

@@ -268,7 +268,7 @@ const cells: Readonly<Record<string, readonly string[]>> = {
     'runtime/src/actor.ts',
     'runtime/src/address.ts',
     'runtime/src/levels.ts',
-    'runtime/src/slab-map.ts',
+    'runtime/src/churn-map.ts',
     'runtime/src/storage/storage.ts',
   ],
   'test/unanimous': ['@synod/runtime/protocol', 'actors/src/replicated'],

@@ -7,7 +7,7 @@ import type { Random } from '@synod/runtime/simulation'
 export function drawTuning(random: Random): Partial<Tuning> {
   const handOverMs = random.pick([200, 1000, 3000])
   // As on the nodes of a cluster, or on those of an application.
-  const times = { handOverMs, lagMs: handOverMs === 1000 ? 0 : 20 }
+  const times = handOverMs === 1000 ? { handOverMs } : { handOverMs, lagMs: 20, spareMs: 5 }
   return random.chance(0.6) ? { ...times, ...smallLimits(random) } : times
 }
 

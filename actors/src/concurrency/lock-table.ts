@@ -2,7 +2,7 @@
  * The lock table in a leader's memory: the locks of the transactions that it coordinates, and of the shares prepared
  * here. Compatible modes are equal, so an item has one mode and a set of holders.
  */
-import { assert, SlabMap } from '@synod/runtime/protocol'
+import { assert, ChurnMap } from '@synod/runtime/protocol'
 import { compatible, coveredBy, type LockMode, type LockRequest } from './lock-modes.ts'
 
 export interface LockTable {
@@ -13,7 +13,7 @@ export interface LockTable {
 }
 
 export function emptyLockTable(): LockTable {
-  return { items: new SlabMap(), prefixes: new Map(), held: new SlabMap() }
+  return { items: new ChurnMap(), prefixes: new Map(), held: new ChurnMap() }
 }
 
 /** The holders whose locks exclude `request`. */

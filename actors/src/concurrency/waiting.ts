@@ -8,7 +8,7 @@
  * all locks are granted at once, so a cycle needs two groups. A cycle lasts until somebody is wounded, so it is enough
  * to wound late.
  */
-import { SlabMap } from '@synod/runtime/protocol'
+import { ChurnMap } from '@synod/runtime/protocol'
 import { compatible, coveredBy, exclude, type LockMode, type LockRequest } from './lock-modes.ts'
 import { isFree, type LockTable } from './lock-table.ts'
 
@@ -38,7 +38,7 @@ export interface WaitQueue {
 }
 
 export function emptyQueue(): WaitQueue {
-  return { waiters: new SlabMap(), byItem: new SlabMap(), ranges: new Map() }
+  return { waiters: new ChurnMap(), byItem: new ChurnMap(), ranges: new Map() }
 }
 
 export function isOlder(a: Age, b: Age): boolean {

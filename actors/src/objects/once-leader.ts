@@ -2,7 +2,7 @@
  * The leader side of `replicated`. It proposes commands for the log, answers queries at a read point, and names the
  * leader.
  */
-import { assert, type Event, encode, type NodeId, type Request, SlabMap } from '@synod/runtime/protocol'
+import { assert, ChurnMap, type Event, encode, type NodeId, type Request } from '@synod/runtime/protocol'
 import { chain } from '../replicated/digest.ts'
 import type { LeaderOutbox, LeaderSide, ReadonlyStore } from '../replicated/state-machine.ts'
 import type { Invoke } from './once.ts'
@@ -28,7 +28,7 @@ type Query = (store: ReadonlyStore, name: string, args: unknown) => unknown
 
 export function onceLeader(query: Query): LeaderSide<Invoke, unknown, Waiting, OnceRequest> {
   return {
-    start: () => ({ commands: new SlabMap(), queries: new SlabMap(), tokens: 0 }),
+    start: () => ({ commands: new ChurnMap(), queries: new ChurnMap(), tokens: 0 }),
     receive: (state, _seat, event, out) => onRequest(state, event, out),
     applied(state, _seat, command, applied, out) {
       const waiting = state.commands.get(nameOf(command)) ?? []

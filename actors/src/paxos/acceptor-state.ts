@@ -2,7 +2,7 @@
  * The state of an acceptor, and its rows: the memory of the protocol. Each slot has a row with the accepted value. The
  * replica beside the acceptor keeps no copy of the log.
  */
-import { assert, type NodeId, type Outbox, type Rows, SlabMap, type Start } from '@synod/runtime/protocol'
+import { assert, ChurnMap, type NodeId, type Outbox, type Rows, type Start } from '@synod/runtime/protocol'
 import type { Lives } from '../replicated/lives.ts'
 import type { FromLog } from '../replicated/log.ts'
 import { eraseLog, hasEnded } from '../replicated/log-life.ts'
@@ -85,7 +85,7 @@ export function startAcceptor(start: Start<PaxosConfig>, rows: Rows): AcceptorSt
   const state: AcceptorState = {
     place,
     promise: promise === undefined ? noBallot : { round: promise[0], by: promise[1] },
-    log: new SlabMap(),
+    log: new ChurnMap(),
     base,
     lives: (rows.get('lives') as Lives | undefined) ?? {},
     votes: remembers(start, place) || rows.get('recovered') === start.incarnation,

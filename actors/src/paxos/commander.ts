@@ -13,11 +13,11 @@ import {
   type Commander,
   type Leading,
   type ProposerState,
-  toAcceptors,
   toOwnAcceptor,
   toReplica,
 } from './proposer-state.ts'
 import { startReadRound } from './reads.ts'
+import { askMajority, awaitMajority, noteMajority } from './spares.ts'
 
 type Of<Type extends ProposerMessage['type']> = Extract<ProposerMessage, { type: Type }>
 
@@ -72,7 +72,8 @@ export function fillWindow(state: ProposerState, phase: Leading, now: Now, out: 
     const slot = phase.nextSlot++
     phase.bytesInFlight += value.length
     phase.commanders.set(slot, newCommander(value, phase.ticks))
-    toAcceptors(state, { type: 'accept', ballot: phase.ballot, slot, value, chosen: phase.chosen }, out)
+    const accept = { type: 'accept', ballot: phase.ballot, slot, value, chosen: phase.chosen } as const
+    askMajority(state, phase, accept, out)
   }
 }
 
@@ -106,6 +107,7 @@ export function onAccepted(
   commander.votes.set(node, life)
   if (commander.isChosen || commander.votes.size < state.place.majority) return
   commander.isChosen = true
+  noteMajority(state, phase, voter => commander.votes.has(voter), out)
   if (message.slot === phase.chosen + 1) advance(state, phase, now, out)
 }
 
@@ -117,5 +119,6 @@ function advance(state: ProposerState, phase: Leading, now: Now, out: Outbox): v
     phase.bytesInFlight -= commander.value.length
   }
   toOwnAcceptor(state, { type: 'chosen', ballot: phase.ballot, chosen: phase.chosen }, out)
+  awaitMajority(state, phase, out)
   fillWindow(state, phase, now, out)
 }

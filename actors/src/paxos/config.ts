@@ -24,6 +24,8 @@ export interface PaxosTuning {
   readonly voteFirstBytes: number
   /** Unless this is 0, it does so for every value, and collects the slots of this time for its replica. */
   readonly lagMs: number
+  /** How long a busy leader waits for a majority before it asks the spares, too. 0: it always asks all members. */
+  readonly spareMs: number
   /** The limits of one message of a promise, a catch-up or a recovery. */
   readonly chunkSlots: number
   readonly chunkBytes: number
@@ -49,6 +51,7 @@ export const defaultTuning: PaxosTuning = {
   commandBytes: 16 << 20,
   voteFirstBytes: 2_048,
   lagMs: 0,
+  spareMs: 0,
   chunkSlots: 512,
   chunkBytes: 1 << 20,
   tailSlots: 10_000,

@@ -2,13 +2,14 @@
  * The work of the leader (PMMC Fig. 6): takes over, sends heartbeats, and repeats unanswered messages. It steps down
  * when no majority answers, and hands over to the preferred member, or to the one that somebody asked for.
  */
-import { type NodeId, type Now, type Outbox, SlabMap } from '@synod/runtime/protocol'
+import { ChurnMap, type NodeId, type Now, type Outbox } from '@synod/runtime/protocol'
 import { type Ballot, printBallot } from './ballot.ts'
 import { fillWindow } from './commander.ts'
 import { stepDown } from './following.ts'
 import type { ProposerMessage } from './messages.ts'
 import { type Leading, type ProposerState, tellWhoLeads, toAcceptors } from './proposer-state.ts'
 import { startReadRound } from './reads.ts'
+import { sendToSpares } from './spares.ts'
 
 /** The longest wait, in ticks, before an unanswered slot is sent again. */
 const mostResendTicks = 16
@@ -33,8 +34,11 @@ export function beginLeading(
     nextSlot: chosen + 1,
     ownSlot: chosen + inherited.length,
     inherited: inherited.reverse(),
-    commanders: new SlabMap(),
+    commanders: new ChurnMap(),
     bytesInFlight: 0,
+    spares: [],
+    unsent: [],
+    sinceBeat: { accept: 0, confirm: 0, chosen },
     waiting: [],
     timeMs: 0,
     tokens: [],
@@ -95,6 +99,8 @@ function hearsMajority(phase: Leading, majority: number): boolean {
 
 export function beat(state: ProposerState, phase: Leading, out: Outbox): void {
   const { ballot, chosen } = phase
+  sendToSpares(phase, out)
+  phase.sinceBeat = { accept: 0, confirm: 0, chosen }
   toAcceptors(state, { type: 'heartbeat', ballot, round: ++phase.confirmRound, chosen }, out)
   out.setTimer('tick', state.place.tuning.heartbeatMs)
 }
@@ -143,12 +149,16 @@ function transfer(
   const target = place.members.find(member => member.node === to)
   if (target === undefined) return
   phase.heldUntilTick = phase.ticks + holdTicks
+  sendToSpares(phase, out)
   out.note('hands over', { group: place.group, to })
   const message: ProposerMessage = { type: 'transfer', ballot: phase.ballot, ...asked }
   out.send(target.proposer, message)
 }
 
+/** Members say how far they are when they answer a heartbeat. Hundreds of slots may have been chosen since. */
 function keepsUp(phase: Leading, node: NodeId, slots: number): boolean {
   const heard = phase.heard.get(node)
-  return heard !== undefined && phase.ticks - heard.tick <= 2 && heard.vouched >= phase.chosen - slots
+  return (
+    heard !== undefined && phase.ticks - heard.tick <= 2 && heard.vouched >= phase.sinceBeat.chosen - slots
+  )
 }

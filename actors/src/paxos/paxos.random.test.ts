@@ -20,6 +20,7 @@ const tuning = {
   flushMs: 300,
   handOverMs: 1_000,
   candidateLagSlots: 20,
+  spareMs: 5,
 }
 const client: Address = address(nodeId('client'), 'client', 'c')
 

@@ -7,7 +7,7 @@ import type { Lives } from '../replicated/lives.ts'
 import type { FromLog, Term } from '../replicated/log.ts'
 import { hasEnded } from '../replicated/log-life.ts'
 import { type Ballot, noBallot, type Pvalue, printBallot, roundIn } from './ballot.ts'
-import { type PaxosConfig, type PaxosMembership, placeOf, remembers } from './config.ts'
+import { type PaxosConfig, type PaxosMember, type PaxosMembership, placeOf, remembers } from './config.ts'
 import type { AcceptorMessage } from './messages.ts'
 
 export interface ProposerState {
@@ -105,6 +105,11 @@ export interface Leading {
   readonly commanders: Map<number, Commander>
   /** The bytes of the values in flight. */
   bytesInFlight: number
+  /** [PX32] The members that the last majority did not need, and what they have yet to get. */
+  spares: readonly PaxosMember[]
+  readonly unsent: AcceptorMessage[]
+  /** How many of these messages were sent since the last heartbeat, and what that one said is chosen. */
+  sinceBeat: { accept: number; confirm: number; readonly chosen: number }
   /** Commands that wait for a slot. */
   waiting: unknown[]
   /** The group's clock when the last of them was proposed. */

@@ -22,6 +22,7 @@ import type { ProposerMessage } from './messages.ts'
 import { endSide, type ProposerState, startProposer, tellWhoLeads } from './proposer-state.ts'
 import { onConfirmed } from './reads.ts'
 import { onCatchUpTick, onCaughtUp, onPromise, onScoutTick } from './scout.ts'
+import { onSparesTimer, sparesTimer } from './spares.ts'
 
 export const proposer: ActorType<ProposerState, ProposerMessage, PaxosConfig> = {
   type: 'proposer',
@@ -159,6 +160,10 @@ function onTimer(
   const { phase } = state
   if (event.name === 'election') {
     onElectionTimer(state, out)
+    return
+  }
+  if (event.name === sparesTimer) {
+    if (phase.name === 'leading') onSparesTimer(phase, out)
     return
   }
   switch (phase.name) {

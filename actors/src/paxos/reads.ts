@@ -2,7 +2,8 @@
 import { type Address, assert, nodeOf, type Outbox } from '@synod/runtime/protocol'
 import { sameBallot } from './ballot.ts'
 import type { ProposerMessage } from './messages.ts'
-import { type Leading, type ProposerState, toAcceptors, toReplica } from './proposer-state.ts'
+import { type Leading, type ProposerState, toReplica } from './proposer-state.ts'
+import { askMajority, awaitMajority, noteMajority } from './spares.ts'
 
 type Of<Type extends ProposerMessage['type']> = Extract<ProposerMessage, { type: Type }>
 
@@ -12,7 +13,7 @@ export function startReadRound(state: ProposerState, phase: Leading, out: Outbox
   const round = ++phase.confirmRound
   phase.reads.push({ round, side: phase.side, tokens: phase.tokens, chosen: phase.chosen })
   phase.tokens = []
-  toAcceptors(state, { type: 'confirm', ballot: phase.ballot, round }, out)
+  askMajority(state, phase, { type: 'confirm', ballot: phase.ballot, round }, out)
 }
 
 /** An acceptor had promised nothing above our ballot when it received this round. */
@@ -28,12 +29,19 @@ export function onConfirmed(
   const round = Math.max(message.round, phase.heard.get(node)?.round ?? 0)
   phase.heard.set(node, { round, vouched: message.vouched, tick: phase.ticks })
   const confirmed = quorumRound(phase, state.place.majority)
-  while ((phase.reads[0]?.round ?? Number.POSITIVE_INFINITY) <= confirmed) {
+  const isConfirmed = () => (phase.reads[0]?.round ?? Number.POSITIVE_INFINITY) <= confirmed
+  if (!isConfirmed()) return
+  while (isConfirmed()) {
     const read = phase.reads.shift()
     assert(read !== undefined, 'a read round exists')
     const { side, tokens, chosen } = read
     toReplica(state, { type: 'log.confirmed', side, tokens, chosen }, out)
   }
+  // [PX32] Votes say more, because they wait for the disks.
+  if (phase.sinceBeat.accept === 0) {
+    noteMajority(state, phase, member => (phase.heard.get(member)?.round ?? 0) >= confirmed, out)
+  }
+  awaitMajority(state, phase, out)
 }
 
 /** The highest round that a majority has answered, counting answers to later rounds. */

@@ -6,10 +6,10 @@
 import {
   type ActorType,
   type Address,
+  ChurnMap,
   type Event,
   type Outbox,
   type Rows,
-  SlabMap,
   type Start,
   unreachable,
 } from '@synod/runtime/protocol'
@@ -88,8 +88,8 @@ function start(
     keyspaces: Object.fromEntries(keyspaces),
     writer: `${node}.${incarnation}.${starts}`,
     counter: 0,
-    asks: new SlabMap(),
-    rounds: new SlabMap(),
+    asks: new ChurnMap(),
+    rounds: new ChurnMap(),
     down: new Set(),
     nextNumber: firstNumber(out.random()),
     isTicking: false,

@@ -4,7 +4,7 @@
  * If the machine has a table for a kind, the key of a row is `<kind>/<name>`. The key is concatenated only when the row
  * is written; commands find rows by the name, which they have at hand. Finding rows takes most of the time of `apply`.
  */
-import { SlabMap } from '@synod/runtime/protocol'
+import { ChurnMap } from '@synod/runtime/protocol'
 import { insertKey, keysBetween, removeKey, type SortedKeys, sortedKeys } from './sorted-keys.ts'
 
 /**
@@ -122,7 +122,7 @@ export function settleLoaded(data: StoreData): void {
 }
 
 function emptyTable(prefix: string): TableData {
-  return { prefix, rows: new SlabMap(), size: 0, names: sortedKeys() }
+  return { prefix, rows: new ChurnMap(), size: 0, names: sortedKeys() }
 }
 
 /** Sorts kinds by the keys of their rows: `a.b/` stands before `a/`, although `a` stands before `a.b`. */

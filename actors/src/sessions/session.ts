@@ -4,10 +4,10 @@
  */
 import {
   type ActorType,
+  ChurnMap,
   type Event,
   type NodeId,
   nodeOf,
-  SlabMap,
   unreachable,
 } from '@synod/runtime/protocol'
 import { firstNumber } from '../first-number.ts'
@@ -52,10 +52,10 @@ export const session: ActorType<SessionState, SessionMessage, SessionConfig> = {
     detours: { self: start.self, over: new Map() },
     cut: undefined,
     down: new Set(),
-    asks: new SlabMap(),
-    calls: new SlabMap(),
+    asks: new ChurnMap(),
+    calls: new ChurnMap(),
     answerTimes: new Map(),
-    submits: new Map(),
+    submits: new ChurnMap(),
     mapCall: undefined,
     firstTag: firstNumber(out.random()),
     nextNumber: 1,

@@ -6,7 +6,13 @@ import { DefiniteError, IndefiniteError, Refused, Unavailable } from './errors.t
 import { type Traced, withTrace } from './trace-hint.ts'
 
 /** The answer of an error says where to see how the call went. */
-export type CallAnswer = (TransactAnswer | ReadAnswer | ScanAnswer | SocketFailure | NoAnswer) & Traced
+export type CallAnswer = (Omit<TransactAnswer, 'id'> | ReadAnswer | ScanAnswer | SocketFailure | NoAnswer) &
+  Traced
+
+/** The answer for which a brief one stands (`briefAnswers`). */
+export function committed(results: readonly OperationResult[]): CallAnswer {
+  return { type: 'transacted', outcome: { status: 'committed', results } }
+}
 
 /** Whether the answer settles the call, whatever earlier attempts did. */
 export function isFinal(answer: CallAnswer): boolean {

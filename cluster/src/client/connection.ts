@@ -3,8 +3,10 @@
  * to the connection of another node, and are sent again. Each request carries its own id, so a repeat is safe.
  */
 import type { Socket } from 'node:net'
+import type { OperationResult } from '@synod/actors'
 import { decodeReceived, hasDoubtfulText } from '@synod/runtime/protocol'
 import { WebSocket } from 'ws'
+import { committed } from './answers.ts'
 import { socketTo, troubleWith } from './dial.ts'
 import { flawIn } from './flaw.ts'
 import { frameBytes, InFlight } from './in-flight.ts'
@@ -149,8 +151,9 @@ export class Connection {
       this.#changed(this)
     })
     socket.on('message', (data: Buffer) => {
-      for (const [number, answer] of decodeReceived(data) as [number, Traced][]) {
-        this.#settle(number, answer.trace === undefined ? answer : { ...answer, url: this.#url })
+      for (const [number, answer] of decodeReceived(data) as [number, Traced | OperationResult[]][]) {
+        if (Array.isArray(answer)) this.#settle(number, committed(answer))
+        else this.#settle(number, answer.trace === undefined ? answer : { ...answer, url: this.#url })
       }
     })
     // A close event always follows. Waiting requests are sent again on the next connection.

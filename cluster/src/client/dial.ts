@@ -1,5 +1,6 @@
 /** Opens the socket to a node, and explains a failure. */
 import { WebSocket } from 'ws'
+import { briefAnswers } from '../node/socket/socket-codes.ts'
 
 /** How long a node that does not answer our close may hold up the end of this process. */
 const closeMs = 1_000
@@ -12,6 +13,7 @@ export function socketTo(url: string, token: string | undefined, handshakeMs: nu
     closeTimeout: closeMs,
     headers: {
       'User-Agent': 'synod-client',
+      [briefAnswers]: '1',
       ...(token === undefined ? {} : { Authorization: `Bearer ${token}` }),
     },
   }

@@ -1,5 +1,5 @@
 /** The unanswered calls of a connection, each until its deadline. */
-import { SlabMap } from '@synod/runtime/protocol'
+import { ChurnMap } from '@synod/runtime/protocol'
 import type { WebSocket } from 'ws'
 import type { Numbered, Request } from './request.ts'
 
@@ -18,7 +18,7 @@ export interface Waiting extends Numbered {
 }
 
 export class Pending {
-  readonly #waiting = new SlabMap<number, Waiting>()
+  readonly #waiting = new ChurnMap<number, Waiting>()
   readonly #overdue: (number: number) => void
   #next = 0
   /** One timer for all calls. It is set again when a call is due earlier, and after it has fired. */

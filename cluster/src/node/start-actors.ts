@@ -97,7 +97,7 @@ export async function startActors(
     return listener && tellingMachines(map, listener)(group)
   }
   // An application reads its own replica, so that must not lag.
-  const tuning = { lagMs: changes === undefined ? followerLagMs : 0 }
+  const tuning = changes === undefined ? lagging : {}
   const hosted = { node, map, present: present.now, registers, machine, tuning }
   const actors: Placement[] = nodeActors(hosted)
   const running = await startNode({
@@ -156,5 +156,5 @@ function briefly(error: unknown): string {
   return (error instanceof Error ? error.message : String(error)).slice(0, 300)
 }
 
-/** [PX31] A fifth of a heartbeat, for which a follower waits anyway until it learns that the last slot is chosen. */
-const followerLagMs = 20
+/** [PX31, PX32] A follower lags anyway: it learns with the next heartbeat that the last slot is chosen. */
+const lagging = { lagMs: 20, spareMs: 5 }

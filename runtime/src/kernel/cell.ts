@@ -1,7 +1,7 @@
 /** The kernel's records of an actor and of a peer: the two ends that a message can have. */
 import type { AnyActorType, Placement } from '../actor.ts'
 import { type ActorId, type Address, actorId, address, type NodeId } from '../address.ts'
-import { SlabMap } from '../slab-map.ts'
+import { ChurnMap } from '../churn-map.ts'
 import type { Due } from './due-heap.ts'
 import { Mailbox } from './mailbox.ts'
 import type { Envelope } from './ports.ts'
@@ -30,7 +30,7 @@ export class Cell {
   readonly limit: number
   readonly mailbox = new Mailbox()
   readonly urgent = new Mailbox()
-  readonly timers = new SlabMap<string, Timer>()
+  readonly timers = new ChurnMap<string, Timer>()
   state: unknown = undefined
   status: Status = 'backingOff'
   /** Whether the actor is in the queue of actors that have messages. */

@@ -1,5 +1,5 @@
 /** The requests that this node sent and whose answers it awaits, with their deadlines. */
-import { SlabMap } from '../slab-map.ts'
+import { ChurnMap } from '../churn-map.ts'
 import { type Due, DueHeap } from './due-heap.ts'
 import type { Answer } from './ports.ts'
 
@@ -12,7 +12,7 @@ interface Pending extends Due {
 const timeout: Answer = Object.freeze({ outcome: 'timeout' })
 
 export class Requests {
-  #pending = new SlabMap<number, Pending>()
+  #pending = new ChurnMap<number, Pending>()
   #deadlines = new DueHeap<Pending>()
   #completed: Pending[] = []
   /** The ids sent out are above this number. Inside, requests have small numbers, which a map finds quickly. */
@@ -76,7 +76,7 @@ export class Requests {
   abandon(): void {
     const all = [...this.#completed, ...this.#pending.values()]
     this.#completed = []
-    this.#pending = new SlabMap()
+    this.#pending = new ChurnMap()
     this.#deadlines = new DueHeap()
     for (const { done } of all) done(timeout)
   }

@@ -2,12 +2,12 @@
 import type { AnyActorType, Placement } from '../actor.ts'
 
 import { type Address, actorOf, address, type NodeId } from '../address.ts'
+import { ChurnMap } from '../churn-map.ts'
 import { milliseconds } from '../duration.ts'
 import { Kernel } from '../kernel/kernel.ts'
 import type { Answer } from '../kernel/ports.ts'
 import { machineClock, monotonicMs } from '../node/clock.ts'
 import { TurnLoop } from '../node/loop.ts'
-import { SlabMap } from '../slab-map.ts'
 import { MemoryStorage } from '../storage/memory.ts'
 import { openSqlite } from '../storage/sqlite.ts'
 import type { Storage } from '../storage/storage.ts'
@@ -50,7 +50,7 @@ export class System {
   readonly #storage: Storage
   readonly #loop: TurnLoop
   readonly #types = new Map<string, AnyActorType>()
-  readonly #asking = new SlabMap<number, (answer: AskError) => void>()
+  readonly #asking = new ChurnMap<number, (answer: AskError) => void>()
   #asked = 0
   #open = true
 

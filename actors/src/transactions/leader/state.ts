@@ -3,7 +3,7 @@
  * volatile. A new leader starts from the prepared and the unfinished rows, and waiting callers ask again.
  */
 
-import { type Address, type NodeId, type Request, SlabMap } from '@synod/runtime/protocol'
+import { type Address, ChurnMap, type NodeId, type Request } from '@synod/runtime/protocol'
 import type { AnswerTimes } from '../../answer-times.ts'
 import type { LockRequest } from '../../concurrency/lock-modes.ts'
 import { emptyLockTable, type LockTable } from '../../concurrency/lock-table.ts'
@@ -185,12 +185,12 @@ export function emptyState(random: number, { planner, portion }: LeaderOptions =
     table: emptyLockTable(),
     queue: emptyQueue(),
     freed: [],
-    running: new SlabMap(),
-    shares: new SlabMap(),
-    owed: new SlabMap(),
+    running: new ChurnMap(),
+    shares: new ChurnMap(),
+    owed: new ChurnMap(),
     finishes: new Map(),
     paid: [],
-    reads: new SlabMap(),
+    reads: new ChurnMap(),
     claims: { table: emptyLockTable(), queue: emptyQueue(), all: new Map(), freed: [] },
     lookups: new Map(),
     readers: new Map(),

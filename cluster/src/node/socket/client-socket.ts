@@ -15,7 +15,7 @@ import { AnswerFrames } from './answer-frames.ts'
 import type { LocalLeaders } from './leaders.ts'
 import { isPlainTransact } from './plain-request.ts'
 import { type Read, ReadQueue } from './read-queue.ts'
-import { closeCodes, socketLimits } from './socket-codes.ts'
+import { briefAnswers, closeCodes, socketLimits } from './socket-codes.ts'
 import { readFrame, requestSchema, type SocketFailure } from './socket-frame.ts'
 import { concluded, describe } from './socket-request.ts'
 
@@ -38,6 +38,7 @@ export class ClientSocket {
   readonly #reads: ReadQueue
   readonly #connection: Pick<Socket, 'bytesRead'>
   readonly #client: string
+  readonly #isBrief: boolean
   /** The session of the last transaction. A client has one. */
   #session = ''
   /** Unread answers, and the frame that is still arriving. */
@@ -55,6 +56,7 @@ export class ClientSocket {
     const connection = upgrade.socket
     this.#socket = socket
     this.#client = clientOf(upgrade.headers['user-agent'])
+    this.#isBrief = upgrade.headers[briefAnswers] !== undefined
     this.#connection = connection
     this.#bytesRead = connection.bytesRead
     this.#door = door
@@ -231,7 +233,8 @@ export class ClientSocket {
     const told = concluded(open, answer, this.#door.node.dashboard?.url)
     if (this.#socket.readyState !== this.#socket.OPEN) open.outcome = 'gone'
     this.#door.node.edge.end(open)
-    return told
+    const isCommit = answer.type === 'transacted' && answer.outcome.status === 'committed'
+    return isCommit && this.#isBrief ? answer.outcome.results : told
   }
 
   /** Each answered request frees an equal part of the waiting bytes. */

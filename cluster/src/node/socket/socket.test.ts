@@ -7,7 +7,7 @@ import { WebSocket } from 'ws'
 import type { GatewayNode } from '../edge/node.ts'
 import { nodeWhere, testEdge } from '../gateway.fixture.ts'
 import { serveClients } from './socket.ts'
-import { closeCodes } from './socket-codes.ts'
+import { briefAnswers, closeCodes } from './socket-codes.ts'
 
 const running: (() => void)[] = []
 afterEach(() => {
@@ -18,10 +18,11 @@ interface Given {
   ask(message: unknown, to: string): Promise<Answer>
   readonly broken?: Pick<GatewayNode, 'request'>
   readonly ended?: (request: EdgeRequest) => void
+  readonly headers?: Record<string, string>
 }
 
 /** A client of a server whose node answers as the test defines. `defects` are the errors that the server reported. */
-async function clientOf({ ask, broken, ended }: Given) {
+async function clientOf({ ask, broken, ended, headers = {} }: Given) {
   const server: Server = createServer()
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
   const defects: string[] = []
@@ -30,7 +31,7 @@ async function clientOf({ ask, broken, ended }: Given) {
     { ...nodeWhere((to, message) => ask(message, to), testEdge(ended)), ...broken },
     error => defects.push(error.message),
   )
-  const client = new WebSocket(`ws://127.0.0.1:${(server.address() as AddressInfo).port}/client`)
+  const client = new WebSocket(`ws://127.0.0.1:${(server.address() as AddressInfo).port}/client`, { headers })
   const answers = new Map<number, unknown>()
   client.on('message', (data: Buffer) => {
     for (const [number, answer] of decode(data) as [number, unknown][]) answers.set(number, answer)
@@ -96,6 +97,27 @@ test('[GW4] an invalid request is refused without affecting others', async () =>
   expect(answers.get(1)).toMatchObject({ type: 'failed', status: 'invalid' })
   expect(answers.get(2)).toEqual(result)
 })
+
+test.each([
+  ['committed', true, true],
+  ['committed', false, false],
+  ['unknown', true, false],
+])(
+  '%s, and the client asks for brief answers: %s; it gets only the results: %s',
+  async (status, asks, isBrief) => {
+    const id = { session: 's', sequence: 1 }
+    const results = [{ version: 3 }]
+    const result = { type: 'transacted', id, outcome: { status, results } }
+    const { client, answers } = await clientOf({
+      ask: () => Promise.resolve({ outcome: 'answered', result }),
+      headers: asks ? { [briefAnswers]: '1' } : {},
+    })
+    const operations = [{ op: 'put', keyspace: 'kv', key: 'a', value: 1 }]
+    client.send(encode([[1, { type: 'transact', operations, id, firstIncomplete: 1, deadlineMs: 1_000 }]]))
+    await new Promise(resolve => client.once('message', resolve))
+    expect(answers.get(1)).toMatchObject(isBrief ? results : result)
+  },
+)
 
 const oneGroup = {
   type: 'routes',
