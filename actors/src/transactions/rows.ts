@@ -153,7 +153,8 @@ export function txKey({ session, sequence }: TxId): TxKey {
 
 export function txId(tx: TxKey): TxId {
   const sequence = tx.charCodeAt(lastSession.length) === colon ? digitsFrom(tx, lastSession.length + 1) : -1
-  if (sequence >= 0 && tx.startsWith(lastSession)) return { session: lastSession, sequence }
+  // `startsWith` takes three times as long.
+  if (sequence >= 0 && tx.lastIndexOf(lastSession, 0) === 0) return { session: lastSession, sequence }
   const end = tx.lastIndexOf(':')
   lastSession = ownSession(tx.slice(0, end))
   return { session: lastSession, sequence: Number(tx.slice(end + 1)) }

@@ -1,5 +1,5 @@
 /** The client library: `connect(urls)`, keys and transactions, over a pipelined WebSocket to each node. */
-import { randomUUID } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import type { Operation, OperationResult, ReadAnswer, ReadClaim, ScanAnswer } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { type CallAnswer, isFinal, readError, results } from './answers.ts'
@@ -54,7 +54,8 @@ const againMs = { first: 2, most: 100 } as const
 export class Client {
   readonly #routes: Routes
   readonly #deadlineMs: number
-  readonly #session = new Session(`c.${randomUUID()}`)
+  /** 96 random bits. The name is short, because every node hashes it and writes it for each transaction. */
+  readonly #session = new Session(`c.${randomBytes(12).toString('base64url')}`)
   /** For commits with claims, because a claim ends with the next commit of its session. */
   readonly #turns = new Session(`${this.#session.name}.t`)
   readonly #paces = new Paces(clock.nowMs)

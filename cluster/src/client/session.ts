@@ -3,9 +3,10 @@ import type { TxId } from '@synod/actors'
 
 export class Session {
   readonly name: string
-  /** Sequence numbers are added in order, so the first in the set is the smallest. */
   readonly #open = new Set<number>()
   #sequence = 0
+  /** All numbers below it have ended. A search for the first of a set would pass all that were deleted before it. */
+  #firstIncomplete = 1
 
   constructor(name: string) {
     this.name = name
@@ -14,7 +15,7 @@ export class Session {
   /** The number counts only once it is used. */
   next(): { readonly id: TxId; readonly firstIncomplete: number } {
     const id: TxId = { session: this.name, sequence: this.#sequence + 1 }
-    return { id, firstIncomplete: this.#open.values().next().value ?? id.sequence }
+    return { id, firstIncomplete: this.#firstIncomplete }
   }
 
   begin({ sequence }: TxId): void {
@@ -24,5 +25,7 @@ export class Session {
 
   end({ sequence }: TxId): void {
     this.#open.delete(sequence)
+    while (this.#firstIncomplete <= this.#sequence && !this.#open.has(this.#firstIncomplete))
+      this.#firstIncomplete++
   }
 }
