@@ -11,6 +11,7 @@ const mostCopied = 16_384
  * become an old object, all that follow it are created as old ones. They then stay until a full collection, and so does
  * every value that has passed through the map: with 512 entries, a young collection took 20 ms instead of 0.5. A heap
  * snapshot does not show it, because it collects all garbage first. So this map moves to a young table now and then.
+ * It cannot while an iterator is open, so end each one, as `for` does.
  */
 export class ChurnMap<K, V> extends Map<K, V> {
   #table: Map<K, V>

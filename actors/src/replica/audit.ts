@@ -45,7 +45,11 @@ export function* auditInSteps(state: ReplicaState, machine: StateMachine): Walk<
     if (step.done === true) return step.value
     yield
     const isSame = state.host === host && host.index === index && host.store === store
-    if (!isSame || store.changed !== changed) return logAuditOf(state)
+    if (isSame && store.changed === changed) continue
+    const audit = logAuditOf(state)
+    // Its iterator of the rows must end, too (`ChurnMap`).
+    walk.return(audit)
+    return audit
   }
 }
 

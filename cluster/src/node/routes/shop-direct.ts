@@ -102,8 +102,8 @@ async function serve(
 function send(outgoing: ServerResponse, { status, headers, body }: ServerAnswer, open: OpenRequest): void {
   const { trace, span, isSampled, isRecorded } = open
   // Node writes a list unchanged.
-  const list = Object.entries(headers).flat()
-  list.push('Content-Length', String(Buffer.byteLength(body)))
+  const list = ['Content-Length', String(Buffer.byteLength(body))]
+  for (const header of Object.entries(headers)) list.push(...header)
   if (isRecorded) list.push('traceparent', traceparentOf(trace, span, isSampled))
   outgoing.writeHead(status, list)
   outgoing.end(body)
