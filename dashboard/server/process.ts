@@ -16,7 +16,7 @@ import {
 import { Cluster } from './cluster/cluster.ts'
 import { Nodes } from './cluster/nodes.ts'
 import { type Collecting, metricsRoute } from './metrics.ts'
-import { buildPages } from './pages/build.ts'
+import { buildPages, installedPages } from './pages/build.ts'
 import { Pages } from './pages/pages.ts'
 import { SavedRecording } from './saved/saved-recording.ts'
 import { dashboardServer, otlpServer } from './server.ts'
@@ -69,6 +69,8 @@ async function start(settings: DashboardSettings): Promise<void> {
   for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => parent.present() || stop())
   parent.onLost(stop)
   const { listen: base, otlpPort } = settings
+  const installed = installedPages()
+  if (installed !== undefined) pages.open(installed)
   await listen(server, base.host, base.port)
   leaveToken(base.port, access.admin, reason => process.stderr.write(`${reason}\n`))
   if (otlpPort !== undefined) await alsoListen(otlpServer(access, traces), base.host, otlpPort)
@@ -76,10 +78,12 @@ async function start(settings: DashboardSettings): Promise<void> {
   const members = new Nodes(shown.nodes, access.admin)
   await members.members()
   // Only now, because both take a processor from nodes that start.
-  void buildPages(settings.data).then(
-    folder => pages.open(folder),
-    (error: Error) => process.stderr.write(`${error.message}\n`),
-  )
+  if (installed === undefined) {
+    void buildPages(settings.data).then(
+      folder => pages.open(folder),
+      (error: Error) => process.stderr.write(`${error.message}\n`),
+    )
+  }
   if (saved !== undefined) return
   const { collect, exportTo } = await import('./collector/index.ts')
   const exported = exportTo(settings, version, process.env, tellTrouble)

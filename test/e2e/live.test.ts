@@ -36,13 +36,15 @@ test('a line that is drawn across two links cuts off their node; Reset all heals
 }) => {
   await page.goto('/')
   await heading(page, 'Fine.')
-  const third = await page.getByRole('button', { name: 'Node n3, ready' }).boundingBox()
-  if (third === null) throw new Error('n3 is not shown')
-  // In the middle of a link, a button tells its trouble: a line does not begin there.
-  const above = third.y - 10
-  await page.mouse.move(third.x - 50, above)
+  const [first, second] = await Promise.all(
+    ['n1', 'n2'].map(node => page.getByRole('button', { name: `Node ${node}, ready` }).boundingBox()),
+  )
+  if (!first || !second) throw new Error('a node is not shown')
+  // From below n2 to below n1: where the links run between them depends on the number of groups.
+  const y = second.y + second.height + 10
+  await page.mouse.move(second.x + second.width / 2, y)
   await page.mouse.down()
-  await page.mouse.move(third.x + third.width + 50, above, { steps: 12 })
+  await page.mouse.move(first.x + first.width / 2, y, { steps: 12 })
   await page.mouse.up()
   await heading(page, 'n3 is cut off.')
   const status = JSON.parse(await cluster.run('fault', 'list', '--json')) as { text: string }[]

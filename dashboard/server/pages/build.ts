@@ -16,9 +16,13 @@ const sources = ['web', 'shared', 'server/pages', '../cluster/src/lab', '../acto
 /** An installed package has the pages, and not their sources. */
 const installed = join(root, 'pages')
 
+/** The folder of the pages that came with an installed package. */
+export function installedPages(): string | undefined {
+  return existsSync(installed) ? installed : undefined
+}
+
 /** The folder of the finished build. Throws with the compiler's message. `other`: a folder to use if ours is read-only. */
 export async function buildPages(other: string): Promise<string> {
-  if (existsSync(installed)) return installed
   const name = `pages-${sourcesHash()}`
   const known = [join(builds, name), join(other, name)].find(existsSync)
   if (known !== undefined) return known
