@@ -15,12 +15,18 @@ const lanes = 4
 const lane = Number(process.env.VITEST_POOL_ID ?? process.env.TEST_PARALLEL_INDEX ?? 0) % lanes
 const perLane = Math.floor((lastPort + 1 - firstPort) / 10 / lanes)
 
+/** The last ones that were given out. A test may take several before it listens on any. */
+let given: readonly number[] = []
+const mostGiven = Math.min(32, perLane >> 1)
+
 /** A base port with seven free ports above it. */
 export async function freeBasePort(): Promise<number> {
   for (let tries = 0; tries < 200; tries++) {
     const base = firstPort + 10 * (lanes * Math.floor(Math.random() * perLane) + lane)
     const free = await Promise.all([0, 1, 2, 3, 4, 5, 6, 7].map(offset => isFree(base + offset)))
-    if (free.every(Boolean)) return base
+    if (!free.every(Boolean) || given.includes(base)) continue
+    given = [base, ...given].slice(0, mostGiven)
+    return base
   }
   throw new Error('no free ports')
 }
