@@ -18,12 +18,9 @@ export function answerTo(sim: Simulation, door: Address, message: unknown): unkn
   return result?.value
 }
 
-/**
- * Every member reaches the same slot, with the same log and the same state. It may take more than a minute: a member
- * whose disk was replaced so fast that nobody missed it is told only then that it is one (RP16).
- */
-export function replicasBecomeEqual(sim: Simulation, doors: readonly Address[]): void {
-  const endMs = sim.now + 90_000
+/** Every member reaches the same slot, with the same log and the same state. */
+export function replicasBecomeEqual(sim: Simulation, doors: readonly Address[], withinSeconds = 60): void {
+  const endMs = sim.now + withinSeconds * 1_000
   let last = ''
   while (sim.now < endMs) {
     const audits = doors.map(door => answerTo(sim, door, { type: 'group.audit' }) as GroupAudit | undefined)
@@ -39,7 +36,7 @@ export function replicasBecomeEqual(sim: Simulation, doors: readonly Address[]):
     }
     sim.run(sim.now + 100)
   }
-  assert(false, `after 90 s without faults the replicas have not met: ${last}`)
+  assert(false, `after ${withinSeconds} s without faults the replicas have not met: ${last}`)
 }
 
 /** No member has transactions that are still prepared, locked, reserved or unfinished. */

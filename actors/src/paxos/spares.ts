@@ -1,6 +1,6 @@
 /**
- * A busy leader is thrifty (rule PX32; Lamport and Massa, Cheap Paxos, 2004). The members that its last majority did not
- * need are spares. They get many small slots together, and write them with one commit.
+ * A busy leader is thrifty (rule PX32). The members that its last majority did not need are spares. They get
+ * many small slots together, and write them with one commit.
  */
 import type { NodeId, Outbox } from '@synod/runtime/protocol'
 import type { AcceptorMessage } from './messages.ts'

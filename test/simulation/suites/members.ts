@@ -115,7 +115,8 @@ function runMembers(run: Run): void {
   sim.heal()
   sim.run(() => planner.isDone && clients.every(client => client.done), { maxMs: 120_000 })
   const present = planner.present.members.map(node => frontDoor(node, group))
-  replicasBecomeEqual(sim, present)
+  // [RP16] A member whose disk was replaced so fast that nobody missed it is told only after a minute, with the next tick.
+  replicasBecomeEqual(sim, present, 70)
   registersAreLinearizable(clients)
   appendsHold(sim, present, clients)
   onlyMembersAreLeft(sim, planner.present)
