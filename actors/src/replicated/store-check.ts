@@ -1,6 +1,6 @@
 /** The invariants of a store, whichever way its rows came about. */
 import { assert } from '@synod/runtime/protocol'
-import { type Entry, type StoreData, tablesOf } from './store-data.ts'
+import type { Entry, StoreData } from './store-data.ts'
 
 export function checkStore(data: StoreData): void {
   checkCounts(data)
@@ -9,9 +9,14 @@ export function checkStore(data: StoreData): void {
 }
 
 function checkCounts(data: StoreData): void {
-  const { size, waiting, changed, dirty, erased } = data
+  const { waiting, changed, erased } = data
+  let { size, dirty } = data
   let [sorted, kept, live] = [0, 0, 0]
-  for (const { rows, names, size: withValue } of tablesOf(data)) {
+  // Not by `tablesOf`, because a check changes nothing.
+  for (const { rows, names, size: all, inSeries } of [...data.tables.values(), data.rest]) {
+    const withValue = all - inSeries
+    size -= inSeries
+    dirty -= inSeries
     let ordered = 0
     for (const block of names.blocks) ordered += block.length
     assert(ordered <= rows.size && withValue <= rows.size, 'each name is sorted once')

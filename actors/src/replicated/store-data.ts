@@ -5,6 +5,7 @@
  * is written; commands find rows by the name, which they have at hand. Finding rows takes most of the time of `apply`.
  */
 import { ChurnMap } from '@synod/runtime/protocol'
+import { partsOfName, type Series } from './series.ts'
 import { insertKey, keysBetween, removeKey, type SortedKeys, sortedKeys } from './sorted-keys.ts'
 
 /**
@@ -56,6 +57,9 @@ export interface TableData {
   size: number
   /** The names of all rows, even without a value, except those whose entry is not `sorted`. */
   readonly names: SortedKeys
+  /** By owner. Their rows count in all sizes and as dirty, but are neither in `rows` nor in `names`. */
+  readonly series: Map<string, Series>
+  inSeries: number
 }
 
 export interface StoreData {
@@ -122,7 +126,7 @@ export function settleLoaded(data: StoreData): void {
 }
 
 function emptyTable(prefix: string): TableData {
-  return { prefix, rows: new ChurnMap(), size: 0, names: sortedKeys() }
+  return { prefix, rows: new ChurnMap(), size: 0, names: sortedKeys(), series: new Map(), inSeries: 0 }
 }
 
 /** Sorts kinds by the keys of their rows: `a.b/` stands before `a/`, although `a` stands before `a.b`. */
@@ -141,9 +145,37 @@ export function nameIn({ prefix }: TableData, key: string): string {
   return prefix === '' ? key : key.slice(prefix.length)
 }
 
+/** Each table with all its rows in `rows`. */
 export function* tablesOf({ tables, rest }: StoreData): Iterable<TableData> {
-  yield* tables.values()
+  for (const table of tables.values()) {
+    emptySeries(table)
+    yield table
+  }
   yield rest
+}
+
+function emptySeries({ series, inSeries }: TableData): void {
+  if (inSeries > 0) for (const one of series.values()) one.moveBelow()
+}
+
+/** Afterwards, `names` has all rows of the table. */
+export function sortNames(data: StoreData, table: TableData): void {
+  emptySeries(table)
+  if (data.waiting.length > 0) sortWaiting(data)
+}
+
+/** The series that covers the row with this name, if there is one. */
+function placeInSeries(table: TableData, name: string): readonly [Series, number] | undefined {
+  const parts = partsOfName(name)
+  const series = parts && table.series.get(parts.owner)
+  return parts && series?.covers(parts.number) ? [series, parts.number] : undefined
+}
+
+/** The row as `rows` has it, for a change. No series covers it afterwards. */
+function rowToChange(table: TableData, name: string): unknown {
+  const place = table.series.size > 0 ? placeInSeries(table, name) : undefined
+  place?.[0].moveBelow(place[1] + 1)
+  return table.rows.get(name)
 }
 
 /** `prefix` is the prefix of the row's table. */
@@ -161,8 +193,9 @@ export function* liveEntries(data: StoreData): Iterable<readonly [key: string, v
   }
 }
 
-export function valueNamed({ rows }: TableData, name: string): unknown {
-  return valueIn(rows.get(name))
+export function valueNamed(table: TableData, name: string): unknown {
+  const place = table.inSeries > 0 ? placeInSeries(table, name) : undefined
+  return place === undefined ? valueIn(table.rows.get(name)) : place[0].get(place[1])
 }
 
 export function valueIn(row: unknown): unknown {
@@ -171,13 +204,13 @@ export function valueIn(row: unknown): unknown {
 
 /** The row's entry, created if there is none. */
 export function entryOf(table: TableData, name: string): Entry {
-  const row = table.rows.get(name)
+  const row = rowToChange(table, name)
   return row instanceof Entry ? row : newEntry(table, name, row)
 }
 
 /** The row's entry, or undefined if the row has no value. */
 export function liveEntryOf(table: TableData, name: string): Entry | undefined {
-  const row = table.rows.get(name)
+  const row = rowToChange(table, name)
   if (row instanceof Entry) return row.value === undefined ? undefined : row
   return row === undefined ? undefined : newEntry(table, name, row)
 }
@@ -235,6 +268,7 @@ function drop(entry: Entry): void {
  * complete.
  */
 export function writeChanges(data: StoreData, write: WriteRow): void {
+  for (const table of tablesOf(data)) endIdleSeries(table)
   for (const entry of data.written) {
     if (entry.isFound && !entry.isChanged && entry.order === 'sorted') settle(entry)
   }
@@ -253,11 +287,18 @@ export function writeChanges(data: StoreData, write: WriteRow): void {
   data.waiting = data.waiting.filter(entry => entry.value !== undefined)
 }
 
+function endIdleSeries({ series }: TableData): void {
+  for (const [owner, one] of series) {
+    if (!one.isUsed) series.delete(owner)
+    one.isUsed = false
+  }
+}
+
 /** A map of up to so many rows is rebuilt often enough (see `TableData.rows`). */
 const fewRows = 2_048
 
 /**
- * Drops the entry at once if its row came and went since the last flush, as the record of most answers does. The table
+ * Drops the entry at once if its row came and went since the last flush, as most locks do. The table
  * then stays small enough for the processor's cache. Runs only between commands.
  */
 export function dropIfGone({ changed }: StoreData, entry: Entry): void {
@@ -305,9 +346,9 @@ export function rowsAfter(
   most: number,
   give: WriteRow,
 ): Cursor | undefined {
+  const tables = [...tablesOf(data)]
   sortWaiting(data)
   let left = most
-  const tables = [...tablesOf(data)]
   for (let at = cursor?.table ?? 0; at < tables.length; at++) {
     const table = tables[at] as TableData
     const { prefix, names } = table

@@ -3,26 +3,29 @@
  * the current command, so that a command that throws changes nothing.
  */
 import { assert } from '@synod/runtime/protocol'
+import { numberedName, type Series } from './series.ts'
 import { keysBetween } from './sorted-keys.ts'
 import type { ReadonlyStore, ReadonlyTable, Store, Table } from './state-machine.ts'
 import {
   dropIfGone,
-  type Entry,
+  Entry,
   entryOf,
   liveEntryOf,
   nameIn,
   type StoreData,
   setValue,
-  sortWaiting,
+  sortNames,
   type TableData,
   tableOf,
   tidy,
   valueNamed,
 } from './store-data.ts'
+import { newSeries } from './store-series.ts'
 
 /** A live view: it follows the data. */
 export class StoreReader implements ReadonlyStore {
   protected readonly data: StoreData
+  readonly #views = new Map<string, Table>()
   constructor(data: StoreData) {
     this.data = data
   }
@@ -30,7 +33,14 @@ export class StoreReader implements ReadonlyStore {
     return this.data.size
   }
   table(kind: string): ReadonlyTable {
-    return new TableView(this.data, named(this.data, kind), undefined)
+    return this.view(kind, undefined)
+  }
+  protected view(kind: string, journal: Journal | undefined): Table {
+    const known = this.#views.get(kind)
+    if (known !== undefined) return known
+    const view = new TableView(this.data, named(this.data, kind), journal)
+    this.#views.set(kind, view)
+    return view
   }
   get(key: string): unknown {
     const table = tableOf(this.data, key)
@@ -66,7 +76,7 @@ export class StoreWriter extends StoreReader implements Store {
   readonly #journal = new Journal()
 
   override table(kind: string): Table {
-    return new TableView(this.data, named(this.data, kind), this.#journal)
+    return this.view(kind, this.#journal)
   }
   put(key: string, value: unknown): void {
     const table = tableOf(this.data, key)
@@ -86,9 +96,7 @@ export class StoreWriter extends StoreReader implements Store {
   }
 }
 
-/**
- * Created on every access, so it is one class without a superclass, the cheapest to construct. Readers have no journal.
- */
+/** Readers have no journal. */
 class TableView implements Table {
   private readonly data: StoreData
   private readonly rows: TableData
@@ -112,7 +120,7 @@ class TableView implements Table {
     return scanTable(this.data, this.rows, from, to)
   }
   names(from: string, to?: string): Iterable<string> {
-    sortWaiting(this.data)
+    sortNames(this.data, this.rows)
     return keysBetween(this.rows.names, from, to)
   }
   put(name: string, value: unknown): void {
@@ -123,6 +131,39 @@ class TableView implements Table {
     assert(this.journal !== undefined, 'only `apply` writes')
     deleteFrom(this.data, this.rows, name, this.journal)
   }
+  getNumbered(owner: string, number: number): unknown {
+    const series = this.rows.series.get(owner)
+    return series?.covers(number) === true ? series.get(number) : this.get(numberedName(owner, number))
+  }
+  /** False if no series takes the change. */
+  setInSeries(owner: string, number: number, value: unknown): boolean {
+    assert(this.journal !== undefined, 'only `apply` writes')
+    const { data, rows } = this
+    const series =
+      rows.series.get(owner) ?? (value === undefined ? undefined : newSeries(data, rows, owner, number))
+    if (series?.covers(number) !== true) return false
+    this.journal.changeInSeries(rows, series, number, value)
+    return true
+  }
+}
+
+/** [RM15] The row `<owner>:<number>`. */
+export function getNumbered<Row>(table: ReadonlyTable<Row>, owner: string, number: number): Row | undefined {
+  return table instanceof TableView
+    ? (table.getNumbered(owner, number) as Row | undefined)
+    : table.get(numberedName(owner, number))
+}
+
+/** [RM15] Puts the row `<owner>:<number>`, or deletes it if `row` is undefined. */
+export function setNumbered<Row>(
+  table: Table<Row>,
+  owner: string,
+  number: number,
+  row: Row | undefined,
+): void {
+  if (table instanceof TableView && table.setInSeries(owner, number, row)) return
+  if (row === undefined) table.delete(numberedName(owner, number))
+  else table.put(numberedName(owner, number), row)
 }
 
 /**
@@ -135,25 +176,41 @@ export function namesIn(table: ReadonlyTable, from: string, to?: string): Iterab
     : Array.from(table.scan(from, to), ([name]) => name)
 }
 
+interface InSeries {
+  readonly table: TableData
+  readonly series: Series
+  readonly number: number
+}
+
 /** The changes of the current command, with the previous values. The arrays are reused by every command. */
 class Journal {
-  readonly #entries: Entry[] = []
+  readonly #rows: (Entry | InSeries)[] = []
   readonly #before: unknown[] = []
   #changes = 0
 
   change(data: StoreData, entry: Entry, value: unknown): void {
-    this.#entries[this.#changes] = entry
+    this.#rows[this.#changes] = entry
     this.#before[this.#changes++] = entry.value
     setValue(data, entry, value)
   }
+  changeInSeries(table: TableData, series: Series, number: number, value: unknown): void {
+    this.#rows[this.#changes] = { table, series, number }
+    this.#before[this.#changes++] = series.get(number)
+    series.set(number, value)
+  }
   commit(data: StoreData): void {
-    for (let at = 0; at < this.#changes; at++) dropIfGone(data, this.#entries[at] as Entry)
+    for (let at = 0; at < this.#changes; at++) {
+      const row = this.#rows[at]
+      if (row instanceof Entry) dropIfGone(data, row)
+    }
     this.#changes = 0
   }
   undo(data: StoreData): void {
     while (this.#changes > 0) {
-      const entry = this.#entries[--this.#changes]
-      if (entry !== undefined) setValue(data, entry, this.#before[this.#changes])
+      const row = this.#rows[--this.#changes] as Entry | InSeries
+      // By its name, because a series may have begun to cover the row, or ceased to.
+      const name = row instanceof Entry ? row.name : row.series.nameOf(row.number)
+      setValue(data, entryOf(row.table, name), this.#before[this.#changes])
     }
   }
 }
@@ -175,10 +232,10 @@ function* scanTable(
   from = '',
   to?: string,
 ): Iterable<readonly [name: string, value: unknown]> {
-  sortWaiting(data)
+  sortNames(data, table)
   for (const name of keysBetween(table.names, from, to)) {
     const value = valueNamed(table, name)
     if (value !== undefined) yield [name, value]
-    if (data.waiting.length > 0) sortWaiting(data)
+    sortNames(data, table)
   }
 }

@@ -24,7 +24,7 @@ export function applyForget(store: Store, command: Forget, context: ApplyContext
   for (const tx of command.records) {
     const record = table.records(store).get(tx)
     if (record === undefined || !mayExpire(store, tx, record, context)) continue
-    dropRecord(store, tx, record)
+    dropRecord(store, txId(tx), record)
     if (!isExpired(store, txId(tx), tx)) enterLedger(store, tx)
     forgotten += 1
   }

@@ -64,14 +64,16 @@ export function evaluate(
     room,
     grown: many ? new Map() : undefined,
   }
-  const results: NumberedResult[] = []
+  // A list that grows from nothing takes room for seventeen.
+  const results = new Array<NumberedResult>(work.steps.length)
+  let done = 0
   for (const step of work.steps) {
     const result = resultOf(view, step)
     if ('reason' in result) {
       const { reason, detail } = result
       return { verdict: 'refused', operation: step.index, reason, detail }
     }
-    results.push({ index: step.index, result })
+    results[done++] = { index: step.index, result }
   }
   return judgeAdds(view, work, results, decides)
 }

@@ -7,6 +7,7 @@
  * expired ids (ledger.ts) rejects the others.
  */
 import type { ApplyContext, ReadonlyStore, ReadonlyTable, Store } from '../replicated/state-machine.ts'
+import { getNumbered, setNumbered } from '../replicated/store.ts'
 import type { Decision, Retention } from './commands.ts'
 import { bytesKept, dropRecord, isOversized, keepAnswer, sizeOfAnswer } from './kept-answers.ts'
 import { isInLedger } from './ledger.ts'
@@ -67,9 +68,9 @@ function answered(record: RecordRow | undefined, fingerprint: string | undefined
 /** Nothing speaks against executing this attempt. */
 export interface New {
   readonly status: 'new'
-  /** The key for the record of the answer, the session, and the session's floor. */
   readonly tx: TxKey
-  readonly session: string
+  readonly id: TxId
+  /** Of its session. */
   readonly floor: number
 }
 
@@ -80,14 +81,18 @@ export function recorded(
 ): Known | Extract<Decision, { status: 'closed' }> | New {
   const id = txId(tx)
   const own = txKey(id)
-  const record = table.records(store).get(own)
+  const record = recordOf(store, id)
   const before = answered(record, fingerprint)
   if (before !== undefined) return before
   const { session, sequence } = id
   const floor = floorOf(store, session)
   if (sequence < floor || isInLedger(store, own, session)) return { status: 'expired' }
   const closed = record?.closed ?? 0
-  return closed >= attempt ? { status: 'closed', closed } : { status: 'new', tx: own, session, floor }
+  return closed >= attempt ? { status: 'closed', closed } : { status: 'new', tx: own, id, floor }
+}
+
+export function recordOf(store: ReadonlyStore, { session, sequence }: TxId): RecordRow | undefined {
+  return getNumbered(table.records(store), session, sequence)
 }
 
 /** [EO3] The answer is no longer kept, and the id must not execute. */
@@ -103,7 +108,7 @@ function floorOf(store: ReadonlyStore, session: string): number {
 export function record(
   store: Store,
   { attempt, fingerprint, retainMs, firstIncomplete }: Attempt & Retention,
-  { tx, session, floor }: New,
+  { id: { session, sequence }, floor }: New,
   at: number | undefined,
   outcome: Outcome,
   { timeMs, rules }: ApplyContext,
@@ -112,8 +117,10 @@ export function record(
     at === undefined ? { outcome, closed: attempt, timeMs } : { outcome, closed: attempt, timeMs, at }
   const bytes = rules === 0 ? 0 : sizeOfAnswer(outcome, retainMs !== undefined)
   keepAnswer(store, bytes)
-  table.records(store).put(
-    tx,
+  setNumbered(
+    table.records(store),
+    session,
+    sequence,
     fingerprint === undefined && retainMs === undefined && bytes === 0
       ? row
       : {
@@ -136,20 +143,21 @@ const tryEach = 4_096
 function raiseFloor(store: Store, session: string, from: number, to: number, timeMs: number): void {
   table.sessions(store).put(session, { floor: to, timeMs })
   const records = table.records(store)
-  const forget = (tx: TxKey) => {
-    const record = records.get(tx)
-    if (record !== undefined && (record.retainUntilMs ?? 0) <= timeMs) dropRecord(store, tx, record)
+  const forget = (sequence: number) => {
+    const record = getNumbered(records, session, sequence)
+    if (record !== undefined && (record.retainUntilMs ?? 0) <= timeMs)
+      dropRecord(store, { session, sequence }, record)
   }
-  if (to - from > tryEach) for (const tx of between(records, session, from, to)) forget(tx)
-  else for (let sequence = from; sequence < to; sequence++) forget(txKey({ session, sequence }))
+  if (to - from > tryEach) for (const sequence of between(records, session, from, to)) forget(sequence)
+  else for (let sequence = from; sequence < to; sequence++) forget(sequence)
 }
 
-function between(records: ReadonlyTable, session: string, from: number, to: number): TxKey[] {
-  const found: TxKey[] = []
+function between(records: ReadonlyTable, session: string, from: number, to: number): number[] {
+  const found: number[] = []
   const prefix = `${session}:`
   for (const [tx] of records.scan(prefix, afterPrefix(prefix))) {
     const sequence = Number(tx.slice(prefix.length))
-    if (sequence >= from && sequence < to) found.push(tx)
+    if (sequence >= from && sequence < to) found.push(sequence)
   }
   return found
 }

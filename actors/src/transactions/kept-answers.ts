@@ -4,8 +4,9 @@
  * removed when their session confirms them.
  */
 import type { ReadonlyStore, Store } from '../replicated/state-machine.ts'
+import { setNumbered } from '../replicated/store.ts'
 import { limits, mebibytes, sizeOfResult } from './limits.ts'
-import type { Outcome } from './operations.ts'
+import type { Outcome, TxId } from './operations.ts'
 import { type RecordRow, rowKey, table } from './rows.ts'
 
 /** The memory that a record takes in addition to the values in it, in bytes. */
@@ -55,8 +56,8 @@ export function keepAnswer(store: Store, size: number): void {
   if (size !== 0) store.put(rowKey.answers, bytesKept(store) + size)
 }
 
-export function dropRecord(store: Store, tx: string, { bytes = 0 }: RecordRow): void {
-  table.records(store).delete(tx)
+export function dropRecord(store: Store, { session, sequence }: TxId, { bytes = 0 }: RecordRow): void {
+  setNumbered(table.records(store), session, sequence, undefined)
   keepAnswer(store, -bytes)
 }
 

@@ -49,12 +49,16 @@ export function refusedAs(status: 'expired' | 'conflictingRequest'): Outcome {
 
 /** Asking again replaces the caller's entry, so that every caller gets one answer. Each lookup gets its own. */
 export function attach(running: Running, { to, send, tag }: Asker): void {
-  const who = typeof to === 'string' ? to : `${to.node}#${to.id}`
-  const key = tag === undefined ? who : `lookup ${tag} ${who}`
+  const key = whoIs(to, tag)
   const at = running.askers.findIndex(asker => asker.who === key)
   const before = running.askers[at]?.send
   const highest = send === undefined ? before : Math.max(send, before ?? 0)
   running.askers[at < 0 ? running.askers.length : at] = { to, send: highest, tag, who: key }
+}
+
+export function whoIs(to: Address | Request, tag: number | undefined): string {
+  const who = typeof to === 'string' ? to : `${to.node}#${to.id}`
+  return tag === undefined ? who : `lookup ${tag} ${who}`
 }
 
 export function answerAll(turn: Turn, running: Running, outcome: Outcome, closed?: number): void {

@@ -11,12 +11,12 @@ import { evaluate } from '../evaluate.ts'
 import { retained } from '../exactly-once.ts'
 import { limits, resultsTooLarge, roomFor } from '../limits.ts'
 import type { Attempt, Numbered, Prepare, Share, Submit, TxKey, Vote } from '../messages.ts'
-import { assignmentOf, type RecordRow, table } from '../rows.ts'
+import { assignmentOf, ownText, type RecordRow, table } from '../rows.ts'
 import { placeOf } from '../shares.ts'
 import { workOf } from '../work.ts'
 import { refusalInOrder } from './adds-in-order.ts'
 import { hearAge, youngest } from './ages.ts'
-import { answerAll, askerOf, attach, refuseAll, refusedAs } from './askers.ts'
+import { answerAll, refuseAll, refusedAs, whoIs } from './askers.ts'
 import { owe } from './decisions.ts'
 import { type Entrant, enter, leave, waitAgain } from './lock-queue.ts'
 import { heardFrom, toLeader } from './routes.ts'
@@ -38,13 +38,12 @@ export function begin(
     submit,
     age: record?.age ?? { timeMs: youngest(turn), tx },
     beganAt: state.nowMs,
-    askers: [],
+    askers: [{ to: from, send: submit.send, tag: undefined, who: whoIs(from, undefined) }],
     attempt: (record?.closed ?? 0) + 1,
     deadlineAt: state.nowMs + submit.patienceMs,
     asked: false,
     phase: { at: 'waiting' },
   }
-  attach(running, askerOf(from, submit))
   state.running.set(tx, running)
   armTick(turn)
   tryToGo(turn, running)
@@ -161,7 +160,7 @@ export function close(turn: Turn, running: Running, then: AfterClosing): void {
 
 /** The log has decided about a transaction that runs here, by our command or by another leader's. */
 export function onDecision(turn: Turn, command: Attempt, decision: Decision): void {
-  const running = turn.state.running.get(command.tx)
+  const running = turn.state.running.get(ownText(command.tx))
   if (running === undefined) return
   switch (decision.status) {
     case 'decided':

@@ -3,7 +3,7 @@
  * its keys must finish, because they may already be decided and acknowledged. Shares prepared later do not delay it.
  */
 import type { Address, Request } from '@synod/runtime/protocol'
-import { known } from '../exactly-once.ts'
+import { known, recordOf } from '../exactly-once.ts'
 import { limits, sizeOf } from '../limits.ts'
 import type { KeysRead, KeysScanned, Lookup, ReadKeys, ScanKeys, TxKey } from '../messages.ts'
 import { assignmentOf, table, txKey } from '../rows.ts'
@@ -190,7 +190,7 @@ function waitFor(turn: Turn, running: Running, asker: Asker, { fingerprint }: Lo
 }
 
 function answerKnown(turn: Turn, asker: Asker, tx: TxKey, { id, fingerprint }: Lookup): boolean {
-  const before = known(turn.seat.store, id, tx, table.records(turn.seat.store).get(tx), fingerprint)
+  const before = known(turn.seat.store, id, tx, recordOf(turn.seat.store, id), fingerprint)
   if (before === undefined) return false
   const outcome = before.status === 'decided' ? before.outcome : refusedAs(before.status)
   submitted(turn, asker, id, outcome)

@@ -2,12 +2,12 @@
  * Handles a submit of a session: the answer is already recorded, the transaction is already running, or it starts now.
  */
 import type { Address, Request } from '@synod/runtime/protocol'
-import { known } from '../exactly-once.ts'
+import { known, recordOf } from '../exactly-once.ts'
 import { isFull, noRoom } from '../kept-answers.ts'
 import { firstUnfit, limits } from '../limits.ts'
 import type { Share, Submit, TxKey } from '../messages.ts'
 import type { Outcome } from '../operations.ts'
-import { assignmentOf, type RecordRow, table, txKey } from '../rows.ts'
+import { assignmentOf, type RecordRow, txKey } from '../rows.ts'
 import { scanAfterAdd, withAddsInOrder } from './adds-in-order.ts'
 import { answer, askerOf, attach, echo, refusedAs, submitted } from './askers.ts'
 import { begin } from './coordinator.ts'
@@ -19,7 +19,7 @@ export function onSubmit(turn: Turn, from: Address | Request, message: Submit): 
   const { state, seat } = turn
   const { id } = message
   const tx = txKey(id)
-  const record = table.records(seat.store).get(tx)
+  const record = recordOf(seat.store, id)
   const before = known(seat.store, id, tx, record, message.fingerprint)
   const running = state.running.get(tx)
   if (before?.status === 'decided') submitted(turn, askerOf(from, message), id, before.outcome)
