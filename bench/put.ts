@@ -27,6 +27,8 @@ const rounds = 4
 export const warmUpSeconds = 30
 /** The sides warm up in turns, because V8 drops the compiled code of a process that has been idle for some time. */
 const warmUpTurnSeconds = 5
+/** In its first second, a node is so slow that it may refuse more callers. */
+const firstCallers = 512
 /** Again, in each turn. */
 const turnWarmUpSeconds = 1
 
@@ -83,7 +85,9 @@ export async function inRounds(
 ): Promise<Measured[]> {
   const load = { callers, keys: 10_000, valueBytes: 100 }
   for (let warm = 0; warm < warmUp; warm += warmUpTurnSeconds) {
-    for (const side of sides) await side.measure({ ...load, warmUpSeconds: 0, seconds: warmUpTurnSeconds })
+    const turn = { ...load, warmUpSeconds: 0, seconds: warmUpTurnSeconds }
+    for (const side of sides)
+      await side.measure(warm > 0 ? turn : { ...turn, callers: Math.min(callers, firstCallers) })
   }
   const turns: Measured[][] = sides.map(() => [])
   for (let round = 0; round < rounds; round++) {

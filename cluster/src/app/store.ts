@@ -144,7 +144,8 @@ export class Store {
     hasClaims: boolean,
   ): Promise<readonly OperationResult[]> {
     const session = hasClaims ? this.#turns : this.#session
-    const { id, firstIncomplete } = session.next()
+    const id = session.next()
+    const { firstIncomplete } = session
     session.begin(id)
     if (caller.open !== undefined) caller.open.transaction = id
     try {

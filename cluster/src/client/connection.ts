@@ -44,7 +44,7 @@ export class Connection {
   #outgoing: number[] = []
   #flushing = false
   /** Requests sent over the present socket that have no answer yet. */
-  #inFlight = new InFlight()
+  #inFlight = new InFlight(() => this.#flushSoon())
   #socket: WebSocket | undefined
   #backoff: number = backoffMs.first
   #retry: NodeJS.Timeout | undefined
@@ -116,6 +116,7 @@ export class Connection {
     clearInterval(this.#pings)
     for (const number of this.#pending.numbers()) this.#giveUp(number)
     this.#pending.stop()
+    this.#inFlight.stop()
     this.#socket?.close()
   }
 
@@ -129,7 +130,7 @@ export class Connection {
     const waiting = this.#pending.take(number)
     if (waiting === undefined) return
     if (waiting.over !== undefined && waiting.over === this.#socket) {
-      this.#inFlight.answered()
+      this.#inFlight.answered(waiting.place)
       if (this.#outgoing.length > 0) this.#flushSoon()
     }
     waiting.done(answer, waiting.sends > 1)
@@ -138,7 +139,8 @@ export class Connection {
   #dial(): void {
     const socket = socketTo(this.#url, this.#token, silenceMs.most)
     this.#socket = socket
-    this.#inFlight = new InFlight()
+    this.#inFlight.stop()
+    this.#inFlight = new InFlight(() => this.#flushSoon())
     socket.on('upgrade', ({ socket: line }) => {
       this.#line = line
       this.#bytesHeard = 0
@@ -191,7 +193,9 @@ export class Connection {
 
   #post(number: number): void {
     if (!this.isOpen) return
-    this.#outgoing.push(number)
+    // The routes say where further calls go, so they do not wait behind the others.
+    if (this.#pending.get(number)?.request.fields.type === 'routes') this.#outgoing.unshift(number)
+    else this.#outgoing.push(number)
     this.#flushSoon()
   }
 
@@ -216,7 +220,9 @@ export class Connection {
       frame = frameOf(next, now)
     }
     if (next.length > 0) this.#send(socket, next, frame)
-    if (this.#outgoing.length > 0 && this.#inFlight.room() > 0) this.#flushSoon()
+    if (this.#outgoing.length === 0) return
+    if (this.#inFlight.room() > 0) this.#flushSoon()
+    else this.#inFlight.awaitRoom()
   }
 
   /** As many requests as the node takes now and as fit a frame. */
@@ -243,11 +249,12 @@ export class Connection {
   }
 
   #send(socket: WebSocket, requests: readonly Waiting[], frame: Buffer): void {
+    let place = this.#inFlight.sent(requests.length, frame.length)
     for (const waiting of requests) {
       waiting.sends++
       waiting.over = socket
+      waiting.place = place++
     }
-    this.#inFlight.sent(requests.length, frame.length)
     socket.send(frame, this.#left)
   }
 

@@ -1,11 +1,14 @@
-/** Large values in flight: how many at a time, and over slow lines. */
+/** Calls in flight: how many at a time, and large values over slow lines. */
 import { once } from 'node:events'
 import type { AddressInfo, Socket } from 'node:net'
 import { decode, encode } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { socketLimits } from '../node/socket/socket-codes.ts'
+import { inFlightLimits } from './in-flight.ts'
 import { type Client, connect, Unavailable } from './index.ts'
+import { numbersEnd, Pending } from './pending.ts'
+import { frameOf, requestOf, toBeFilledIn } from './request.ts'
 
 const value = 'v'.repeat(1_000_000)
 const committed = { type: 'transacted', id: {}, outcome: { status: 'committed', results: [{ version: 3 }] } }
@@ -19,6 +22,8 @@ let node: WebSocket
 let connections = 0
 /** The numbers of the requests that have arrived. */
 let asked: readonly number[] = []
+/** Of the last request that has arrived. */
+let firstIncomplete: number | undefined
 
 beforeEach(() => {
   const toFake = ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] as const
@@ -40,7 +45,10 @@ async function start(deadlineMs: number, autoPong = true): Promise<void> {
     connections++
     node = socket
     socket.on('message', (data: Buffer) => {
-      for (const [number] of decode(data) as [number, unknown][]) arrived.push(number)
+      for (const [number, request] of decode(data) as [number, { firstIncomplete?: number }][]) {
+        arrived.push(number)
+        firstIncomplete = request.firstIncomplete
+      }
     })
   })
   await once(server, 'listening')
@@ -67,6 +75,69 @@ test('[CL6] calls that never left are definite failures, and say why', async () 
   const last = (await ends).at(-1) as PromiseRejectedResult
   expect(last.reason).toBeInstanceOf(Unavailable)
   expect(last.reason.message).toMatch(/earlier calls were not answered: make fewer calls at once/)
+})
+
+const { ahead, stuck } = inFlightLimits
+
+/** Without `vi.waitFor`, which lets the fake time pass. A pong shows that nothing more is on its way. */
+async function arrivedByNow(): Promise<number> {
+  if (connections === 0) await once(server, 'connection')
+  for (let round = 0; round < 3; round++) {
+    node.ping()
+    await once(node, 'pong')
+  }
+  return asked.length
+}
+
+function putMany(count: number): void {
+  for (let at = 0; at < count; at++) db.put('kv', `k${at}`, at).catch(() => undefined)
+}
+
+function answer(numbers: readonly number[]): void {
+  node.send(encode(numbers.map(number => [number, committed])))
+}
+
+test('[CL17] many calls leave as earlier ones are answered, and each says which answers have arrived by then', async () => {
+  await start(300_000)
+  putMany(5 * ahead)
+  expect([await arrivedByNow(), firstIncomplete]).toEqual([ahead, 1])
+  answer(asked.slice(0, stuck.answers))
+  expect([await arrivedByNow(), firstIncomplete]).toEqual([ahead + stuck.answers, stuck.answers + 1])
+  vi.advanceTimersByTime(stuck.ms)
+  expect(await arrivedByNow()).toBe(ahead + stuck.answers)
+})
+
+test('[CL17] calls that a later one has overtaken keep nobody waiting', async () => {
+  await start(300_000)
+  putMany(5 * ahead)
+  await arrivedByNow()
+  answer(asked.slice(-1))
+  expect([await arrivedByNow(), firstIncomplete]).toEqual([2 * ahead, 1])
+})
+
+test('[CL17] nor do calls of which hardly any are answered', async () => {
+  await start(300_000)
+  putMany(5 * ahead)
+  await arrivedByNow()
+  answer(asked.slice(0, 10))
+  expect(await arrivedByNow()).toBe(ahead + 10)
+  vi.advanceTimersByTime(stuck.ms)
+  expect(await arrivedByNow()).toBe(2 * ahead + 10)
+  vi.advanceTimersByTime(stuck.ms)
+  expect(await arrivedByNow()).toBe(3 * ahead + 10)
+})
+
+test('the numbers of calls begin again before they outgrow a frame', async () => {
+  await start(300_000)
+  const pending = new Pending(() => undefined, numbersEnd - 1)
+  const request = requestOf({ type: 'routes', deadlineMs: toBeFilledIn })
+  const numbers = [1, 2].map(() => pending.add(request, () => undefined, 9, 9))
+  pending.stop()
+  const frame = frameOf(
+    numbers.map(number => ({ number, request, nodeDue: 9 })),
+    0,
+  )
+  expect((decode(frame) as [number][]).map(([number]) => number)).toEqual([numbersEnd - 1, 0])
 })
 
 test('[CL7] a slow line does not count as silent while bytes arrive', async () => {

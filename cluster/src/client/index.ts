@@ -12,7 +12,7 @@ import { inOwnWords } from './flaw.ts'
 import type { Kept } from './kept.ts'
 import { type ConnectOptions, checkedOptions, checkUrls } from './options.ts'
 import { Paces } from './pace.ts'
-import { type Request, requestOf, toBeFilledIn } from './request.ts'
+import { floorToBeFilledIn, type Request, requestOf, toBeFilledIn } from './request.ts'
 import { Routes } from './routes.ts'
 import { Session } from './session.ts'
 import { type Transaction, transact, type Versioned } from './transaction.ts'
@@ -168,12 +168,13 @@ export class Client {
     session = this.#session,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
-      const { id, firstIncomplete } = session.next()
+      const id = session.next()
       // A request that cannot be sent rejects here, and uses no number of the session.
       const request = requestOf(
-        { type: 'transact', operations, id, firstIncomplete, deadlineMs: toBeFilledIn },
+        { type: 'transact', operations, id, firstIncomplete: floorToBeFilledIn, deadlineMs: toBeFilledIn },
         names,
         callerTrace(),
+        session,
       )
       session.begin(id)
       const sending = { request, first: operations[0], until, attempt: 0, before: false }

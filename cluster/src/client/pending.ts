@@ -12,21 +12,26 @@ export type Done = (answer: unknown, resent: boolean) => void
 export interface Waiting extends Numbered {
   readonly done: Done
   readonly due: number
-  /** How often the request was sent, and the socket it was last sent over. */
+  /** How often the request was sent, the socket it was last sent over, and its place there (`InFlight`). */
   sends: number
   over: WebSocket | undefined
+  place: number
 }
+
+/** Numbers begin again here, because a frame has four bytes for each. No call stays open for so many others. */
+export const numbersEnd = 2 ** 30
 
 export class Pending {
   readonly #waiting = new ChurnMap<number, Waiting>()
   readonly #overdue: (number: number) => void
-  #next = 0
+  #next: number
   /** One timer for all calls. It is set again when a call is due earlier, and after it has fired. */
   #timer: NodeJS.Timeout | undefined
   #firesAt = Number.POSITIVE_INFINITY
 
   /** `overdue` is called for each call whose deadline has passed, and must take it. */
-  constructor(overdue: (number: number) => void) {
+  constructor(overdue: (number: number) => void, first = 0) {
+    this.#next = first
     this.#overdue = overdue
   }
 
@@ -35,8 +40,9 @@ export class Pending {
   }
 
   add(request: Request, done: Done, due: number, nodeDue: number, sends = 0): number {
-    const number = this.#next++
-    this.#waiting.set(number, { number, request, nodeDue, done, due, sends, over: undefined })
+    const number = this.#next
+    this.#next = (number + 1) % numbersEnd
+    this.#waiting.set(number, { number, request, nodeDue, done, due, sends, over: undefined, place: 0 })
     this.#fireAt(due)
     return number
   }

@@ -1,11 +1,13 @@
 /**
  * A request as bytes, encoded when the call is made. Later changes by the caller do not count, even if the request is
- * sent again. Its last field is the remaining time for the node, which is written at each sending.
+ * sent again. Its last field is the remaining time for the node. In a transaction, the field before is the first number
+ * of its session that has no answer. Both are written at each sending.
  */
 import { encode, encodeKept } from '@synod/runtime/protocol'
 import { socketLimits } from '../node/socket/socket-codes.ts'
 import { DefiniteError } from './errors.ts'
 import { type Fields, flawIn } from './flaw.ts'
+import type { Session } from './session.ts'
 
 export interface Request {
   readonly fields: Fields
@@ -14,18 +16,27 @@ export interface Request {
   readonly names: readonly string[] | undefined
   /** The traceparent of the caller's span. */
   readonly trace: string | undefined
+  /** Of a transaction. */
+  readonly session: Pick<Session, 'firstIncomplete'> | undefined
 }
 
 /** A placeholder for `deadlineMs`, the last field. It takes five bytes, and the last four are the number. */
 export const toBeFilledIn = 2 ** 32 - 1
+/** The same for `firstIncomplete`: nine bytes, and the last eight are the number. No node would accept it. */
+export const floorToBeFilledIn = 0.5
 /** The overhead of a frame, of each request in it (list headers, and the request's number) and of its trace. */
 const headBytes = { frame: 5, request: 6, trace: 2 } as const
 export const mostBytes = socketLimits.frameBytes - headBytes.frame
 
 /** Throws a `DefiniteError` that explains why the request cannot be sent. */
-export function requestOf(fields: Fields, names?: readonly string[], trace?: string): Request {
+export function requestOf(
+  fields: Fields,
+  names?: readonly string[],
+  trace?: string,
+  session?: Request['session'],
+): Request {
   const bytes = encodeKept(fields) ?? encodeDoubtful(fields, names)
-  const request: Request = { fields, names, bytes, trace }
+  const request: Request = { fields, names, bytes, trace, session }
   if (spaceOf(request) <= mostBytes) return request
   const limit = `at most ${socketLimits.frameBytes} can be sent at once`
   throw new DefiniteError(`invalid: a request of ${bytes.length} bytes; ${limit}`)
@@ -64,6 +75,7 @@ export function frameOf(requests: readonly Numbered[], now: number): Buffer {
     frame.set(request.bytes, at)
     at += request.bytes.length
     frame.writeUInt32BE(Math.max(1, Math.ceil(nodeDue - now)), at - 4)
+    if (request.session !== undefined) frame.writeDoubleBE(request.session.firstIncomplete, at - 13)
     if (request.trace !== undefined) at = writeText(frame, at, request.trace)
   }
   return frame

@@ -8,8 +8,8 @@ test('a request names the lowest number without an answer, in whatever order the
       const session = new Session('s')
       const open: number[] = []
       for (const [ends, pick] of steps) {
-        const { id, firstIncomplete } = session.next()
-        expect(firstIncomplete).toBe(open[0] ?? id.sequence)
+        const id = session.next()
+        expect(session.firstIncomplete).toBe(open[0] ?? id.sequence)
         if (ends && open.length > 0) {
           const [sequence = 0] = open.splice(pick % open.length, 1)
           session.end({ session: 's', sequence })

@@ -12,10 +12,14 @@ export class Session {
     this.name = name
   }
 
+  /** The lowest number without an answer. The cluster may forget the answers below it. */
+  get firstIncomplete(): number {
+    return this.#firstIncomplete
+  }
+
   /** The number counts only once it is used. */
-  next(): { readonly id: TxId; readonly firstIncomplete: number } {
-    const id: TxId = { session: this.name, sequence: this.#sequence + 1 }
-    return { id, firstIncomplete: this.#firstIncomplete }
+  next(): TxId {
+    return { session: this.name, sequence: this.#sequence + 1 }
   }
 
   begin({ sequence }: TxId): void {
