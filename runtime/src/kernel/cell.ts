@@ -22,6 +22,9 @@ export class Cell {
   readonly id: ActorId
   readonly address: Address
   readonly type: AnyActorType
+  /** Of `type`, for each message: actor types have so many shapes that their fields are slow to read. */
+  readonly typeName: string
+  readonly hasUrgent: boolean
   readonly config: unknown
   /**
    * Actors of one node that are useless without each other. Undefined: the whole node is useless without this actor.
@@ -55,6 +58,8 @@ export class Cell {
     this.id = actorId(type.type, name)
     this.address = address(node, type.type, name)
     this.type = type
+    this.typeName = type.type
+    this.hasUrgent = type.urgent !== undefined
     this.config = config
     this.group = group
     this.limit = type.mailboxLimit ?? defaultLimit

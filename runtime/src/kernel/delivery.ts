@@ -167,7 +167,7 @@ export class Delivery {
 
   #enqueue(cell: Cell, event: WaitingMessage, trace: string | undefined): DeadLetterReason | undefined {
     if (cell.status === 'stopped') return 'stopped'
-    if (cell.type.urgent !== undefined && isUrgent(cell, event.message)) {
+    if (cell.hasUrgent && isUrgent(cell, event.message)) {
       if (cell.urgent.length >= cell.limit) return 'overloaded'
       cell.urgent.push(event, trace)
       this.#queueUrgent(cell)

@@ -1,5 +1,5 @@
 /**
- * A binary heap of items by due time. Each item knows its place, so removing and re-arming take O(log n) and no stale
+ * A heap of items by due time. Each item knows its place, so removing and re-arming take O(log n) and no stale
  * entries pile up. Items with equal times leave in the order they came in, because runs must repeat exactly.
  */
 export interface Due {
@@ -10,8 +10,13 @@ export interface Due {
   order: number
 }
 
+/** Children of each place. With thousands of items, the time goes into fetching them, so the heap is flat. */
+const width = 4
+
 export class DueHeap<T extends Due> {
-  #items: T[] = []
+  readonly #items: T[] = []
+  /** The items' times once more, so that children are compared without fetching them. */
+  readonly #dues: number[] = []
   #order = 0
 
   get size(): number {
@@ -20,23 +25,21 @@ export class DueHeap<T extends Due> {
 
   /** The due time of the earliest item, or Infinity if there is none. */
   get next(): number {
-    return this.#items[0]?.due ?? Number.POSITIVE_INFINITY
+    return this.#dues.length === 0 ? Number.POSITIVE_INFINITY : (this.#dues[0] as number)
   }
 
   add(item: T, due: number): void {
     this.remove(item)
     item.due = due
     item.order = ++this.#order
-    item.place = this.#items.length
-    this.#items.push(item)
-    this.#up(item)
+    this.#settle(item, this.#items.length)
   }
 
   /** Takes the earliest item if it is due at `now`. */
   takeDue(now: number): T | undefined {
+    if (this.next > now) return undefined
     const first = this.#items[0]
-    if (first === undefined || first.due > now) return undefined
-    this.remove(first)
+    if (first !== undefined) this.remove(first)
     return first
   }
 
@@ -44,39 +47,52 @@ export class DueHeap<T extends Due> {
     const place = item.place
     if (place < 0) return
     item.place = -1
-    const last = this.#items.pop()
-    if (last === undefined || last === item) return
-    this.#items[place] = last
-    last.place = place
-    this.#up(last)
-    this.#down(last)
+    this.#dues.pop()
+    const last = this.#items.pop() as T
+    if (last !== item) this.#settle(last, this.#sink(place))
   }
 
-  #up(item: T): void {
-    while (item.place > 0) {
-      const parent = this.#items[(item.place - 1) >> 1]
-      if (parent === undefined || !isEarlier(item, parent)) return
-      this.#swap(item, parent)
+  /** Fills a free place from its earliest child, and so on. Returns the place that is free in the end, a leaf. */
+  #sink(free: number): number {
+    const { length } = this.#items
+    let place = free
+    for (let first = width * place + 1; first < length; first = width * place + 1) {
+      let earliest = first
+      for (let child = first + 1; child < Math.min(first + width, length); child++) {
+        if (this.#isEarlier(child, earliest)) earliest = child
+      }
+      this.#move(earliest, place)
+      place = earliest
     }
+    return place
   }
 
-  #down(item: T): void {
-    for (;;) {
-      const left = this.#items[2 * item.place + 1]
-      const right = this.#items[2 * item.place + 2]
-      if (left === undefined) return
-      const child = right !== undefined && isEarlier(right, left) ? right : left
-      if (!isEarlier(child, item)) return
-      this.#swap(child, item)
+  /** Puts the item at a free leaf, or as far above it as it belongs. */
+  #settle(item: T, leaf: number): void {
+    let place = leaf
+    while (place > 0) {
+      const parent = Math.floor((place - 1) / width)
+      if (!isEarlier(item, this.#items[parent] as T)) break
+      this.#move(parent, place)
+      place = parent
     }
+    this.#put(item, item.due, place)
   }
 
-  #swap(a: T, b: T): void {
-    const place = a.place
-    a.place = b.place
-    b.place = place
-    this.#items[a.place] = a
-    this.#items[b.place] = b
+  #isEarlier(a: number, b: number): boolean {
+    const due = this.#dues[a] as number
+    const other = this.#dues[b] as number
+    return due === other ? (this.#items[a] as T).order < (this.#items[b] as T).order : due < other
+  }
+
+  #move(from: number, to: number): void {
+    this.#put(this.#items[from] as T, this.#dues[from] as number, to)
+  }
+
+  #put(item: T, due: number, place: number): void {
+    this.#items[place] = item
+    this.#dues[place] = due
+    item.place = place
   }
 }
 

@@ -96,7 +96,7 @@ function dispatch(core: Core, cell: Cell, event: WaitingEvent | TimerEvent, trac
   const { recorder, steps } = core.ports
   if (steps !== undefined && 'message' in event) steps.handling(cell.group, event.message)
   if (recorder !== undefined) {
-    recorder.began(cell.address, cell.type.type, event, trace)
+    recorder.began(cell.address, cell.typeName, event, trace)
     core.delivery.cause = recorder.event
   }
   core.out.open(cell)

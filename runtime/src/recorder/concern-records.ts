@@ -4,7 +4,7 @@ import type { BlockWriter } from './block-writer.ts'
 import { LastText } from './last-text.ts'
 import { flags, kinds } from './layout.ts'
 import { continues } from './runs.ts'
-import type { MessageSubject, SubjectWriter } from './subjects.ts'
+import type { FullSubject, SubjectWriter } from './subjects.ts'
 
 export class ConcernRecords {
   readonly #block: BlockWriter
@@ -51,7 +51,7 @@ export class ConcernRecords {
   }
 
   /** The transactions of a message that has lists of them. */
-  writeAll(event: number, nowMs: number, actor: Address, subject: MessageSubject, message: unknown): void {
+  writeAll(event: number, nowMs: number, actor: Address, subject: FullSubject, message: unknown): void {
     if (subject.transactions === undefined) return
     for (const name of subject.transactions) {
       const list = (message as Readonly<Record<string, unknown>>)[name]

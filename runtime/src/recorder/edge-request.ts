@@ -56,11 +56,19 @@ export function writeRequest(block: BlockWriter, subject: SubjectWriter, request
   block.close(kinds.request, subject.flags, end)
 }
 
-const bytes = Buffer.alloc(16)
+const digits = Buffer.from('0123456789abcdef')
+const bytes = Buffer.alloc(32)
+
+/** Writes eight hexadecimal digits for each word, in ASCII. */
+export function writeHex(words: readonly number[], to: Uint8Array, offset: number): void {
+  let at = offset
+  for (const word of words) {
+    for (let shift = 28; shift >= 0; shift -= 4) to[at++] = digits[(word >>> shift) & 15] as number
+  }
+}
 
 /** Up to four words as hexadecimal digits: the text form of trace and span ids. */
 export function hexOf(words: readonly number[]): string {
-  let at = 0
-  for (const word of words) at = bytes.writeInt32BE(word | 0, at)
-  return bytes.toString('hex', 0, at)
+  writeHex(words, bytes, 0)
+  return bytes.toString('latin1', 0, 8 * words.length)
 }

@@ -7,7 +7,7 @@ import type { Recordable } from '../kernel/ports.ts'
 import type { BlockWriter } from './block-writer.ts'
 import { flags, kinds, nanoseconds } from './layout.ts'
 import { causeIn, continues } from './runs.ts'
-import type { MessageSubject, SubjectWriter } from './subjects.ts'
+import type { FullSubject, SubjectWriter } from './subjects.ts'
 
 /** The parts of a subject from the call on. */
 const callOrLater = flags.call | flags.slot | flags.term | flags.trace
@@ -52,7 +52,7 @@ export class EventRecords {
     actor: Address,
     type: string,
     event: Recordable,
-    subject: MessageSubject,
+    subject: FullSubject,
     trace: string | undefined,
   ): void {
     const block = this.#block

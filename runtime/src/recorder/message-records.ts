@@ -3,25 +3,34 @@ import type { NodeId } from '../address.ts'
 import { type Envelope, messageType } from '../kernel/ports.ts'
 import type { BlockWriter } from './block-writer.ts'
 import type { ConcernRecords } from './concern-records.ts'
+import { LastText } from './last-text.ts'
 import { kinds, position } from './layout.ts'
-import { type MessageSubjects, type SubjectWriter, subjectOf } from './subjects.ts'
+import { noSubject, type SubjectTable, type SubjectWriter } from './subjects.ts'
 
 export class MessageRecords {
   readonly #block: BlockWriter
   readonly #subject: SubjectWriter
-  readonly #subjects: MessageSubjects
+  readonly #subjects: SubjectTable
   readonly #transactions: ConcernRecords
+  readonly #to: LastText
+  readonly #type: LastText
+  readonly #from: LastText
+  /** Of the last message that was sent. Others like it often follow. */
+  #last = { to: '', type: '', subject: noSubject }
 
   constructor(
     block: BlockWriter,
     subject: SubjectWriter,
-    subjects: MessageSubjects,
+    subjects: SubjectTable,
     transactions: ConcernRecords,
   ) {
     this.#block = block
     this.#subject = subject
     this.#subjects = subjects
     this.#transactions = transactions
+    this.#to = new LastText(block)
+    this.#type = new LastText(block)
+    this.#from = new LastText(block)
   }
 
   /** One frame. The first message has this position on the link. */
@@ -40,10 +49,12 @@ export class MessageRecords {
     words[at + 1] = cause
     words[at + 2] = this.#block.since(nowMs)
     words[at + 3] = place
-    words[at + 4] = this.#block.text(to)
-    words[at + 5] = this.#block.text(type)
-    words[at + 6] = from === '' ? 0 : this.#block.text(from)
-    const subject = subjectOf(this.#subjects, to, type)
+    words[at + 4] = this.#to.of(to)
+    words[at + 5] = this.#type.of(type)
+    words[at + 6] = this.#from.of(from)
+    if (to !== this.#last.to || type !== this.#last.type)
+      this.#last = { to, type, subject: this.#subjects.to(to, type) }
+    const { subject } = this.#last
     const end = this.#subject.message(at + 7, subject, message, from, to, request, trace)
     this.#block.close(kinds.sent, this.#subject.flags, end)
     this.#transactions.writeAll(cause, nowMs, from, subject, message)
@@ -70,7 +81,7 @@ export class MessageRecords {
     words[at + 4] = this.#block.text(type)
     words[at + 5] = from === '' ? 0 : this.#block.text(from)
     words[at + 6] = this.#block.text(reason)
-    const subject = subjectOf(this.#subjects, to, type)
+    const subject = this.#subjects.to(to, type)
     const end = this.#subject.message(at + 7, subject, message, from, to, request, trace)
     this.#block.close(kinds.lost, this.#subject.flags, end)
   }

@@ -14,7 +14,7 @@ import { EventRecords } from './event-records.ts'
 import { flags, high, kinds, low, nanoseconds, numbersEnd } from './layout.ts'
 import { MessageRecords } from './message-records.ts'
 import { writeNote } from './note.ts'
-import { type MessageSubject, type MessageSubjects, noSubject, SubjectWriter } from './subjects.ts'
+import { type FullSubject, type MessageSubjects, noSubject, SubjectTable, SubjectWriter } from './subjects.ts'
 
 /** The most actors that a commit names. The rows of all others are counted under no name. */
 const mostWriters = 64
@@ -33,7 +33,7 @@ export class Recorder implements TurnRecorder {
   readonly #soon: (write: () => void) => void
   readonly #block: BlockWriter
   readonly #subject: SubjectWriter
-  readonly #subjects: MessageSubjects
+  readonly #subjects: SubjectTable
   readonly #events: EventRecords
   readonly #transactions: ConcernRecords
   readonly #messages: MessageRecords
@@ -45,7 +45,7 @@ export class Recorder implements TurnRecorder {
   #type = ''
   #from = ''
   #kind = ''
-  #about: MessageSubject = noSubject
+  #about: FullSubject = noSubject
 
   /** `soon` runs the write of a turn. A host whose answers leave a moment after the turn lets them go first. */
   constructor(
@@ -57,10 +57,10 @@ export class Recorder implements TurnRecorder {
     this.#soon = soon
     this.#block = block
     this.#subject = new SubjectWriter(block)
-    this.#subjects = subjects
+    this.#subjects = new SubjectTable(subjects)
     this.#events = new EventRecords(block, this.#subject, clock)
     this.#transactions = new ConcernRecords(block, this.#subject)
-    this.#messages = new MessageRecords(block, this.#subject, subjects, this.#transactions)
+    this.#messages = new MessageRecords(block, this.#subject, this.#subjects, this.#transactions)
     this.clock = clock
   }
 
@@ -81,7 +81,7 @@ export class Recorder implements TurnRecorder {
       this.#type = type
       this.#from = from
       this.#kind = kind
-      this.#about = (isMessage && this.#subjects[actorType]?.[type]) || noSubject
+      this.#about = isMessage ? this.#subjects.of(actorType, type) : noSubject
     }
     this.event = this.number()
     this.#events.begin(isAlike)

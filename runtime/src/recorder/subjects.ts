@@ -19,11 +19,34 @@ export interface MessageSubject {
 /** By the type of the receiving actor, then by the message's own type. */
 export type MessageSubjects = Readonly<Record<string, Readonly<Record<string, MessageSubject>>>>
 
-export const noSubject: MessageSubject = Object.freeze({})
+/** A subject with all fields. They are read for each event, which is several times as fast if all have one shape. */
+export type FullSubject = { readonly [Field in keyof Required<MessageSubject>]: MessageSubject[Field] }
 
-export function subjectOf(subjects: MessageSubjects, to: string, type: string): MessageSubject {
-  const start = to.indexOf('/') + 1
-  return subjects[to.slice(start, to.indexOf('/', start))]?.[type] ?? noSubject
+function full({ slot, term, transaction, transactions, call }: MessageSubject): FullSubject {
+  return { slot, term, transaction, transactions, call }
+}
+
+export const noSubject = full({})
+
+export class SubjectTable {
+  readonly #byActor = new Map<string, ReadonlyMap<string, FullSubject>>()
+
+  constructor(subjects: MessageSubjects) {
+    for (const [actorType, byType] of Object.entries(subjects)) {
+      const entries = Object.entries(byType).map(([type, subject]) => [type, full(subject)] as const)
+      this.#byActor.set(actorType, new Map(entries))
+    }
+  }
+
+  of(actorType: string, type: string): FullSubject {
+    return this.#byActor.get(actorType)?.get(type) ?? noSubject
+  }
+
+  /** The same for a message to an address. */
+  to(address: string, type: string): FullSubject {
+    const start = address.indexOf('/') + 1
+    return this.of(address.slice(start, address.indexOf('/', start)), type)
+  }
 }
 
 /** `00-<trace id>-<span id>-01` */
@@ -55,7 +78,7 @@ export class SubjectWriter {
   /** Everything that a message names. `request` is set on a request. */
   message(
     at: number,
-    subject: MessageSubject,
+    subject: FullSubject,
     message: unknown,
     from: string,
     to: string,

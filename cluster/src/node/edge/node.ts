@@ -48,22 +48,48 @@ const sessionType = session.type
 /** Waits a little longer than the actors' own deadline, so that their answer can still say how the request ended. */
 const graceMs = 1_000
 
-/** `open`: the request of the client, if it is recorded. */
-export async function askActor<Result>(
+/** `open`: the request of the client, if it is recorded. `done` is called once, perhaps at once, and must not throw. */
+export function requestOfActor<Result>(
+  node: GatewayNode,
+  type: string,
+  request: { readonly deadlineMs: number },
+  open: OpenRequest | undefined,
+  done: (reply: ServiceReply<Result>) => void,
+): void {
+  const refused = refusalOf(node, request as unknown as ClientRequest)
+  if (refused !== undefined) {
+    done(refused)
+    return
+  }
+  const answered = (answer: Answer) =>
+    done(
+      answer.outcome === 'answered'
+        ? { status: 'answered', result: answer.result as Result }
+        : notAnswered(node, request, answer),
+    )
+  const to = address(node.node, type, 'main')
+  node.edge.asking(open, () => node.request(to, request, request.deadlineMs + graceMs, answered))
+}
+
+/** The same with a promise. A request that finds the node overloaded is not recorded. */
+export function askActor<Result>(
   node: GatewayNode,
   type: string,
   request: { readonly deadlineMs: number },
   open: OpenRequest | undefined,
 ): Promise<ServiceReply<Result>> {
-  const refused = refusalOf(node, request as unknown as ClientRequest)
-  if (refused !== undefined) return refused
-  const answer = await node.edge.asking(open, () =>
-    node.ask(address(node.node, type, 'main'), request, request.deadlineMs + graceMs),
+  return new Promise(resolve =>
+    requestOfActor<Result>(node, type, request, open, reply => resolve(heard(open, reply))),
   )
-  if (answer.outcome === 'answered') return { status: 'answered', result: answer.result as Result }
-  const why = notAnswered(node, request, answer)
-  if (open !== undefined) open.isRecorded = why.status !== 'overloaded'
-  return why
+}
+
+/** Notes in `open` what a reply means for its recording. */
+export function heard<Result>(
+  open: OpenRequest | undefined,
+  reply: ServiceReply<Result>,
+): ServiceReply<Result> {
+  if (open !== undefined && reply.status === 'overloaded') open.isRecorded = false
+  return reply
 }
 
 type NotAnswered = Exclude<ServiceReply<never>, { status: 'answered' }>
@@ -102,23 +128,12 @@ function answererOf({ quorums }: GatewayNode, request: SessionRequest): string {
   return first !== undefined && quorums.has(first.keyspace) ? coordinatorType : sessionType
 }
 
-/** The same without a promise. Exactly one of the two callbacks is called. They must not throw. */
+/** The same without a promise: see `requestOfActor`. */
 export function requestOfSession(
   node: GatewayNode,
   request: SessionRequest,
-  onAnswer: (answer: SessionAnswer) => void,
-  onNone: (why: NotAnswered) => void,
   open: OpenRequest,
+  done: (reply: ServiceReply<SessionAnswer>) => void,
 ): void {
-  const refused = refusalOf(node, request)
-  if (refused !== undefined) {
-    onNone(refused)
-    return
-  }
-  const to = address(node.node, answererOf(node, request), 'main')
-  const done = (answer: Answer) => {
-    if (answer.outcome === 'answered') onAnswer(answer.result as SessionAnswer)
-    else onNone(notAnswered(node, request, answer))
-  }
-  node.edge.asking(open, () => node.request(to, request, request.deadlineMs + graceMs, done))
+  requestOfActor(node, answererOf(node, request), request, open, done)
 }

@@ -1,6 +1,6 @@
 /** The trace of a request: from its caller's `traceparent` (W3C Trace Context), or new. */
 import { randomBytes } from 'node:crypto'
-import { hexOf } from '@synod/runtime/host'
+import { writeHex } from '@synod/runtime/host'
 
 /** Ids as lists of 32-bit words. */
 export interface TraceContext {
@@ -29,8 +29,14 @@ function wordAt(text: string, at: number): number {
   return Number.parseInt(text.slice(at, at + 8), 16) | 0
 }
 
+/** Filled in for each answer. A text that is joined from parts would be copied once more when it is sent. */
+const written = Buffer.alloc(version00Length, '0').fill('-', 2, 3).fill('-', 35, 36).fill('-', 52, 53)
+
 export function traceparentOf(trace: readonly number[], span: readonly number[], isSampled: boolean): string {
-  return `00-${hexOf(trace)}-${hexOf(span)}-${isSampled ? '01' : '00'}`
+  writeHex(trace, written, 3)
+  writeHex(span, written, 36)
+  written[54] = isSampled ? 0x31 : 0x30
+  return written.toString('latin1')
 }
 
 /** Odd, so that different numbers stay different. */

@@ -65,9 +65,11 @@ export function createNodeServer(node: string, settings: AccessSettings): NodeSe
       refuse(response, refused)
       return
     }
-    work.begin(response)
+    work.begin()
     const beganAt = performance.now()
-    response.once('close', () => {
+    // A response closes only once.
+    response.on('close', () => {
+      work.done()
       const status = response.writableFinished ? response.statusCode : undefined
       ended(request.method ?? '', pathOf(request), status, performance.now() - beganAt)
     })
@@ -131,12 +133,13 @@ class Work {
   #open = 0
   #idle: () => void = () => undefined
 
-  begin(response: ServerResponse): void {
+  begin(): void {
     this.#open += 1
-    response.once('close', () => {
-      this.#open -= 1
-      if (this.#open === 0) this.#idle()
-    })
+  }
+
+  done(): void {
+    this.#open -= 1
+    if (this.#open === 0) this.#idle()
   }
 
   end(withinMs: number): Promise<void> {

@@ -4,7 +4,7 @@ import type { Json } from '@synod/runtime/protocol'
 import type { Context } from 'hono'
 import type { OpenRequest } from '../edge/edge.ts'
 import { requestOf } from '../edge/http-request.ts'
-import { askActor, type GatewayNode, type ServiceReply, type TransactingNode } from '../edge/node.ts'
+import { askActor, type ServiceReply, type TransactingNode } from '../edge/node.ts'
 import { failureAnswer } from '../edge/outcome.ts'
 import { problemAnswer, responseOf, type ServerAnswer } from '../edge/problem.ts'
 import { readResponse } from '../edge/with-room.ts'
@@ -23,22 +23,8 @@ export async function serveShop(
   const open = requestOf(c)
   const key = c.req.method === 'GET' ? undefined : await recordedIdempotency(c, node, deadlineMs)
   if (key !== undefined && key.status !== 'answered') return responseOf(c, shopAnswer(key, open))
-  const told = await askShop(node, tag, { ...asked, ...key?.result, deadlineMs }, open)
+  const told = await askActor<ServiceAnswer>(node, tag, { ...asked, ...key?.result, deadlineMs }, open)
   return readResponse(c, node, bytesOf(told), () => responseOf(c, shopAnswer(told, open)))
-}
-
-/** `open`: the request, if it is recorded. */
-export async function askShop(
-  node: GatewayNode,
-  service: string,
-  request: { readonly deadlineMs: number },
-  open: OpenRequest | undefined,
-): Promise<ServiceReply<ServiceAnswer>> {
-  const asked = await askActor<ServiceAnswer>(node, service, request, open)
-  if (open !== undefined && asked.status === 'answered' && 'transaction' in asked.result) {
-    open.transaction = asked.result.transaction?.id
-  }
-  return asked
 }
 
 /** An order may have thousands of items. */
@@ -51,9 +37,11 @@ function bytesOf(asked: ServiceReply<ServiceAnswer>): number {
 const textHeaders = { 'Content-Type': 'text/plain; charset=UTF-8' }
 const jsonHeaders = { 'Content-Type': 'application/json' }
 
+/** Notes the transaction and the problem in `open`, if there are any. */
 export function shopAnswer(asked: ServiceReply<ServiceAnswer>, open: OpenRequest | undefined): ServerAnswer {
   if (asked.status !== 'answered') return failureAnswer(open, asked.status, asked.detail)
   const answer = asked.result
+  if (open !== undefined && 'transaction' in answer) open.transaction = answer.transaction?.id
   switch (answer.status) {
     case 'ok':
       return typeof answer.body === 'string'

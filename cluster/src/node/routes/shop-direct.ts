@@ -4,16 +4,17 @@
  * explained in one place.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { ServiceAnswer } from '@synod/actors'
 import { clientOf, type OpenRequest } from '../edge/edge.ts'
 import { conclude } from '../edge/http-request.ts'
-import type { GatewayNode } from '../edge/node.ts'
+import { type GatewayNode, heard, requestOfActor } from '../edge/node.ts'
 import { internalError, type ServerAnswer } from '../edge/problem.ts'
 import { recordedPath } from '../edge/recorded-path.ts'
 import { honoPath } from '../edge/route.ts'
 import { traceparentOf } from '../edge/trace-context.ts'
 import type { Direct } from '../http/server.ts'
 import type { ShopRoute } from './shop.ts'
-import { askShop, shopAnswer } from './shop-answer.ts'
+import { shopAnswer } from './shop-answer.ts'
 
 interface Write {
   readonly route: ShopRoute
@@ -37,7 +38,7 @@ export function directShop(ports: Ports, routes: readonly ShopRoute[]): Direct {
     const found = writes.get(shapeOf(parts))
     const request = found && requestIn(found, parts)
     if (found === undefined || request === undefined) return false
-    void serve(ports, found, request, incoming, outgoing)
+    serve(ports, found, request, incoming, outgoing)
     return true
   }
 }
@@ -73,13 +74,13 @@ function requestIn({ route, places }: Write, parts: readonly string[]): object |
   }
 }
 
-async function serve(
+function serve(
   { node, onDefect }: Ports,
   { route, name }: Write,
   request: object,
   { url = '', headers }: IncomingMessage,
   outgoing: ServerResponse,
-): Promise<void> {
+): void {
   const { traceparent } = headers
   const open = node.edge.begin(
     name,
@@ -87,23 +88,31 @@ async function serve(
     typeof traceparent === 'string' ? traceparent : undefined,
   )
   open.path = recordedPath(name, url)
-  let answer: ServerAnswer
-  try {
-    const { tag, deadlineMs } = route
-    answer = shopAnswer(await askShop(node, tag, { ...request, deadlineMs }, open), open)
-  } catch (error) {
-    onDefect(error instanceof Error ? error : new Error(String(error)), url)
-    answer = internalError(open)
+  const end = (answer: ServerAnswer) => {
+    conclude(node.edge, open, answer.status, outgoing)
+    send(outgoing, answer, open)
   }
-  conclude(node.edge, open, answer.status, outgoing)
-  send(outgoing, answer, open)
+  const orDefect = (step: () => void) => {
+    try {
+      step()
+    } catch (error) {
+      onDefect(error instanceof Error ? error : new Error(String(error)), url)
+      if (!outgoing.headersSent) end(internalError(open))
+    }
+  }
+  const { tag, deadlineMs } = route
+  orDefect(() =>
+    requestOfActor<ServiceAnswer>(node, tag, { ...request, deadlineMs }, open, reply =>
+      orDefect(() => end(shopAnswer(heard(open, reply), open))),
+    ),
+  )
 }
 
 function send(outgoing: ServerResponse, { status, headers, body }: ServerAnswer, open: OpenRequest): void {
   const { trace, span, isSampled, isRecorded } = open
   // Node writes a list unchanged.
   const list = ['Content-Length', String(Buffer.byteLength(body))]
-  for (const header of Object.entries(headers)) list.push(...header)
+  for (const name in headers) list.push(name, headers[name] as string)
   if (isRecorded) list.push('traceparent', traceparentOf(trace, span, isSampled))
   outgoing.writeHead(status, list)
   outgoing.end(body)

@@ -149,13 +149,10 @@ export class ClientSocket {
   }
 
   #ask(number: number, request: SessionRequest, open: OpenRequest): void {
-    requestOfSession(
-      this.#door.node,
-      request,
-      answer => this.#onAnswer(number, answer, open),
-      why => this.#notAsked(number, why, open),
-      open,
-    )
+    requestOfSession(this.#door.node, request, open, reply => {
+      if (reply.status === 'answered') this.#onAnswer(number, reply.result, open)
+      else this.#notAsked(number, reply, open)
+    })
   }
 
   #notAsked(number: number, why: Omit<SocketFailure, 'type'>, open: OpenRequest): void {
@@ -177,19 +174,14 @@ export class ClientSocket {
       this.#answer(read.number, failure, read.open)
     }
     try {
-      requestOfSession(
-        this.#door.node,
-        request,
-        answer => this.#onRead(read, answer),
-        why => {
-          if (why.status === 'overloaded') {
-            if (this.#reads.postpone(read)) return
-            read.open.isRecorded = read.hasWaited
-          }
-          fail({ type: 'failed', ...why })
-        },
-        read.open,
-      )
+      requestOfSession(this.#door.node, request, read.open, reply => {
+        if (reply.status === 'answered') return this.#onRead(read, reply.result)
+        if (reply.status === 'overloaded') {
+          if (this.#reads.postpone(read)) return
+          read.open.isRecorded = read.hasWaited
+        }
+        fail({ type: 'failed', ...reply })
+      })
     } catch (error) {
       fail(this.#failure(error))
     }
