@@ -3,75 +3,44 @@
  * them are deleted within a second. So they wait in a ring, where they need no name and no entry, and nothing is searched
  * (SPEC.md, RM15). They move into their table before anything else could notice the difference.
  */
+import type { StoreData, TableData } from './store-data.ts'
 
 /** Numbers in a ring; a power of two. */
 export const ringSize = 4_096
 
-export interface SeriesPorts {
-  /** The number of rows in the ring has changed by this much. */
-  counted(change: number): void
-  /** Puts a row into the table. */
-  moved(name: string, value: unknown): void
+export interface Series {
+  readonly data: StoreData
+  readonly table: TableData
+  readonly owner: string
+  readonly ring: unknown[]
+  /** The table has no row from the first number on, and the ring has none from the second on. */
+  from: number
+  to: number
+  /** Whether a row was set since the last flush. */
+  isUsed: boolean
 }
 
-export class Series {
-  /** Whether a row was set since this was last reset. */
-  isUsed = true
-  readonly #owner: string
-  readonly #ports: SeriesPorts
-  readonly #ring = new Array<unknown>(ringSize).fill(undefined)
-  /** The table has no row from the first number on, and the ring has none from the second on. */
-  #from: number
-  #to: number
+/** Whether this row is in the series, if it exists. Otherwise it is in the table. */
+export function covers({ from }: Series, number: number): boolean {
+  return number >= from && Number.isSafeInteger(number)
+}
 
-  constructor(owner: string, from: number, ports: SeriesPorts) {
-    this.#owner = owner
-    this.#from = from
-    this.#to = from
-    this.#ports = ports
-  }
+/** Of a number that is covered. */
+export function valueAt({ ring, to }: Series, number: number): unknown {
+  return number < to ? ring[number & (ringSize - 1)] : undefined
+}
 
-  /** Whether this row is here, if it exists. Otherwise it is in the table. */
-  covers(number: number): boolean {
-    return number >= this.#from && Number.isSafeInteger(number)
-  }
-
-  nameOf(number: number): string {
-    return numberedName(this.#owner, number)
-  }
-
-  /** Of a number that is covered. */
-  get(number: number): unknown {
-    return number < this.#to ? this.#ring[number & (ringSize - 1)] : undefined
-  }
-
-  /** Of a number that is covered. Undefined deletes the row. */
-  set(number: number, value: unknown): void {
-    this.moveBelow(number - ringSize + 1)
-    this.#to = Math.max(this.#to, number + 1)
-    this.#replace(number, value)
-    this.isUsed = true
-  }
-
-  /** Leaves these numbers to the table, by default all that have a row. */
-  moveBelow(end = this.#to): void {
-    const from = this.#from
-    if (end <= from) return
-    this.#from = end
-    for (let number = from; number < end && number < this.#to; number++) {
-      const value = this.#replace(number, undefined)
-      if (value !== undefined) this.#ports.moved(this.nameOf(number), value)
-    }
-  }
-
-  /** Returns the value before. */
-  #replace(number: number, value: unknown): unknown {
-    const place = number & (ringSize - 1)
-    const before = this.#ring[place]
-    this.#ring[place] = value
-    if ((before === undefined) !== (value === undefined)) this.#ports.counted(value === undefined ? -1 : 1)
-    return before
-  }
+/** Changes the place of a number in the ring, and the counts of the store. Returns the value before. */
+export function replaceAt({ data, table, ring }: Series, number: number, value: unknown): unknown {
+  const place = number & (ringSize - 1)
+  const before = ring[place]
+  ring[place] = value
+  const change = Number(value !== undefined) - Number(before !== undefined)
+  table.inSeries += change
+  table.size += change
+  data.size += change
+  data.dirty += change
+  return before
 }
 
 export function numberedName(owner: string, number: number): string {

@@ -5,7 +5,7 @@
  * is written; commands find rows by the name, which they have at hand. Finding rows takes most of the time of `apply`.
  */
 import { ChurnMap } from '@synod/runtime/protocol'
-import { partsOfName, type Series } from './series.ts'
+import { covers, numberedName, partsOfName, replaceAt, type Series, valueAt } from './series.ts'
 import { insertKey, keysBetween, removeKey, type SortedKeys, sortedKeys } from './sorted-keys.ts'
 
 /**
@@ -155,7 +155,18 @@ export function* tablesOf({ tables, rest }: StoreData): Iterable<TableData> {
 }
 
 function emptySeries({ series, inSeries }: TableData): void {
-  if (inSeries > 0) for (const one of series.values()) one.moveBelow()
+  if (inSeries > 0) for (const one of series.values()) moveBelow(one, one.to)
+}
+
+/** Leaves the numbers below `end` to the table, with their rows. */
+export function moveBelow(series: Series, end: number): void {
+  const { data, table, owner, from, to } = series
+  if (end <= from) return
+  series.from = end
+  for (let number = from; number < end && number < to; number++) {
+    const value = replaceAt(series, number, undefined)
+    if (value !== undefined) setValue(data, entryOf(table, numberedName(owner, number)), value)
+  }
 }
 
 /** Afterwards, `names` has all rows of the table. */
@@ -168,13 +179,13 @@ export function sortNames(data: StoreData, table: TableData): void {
 function placeInSeries(table: TableData, name: string): readonly [Series, number] | undefined {
   const parts = partsOfName(name)
   const series = parts && table.series.get(parts.owner)
-  return parts && series?.covers(parts.number) ? [series, parts.number] : undefined
+  return parts && series && covers(series, parts.number) ? [series, parts.number] : undefined
 }
 
 /** The row as `rows` has it, for a change. No series covers it afterwards. */
 function rowToChange(table: TableData, name: string): unknown {
   const place = table.series.size > 0 ? placeInSeries(table, name) : undefined
-  place?.[0].moveBelow(place[1] + 1)
+  if (place !== undefined) moveBelow(place[0], place[1] + 1)
   return table.rows.get(name)
 }
 
@@ -195,7 +206,7 @@ export function* liveEntries(data: StoreData): Iterable<readonly [key: string, v
 
 export function valueNamed(table: TableData, name: string): unknown {
   const place = table.inSeries > 0 ? placeInSeries(table, name) : undefined
-  return place === undefined ? valueIn(table.rows.get(name)) : place[0].get(place[1])
+  return place === undefined ? valueIn(table.rows.get(name)) : valueAt(...place)
 }
 
 export function valueIn(row: unknown): unknown {

@@ -1,7 +1,7 @@
-/** When a table of a store begins a series (series.ts). */
-import { numberedName, partsOfName, Series } from './series.ts'
+/** Begins the series of a table, and sets their rows (series.ts). */
+import { numberedName, partsOfName, replaceAt, ringSize, type Series } from './series.ts'
 import { keysBetween } from './sorted-keys.ts'
-import { entryOf, type StoreData, setValue, sortWaiting, type TableData } from './store-data.ts'
+import { moveBelow, type StoreData, sortWaiting, type TableData } from './store-data.ts'
 
 /** An owner that has not counted this far will probably not go on. */
 export const leastNumber = 32
@@ -22,15 +22,16 @@ export function newSeries(
     const parts = partsOfName(name)
     if (parts?.owner === owner) from = Math.max(from, parts.number + 1)
   }
-  const series = new Series(owner, from, {
-    counted(change) {
-      table.inSeries += change
-      table.size += change
-      data.size += change
-      data.dirty += change
-    },
-    moved: (name, value) => setValue(data, entryOf(table, name), value),
-  })
+  const ring = new Array<unknown>(ringSize).fill(undefined)
+  const series: Series = { data, table, owner, ring, from, to: from, isUsed: true }
   table.series.set(owner, series)
   return series
+}
+
+/** Of a number that is covered. Undefined deletes the row. Rows that are a whole ring older move into the table. */
+export function setAt(series: Series, number: number, value: unknown): void {
+  moveBelow(series, number - ringSize + 1)
+  series.to = Math.max(series.to, number + 1)
+  series.isUsed = true
+  replaceAt(series, number, value)
 }

@@ -3,7 +3,7 @@
  * the current command, so that a command that throws changes nothing.
  */
 import { assert } from '@synod/runtime/protocol'
-import { numberedName, type Series } from './series.ts'
+import { covers, numberedName, type Series, valueAt } from './series.ts'
 import { keysBetween } from './sorted-keys.ts'
 import type { ReadonlyStore, ReadonlyTable, Store, Table } from './state-machine.ts'
 import {
@@ -20,12 +20,11 @@ import {
   tidy,
   valueNamed,
 } from './store-data.ts'
-import { newSeries } from './store-series.ts'
+import { newSeries, setAt } from './store-series.ts'
 
 /** A live view: it follows the data. */
 export class StoreReader implements ReadonlyStore {
   protected readonly data: StoreData
-  readonly #views = new Map<string, Table>()
   constructor(data: StoreData) {
     this.data = data
   }
@@ -33,14 +32,7 @@ export class StoreReader implements ReadonlyStore {
     return this.data.size
   }
   table(kind: string): ReadonlyTable {
-    return this.view(kind, undefined)
-  }
-  protected view(kind: string, journal: Journal | undefined): Table {
-    const known = this.#views.get(kind)
-    if (known !== undefined) return known
-    const view = new TableView(this.data, named(this.data, kind), journal)
-    this.#views.set(kind, view)
-    return view
+    return new TableView(this.data, named(this.data, kind), undefined)
   }
   get(key: string): unknown {
     const table = tableOf(this.data, key)
@@ -76,7 +68,7 @@ export class StoreWriter extends StoreReader implements Store {
   readonly #journal = new Journal()
 
   override table(kind: string): Table {
-    return this.view(kind, this.#journal)
+    return new TableView(this.data, named(this.data, kind), this.#journal)
   }
   put(key: string, value: unknown): void {
     const table = tableOf(this.data, key)
@@ -96,7 +88,9 @@ export class StoreWriter extends StoreReader implements Store {
   }
 }
 
-/** Readers have no journal. */
+/**
+ * Created on every access, so it is one class without a superclass, the cheapest to construct. Readers have no journal.
+ */
 class TableView implements Table {
   private readonly data: StoreData
   private readonly rows: TableData
@@ -133,7 +127,9 @@ class TableView implements Table {
   }
   getNumbered(owner: string, number: number): unknown {
     const series = this.rows.series.get(owner)
-    return series?.covers(number) === true ? series.get(number) : this.get(numberedName(owner, number))
+    return series !== undefined && covers(series, number)
+      ? valueAt(series, number)
+      : this.get(numberedName(owner, number))
   }
   /** False if no series takes the change. */
   setInSeries(owner: string, number: number, value: unknown): boolean {
@@ -141,8 +137,8 @@ class TableView implements Table {
     const { data, rows } = this
     const series =
       rows.series.get(owner) ?? (value === undefined ? undefined : newSeries(data, rows, owner, number))
-    if (series?.covers(number) !== true) return false
-    this.journal.changeInSeries(rows, series, number, value)
+    if (series === undefined || !covers(series, number)) return false
+    this.journal.changeInSeries(series, number, value)
     return true
   }
 }
@@ -177,7 +173,6 @@ export function namesIn(table: ReadonlyTable, from: string, to?: string): Iterab
 }
 
 interface InSeries {
-  readonly table: TableData
   readonly series: Series
   readonly number: number
 }
@@ -193,10 +188,10 @@ class Journal {
     this.#before[this.#changes++] = entry.value
     setValue(data, entry, value)
   }
-  changeInSeries(table: TableData, series: Series, number: number, value: unknown): void {
-    this.#rows[this.#changes] = { table, series, number }
-    this.#before[this.#changes++] = series.get(number)
-    series.set(number, value)
+  changeInSeries(series: Series, number: number, value: unknown): void {
+    this.#rows[this.#changes] = { series, number }
+    this.#before[this.#changes++] = valueAt(series, number)
+    setAt(series, number, value)
   }
   commit(data: StoreData): void {
     for (let at = 0; at < this.#changes; at++) {
@@ -209,8 +204,11 @@ class Journal {
     while (this.#changes > 0) {
       const row = this.#rows[--this.#changes] as Entry | InSeries
       // By its name, because a series may have begun to cover the row, or ceased to.
-      const name = row instanceof Entry ? row.name : row.series.nameOf(row.number)
-      setValue(data, entryOf(row.table, name), this.#before[this.#changes])
+      const entry =
+        row instanceof Entry
+          ? entryOf(row.table, row.name)
+          : entryOf(row.series.table, numberedName(row.series.owner, row.number))
+      setValue(data, entry, this.#before[this.#changes])
     }
   }
 }

@@ -145,8 +145,8 @@ function raiseFloor(store: Store, session: string, from: number, to: number, tim
   const records = table.records(store)
   const forget = (sequence: number) => {
     const record = getNumbered(records, session, sequence)
-    if (record !== undefined && (record.retainUntilMs ?? 0) <= timeMs)
-      dropRecord(store, { session, sequence }, record)
+    if (record === undefined || (record.retainUntilMs ?? 0) > timeMs) return
+    dropRecord(store, { session, sequence }, record)
   }
   if (to - from > tryEach) for (const sequence of between(records, session, from, to)) forget(sequence)
   else for (let sequence = from; sequence < to; sequence++) forget(sequence)

@@ -42,6 +42,9 @@ export function gateway(
   reply?: (request: never) => Reply,
   answer?: Answer,
   notReady: () => string | undefined = () => undefined,
+  onDefect = (error: Error): void => {
+    throw error
+  },
 ) {
   const asked: { to: Address; request: Record<string, unknown> }[] = []
   const ended: EdgeRequest[] = []
@@ -52,9 +55,6 @@ export function gateway(
     },
     testEdge(request => ended.push(request)),
   )
-  const onDefect = (error: Error) => {
-    throw error
-  }
   const app = createGateway({
     node,
     cluster: 'shop',

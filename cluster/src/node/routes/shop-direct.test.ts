@@ -1,5 +1,5 @@
 import type { AddressInfo } from 'node:net'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { gateway, type Reply } from '../gateway.fixture.ts'
 import { answersIn, exchange } from '../http/raw-client.fixture.ts'
 import { createNodeServer } from '../http/server.ts'
@@ -14,11 +14,14 @@ const replies: Readonly<Record<string, Reply>> = {
   late: { status: 'unavailable', detail: 'no leader' },
 }
 const reply = ({ order, user }: { readonly order?: string; readonly user?: string }): Reply =>
-  replies[order ?? user ?? ''] ?? { status: 'ok', body: 'done' }
+  order === 'broken'
+    ? ({ status: 'ok', body: 1n } as unknown as Reply)
+    : (replies[order ?? user ?? ''] ?? { status: 'ok', body: 'done' })
 
+const defects: Error[] = []
 const doorOf = (name: string) => ({
   name,
-  ...gateway(reply),
+  ...gateway(reply, undefined, undefined, error => defects.push(error)),
   door: createNodeServer('n1', { access: undefined, admin: 'admin' }),
 })
 const own = doorOf('with')
@@ -36,6 +39,7 @@ beforeAll(async () => {
     door.serve(fetch, { direct: name === 'with' ? direct : undefined })
   }
 })
+afterEach(() => expect(defects).toEqual([]))
 afterAll(() => {
   for (const { door } of doors) {
     door.server.close()
@@ -113,4 +117,13 @@ test('[GW31] a path with dots to resolve is left to the framework', async () => 
   const request = 'POST /orders/find/../checkout/7 HTTP/1.1\r\nHost: n1\r\nConnection: close\r\n\r\n'
   expect(answersIn(await exchange(port, request))).toEqual([{ status: 200, body: 'done' }])
   expect(served).toEqual(['/orders/checkout/7'])
+})
+
+test('[GW31] an answer that cannot be written is a defect of its own request, not of the node', async () => {
+  served.length = 0
+  const [direct, framework] = await seen('/orders/checkout/broken', { headers: { traceparent } })
+  expect(served).toEqual([])
+  expect(direct?.status).toBe(500)
+  expect(defects.splice(0)).toEqual([expect.any(TypeError), expect.any(TypeError)])
+  expect(direct).toEqual(framework)
 })
