@@ -6,8 +6,11 @@ import { encode } from '@synod/runtime/protocol'
 import type { WebSocket } from 'ws'
 import type { Pace } from '../bounds/room.ts'
 
-/** Few, so that the client can read the first answers while others are still being encoded. */
-const answersInFrame = 64
+/**
+ * Each frame costs a call of the system. With more answers, the client could not read some while the others are encoded.
+ * With more bytes of values, a slow line would seem to stand still (GW21).
+ */
+const inFrame = { answers: 256, bytes: 1024 * 1024 } as const
 /** How much of large answers is handed to the socket at a time, because small answers and pongs wait behind it. */
 const aheadBytes = 1024 * 1024
 
@@ -17,6 +20,7 @@ export class AnswerFrames {
   readonly #socket: WebSocket
   readonly #onLeft: () => void
   #small: Pair[] = []
+  #smallBytes = 0
   readonly #pace: Pace
   readonly #large: { readonly pair: Pair; readonly bytes: number; readonly left: () => void }[] = []
   /** How many frames the kernel has taken. */
@@ -29,9 +33,12 @@ export class AnswerFrames {
     this.#onLeft = onLeft
   }
 
-  add(number: number, answer: unknown): void {
+  /** `bytes`: of the values that were read. */
+  add(number: number, answer: unknown, bytes: number): void {
     if (this.#small.length === 0) queueMicrotask(this.flush)
     this.#small.push([number, answer])
+    this.#smallBytes += bytes
+    if (this.#small.length === inFrame.answers || this.#smallBytes >= inFrame.bytes) this.flush()
   }
 
   /** Encoded once the client has read the answers before it. */
@@ -43,11 +50,9 @@ export class AnswerFrames {
   readonly flush = (): void => {
     const answers = this.#small
     this.#small = []
-    for (let at = 0; at < answers.length; at += answersInFrame) {
-      if (this.#socket.readyState !== this.#socket.OPEN) return
-      const few = answers.length <= answersInFrame ? answers : answers.slice(at, at + answersInFrame)
-      this.#socket.send(encode(few), this.#taken)
-    }
+    this.#smallBytes = 0
+    if (answers.length === 0 || this.#socket.readyState !== this.#socket.OPEN) return
+    this.#socket.send(encode(answers), this.#taken)
   }
 
   readonly #taken = (): void => {

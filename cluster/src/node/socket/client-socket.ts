@@ -190,7 +190,7 @@ export class ClientSocket {
   #onRead(read: Read, answer: SessionAnswer): void {
     const bytes = bytesRead(answer)
     if (!this.#reads.admits(read, bytes)) return
-    if (bytes <= smallBytes) this.#answer(read.number, answer, read.open)
+    if (bytes <= smallBytes) this.#answer(read.number, answer, read.open, bytes)
     else {
       this.#settled()
       this.#frames.addLarge(read.number, this.#ended(read.open, answer), bytes, () => this.#reads.left(bytes))
@@ -216,9 +216,9 @@ export class ClientSocket {
     return { type: 'failed', status: 'unknown', detail }
   }
 
-  #answer(number: number, answer: SessionAnswer | SocketFailure, open: OpenRequest): void {
+  #answer(number: number, answer: SessionAnswer | SocketFailure, open: OpenRequest, bytes = 0): void {
     this.#settled()
-    this.#frames.add(number, this.#ended(open, answer))
+    this.#frames.add(number, this.#ended(open, answer), bytes)
   }
 
   #ended(open: OpenRequest, answer: SessionAnswer | SocketFailure): unknown {
