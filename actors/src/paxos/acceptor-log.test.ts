@@ -54,6 +54,23 @@ test('[PX31] the vote for a large value leaves before the slot before it is appl
   expect(sent(small, 'log.decided')).toMatchObject([{ message: { from: 2 } }])
 })
 
+test.each([
+  ['small', 'v', 8],
+  ['large', 'v'.repeat(3_000), 2],
+])('[PX33] a replica that is far behind gets %s slots in pieces, and at once', (_, value, inPiece) => {
+  const acceptor = anAcceptor({}, { config: groupOf(3, { lagMs: 20 }) })
+  for (let slot = 1; slot <= 201; slot++) acceptor.message(n2, accept(1, slot, value, slot - 1))
+  const replay = (from: number) =>
+    sent(acceptor.message(at('n1', 'learner'), { type: 'replay', from, flushed: 0 }), 'log.decided')
+  for (const from of [1, 136]) {
+    const values = Array.from({ length: inPiece }, () => batch(value))
+    expect(replay(from)).toMatchObject([{ message: { from, values, more: true, chosen: 200 } }])
+  }
+  expect(replay(137)).toEqual([])
+  const rest = { from: 137, values: { length: 64 }, more: false }
+  expect(sent(acceptor.timer('held'), 'log.decided')).toMatchObject([{ message: rest }])
+})
+
 test('[PX31] a follower that may lag collects slots until its time is over, or until it leads', () => {
   const acceptor = anAcceptor({}, { config: groupOf(3, { lagMs: 20 }) })
   acceptor.message(at('n1', 'learner'), { type: 'replay', from: 1, flushed: 0 })

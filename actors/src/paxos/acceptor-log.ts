@@ -67,10 +67,16 @@ export function handOverHeld(state: AcceptorState, out: Outbox): void {
   handOver(state, out)
 }
 
+/** [PX33] Takes a few milliseconds to apply, even with code that is not compiled yet. */
+const piece = { chunkSlots: 8, chunkBytes: 8_192 } as const
+
 function handOver(state: AcceptorState, out: Outbox): void {
-  if (state.holdsBack || state.handed === undefined || state.handed >= state.vouched) return
+  if (state.handed === undefined || state.handed >= state.vouched) return
+  const { tuning } = state.place
+  const isBehind = state.vouched - state.handed > tuning.window
+  if (state.holdsBack && !isBehind) return
   const from = state.handed + 1
-  const { pvalues, next } = pvaluesBetween(state, from, state.vouched)
+  const { pvalues, next } = pvaluesBetween(state, from, state.vouched, isBehind ? piece : tuning)
   assert(pvalues[0]?.slot === from, 'PX9: the log holds every vouched slot')
   const more = next !== undefined
   state.handed = more ? undefined : state.vouched

@@ -7,7 +7,7 @@ import type { Lives } from '../replicated/lives.ts'
 import type { FromLog } from '../replicated/log.ts'
 import { eraseLog, hasEnded } from '../replicated/log-life.ts'
 import { type Ballot, compareBallots, noBallot, type Pvalue } from './ballot.ts'
-import { type PaxosConfig, type PaxosMembership, placeOf, remembers } from './config.ts'
+import { type PaxosConfig, type PaxosMembership, type PaxosTuning, placeOf, remembers } from './config.ts'
 import type { ProposerMessage, Vote } from './messages.ts'
 
 export interface Entry {
@@ -194,8 +194,8 @@ export function pvaluesBetween(
   state: AcceptorState,
   from: number,
   to: number,
+  { chunkSlots, chunkBytes }: Pick<PaxosTuning, 'chunkSlots' | 'chunkBytes'> = state.place.tuning,
 ): { pvalues: Pvalue[]; next?: number } {
-  const { chunkSlots, chunkBytes } = state.place.tuning
   const pvalues: Pvalue[] = []
   let bytes = 0
   for (let slot = Math.max(from, state.base + 1); slot <= Math.min(to, state.top); slot++) {
