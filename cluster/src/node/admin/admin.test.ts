@@ -230,7 +230,14 @@ describe('looking', () => {
 
 describe('a lead', () => {
   const move = (group: string, node: string) => post({ group, node })
-  const status = { group: 'directory', node: 'n2', leader: 'n1', role: 'follower', ballot: '3.n1.1-a' }
+  const status = {
+    group: 'directory',
+    node: 'n2',
+    leader: 'n1',
+    role: 'follower',
+    ballot: '3.n1.1-a',
+    applied: 100,
+  }
 
   test('[PX29] moves by the present leader, and the answer comes when the new one leads', async () => {
     const answers: Record<string, unknown> = { 'n2/learner/directory group.status': status }
@@ -242,6 +249,22 @@ describe('a lead', () => {
     answers['n2/learner/directory group.status'] = { ...status, role: 'leader', ballot: '4.n2.1-a' }
     const led = { group: 'directory', node: 'n2', ballot: '4.n2.1-a' }
     expect(await moving).toEqual({ status: 200, body: led })
+  })
+
+  test('[ND14] stays with the present leader until the new one has applied the log', async () => {
+    const answers = {
+      'n1/learner/directory group.status': { chosen: 165 },
+      'n2/learner/directory group.status': status,
+    }
+    const { get, asked } = appWith({ answers })
+    const handOver = ['n1/learner/directory', { type: 'group.handOver', to: 'n2' }]
+    const moving = get('/leads', move('directory', 'n2'))
+    await vi.waitFor(() => expect(asked.filter(([to]) => to.startsWith('n1/')).length).toBeGreaterThan(2))
+    expect(asked).not.toContainEqual(handOver)
+    answers['n2/learner/directory group.status'] = { ...status, applied: 101 }
+    await vi.waitFor(() => expect(asked).toContainEqual(handOver))
+    answers['n2/learner/directory group.status'] = { ...status, role: 'leader' }
+    expect(await moving).toMatchObject({ status: 200 })
   })
 
   test.each([

@@ -16,6 +16,8 @@ export type Lead = Pick<GroupStatus, 'group' | 'node' | 'ballot'>
 /** A member that keeps up leads within some milliseconds. */
 const takenWithinMs = 3_000
 const lookMs = 25
+/** Slots that a member which keeps up may not have applied yet (PX31, PX32). */
+const mostBehind = 64
 
 interface Options {
   readonly node: Pick<GatewayNode, 'ask'>
@@ -37,20 +39,23 @@ export async function handOver(order: LeadOrder, { node, map, monotonicMs }: Opt
     const answer = await node.ask(frontDoor(member, group), query, takenWithinMs)
     return answer.outcome === 'answered' ? (answer.result as GroupStatus) : undefined
   }
-  const deadline = monotonicMs() + takenWithinMs
-  let status = await ask(to, { type: 'group.status' })
-  if (status === undefined) throw unavailable(`${to} does not answer`)
-  if (status.leader === null) throw unavailable(`${group} has no leader now`)
-  await ask(status.leader, { type: 'group.handOver', to })
-  while (status?.role !== 'leader') {
-    if (monotonicMs() >= deadline) {
-      const why = 'it is cut off, or lacks recent slots'
-      throw unavailable(`${to} does not take over ${group}: ${why}`)
+  const statusOf = (member: NodeId) => ask(member, { type: 'group.status' })
+  const until = async (isSo: (status: GroupStatus) => boolean | Promise<boolean>) => {
+    const deadline = monotonicMs() + takenWithinMs
+    for (; monotonicMs() < deadline; await pause(lookMs)) {
+      const status = await statusOf(to)
+      if (status !== undefined && (await isSo(status))) return status
     }
-    await pause(lookMs)
-    status = await ask(to, { type: 'group.status' })
+    throw unavailable(`${to} does not take over ${group}: it is cut off, or lacks recent slots`)
   }
-  return { group, node: to, ballot: status.ballot }
+  const leader = (await statusOf(to))?.leader
+  if (leader === undefined) throw unavailable(`${to} does not answer`)
+  if (leader === null) throw unavailable(`${group} has no leader now`)
+  // [ND14] A leader that does not answer is not waited for: it hands over nothing.
+  await until(async ({ applied }) => ((await statusOf(leader))?.chosen ?? 0) - applied <= mostBehind)
+  await ask(leader, { type: 'group.handOver', to })
+  const { ballot } = await until(({ role }) => role === 'leader')
+  return { group, node: to, ballot }
 }
 
 function memberIn({ group, node }: LeadOrder, { groups }: ShardMap): NodeId {
