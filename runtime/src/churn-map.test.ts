@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { ChurnMap } from './churn-map.ts'
 import { copyOf, textOf } from './simulation/search/plain.ts'
 
@@ -74,6 +74,25 @@ describe('a map for keys that come and go', () => {
       return [first, rest, [...map]]
     })
     expect(walked[0]).toEqual(walked[1])
+  })
+
+  test('moves to a new table now and then, and again once an iterator has ended', () => {
+    const churn = new ChurnMap([[-1, 0]])
+    let tables = 0
+    const construct = (...[target, args]: Parameters<typeof Reflect.construct>) => {
+      tables++
+      return Reflect.construct(target, args)
+    }
+    vi.stubGlobal('Map', new Proxy(Map, { construct }))
+    onTestFinished(() => void vi.unstubAllGlobals())
+    const tablesOfPass = () => {
+      tables = 0
+      for (let key = 0; key < 10_000; key++) churn.set(key, 0).delete(key)
+      return tables
+    }
+    expect(tablesOfPass()).toBe(2)
+    for (const _ of churn) expect(tablesOfPass()).toBe(0)
+    expect(tablesOfPass()).toBe(3)
   })
 
   test('is a Map to code that copies states, prints them or builds another map from it', () => {

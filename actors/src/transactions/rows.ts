@@ -4,6 +4,7 @@ import type { Json } from '@synod/runtime/protocol'
 import type { Pending } from '../concurrency/escrow.ts'
 import type { Age } from '../concurrency/waiting.ts'
 import type { Exact } from '../exact.ts'
+import { numberedName } from '../replicated/series.ts'
 import type { ReadonlyStore, ReadonlyTable, Store, Table } from '../replicated/state-machine.ts'
 import type { Assignment, Tallies } from '../sharding/shard-map.ts'
 import type { NumberedResult } from './commands.ts'
@@ -146,7 +147,7 @@ export function txKey({ session, sequence }: TxId): TxKey {
   if (place.sequence !== sequence || place.session !== session) {
     place.session = session
     place.sequence = sequence
-    place.key = `${session}:${sequence}`
+    place.key = numberedName(session, sequence)
   }
   return place.key
 }

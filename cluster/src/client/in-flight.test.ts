@@ -2,9 +2,10 @@
 import { once } from 'node:events'
 import type { AddressInfo, Socket } from 'node:net'
 import { decode, encode } from '@synod/runtime/protocol'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { socketLimits } from '../node/socket/socket-codes.ts'
+import { Connection } from './connection.ts'
 import { inFlightLimits } from './in-flight.ts'
 import { type Client, connect, Unavailable } from './index.ts'
 import { numbersEnd, Pending } from './pending.ts'
@@ -52,7 +53,11 @@ async function start(deadlineMs: number, autoPong = true): Promise<void> {
     })
   })
   await once(server, 'listening')
-  db = connect([`http://127.0.0.1:${(server.address() as AddressInfo).port}`], { deadlineMs })
+  db = connect([urlOfServer()], { deadlineMs })
+}
+
+function urlOfServer(): string {
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
 test('[CL6] of a hundred large values, a few leave at a time, as the node answers', async () => {
@@ -125,6 +130,22 @@ test('[CL17] nor do calls of which hardly any are answered', async () => {
   expect(await arrivedByNow()).toBe(2 * ahead + 10)
   vi.advanceTimersByTime(stuck.ms)
   expect(await arrivedByNow()).toBe(3 * ahead + 10)
+})
+
+test('[CL17] the question for the routes does not wait behind the calls', async () => {
+  await start(300_000)
+  await arrivedByNow()
+  const connection = new Connection(urlOfServer(), undefined, () => undefined)
+  onTestFinished(() => connection.close())
+  await once(server, 'connection')
+  const call = (type: string) =>
+    connection.call(requestOf({ type, deadlineMs: toBeFilledIn }), 300_000, () => undefined)
+  for (let at = 0; at < 2 * ahead; at++) call('read')
+  await arrivedByNow()
+  call('routes')
+  answer(asked.slice(0, 1))
+  await arrivedByNow()
+  expect(asked.slice(ahead)).toEqual([2 * ahead])
 })
 
 test('the numbers of calls begin again before they outgrow a frame', async () => {

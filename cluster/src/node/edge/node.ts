@@ -83,11 +83,11 @@ export function askActor<Result>(
   )
 }
 
-/** Notes in `open` what a reply means for its recording. */
-export function heard<Result>(
+/** Notes in `open` that a request is not recorded if it was refused before any work was done for it. */
+export function heard<Reply extends { readonly status: string }>(
   open: OpenRequest | undefined,
-  reply: ServiceReply<Result>,
-): ServiceReply<Result> {
+  reply: Reply,
+): Reply {
   if (open !== undefined && reply.status === 'overloaded') open.isRecorded = false
   return reply
 }

@@ -7,7 +7,7 @@ import { smallBytes } from '../bounds/room.ts'
 import { Flow } from '../bounds/standstill.ts'
 import { bytesOfOperations, bytesRead, readsValues } from '../bounds/value-bytes.ts'
 import { clientOf, type OpenRequest } from '../edge/edge.ts'
-import { type GatewayNode, requestOfSession } from '../edge/node.ts'
+import { type GatewayNode, heard, requestOfSession } from '../edge/node.ts'
 import { refuseShopWrites } from '../edge/operations.ts'
 import { parse } from '../edge/parse.ts'
 import { BadInput } from '../edge/problem.ts'
@@ -131,7 +131,7 @@ export class ClientSocket {
         if (request.id !== undefined) this.#shareSession(request.id)
         refuseShopWrites(request.operations)
         if (!hasRoom && bytesOfOperations(request.operations) > smallBytes) {
-          this.#turnAway(number, tooMuchReceived, open)
+          this.#answer(number, heard(open, tooMuchReceived), open)
           return
         }
       }
@@ -151,20 +151,8 @@ export class ClientSocket {
   #ask(number: number, request: SessionRequest, open: OpenRequest): void {
     requestOfSession(this.#door.node, request, open, reply => {
       if (reply.status === 'answered') this.#onAnswer(number, reply.result, open)
-      else this.#notAsked(number, reply, open)
+      else this.#answer(number, { type: 'failed', ...heard(open, reply) }, open)
     })
-  }
-
-  #notAsked(number: number, why: Omit<SocketFailure, 'type'>, open: OpenRequest): void {
-    const failure: SocketFailure = { type: 'failed', ...why }
-    if (why.status === 'overloaded') this.#turnAway(number, failure, open)
-    else this.#answer(number, failure, open)
-  }
-
-  /** Refuses a request before any work is done for it. */
-  #turnAway(number: number, failure: SocketFailure, open: OpenRequest): void {
-    open.isRecorded = false
-    this.#answer(number, failure, open)
   }
 
   #askRead(read: Read, deadlineMs: number): void {
