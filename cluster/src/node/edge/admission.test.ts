@@ -121,6 +121,23 @@ describe('requests that a node can answer in time are admitted', () => {
     expect(server.refused).toBe(0)
   })
 
+  test('[GW1] so is a larger one soon after a crowd that was answered in time', () => {
+    const server = new Server()
+    for (const size of [200, 1_000, 5_000]) {
+      server.tick(size, 10)
+      server.run(2_000, 0, 10)
+    }
+    expect(server.refused).toBe(0)
+  })
+
+  test('[GW1] but not after one that had to wait for longer', () => {
+    const server = new Server()
+    server.tick(1_500, 1)
+    server.run(2_000, 0, 1)
+    server.tick(5_000, 1)
+    expect(server.queue.length).toBeLessThanOrEqual(1_000)
+  })
+
   test('[GW1] clients that send again only after an answer are never refused', () => {
     const server = new Server()
     server.tick(2_000, 5)

@@ -157,6 +157,8 @@ export class Admission {
     this.#tookMs += now - ticket.enteredAt
     this.#answered[lookBack] = (this.#answered[lookBack] ?? 0) + 1
     this.#servedUpTo = Math.max(this.#servedUpTo, ticket.enteredAt)
+    // A crowd that is gone in time shows only its own size, not how many this node can answer.
+    if (this.#waiting < fewest && now < this.#graceUntil) this.#crowdedAt = Number.NEGATIVE_INFINITY
   }
 
   /** For an earlier door: says whether `enter` would refuse, and counts the refusal. */
