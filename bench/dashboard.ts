@@ -3,6 +3,8 @@
  * processor time of a checkout, for the nodes, the launcher and the dashboard together.
  */
 import { once } from 'node:events'
+import { WebSocket } from 'ws'
+import { findCluster } from '../cluster/src/admin-client/find-cluster.ts'
 import { readRunning } from '../cluster/src/launcher/running.ts'
 import { checkouts } from './cluster-loads.ts'
 import { cpuSeconds } from './figures/cpu.ts'
@@ -55,13 +57,16 @@ export async function benchDashboard({ seconds, progress }: BenchOptions): Promi
 }
 
 /** Resolves when the page has seen everything once, as a page that is already open. */
-async function openPage({ dashboard }: SynodCluster): Promise<WebSocket> {
-  const page = new WebSocket(new URL('/api/feed', dashboard.replace('http', 'ws')))
+async function openPage({ dashboard, data }: SynodCluster): Promise<WebSocket> {
+  const { token } = await findCluster({ data })
+  const headers = { Authorization: `Bearer ${token}` }
+  const page = new WebSocket(new URL('/api/feed', dashboard.replace('http', 'ws')), { headers })
   await once(page, 'open')
   const missing = new Set(watched.keys())
-  const whole = new Promise<void>(resolve => {
-    page.addEventListener('message', ({ data }) => {
-      missing.delete((JSON.parse(String(data)) as { readonly id?: number }).id ?? -1)
+  const whole = new Promise<void>((resolve, reject) => {
+    page.once('close', code => reject(new Error(`the dashboard closed the feed of a page (${code})`)))
+    page.on('message', text => {
+      missing.delete((JSON.parse(String(text)) as { readonly id?: number }).id ?? -1)
       if (missing.size === 0) resolve()
     })
   })
