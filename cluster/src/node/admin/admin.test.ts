@@ -240,7 +240,10 @@ describe('a lead', () => {
   }
 
   test('[PX29] moves by the present leader, and the answer comes when the new one leads', async () => {
-    const answers: Record<string, unknown> = { 'n2/learner/directory group.status': status }
+    const answers: Record<string, unknown> = {
+      'n1/learner/directory group.status': { chosen: 100 },
+      'n2/learner/directory group.status': status,
+    }
     const { get, asked } = appWith({ answers })
     const moving = get('/leads', move('directory', 'n2'))
     await vi.waitFor(() => {
@@ -251,9 +254,12 @@ describe('a lead', () => {
     expect(await moving).toEqual({ status: 200, body: led })
   })
 
-  test('[ND14] stays with the present leader until the new one has applied the log', async () => {
+  test.each([
+    ['has not applied the log', { chosen: 165 }],
+    ['cannot be compared with it', undefined],
+  ])('[ND14] stays with the present leader while the new one %s', async (_, ofLeader) => {
     const answers = {
-      'n1/learner/directory group.status': { chosen: 165 },
+      'n1/learner/directory group.status': ofLeader,
       'n2/learner/directory group.status': status,
     }
     const { get, asked } = appWith({ answers })
@@ -261,6 +267,7 @@ describe('a lead', () => {
     const moving = get('/leads', move('directory', 'n2'))
     await vi.waitFor(() => expect(asked.filter(([to]) => to.startsWith('n1/')).length).toBeGreaterThan(2))
     expect(asked).not.toContainEqual(handOver)
+    answers['n1/learner/directory group.status'] = { chosen: 165 }
     answers['n2/learner/directory group.status'] = { ...status, applied: 101 }
     await vi.waitFor(() => expect(asked).toContainEqual(handOver))
     answers['n2/learner/directory group.status'] = { ...status, role: 'leader' }

@@ -16,7 +16,7 @@ export type Lead = Pick<GroupStatus, 'group' | 'node' | 'ballot'>
 /** A member that keeps up leads within some milliseconds. */
 const takenWithinMs = 3_000
 const lookMs = 25
-/** Slots that a member which keeps up may not have applied yet (PX31, PX32). */
+/** [ND14] Slots that a member which keeps up may not have applied yet (PX31, PX32). */
 const mostBehind = 64
 
 interface Options {
@@ -46,13 +46,16 @@ export async function handOver(order: LeadOrder, { node, map, monotonicMs }: Opt
       const status = await statusOf(to)
       if (status !== undefined && (await isSo(status))) return status
     }
-    throw unavailable(`${to} does not take over ${group}: it is cut off, or lacks recent slots`)
+    const why = 'it is cut off, or lacks recent slots; see: cluster status'
+    throw unavailable(`${to} does not take over ${group}: ${why}`)
   }
   const leader = (await statusOf(to))?.leader
   if (leader === undefined) throw unavailable(`${to} does not answer`)
   if (leader === null) throw unavailable(`${group} has no leader now`)
-  // [ND14] A leader that does not answer is not waited for: it hands over nothing.
-  await until(async ({ applied }) => ((await statusOf(leader))?.chosen ?? 0) - applied <= mostBehind)
+  await until(async ({ applied }) => {
+    const ahead = await statusOf(leader)
+    return ahead !== undefined && ahead.chosen - applied <= mostBehind
+  })
   await ask(leader, { type: 'group.handOver', to })
   const { ballot } = await until(({ role }) => role === 'leader')
   return { group, node: to, ballot }
