@@ -163,6 +163,28 @@ describe('requests that a node can answer in time are admitted', () => {
     }
   })
 
+  test.each([0, 0.005, 0.02])(
+    '[GW1] nor if the node begins slowly, with %d answers a millisecond: it is cold, or its disk stalls',
+    atFirst => {
+      const server = new Server()
+      const keepOpen = (open: number, ms: number, answersPerMs: number) => {
+        for (let at = 0; at < ms; at++) server.tick(Math.min(1, open - server.queue.length), answersPerMs)
+      }
+      keepOpen(few / 2, 1_500, atFirst)
+      keepOpen(few, 2_000, atFirst)
+      keepOpen(few, 20_000, 1)
+      expect(server.refused).toBe(0)
+    },
+  )
+
+  test('[GW1] a node that stays slow refuses them after four times the wait', () => {
+    const server = new Server()
+    server.tick(few / 2, 0)
+    server.run(4 * waitMs, 0, 0)
+    server.tick(10, 0)
+    expect(server.refused).toBe(10)
+  })
+
   test('[GW1] while nothing is answered, a few may wait; once something is, more may', () => {
     const server = new Server()
     server.run(60_000, 1, 0)

@@ -78,8 +78,9 @@ export class Admission {
   #byItselfMs = 0
   /** The latest time at which an answered request had arrived. */
   #servedUpTo = Number.NEGATIVE_INFINITY
+  /** When more than the limit waited last, and when that began after calm. */
   #crowdedAt = Number.NEGATIVE_INFINITY
-  #graceUntil = Number.NEGATIVE_INFINITY
+  #crowdedSince = Number.NEGATIVE_INFINITY
 
   /** `now` returns milliseconds that never go back. */
   constructor(limits: AdmissionLimits, now: () => number) {
@@ -158,7 +159,8 @@ export class Admission {
     this.#answered[lookBack] = (this.#answered[lookBack] ?? 0) + 1
     this.#servedUpTo = Math.max(this.#servedUpTo, ticket.enteredAt)
     // A crowd that is gone in time shows only its own size, not how many this node can answer.
-    if (this.#waiting < fewest && now < this.#graceUntil) this.#crowdedAt = Number.NEGATIVE_INFINITY
+    if (this.#waiting < fewest && now - this.#crowdedSince < this.#limits.waitMs)
+      this.#crowdedAt = Number.NEGATIVE_INFINITY
   }
 
   /** For an earlier door: says whether `enter` would refuse, and counts the refusal. */
@@ -197,10 +199,19 @@ export class Admission {
     if (this.#waiting < Math.min(this.#limits.few, fewest)) return false
     this.#turnTo(now)
     if (this.#waiting < this.limit()) return false
-    if (now - this.#crowdedAt > lookBack * 1_000) this.#graceUntil = now + this.#limits.waitMs
+    if (now - this.#crowdedAt > lookBack * 1_000) this.#crowdedSince = now
     this.#crowdedAt = now
-    const crowd = now < this.#graceUntil ? this.#limits.crowd : 0
-    return this.#waiting >= crowd
+    return this.#waiting >= this.#grace(now - this.#crowdedSince)
+  }
+
+  /**
+   * How many may wait beyond the limit while a crowd is young. The answers of calm seconds show only how few asked, and
+   * those of the first busy one may come from cold code or a stalled disk.
+   */
+  #grace(ageMs: number): number {
+    const { waitMs, crowd, few } = this.#limits
+    if (ageMs < waitMs) return crowd
+    return ageMs < patience * waitMs ? few : 0
   }
 
   #forget(): void {
