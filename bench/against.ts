@@ -2,12 +2,14 @@
  * Today's cluster beside that of a released commit, in turns under the same load of today's clients. The processor time of
  * one operation is what counts: small losses add up unseen, and rates depend on who else uses the cores.
  */
+
 import { join } from 'node:path'
 import { clusterProgram } from '../cluster/src/config/command.ts'
 import { removeFolder } from '../cluster/src/launcher/places.ts'
 import { checkOut } from '../test/releases/released.ts'
 import { checkouts, puts, repeatedCheckouts } from './cluster-loads.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'
+import { atExit } from './leftovers.ts'
 import type { BenchOptions } from './options.ts'
 import { warmUpSeconds } from './put.ts'
 import { type SynodCluster, startSynod } from './synod-cluster.ts'
@@ -26,6 +28,7 @@ export async function benchAgainst(
     throw new Error(`only ${[...comparable].join(', ')} can be measured with --against`)
   progress(`building ${commit}`)
   const released = await checkOut(commit)
+  atExit(() => removeFolder(released))
   const figures: Figure[] = []
   const compare = async (what: string, loadOn: (cluster: SynodCluster) => Load) => {
     progress(`${what}, beside ${commit}`)

@@ -1,7 +1,9 @@
 /** The processes of an application, which call their own actors turn by turn. */
+
 import { join } from 'node:path'
-import { freePorts, newFolder, removeFolder } from '../cluster/src/launcher/places.ts'
+import { freePorts, removeFolder } from '../cluster/src/launcher/places.ts'
 import { keepScript } from './children.ts'
+import { scratchFolder } from './leftovers.ts'
 import type { AppLoad, AppLoadKind, AppResult } from './loads/app-load.ts'
 import type { Side } from './put.ts'
 
@@ -9,7 +11,7 @@ export const couriers = 600
 
 /** `replicas`: as in `join`. */
 export async function startApp(count: number, replicas?: number) {
-  const folder = newFolder('app')
+  const folder = scratchFolder('app')
   const port = await freePorts(count)
   const names = Array.from({ length: count }, (_, at) => `n${at + 1}`)
   const members = Object.fromEntries(names.map((name, at) => [name, `127.0.0.1:${port + at}`]))

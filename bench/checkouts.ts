@@ -4,6 +4,7 @@ import { Shop } from '../cluster/src/trials/workloads/shop.ts'
 import type { Workload } from '../cluster/src/trials/workloads/workload.ts'
 import { cpuSeconds } from './figures/cpu.ts'
 import type { Measured } from './figures/figure.ts'
+import { percentilesOf } from './figures/latencies.ts'
 
 export interface ShopSize {
   readonly nodes: readonly { readonly id: string; readonly url: string; readonly pid: number }[]
@@ -40,8 +41,7 @@ export async function measureCheckouts(
   const each = (us: number) => us / outcomes.ok
   return {
     rate: outcomes.ok / driven.seconds,
-    p50Ms: latency.percentile(0.5) / 1_000,
-    p99Ms: latency.percentile(0.99) / 1_000,
+    ...percentilesOf(latency),
     serverCpuUs:
       before.servers === undefined || after === undefined ? undefined : each((after - before.servers) * 1e6),
     loadCpuUs: each(user + system),

@@ -1,7 +1,9 @@
 /** Child processes of a bench: awaited with a deadline, and ended by their own id. */
+
 import { type ChildProcess, fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+import { owned } from './leftovers.ts'
 
 export class ChildFailed extends Error {
   override readonly name = 'ChildFailed'
@@ -18,7 +20,7 @@ export interface RunOptions {
 /** Runs a program to its end and resolves to its output. */
 export async function run(file: string, args: readonly string[], options: RunOptions): Promise<string> {
   const { timeoutMs, input, ...rest } = options
-  const child = spawn(file, args, { ...rest, stdio: ['pipe', 'pipe', 'pipe'] })
+  const child = owned(spawn(file, args, { ...rest, stdio: ['pipe', 'pipe', 'pipe'] }))
   let printed = ''
   let complained = ''
   child.stdout.setEncoding('utf8').on('data', (text: string) => (printed += text))
@@ -59,9 +61,8 @@ export interface ChildHandle<Result> {
  * Keeps such a script running and sends it a message for each call, so that its compiled code serves the next one.
  */
 export function keepScript<Result>(script: string): ChildHandle<Result> {
-  const child = fork(fileURLToPath(new URL(script, import.meta.url)), {
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-  })
+  const file = fileURLToPath(new URL(script, import.meta.url))
+  const child = owned(fork(file, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] }))
   const lost = new Promise<never>((_, reject) => {
     child.on('error', reject)
     child.once('exit', code =>

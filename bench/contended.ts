@@ -2,11 +2,13 @@
  * Measures transactions that want the same keys: retries that wait for their turn (decision 0011), beside retries after
  * random pauses. And calls of three processes of an application for the same seat.
  */
+
 import { join } from 'node:path'
-import { freePorts, newFolder, removeFolder } from '../cluster/src/launcher/places.ts'
+import { freePorts, removeFolder } from '../cluster/src/launcher/places.ts'
 import { keepScript, runScript } from './children.ts'
 import type { BenchReport } from './figures/figure.ts'
 import { percentile } from './figures/value.ts'
+import { scratchFolder } from './leftovers.ts'
 import type { ContendedLoad, ContendedResult } from './loads/contended-load.ts'
 import type { Calls, ContendedMember } from './loads/contended-member.ts'
 import type { BenchOptions } from './options.ts'
@@ -55,7 +57,7 @@ async function measureTransactions(seconds: number) {
 
 /** The median over some seats. */
 async function measureCalls(): Promise<number> {
-  const folder = newFolder('contended')
+  const folder = scratchFolder('contended')
   const first = await freePorts(3)
   const names = ['a', 'b', 'c']
   const members = Object.fromEntries(names.map((name, at) => [name, `127.0.0.1:${first + at}`]))

@@ -3,11 +3,13 @@
  * own client with the same callers, keys and values, for the same time. Each line gets fresh clusters. Both are
  * warmed up and then take turns, so that other load on the machine affects both.
  */
+
 import { quorums } from '@synod/actors'
-import { newFolder, removeFolder } from '../cluster/src/launcher/places.ts'
+import { removeFolder } from '../cluster/src/launcher/places.ts'
 import { keepScript } from './children.ts'
 import { cpuSeconds } from './figures/cpu.ts'
 import type { BenchReport, Figure, Measured } from './figures/figure.ts'
+import { scratchFolder } from './leftovers.ts'
 import type { PutLoad, PutResult } from './loads/put-load.ts'
 import type { BenchOptions } from './options.ts'
 import { buildEtcdLoad, etcdVersion, loadEtcd, missingForEtcd, startEtcd } from './peers/etcd.ts'
@@ -42,7 +44,7 @@ export interface Side {
 export async function benchPut(options: BenchOptions): Promise<BenchReport> {
   if (options.replication === quorums) return benchRegisters(options)
   const missing = missingForEtcd()
-  const tools = newFolder('tools')
+  const tools = scratchFolder('tools')
   try {
     const program = missing.length === 0 ? await buildEtcdLoad(tools) : undefined
     const name = `etcd ${program === undefined ? '' : await etcdVersion()}`

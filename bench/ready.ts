@@ -1,9 +1,10 @@
 /** `pnpm bench ready`: how long `cluster start --detach` takes, on an empty folder and on one with 300,000 rows. */
 
-import { newFolder, removeFolder } from '../cluster/src/launcher/places.ts'
+import { removeFolder } from '../cluster/src/launcher/places.ts'
 import type { BenchReport } from './figures/figure.ts'
 import { percentile, type Value } from './figures/value.ts'
 import { fillShop } from './fill-shop.ts'
+import { scratchFolder } from './leftovers.ts'
 import type { BenchOptions } from './options.ts'
 import { defaultRows } from './size.ts'
 import { startSynod } from './synod-cluster.ts'
@@ -32,7 +33,7 @@ export async function benchReady({ progress, rows = defaultRows }: BenchOptions)
 }
 
 async function fullStarts(rows: number, progress: BenchOptions['progress']): Promise<number[]> {
-  const data = newFolder('ready')
+  const data = scratchFolder('ready')
   try {
     progress(`ready: ${3 * rows} rows`)
     const first = await startSynod({ data })

@@ -2,15 +2,17 @@
  * Messages between two processes over the mesh, beside raw `ws` with the same pattern: an echo with a window, once in
  * frames of one message and once in frames of 8 KB.
  */
+
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { WebSocket } from 'ws'
-import { freePorts, newFolder, removeFolder } from '../cluster/src/launcher/places.ts'
+import { freePorts, removeFolder } from '../cluster/src/launcher/places.ts'
 import { stopChild } from './children.ts'
 import type { BenchReport } from './figures/figure.ts'
+import { owned, scratchFolder } from './leftovers.ts'
 import type { BenchOptions } from './options.ts'
 
 const messageBytes = 200
@@ -47,7 +49,7 @@ export async function benchRemoteTell({ seconds, progress }: BenchOptions): Prom
 }
 
 async function meshRate(seconds: number): Promise<number> {
-  const folder = newFolder('pair')
+  const folder = scratchFolder('pair')
   const first = await freePorts(2)
   const members = ['n1', 'n2'].map((id, at) => ({ id, host: '127.0.0.1', port: first + at }))
   const children = members.map(({ id }) => {
@@ -101,7 +103,7 @@ function pause(ms: number): Promise<void> {
 }
 
 function script(file: string, argument: unknown): ChildProcess {
-  return fork(fileURLToPath(new URL(file, import.meta.url)), [JSON.stringify(argument)])
+  return owned(fork(fileURLToPath(new URL(file, import.meta.url)), [JSON.stringify(argument)]))
 }
 
 async function ask(child: ChildProcess, message: object): Promise<number> {

@@ -1,9 +1,12 @@
 /** A real cluster of node processes. It is started by the command line as a user would do it, on its own folder. */
+
+import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { clusterProgram } from '../cluster/src/config/command.ts'
-import { freePorts, newFolder, removeFolder } from '../cluster/src/launcher/places.ts'
+import { freePorts, removeFolder } from '../cluster/src/launcher/places.ts'
 import { run } from './children.ts'
+import { atExit, scratchFolder } from './leftovers.ts'
 
 export interface SynodCluster {
   readonly nodes: readonly { readonly id: string; readonly url: string; readonly pid: number }[]
@@ -36,11 +39,16 @@ const mostPorts = 8
 
 export async function startSynod(options: SynodOptions = {}): Promise<SynodCluster> {
   const { config, faults, data: given, program = clusterProgram } = options
-  const data = given ?? newFolder('synod')
+  const data = given ?? scratchFolder('synod')
   const port = String(await freePorts(mostPorts))
   const call = (verb: string, ...args: readonly string[]) =>
     run(process.execPath, [program, verb, '--data', data, ...args], { timeoutMs: 180_000 })
+  // The launcher is detached, so Ctrl-C does not reach it.
+  const forget = atExit(() =>
+    execFileSync(process.execPath, [program, 'stop', '--data', data], { stdio: 'pipe', timeout: 60_000 }),
+  )
   const remove = () => {
+    forget()
     if (given === undefined) removeFolder(data)
   }
   const settings = config && settingsFile(config)
@@ -72,7 +80,7 @@ export async function startSynod(options: SynodOptions = {}): Promise<SynodClust
 type Started = Pick<SynodCluster, 'nodes' | 'dashboard'>
 
 function settingsFile(config: object): { readonly file: string; remove(): void } {
-  const folder = newFolder('config')
+  const folder = scratchFolder('config')
   const file = join(folder, 'cluster.yaml')
   // JSON is valid YAML.
   writeFileSync(file, JSON.stringify(config))

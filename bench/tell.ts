@@ -2,11 +2,13 @@
  * Local messages: a kernel without a disk or peers, whose turns run as fast as they can. Beside it stand costs of the
  * language itself: an array drained in a loop, and Node's EventEmitter.
  */
+
 import { EventEmitter } from 'node:events'
 import { Kernel, MemoryStorage, type Recorder, Recordings } from '@synod/runtime/host'
 import { type ActorType, type Address, address, type NodeId } from '@synod/runtime/protocol'
-import { newFolder, removeFolder } from '../cluster/src/launcher/places.ts'
+import { removeFolder } from '../cluster/src/launcher/places.ts'
 import type { BenchReport, Measured } from './figures/figure.ts'
+import { scratchFolder } from './leftovers.ts'
 import type { BenchOptions } from './options.ts'
 
 const node = 'n1' as NodeId
@@ -66,7 +68,7 @@ function measure(step: () => number, seconds: number): number {
 
 /** The same with the flight recorder of a node, and without it. */
 export function recordedTells(seconds: number): { readonly recorded: Measured; readonly bare: Measured } {
-  const folder = newFolder('recorder')
+  const folder = scratchFolder('recorder')
   const recordings = new Recordings({
     node,
     folder,

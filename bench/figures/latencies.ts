@@ -1,5 +1,5 @@
 /** The rate measured by one load generator, and its latencies, at most a thousandth too high. */
-import { createHistogram } from 'node:perf_hooks'
+import { createHistogram, type Histogram } from 'node:perf_hooks'
 import type { Measured } from './figure.ts'
 
 export class Latencies {
@@ -14,7 +14,10 @@ export class Latencies {
   }
 
   measured(seconds: number): Measured {
-    const ms = (percent: number) => this.#microseconds.percentile(percent) / 1_000
-    return { rate: this.#microseconds.count / seconds, p50Ms: ms(50), p99Ms: ms(99) }
+    return { rate: this.#microseconds.count / seconds, ...percentilesOf(this.#microseconds) }
   }
+}
+
+export function percentilesOf(microseconds: Histogram): { readonly p50Ms: number; readonly p99Ms: number } {
+  return { p50Ms: microseconds.percentile(50) / 1_000, p99Ms: microseconds.percentile(99) / 1_000 }
 }

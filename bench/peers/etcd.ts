@@ -2,12 +2,14 @@
  * The peer of the put bench: three etcd nodes on loopback. A Go program with etcd's own client loads them, because a
  * gRPC client in JavaScript costs more than etcd itself. Debian's Go packages build the program, in GOPATH mode.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, existsSync, openSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { freePorts, newFolder, removeFolder } from '../../cluster/src/launcher/places.ts'
+import { freePorts, removeFolder } from '../../cluster/src/launcher/places.ts'
 import { run, stopChild } from '../children.ts'
+import { owned, scratchFolder } from '../leftovers.ts'
 import type { PutLoad, PutResult } from '../loads/put-load.ts'
 
 const source = fileURLToPath(new URL('etcd-put/main.go', import.meta.url))
@@ -59,7 +61,7 @@ export interface EtcdCluster {
 }
 
 export async function startEtcd(): Promise<EtcdCluster> {
-  const folder = newFolder('etcd')
+  const folder = scratchFolder('etcd')
   const first = await freePorts(6)
   const members = [0, 1, 2].map(at => ({
     name: `m${at}`,
@@ -112,7 +114,7 @@ function startMember(folder: string, { name, client, peer }: EtcdMember, initial
     },
   )
   closeSync(log)
-  return child
+  return owned(child)
 }
 
 /** Waits until the node is healthy: it has a leader, and a write went through. */

@@ -2,12 +2,15 @@
  * PostgreSQL with two synchronous standbys on the same machine, and otherwise default settings. Each commit is synced on
  * two of three disks before the answer, as ours is. pgbench sends its commands over a Unix socket.
  */
+
+import { execFileSync } from 'node:child_process'
 import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { newFolder, removeFolder } from '../../cluster/src/launcher/places.ts'
+import { removeFolder } from '../../cluster/src/launcher/places.ts'
 import { run } from '../children.ts'
 import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
+import { atExit, scratchFolder } from '../leftovers.ts'
 import { waitFor } from '../wait.ts'
 
 const root = '/usr/lib/postgresql'
@@ -58,7 +61,7 @@ function identity(): { uid: number; gid: number } | undefined {
 
 async function measurePostgres(programs: string, task: PostgresTask): Promise<Measured> {
   const who = identity()
-  const folder = newFolder('postgres')
+  const folder = scratchFolder('postgres')
   const data = join(folder, 'data')
   mkdirSync(data)
   if (who !== undefined) for (const path of [folder, data]) chownSync(path, who.uid, who.gid)
@@ -71,6 +74,13 @@ async function measurePostgres(programs: string, task: PostgresTask): Promise<Me
     })
   await call('initdb', ['-D', data, '-U', 'bench', '-A', 'trust', '--no-sync'])
   const running: string[] = []
+  const stopAll = () => {
+    for (const place of running.splice(0).reverse()) {
+      const args = ['-D', place, '-w', '-m', 'immediate', 'stop']
+      execFileSync(join(programs, 'pg_ctl'), args, { cwd: folder, ...who, stdio: 'pipe' })
+    }
+  }
+  atExit(stopAll)
   const start = async (place: string, port: number) => {
     const settings = `-k ${folder} -p ${port} -c listen_addresses='' -c max_connections=${task.users + 10}`
     await call('pg_ctl', ['-D', place, '-w', '-l', `${place}.log`, '-o', settings, 'start'])
@@ -93,9 +103,7 @@ async function measurePostgres(programs: string, task: PostgresTask): Promise<Me
     await query('SELECT pg_reload_conf()')
     return await load(folder, task, call)
   } finally {
-    for (const place of running.reverse()) {
-      await call('pg_ctl', ['-D', place, '-w', '-m', 'immediate', 'stop'])
-    }
+    stopAll()
     removeFolder(folder)
   }
 }
