@@ -26,6 +26,8 @@ const items = 10_000
 /** More than can be paid within a second. */
 const ordersPerSecond = 8_000
 const mostOrders = 100_000
+const barelyWarm =
+  'these clusters are only seconds old: their times include compiling, on each node; `grow` measures warm ones'
 
 /** The other points of each curve are compared with its first one. */
 const layouts: readonly ScalingLayout[] = [
@@ -54,7 +56,7 @@ export async function benchScaling(options: BenchOptions): Promise<BenchReport> 
     title:
       'each keyspace in 3 shards and 1 group (3 with 5 nodes), payment in those of orders, unless said; 16 shards for groups',
     figures: scalingFigures(points),
-    notes: whatItSays(points),
+    notes: [...whatItSays(points), barelyWarm],
   }
 }
 
