@@ -2,7 +2,6 @@
  * Today's cluster beside that of a released commit, in turns under the same load of today's clients. The processor time of
  * one operation is what counts: small losses add up unseen, and rates depend on who else uses the cores.
  */
-
 import { join } from 'node:path'
 import { clusterProgram } from '../cluster/src/config/command.ts'
 import { removeFolder } from '../cluster/src/launcher/places.ts'

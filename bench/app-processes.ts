@@ -1,5 +1,4 @@
 /** The processes of an application, which call their own actors turn by turn. */
-
 import { join } from 'node:path'
 import { freePorts, removeFolder } from '../cluster/src/launcher/places.ts'
 import { keepScript } from './children.ts'

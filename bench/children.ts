@@ -1,5 +1,4 @@
 /** Child processes of a bench: awaited with a deadline, and ended by their own id. */
-
 import { type ChildProcess, fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'

@@ -2,7 +2,6 @@
  * Measures transactions that want the same keys: retries that wait for their turn (decision 0011), beside retries after
  * random pauses. And calls of three processes of an application for the same seat.
  */
-
 import { join } from 'node:path'
 import { freePorts, removeFolder } from '../cluster/src/launcher/places.ts'
 import { keepScript, runScript } from './children.ts'

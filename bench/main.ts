@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+/** `pnpm bench [name|all]`: ratios beside a peer or limit of the same run, and times and sizes beside their goals. */
 import { quorums } from '@synod/actors'
 import { Argument, Command, InvalidArgumentError, Option } from 'commander'
 import { printJson } from '../cluster/src/cli/output.ts'
@@ -12,7 +13,6 @@ import { benchFailover } from './failover.ts'
 import { type BenchReport, misses, printReport } from './figures/figure.ts'
 import { thisMachine } from './figures/machine.ts'
 import { benchGrow } from './grow.ts'
-/** `pnpm bench [name|all]`: ratios beside a peer or limit of the same run, and times and sizes beside their goals. */
 import { removeLeftoversAtExit } from './leftovers.ts'
 import type { BenchOptions } from './options.ts'
 import { benchPut } from './put.ts'

@@ -3,7 +3,6 @@
  * own client with the same callers, keys and values, for the same time. Each line gets fresh clusters. Both are
  * warmed up and then take turns, so that other load on the machine affects both.
  */
-
 import { quorums } from '@synod/actors'
 import { removeFolder } from '../cluster/src/launcher/places.ts'
 import { keepScript } from './children.ts'

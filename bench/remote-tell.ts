@@ -2,7 +2,6 @@
  * Messages between two processes over the mesh, beside raw `ws` with the same pattern: an echo with a window, once in
  * frames of one message and once in frames of 8 KB.
  */
-
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'

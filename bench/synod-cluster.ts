@@ -1,5 +1,4 @@
 /** A real cluster of node processes. It is started by the command line as a user would do it, on its own folder. */
-
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

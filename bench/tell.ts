@@ -2,7 +2,6 @@
  * Local messages: a kernel without a disk or peers, whose turns run as fast as they can. Beside it stand costs of the
  * language itself: an array drained in a loop, and Node's EventEmitter.
  */
-
 import { EventEmitter } from 'node:events'
 import { Kernel, MemoryStorage, type Recorder, Recordings } from '@synod/runtime/host'
 import { type ActorType, type Address, address, type NodeId } from '@synod/runtime/protocol'

@@ -1,5 +1,4 @@
 /** Measures the cost of HTTP alone on this machine. */
-
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'

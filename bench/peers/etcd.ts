@@ -2,7 +2,6 @@
  * The peer of the put bench: three etcd nodes on loopback. A Go program with etcd's own client loads them, because a
  * gRPC client in JavaScript costs more than etcd itself. Debian's Go packages build the program, in GOPATH mode.
  */
-
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, existsSync, openSync } from 'node:fs'
 import { join } from 'node:path'

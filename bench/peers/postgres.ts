@@ -2,7 +2,6 @@
  * PostgreSQL with two synchronous standbys on the same machine, and otherwise default settings. Each commit is synced on
  * two of three disks before the answer, as ours is. pgbench sends its commands over a Unix socket.
  */
-
 import { execFileSync } from 'node:child_process'
 import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -205,8 +205,8 @@ export class Admission {
   }
 
   /**
-   * How many may wait beyond the limit while a crowd is young. The answers of calm seconds show only how few asked, and
-   * those of the first busy one may come from cold code or a stalled disk.
+   * How many may wait while a crowd is young, whatever the limit. The answers of calm seconds show only how few asked,
+   * and those of the first busy one may come from cold code or a stalled disk.
    */
   #grace(ageMs: number): number {
     const { waitMs, crowd, few } = this.#limits
