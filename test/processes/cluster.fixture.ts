@@ -138,8 +138,14 @@ export class RealCluster {
     if (!response.ok) throw new Error(`${JSON.stringify(order)} is refused: ${await response.text()}`)
   }
 
-  /** A node dies, and returns with an empty folder. The cluster must have been started with `--faults`. */
+  /** `emptyDisk`, until all nodes are ready again. */
   async loseDisk(node: string): Promise<void> {
+    await this.emptyDisk(node)
+    await this.allReady()
+  }
+
+  /** A node dies, and starts with an empty folder. The cluster must have been started with `--faults`. */
+  async emptyDisk(node: string): Promise<void> {
     await this.fault({ kind: 'kill', node })
     await until(
       `${node} has ended`,
@@ -147,7 +153,6 @@ export class RealCluster {
     )
     rmSync(join(this.data, node), { recursive: true })
     await this.fault({ kind: 'restart', node })
-    await this.allReady()
   }
 
   /** Removes all faults. */
@@ -161,7 +166,7 @@ export class RealCluster {
     await until('all nodes are ready', async () =>
       (await this.nodes()).every(({ state }) => state === 'ready'),
     )
-    for (const url of this.urls) {
+    for (const { url } of await this.nodes()) {
       await until(`${url} is ready`, async () => (await fetch(`${url}/readyz`)).status === 200)
     }
   }

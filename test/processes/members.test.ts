@@ -62,6 +62,16 @@ test('[ME1, ME2] nodes join and leave, one of them dies in between, and no clien
   await cluster.verified()
 }, 400_000)
 
+test('[ND15] a node that joined, and lost its disk, is ready only when it votes in all its groups', async () => {
+  const { url = '' } = (await cluster.nodes()).find(({ id }) => id === 'n4') ?? {}
+  const groups = Object.keys(await places())
+  await cluster.emptyDisk('n4')
+  await until('n4 is ready', async () => (await fetch(`${url}/readyz`)).ok)
+  const own = await (await asOwner(`${url}/admin/groups`)).json()
+  expect(own).toMatchObject(groups.map(group => ({ group, votes: true })))
+  await cluster.allReady()
+})
+
 test('[ME8] after a stop of all nodes, the cluster is as it was, and one that had left can join again', async () => {
   const before = await places()
   await cluster.stop()

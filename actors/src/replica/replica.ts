@@ -102,8 +102,7 @@ export function replica(machine: StateMachine): ActorType<ReplicaState, Received
         chosen: state.chosen,
         leader: state.leader ?? null,
         ballot: state.term,
-        // A replica that has left keeps nobody waiting.
-        votes: state.votes || !state.place.isMember,
+        votes: state.votes,
         leading: state.side !== undefined,
         snapshot: state.incoming === undefined ? null : { ...counts(state.incoming) },
         machine: state.side === undefined ? null : (machine.leader?.describe(state.side.state) ?? null),
@@ -112,7 +111,7 @@ export function replica(machine: StateMachine): ActorType<ReplicaState, Received
 
     figures: (state, now): GroupFigures => ({
       leads: state.side === undefined ? 0 : 1,
-      votes: state.votes ? 1 : 0,
+      ...(state.place.isMember && { votes: state.votes ? 1 : 0 }),
       chosen: state.chosen,
       applied: state.host.applied,
       keys: state.host.store.size,

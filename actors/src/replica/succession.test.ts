@@ -57,6 +57,16 @@ test('[RP11] slots after the change do not count, and the new log begins with th
   expect(items(replica)).toEqual(['a', 'c'])
 })
 
+test('[PX30] a vote in the former log says nothing of the new one', () => {
+  const replica = aReplica()
+  tell(replica, { type: 'log.follow', term: '0', votes: true }, at('n1', 'proposer'))
+  expect(replica.state.votes).toBe(true)
+  decided(replica, 1, [slot('a'), changes(next('n1 n2 n4'))])
+  expect(replica.state.votes).toBe(false)
+  tell(replica, { type: 'log.follow', term: '0', votes: true }, 'n1/proposer/g~1' as never)
+  expect(replica.state.votes).toBe(true)
+})
+
 test('[RP11] a restart goes on with the log that the state names', () => {
   const replica = aReplica()
   decided(replica, 1, [slot('a'), changes(next('n1 n2 n4'))])

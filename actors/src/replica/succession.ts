@@ -77,6 +77,8 @@ function goOn(
   state.place = placeIn(group, place)
   state.lead = undefined
   state.leader = undefined
+  // The new log says whether this member votes in it.
+  state.votes = false
   state.chosen = state.host.applied
   state.calls = 0
   for (const node of clock.others.keys()) if (!group.members.includes(node)) clock.others.delete(node)

@@ -61,7 +61,7 @@ export interface GroupStatus {
 
 /** The numbers of a group's member, followed by those of its leader side while it leads. */
 export type GroupFigures = Readonly<
-  Record<'leads' | 'votes' | 'chosen' | 'applied' | 'keys', number> & Record<string, number>
+  Record<'leads' | 'chosen' | 'applied' | 'keys', number> & Record<string, number>
 >
 
 export interface GroupAudit {

@@ -110,7 +110,7 @@ export function serve(
     log,
   })
   const backups = startBackups(config, actors, log)
-  const readiness = new Readiness(running)
+  const readiness = new Readiness(running, present)
   const now = new Now(running, readiness, {
     cluster,
     nodes: members,

@@ -102,6 +102,16 @@ test('an order for a node that nobody knows names those that take part', async (
   await expect(cluster.joins('n2')).rejects.toThrow('the cluster began with a node n2: choose another name')
 })
 
+test('[ME4] a node with an old map judges a drain by that of the directory', async () => {
+  const cluster = new Cluster()
+  const old = cluster.map
+  const late = { ...cluster.ports(), map: () => old }
+  await cluster.joins('n4')
+  await cluster.joins('n5')
+  expect(await orderNode({ node: 'n2', leaves: true }, late)).toEqual({ leaves: true })
+  expect(await orderNode({ node: 'n5', leaves: true }, late)).toMatchObject({ leaves: true })
+})
+
 test('[ME4] a drain that would leave two nodes names the command that replaces one', async () => {
   await expect(new Cluster().order({ node: 'n2', leaves: true })).rejects.toThrow(
     /^2 nodes would be left, .*, or do both with: cluster replace n2$/,

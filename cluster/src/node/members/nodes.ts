@@ -7,9 +7,10 @@ import { z } from 'zod'
 import { jsonBody } from '../edge/body.ts'
 import { parse } from '../edge/parse.ts'
 import { BadInput } from '../edge/problem.ts'
-import { changeMap } from './directory.ts'
+import { changeMap, currentMap } from './directory.ts'
 import { whyNotLeave } from './next-step.ts'
 import { type MembersPorts, whenOnLevel } from './place.ts'
+import { nodesIn } from './present-map.ts'
 import { whyNoRoom } from './room.ts'
 
 const at = z.strictObject({
@@ -60,16 +61,18 @@ function whyStranger({ node, of }: NodeOrder, { cluster, level }: Receiver): str
 /** Throws `BadInput` if it is refused, or has to wait. */
 export async function orderNode(
   { node: id, of, ...order }: NodeOrder,
-  { node, map: known, ids: takingPart, first, level, isEverywhere }: NodesPorts,
+  { node, map: kept, first, level, isEverywhere }: MembersPorts,
 ): Promise<MapNode | undefined> {
   await whenOnLevel(level)
-  const ids = takingPart()
-  if (order.at === undefined && !ids.includes(id as NodeId) && !Object.hasOwn(known().nodes ?? {}, id)) {
+  // This node may have been away, or have an emptied disk.
+  const { map: known } = await currentMap(node, kept())
+  const ids = nodesIn(known, first)
+  if (order.at === undefined && !ids.includes(id as NodeId) && !Object.hasOwn(known.nodes ?? {}, id)) {
     throw new BadInput(`there is no node ${id}; there are ${ids.toSorted().join(', ')}`, 404, 'not-found')
   }
-  const lack = order.leaves === true ? await whyNoRoom(id as NodeId, { node, map: known(), ids }) : undefined
+  const lack = order.leaves === true ? await whyNoRoom(id as NodeId, { node, map: known, ids }) : undefined
   if (lack !== undefined) throw new BadInput(lack, 507, 'insufficient-storage')
-  const { nodes } = await changeMap(node, known(), map => {
+  const { nodes } = await changeMap(node, known, map => {
     const present = map.nodes?.[id as NodeId]
     const refusal = order.at && whyNotIn(id, order.at, present, first, level)
     if (refusal !== undefined) throw new BadInput(refusal, 409, 'refused')

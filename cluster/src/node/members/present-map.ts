@@ -16,11 +16,19 @@ type MapMember = Member & { readonly hasLeft?: true }
 
 const againMs = 1_000
 
+/** Those that take part by this map. It need not name the `first` ones. */
+export function nodesIn(map: ShardMap, first: readonly NodeId[]): readonly NodeId[] {
+  const all = new Set([...first, ...Object.keys(map.nodes ?? {}).map(nodeId)])
+  return [...all].filter(id => !hasLeft(map, id))
+}
+
 export class PresentMap {
   readonly #config: Pick<NodeConfig, 'node' | 'members' | 'later'>
   readonly #keep: (map: ShardMap) => void
   readonly #log: Log
   #map: ShardMap
+  /** Of the directory's first answer to this process. */
+  #confirmedEpoch = Number.POSITIVE_INFINITY
   #hasLeft = false
   #node: Running | undefined
   #isOver = false
@@ -59,10 +67,17 @@ export class PresentMap {
       const others = this.nodes().flatMap(({ id, hasLeft }) => (hasLeft ? [] : nodeId(id)))
       const members = [...new Set([...directory.members, ...others])]
       const answer = await askLeader<MapAnswer>(node, { ...directory, members }, { type: 'getMap' })
-      if (answer !== undefined)
+      if (answer !== undefined) {
+        this.#confirmedEpoch = answer.map.epoch
         return node.tell(address(node.node, 'session', 'main'), { type: 'map', map: answer.map })
+      }
       await pause(againMs, undefined, { ref: false })
     }
+  }
+
+  /** Whether `now` is at least as new as the directory's map was when this process started. */
+  get isConfirmed(): boolean {
+    return this.now.epoch >= this.#confirmedEpoch
   }
 
   get now(): ShardMap {
@@ -106,12 +121,7 @@ export class PresentMap {
   /** Those that take part: neither those that have left, nor those that the configuration names before they join. */
   ids(): readonly NodeId[] {
     const { node: own, members } = this.#config
-    const isIn = ({ id, hasLeft: isOut }: MapMember) =>
-      isOut !== true &&
-      (id === own || members.some(first => first.id === id) || Object.hasOwn(this.#map.nodes ?? {}, id))
-    return this.nodes()
-      .filter(isIn)
-      .map(({ id }) => nodeId(id))
+    return nodesIn(this.#map, [...members.map(({ id }) => nodeId(id)), nodeId(own)])
   }
 
   /** Somebody may start it again after a month, and wonder why it does nothing. */

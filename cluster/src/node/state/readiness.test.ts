@@ -1,27 +1,26 @@
+import type { ShardMap } from '@synod/actors'
 import type { RunningNode, Wait } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import type { GroupNow, MemberNow } from './node-now.ts'
 import { Readiness, waitText } from './readiness.ts'
 
-/** A node whose actors have these states. */
-function nodeWith(amnesiac: boolean, states: Record<string, object>) {
-  let looks = 0
-  const kernel = {
-    actors: () => Object.keys(states).map(id => ({ id, type: id.split('/')[0] })),
-    inspect: (id: string) => {
-      looks++
-      return { state: states[id] }
-    },
-  }
-  const own = {
-    node: 'n1',
-    kernel,
-    identity: { incarnation: '2-x', amnesiac },
-    ready: () => true,
-    waitsFor: () => undefined,
-  }
-  return { node: own as unknown as RunningNode, looks: () => looks }
+const place = (group: string, succession?: number) => ({ group, members: ['n1'], succession })
+const replica = (votes: boolean, succession?: number) => ({
+  votes,
+  place: { config: { succession } },
+  host: { store: new Map() },
+  digests: new Map(),
+})
+
+/** A node with these replicas, by group. Its map has the groups of `places`. */
+function readinessOf(amnesiac: boolean, replicas: Record<string, object> = {}, places = [place('kv.0')]) {
+  const kernel = { state: (id: string) => replicas[id.replace('learner/', '')] }
+  const identity = { incarnation: '2-x', amnesiac }
+  const node = { node: 'n1', kernel, identity, ready: () => true, waitsFor: () => undefined }
+  const groups = Object.fromEntries(places.map(one => [one.group, one]))
+  const present = { isConfirmed: true, now: { groups } as unknown as ShardMap }
+  return { readiness: new Readiness(node as unknown as RunningNode, present), present, identity }
 }
 
 function group(leaderlessForMs?: number): GroupNow {
@@ -31,36 +30,57 @@ function group(leaderlessForMs?: number): GroupNow {
 const led = [group()]
 
 test('[ND6] a node that lost its data is not ready before it votes in all its groups', () => {
-  const states = {
-    'learner/kv.0': { votes: false },
-    'learner/orders.0': { votes: true },
-    'acceptor/kv.0': {},
-  }
-  const readiness = new Readiness(nodeWith(true, states).node)
+  const replicas = { 'kv.0': replica(false), 'orders.0': replica(true) }
+  const { readiness } = readinessOf(true, replicas, [place('kv.0'), place('orders.0')])
   expect(readiness.whyNot(led)).toContain('is still getting kv.0 from the other nodes')
-  states['learner/kv.0'].votes = true
+  replicas['kv.0'].votes = true
   expect(readiness.whyNot(led)).toBeUndefined()
 })
 
-test('a node that votes everywhere, or never lost its data, is not checked again', () => {
-  const voting = nodeWith(true, { 'learner/kv.0': { votes: true } })
-  const readiness = new Readiness(voting.node)
-  for (let times = 0; times < 3; times++) expect(readiness.whyNot(led)).toBeUndefined()
-  expect(voting.looks()).toBe(1)
-  const whole = nodeWith(false, { 'learner/kv.0': { votes: false } })
-  expect(new Readiness(whole.node).whyNot(led)).toBeUndefined()
-  expect(whole.looks()).toBe(0)
+test('[ND15] a node that lost its data does not believe its own map, in which it may have no group', () => {
+  const { readiness, present } = readinessOf(true, {}, [])
+  present.isConfirmed = false
+  expect(readiness.whyNot([])).toContain('asks the directory which groups it has')
+  present.isConfirmed = true
+  expect(readiness.whyNot([])).toBeUndefined()
+})
+
+test.each([
+  ['has not heard of its group', {}],
+  ['votes in a former log', { 'kv.0': replica(true, 1) }],
+  ['recovers in the present log', { 'kv.0': replica(false, 2) }],
+])('[ND15] a node that %s is not ready', (_, replicas: Record<string, object>) => {
+  const { readiness } = readinessOf(true, replicas, [place('kv.0', 2)])
+  expect(readiness.whyNot(led)).toContain('is still getting kv.0')
+  replicas['kv.0'] = replica(true, 2)
+  expect(readiness.whyNot(led)).toBeUndefined()
+})
+
+test('[ND6] a node that has voted everywhere stays ready while members change, until it loses its data again', () => {
+  const replicas = { 'kv.0': replica(true) }
+  const { readiness, identity } = readinessOf(true, replicas)
+  expect(readiness.whyNot(led)).toBeUndefined()
+  replicas['kv.0'] = replica(false, 1)
+  expect(readiness.whyNot(led)).toBeUndefined()
+  identity.incarnation = '3-y'
+  expect(readiness.whyNot(led)).toContain('is still getting kv.0')
+})
+
+test('[ND6] a node that never lost its data waits for no directory', () => {
+  const { readiness, present } = readinessOf(false)
+  present.isConfirmed = false
+  expect(readiness.whyNot(led)).toBeUndefined()
 })
 
 test('[ND6] a node is ready once one of its groups had a leader, and stays so without one', () => {
-  const readiness = new Readiness(nodeWith(false, {}).node)
+  const { readiness } = readinessOf(false)
   expect(readiness.whyNot([group(0), group(300)])).toContain('hears no leader')
   expect(readiness.whyNot([group(), group(300)])).toBeUndefined()
   expect(readiness.whyNot([group(60_000), group(60_000)])).toBeUndefined()
 })
 
 test('[ND6] a node without members of groups is ready', () => {
-  const readiness = new Readiness(nodeWith(false, {}).node)
+  const { readiness } = readinessOf(false)
   expect(readiness.whyNot([{ group: 'kv.0', members: ['n2'] }])).toBeUndefined()
 })
 

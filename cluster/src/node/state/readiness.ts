@@ -1,6 +1,6 @@
 /** Whether this node can serve, and if not, why, with the way out. For `/readyz`, the log and `cluster status`. */
 
-import { replicaType } from '@synod/actors'
+import { type GroupConfig, replicaNow, replicaType, type ShardMap, successionOf } from '@synod/actors'
 import type { RunningNode, Wait } from '@synod/runtime/host'
 import { actorId, type NodeId } from '@synod/runtime/protocol'
 import { have, inWords, listed, putBack } from '../../recording/words.ts'
@@ -13,14 +13,22 @@ export interface Waits {
   readonly hasLostData: boolean
 }
 
+/** The latest map that the node knows, and whether the directory has confirmed it since this process started. */
+interface Present {
+  readonly now: ShardMap
+  readonly isConfirmed: boolean
+}
+
 export class Readiness {
   readonly #node: RunningNode
+  readonly #present: Present
   /** The incarnation that was seen to vote in all groups. It keeps doing so. */
   #votes: string | undefined
   #hasHeardLeader = false
 
-  constructor(node: RunningNode) {
+  constructor(node: RunningNode, present: Present) {
     this.#node = node
+    this.#present = present
   }
 
   /** The reason why the node does not take part in all its groups, or undefined if it does. */
@@ -30,10 +38,7 @@ export class Readiness {
       return { why: waitText(this.#node.node, wait), hasLostData: wait.to === 'recover' }
     }
     if (!this.#node.ready()) return { why: 'this node is starting', hasLostData: false }
-    const groups = this.#recovering()
-    if (groups.length === 0) return undefined
-    const why = `this node lost its data and is still getting ${groups.join(', ')} from the other nodes`
-    return { why, hasLostData: true }
+    return this.#recovery()
   }
 
   /** The reason why the node is not ready, or undefined if it is. `groups`: as the node sees them now. */
@@ -53,23 +58,35 @@ export class Readiness {
   }
 
   /**
-   * The groups in which this node's member cannot vote yet, because the node lost its memory (PX20). Until then its group
-   * tolerates one failure fewer than it seems.
+   * [ND15] After a loss of its memory, a member votes in a log only once it has recovered (PX20, PX30). Until then its
+   * group tolerates one failure fewer than it seems.
    */
-  #recovering(): readonly string[] {
-    const { kernel, identity } = this.#node
-    if (kernel === undefined || identity?.amnesiac !== true || this.#votes === identity.incarnation) return []
-    const waiting = kernel
-      .actors()
-      .filter(({ type, id }) => type === replicaType && !votes(kernel.inspect(id)?.state))
-      .map(({ id }) => id.slice(actorId(replicaType, '').length))
-    if (waiting.length === 0) this.#votes = identity.incarnation
-    return waiting
+  #recovery(): Waits | undefined {
+    const { node, kernel, identity } = this.#node
+    if (identity?.amnesiac !== true || this.#votes === identity.incarnation) return undefined
+    if (!this.#present.isConfirmed) {
+      const why = 'this node asks the directory which groups it has: a majority of its members must run'
+      return { why, hasLostData: false }
+    }
+    const { groups, phases } = this.#present.now
+    const lacking = Object.values(groups)
+      .filter(({ group, members }) => members.includes(node) && phases?.[group] === undefined)
+      .filter(config => !votesIn(config, kernel?.state(actorId(replicaType, config.group))))
+      .map(({ group }) => group)
+    if (lacking.length === 0) {
+      this.#votes = identity.incarnation
+      return undefined
+    }
+    const why = `this node lost its data and is still getting ${lacking.join(', ')} from the other nodes`
+    return { why, hasLostData: true }
   }
 }
 
-function votes(state: unknown): boolean {
-  return (state as { readonly votes?: boolean } | null | undefined)?.votes === true
+/** `replica`: its state; undefined until another member has told it of the group. */
+function votesIn(config: GroupConfig, replica: unknown): boolean {
+  if (replica === undefined) return false
+  const { votes, succession = 0 } = replicaNow(replica)
+  return votes && succession >= successionOf(config)
 }
 
 /** `n3`, `two of n2, n3, n4 and n5` */
