@@ -100,6 +100,28 @@ test('an answer that may have come after the end of the recording is no error', 
   expect(errorOfFinish()).toEqual(['no answer', undefined])
 })
 
+test.each(['wrongEpoch', 'notLeader', 'overloaded'])(
+  '[TR7] a request that was refused with %s waits for its group, and not for a lock',
+  refusal => {
+    const tape = putsInOneSlot(1)
+    const [asked, submit] = tape.entries.filter(entry => entry.kind === 'handled')
+    if (asked === undefined || submit === undefined) throw new Error('there is no submit')
+    const { subject } = submit
+    // The request came 500 ms earlier, and the submit of the tape is its second one.
+    const timer = tape.handled(1_000, asked.actor, 'tick')
+    Object.assign(asked, { atMs: 500 })
+    Object.assign(submit, { cause: timer.event })
+    const first = tape.handled(501, submit.actor, 'submit', {
+      from: asked.actor,
+      cause: asked.event,
+      subject,
+    })
+    tape.handled(502, asked.actor, refusal, { from: submit.actor, cause: first.event, subject })
+    const [trace] = tracesOf(tape.entries)
+    expect(trace?.path.flatMap(({ wait }) => wait?.why ?? [])).toEqual(['an answer of kv.0'])
+  },
+)
+
 test('[TR3] the critical path has the length of the request', () => {
   const [trace] = tracesOf(putsInOneSlot(2).entries)
   const sum = trace?.path.reduce((total, { fromMs, toMs }) => total + toMs - fromMs, 0)

@@ -11,6 +11,8 @@ import type { Slot, Story } from './story.ts'
 const questions: ReadonlySet<string> = new Set(['submit', 'prepare', 'readKeys', 'scanKeys', 'lookup'])
 /** Members of a group recognise these, and answer them together. */
 const joining: ReadonlySet<string> = new Set(['submit', 'prepare'])
+/** After these, a member no longer works on the question. */
+const refusals: ReadonlySet<string> = new Set(['notLeader', 'wrongEpoch', 'overloaded'])
 
 export class Repeats {
   readonly #recording: Recording
@@ -33,7 +35,7 @@ export class Repeats {
       if (series === undefined) this.#series.set(key, [message])
       else series.push(message)
     }
-    this.#findJoined(story)
+    this.#findJoined(story, messages)
   }
 
   /** The event only repeats what its actor works on already. */
@@ -73,16 +75,23 @@ export class Repeats {
     return last === undefined ? Number.NEGATIVE_INFINITY : this.#recording.at(last.applied)
   }
 
-  #findJoined({ events, slots }: Story): void {
+  #findJoined({ events, slots }: Story, messages: readonly Message[]): void {
     const applied = new Set(slots.map(slot => slot.applied))
+    const refused = messages.filter(({ type }) => refusals.has(type)).reverse()
+    /** By actor. */
     const working = new Map<string, Set<string>>()
     for (const event of events) {
-      const place = `${event.process} ${event.actor}`
-      if (applied.has(event)) working.delete(place)
+      const atMs = this.#recording.at(event)
+      for (let next = refused.at(-1); next !== undefined && next.sentMs < atMs; next = refused.at(-1)) {
+        working.delete(next.from)
+        refused.pop()
+      }
+      if (applied.has(event)) working.delete(event.actor)
       if (!joining.has(event.type) || isRequester(event.actor)) continue
-      const known = working.get(place)
-      if (known?.has(event.type)) this.#joined.add(event)
-      else working.set(place, new Set([...(known ?? []), event.type]))
+      const question = `${event.process} ${event.type}`
+      const known = working.get(event.actor)
+      if (known?.has(question)) this.#joined.add(event)
+      else working.set(event.actor, new Set([...(known ?? []), question]))
     }
   }
 }
