@@ -63,6 +63,10 @@ export function usualMs(times: AnswerTimes, group: string): number {
 export function patienceMs(times: AnswerTimes, group: string, sends: number, patience: Patience): number {
   const { silentMs = 0 } = times.get(group) ?? {}
   const expected = Math.max(usualMs(times, group), 2 * silentMs)
-  const doubled = Math.min(patience.firstMs * 2 ** Math.min(sends - 1, 10), patience.mostMs)
-  return Math.max(doubled, Math.min(expected, longestMs))
+  return Math.max(plainMs(sends, patience), Math.min(expected, longestMs))
+}
+
+/** The same for a member that is not known to lead: if it does not, it refuses at once (EX17). */
+export function plainMs(sends: number, { firstMs, mostMs }: Patience): number {
+  return Math.min(firstMs * 2 ** Math.min(sends - 1, 10), mostMs)
 }

@@ -3,13 +3,13 @@
  * then. Repeating is harmless: reads change nothing, and transactions carry their id (SPEC.md, EX).
  */
 import type { NodeId } from '@synod/runtime/protocol'
-import { noteAnswer, noteSilence, patienceMs, usualMs } from '../answer-times.ts'
+import { noteAnswer, noteSilence, patienceMs, plainMs, usualMs } from '../answer-times.ts'
 import { lastingMark, marked } from '../replicated/cut-mark.ts'
 import { sendOver } from '../replicated/detour.ts'
 import { frontDoor } from '../replicated/group.ts'
 import type { NotLeader } from '../replicated/not-leader.ts'
 import { directoryGroup } from '../sharding/messages.ts'
-import type { Overloaded, WrongEpoch } from '../transactions/messages.ts'
+import type { Overloaded } from '../transactions/messages.ts'
 import { messageOf } from './call-message.ts'
 import { believedLeader, firstTarget, forgetLeader, learnLeader, nextMember } from './routes.ts'
 import { type CallWork, type SessionCall, type SessionContext, type Trouble, takeNumber } from './state.ts'
@@ -78,14 +78,10 @@ export function sendTo(context: SessionContext, call: SessionCall, to: NodeId | 
   if (call.work.kind === 'submit') call.work.unsettled.push(call.send)
   call.sentAt = context.nowMs
   call.jitter = 1 + context.out.random() / 2
-  call.retryAt = retryAt(context, call)
+  call.retryAt = call.sentAt + plainMs(call.silent, patience) * call.jitter
   const { state, out } = context
   const message = marked(messageOf(context, call), lastingMark(state.cut, context.nowMs))
   sendOver(state.detours, out, frontDoor(to, call.group), message)
-}
-
-function retryAt({ state }: SessionContext, { group, silent, sentAt, jitter }: SessionCall): number {
-  return sentAt + patienceMs(state.answerTimes, group, silent, patience) * jitter
 }
 
 /**
@@ -154,18 +150,6 @@ export function onNotLeader(context: SessionContext, call: SessionCall, from: No
   ledBy(context, call.group, hinted)
 }
 
-/** True if the call must be planned with a newer map. Otherwise the group just does not have our map yet. */
-export function onWrongEpoch(context: SessionContext, call: SessionCall, message: WrongEpoch): void {
-  settle(context, call, message.send)
-  closedUpTo(call, message.closed)
-  waitAfter(context, call, `${call.group} does not have the current shard map yet`)
-  const { epoch } = context.state.map
-  const isPlannedBefore = 'epoch' in call.work && call.work.epoch < epoch
-  if (message.epoch < epoch && !isPlannedBefore) return
-  call.phase = 'stale'
-  fetchMap(context)
-}
-
 /** True if asking again would not help, and no send can have an effect any longer. */
 export function onOverloaded(context: SessionContext, call: SessionCall, message: Overloaded): boolean {
   const { send, closed, detail } = message
@@ -219,17 +203,18 @@ export function retryCalls(context: SessionContext): void {
   }
 }
 
-/** Since the call was sent, the session may have learned that its group answers more slowly. */
-function isSlow(context: SessionContext, call: SessionCall): boolean {
-  call.retryAt = retryAt(context, call)
-  if (call.retryAt > context.nowMs) return true
-  noteSilence(context.state.answerTimes, call.group, context.nowMs - call.askedAt)
+/** [EX17] Whether the call is with the leader, which may just be slow. Its answer times change while the call waits. */
+function isSlow({ state, nowMs }: SessionContext, call: SessionCall): boolean {
+  const { group, silent, sentAt, askedAt, jitter } = call
+  if (call.target !== state.leaders.get(group)) return false
+  if (sentAt + patienceMs(state.answerTimes, group, silent, patience) * jitter > nowMs) return true
+  noteSilence(state.answerTimes, group, nowMs - askedAt)
   return false
 }
 
 /**
- * Chooses the believed leader. After every second silence, and after a refusal, it chooses another member, which may
- * know better.
+ * Chooses the believed leader. After every second silence, and if no leader is known, it chooses another member, which
+ * may know better.
  */
 function retryTarget(context: SessionContext, call: SessionCall): NodeId | undefined {
   const { state } = context
@@ -239,7 +224,7 @@ function retryTarget(context: SessionContext, call: SessionCall): NodeId | undef
     // Hints about nodes may be wrong, so now and then the leader is asked although it seems to be away.
     return call.sends % 6 === 5 ? leader : nextMember(state, call.group, call.target)
   }
-  if (call.silent % 2 === 1 || call.target !== leader) return leader
+  if (call.phase !== 'sent' || call.silent % 2 === 1 || call.target !== leader) return leader
   const other = nextMember(state, call.group, leader)
   return call.silent % 4 === 0 ? nextMember(state, call.group, other) : other
 }
@@ -264,7 +249,7 @@ export function onPeer(context: SessionContext, node: NodeId, reachable: boolean
 }
 
 /** Runs one fetch at a time, until it succeeds. */
-function fetchMap(context: SessionContext): void {
+export function fetchMap(context: SessionContext): void {
   if (context.state.mapCall !== undefined) return
   const call = openCall(context, { kind: 'map' }, directoryGroup, Number.POSITIVE_INFINITY)
   context.state.mapCall = call.number

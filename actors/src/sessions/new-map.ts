@@ -6,8 +6,9 @@ import type { NodeId } from '@synod/runtime/protocol'
 import { frontDoor } from '../replicated/group.ts'
 import type { GroupEnds, HasGroupEnded } from '../replicated/group-life.ts'
 import type { MapAnswer } from '../sharding/messages.ts'
+import type { WrongEpoch } from '../transactions/messages.ts'
 import { sharesOf } from '../transactions/shares.ts'
-import { answered, closeCall, sendTo, waitAfter } from './calls.ts'
+import { answered, closeCall, closedUpTo, fetchMap, sendTo, settle, waitAfter } from './calls.ts'
 import { replanLookup } from './lookup.ts'
 import { replanRead } from './read.ts'
 import { firstTarget } from './routes.ts'
@@ -15,10 +16,25 @@ import { replanScan } from './scan.ts'
 import type { SessionCall, SessionContext, SubmitWork } from './state.ts'
 import { finishSubmit } from './transact.ts'
 
+/** [EX8] */
+export function onWrongEpoch(context: SessionContext, call: SessionCall, message: WrongEpoch): void {
+  settle(context, call, message.send)
+  closedUpTo(call, message.closed)
+  waitAfter(context, call, `${call.group} does not have the current shard map yet`)
+  const { epoch } = context.state.map
+  if ('epoch' in call.work && call.work.epoch < epoch && message.epoch <= epoch) replan(context, call)
+  else if (message.epoch >= epoch) {
+    call.phase = 'stale'
+    fetchMap(context)
+  }
+}
+
 export function onMap(context: SessionContext, from: NodeId, message: MapAnswer): void {
   const { state } = context
   if (message.tag === undefined) {
-    if (message.map.epoch > state.map.epoch) state.map = message.map
+    if (message.map.epoch <= state.map.epoch) return
+    state.map = message.map
+    for (const stale of staleCalls(context)) replan(context, stale)
     return
   }
   const call = state.mapCall === undefined ? undefined : state.calls.get(state.mapCall)
@@ -28,11 +44,16 @@ export function onMap(context: SessionContext, from: NodeId, message: MapAnswer)
   answered(context, call, from)
   const news = message.map.epoch >= state.map.epoch
   if (news) state.map = message.map
-  for (const stale of [...state.calls.values()]) {
-    if (stale.phase !== 'stale') continue
+  for (const stale of staleCalls(context)) {
     if (news) replan(context, stale)
     else waitAfter(context, stale, 'the shard map is being changed')
   }
+}
+
+/** Planning one of them again may end another. */
+function* staleCalls({ state }: SessionContext): Iterable<SessionCall> {
+  for (const call of [...state.calls.values()])
+    if (call.phase === 'stale' && state.calls.has(call.number)) yield call
 }
 
 /** [RP18] */

@@ -89,3 +89,40 @@ it('[EX4] a member that answers late, after the call has moved on, is not taken 
   actor.message(late.to, groups.answer(late.to, late.message))
   expect(only(submits(actor.request(transact([put(k0)])))).to).toBe(elsewhere.to)
 })
+
+/** Lets time pass in ticks. Returns what was sent, with the time since the beginning. */
+function sendsWithin(ms: number) {
+  return Array.from({ length: ms / 50 }, (_, tick) =>
+    submits(actor.timer('tick')).map(sent => ({ ...sent, atMs: 50 * (tick + 1) })),
+  ).flat()
+}
+
+it('[EX17] callers that try a silent member do not lengthen the waits of each other', () => {
+  answerIn(800)
+  const first = Array.from({ length: 8 }, () => only(submits(actor.request(transact([put(k0)])))))
+  for (const { to, message } of first) refuse(to, message, 'notLeader', null)
+  const sent = sendsWithin(350)
+  for (const { message } of first)
+    expect(sent.filter(one => one.message.id.sequence === message.id.sequence).length).toBeGreaterThan(1)
+})
+
+it('[EX17] a leader that lacks the map is asked again, and no other member', () => {
+  answerIn(1)
+  const { to, message } = only(submits(actor.request(transact([put(k0)]))))
+  const tx = `${message.id.session}:${message.id.sequence}`
+  actor.message(to, { type: 'wrongEpoch', group: 'kv.0', epoch: 0, tx, send: message.send } as never)
+  expect(only(submits(tickUntil(anySent))).to).toBe(to)
+})
+
+it('[EX17] a call waits for a slow leader only until that answers fast again', () => {
+  answerIn(1)
+  actor.request(transact([put(k0)], { deadlineMs: 1_400 }))
+  actor.advance(1_200)
+  // Its silence is noted: answers seem to take more than a second.
+  actor.timer('tick')
+  const { message } = only(submits(actor.request(transact([put(k0)]))))
+  const isRepeated = (one: { message: typeof message }) => one.message.id.sequence === message.id.sequence
+  expect(sendsWithin(100).filter(isRepeated)).toEqual([])
+  answerIn(1)
+  expect(sendsWithin(100).filter(isRepeated)).toHaveLength(1)
+})

@@ -47,6 +47,21 @@ it('[EX8] an older map replaces nothing, and calls that wait for a newer one go 
   expect(runs(tickUntil(anySent))).toMatchObject([{ outcome: { status: 'committed' } }])
 })
 
+it('[EX8] a call that was planned before the present map needs no directory', () => {
+  const { to, message } = only(submits(actor.request(transact([put(k0)], { id }))))
+  actor.message(to, { type: 'map', map: newer })
+  const refusal = { type: 'wrongEpoch', group: 'kv.0', epoch: 2, tx, send: message.send } as const
+  expect(only(submits(actor.message(to, refusal as never))).message).toMatchObject({
+    type: 'submit',
+    epoch: 2,
+  })
+})
+
+it('[EX8] a map that is told serves the calls that wait for one', () => {
+  const { to } = fetchAfter(only(sentOf(actor.request(transact([put(k0)], { id })))))
+  expect(only(submits(actor.message(to, { type: 'map', map: newer }))).message.epoch).toBe(2)
+})
+
 it('[EX15] a map from an earlier request does not answer the current one', () => {
   const { to, tag } = fetchAfter(only(sentOf(actor.request(transact([put(k0)], { id })))))
   expect(actor.message(to, { type: 'map', map: newer, tag: tag - 1 }).sent).toEqual([])

@@ -8,6 +8,7 @@ import {
   k0,
   only,
   put,
+  runs,
   submits,
   tickUntil,
   transact,
@@ -16,6 +17,8 @@ import {
 beforeEach(afresh)
 
 it('[EX4] a silent leader is abandoned even if no caller waits long enough to ask twice', () => {
+  runs(actor.request(transact([put(k0)])))
+  actor.advance(1)
   // The node is busy: it notices the first silence late, and takes it for the usual answer time.
   const first = only(submits(actor.request(transact([put(k0)], { deadlineMs: 1_000 }))))
   actor.advance(700)

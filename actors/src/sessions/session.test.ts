@@ -91,6 +91,8 @@ describe('a transaction', () => {
   })
 
   it('[EX4] is not sent again before its answer can have arrived, once the answer time is known', () => {
+    // The leader is known, and then becomes slow.
+    runs(actor.request(transact([put(k0)])))
     let sends = 0
     for (let asked = 0; asked < 60; asked++) {
       const first = actor.request(transact([put(k0)]))

@@ -83,6 +83,21 @@ test('[TX16] a silent group is looked for at every member, one at a time', () =>
   expect(members.size).toBe(3)
 })
 
+test('[EX17] a member that is only tried gets the plain wait, however slow the leader was', () => {
+  const bench = leaderBench()
+  bench.message(client, submit(1, both('a')))
+  bench.pass(150)
+  bench.message(leaderOf('kv.1', 'n1'), yesVote('s:1', 'kv.1'))
+  bench.pass(25)
+  bench.message(client, submit(2, both('b')))
+  bench.take()
+  bench.pass(250)
+  expect(asked(bench, 'prepare')).toEqual([])
+  bench.message(leaderOf('kv.1', 'n1'), notLeader(null))
+  bench.pass(50)
+  expect(asked(bench, 'prepare')).toEqual([leaderOf('kv.1', 'n2')])
+})
+
 test('[TX16] if several transactions find a group silent at once, only the first turns to another member', () => {
   const { state, store } = leaderBench()
   const seat = { group: 'kv.0', node: nodeId('n1'), members: [], store }

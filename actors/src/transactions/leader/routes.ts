@@ -40,6 +40,11 @@ export function isSilentSince({ state }: Turn, group: string, ms: number): boole
   return (state.heardAt.get(group) ?? Number.NEGATIVE_INFINITY) < ms
 }
 
+/** [EX17] Whether the believed leader is only a member that is tried, and has not answered as the leader yet. */
+export function isTried(turn: Turn, group: string): boolean {
+  return isSilentSince(turn, group, turn.state.turnedAt.get(group) ?? 0)
+}
+
 /**
  * No answer came: try another member that is not away. This happens once at a time, however many transactions wait for
  * the group.

@@ -3,7 +3,7 @@
  * ask.
  */
 
-import { noteSilence, patienceMs } from '../../answer-times.ts'
+import { noteSilence, patienceMs, plainMs } from '../../answer-times.ts'
 import { endOldClaims } from './claims.ts'
 import { close, sendPrepares, tryToGo } from './coordinator.ts'
 import { flushFinishes, forgetPaid, sendOwedAgain } from './decisions.ts'
@@ -11,7 +11,7 @@ import { leave, retryPuzzled } from './lock-queue.ts'
 import { moveOn } from './moves.ts'
 import { dropShare } from './participant.ts'
 import { dropOldReads } from './reads.ts'
-import { isSilentSince, turnTo } from './routes.ts'
+import { isSilentSince, isTried, turnTo } from './routes.ts'
 import { armTick, type Running, type Turn, tuning } from './state.ts'
 import { inquireAll } from './termination.ts'
 import { woundAll } from './wounds.ts'
@@ -58,7 +58,7 @@ function advance(turn: Turn, running: Running): void {
     // A vote may wait for a lock, or be late because many are waiting. So look for another leader only if nothing at
     // all has been heard from this one.
     if (!isSilentSince(turn, group, phase.sentAt)) continue
-    noteSilence(turn.state.answerTimes, group, nowMs - phase.askedAt)
+    if (!isTried(turn, group)) noteSilence(turn.state.answerTimes, group, nowMs - phase.askedAt)
     if (phase.sends > 1) turnTo(turn, group)
   }
   phase.sentAt = nowMs
@@ -67,9 +67,13 @@ function advance(turn: Turn, running: Running): void {
 }
 
 /** All missing votes are awaited together, so the slowest group counts. */
-function votePatienceMs({ state }: Turn, running: Running, sends: number): number {
+function votePatienceMs(turn: Turn, running: Running, sends: number): number {
   const patience = { firstMs: tuning.resendMs, mostMs: tuning.resendMaxMs }
-  return Math.max(...silent(running).map(group => patienceMs(state.answerTimes, group, sends, patience)))
+  const forGroup = (group: string) =>
+    isTried(turn, group)
+      ? plainMs(sends, patience)
+      : patienceMs(turn.state.answerTimes, group, sends, patience)
+  return Math.max(...silent(running).map(forGroup))
 }
 
 function silent({ submit, phase }: Running): string[] {
