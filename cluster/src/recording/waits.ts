@@ -62,13 +62,14 @@ export function waitForAnswer(
   return { actor, why: `a leader of ${group}`, ...(because !== undefined && { because }) }
 }
 
-/** The launcher knows why a node ended, if its tape is part of the recording. */
+/** The launcher knows why a node ended, if its tape is part of the recording. It may have come back since. */
 function endOf(recording: Recording, lead: Noted): string | undefined {
   const { from } = lead.attributes
   const end = recording.notes.findLast(note => {
-    return note.name === 'ended' && note.actor === from && recording.at(note) <= recording.at(lead)
+    const isOfLife = note.name === 'ended' || note.name === 'ready'
+    return isOfLife && note.actor === from && recording.at(note) <= recording.at(lead)
   })
-  if (end === undefined) return undefined
+  if (end?.name !== 'ended') return undefined
   const { text, why } = wordsOf(end)
   return why === undefined ? text : `${text}: ${why}`
 }

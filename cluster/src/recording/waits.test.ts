@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+import { Recording } from './index.ts'
+import { waitForAnswer } from './waits.ts'
+
+function noted(atMs: number, actor: string, name: string, attributes: object) {
+  return {
+    kind: 'note',
+    node: 'n2',
+    process: 'life of n2',
+    atMs,
+    event: 0,
+    actor,
+    name,
+    attributes,
+  } as never
+}
+const ended = noted(100, 'n1', 'ended', { why: 'killed by a fault' })
+const leads = noted(900, 'n2/proposer/kv.0', 'leads', { group: 'kv.0', from: 'n1', why: 'handed over' })
+const reasonIn = (...notes: never[]) =>
+  waitForAnswer(new Recording(notes), 'n3/session/main', 'kv.0', 800, 1_000).because
+
+test('[TR7] the end of the former leader is the reason for a wait, unless it had come back', () => {
+  expect(reasonIn(ended, leads)).toBe('n1 ended: killed by a fault')
+  expect(reasonIn(ended, noted(500, 'n1', 'ready', {}), leads)).toBe('n1 handed over')
+})
