@@ -57,7 +57,7 @@ export function startSideWhenCurrent(state: ReplicaState, machine: StateMachine,
   const started: Side = {
     id: Math.floor(out.random() * 2 ** 48),
     term: lead.term,
-    seat: seatOf(state),
+    seat: { ...seatOf(state), away: [...state.away] },
     timers: new Set(),
     reads: [],
     cut: undefined,

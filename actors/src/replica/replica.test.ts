@@ -98,6 +98,18 @@ describe('leader side', () => {
     return { replica, side }
   }
 
+  test('[TX16] it knows the nodes that went away before it started', () => {
+    const replica = list()
+    for (const [node, reachable] of [
+      ['n2', false],
+      ['n3', false],
+      ['n2', true],
+    ] as const)
+      replica.peer(nodeId(node), reachable)
+    tell(replica, { type: 'log.lead', term: '1.n1', slot: 0 }, proposer)
+    expect(replica.state.side?.seat.away).toEqual(['n3'])
+  })
+
   test('[PX14] a confirmed read waits until every chosen slot is applied', () => {
     const { replica, side } = leading()
     tell(replica, { type: 'read', id: 'r', client }, client)

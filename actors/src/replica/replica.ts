@@ -132,7 +132,10 @@ function onEvent(state: ReplicaState, machine: StateMachine, event: Event<Receiv
       return onTimer(state, machine, event, out)
     case 'peer':
       onPeer(state, event.node, event.reachable, out)
-      if (event.reachable) onPeerBack(state, event.node, out)
+      if (event.reachable) {
+        state.away.delete(event.node)
+        onPeerBack(state, event.node, out)
+      } else state.away.add(event.node)
       return onMachineEvent(state, machine, event, out)
     default:
       return unreachable(event)

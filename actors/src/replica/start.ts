@@ -59,6 +59,7 @@ export function startReplica(
     votes: false,
     lead: undefined,
     side: undefined,
+    away: new Set(),
     lastGeneration: generation,
     incoming: undefined,
     capture: undefined,

@@ -48,6 +48,8 @@ export interface ReplicaState {
   /** Set while this member leads. The leader side starts when our first own slot is applied. */
   lead: { readonly term: Term; readonly slot: number } | undefined
   side: Side | undefined
+  /** The nodes that seem to be away, for the next leader side. */
+  readonly away: Set<NodeId>
   /** The last generation that was ever started. */
   lastGeneration: number
   incoming: Incoming | undefined

@@ -105,6 +105,8 @@ export interface Seat {
   readonly node: NodeId
   readonly members: readonly NodeId[]
   readonly store: ReadonlyStore
+  /** The nodes that seemed to be away when the leader side started. Later hints are `peer` events. */
+  readonly away?: readonly NodeId[]
 }
 
 /**

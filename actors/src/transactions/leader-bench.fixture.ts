@@ -38,6 +38,8 @@ interface BenchOptions {
   readonly measures?: Measures
   readonly planner?: Planner
   readonly rows?: Iterable<readonly [key: string, row: unknown]>
+  /** Nodes that went away before the lead began. */
+  readonly away?: readonly string[]
 }
 
 export function leaderBench({ measures = {}, planner, ...options }: BenchOptions = {}) {
@@ -45,7 +47,13 @@ export function leaderBench({ measures = {}, planner, ...options }: BenchOptions
   const side = machine.leader
   if (side === undefined) throw new Error('a shard has a leader side')
   const data = storeData(options.rows, machine.tables)
-  const seat: Seat = { group: 'kv.0', node: nodeId('n1'), members, store: new StoreReader(data) }
+  const seat: Seat = {
+    group: 'kv.0',
+    node: nodeId('n1'),
+    members,
+    store: new StoreReader(data),
+    away: (options.away ?? []).map(nodeId),
+  }
   let index = 0
   let random = 0.5
   let nowMs = 10_000

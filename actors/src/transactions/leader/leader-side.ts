@@ -27,7 +27,7 @@ import {
   onPrepareFailed,
   shareEntrant,
 } from './participant.ts'
-import { onNotLeader, onPeer } from './peers.ts'
+import { avoidAway, onNotLeader, onPeer } from './peers.ts'
 import { onConfirmed, onLookup, onRead } from './reads.ts'
 import { armTick, emptyState, type LeaderOptions, type LeaderState, type Turn } from './state.ts'
 import { describe, figures, statusOf } from './status.ts'
@@ -46,6 +46,7 @@ export function leaderSide(options: LeaderOptions): Side {
 
 function start(turn: Turn): LeaderState {
   const { store } = turn.seat
+  avoidAway(turn)
   for (const [, share] of table.prepared(store).scan()) adopt(turn, share)
   for (const [tx] of table.unfinished(store).scan()) oweCommit(turn, tx)
   askForRows(turn)

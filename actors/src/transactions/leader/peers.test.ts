@@ -56,6 +56,15 @@ test('[TX16] the node of a participant is away: prepares and decisions go to ano
   expect(asked(bench, 'finish')).toEqual([leaderOf('kv.1', 'n3')])
 })
 
+test.each([
+  [['n1'], 'n2'],
+  [['n1', 'n2'], 'n3'],
+])('[TX16] %j went away before the lead began: the first prepare goes to %s', (away, node) => {
+  const bench = leaderBench({ away })
+  bench.message(client, submit(1, both('a')))
+  expect(asked(bench, 'prepare')).toEqual([leaderOf('kv.1', node)])
+})
+
 test('[TX16] a group that answers other messages is not looked for elsewhere', () => {
   const bench = leaderBench()
   bench.message(client, submit(1, both('a')))

@@ -40,6 +40,13 @@ function prepareSoon({ state }: Turn, group: string): void {
   }
 }
 
+/** [TX16] A lead often begins because a node went away, and that node may have led other groups, too. */
+export function avoidAway(turn: Turn): void {
+  const { away = [] } = turn.seat
+  for (const node of away) turn.state.down.add(node)
+  for (const node of away) onPeer(turn, node, false)
+}
+
 /** [TX16] Only a hint: a node that seems to be away may still answer. */
 export function onPeer(turn: Turn, node: NodeId, reachable: boolean): void {
   const { state, seat } = turn
