@@ -5,8 +5,8 @@ import { waitForAnswer } from './waits.ts'
 function noted(atMs: number, actor: string, name: string, attributes: object) {
   return {
     kind: 'note',
-    node: 'n2',
-    process: 'life of n2',
+    node: actor.slice(0, 2),
+    process: 'life',
     atMs,
     event: 0,
     actor,
