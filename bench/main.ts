@@ -69,7 +69,7 @@ interface Flags {
 function positive(text: string): number {
   const number = Number(text)
   if (Number.isInteger(number) && number > 0 && number <= 100_000) return number
-  throw new InvalidArgumentError('use a whole number above 0.')
+  throw new InvalidArgumentError('use a whole number from 1 to 100000.')
 }
 
 function fiveOrSeven(text: string): number {
@@ -123,7 +123,9 @@ await new Command('bench')
   )
   .addOption(new Option('--kills <n>', 'kills of the failover bench (default 50)').argParser(positive))
   .addOption(
-    new Option('--rows <n>', 'rows of each kind in size and ready (default 100000)').argParser(positive),
+    new Option('--rows <n>', 'rows of each kind in size, ready and change (default 100000)').argParser(
+      positive,
+    ),
   )
   .option('--against <commit>', 'puts and checkouts beside the nodes of a released commit, in turns')
   .option('--json', 'print one JSON object instead of tables')
