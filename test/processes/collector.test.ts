@@ -68,6 +68,20 @@ test('[CT3] after the death of the dashboard, each trace is there once', async (
   }
 })
 
+test('[CT3] the last request before a quiet time has all its parts after a long outage', async () => {
+  const pid = readRunning(cluster.data)?.dashboardProcess?.pid
+  if (pid === undefined) throw new Error('there is no dashboard')
+  process.kill(pid, 'SIGSTOP')
+  const stoppedMs = performance.now()
+  // Then the next process reads the past in steps.
+  await until('the outage is long', () => performance.now() > stoppedMs + 6_000)
+  const last = await checkout()
+  const askedMs = performance.now()
+  await until('the request is old', () => performance.now() > askedMs + 3_000)
+  process.kill(pid, 'SIGKILL')
+  expect(servicesOf(await traceAt(cluster.dashboard, last))).toEqual(allServices)
+})
+
 test('[CT11] a store that does not answer harms nothing, and the status names it', async () => {
   other.broken = () => undefined
   expect(servicesOf(await traceAt(cluster.dashboard, await checkout()))).toEqual(allServices)

@@ -131,16 +131,16 @@ export class Collector {
       return []
     }
     node.answeredMs = untilMs
-    // In the past, a block may reach beyond the step.
-    const within = (atMs: number) => (isLive ? untilMs : Math.min(Math.max(untilMs, atMs), nowMs()))
+    // In the past, a block may reach beyond the step. Its records and its requests count as read when they had settled.
+    const readAt = (atMs: number) => Math.min(Math.max(untilMs, atMs + settleMs), nowMs())
     const breathe = breather()
     const found: Awaited[] = []
     for (const block of blocks) {
-      this.#window.add(block, isLive ? untilMs : within(lastMsOf(block)))
+      this.#window.add(block, isLive ? untilMs : readAt(lastMsOf(block)))
       this.#clocks[block.node] = (block.about.clocks ?? {}) as Clocks[string]
       for (const request of block.requests()) {
         if (!request.kept || !this.#isNew(request)) continue
-        found.push({ request, readMs: within(endOf(request) + settleMs) })
+        found.push({ request, readMs: isLive ? untilMs : readAt(endOf(request)) })
       }
       await breathe()
     }

@@ -51,3 +51,11 @@ test('[CT4] records are kept while a trace needs them, but never too many', () =
   expect(window.dropped).toBe(1)
   expect(window.take(9_000)).toEqual([])
 })
+
+test('[CT1] the records of the round before a request are kept for its trace', () => {
+  const window = new Window(10)
+  window.add({ records: 1, entries: () => [usual] }, 1_000)
+  window.await(found({}, 3_100))
+  window.forget(3_100)
+  expect([...window.entries()]).toHaveLength(1)
+})

@@ -20,8 +20,8 @@ export function endOf({ atMs, tookMs }: Requested): number {
   return atMs + tookMs
 }
 
-/** A node copies its part of a story up to a second before the edge does, or later. */
-const earlierMs = 2_000
+/** A part of a story may be read one round before its request, and rounds take a little more than two seconds. */
+const earlierMs = 3_000
 
 export class Window {
   /** Requests whose traces were not made, because there were too many. */
