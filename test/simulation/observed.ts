@@ -1,4 +1,7 @@
-/** Watches the messages of the actors for events without which a suite would prove little. Changes nothing. */
+/**
+ * Watches the messages of the actors for events without which a suite would prove little, and checks what they say of the
+ * ends of logs. Changes nothing.
+ */
 import { replicaType } from '@synod/actors'
 import {
   type ActorType,
@@ -13,6 +16,7 @@ import type { ReplicaState } from '../../actors/src/replica/state.ts'
 import { StoreReader } from '../../actors/src/replicated/store.ts'
 import type { Attempt, Finish, Prepare, Submit } from '../../actors/src/transactions/messages.ts'
 import { table, txKey } from '../../actors/src/transactions/rows.ts'
+import { LogEnds } from './log-ends.ts'
 import { Overheard } from './overheard.ts'
 
 type Fields = Readonly<Record<string, unknown>>
@@ -26,6 +30,7 @@ export class Observed {
   readonly #askedBy = new Map<string, string>()
   /** Group, transaction and attempt of the shares whose group has asked for the decision. */
   readonly #inDoubt = new Set<string>()
+  readonly #ends = new LogEnds()
 
   /** `watch`: detects the special goals of a log's actors. */
   constructor(reached: (goal: string) => void, watch: Watch = type => type) {
@@ -52,7 +57,7 @@ export class Observed {
           this.#heard(group, event.from, event.message)
           if (isAnswered(state, event.message)) this.#reached('duplicate answered from the record')
         }
-        type.receive(state, event, said.through(out))
+        this.#ends.around(state, event, () => type.receive(state, event, said.through(out)))
         if (state.generation === generation && state.segments.first > segments.first) {
           this.#reached('swept its state')
         }

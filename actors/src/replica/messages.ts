@@ -28,6 +28,8 @@ export type ReplicaMessage =
       readonly type: 'replica.succeeds'
       readonly group: GroupConfig
       readonly after: FormerLog
+      /** The sender has the state of that slot on disk, or a later one. */
+      readonly isOnDisk: boolean
       /** A majority of them has the state on disk. */
       readonly isOver: boolean
     }

@@ -3,6 +3,7 @@ import { nodeId, nodeOf } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { at, batch, groupOf, sent } from '../replicated/group.fixture.ts'
 import type { GroupConfig } from '../replicated/group.ts'
+import type { FormerLog } from '../replicated/log.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { listMachine } from './list-machine.fixture.ts'
 import {
@@ -14,6 +15,8 @@ import {
   aReplica as startReplica,
   tell,
 } from './replica.fixture.ts'
+
+type Effects = ReturnType<Replica['restart']>
 
 const all = ['n1', 'n2', 'n3', 'n4']
 const n1 = nodeId('n1')
@@ -125,6 +128,39 @@ test('[RP16] whoever has not answered is told again, and once a minute everybody
   expect(told('tick')).toEqual(['n2', 'n4', 'n3'])
 })
 
+test.each([1, 2])(
+  '[RP22] told of succession %i, a member keeps to its log until the state is on a disk',
+  succession => {
+    const replica = aReplica()
+    const asked = (isOnDisk: boolean) => {
+      const after = { slot: 9, term: '1', heir: n1 }
+      const told = {
+        type: 'replica.succeeds',
+        group: next('n1 n2 n4', succession),
+        after,
+        isOnDisk,
+        isOver: false,
+      }
+      return sent(tell(replica, told, at('n2', 'learner')), 'replica.snapshotAsked')
+    }
+    for (let call = 0; call < 30; call++) expect(asked(false)).toEqual([])
+    decided(replica, 1, [slot('a')])
+    expect(items(replica)).toEqual(['a'])
+    expect(asked(true)).toMatchObject([{ to: 'n2/learner/g', message: { slot: 9 } }])
+  },
+)
+
+test('[RP22] only a replica with the state on disk says so', () => {
+  const replica = aReplica()
+  const told = (effects: Effects) => sent(effects, 'replica.succeeds').map(({ message }) => message.isOnDisk)
+  decided(replica, 1, [slot('a'), changes(next('n2 n3 n4'))])
+  expect(told(replica.timer('succession'))).toEqual([true, true, true])
+  const after = { slot: 9, term: '1', heir: undefined }
+  const later = { type: 'replica.succeeds', group: next('n2 n3 n4', 2), after, isOnDisk: true, isOver: false }
+  tell(replica, later, at('n2', 'learner'))
+  expect(told(tell(replica, { ...later, group: next('n2 n3 n4') }, at('n3', 'learner')))).toEqual([false])
+})
+
 const born: GroupConfig = { ...next('n1 n2 n3'), former: [], since: 7 }
 /** As a host starts it for the first message of a group that its configuration does not have. */
 const stranger = () =>
@@ -138,6 +174,28 @@ test('[RP17] a new group begins with an empty log, once, and knows its members a
   expect(sent(tell(replica, begins), 'begin')).toEqual([])
   expect(sent(replica.restart(), 'begin').map(({ to }) => to)).toEqual(logs)
   expect(replica.state.succession).toMatchObject({ isOver: true })
+})
+
+const toldSlots = (effects: Effects) =>
+  new Set(sent(effects, 'replica.succeeds').map(({ message }) => (message.after as FormerLog).slot))
+
+test('[RP21] a member of a later group crashes before it has left, and tells where the former log ended', () => {
+  const replica = stranger()
+  tell(replica, { type: 'replica.begins', group: born })
+  const values = [slot('a'), changes({ ...next('n2 n3 n4', 2), since: 7 })]
+  tell(replica, { type: 'log.decided', from: 1, values, more: false, chosen: 2 }, 'n1/acceptor/g~1' as never)
+  expect(toldSlots(replica.restart())).toEqual(new Set([2]))
+})
+
+test('[RP21] who has left tells the slot of that succession after a restart, to one who knows an earlier one', () => {
+  const replica = aReplica()
+  const told = (config: GroupConfig, slot: number) => ({
+    ...{ type: 'replica.succeeds', group: config, isOver: true },
+    after: { slot, term: '1', heir: undefined },
+  })
+  tell(replica, told(next('n2 n3 n4', 3), 9), at('n2', 'learner'))
+  replica.restart()
+  expect(toldSlots(tell(replica, told(next('n1 n2 n3', 2), 4), at('n3', 'learner')))).toEqual(new Set([9]))
 })
 
 test('[RP18] a group that has ended erases its state and its log, and never begins again', () => {

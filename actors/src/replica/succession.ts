@@ -95,8 +95,10 @@ export function restartSuccession(state: ReplicaState, rows: Rows, out: Outbox):
   const { place, flushed } = state
   if (successionOf(place.config) === 0) return
   const left = rows.get(leftRow) as Left | undefined
-  const after = place.isMember ? undefined : left?.after
-  beginSuccession(state, after ?? { slot: flushed, term: '0', heir: undefined }, out)
+  // [RP21] The row may be of an earlier succession than the state names.
+  const hasLeft =
+    !place.isMember && left !== undefined && successionOf(left.group) === successionOf(place.config)
+  beginSuccession(state, hasLeft ? left.after : { slot: flushed, term: '0', heir: undefined }, out)
   // [RP18] Nobody is left who could say so.
   if (place.members.length === 0 && state.succession !== undefined) state.succession.isOver = true
 }
@@ -158,7 +160,13 @@ export function onPeerBack(state: ReplicaState, node: NodeId, out: Outbox): void
 }
 
 function tell(state: ReplicaState, { after, isOver }: Succession, node: NodeId, out: Outbox): void {
-  toOtherReplica(state, node, { type: 'replica.succeeds', group: state.place.config, after, isOver }, out)
+  const isOnDisk = state.flushed >= after.slot
+  toOtherReplica(
+    state,
+    node,
+    { type: 'replica.succeeds', group: state.place.config, after, isOnDisk, isOver },
+    out,
+  )
 }
 
 /** [RP17] */
@@ -192,7 +200,7 @@ export function onSucceeds(
   state: ReplicaState,
   machine: StateMachine,
   from: Address,
-  { group, after, isOver }: Of<'replica.succeeds'>,
+  { group, after, isOnDisk, isOver }: Of<'replica.succeeds'>,
   out: Outbox,
 ): void {
   const sender = nodeOf(from)
@@ -204,7 +212,9 @@ export function onSucceeds(
     if (next.isMember) out.send(next.log, { type: 'begin', group, after })
     // A member of the former log gets the rest of it there, which is usually one slot, as long as the others have it.
     state.calls++
-    const mayWait = state.place.isMember && told === before + 1 && state.calls < patience
+    const isNear = told === before + 1 && state.calls < patience
+    // [RP22]
+    const mayWait = state.place.isMember && (isNear || !isOnDisk)
     if (isOver || !mayWait) {
       goOn(state, machine, group, after, out)
       if (next.isMember)

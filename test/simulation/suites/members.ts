@@ -190,8 +190,22 @@ class Planner {
       this.#before = this.present
       this.present = next
       this.#next = undefined
+      this.#crashSome([...new Set([...this.#before.members, ...next.members])])
       this.begin()
     })
+  }
+
+  /** The state is handed over within milliseconds, which a crash at a random time almost never meets. */
+  #crashSome(nodes: readonly NodeId[]): void {
+    const { sim } = this.#run
+    if (!this.#run.has('crash')) return
+    for (const node of nodes.filter(() => this.#random.chance(0.25))) {
+      sim.after(this.#random.between(0, 15), () => {
+        if (sim.now > this.#untilMs || sim.status(node) !== 'running') return
+        sim.crash(node)
+        sim.restart(node)
+      })
+    }
   }
 
   /** Only of nodes that take part, since the configuration names their incarnations. Undefined if no member does. */
