@@ -9,6 +9,7 @@ import {
   type AnyActorType,
   type Event,
   type KeyRange,
+  type NodeId,
   nodeOf,
 } from '@synod/runtime/protocol'
 import { segmentKey, segmentRange } from '../../actors/src/replica/segments.ts'
@@ -24,6 +25,8 @@ type Fields = Readonly<Record<string, unknown>>
 type Watch = (type: AnyActorType, reached: (goal: string) => void) => AnyActorType
 
 export class Observed {
+  /** Called in the turn in which a replica on this node goes on under other members. */
+  onSuccession: ((node: NodeId) => void) | undefined
   readonly #reached: (goal: string) => void
   readonly #watch: Watch
   /** Transaction and attempt → the node of the leader that sent the prepares. */
@@ -52,12 +55,13 @@ export class Observed {
         return state
       },
       receive: (state, event: Event<Fields>, out) => {
-        const { generation, segments } = state
+        const { generation, segments, place } = state
         if (event.kind === 'message') {
           this.#heard(group, event.from, event.message)
           if (isAnswered(state, event.message)) this.#reached('duplicate answered from the record')
         }
         this.#ends.around(state, event, () => type.receive(state, event, said.through(out)))
+        if (state.place !== place) this.onSuccession?.(place.node)
         if (state.generation === generation && state.segments.first > segments.first) {
           this.#reached('swept its state')
         }

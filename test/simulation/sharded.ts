@@ -37,6 +37,7 @@ const allLogs = { ...replications, [unanimous.name]: unanimous }
 export interface Sharded {
   readonly sim: Simulation
   readonly map: ShardMap
+  readonly observed: Observed
 }
 
 /** Draws how shards lie on groups, records all settings, and starts the nodes. */
@@ -79,7 +80,7 @@ export function startSharded(
     for (const { type, name, config } of nodeActors(hosted(node)))
       sim.place(node, wrapped({ type, name, config }))
   }
-  return { sim, map }
+  return { sim, map, observed }
 }
 
 function withLogs(map: ShardMap, logs: Readonly<Record<string, string>> = {}): ShardMap {
@@ -88,7 +89,7 @@ function withLogs(map: ShardMap, logs: Readonly<Record<string, string>> = {}): S
 }
 
 /** After the faults, no transaction may be left, and all replicas must hold the same state. */
-export function settles({ sim, map }: Sharded): void {
+export function settles({ sim, map }: Pick<Sharded, 'sim' | 'map'>): void {
   for (const { group, members } of Object.values(map.groups)) {
     const doors = members.map(node => frontDoor(node, group))
     nothingIsLeft(sim, group, doors)

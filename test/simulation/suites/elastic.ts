@@ -6,6 +6,7 @@ import { type Change, type ShardMap, successorOf } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
 import { Clients } from '../clients.ts'
+import { crashAtChanges } from '../crash-at-change.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { groupGoals, shardGoals } from '../goals.ts'
 import { leaderOf } from '../group-status.ts'
@@ -23,13 +24,14 @@ function runElastic(run: Run): void {
     faultsMs: random.integer(2_000, 6_000),
     tuning: drawTuning(random),
   }
-  const { sim, map } = startSharded(run, ['bank'], drawn)
+  const { sim, map, observed } = startSharded(run, ['bank'], drawn)
   const bank = new Bank({ sim, random: random.fork('workload'), reached: goal => run.reached(goal) })
   const clients = new Clients(run, bank, drawn.clients, drawn.faultsMs + 500)
   run.setup.mix = run.faults(() => leaderOf(sim, random.pick(Object.keys(map.groups))))
   const draw = (now: ShardMap, own: Random) => otherMembers(sim, now, own)
   const changer = new MapChanger(run, map, drawn.faultsMs, draw)
   changer.begin()
+  crashAtChanges(run, observed, drawn.faultsMs)
   sim.run(drawn.faultsMs)
   sim.heal()
   sim.run(() => changer.isDone && clients.done, { maxMs: 180_000 })

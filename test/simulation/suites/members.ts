@@ -20,6 +20,7 @@ import {
 } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
 import { loseMemory } from '../amnesia.ts'
+import { crashAtChanges } from '../crash-at-change.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { groupGoals, memoryGoals } from '../goals.ts'
 import { leaderOf, votes } from '../group-status.ts'
@@ -102,6 +103,7 @@ function runMembers(run: Run): void {
   run.setup.mix = run.faults(() => leaderOf(sim, group))
   const planner = new Planner(run, initial, drawn.faultsMs, command => witness.proposes(command))
   planner.begin()
+  crashAtChanges(run, observed, drawn.faultsMs)
   if (drawn.amnesia) {
     // A majority of all nodes must be able to tell a node that it has lost its memory.
     const all = { ...initial, group: 'all', members: nodes }
@@ -109,7 +111,8 @@ function runMembers(run: Run): void {
       if (name === all.group) return sim.status(node) === 'running'
       return name === nextLog ? planner.remembers(node) : votes(sim, node, name)
     }
-    loseMemory(run, [...planner.logs, all], drawn.faultsMs, remembers)
+    planner.logs.push(all)
+    loseMemory(run, planner.logs, drawn.faultsMs, remembers)
   }
   sim.run(drawn.faultsMs)
   sim.heal()
@@ -127,6 +130,12 @@ function runMembers(run: Run): void {
 class Planner {
   present: GroupConfig
   isDone = false
+  /** [RP14] Each log may lose a minority of its disks, until a later one has taken over. Grows with each change. */
+  readonly logs = [
+    during(group, () => this.present.members),
+    during(group, () => this.#before.members),
+    during(nextLog, () => (this.#next ?? this.present).members),
+  ]
   readonly #run: Run
   readonly #random: Random
   readonly #untilMs: number
@@ -143,21 +152,6 @@ class Planner {
     this.#proposes = proposes
   }
 
-  /** Each log may lose a minority of its disks, until the next one has taken over. */
-  get logs(): readonly Pick<GroupConfig, 'group' | 'members'>[] {
-    const during = (name: string, config: () => GroupConfig) => ({
-      group: name,
-      get members() {
-        return config().members
-      },
-    })
-    return [
-      during(group, () => this.present),
-      during(group, () => this.#before),
-      during(nextLog, () => this.#next ?? this.present),
-    ]
-  }
-
   /** Whether a node will have its memory in the log that is about to begin. */
   remembers(node: NodeId): boolean {
     const { incarnation = '' } = this.#run.sim.storage(node).identity() ?? {}
@@ -165,7 +159,9 @@ class Planner {
   }
 
   begin(): void {
-    this.#run.sim.after(this.#random.between(50, 1_500), () => this.#change())
+    // Some changes follow each other before the state of the first is on any disk.
+    const pauseMs = this.#random.chance(0.3) ? this.#random.between(1, 20) : this.#random.between(50, 1_500)
+    this.#run.sim.after(pauseMs, () => this.#change())
   }
 
   #change(): void {
@@ -187,25 +183,13 @@ class Planner {
     }
     this.#proposes(command)
     this.#ask(command, () => {
+      const earlier = this.#before
+      this.logs.push(during(group, () => (isKept(this.#run.sim, earlier) ? earlier.members : [])))
       this.#before = this.present
       this.present = next
       this.#next = undefined
-      this.#crashSome([...new Set([...this.#before.members, ...next.members])])
       this.begin()
     })
-  }
-
-  /** The state is handed over within milliseconds, which a crash at a random time almost never meets. */
-  #crashSome(nodes: readonly NodeId[]): void {
-    const { sim } = this.#run
-    if (!this.#run.has('crash')) return
-    for (const node of nodes.filter(() => this.#random.chance(0.25))) {
-      sim.after(this.#random.between(0, 15), () => {
-        if (sim.now > this.#untilMs || sim.status(node) !== 'running') return
-        sim.crash(node)
-        sim.restart(node)
-      })
-    }
   }
 
   /** Only of nodes that take part, since the configuration names their incarnations. Undefined if no member does. */
@@ -245,6 +229,22 @@ class Planner {
       else sim.after(this.#random.between(1, 50), () => this.#ask(command, then))
     })
   }
+}
+
+function during(name: string, members: () => readonly NodeId[]): Pick<GroupConfig, 'group' | 'members'> {
+  return {
+    group: name,
+    get members() {
+      return members()
+    },
+  }
+}
+
+/** Whether a member may still keep the log of this configuration. The rows of one that is down may be damaged. */
+function isKept(sim: Simulation, { members, succession = 0 }: GroupConfig): boolean {
+  const acceptor = (succession === 0 ? `acceptor/${group}` : `acceptor/${group}~${succession}`) as ActorId
+  const keys = (node: NodeId) => [...sim.storage(node).rows(acceptor).entries()].map(([key]) => key)
+  return members.some(node => sim.status(node) !== 'running' || keys(node).some(key => key !== 'ended'))
 }
 
 /** [RP14, RP15] */

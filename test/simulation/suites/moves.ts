@@ -11,6 +11,7 @@ import type { Simulation } from '@synod/runtime/simulation'
 import type { Audit } from '../../../actors/src/transactions/audit.ts'
 import { loseMemory } from '../amnesia.ts'
 import { Clients } from '../clients.ts'
+import { crashAtChanges } from '../crash-at-change.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { groupGoals, memoryGoals, shardGoals } from '../goals.ts'
 import { leaderOf, statusOn } from '../group-status.ts'
@@ -51,6 +52,7 @@ function runMoves(run: Run): void {
   })
   if (drawn.also === 'amnesia') loseMemory(run, changer.everGroups, drawn.faultsMs)
   changer.begin(200)
+  crashAtChanges(run, cluster.observed, drawn.faultsMs)
   sim.run(drawn.faultsMs)
   sim.heal()
   sim.run(() => changer.isDone && clients.done, { maxMs: 180_000 })
