@@ -55,6 +55,9 @@ async function runCuts(run: Run): Promise<void> {
   clients.finish()
 }
 
+/** Long after the faults. */
+const delaysEndMs = 30_000
+
 /** False if a group could not take part. */
 async function backUp(run: Run, map: ShardMap, bank: Bank, app: Application): Promise<boolean> {
   const { sim, random } = run
@@ -68,9 +71,10 @@ async function backUp(run: Run, map: ShardMap, bank: Bank, app: Application): Pr
     }
   }
   const door = app.through(random.pick(sim.nodes))
-  // So groups take their parts at different times.
+  // So groups take their parts at different times. In the end nobody is held up: with many groups, these delays add up
+  // to more than the half second after which some runs drop a capture (`snapshotIdleMs`).
   const ask: ApplicationNode['ask'] = async (...request) => {
-    if (random.chance(0.3)) await app.sleep(random.between(0, 100))
+    if (sim.now < delaysEndMs && random.chance(0.3)) await app.sleep(random.between(0, 100))
     return door.ask(...request)
   }
   const now = async () => {
