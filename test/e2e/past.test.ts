@@ -20,6 +20,16 @@ async function clickMoment(page: Page, atMs: number): Promise<number> {
   return Number(new URL(page.url()).searchParams.get('at'))
 }
 
+/** A pixel is 50 ms, and the score of a busy page lags. So a click may meet an earlier moment than it aims at. */
+async function clickJustAfter(page: Page, leastMs: number): Promise<number> {
+  for (let aimMs = leastMs; ; aimMs += 50) {
+    const atMs = await clickMoment(page, aimMs)
+    if (atMs >= leastMs) return atMs
+    await page.getByRole('contentinfo').getByRole('button', { name: 'Go live' }).click()
+    await expect(page).not.toHaveURL(/[?&]at=/)
+  }
+}
+
 test('[DB12] a click on the time when a node was down shows it on every page, until the page goes live', async ({
   cluster,
   page,
@@ -36,7 +46,7 @@ test('[DB12] a click on the time when a node was down shows it on every page, un
   await heading(page, 'Fine.')
   await cluster.run('lead', 'orders.0', 'n1')
 
-  const atMs = await clickMoment(page, downMs)
+  const atMs = await clickJustAfter(page, downMs)
   const time = timeOfDay(atMs)
   await heading(page, `At ${time}: One node is down.`)
   await expect(page.getByRole('button', { name: 'Node n1, killed' })).toBeVisible()

@@ -196,7 +196,11 @@ export class RealCluster {
   /** Runs `verify` on the data, and throws if it finds a fault or cannot prove everything. */
   async verified(waitSeconds = 60): Promise<void> {
     const { code, stdout, stderr } = await this.cli('verify', '--wait', `${waitSeconds}`, '--json')
-    if (code !== 0) throw new Error(`verify ended with ${code}: ${stdout}${stderr}`)
+    if (code === 0) return
+    // The folder is gone when somebody reads this.
+    const status = (await this.cli('status')).stdout
+    const events = (await this.cli('events')).stdout.split('\n').slice(-60).join('\n')
+    throw new Error(`verify ended with ${code}: ${stdout}${stderr}\n${status}\n${events}`)
   }
 }
 
