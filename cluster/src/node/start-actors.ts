@@ -73,6 +73,7 @@ export async function startActors(
   const level = new ClusterLevel({
     node,
     members,
+    areConfirmed: () => present.isConfirmed,
     isNew,
     held: map.held ?? 0,
     written: map.written ?? oldestLevel,

@@ -1,4 +1,4 @@
-import { newestLevel } from '@synod/runtime/host'
+import { newestLevel, type RunningNode } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import { describe, expect, test } from 'vitest'
 import { type ClusterId, ClusterLevel, type LevelPorts } from './level.ts'
@@ -11,6 +11,7 @@ const daySeconds = 24 * 60 * 60
 class Nodes {
   nowMs = 0
   members = ids
+  areConfirmed = true
   readonly running = ids.map(() => this.#run())
   readonly levels: ClusterLevel[]
   readonly notes: string[] = []
@@ -36,7 +37,7 @@ class Nodes {
         this.stored = level
       },
       note: (name: string) => void this.notes.push(name),
-      identity: undefined,
+      identity: undefined as RunningNode['identity'],
     }
   }
 
@@ -45,6 +46,7 @@ class Nodes {
     const ports = {
       node,
       members: () => this.members,
+      areConfirmed: () => this.areConfirmed,
       isNew,
       held,
       written: this.keptWritten.get(at) ?? 1,
@@ -192,6 +194,25 @@ describe('the level of a cluster', () => {
       nodes.seconds(5)
     }
     expect([...nodes.ids.values()]).toEqual([id, id, id])
+  })
+
+  test('[LV9] a node that began alone, and lost its disk, waits to hear of the others', () => {
+    const nodes = new Nodes(true)
+    nodes.seconds(5)
+    const id = nodes.ids.get(0)
+    nodes.ids.delete(0)
+    nodes.restart(0, true, 1)
+    const [emptied] = nodes.running
+    Object.assign(emptied ?? {}, { identity: { incarnation: '2-a', amnesiac: true } })
+    nodes.members = ids.slice(0, 1)
+    nodes.areConfirmed = false
+    nodes.seconds(5)
+    expect([nodes.ids.get(0), emptied?.stored]).toEqual([undefined, 1])
+    expect(() => nodes.levels[0]?.confirm()).toThrow('n1 has lost its data: wait until it is ready')
+    nodes.members = ids
+    nodes.areConfirmed = true
+    nodes.seconds(5)
+    expect([nodes.ids.get(0), emptied?.stored]).toEqual([id, newestLevel])
   })
 
   test('[LV8] until all nodes write level 2, a cluster has no id', () => {

@@ -35,6 +35,8 @@ export interface LevelPorts {
   readonly node: NodeId
   /** All nodes, this one included. They may become more. */
   readonly members: () => readonly NodeId[]
+  /** Whether the directory has confirmed these since the process started. */
+  readonly areConfirmed: () => boolean
   readonly isNew: boolean
   readonly held: number
   /** The level that this node wrote before it restarted. */
@@ -84,6 +86,11 @@ export class ClusterLevel {
   get #others(): readonly NodeId[] {
     const { members, node } = this.#ports
     return members().filter(member => member !== node)
+  }
+
+  /** [LV9] */
+  get #mayMissOthers(): boolean {
+    return this.#node?.identity?.amnesiac === true && !this.#ports.areConfirmed()
   }
 
   /** Call it as soon as the node has its store. */
@@ -167,7 +174,7 @@ export class ClusterLevel {
     const { node, members, keep } = this.#ports
     if (this.#identity !== undefined) return
     const known = others.flatMap(({ identity }) => identity ?? [])[0]
-    const makesOne = node === members()[0] && others.length === this.#others.length
+    const makesOne = node === members()[0] && !this.#mayMissOthers && others.length === this.#others.length
     const identity = known ?? (makesOne ? { id: crypto.randomUUID(), isNamed: true as const } : undefined)
     if (identity === undefined) return
     this.#identity = identity
@@ -178,6 +185,7 @@ export class ClusterLevel {
   missing(): readonly string[] {
     const next = this.#next()
     if (next === undefined) return []
+    if (this.#mayMissOthers) return [`${this.#ports.node} has lost its data: wait until it is ready`]
     return this.#others.flatMap(member => {
       const known = this.#heard.get(member)
       if (known === undefined || this.#ports.nowMs() - known.atMs > freshMs) {
