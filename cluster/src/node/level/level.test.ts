@@ -209,6 +209,10 @@ describe('the level of a cluster', () => {
     nodes.seconds(5)
     expect([nodes.ids.get(0), emptied?.stored]).toEqual([undefined, 1])
     expect(() => nodes.levels[0]?.confirm()).toThrow('n1 has lost its data: wait until it is ready')
+    // As if its folder had been put back from a time before the id.
+    emptied?.raiseStore(newestLevel)
+    nodes.seconds(5)
+    expect([nodes.ids.get(0), emptied?.writtenLevel]).toEqual([undefined, newestLevel])
     nodes.members = ids
     nodes.areConfirmed = true
     nodes.seconds(5)
