@@ -35,7 +35,8 @@ function watched() {
     const { slot: commands, elections, keys } = cluster
     const slot = commands + elections
     const nodes = (['n1', 'n2', 'n3'] as const).map(id => {
-      const own = { applied: slot, chosen: slot, commands, keys, digests: digests[id] ?? { [slot]: slot } }
+      const at = { applied: slot, chosen: slot, commands, keys, ballot: `${elections}` }
+      const own = { ...at, digests: digests[id] ?? { [slot]: slot } }
       return [id, silent.includes(id) ? undefined : nodeNow(id, { member: own })] as const
     })
     return proof.look(toldBy(Object.fromEntries(nodes)).nodes)
@@ -74,6 +75,14 @@ test('[OV15] elections and silent moments do not disturb a proof, and a node tha
   look({}, ['n3'])
   await watch(1)
   expect(asked).toHaveLength(2)
+})
+
+test('[OV15, VF10] a new leader has its whole time to finish what was left', async () => {
+  const { cluster, asked, watch } = watched()
+  await watch(5)
+  cluster.elections++
+  await watch(2)
+  expect(asked).toMatchObject([{ stillForMs: 1_000 }])
 })
 
 test('[OV15] a large cluster is proved rarely, and without its rows', async () => {

@@ -71,11 +71,11 @@ export class Proof {
   }
 
   async #prove(nodes: readonly NodeTold[]): Promise<void> {
-    const [beganAt, happened, { moves, forMs, commands }] = [performance.now(), this.#happened, this.#rest]
+    const [beganAt, happened, { moves, ledForMs, commands }] = [performance.now(), this.#happened, this.#rest]
     this.#isRunning = true
     try {
       const rows = rowsIn(nodes) <= mostRows
-      const options = { patienceMs: 0, rows, stillForMs: forMs }
+      const options = { patienceMs: 0, rows, stillForMs: ledForMs }
       const verify = this.#verifier.verify ?? (await import('../verify/verify.ts')).verifyCluster
       const found = await verify(this.#cluster(nodes, moves), options)
       if (found.verdict !== 'unknown' || this.#rest.moves === moves)

@@ -13,9 +13,16 @@ export class Rest {
   readonly #commands = new Map<string, number>()
   #answering: ReadonlySet<string> = new Set()
   #since = performance.now()
+  #leading = ''
+  #ledSince = performance.now()
 
   get forMs(): number {
     return performance.now() - this.#since
+  }
+
+  /** [VF10] The part of `forMs` in which the same members have led. */
+  get ledForMs(): number {
+    return Math.min(this.forMs, performance.now() - this.#ledSince)
   }
 
   /** That all groups have applied. */
@@ -24,8 +31,14 @@ export class Rest {
   }
 
   look(answers: readonly NodeNow[]): void {
+    const members = answers.flatMap(({ groups }) => groups)
+    const leading = members
+      .flatMap(({ group, member }) => (member?.role === 'leader' ? [`${group} ${member.ballot}`] : []))
+      .join()
+    if (leading !== this.#leading) this.#ledSince = performance.now()
+    this.#leading = leading
     let hasMoved = false
-    for (const { group, member } of answers.flatMap(({ groups }) => groups)) {
+    for (const { group, member } of members) {
       const commands = member?.commands ?? 0
       if (commands <= (this.#commands.get(group) ?? -1)) continue
       this.#commands.set(group, commands)

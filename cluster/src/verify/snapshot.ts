@@ -37,8 +37,14 @@ export interface Snapshot {
   readonly moved: readonly string[]
 }
 
-/** Group → the highest number of commands that any member has applied. */
-export type Positions = ReadonlyMap<string, number>
+export interface Position {
+  /** The highest number of commands that any member has applied. */
+  readonly commands: number
+  /** The ballots of the members that say that they lead. */
+  readonly leading: readonly string[]
+}
+/** By group. */
+export type Positions = ReadonlyMap<string, Position>
 
 /** Gets the shard map from the directory, through any node that answers. Throws `Failure` if none does. */
 export async function shardMap(cluster: Cluster): Promise<ShardMap> {
@@ -52,15 +58,25 @@ export async function shardMap(cluster: Cluster): Promise<ShardMap> {
 }
 
 export async function positions(cluster: Cluster): Promise<Positions> {
-  const found = new Map<string, number>()
+  const found = new Map<string, Position>()
   const answers = await Promise.all(
     cluster.nodes.map(({ url }) => attempt(() => cluster.get(`${url}/admin/groups`))),
   )
   for (const answer of answers) {
     // A silent member shows as missing when its groups are audited.
     if (!('value' in answer)) continue
-    for (const { group, commands } of answer.value as readonly Partial<GroupStatus>[]) {
-      if (group !== undefined) found.set(group, Math.max(found.get(group) ?? 0, commands ?? 0))
+    for (const {
+      group,
+      commands = 0,
+      role,
+      ballot = '',
+    } of answer.value as readonly Partial<GroupStatus>[]) {
+      if (group === undefined) continue
+      const others = found.get(group) ?? { commands: 0, leading: [] }
+      found.set(group, {
+        commands: Math.max(others.commands, commands),
+        leading: role === 'leader' ? [...others.leading, ballot] : others.leading,
+      })
     }
   }
   return found
@@ -125,10 +141,12 @@ async function auditMember(cluster: Cluster, node: string, group: string): Promi
   return attempt(() => cluster.get(`${at.url}/admin/audit/${encodeURIComponent(group)}`, countedWithinMs))
 }
 
+/** [VF6, VF10] The reasons why the audits are not one consistent cut. Empty if they are. */
 export function movedBetween(before: Positions, views: readonly GroupView[], after: Positions): string[] {
   return views.flatMap(({ group, audits }) => {
-    const seen = [before.get(group), ...audits.map(({ index }) => index), after.get(group)]
-    const known = seen.filter(index => index !== undefined)
+    const ends = [before.get(group), after.get(group)].filter(end => end !== undefined)
+    if (ends.some(({ leading }) => leading.length === 0)) return [`${group} has no leader`]
+    const known = [...ends.map(({ commands }) => commands), ...audits.map(({ index }) => index)]
     const [low, high] = [Math.min(...known), Math.max(...known)]
     return low === high ? [] : [`${group} took commands in the meantime (${low} to ${high})`]
   })

@@ -11,7 +11,7 @@ import { checkLocks, orphanedAfterMs } from './locks.ts'
 import { checkLogs, checkReplicas } from './replicas.ts'
 import { checkReadings, checkRows, emptyReading, type Row, readRow } from './shop-data.ts'
 import { type Cluster, lookAtLogs, movedBetween } from './snapshot.ts'
-import { verifyCluster } from './verify.ts'
+import { type Verification, verifyCluster } from './verify.ts'
 
 test('[VF1] members with equal digests and states agree', () => {
   expect(checkReplicas([view([member('n1'), member('n2'), member('n3')])])).toMatchObject({ verdict: 'ok' })
@@ -131,10 +131,11 @@ test('[VF6] while commands arrive, sums prove nothing either way', () => {
 })
 
 test('[VF6] a command between the looks is noticed, whichever member has applied it', () => {
-  const before = new Map([['stock.0', 12]])
+  const at = (commands: number) => new Map([['stock.0', { commands, leading: ['1'] }]])
+  const before = at(12)
   expect(movedBetween(before, [view([member('n1'), member('n2')])], before)).toEqual([])
   expect(movedBetween(before, [view([member('n1'), member('n2', { index: 13 })])], before)).toHaveLength(1)
-  expect(movedBetween(before, [view([member('n1')])], new Map([['stock.0', 13]]))).toHaveLength(1)
+  expect(movedBetween(before, [view([member('n1')])], at(13))).toHaveLength(1)
 })
 
 test('[VF3] a prepared transaction is in progress at first, and orphaned if nothing moves for long', () => {
@@ -229,11 +230,15 @@ test('a file is read in pieces: no line or letter is lost between them, and an e
 })
 
 /** A cluster of one node and one group. Its command count is the next value of `commands`. */
-function fake(commands: () => number, audit: object): Cluster {
+function fake(
+  commands: () => number,
+  audit: object,
+  lead = () => ({ role: 'leader', ballot: '1' }),
+): Cluster {
   const map = { keyspaces: {}, groups: { 'stock.0': { group: 'stock.0', members: ['n1'] } } }
   const answer = (path: string): unknown => {
     if (path === '/admin/map') return map
-    if (path === '/admin/groups') return [{ group: 'stock.0', commands: commands() }]
+    if (path === '/admin/groups') return [{ group: 'stock.0', commands: commands(), ...lead() }]
     return member('n1', { index: commands(), audit: { ...atRest, ...audit } })
   }
   return { nodes: [{ id: 'n1', url: '' }], get: url => Promise.resolve(answer(url)) }
@@ -264,4 +269,45 @@ test('a cluster at rest is proved or refuted at the second look', async () => {
       options,
     ),
   ).toMatchObject({ verdict: 'violated', looks: 2 })
+})
+
+const verdictsOf = ({ findings }: Verification) => findings.map(({ check, verdict }) => `${check} ${verdict}`)
+
+test('[VF10] without a leader, neither locks nor sums are a violation', async () => {
+  const options = { patienceMs: 0, rows: false, stillForMs: orphanedAfterMs }
+  const judged = async (audit: object, role: string) =>
+    verifyCluster(
+      fake(
+        () => 5,
+        audit,
+        () => ({ role, ballot: '1' }),
+      ),
+      options,
+    )
+  expect(verdictsOf(await judged({ prepared: 1 }, 'leader'))).toContain('locks violated')
+  expect(verdictsOf(await judged({ prepared: 1 }, 'candidate'))).toContain('locks unknown')
+  const held = { held: { stock: { goods: 1 } }, tallies: {} }
+  expect(verdictsOf(await judged(held, 'leader'))).toContain('conservation violated')
+  expect((await judged(held, 'follower')).findings).toContainEqual({
+    check: 'conservation',
+    verdict: 'unknown',
+    detail: 'not at rest: stock.0 has no leader',
+  })
+})
+
+test('[VF10] the time without a leader does not count against the next one', async () => {
+  let lead = { role: 'follower', ballot: '1' }
+  const onLook = () => {
+    lead = { role: 'leader', ballot: '2' }
+  }
+  const options = { patienceMs: 1_000, rows: false, stillForMs: orphanedAfterMs, onLook }
+  const found = await verifyCluster(
+    fake(
+      () => 5,
+      { prepared: 1 },
+      () => lead,
+    ),
+    options,
+  )
+  expect(verdictsOf(found)).toContain('locks unknown')
 })

@@ -24,7 +24,7 @@ export interface VerifyOptions {
   readonly patienceMs: number
   /** Whether to read every row of the shop as a client as well. */
   readonly rows: boolean
-  /** For how long the caller has seen nothing move. */
+  /** For how long the caller has seen nothing move, and the same leaders. */
   readonly stillForMs?: number
   readonly onLook?: (text: string) => void
   /** Judges one consistent cut of a cluster that does not come to rest. */
@@ -109,7 +109,7 @@ async function readAll(cluster: Cluster, keyspaces: readonly string[]): Promise<
   }
 }
 
-/** How long no group has taken a command. */
+/** How long no group has taken a command, or changed its leader. */
 class Rest {
   #last = ''
   #since = 0

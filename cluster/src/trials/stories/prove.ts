@@ -30,5 +30,5 @@ async function isUsed(cluster: Cluster): Promise<boolean> {
   const before = await positions(cluster)
   await sleep(betweenLooksMs)
   const after = await positions(cluster)
-  return [...after].some(([group, position]) => position !== before.get(group))
+  return [...after].some(([group, { commands }]) => commands !== before.get(group)?.commands)
 }
