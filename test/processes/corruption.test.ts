@@ -26,8 +26,17 @@ async function verify(of: RealCluster): Promise<Found & { code: number }> {
   return { code, ...(JSON.parse(stdout) as Found) }
 }
 
-const verdicts = ({ findings }: Found) =>
-  findings.filter(({ verdict }) => verdict !== 'ok').map(({ check }) => check)
+/**
+ * A violation ends `verify` at once, also while a replica has yet to learn the empty slot of an election. So this asks
+ * until the replicas have been compared, too.
+ */
+async function verifyAll(of: RealCluster): Promise<Found & { code: number }> {
+  for (let tries = 1; ; tries++) {
+    const found = await verify(of)
+    const replicas = found.findings.find(({ check }) => check === 'replicas')
+    if (replicas?.verdict !== 'unknown' || tries === 10) return found
+  }
+}
 
 /** Adds 1 to a user's credit in the store of a node, with a valid checksum and turn number. */
 function plant(folder: string): string {
@@ -69,7 +78,7 @@ test('a value changed in one replica: verify names the group and the replicas, a
   await cluster.stop()
   const group = plant(join(cluster.data, 'n2'))
   await cluster.start()
-  const found = await verify(cluster)
+  const found = await verifyAll(cluster)
   expect(found).toMatchObject({ code: 1, verdict: 'violated' })
   const replicas = found.findings.find(({ check }) => check === 'replicas')
   expect(replicas).toMatchObject({ verdict: 'violated' })
@@ -80,16 +89,16 @@ test('[OV1, OV15] the same change in all replicas: money appeared from nowhere, 
   cluster = await RealCluster.start()
   const shop = new Shop(cluster)
   await shop.must(shop.post('/payment/batch_init/10/100'))
+  await cluster.verified()
   for (const node of [0, 1, 2]) await untilFlushed(cluster, node)
   await cluster.stop()
   for (const node of ['n1', 'n2', 'n3']) plant(join(cluster.data, node))
   await cluster.start()
-  const found = await verify(cluster)
+  const found = await verifyAll(cluster)
   expect(found).toMatchObject({ code: 1, verdict: 'violated' })
-  expect(verdicts(found)).toEqual(['conservation'])
-  expect(found.findings.find(({ check }) => check === 'conservation')?.detail).toBe(
-    'money: 1000 in − 0 out = 1000, but 1001 held (1 too many)',
-  )
+  expect(found.findings.filter(({ verdict }) => verdict !== 'ok')).toMatchObject([
+    { check: 'conservation', detail: 'money: 1000 in − 0 out = 1000, but 1001 held (1 too many)' },
+  ])
   const url = `${cluster.dashboard}/api/views/overview`
   const verdict = async () => ((await (await asOwner(url)).json()) as Overview).verdict
   await until('nobody has to ask', async () => (await verdict()).trouble === 'violated')
