@@ -17,7 +17,7 @@ const allOk = { 'replicas equal': 'ok', money: 'ok', goods: 'ok', locks: 'ok', r
 
 /** A cluster of which the test sets the last command and the findings. */
 function watched() {
-  const cluster = { slot: 7, elections: 0, keys: 3, findings: ok, tookMs: 100 }
+  const cluster = { slot: 7, elections: 0, isLed: true, keys: 3, findings: ok, tookMs: 100 }
   const asked: VerifyOptions[] = []
   let get: (url: string) => Promise<unknown>
   const proof = new Proof({
@@ -36,7 +36,11 @@ function watched() {
     const slot = commands + elections
     const nodes = (['n1', 'n2', 'n3'] as const).map(id => {
       const at = { applied: slot, chosen: slot, commands, keys, ballot: `${elections}` }
-      const own = { ...at, digests: digests[id] ?? { [slot]: slot } }
+      const own = {
+        ...at,
+        ...(!cluster.isLed && { role: 'follower' as const }),
+        digests: digests[id] ?? { [slot]: slot },
+      }
       return [id, silent.includes(id) ? undefined : nodeNow(id, { member: own })] as const
     })
     return proof.look(toldBy(Object.fromEntries(nodes)).nodes)
@@ -83,6 +87,26 @@ test('[OV15, VF10] a new leader has its whole time to finish what was left', asy
   cluster.elections++
   await watch(2)
   expect(asked).toMatchObject([{ stillForMs: 1_000 }])
+})
+
+test('[OV15, VF10] time without a leader does not count, although one may be elected during the proof', async () => {
+  const { cluster, asked, watch } = watched()
+  cluster.isLed = false
+  await watch(7)
+  expect(asked).toMatchObject([{ stillForMs: 0 }])
+})
+
+test('[OV1, VF10] a proof that cannot judge leaves a violation its counterexample and its moment', async () => {
+  const { cluster, asked, watch } = watched()
+  cluster.findings = [
+    { check: 'conservation', verdict: 'violated', detail: '1 missing', measures: { money: 'violated' } },
+  ]
+  const { checks, detail, violatedMs } = await watch(8)
+  expect(detail).toBe('1 missing')
+  cluster.findings = [{ check: 'conservation', verdict: 'unknown', detail: 'stock.0 has no leader' }]
+  cluster.slot++
+  expect(await watch(25)).toMatchObject({ checks, detail, violatedMs })
+  expect(asked).toHaveLength(2)
 })
 
 test('[OV15] a large cluster is proved rarely, and without its rows', async () => {

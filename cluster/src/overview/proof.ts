@@ -105,16 +105,16 @@ export class Proof {
   /** `commands`: how many there were when the proof began. */
   #take(findings: readonly Finding[], rows: boolean, commands: number): void {
     const found = checksOf(findings)
-    const isViolated = Object.values(found).includes('violated')
     const open = findings.find(is('violated')) ?? findings.find(is('unknown'))
-    const detail =
-      open?.detail ?? (rows ? undefined : `more than ${mostRows} rows: cluster verify reads them`)
     const { atMs, comparedMs, violatedMs = Date.now() } = this.#view
     const provedMs = open === undefined ? Date.now() : atMs
     if (open === undefined) this.#provedCommands = commands
     // What could not be judged now is as it was, and counts as unchecked.
     const known = Object.entries(found).filter(([, result]) => result !== 'unknown')
     const checks = open === undefined ? found : { ...this.#view.checks, ...Object.fromEntries(known) }
+    const isViolated = Object.values(checks).includes('violated')
+    const unread = rows ? undefined : `more than ${mostRows} rows: cluster verify reads them`
+    const detail = isViolated && open?.verdict === 'unknown' ? this.#view.detail : (open?.detail ?? unread)
     this.#view = {
       checks,
       ...(provedMs !== undefined && { atMs: provedMs }),

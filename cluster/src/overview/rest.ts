@@ -2,7 +2,7 @@
  * Knows for how long the cluster has been at rest: no group has applied a command. Elections are no commands, and a node
  * that does not answer for a moment changes nothing.
  */
-import type { NodeNow } from '../node/state/node-now.ts'
+import type { GroupNow, NodeNow } from '../node/state/node-now.ts'
 
 export class Rest {
   /** Grows with each look that finds new commands. */
@@ -20,7 +20,7 @@ export class Rest {
     return performance.now() - this.#since
   }
 
-  /** [VF10] The part of `forMs` in which the same members have led. */
+  /** [VF10] The part of `forMs` in which each group has had the same leader. */
   get ledForMs(): number {
     return Math.min(this.forMs, performance.now() - this.#ledSince)
   }
@@ -32,11 +32,7 @@ export class Rest {
 
   look(answers: readonly NodeNow[]): void {
     const members = answers.flatMap(({ groups }) => groups)
-    const leading = members
-      .flatMap(({ group, member }) => (member?.role === 'leader' ? [`${group} ${member.ballot}`] : []))
-      .join()
-    if (leading !== this.#leading) this.#ledSince = performance.now()
-    this.#leading = leading
+    this.#lookAtLeaders(members)
     let hasMoved = false
     for (const { group, member } of members) {
       const commands = member?.commands ?? 0
@@ -50,5 +46,14 @@ export class Rest {
     }
     if (answers.some(({ node }) => !this.#answering.has(node))) this.returns++
     this.#answering = new Set(answers.map(({ node }) => node))
+  }
+
+  #lookAtLeaders(members: readonly GroupNow[]): void {
+    const leaders = members.filter(({ member }) => member?.role === 'leader')
+    const led = new Set(leaders.map(({ group }) => group))
+    const leading = leaders.map(({ group, member }) => `${group} ${member?.ballot}`).join()
+    if (leading !== this.#leading || members.some(({ group }) => !led.has(group)))
+      this.#ledSince = performance.now()
+    this.#leading = leading
   }
 }

@@ -1,5 +1,5 @@
 /**
- * One look at every member of every group. The members are not looked at in the same moment, so `Snapshot.moved` says
+ * One look at every member of every group. The members are not looked at in the same moment, so `movedBetween` says
  * whether any group took a command in the meantime. If none did, all looks together are one consistent cut.
  */
 import type { Audit, GroupAudit, GroupStatus, ShardMap } from '@synod/actors'
@@ -30,11 +30,6 @@ export interface GroupView {
   readonly audits: readonly MemberAudit[]
   /** The members that are missing in `audits`, with the reasons. */
   readonly silent: readonly { readonly node: string; readonly why: string }[]
-}
-export interface Snapshot {
-  readonly groups: readonly GroupView[]
-  /** The reasons why this is not one consistent cut. Empty if it is. */
-  readonly moved: readonly string[]
 }
 
 export interface Position {
