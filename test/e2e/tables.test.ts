@@ -60,14 +60,21 @@ test('actors are found by their names, and inspected with the keyboard', async (
   await expect(inspector).toBeHidden()
 })
 
-test('the longest request is shown as a waterfall; without --jaeger there is no link to it', async ({
-  page,
-}) => {
+test('a checkout is shown as a waterfall; without --jaeger there is no link to it', async ({ page }) => {
+  // The demo checks out twice, and its second checkout only reads. So this test has an order of its own.
+  await page.goto('/transactions')
+  await page.getByRole('button', { name: 'Order something' }).click()
+  await page.getByRole('link', { name: /^Paid/ }).click()
+  await page.waitForURL(/\/transactions\/[0-9a-f]{32}/)
+  await page.goto(new URL(page.url()).pathname.replace('transactions', 'traces'))
+  const trace = page.getByRole('region', { name: 'Trace' })
+  const order = (await trace.getByRole('heading', { name: /checkout/ }).textContent())?.split('~')[1]
   await page.goto('/traces')
-  await rowWith(page, /checkout/)
+  await page
+    .getByRole('row')
+    .filter({ has: page.getByRole('cell', { name: `checkout ${order}`, exact: true }) })
     .getByRole('button')
     .click()
-  const trace = page.getByRole('region', { name: 'Trace' })
   await expect(trace.getByText('submit to orders.0')).toBeVisible()
   await expect(trace.getByText('vote').first()).toBeVisible()
   await expect(page.getByRole('link', { name: 'Open in Jaeger' })).toHaveCount(0)
