@@ -32,7 +32,7 @@ interface OfWorker {
   readonly cluster: Cluster
 }
 
-/** `page` opens paths of the dashboard. A test fails if its page reports an error. */
+/** `page` opens paths of the dashboard. A test fails if its page reports an error, and a failure notes what it showed. */
 export const test = base.extend<object, OfWorker>({
   flags: ['--faults', { option: true, scope: 'worker' }],
   cluster: [
@@ -67,11 +67,15 @@ export const test = base.extend<object, OfWorker>({
   ],
   baseURL: ({ cluster }, use) => use(cluster.dashboard),
   // Each test begins as the person who started the cluster, and opened its link.
-  page: async ({ page, cluster }, use) => {
+  page: async ({ page, cluster }, use, info) => {
     await page.context().request.get(cluster.link)
     const errors: Error[] = []
     page.on('pageerror', error => errors.push(error))
     await use(page)
+    if (info.status !== info.expectedStatus) {
+      const shown = await page.locator('body').textContent({ timeout: 5_000 }).catch(String)
+      info.annotations.push({ type: 'page', description: String(shown).slice(0, 500) })
+    }
     expect(errors).toEqual([])
   },
 })

@@ -2,11 +2,21 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Count, root, run, type Say } from './stage.ts'
+import { type Count, firstLines, root, run, type Say } from './stage.ts'
 
 interface Suite {
   readonly suites?: readonly Suite[]
-  readonly specs: readonly { readonly file: string; readonly title: string; readonly ok: boolean }[]
+  readonly specs: readonly Spec[]
+}
+
+interface Spec {
+  readonly file: string
+  readonly title: string
+  readonly ok: boolean
+  readonly tests: readonly {
+    readonly annotations: readonly { readonly type: string; readonly description?: string }[]
+    readonly results: readonly { readonly errors: readonly { readonly message: string }[] }[]
+  }[]
 }
 
 interface PlaywrightReport extends Suite {
@@ -42,6 +52,15 @@ function countOf({ suites, errors, stats }: PlaywrightReport, code: number): Cou
 }
 
 function failuresOf({ suites = [], specs }: Suite): string[] {
-  const failed = specs.filter(({ ok }) => !ok).map(({ file, title }) => `${file}: ${title}`)
+  const failed = specs.filter(({ ok }) => !ok).map(failureOf)
   return [...failed, ...suites.flatMap(failuresOf)]
+}
+
+/** With its cause: the end of the output may be all that a reader has. */
+function failureOf({ file, title, tests }: Spec): string {
+  const causes = tests.flatMap(({ results, annotations }) => [
+    ...results.flatMap(({ errors }) => errors.map(({ message }) => firstLines(message))),
+    ...annotations.flatMap(({ type, description }) => (description ? [`${type}: ${description}`] : [])),
+  ])
+  return [`${file}: ${title}`, ...causes].join('\n    ')
 }

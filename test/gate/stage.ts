@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process'
 import { constants, setPriority } from 'node:os'
 import { join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
 
 export interface Count {
   readonly passed: number
@@ -60,4 +61,9 @@ export function run(
 export async function tool(say: Say, name: string, args: readonly string[]): Promise<Count> {
   const { code } = await run(say, bin(name), args)
   return code === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }
+}
+
+/** Of the message of a failure, indented for the summary. */
+export function firstLines(message: string): string {
+  return stripVTControlCharacters(message).split(/\n+/).slice(0, 12).join('\n    ')
 }

@@ -2,7 +2,7 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
-import { type Count, root, run, type Say } from './stage.ts'
+import { type Count, firstLines, root, run, type Say } from './stage.ts'
 
 interface VitestReport {
   readonly numPassedTests: number
@@ -64,8 +64,4 @@ function failuresOf(file: VitestReport['testResults'][number]): string[] {
     ({ fullName, status, failureMessages }) =>
       `${name}: ${fullName}: ${firstLines(failureMessages?.join('\n') || status)}`,
   )
-}
-
-function firstLines(message: string): string {
-  return message.split('\n').slice(0, 12).join('\n    ')
 }
