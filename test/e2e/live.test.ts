@@ -1,10 +1,16 @@
 /** The Live page: a visitor sees that the cluster is fine, breaks it, and mends it. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { expect, type Page } from '@playwright/test'
+import { expect, type Locator, type Page } from '@playwright/test'
 import { test } from './cluster.ts'
 
 const heading = (page: Page, name: string) => expect(page.getByRole('heading', { name })).toBeVisible()
+
+async function centre(page: Page, node: string): Promise<{ x: number; y: number }> {
+  const box = await page.getByRole('button', { name: `Node ${node}, ready` }).boundingBox()
+  if (box === null) throw new Error(`${node} is not shown`)
+  return { x: box.x + box.width / 2, y: box.y + box.height / 2 }
+}
 
 test('a node is killed on the map, and started again by the way out', async ({ page }) => {
   await page.goto('/')
@@ -36,21 +42,48 @@ test('a line that is drawn across two links cuts off their node; Reset all heals
 }) => {
   await page.goto('/')
   await heading(page, 'Fine.')
-  const [first, second] = await Promise.all(
-    ['n1', 'n2'].map(node => page.getByRole('button', { name: `Node ${node}, ready` }).boundingBox()),
-  )
-  if (!first || !second) throw new Error('a node is not shown')
-  // From below n2 to below n1: where the links run between them depends on the number of groups.
-  const y = second.y + second.height + 10
-  await page.mouse.move(second.x + second.width / 2, y)
+  const [n1, n2, n3] = await Promise.all([centre(page, 'n1'), centre(page, 'n2'), centre(page, 'n3')])
+  // From the free corner of the map, far from all that can be clicked.
+  await page.mouse.move(n2.x, n3.y)
   await page.mouse.down()
-  await page.mouse.move(first.x + first.width / 2, y, { steps: 12 })
+  await page.mouse.move(n1.x, (n1.y + n3.y) / 2, { steps: 12 })
   await page.mouse.up()
   await heading(page, 'n3 is cut off.')
   const status = JSON.parse(await cluster.run('fault', 'list', '--json')) as { text: string }[]
   expect(status.map(({ text }) => text)).toEqual(['partition n1,n2|n3'])
   await page.getByRole('button', { name: 'Reset all' }).click()
   await heading(page, 'Fine.')
+})
+
+for (const width of [1000, 1280]) {
+  test(`[DB14] in a window of ${width}, changes that wait for a proof do not move the map`, async ({
+    cluster,
+    page,
+  }) => {
+    await page.setViewportSize({ width, height: 800 })
+    await page.goto('/')
+    const waiting = page.getByText('not checked yet')
+    const fine = page.getByRole('main').filter({ hasText: 'All proved' })
+    const topOfMap = (main: Locator) =>
+      main.getByRole('button', { name: 'Node n1, ready' }).evaluate(node => node.getBoundingClientRect().top)
+    const before = await topOfMap(fine.filter({ hasNot: waiting }))
+    const [after] = await Promise.all([
+      topOfMap(fine.filter({ has: waiting })),
+      cluster.run('kv', 'put', 'colour', '1'),
+    ])
+    expect(after).toBe(before)
+  })
+}
+
+test('the replay of an order does not begin anew when the map changes its size', async ({ page }) => {
+  await page.goto('/')
+  await page.getByRole('button', { name: 'Order something' }).click()
+  const dot = page.getByText('on disk', { exact: true }).last().locator('..')
+  await dot.evaluate(element => element.getAnimations()[0]?.finish())
+  const before = await centre(page, 'n2')
+  await page.setViewportSize({ width: 1400, height: 900 })
+  await expect.poll(async () => (await centre(page, 'n2')).x).toBeGreaterThan(before.x)
+  expect(await dot.evaluate(element => element.getAnimations().length)).toBe(0)
 })
 
 test('the map is also a table, which the keyboard opens and uses', async ({ page }) => {

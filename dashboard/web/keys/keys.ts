@@ -1,5 +1,5 @@
 /** The keys of the page, in one register: `?` lists all that work now, and each can be turned off. */
-import { useEffect, useRef } from 'react'
+import { useLayoutEffect, useRef } from 'react'
 
 export interface Key {
   /** As in `KeyboardEvent.key`; two with a space between them are pressed one after the other: `g l`. */
@@ -17,7 +17,8 @@ let first = { key: '', atMs: 0 }
 export function useKeys(keys: readonly Key[]): void {
   const latest = useRef(keys)
   latest.current = keys
-  useEffect(() => {
+  // From the first picture on: a busy page runs other effects later.
+  useLayoutEffect(() => {
     registered.add(latest)
     return () => {
       registered.delete(latest)

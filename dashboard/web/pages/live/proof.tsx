@@ -7,7 +7,10 @@ import { Sign } from '../../parts/sign.tsx'
 export function Proof({ overview }: { readonly overview: Overview }): ReactNode {
   return (
     <>
-      <Proved overview={overview} />
+      {/* [DB14] Room for all three lines. */}
+      <div className="min-h-[66px]">
+        <Proved overview={overview} />
+      </div>
       <Saved overview={overview} />
     </>
   )
@@ -73,12 +76,12 @@ function Proved({ overview }: { readonly overview: Overview }): ReactNode {
         ))}
       </ul>
       {unchecked > 0 && (
-        <p className="mt-1 text-ink3" title={detail}>
+        <p className="mt-1 text-ink3" title={detail ?? 'They are checked when the cluster is at rest.'}>
           {unchecked > manyChanges
-            ? `More than ${digits(Math.floor(unchecked / manyChanges) * manyChanges)} changes`
+            ? `Over ${digits(Math.floor(unchecked / manyChanges) * manyChanges)} changes`
             : counted(unchecked, 'change')}{' '}
-          since then wait for a moment of rest to be checked
-          {proof.comparedMs !== undefined && `; the replicas were equal ${ago(proof.comparedMs)}`}.
+          not checked yet
+          {proof.comparedMs !== undefined && `; replicas equal ${ago(proof.comparedMs)}`}.
         </p>
       )}
     </>

@@ -125,12 +125,19 @@ function Dot({ travel, path: [from, to], colour, label }: DotProps): ReactNode {
 function useMoving<Kind extends Element>(from: Point, to: Point, beginMs: number, lastsMs: number) {
   const element = useRef<Kind>(null)
   const [first, last] = [from, to].map(({ x, y }) => `translate(${x}px, ${y}px)`)
+  // Its path changes with the map. Then it goes on from where it was, in step with the others.
+  const playedMs = useRef<CSSNumberish | null>(0)
   useLayoutEffect(() => {
     const animation = element.current?.animate(
       [first, last].map(transform => ({ transform, opacity: 1 })),
       { delay: beginMs, duration: lastsMs },
     )
-    return () => animation?.cancel()
+    if (animation === undefined) return
+    animation.currentTime = playedMs.current
+    return () => {
+      playedMs.current = animation.currentTime
+      animation.cancel()
+    }
   }, [beginMs, lastsMs, first, last])
   return element
 }
