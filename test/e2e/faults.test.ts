@@ -10,7 +10,14 @@ async function active(cluster: Cluster): Promise<string[]> {
 test('a sentence is changed by keyboard, causes what it says, and is undone', async ({ cluster, page }) => {
   await page.goto('/faults?fault=slow-disk')
   await page.getByRole('combobox', { name: 'Node: n1' }).focus()
-  for (const key of ['Enter', 'ArrowDown', 'Enter']) await page.keyboard.press(key, { delay: 100 })
+  for (const [key, role, name] of [
+    ['Enter', 'option', 'n1'],
+    ['ArrowDown', 'option', 'n2'],
+    ['Enter', 'combobox', 'Node: n2'],
+  ] as const) {
+    await page.keyboard.press(key)
+    await expect(page.getByRole(role, { name })).toBeFocused()
+  }
   const extra = page.getByRole('textbox', { name: 'Extra time in milliseconds' })
   await extra.fill('501')
   await expect(page.getByRole('button', { name: 'Start' })).toBeDisabled()

@@ -11,14 +11,27 @@ const firstSteps = (page: Page) => page.getByRole('list', { name: 'First steps' 
 const ticked = (page: Page) => firstSteps(page).getByRole('img', { name: 'fine' })
 
 test('the first visit: an order, its story, its trace, and back', async ({ cluster, page }) => {
+  // Only messages between nodes travel over the map.
+  await cluster.run('lead', 'orders.0', 'n1')
+  await cluster.run('lead', 'stock.0', 'n2')
   await page.goto(cluster.dashboard)
   await heading(page, 'Fine.')
   await expect(firstSteps(page)).toHaveCount(5)
   await expect(ticked(page)).toHaveCount(0)
 
+  // A sentence of the replay is shown for a second or two. So its clock stands still, and the test sets it.
+  const browser = await page.context().newCDPSession(page)
+  await browser.send('Animation.setPlaybackRate', { playbackRate: 0 })
   await page.getByRole('button', { name: 'Order something' }).click()
   await expect(page.getByText('prepare', { exact: true })).not.toHaveCount(0)
-  await expect(page.getByText(/^n\d asks stock\.0 to prepare/)).toHaveCSS('opacity', '1')
+  const sentence = page.getByText(/^n\d asks stock\.0 to prepare/)
+  await expect(sentence).toHaveCSS('opacity', '0')
+  await sentence.evaluate(element => {
+    const [animation] = element.getAnimations()
+    animation.currentTime = animation.effect.getTiming().delay + 1
+  })
+  await expect(sentence).toHaveCSS('opacity', '1')
+  await browser.send('Animation.setPlaybackRate', { playbackRate: 1 })
   await page.getByRole('link', { name: /^Paid/ }).click()
   await heading(page, /^Checkout .* committed in/)
   await expect(
@@ -47,6 +60,7 @@ test('the first visit: an order, its story, its trace, and back', async ({ clust
 test('a leader dies under load: another one leads, and in the end money and goods are proved', async ({
   page,
 }) => {
+  test.slow()
   const leader = page.getByRole('button', { name: /^Node / }).filter({ hasText: /orders\.0\s*leads/ })
   await page.goto('/')
   await page.getByRole('button', { name: 'Start load' }).click()
@@ -68,13 +82,13 @@ test('a leader dies under load: another one leads, and in the end money and good
   await expect(ticked(page)).toHaveCount(2)
   await page.getByRole('button', { name: 'Stop load' }).click()
   await expect(page.getByRole('button', { name: 'Start load' })).toBeVisible()
-  // An earlier proof is older.
-  await expect(page.getByText(/^All proved [1-5] s ago/)).toBeVisible()
+  // [OV15] A proof that meets a late command is tried again after 20 s.
+  await expect(ticked(page)).toHaveCount(3, { timeout: 90_000 })
+  await expect(page.getByText(/^All proved/)).toBeVisible()
   for (const check of ['money', 'goods']) {
     const result = page.getByRole('listitem').filter({ hasText: check })
     await expect(result.getByRole('img', { name: 'fine' })).toBeVisible()
   }
-  await expect(ticked(page)).toHaveCount(3)
   // The newest is the first. Another test may have killed a node before.
   const death = page.getByRole('article', { name: /^n\d died\. .* led after/ }).first()
   await expect(death).toContainText('0 orders lost')

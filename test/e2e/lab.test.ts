@@ -170,6 +170,7 @@ test('the page of the dashboard: from the question to an exact step, and the lin
 }) => {
   await page.goto('/lab')
   await page.getByRole('button', { name: 'See it happen, 2 steps' }).click()
+  await expect(page.getByText('step 1', { exact: true })).toBeVisible()
   for (const _ of [2, 3]) await page.keyboard.press('ArrowRight')
   await expect(page.getByText('The others wait for it for ever.')).toBeVisible()
   await page.reload()

@@ -20,11 +20,13 @@ async function clickMoment(page: Page, atMs: number): Promise<number> {
   return Number(new URL(page.url()).searchParams.get('at'))
 }
 
-/** A pixel is 50 ms, and the score of a busy page lags. So a click may meet an earlier moment than it aims at. */
-async function clickJustAfter(page: Page, leastMs: number): Promise<number> {
-  for (let aimMs = leastMs; ; aimMs += 50) {
+/** A pixel is 50 ms. On a busy machine, the score lags and so does the click: it may miss on either side. */
+async function clickBetween(page: Page, leastMs: number, mostMs: number): Promise<number> {
+  const middleMs = (leastMs + mostMs) / 2
+  for (let aimMs = middleMs; ; ) {
     const atMs = await clickMoment(page, aimMs)
-    if (atMs >= leastMs) return atMs
+    if (atMs >= leastMs && atMs <= mostMs) return atMs
+    aimMs += (middleMs - atMs) / 2
     await page.getByRole('contentinfo').getByRole('button', { name: 'Go live' }).click()
     await expect(page).not.toHaveURL(/[?&]at=/)
   }
@@ -42,11 +44,14 @@ test('[DB12] a click on the time when a node was down shows it on every page, un
   await page.getByRole('button', { name: 'Order something' }).click()
   await page.getByRole('link', { name: /^Paid/ }).waitFor()
   const downMs = Date.now()
+  // The time to aim at: 20 pixels.
+  await page.waitForTimeout(1_000)
+  const upMs = Date.now()
   await cluster.run('fault', 'restart', 'n1')
   await heading(page, 'Fine.')
   await cluster.run('lead', 'orders.0', 'n1')
 
-  const atMs = await clickJustAfter(page, downMs)
+  const atMs = await clickBetween(page, downMs, upMs)
   const time = timeOfDay(atMs)
   await heading(page, `At ${time}: One node is down.`)
   await expect(page.getByRole('button', { name: 'Node n1, killed' })).toBeVisible()
