@@ -1,4 +1,6 @@
 /** What the clients of a released program knew when it was killed. It is packed with the folder that they wrote. */
+import type { ExternalCall } from './provider.ts'
+import type { Topology } from './topology.ts'
 
 export interface Exchange {
   readonly method: string
@@ -18,13 +20,18 @@ export interface Count {
   readonly sent: number
 }
 
-export interface ConfirmedByCluster {
-  /** `GET /kv/{keyspace}/{key}`, … */
-  readonly routes: readonly string[]
+export interface Acknowledged {
   /** Reads, and requests that are refused. */
   readonly reads: readonly Exchange[]
   /** Writes under an `Idempotency-Key`: a retry gets the first answer, and changes nothing. */
   readonly retries: readonly Exchange[]
+}
+
+export interface ConfirmedByCluster extends Acknowledged {
+  /** `GET /kv/{keyspace}/{key}`, … */
+  readonly routes: readonly string[]
+  /** Absent if the release could not change its membership or move shards. */
+  readonly topology?: Topology
   readonly counts: readonly Count[]
   /** Transactions whose share in the group `stock.0` is prepared. */
   readonly inDoubt: readonly string[]
@@ -75,4 +82,22 @@ export interface ConfirmedByOffice {
   readonly expiring: string
   /** A client that paid in one by one until it was cut off. */
   readonly payIn: { readonly account: string; readonly confirmed: number; readonly sent: number }
+}
+
+export interface ConfirmedByWarehouse {
+  /** Key → the result of `once`. */
+  readonly once: Readonly<Record<string, unknown>>
+  /** Order → the outcome of its saga, if a client received it. */
+  readonly outcomes: Readonly<Record<string, unknown>>
+  readonly calls: readonly ExternalCall[]
+}
+
+export interface RestorePoint extends Acknowledged {
+  /** The value for `--at`, in UTC. */
+  readonly at: string
+}
+
+export interface ConfirmedByBackup {
+  readonly earlier: RestorePoint
+  readonly latest: RestorePoint
 }

@@ -62,8 +62,9 @@ export interface Start {
   readonly members: Readonly<Record<string, string>>
   readonly data: string
   readonly secret: string
+  readonly deadlineMs: number
 }
-const { name, members, data, secret } = JSON.parse(process.argv[2] ?? '') as Start
+const { name, members, data, secret, deadlineMs } = JSON.parse(process.argv[2] ?? '') as Start
 
 type Call<Args> = { readonly key: string } & Args
 const routes = {
@@ -95,7 +96,7 @@ const server = createServer((request, response) => {
     (error: Error) => response.writeHead(409).end(JSON.stringify(error.message)),
   )
 })
-const app = await join({ actors: [Account, Seat, Show], data, name, members, secret, server })
+const app = await join({ actors: [Account, Seat, Show], data, name, members, secret, deadlineMs, server })
 server.listen(Number(members[name]?.split(':')[1]), '127.0.0.1')
 process.once('SIGTERM', async () => {
   server.close()

@@ -1,35 +1,41 @@
-/** Starts the three processes of the ticket office, and calls them. */
+/** Starts the three processes of the ticket office or the warehouse, and calls them. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { cli, until } from '../processes/cluster.fixture.ts'
 import type { Start } from './office.ts'
+import type { WarehouseSettings } from './warehouse.ts'
 
 export const officeToday = join(import.meta.dirname, 'office.ts')
+export const warehouseToday = join(import.meta.dirname, 'warehouse.ts')
 
 /** The program with the library of a release, from its sources. */
-export function officeOf(source: string): string {
-  const program = join(source, 'cluster/examples/office.ts')
-  copyFileSync(officeToday, program)
+export function officeOf(source: string, file: string = officeToday): string {
+  const program = join(source, 'cluster/examples', basename(file))
+  copyFileSync(file, program)
   return program
 }
 
 const names = ['n1', 'n2', 'n3']
 /** Known to the folders, too. */
 const secret = 'the secret of the ticket office'
+/** The library retries a call for this long, so elections on an overloaded machine do not fail it. */
+const deadlineMs = 120_000
 
 export class Offices {
   readonly #programOf: (name: string) => string
   readonly #data: string
+  readonly #settings: WarehouseSettings | undefined
   readonly #running = new Map<string, ChildProcess>()
   #members: Readonly<Record<string, string>> = {}
 
   /** `programOf`: where the `office.ts` of a process lies, which decides about the library that it imports. */
-  constructor(programOf: (name: string) => string, data: string) {
+  constructor(programOf: (name: string) => string, data: string, settings?: WarehouseSettings) {
     this.#programOf = programOf
     this.#data = data
+    this.#settings = settings
   }
 
   async start(...which: readonly string[]): Promise<void> {
@@ -39,7 +45,14 @@ export class Offices {
     }
     const started = which.length === 0 ? names : which
     for (const name of started) {
-      const start: Start = { name, members: this.#members, data: join(this.#data, name), secret }
+      const start: Start = {
+        name,
+        members: this.#members,
+        data: join(this.#data, name),
+        secret,
+        deadlineMs,
+        ...this.#settings,
+      }
       const child = spawn(process.execPath, [this.#programOf(name), JSON.stringify(start)], {
         stdio: 'inherit',
       })
@@ -58,6 +71,8 @@ export class Offices {
         const child = this.#running.get(name)
         if (child === undefined) return
         this.#running.delete(name)
+        if (child.exitCode !== null || child.signalCode !== null)
+          throw new Error(`${name} exited unexpectedly with ${child.exitCode ?? child.signalCode}`)
         const ended = once(child, 'exit')
         child.kill(signal)
         await ended

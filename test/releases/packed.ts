@@ -14,7 +14,7 @@ const params = {
 
 export async function pack(folder: string, file: string): Promise<void> {
   const archive = `${file}.tar`
-  await run('tar', ['-cf', archive, '-C', folder, '.'])
+  await run('tar', ['-cf', archive, '--owner=0', '--group=0', '--numeric-owner', '-C', folder, '.'])
   writeFileSync(file, brotliCompressSync(readFileSync(archive), { params }))
   rmSync(archive)
 }

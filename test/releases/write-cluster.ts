@@ -1,14 +1,17 @@
 /** Lets a released cluster with the shop work, kills it in the middle, and returns what its clients knew. */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { rmSync, writeFileSync } from 'node:fs'
+import { globSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { connect } from '../../cluster/src/client/index.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { RealCluster, until } from '../processes/cluster.fixture.ts'
 import { Shop } from '../processes/shop.fixture.ts'
+import { outputOf } from './commands.ts'
 import { type Asked, ask, type ConfirmedByCluster, type Count, type Exchange, routesOf } from './confirmed.ts'
+import { addKeyspaceAndMoveShard } from './reconfigure.ts'
+import { topologyOf } from './topology.ts'
 
 export interface WriteOptions {
   /** The release. */
@@ -16,6 +19,8 @@ export interface WriteOptions {
   readonly data: string
   /** A keyspace on quorums, if the release has them. */
   readonly quorums: string | undefined
+  /** Whether the release can add keyspaces, move shards and replace nodes. */
+  readonly canReconfigure: boolean
 }
 
 const startStock = 100
@@ -24,11 +29,18 @@ const countingClients = 2
 const pause_ms = 100
 const doubtful = ['paid', 'unanswered'] as const
 
-export async function writeCluster({ source, data, quorums }: WriteOptions): Promise<ConfirmedByCluster> {
+export async function writeCluster({
+  source,
+  data,
+  quorums,
+  canReconfigure,
+}: WriteOptions): Promise<ConfirmedByCluster> {
   const program = join(source, 'cluster/src/cli/main.ts')
   const cluster = new RealCluster(data, await freeBasePort(), program)
   const config = `${data}.yaml`
-  const keyspaces = quorums === undefined ? {} : { [quorums]: { replication: 'registers' } }
+  // A node that votes for a quorum keyspace cannot be replaced.
+  const votes = canReconfigure ? { weights: { n2: 0 } } : {}
+  const keyspaces = quorums === undefined ? {} : { [quorums]: { replication: 'registers', ...votes } }
   writeFileSync(config, JSON.stringify({ data, keyspaces }))
   try {
     await cluster.start('--config', config, '--faults')
@@ -43,6 +55,18 @@ export async function writeCluster({ source, data, quorums }: WriteOptions): Pro
     const [paid, unanswered] = await Promise.all(doubtful.map(() => orderThree(shop, user)))
     assert.ok(paid !== undefined && unanswered !== undefined)
 
+    if (canReconfigure) {
+      const moved = await addKeyspaceAndMoveShard(cluster)
+      reads.push(...moved.reads)
+      retries.push(...moved.retries)
+      await outputOf(cluster.cli('replace', 'n2'))
+      // The recordings of these steps alone would double the size of the archive.
+      await cluster.stop()
+      removeRecordings(join(data, 'n1'))
+      await cluster.start('--config', config, '--faults')
+    }
+    const topology = canReconfigure ? await topologyOf(cluster) : undefined
+
     const load = ['load', 'shop', '--create', '--users', '4', '--rate', '5', '--seconds', '600']
     const users = spawn(process.execPath, [program, ...load, '--data', data], { stdio: 'ignore' })
     const clients = Array.from({ length: countingClients }, (_, at) => new CountingClient(cluster, at))
@@ -51,6 +75,11 @@ export async function writeCluster({ source, data, quorums }: WriteOptions): Pro
     await cluster.signal('n3', 'SIGKILL')
     await allCount(clients)
     await cluster.allReady()
+    if (canReconfigure) {
+      // Faults drop only messages between nodes, so the two groups of a checkout need different leaders.
+      await outputOf(cluster.cli('lead', 'orders.0', 'n1'))
+      await outputOf(cluster.cli('lead', 'stock.0', 'n4'))
+    }
 
     await cluster.fault({ kind: 'drop', messageType: 'finish' })
     const checkout = ({ order }: { order: string }): Asked => ({
@@ -62,16 +91,17 @@ export async function writeCluster({ source, data, quorums }: WriteOptions): Pro
     assert.equal(answered.status, 200)
     await cluster.fault({ kind: 'drop', messageType: 'vote' })
     // The cluster is killed before it can answer.
-    const cutOff = assert.rejects(ask(cluster.url(0), checkout(unanswered)))
+    const cutOff = Promise.allSettled([ask(cluster.url(0), checkout(unanswered))])
     const inDoubt = await transactionsInDoubt(cluster)
     await cluster.killAll()
     users.kill('SIGKILL')
-    await cutOff
+    assert.equal((await cutOff)[0].status, 'rejected')
     // What one node recorded is enough. It is most of the folder.
-    for (const node of ['n2', 'n3'])
-      for (const file of ['detail.rec', 'kept.rec']) rmSync(join(data, node, file), { force: true })
+    for (const node of ['n2', 'n3', 'n4']) removeRecordings(join(data, node))
+    for (const file of globSync(join(data, 'dashboard/traces.db*'))) rmSync(file)
     return {
       routes,
+      ...(topology !== undefined && { topology }),
       reads: [
         ...reads,
         { ...read(`/stock/find/${paid.item}`), answer: { stock: startStock - 3, price: 10 } },
@@ -85,6 +115,10 @@ export async function writeCluster({ source, data, quorums }: WriteOptions): Pro
   } finally {
     if (cluster.processes().length > 0) await cluster.killAll()
   }
+}
+
+function removeRecordings(folder: string): void {
+  for (const file of globSync(join(folder, '*.rec'))) rmSync(file)
 }
 
 const read = (path: string) => ({ method: 'GET', path, status: 200 })

@@ -1,27 +1,51 @@
 /**
  * Writes the folders of a released commit, which every later release must open: `node test/releases/write.ts COMMIT`.
+ * Further arguments select kinds of fixtures; the default is all that the release supports.
  */
 import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pack } from './packed.ts'
 import { checkOut } from './released.ts'
+import { writeBackup } from './write-backup.ts'
 import { writeCluster } from './write-cluster.ts'
 import { writeOffice } from './write-office.ts'
+import { writeWarehouse } from './write-warehouse.ts'
 
 /** Some moments cannot be forced: an election may come in between. */
 const mostTries = 5
-/** What the first release did not have yet. */
-const earlier: Readonly<Record<string, { quorums: undefined; hasOffice: boolean }>> = {
-  cdf0ece: { quorums: undefined, hasOffice: false },
+
+type Kind = 'cluster' | 'office' | 'warehouse' | 'backup'
+interface Features {
+  readonly kinds: readonly Kind[]
+  readonly quorums: string | undefined
+  readonly canReconfigure: boolean
+}
+const current: Features = {
+  kinds: ['cluster', 'office', 'warehouse', 'backup'],
+  quorums: 'presence',
+  canReconfigure: true,
+}
+const earlier: Readonly<Record<string, Features>> = {
+  cdf0ece: { kinds: ['cluster'], quorums: undefined, canReconfigure: false },
+  f3f364cc: { kinds: ['cluster', 'office'], quorums: 'presence', canReconfigure: false },
 }
 
-const [commit] = process.argv.slice(2)
-if (commit === undefined) throw new Error('which commit? node test/releases/write.ts COMMIT')
-const { quorums, hasOffice } = earlier[commit] ?? { quorums: 'presence', hasOffice: true }
+const [commit, ...selected] = process.argv.slice(2)
+if (commit === undefined) throw new Error('which commit? node test/releases/write.ts COMMIT [KIND…]')
+const { kinds, ...features } = earlier[commit] ?? current
+const unknown = selected.find(name => !kinds.some(kind => kind === name))
+if (unknown !== undefined)
+  throw new Error(`${commit} has no fixture ${unknown}; choose from ${kinds.join(', ')}`)
 const source = await checkOut(commit)
-await write('cluster', data => writeCluster({ source, data, quorums }))
-if (hasOffice) await write('office', data => writeOffice(source, data))
+const writers: Readonly<Record<Kind, (data: string) => Promise<unknown>>> = {
+  cluster: data => writeCluster({ source, data, ...features }),
+  office: data => writeOffice(source, data),
+  warehouse: data => writeWarehouse(source, data),
+  backup: data => writeBackup(source, data),
+}
+for (const kind of kinds)
+  if (selected.length === 0 || selected.includes(kind)) await write(kind, writers[kind])
 rmSync(source, { recursive: true })
 
 async function write(kind: string, work: (data: string) => Promise<unknown>): Promise<void> {

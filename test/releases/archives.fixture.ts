@@ -1,0 +1,22 @@
+/** The archives in `folders/`. Opening them needs neither git history nor a network. */
+import { readdirSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { onTestFinished } from 'vitest'
+import { unpack } from './packed.ts'
+
+const folders = join(import.meta.dirname, 'folders')
+
+/** The archives of one kind, from all releases. */
+export function named(kind: string): string[] {
+  const names = readdirSync(folders).filter(name => name.endsWith(`-${kind}.tar.br`))
+  if (names.length === 0) throw new Error(`${folders} has no archive of the kind ${kind}`)
+  return names
+}
+
+/** Unpacks an archive. The parent folder of `data` is removed when the test ends. */
+export async function opened<Confirmed>(name: string): Promise<{ data: string; confirmed: Confirmed }> {
+  const folder = await unpack(join(folders, name))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const confirmed = JSON.parse(readFileSync(join(folder, 'confirmed.json'), 'utf8')) as Confirmed
+  return { data: join(folder, 'data'), confirmed }
+}

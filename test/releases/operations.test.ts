@@ -1,0 +1,44 @@
+/** The slower operations on released data: restart, finalizing the upgrade, membership changes, and restoring sagas. */
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { named, opened } from './archives.fixture.ts'
+import { clusterHolds, expectWritable, startCluster } from './cluster.fixture.ts'
+import { outputOf } from './commands.ts'
+import type { ConfirmedByCluster, ConfirmedByWarehouse } from './confirmed.ts'
+import { expectPurchased, purchase, startOffices } from './office.fixture.ts'
+import { send } from './requests.ts'
+import { expectWarehouseResumes } from './warehouse.fixture.ts'
+
+test.each(named('cluster'))('a cluster from %s restarts, upgrades and changes its members', async name => {
+  const { data, confirmed } = await opened<ConfirmedByCluster>(name)
+  const cluster = await startCluster(data)
+  await clusterHolds(cluster, confirmed)
+  const read = await expectWritable(cluster, '/kv/kv/written-later')
+  await cluster.stop()
+  await cluster.start()
+  expect(await send(cluster.url(1), read)).toEqual(read)
+  await clusterHolds(cluster, confirmed)
+
+  const commands = [
+    ['upgrade', '--confirm'],
+    ['keyspace', 'add', 'carts'],
+    ['join'],
+    ['drain', 'n2'],
+  ] as const
+  for (const [command, ...args] of commands) await outputOf(cluster.cli(command, ...args))
+  await clusterHolds(cluster, confirmed)
+})
+
+test.each(named('office'))('an application from %s keeps new writes across a restart', async name => {
+  const offices = await startOffices((await opened(name)).data)
+  await offices.call(0, '/buy', purchase)
+  await offices.stop('SIGTERM')
+  await offices.start()
+  await expectPurchased(offices)
+  await offices.verified()
+})
+
+test.each(named('warehouse'))('an application resumes its sagas from the backup in %s', async name => {
+  const { data, confirmed } = await opened<ConfirmedByWarehouse>(name)
+  await expectWarehouseResumes(join(data, 'restored'), confirmed, join(data, 'backup.synod'))
+})

@@ -1,0 +1,52 @@
+/** A mock of the external service that the sagas of warehouse.ts call. It records every call. */
+import { once } from 'node:events'
+import { createServer, type Server } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { json } from 'node:stream/consumers'
+
+export interface ExternalCall {
+  readonly action: string
+  /** The idempotency key that the library gave to the step. */
+  readonly key: string
+  /** The arguments of the saga and the results of its earlier steps. */
+  readonly args: { readonly order: string }
+}
+
+/** Order → action → fault. All other calls succeed. */
+export type Faults = Readonly<Record<string, Readonly<Record<string, 'hang' | 'fail' | 'decline'>>>>
+
+const statuses = { succeed: 200, decline: 402, fail: 503 } as const
+
+export class Provider {
+  readonly calls: ExternalCall[] = []
+  readonly #server: Server
+
+  constructor(faults: Faults) {
+    this.#server = createServer(async (request, response) => {
+      const call = (await json(request)) as ExternalCall
+      this.calls.push(call)
+      const behaviour = faults[call.args.order]?.[call.action] ?? 'succeed'
+      if (behaviour === 'hang') return
+      response
+        .writeHead(statuses[behaviour], { Connection: 'close' })
+        .end(`${call.action} of ${call.args.order}`)
+    })
+  }
+
+  /** Returns the URL. */
+  async listen(): Promise<string> {
+    await once(this.#server.listen(0, '127.0.0.1'), 'listening')
+    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`
+  }
+
+  /** In the order of first arrival. Repetitions are left out, because external steps run at least once. */
+  actionsOf(order: string): string[] {
+    const actions = this.calls.filter(({ args }) => args.order === order).map(({ action }) => action)
+    return [...new Set(actions)]
+  }
+
+  close(): void {
+    this.#server.close()
+    this.#server.closeAllConnections()
+  }
+}
