@@ -1,0 +1,34 @@
+/** Restores the scheduled backups that released commits wrote, and compares them with what clients had been told. */
+import { dirname, join } from 'node:path'
+import { expect, test } from 'vitest'
+import { cli } from '../processes/cluster.fixture.ts'
+import { named, opened } from './archives.fixture.ts'
+import { expectAcknowledged, expectWritable, startCluster } from './cluster.fixture.ts'
+import { outputOf } from './commands.ts'
+import type { ConfirmedByBackup } from './confirmed.ts'
+import { send, sendAll } from './requests.ts'
+
+test.each(named('backup'))('one node restores an earlier restore point of %s', async name => {
+  const { data, confirmed } = await opened<ConfirmedByBackup>(name)
+  const { earlier, latest } = confirmed
+  await outputOf(cli('verify', data, '--at', earlier.at))
+  const options = ['--restore', data, '--at', earlier.at, '--nodes', '1']
+  const cluster = await startCluster(join(dirname(data), 'restored'), ...options)
+  await expectAcknowledged(cluster, earlier)
+
+  // Idempotency keys from after the restore point are unknown, so these writes execute and lead to the latest state.
+  await sendAll(cluster.url(0), latest.retries.slice(earlier.retries.length))
+  for (const read of latest.reads) {
+    const { version: _, ...answer } = read.answer as Readonly<Record<string, unknown>>
+    expect(await send(cluster.url(0), read), read.path).toMatchObject({ ...read, answer })
+  }
+  await cluster.verified()
+})
+
+test.each(named('backup'))('three nodes restore the latest state of %s', async name => {
+  const { data, confirmed } = await opened<ConfirmedByBackup>(name)
+  const cluster = await startCluster(join(dirname(data), 'restored'), '--restore', data, '--nodes', '3')
+  await expectAcknowledged(cluster, confirmed.latest)
+  await expectWritable(cluster, '/kv/kv/written-later')
+  await cluster.verified()
+})
