@@ -23,6 +23,7 @@ export async function declare(source: string, folder: string): Promise<ReadonlyM
       ([path, file]) => [join('@synod', name, path), join(name, file)] as const,
     )
   })
+  exported.push(...libraryEntry(source))
   const config = `${folder}.json`
   const options = {
     noEmit: false,
@@ -42,6 +43,16 @@ export async function declare(source: string, folder: string): Promise<ReadonlyM
   }
   linkPackages(folder)
   return new Map(exported.map(([path, file]) => [path, join(folder, file.replace(/\.ts$/, '.d.ts'))]))
+}
+
+/** The file to which `import … from 'synod'` resolves, if the sources have that package. */
+function libraryEntry(source: string): (readonly [string, string])[] {
+  const manifest = (folder: string): { exports: string; devDependencies?: { synod?: string } } =>
+    JSON.parse(readFileSync(join(source, folder, 'package.json'), 'utf8'))
+  const link = manifest('cluster').devDependencies?.synod
+  if (link === undefined) return []
+  const folder = join('cluster', link.replace(/^link:/, ''))
+  return [['synod', join(folder, manifest(folder).exports)]]
 }
 
 /** Sources and declarations in other folders find the packages of others where those here do. */

@@ -14,7 +14,7 @@ const leaves = 'a step of a search may be one more: a node leaves for good'
 const life = 'a frame tells more of the life in which it was sent'
 
 /** What was changed on purpose, and why. Nothing else may change or go. */
-const changed: Readonly<Record<string, string>> = {
+const changedSinceF3f364cc: Readonly<Record<string, string>> = {
   '@synod/cluster/edge adminsOnly': gate,
   '@synod/cluster/edge denyTraces': gate,
   '@synod/cluster/edge Tokens': gate,
@@ -42,12 +42,22 @@ const changed: Readonly<Record<string, string>> = {
   '@synod/cluster/app counter': leaked,
 }
 
-test('everything that f3f364cc exports is still there, with types that fit', async () => {
-  const source = await sourcesOf('f3f364cc')
-  const folder = mkdtempSync(join(tmpdir(), 'synod-exports-'))
-  const changes = await changedExports(source, folder)
-  const unknown = Object.entries(changes).filter(([name]) => changed[name] === undefined)
-  expect(Object.fromEntries(unknown)).toEqual({})
-  expect(Object.keys(changed).filter(name => changes[name] === undefined)).toEqual([])
-  for (const used of [source, folder]) rmSync(used, { recursive: true })
-})
+const changedSince: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  f3f364cc: changedSinceF3f364cc,
+  // Unchanged, but the compiler cannot compare it.
+  d7cd9f5c: { '@synod/actors replicated': 'depends on the methods of an object' },
+}
+const releases = Object.entries(changedSince)
+
+test.each(releases)(
+  'everything that %s exports is still there, with types that fit',
+  async (commit, changed) => {
+    const source = await sourcesOf(commit)
+    const folder = mkdtempSync(join(tmpdir(), 'synod-exports-'))
+    const changes = await changedExports(source, folder)
+    const unknown = Object.entries(changes).filter(([name]) => changed[name] === undefined)
+    expect(Object.fromEntries(unknown)).toEqual({})
+    expect(Object.keys(changed).filter(name => changes[name] === undefined)).toEqual([])
+    for (const used of [source, folder]) rmSync(used, { recursive: true })
+  },
+)

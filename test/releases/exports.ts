@@ -1,7 +1,6 @@
 /**
- * Compares what the packages export, types included, in the sources of a release and in those here. The package `synod`
- * exports what `@synod/cluster/app` does. A parameter of a method may become narrower unseen, because the compiler allows
- * it.
+ * Compares what the packages export, types included, in the sources of a release and in those here.
+ * A parameter of a method may become narrower unseen, because the compiler allows it.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,9 +10,15 @@ import { configuration, declare, linkPackages } from './declared.ts'
 
 /**
  * Today's declarations of these files count for the release, too. The compiler cannot compare types that depend on the
- * methods of an actor. The examples of the release show that programs still compile with them.
+ * methods of an actor or the steps of a saga. The examples of the release, and warehouse.ts, show that programs still
+ * compile with them.
  */
-const taken = ['runtime/src/surface/define-actor', 'runtime/src/surface/ref', 'cluster/src/app/definition']
+const taken = [
+  'runtime/src/surface/define-actor',
+  'runtime/src/surface/ref',
+  'cluster/src/app/definition',
+  'cluster/src/app/saga',
+]
 
 /** Of two exports with the same name. One line must compile. */
 interface Comparison {
