@@ -1,12 +1,16 @@
 packages: [runtime, actors, cluster, dashboard, bench, test]
 # The project runs on its own Node 24 (below), whatever Node runs pnpm: engines are held against that one.
 nodeVersion: 24.21.0
-# Node itself is a dev dependency: its install script unpacks the binary for this machine.
+# pnpm is pinned as a dev dependency, which `npx pnpm` prefers to the latest release. pnpm does not switch to the
+# version in `packageManager` itself: that makes every command fail behind a registry mirror that serves no signatures.
+pmOnFail: ignore
+# Node and pnpm are dev dependencies: their install scripts unpack the binaries for this machine.
 allowBuilds:
   node: true
+  pnpm: true
   msgpackr-extract: false
 # `pnpm cluster start` in a fresh clone installs first.
 verifyDepsBeforeRun: install
 # The root's package.json is that of the package `synod`. npm installs what it names for everybody who installs from git, so
 # the tools are dependencies of test/. Here, they and our own commands are for the whole project.
-publicHoistPattern: ["@synod/*", "@biomejs/biome", "@types/node", node, typescript, vitest]
+publicHoistPattern: ["@synod/*", "@biomejs/biome", "@types/node", node, pnpm, typescript, vitest]

@@ -1,14 +1,15 @@
 # Builds the package `synod-cli`, and installs it with the dependencies of our lockfile.
 FROM node:24-slim AS build
+ARG PNPM=pnpm@12.31.0
 WORKDIR /synod
 COPY pnpm-lock.yaml pnpm-workspace.yaml ./
-RUN npx -y pnpm fetch
+RUN npx -y $PNPM fetch
 COPY . .
-RUN npx -y pnpm install --frozen-lockfile --offline && npx -y pnpm build:packages
+RUN npx -y $PNPM install --frozen-lockfile --offline && npx -y $PNPM build:packages
 WORKDIR /app
 RUN tar xzf /synod/dist/packages/synod-cli-*.tgz --strip-components 1
 # With a lockfile beside, pnpm keeps to its versions. None of these packages needs its install script.
-RUN cp /synod/pnpm-lock.yaml . && npx -y pnpm install --prod --no-frozen-lockfile --ignore-scripts
+RUN cp /synod/pnpm-lock.yaml . && npx -y $PNPM install --prod --no-frozen-lockfile --ignore-scripts
 
 FROM node:24-slim
 COPY --from=build /app /app

@@ -3,10 +3,12 @@
  * nothing to build: only when it packs a folder, npm says so in `npm_package_resolved`. JavaScript, for every Node.
  */
 import { execSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 
 if (process.env.npm_package_resolved) {
   // npm has installed only the dependencies of the package. The installation of the rest runs this file again.
   const env = { ...process.env, npm_package_resolved: '' }
+  const { packageManager } = JSON.parse(readFileSync('package.json', 'utf8'))
   for (const step of ['install --frozen-lockfile', 'build:packages'])
-    execSync(`npx -y pnpm ${step}`, { stdio: ['ignore', 'inherit', 'inherit'], env })
+    execSync(`npx -y ${packageManager} ${step}`, { stdio: ['ignore', 'inherit', 'inherit'], env })
 }

@@ -17,13 +17,21 @@ test.each([['.'], ['docs'], ['cluster/src']])(
       err: 'unknown verb "strat"; did you mean "start"?\n',
     })
   },
-  60_000,
 )
 
 test('engines are checked against the Node that the project brings', () => {
   const { devDependencies } = JSON.parse(readFileSync(join(root, 'test', 'package.json'), 'utf8'))
   const settings = readFileSync(join(root, 'pnpm-workspace.yaml'), 'utf8')
   expect(settings).toContain(`\nnodeVersion: ${devDependencies.node}\n`)
+})
+
+test('one version of pnpm is pinned everywhere, and npx runs it without a registry', async () => {
+  const read = (file: string) => readFileSync(join(root, file), 'utf8')
+  const version = JSON.parse(read('test/package.json')).devDependencies.pnpm
+  expect(JSON.parse(read('package.json')).packageManager).toBe(`pnpm@${version}`)
+  expect(read('deploy/Dockerfile')).toContain(`\nARG PNPM=pnpm@${version}\n`)
+  const { out } = await typed('npx --offline -y pnpm exec printenv npm_execpath')
+  expect(out).toContain(join(root, 'node_modules', '.pnpm', `pnpm@${version}`))
 })
 
 test('commands are executable as they are committed: an installation that makes them so would change the clone', () => {

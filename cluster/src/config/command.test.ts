@@ -10,6 +10,7 @@ test.each([
   ['installed, and started by node', undefined, '/usr/bin:/bin', '/usr/bin', 'pnpm'],
   ['installed, and started by npx', `${cache}/pnpm/bin/pnpm.cjs`, '/usr/bin', '/usr/bin', 'npx -y pnpm'],
   ['only what npx brought', undefined, `${cache}/.bin:/bin`, `${cache}/.bin`, 'npx -y pnpm'],
+  ['only in the project', undefined, '/app/node_modules/.bin:/bin', '/app/node_modules/.bin', 'npx -y pnpm'],
   ['nowhere', undefined, '', '/usr/bin', 'npx -y pnpm'],
 ])('pnpm is %s', (_, npm_execpath, PATH, folder, command) => {
   expect(pnpmIn({ npm_execpath, PATH }, installedIn(folder))).toBe(command)

@@ -11,13 +11,14 @@ interface Environment {
 }
 
 const npxCache = /[\\/]_npx[\\/]/
+const projectBin = /[\\/]node_modules[\\/]\.bin$/
 
 export function pnpmIn(
   { npm_execpath = '', PATH = '' }: Environment,
   exists: (path: string) => boolean = existsSync,
 ): string {
-  // Programs that npx brought are on the PATH only while npx runs.
-  const folders = PATH.split(delimiter).filter(folder => !npxCache.test(folder))
+  // Programs that npx downloaded, and the project's own pnpm, are on the PATH only while npx runs.
+  const folders = PATH.split(delimiter).filter(folder => !npxCache.test(folder) && !projectBin.test(folder))
   return npxCache.test(npm_execpath) || !isIn(folders, 'pnpm', exists) ? 'npx -y pnpm' : 'pnpm'
 }
 
@@ -28,7 +29,7 @@ function isIn(folders: readonly string[], program: string, exists: (path: string
 
 /** `synod`, or the way to it in a project that has the package `synod-cli`. Never from the registry. */
 export function synodIn({ PATH = '' }: Environment, exists: (path: string) => boolean = existsSync): string {
-  const folders = PATH.split(delimiter).filter(folder => !/[\\/]node_modules[\\/]\.bin$/.test(folder))
+  const folders = PATH.split(delimiter).filter(folder => !projectBin.test(folder))
   return isIn(folders, 'synod', exists) ? 'synod' : 'npx --no-install synod'
 }
 
