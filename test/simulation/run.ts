@@ -12,7 +12,7 @@
  */
 import { pnpm } from '../../cluster/src/config/command.ts'
 import { type Batch, type Failure, isFailure, runBatch, taskOf } from './runner/batch.ts'
-import { plantedWithin, record, replayPlanted, searchPlanted, seedsOf } from './runner/planted-seeds.ts'
+import { catchPlanted, plantedWithin, record, searchPlanted, seedsOf } from './runner/planted-seeds.ts'
 import { Pool } from './runner/pool.ts'
 import { endProgress, showProgress } from './runner/progress.ts'
 import { replay } from './runner/replay.ts'
@@ -56,13 +56,13 @@ async function batch(pool: Pool, suite: Suite, wanted: Wanted): Promise<Count> {
 async function plant(pool: Pool, suite: Suite, { plant, jobs, planted, details }: Wanted): Promise<Count> {
   const bugs = planted === undefined ? suite.planted : [planted]
   if (bugs.length === 0) return { passed: 0, failed: 0 }
-  const found = plant === 'search' ? await search(pool, suite, bugs, jobs) : await replayed(pool, suite, bugs)
+  const found = await (plant === 'search' ? search : replayed)(pool, suite, bugs, jobs)
   const caught = found.flatMap(({ bug, by }) => (by === undefined ? [] : [`  ${bug}: ${red(by)}`]))
   const missed = found.flatMap(({ bug, by }) =>
-    by === undefined ? [`  ${bug}: ${notCaught(suite, bug, plant)}`] : [],
+    by === undefined ? [`  ${bug}: NOT CAUGHT by ${plantedWithin} seeds`] : [],
   )
   console.log(`${suite.name}: ${caught.length} of ${bugs.length} planted bugs caught`)
-  for (const line of [...missed, ...(details ? caught : [])]) console.log(line)
+  for (const line of [...missed, ...staleSeeds(suite, found), ...(details ? caught : [])]) console.log(line)
   return { passed: caught.length, failed: missed.length }
 }
 
@@ -72,8 +72,8 @@ interface Caught {
   readonly by: Failure | undefined
 }
 
-function replayed(pool: Pool, suite: Suite, bugs: readonly string[]): Promise<Caught[]> {
-  return Promise.all(bugs.map(async bug => ({ bug, by: await replayPlanted(pool, suite, bug) })))
+function replayed(pool: Pool, suite: Suite, bugs: readonly string[], jobs: number): Promise<Caught[]> {
+  return Promise.all(bugs.map(async bug => ({ bug, by: await catchPlanted(pool, suite, bug, jobs) })))
 }
 
 async function search(pool: Pool, suite: Suite, bugs: readonly string[], jobs: number): Promise<Caught[]> {
@@ -92,10 +92,14 @@ function red({ seed, error }: Failure): string {
   return `caught by seed ${seed}: ${line.length <= 160 ? line : `${line.slice(0, 160)}…`}`
 }
 
-function notCaught(suite: Suite, bug: string, how: Wanted['plant']): string {
-  if (how === 'search') return `NOT CAUGHT by ${plantedWithin} seeds`
-  const seeds = seedsOf(suite, bug).join(', ') || 'there are none'
-  return `NOT CAUGHT by its recorded seeds (${seeds}); to look for others: ${pnpm} sim --suite ${suite.name} --seeds 0 --search-planted`
+/** A warning for each bug that took a search, which every run repeats until the record is updated. */
+function staleSeeds(suite: Suite, found: readonly Caught[]): string[] {
+  return found
+    .filter(({ bug, by }) => by !== undefined && !seedsOf(suite, bug).includes(by.seed))
+    .map(({ bug }) => {
+      const update = `${pnpm} sim --suite ${suite.name} --seeds 0 --planted ${bug} --search-planted`
+      return `  ${bug}: caught only by a search; to record its new seeds: ${update}`
+    })
 }
 
 async function one(suite: Suite, { from: seed, planted, less, files }: Wanted): Promise<Count> {

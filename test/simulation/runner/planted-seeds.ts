@@ -1,6 +1,6 @@
 /**
- * The record of the seeds that catch each planted bug. Every test run replays them, and they must fail. Searching for
- * new seeds takes longer. It is done by hand, after a change has made the recorded ones harmless.
+ * The record of the seeds that catch each planted bug. Every test run replays them, and searches for another seed if a
+ * change has made them harmless (CI8). `--search-planted` updates the record.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -27,17 +27,19 @@ export function seedsOf(suite: Suite, planted: string): readonly number[] {
   return recorded()[suite.name]?.[planted] ?? []
 }
 
-/** The first recorded seed that fails. */
-export async function replayPlanted(
+/** The first recorded seed that catches the bug; otherwise the lowest seed that does. */
+export async function catchPlanted(
   processes: Processes,
   suite: Suite,
   planted: string,
+  jobs: number,
 ): Promise<Failure | undefined> {
   for (const seed of seedsOf(suite, planted)) {
     const outcome = await processes.run(taskOf({ suite, planted }, seed))
     if (isFailure(outcome)) return outcome
   }
-  return undefined
+  const [found] = await searchPlanted(processes, suite, planted, jobs, 1)
+  return found
 }
 
 /** The first seeds that catch the bug, starting with 1. */
@@ -46,14 +48,15 @@ export async function searchPlanted(
   suite: Suite,
   planted: string,
   jobs: number,
+  count: number = kept,
 ): Promise<readonly Failure[]> {
   const found: Failure[] = []
-  for (let seed = 1; seed <= plantedWithin && found.length < kept; seed += jobs) {
-    const seeds = Array.from({ length: jobs }, (_, index) => seed + index)
+  for (let seed = 1; seed <= plantedWithin && found.length < count; seed += jobs) {
+    const seeds = Array.from({ length: Math.min(jobs, plantedWithin + 1 - seed) }, (_, index) => seed + index)
     const outcomes = await Promise.all(seeds.map(one => processes.run(taskOf({ suite, planted }, one))))
     found.push(...outcomes.filter(isFailure))
   }
-  return found.slice(0, kept)
+  return found.slice(0, count)
 }
 
 export function record(suite: Suite, planted: string, seeds: readonly number[]): void {
