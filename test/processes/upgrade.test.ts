@@ -10,12 +10,9 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.destroy())
 
-test('each process restarts, nothing is lost, and the leads and the page are where they were', async () => {
-  const state = async () => ({
-    pids: processesOf(readRunning(cluster.data)).map(({ pid }) => pid),
-    leaders: (await cluster.groups(0)).map(({ group, leader }) => `${group} ${leader}`),
-  })
-  const before = await state()
+test('each process restarts, nothing is lost, and a link to the dashboard stays valid', async () => {
+  const pids = () => processesOf(readRunning(cluster.data)).map(({ pid }) => pid)
+  const before = pids()
   const [link = ''] = (await cluster.cli('link')).stdout.split('\n')
   const load = new Load('shop', cluster.url(0), { create: true })
   await load.underWay()
@@ -26,11 +23,9 @@ test('each process restarts, nothing is lost, and the leads and the page are whe
     ),
   })
   await load.end()
-  const after = await state()
-  expect(after.pids.filter(pid => before.pids.includes(pid))).toEqual([])
-  expect(after.leaders).toEqual(before.leaders)
+  expect(pids().filter(pid => before.includes(pid))).toEqual([])
   expect((await fetch(link)).status).toBe(200)
-  expect(await cluster.cli('verify')).toMatchObject({ code: 0 })
+  await cluster.verified()
 })
 
 test.each([

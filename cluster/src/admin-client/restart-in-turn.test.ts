@@ -1,0 +1,38 @@
+/** The order of a restart's steps. On real nodes an election can change the leaders at any time, so these are scripted. */
+import { afterEach, expect, test, vi } from 'vitest'
+import * as running from '../launcher/running.ts'
+import type { LeadOrder } from '../node/admin/leads.ts'
+import * as processes from '../process/process-id.ts'
+import * as http from './find-cluster.ts'
+import * as observer from './observer.ts'
+import { restartNode } from './restart-in-turn.ts'
+
+afterEach(() => vi.restoreAllMocks())
+
+test('a node transfers its leadership to the most current replica before its restart, and gets it back', async () => {
+  const members = ['n1', 'n2', 'n3']
+  const groups = {
+    'orders.0': { leader: 'n1', members, behind: { n2: 40 } },
+    'stock.0': { leader: 'n2', members, behind: {} },
+  }
+  const steps: string[] = []
+  let pid = 100
+  vi.spyOn(observer, 'overviewOf').mockResolvedValue({ groups, verdict: { level: 'fine' } } as never)
+  vi.spyOn(running, 'readRunning').mockImplementation(
+    () => ({ nodes: [{ id: 'n1', process: { pid } }] }) as never,
+  )
+  vi.spyOn(processes, 'isAlive').mockImplementation(id => id.pid === pid)
+  vi.spyOn(processes, 'signal').mockImplementation((id, name) => {
+    steps.push(`${name} to ${id.pid}`)
+    pid += 1
+    return true
+  })
+  vi.spyOn(http, 'request').mockImplementation(async (_url, options = {}) => {
+    const { group, node } = options.body as LeadOrder
+    steps.push(`${group} to ${node}`)
+    return new Response() as never
+  })
+
+  await restartNode({ nodes: members.map(id => ({ id, url: id })) } as never, 'data', 'n1')
+  expect(steps).toEqual(['orders.0 to n3', 'SIGTERM to 100', 'orders.0 to n1'])
+})
