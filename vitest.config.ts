@@ -1,5 +1,7 @@
+import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
 import { LongestFirst } from './test/longest-first.ts'
+import { pollTimeoutMs, testTimeoutMs } from './test/timeouts.ts'
 
 export default defineConfig({
   test: {
@@ -13,12 +15,14 @@ export default defineConfig({
       'test/simulation/**',
       'cluster/examples/new-app/**',
     ],
-    setupFiles: ['test/property-seeds.ts'],
-    testTimeout: 20_000,
+    setupFiles: ['test/setup.ts'],
+    testTimeout: testTimeoutMs,
+    hookTimeout: testTimeoutMs,
+    expect: { poll: { timeout: pollTimeoutMs } },
     // A process for each of the 200 files took as long as the tests. What a test changes, it puts back.
     isolate: false,
-    // One processor would be left free, which is half of a small machine.
-    maxWorkers: '100%',
+    // The default leaves one core free, which is half of a small machine. Each worker needs one of the four port lanes.
+    maxWorkers: Math.min(availableParallelism(), 4),
     sequence: { sequencer: LongestFirst },
   },
 })

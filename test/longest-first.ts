@@ -4,7 +4,17 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 /** In the order of their times, from minutes to half a minute. A machine that has never run them knows only their sizes. */
 const longest = [
-  ...['chaos', 'stories', 'programs-f3f364cc', 'programs-cdf0ece', 'collector', 'own-service', 'launcher'],
+  ...[
+    'delivery',
+    'chaos',
+    'stories',
+    'programs-d7cd9f5c',
+    'programs-f3f364cc',
+    'programs-cdf0ece',
+    'collector',
+    'own-service',
+    'launcher',
+  ],
   ...[
     'mixed',
     'folders',
@@ -18,7 +28,7 @@ const longest = [
     'nodes',
   ],
   ...['corruption', 'consistency', 'application', 'node-faults', 'fullness', 'damaged', 'simulated', 'bytes'],
-  ...['transactions.random', 'simulation', 'port', 'search'],
+  ...['waits', 'lab', 'transactions.random', 'simulation', 'port', 'search'],
 ].map(name => `${name}.test.ts`)
 
 function rank({ moduleId }: TestSpecification): number {

@@ -2,6 +2,9 @@
 import { accessSync, constants } from 'node:fs'
 import { delimiter, join } from 'node:path'
 
+/** A program is neither present nor installable. The message says how to get it. */
+export class MissingProgramError extends Error {}
+
 /** The path of the first program that exists; undefined if there is none. */
 export function findProgram(names: readonly string[], variable: string): string | undefined {
   // Debian's folder for servers is not on everybody's PATH.

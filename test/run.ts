@@ -1,137 +1,51 @@
-/**
- * `pnpm test`: the short run before a commit. `pnpm test all` runs everything, and `pnpm test unit simulation` these
- * stages in full. The stages that find mistakes fastest come first. Ends with one line, `N passed, N failed`, counted
- * from the runs themselves.
- */
-import { ensureChromium } from './e2e/chromium.ts'
-import { playwright } from './gate/playwright.ts'
-import { shortSimulation, simulation } from './gate/simulation.ts'
-import { type Count, type Say, type Stage, tool } from './gate/stage.ts'
-import { vitest } from './gate/vitest.ts'
-import { setup as fetchServers } from './processes/setup.ts'
-import { short } from './short/choice.ts'
+/** `pnpm test`: parses the command line, runs the stages, and prints the summary. See `test/README.md`. */
 
-/** Stages that run one after the other. */
-type Lane = readonly Stage[]
+import { endWithRunner } from '../cluster/src/cli/package-runner.ts'
+import { readArguments } from './arguments.ts'
+import { runStages, summarize } from './runner/pipeline.ts'
+import { stagesOf } from './runner/stages.ts'
+import { fixedSeed, seedOfDate, testSeed } from './seed.ts'
 
-const checks: Lane = [
-  { name: 'lint', run: say => tool(say, 'biome', ['check', '--error-on-warnings', '.']) },
-  { name: 'types', run: types },
-]
+const stageNames = stagesOf('all').map(({ name }) => name)
+const usage = `pnpm test                  the CI suite: fixed seeds; stops at the first failing stage
+pnpm test ci STAGE …       these stages of the CI suite
+pnpm test all              the full suite: every test, with a seed from the date
+pnpm test [all] STAGE …    these stages of the full suite
+  --seed N                 repeat a run with the seed that it printed
 
-/**
- * The lanes of one row run in parallel. Real clusters mostly wait for elections and disks, and the simulation uses that
- * time.
- */
-const everything: readonly (readonly Lane[])[] = [
-  [[...checks, { name: 'unit', run: say => vitest(say, 'vitest.config.ts') }]],
-  [
-    [
-      { name: 'processes', run: processes },
-      { name: 'releases', run: say => vitest(say, 'test/releases/vitest.config.ts') },
-    ],
-    [{ name: 'simulation', run: simulation }],
-  ],
-  [[{ name: 'browser', run: browser }]],
-]
-const stages = everything.flat(2)
+stages: ${stageNames.join(', ')}`
 
-const beforeCommit: typeof everything = [
-  [[...checks, { name: 'unit', run: say => vitest(say, 'vitest.config.ts', short.withoutUnits) }]],
-  [
-    [{ name: 'processes', run: say => vitest(say, 'test/short/vitest.config.ts') }],
-    [{ name: 'simulation', run: shortSimulation }],
-  ],
-]
-
-/** Downloads the programs that tests need. Meanwhile the first stages use the processors. */
-let fetched: Promise<unknown> = Promise.resolve()
-
-/** The pages run in browsers, so they have a configuration of their own. */
-async function types(say: Say): Promise<Count> {
-  const counts = [
-    await tool(say, 'tsc', ['--noEmit']),
-    await tool(say, 'tsc', ['--noEmit', '--project', 'dashboard/web']),
-  ]
-  return {
-    passed: counts.reduce((sum, { passed }) => sum + passed, 0),
-    failed: counts.reduce((sum, { failed }) => sum + failed, 0),
-  }
+function rejectUsage(message: string): never {
+  console.error(`${message}\n\n${usage}`)
+  process.exit(2)
 }
 
-async function processes(say: Say): Promise<Count> {
-  await fetched
-  return vitest(say, 'test/processes/vitest.config.ts')
-}
+const { names, numbers } = readArguments(['seed'], { usage, names: ['ci', 'all', ...stageNames] })
+if (names.includes('ci') && names.includes('all')) rejectUsage('choose either ci or all')
+const suite = names.length === 0 || names.includes('ci') ? 'ci' : 'all'
+const selected = names.filter(name => stageNames.includes(name))
+const stages = stagesOf(suite).filter(({ name }) => selected.length === 0 || selected.includes(name))
+const absent = selected.find(name => !stages.some(stage => stage.name === name))
+if (absent !== undefined) rejectUsage(`only the full suite has the stage ${absent}: pnpm test all ${absent}`)
 
-async function browser(say: Say): Promise<Count> {
-  await fetched
-  // Throws if there is none.
-  await ensureChromium()
-  return playwright(say, 'test/e2e/playwright.config.ts')
-}
+const defaultSeed = suite === 'ci' ? fixedSeed : seedOfDate(new Date())
+const seed = numbers.seed ?? (process.env.SYNOD_TEST_SEED === undefined ? defaultSeed : testSeed)
+const interrupt = new AbortController()
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+  process.on(signal, () => interrupt.abort(new Error(`interrupted by ${signal}`)))
+process.stdout.on('error', error => interrupt.abort(error))
+// npx does not forward every signal.
+endWithRunner()
 
-interface Result extends Count {
-  readonly name: string
-  readonly seconds: number
-}
-
-async function runLane(lane: Lane, isFirst: boolean): Promise<Result[]> {
-  const results: Result[] = []
-  for (const stage of lane) results.push(await runStage(stage, isFirst))
-  return results
-}
-
-/** The first lane of a row prints its output at once, the others when a stage is done. */
-async function runStage({ name, run }: Stage, isFirst: boolean): Promise<Result> {
-  const header = `\n=== ${name}\n`
-  let later = isFirst ? '' : header
-  if (isFirst) process.stdout.write(header)
-  const started = performance.now()
-  const count = await run(text => {
-    if (isFirst) process.stdout.write(text)
-    else later += text
-  })
-  process.stdout.write(later)
-  return { ...count, name, seconds: Math.round((performance.now() - started) / 1_000) }
-}
-
-async function main(): Promise<void> {
-  const wanted = process.argv.slice(2)
-  const unknown = wanted.filter(name => name !== 'all' && !stages.some(stage => stage.name === name))
-  if (unknown.length > 0) {
-    const names = ['all', ...stages.map(({ name }) => name)]
-    console.error(`no stage ${unknown.join(', ')}: there are ${names.join(', ')}`)
-    process.exit(2)
-  }
-  const isAll = wanted.includes('all')
-  if (isAll)
-    fetched = fetchServers()
-      .then(ensureChromium)
-      .catch(() => undefined)
-  const isShort = wanted.length === 0
-  const results: Result[] = []
-  for (const row of isShort ? beforeCommit : everything) {
-    const lanes = row.map(lane => lane.filter(({ name }) => isShort || isAll || wanted.includes(name)))
-    const chosen = lanes.filter(lane => lane.length > 0)
-    results.push(...(await Promise.all(chosen.map((lane, at) => runLane(lane, at === 0)))).flat())
-  }
-  report(results, isShort ? `\nleft out: ${short.leavesOut}; \`pnpm test all\` runs them\n` : '')
-}
-
-/** `note` is printed above the last line. */
-function report(results: readonly Result[], note: string): void {
-  const total = { passed: 0, failed: 0 }
-  for (const { name, passed, failed, failures = [] } of results) {
-    total.passed += passed
-    total.failed += failed
-    for (const failure of failures) console.log(`\nnot ok: ${name}: ${failure}`)
-  }
-  const lines = results.map(
-    ({ name, passed, failed, seconds }) => `${name.padEnd(12)} ${passed} ok, ${failed} not ok, ${seconds} s`,
-  )
-  console.log(`\n${lines.join('\n')}\n${note}\n${total.passed} passed, ${total.failed} failed`)
-  process.exitCode = total.failed === 0 && total.passed > 0 ? 0 : 1
-}
-
-await main()
+console.log(`${suite === 'ci' ? 'CI' : 'full'} suite, seed ${seed}`)
+const results = await runStages(stages, {
+  seed,
+  stopOnFailure: suite === 'ci',
+  requireAllStages: !['', '0', 'false'].includes(process.env.CI ?? ''),
+  stageTimeoutMs: (suite === 'ci' ? 30 : 120) * 60_000,
+  signal: interrupt.signal,
+  write: text => process.stdout.write(text),
+})
+const { text, isSuccess } = summarize(results, stage => `npx -y pnpm test ${suite} ${stage} --seed ${seed}`)
+console.log(text)
+process.exitCode = isSuccess ? 0 : 1

@@ -1,4 +1,4 @@
-# The short run, for each change.
+# The CI suite, for each change.
 name: Change
 on:
   push:
@@ -16,4 +16,10 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
-      - run: npx -y pnpm test
+      - run: .ci/run
+      - if: failure()
+        uses: actions/upload-artifact@v6
+        with:
+          name: browser-${{ matrix.system }}
+          path: test/e2e/failures
+          if-no-files-found: ignore

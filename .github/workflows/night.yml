@@ -1,4 +1,4 @@
-# Everything, each night.
+# The full suite, each night with a new seed.
 name: Night
 on:
   schedule:
@@ -9,14 +9,14 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v6
         with:
           # Tests run programs of released commits.
           fetch-depth: 0
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nginx haproxy prometheus
-      - run: .ci/run
+      - run: .ci/run all
       - if: failure()
         uses: actions/upload-artifact@v6
         with:

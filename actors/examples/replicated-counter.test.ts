@@ -19,4 +19,4 @@ test('the counter survives the loss of a node and a restart of all', async () =>
   expect(first.stdout).toBe('before 0\nwithout n1 10\nafter 10\n')
   const second = await run(process.execPath, [example, folder])
   expect(second.stdout).toBe('before 10\nwithout n1 20\nafter 20\n')
-}, 240_000)
+})

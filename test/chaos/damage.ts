@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { type Client, connect } from '@synod/cluster/client'
 import { until } from '../processes/cluster.fixture.ts'
 import type { Nodes } from '../processes/nodes.fixture.ts'
+import { random } from '../seed.ts'
 import { damageFiles } from './damaging.ts'
 import { nodeIds, oneOf, onNodes, type Stage } from './stage.ts'
 
@@ -53,7 +54,7 @@ async function tryOne(nodes: Nodes, model: Model, victim: string): Promise<{ don
   const before = await nodes.standing(victim)
   await nodes.stop(victim, oneOf(['SIGTERM', 'SIGKILL', 'SIGKILL']))
   await model.check()
-  if (Math.random() < 0.5) await model.change(5)
+  if (random() < 0.5) await model.change(5)
   const done = damageFiles(nodes.data(victim))
   try {
     const refused = await refusal(nodes, victim)
@@ -111,8 +112,8 @@ class Model {
   async change(count: number): Promise<void> {
     await Promise.all(
       Array.from({ length: count }, async () => {
-        const key = `damage-${Math.floor(Math.random() * mostKeys)}-${this.#writes % count}`
-        const value = `${++this.#writes} ${'x'.repeat(Math.random() * mostBytes)}`
+        const key = `damage-${Math.floor(random() * mostKeys)}-${this.#writes % count}`
+        const value = `${++this.#writes} ${'x'.repeat(random() * mostBytes)}`
         await until(`${key} is written`, async () => (await this.#client.put('kv', key, value)) > 0)
         this.#values.set(key, value)
       }),

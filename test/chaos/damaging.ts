@@ -10,6 +10,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { random } from '../seed.ts'
 import { oneOf } from './stage.ts'
 
 const pageBytes = 4_096
@@ -96,5 +97,5 @@ function usedBytes(file: string): number {
 }
 
 function below(limit: number): number {
-  return Math.floor(Math.random() * limit)
+  return Math.floor(random() * limit)
 }

@@ -3,6 +3,7 @@
  * those. Ends with one line, `N passed, N failed`, in which each stage counts once.
  */
 import { readArguments } from '../arguments.ts'
+import { reseed, testSeed } from '../seed.ts'
 import type { Stage } from './stage.ts'
 import { stages } from './stages.ts'
 
@@ -11,7 +12,8 @@ const usage = `pnpm test:chaos [stage …] [--seconds N] [--cycles N] [--trials 
 ${stages.map(({ name, summary, long, unit }) => `  ${name.padEnd(14)} ${summary} (${long} ${unit})`).join('\n')}`
 
 async function passes(stage: Stage, size: number): Promise<boolean> {
-  console.log(`\n=== ${stage.name}: ${stage.summary}; ${size} ${stage.unit}`)
+  console.log(`\n=== ${stage.name}: ${stage.summary}; ${size} ${stage.unit}; seed ${testSeed}`)
+  reseed(stage.name)
   const began = performance.now()
   try {
     await stage.run(size, line => console.log(`    ${line}`))

@@ -6,6 +6,7 @@ import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { RealCluster } from '../processes/cluster.fixture.ts'
 import { historyFolder } from '../processes/load.fixture.ts'
 import { localMembers, Nodes, type NodesOptions } from '../processes/nodes.fixture.ts'
+import { random } from '../seed.ts'
 
 export interface Stage {
   readonly name: string
@@ -109,7 +110,7 @@ export function untilTime(at: number): Promise<void> {
 }
 
 export function oneOf<T>(items: readonly T[]): T {
-  const item = items[Math.floor(Math.random() * items.length)]
+  const item = items[Math.floor(random() * items.length)]
   if (item === undefined) throw new Error('there is nothing to choose from')
   return item
 }

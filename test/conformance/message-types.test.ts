@@ -20,4 +20,4 @@ it('every message type that is sent between nodes is listed as such', () => {
   seen.delete('')
   expect([...seen].filter(type => !messageTypes.betweenNodes.includes(type))).toEqual([])
   expect(seen.size).toBeGreaterThan(15)
-}, 240_000)
+})

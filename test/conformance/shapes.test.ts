@@ -19,4 +19,4 @@ it('every listed shape is one that nodes send or store', () => {
     suite.run(new Run(seed, { trace: note }))
   }
   expect(shapes.filter(shape => !seen.has(shape))).toEqual([])
-}, 240_000)
+})

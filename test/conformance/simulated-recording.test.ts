@@ -30,7 +30,7 @@ function fates(entry: RecordingEntry): string[] {
   return Array.from({ length: entry.count }, (_, index) => `${entry.node} ${entry.first - index}`)
 }
 
-describe('the recording of a simulated run', { timeout: 60_000 }, () => {
+describe('the recording of a simulated run', () => {
   const runs = suites.flatMap(({ name }) => seeds.map(seed => ({ name, seed })))
   test.each(runs)(
     '[RC30] tells the same as its trace, event for event: $name, seed $seed',

@@ -44,7 +44,7 @@ function faultsOf({ spans, path, messages, startMs, endMs }: Trace): string[] {
   ]
 }
 
-describe('traces of simulated requests', { timeout: 60_000 }, () => {
+describe('traces of simulated requests', () => {
   test.each([
     ['shop', 3],
     ['shop', 8],

@@ -21,7 +21,7 @@ function run(...args: string[]) {
   return { status, lines: stdout.trimEnd().split('\n'), stderr }
 }
 
-describe('the simulation runner', { timeout: 60_000 }, () => {
+describe('the simulation runner', () => {
   it('runs a batch of seeds in parallel, then the planted bugs, and counts them in its last line', () => {
     const { status, lines } = run('--suite', 'ledger', '--seeds', '20', '--jobs', '2')
     expect(lines).toEqual([

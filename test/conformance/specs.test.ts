@@ -29,7 +29,7 @@ function collect(pattern: string, read: (text: string) => string[]): Map<string,
   return found
 }
 
-const rules = collect('{runtime,actors,cluster,dashboard}/**/SPEC.md', rulesIn)
+const rules = collect('{runtime,actors,cluster,dashboard,test}/**/SPEC.md', rulesIn)
 const tested = collect('{runtime,actors,cluster,dashboard,test}/**/*.{test,contract}.ts', idsIn)
 
 test('there are rules', () => {

@@ -18,7 +18,8 @@ test.beforeAll(({ cluster }) => cluster.run('order', 'demo'))
 
 for (const [name, path] of Object.entries(pages)) {
   for (const colorScheme of ['light', 'dark'] as const) {
-    test(`${name} can be read and used by everybody (${colorScheme})`, async ({ page }) => {
+    const tag = colorScheme === 'light' ? ['@ci'] : []
+    test(`${name} can be read and used by everybody (${colorScheme})`, { tag }, async ({ page }) => {
       await page.emulateMedia({ colorScheme })
       await page.goto(path)
       const link = page.getByRole('link', { name, exact: true })

@@ -42,7 +42,7 @@ test('a story is played to its end, step by step', async ({ page }) => {
 test('[FS9] three buyers get two goods from the shop, and three from quorums', async ({ page }) => {
   await page.goto('/faults/three-sell-two')
   await page.getByRole('button', { name: 'Play it' }).click()
-  await expect(page.getByText('All as expected')).toBeVisible({ timeout: 60_000 })
+  await expect(page.getByText('All as expected')).toBeVisible()
   await expect(page.getByText('3 sold of 2, and the number says that 1 is left')).toBeVisible()
   await expect(page.getByText('2 sold of 2, 1 refused, 0 left, 2 paid')).toBeVisible()
   await page.goto('/groups/lesson.0')

@@ -6,7 +6,7 @@ import { test } from './cluster.ts'
 const mostBytes = 250 * 1_024
 const loaded: ReadonlySet<string> = new Set(['document', 'script', 'stylesheet', 'font'])
 
-test('the Live page is there after 250 KB of scripts, styles and fonts', async ({ page }) => {
+test('the Live page is there after 250 KB of scripts, styles and fonts', { tag: '@ci' }, async ({ page }) => {
   const requests: Request[] = []
   page.on('requestfinished', request => {
     if (loaded.has(request.resourceType())) requests.push(request)

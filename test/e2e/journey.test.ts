@@ -57,21 +57,21 @@ test('the first visit: an order, its story, its trace, and back', async ({ clust
   await expect(ticked(page)).toHaveCount(2)
 })
 
-test('a leader dies under load: another one leads, and in the end money and goods are proved', async ({
-  page,
-}) => {
-  test.slow()
+test('a leader dies under load: another one leads, and in the end money and goods are proved', {
+  tag: '@ci',
+}, async ({ page }) => {
   const leader = page.getByRole('button', { name: /^Node / }).filter({ hasText: /orders\.0\s*leads/ })
   await page.goto('/')
   await page.getByRole('button', { name: 'Start load' }).click()
   await expect(page.getByRole('contentinfo')).toContainText(/[1-9]\d*\s*checkouts\/s/)
   const first = (await leader.getAttribute('aria-label')) ?? ''
 
-  await leader.click()
+  // By name, because leadership may move at any time.
+  await page.getByRole('button', { name: first, exact: true }).click()
   await page.getByRole('menuitem', { name: 'Kill' }).click()
   await heading(page, 'One node is down.')
   await expect(page.getByText(/all \d+ groups have a leader/i)).toBeVisible()
-  await expect(leader).not.toHaveAccessibleName(first)
+  await expect(leader).toHaveAccessibleName(/, ready$/)
 
   await page.getByRole('button', { name: /^Restart n/ }).click()
   await heading(page, 'Fine.')

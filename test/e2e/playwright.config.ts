@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { defineConfig } from '@playwright/test'
+import { pollTimeoutMs, testTimeoutMs } from '../timeouts.ts'
 import { ensureChromium } from './chromium.ts'
 
 export default defineConfig({
@@ -7,8 +8,8 @@ export default defineConfig({
   testMatch: '*.test.ts',
   /** Of tests that fail: what the browser did, step by step (`playwright show-trace FILE`), and pictures. */
   outputDir: join(import.meta.dirname, 'failures'),
-  timeout: 120_000,
-  expect: { timeout: 30_000 },
+  timeout: testTimeoutMs,
+  expect: { timeout: pollTimeoutMs },
   // Each worker has a cluster of its own.
   workers: 2,
   forbidOnly: true,

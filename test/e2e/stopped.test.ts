@@ -21,5 +21,5 @@ test('the command on the page brings a stopped cluster back', async ({ cluster, 
   await page.getByRole('link', { name: 'Live', exact: true }).click()
   // It runs until the cluster is stopped.
   spawn('sh', ['-c', String(command)], { cwd: import.meta.dirname, stdio: 'ignore' })
-  await expect(page.getByRole('heading', { name: 'Fine.' })).toBeVisible({ timeout: 60_000 })
+  await expect(page.getByRole('heading', { name: 'Fine.' })).toBeVisible()
 })

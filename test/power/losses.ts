@@ -6,6 +6,7 @@ import { openSqlite } from '@synod/runtime/host'
 import { Writers } from '../chaos/writers.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import type { Nodes } from '../processes/nodes.fixture.ts'
+import { random } from '../seed.ts'
 import type { Site } from './site.ts'
 import type { Volume } from './volume.ts'
 
@@ -21,7 +22,7 @@ const writesWithinMs = 300_000
  */
 export async function losePower(site: Site, who: readonly string[], writers: Writers): Promise<string[]> {
   const { nodes, volumes } = site
-  const wanted = enough + Math.floor(Math.random() * mostMore)
+  const wanted = enough + Math.floor(random() * mostMore)
   await until(`${wanted} writes`, () => writers.writes >= wanted, writesWithinMs)
   const said = await Promise.all(who.map(id => nodes.standing(id)))
   await Promise.all(who.map(id => volumeOf(volumes, id).losePower()))

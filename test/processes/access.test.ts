@@ -1,134 +1,26 @@
-/**
- * Who may come in: every door and every caller, in the oldest and the newest Node that the packages claim, also behind
- * nginx and HAProxy with their defaults. docs/security.md tells the same to those who run a cluster.
- */
-import { type ChildProcess, fork, spawn } from 'node:child_process'
+/** The access table for direct connections, on the project's version of Node. */
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { request } from 'node:http'
-import { connect } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { adminApp } from '../../cluster/src/node/admin/admin.ts'
 import { gateway } from '../../cluster/src/node/gateway.fixture.ts'
-import { adminToken, viewerToken } from '../../cluster/src/node/http/access.ts'
-import { cookieName, passFor } from '../../cluster/src/node/http/passes.ts'
 import { administration } from '../../dashboard/server/administration.ts'
 import { traceRoutes } from '../../dashboard/server/traces/routes.ts'
-import { ensureNode, nodeVersions } from '../node-versions.ts'
-import { ensureServer } from '../server-package.ts'
-import { until } from './cluster.fixture.ts'
+import {
+  callers,
+  type Doors,
+  ofDashboards,
+  ofNodes,
+  routesIn,
+  startServers,
+  violations,
+} from './access/table.fixture.ts'
 
-/** For whom each route is. A route that is missing here fails the first test. */
-const ofNodes = {
-  health: 'GET /healthz OPTIONS /healthz GET /readyz OPTIONS /readyz UPGRADE /mesh',
-  /** Of a node, load balancers ask for it by default. An application has another one for that. */
-  home: 'GET / OPTIONS /',
-  clients: `
-    GET /metrics          GET /openapi.json  UPGRADE /client   POST /tx              GET /tx/:id
-    GET /kv/:keyspace     GET /kv/:keyspace/:key               PUT /kv/:keyspace/:key
-    DELETE /kv/:keyspace/:key                POST /kv/:keyspace/:key/cas
-    POST /orders/create/:user_id             GET /orders/find/:order_id
-    POST /orders/addItem/:order_id/:item_id  POST /orders/addItem/:order_id/:item_id/:quantity
-    DELETE /orders/remove/:order_id          DELETE /orders/removeItem/:order_id/:item_id
-    POST /orders/checkout/:order_id
-    POST /orders/batch_init/:n/:n_items/:n_users/:item_price
-    POST /orders/batch_init/:n/:n_items/:n_users/:item_price/:prefix
-    POST /stock/item/create/:price           GET /stock/find/:item_id
-    POST /stock/add/:item_id/:amount         POST /stock/subtract/:item_id/:amount
-    POST /stock/batch_init/:n/:starting_stock/:item_price
-    POST /stock/batch_init/:n/:starting_stock/:item_price/:prefix
-    POST /payment/create_user                GET /payment/find_user/:user_id
-    POST /payment/add_funds/:user_id/:amount POST /payment/pay/:user_id/:amount
-    POST /payment/pay/:user_id/:order_id/:amount
-    POST /payment/cancel/:user_id/:order_id  GET /payment/status/:user_id/:order_id
-    POST /payment/status/:user_id/:order_id  POST /payment/batch_init/:n/:starting_money
-    POST /payment/batch_init/:n/:starting_money/:prefix`,
-  admins: `
-    GET /admin/status     GET /admin/now     GET /admin/actors GET /admin/inspect/:type/:name
-    GET /admin/links      GET /admin/deadletters               GET /admin/events     GET /admin/recording
-    PUT /admin/recording  GET /admin/requests                  GET /admin/map        GET /admin/groups
-    GET /admin/versions/:set                 GET /admin/audit/:group                 GET /admin/log/:group
-    GET /admin/txns/:group                   GET /admin/backup                     POST /admin/leads ALL /admin/faults/*
-    GET /admin/level      POST /admin/level                    GET /admin/plan       POST /admin/place
-    POST /admin/nodes     PUT /admin/keyspaces/:name           DELETE /admin/keyspaces/:name
-    POST /admin/move      POST /admin/split     POST /admin/merge
-    GET /admin/balance    POST /admin/balance`,
-}
-const ofDashboards = {
-  everybody: 'GET /healthz',
-  clients: 'POST /v1/traces GET /metrics',
-  readers: `
-    GET /api/v3/services  GET /api/v3/operations               GET /api/v3/trace-summaries
-    GET /api/v3/traces    GET /api/v3/traces/:id               ALL /api/*            GET /api/services
-    GET /api/services/:service{.+}/operations                  GET /api/operations   GET /api/traces
-    GET /api/traces/:id   POST /api/archive/:id                POST /api/transform   GET /api/dependencies
-    GET /api/metrics/*`,
-  admins: `
-    UPGRADE /api/feed     GET /api/access   GET /api/views        GET /api/views/:name
-    POST /api/order       GET /api/load      POST /api/load    DELETE /api/load      POST /api/stories/:name
-    DELETE /api/stories   POST /api/leads    GET /assets/*     GET /*                ALL /api/faults
-    ALL /api/cluster      ALL /api/events    ALL /api/recording`,
-}
-type Doors = Readonly<Record<string, string>>
-const routesIn = (text = '') => text.match(/[A-Z]+ \S+/g) ?? []
-
-const admin = adminToken('secret')
-const bearer = (token: string) => ({ authorization: `Bearer ${token}` })
-const cookie = (role: 'viewer' | 'operator') => ({
-  cookie: `${cookieName(admin)}=${passFor(admin, 'cookie', role, Date.now())}`,
-  'sec-fetch-site': 'same-origin',
-  origin: 'http://127.0.0.1',
-})
-const evil = 'https://evil.example'
-
-type Way = 'straight' | 'nginx' | 'haproxy'
-type May = 'no' | 'look' | 'all'
-interface Caller {
-  readonly headers: Readonly<Record<string, string>>
-  readonly way?: Way
-  /** Clients of a node, clients of an application, readers, admins. Health is for everybody. */
-  readonly may: readonly [May, May, May, May]
-}
-const callers: Readonly<Record<string, Caller>> = {
-  'a program on this machine': { headers: {}, may: ['all', 'no', 'no', 'no'] },
-  'a name that was pointed here': { headers: { host: 'evil.example' }, may: ['no', 'no', 'no', 'no'] },
-  'a name in the settings': { headers: { host: 'shop.example' }, may: ['all', 'no', 'no', 'no'] },
-  'a page of another site': {
-    headers: { origin: evil, 'sec-fetch-site': 'cross-site' },
-    may: ['no', 'no', 'no', 'no'],
-  },
-  "a page of another site, in an operator's browser": {
-    headers: { ...cookie('operator'), origin: evil, 'sec-fetch-site': 'cross-site' },
-    may: ['no', 'no', 'no', 'no'],
-  },
-  // It writes its own name for the server into `Host`, and says nothing about the caller.
-  'somebody behind nginx': { headers: { host: 'a.example' }, way: 'nginx', may: ['all', 'no', 'no', 'no'] },
-  'somebody behind HAProxy': {
-    headers: { host: 'a.example' },
-    way: 'haproxy',
-    may: ['no', 'no', 'no', 'no'],
-  },
-  'a client behind HAProxy': {
-    headers: { host: 'a.example', ...bearer('access') },
-    way: 'haproxy',
-    may: ['all', 'all', 'all', 'no'],
-  },
-  'a wrong secret': { headers: bearer(adminToken('other')), may: ['all', 'no', 'no', 'no'] },
-  'the access token': { headers: bearer('access'), may: ['all', 'all', 'all', 'no'] },
-  'a viewer': { headers: bearer(viewerToken(admin)), may: ['all', 'look', 'look', 'look'] },
-  'an operator': { headers: bearer(admin), way: 'nginx', may: ['all', 'all', 'all', 'all'] },
-  "a viewer's browser": { headers: cookie('viewer'), may: ['all', 'look', 'look', 'look'] },
-  "an operator's browser": { headers: cookie('operator'), may: ['all', 'all', 'all', 'all'] },
-}
-
-const folder = mkdtempSync(join(tmpdir(), 'synod-access-'))
-const running: ChildProcess[] = []
-afterAll(async () => {
-  await Promise.all(running.map(child => (child.kill() ? once(child, 'exit') : undefined)))
-  rmSync(folder, { recursive: true })
+let base = 0
+beforeAll(async () => {
+  base = await freeBasePort()
+  const servers = await startServers(base, process.execPath)
+  return () => servers.kill() && once(servers, 'exit')
 })
 
 test('[ND8] each route has a row', () => {
@@ -143,124 +35,9 @@ test('[ND8] each route has a row', () => {
   expect(dashboards.filter(route => !rowsOf(ofDashboards).has(route))).toEqual([])
 })
 
-const versions = [nodeVersions.oldest, process.versions.node, nodeVersions.newest]
-/** Of the server of the node; an application, the dashboard and a port for traces follow. */
-const ports = new Map<string, Readonly<Record<Way, number>>>()
-const servers = [0, 1, 2, 3]
-
-beforeAll(async () => {
-  const [nginx, haproxy] = await Promise.all([ensureServer('nginx'), ensureServer('haproxy')])
-  for (const version of versions) {
-    const straight = await freeBasePort()
-    const start = { base: straight, admin, access: 'access', hosts: ['shop.example'] }
-    const execPath = version === process.versions.node ? process.execPath : await ensureNode(version)
-    const child = fork(join(import.meta.dirname, 'access', 'doors.ts'), [JSON.stringify(start)], { execPath })
-    running.push(child)
-    expect(await once(child, 'message')).toEqual(['ready', undefined])
-    const way = { straight, nginx: await freeBasePort(), haproxy: await freeBasePort() }
-    ports.set(version, way)
-  }
-  const each = (way: Way, line: (from: number, to: number) => string) =>
-    [...ports.values()].flatMap(own => servers.map(at => line(own[way] + at, own.straight + at))).join('\n')
-  const run = (program: typeof nginx, name: string, text: string, ...args: string[]) => {
-    writeFileSync(join(folder, name), text)
-    const env = { ...process.env, ...program.env }
-    running.push(spawn(program.path, args, { cwd: folder, env, stdio: ['ignore', 'ignore', 'inherit'] }))
-  }
-  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
-    kind => `${kind}_temp_path ${kind};`,
-  )
-  const hosts = each(
-    'nginx',
-    (from, to) => `server { listen 127.0.0.1:${from}; location / { proxy_pass http://127.0.0.1:${to}; } }`,
-  )
-  const http = `http { access_log off; ${temporary.join(' ')}\n${hosts} }`
-  run(
-    nginx,
-    'nginx.conf',
-    `pid pid; events {} ${http}`,
-    '-p',
-    folder,
-    '-c',
-    'nginx.conf',
-    '-e',
-    'stderr',
-    '-g',
-    'daemon off;',
-  )
-  const sections = each(
-    'haproxy',
-    (from, to) => `listen p${from}\n  bind 127.0.0.1:${from}\n  server one 127.0.0.1:${to}`,
-  )
-  const defaults = 'defaults\n  mode http\n  timeout connect 5s\n  timeout client 9s\n  timeout server 9s'
-  run(haproxy, 'haproxy.cfg', `${defaults}\n${sections}\n`, '-db', '-f', 'haproxy.cfg')
-  const all = [...ports.values()].flatMap(own => servers.flatMap(at => [own.nginx + at, own.haproxy + at]))
-  await until('the proxies listen', async () => (await Promise.all(all.map(isOpen))).every(Boolean))
-}, 300_000)
-
-function isOpen(port: number): Promise<boolean> {
-  return new Promise(resolve => {
-    const socket = connect(port, '127.0.0.1', () => resolve(socket.destroy() !== undefined))
-    socket.once('error', () => resolve(false))
-  })
-}
-
-/** Whether the gate let it in, whatever the answer of the route behind it. */
-function isLetIn(port: number, route: string, { headers }: Caller, below = ''): Promise<boolean> {
-  const [method = '', pattern = ''] = route.split(' ')
-  const path = below + pattern.replace(/:\w+(\{.*?\})?|\*/g, 'x')
-  const isUpgrade = method === 'UPGRADE'
-  const wish = isUpgrade
-    ? {
-        connection: 'Upgrade',
-        upgrade: 'websocket',
-        'sec-websocket-version': '13',
-        'sec-websocket-key': 'dGhlIHNhbXBsZSBub25jZQ==',
-      }
-    : {}
-  const verb = isUpgrade ? 'GET' : method === 'ALL' ? 'POST' : method
-  return new Promise((resolve, reject) => {
-    const asked = request(
-      { port, path, method: verb, headers: { ...headers, ...wish }, agent: false },
-      answer => {
-        answer.resume().once('end', () => resolve(answer.statusCode !== 401 && answer.statusCode !== 403))
-      },
-    )
-    asked.once('upgrade', (_answer, socket) => resolve(socket.destroy() !== undefined))
-    asked.once('error', reject).end()
-  })
-}
-
-/** A viewer may watch the cluster by a socket. The one of clients takes writes. */
-const changes = (route: string) => !/^(GET|OPTIONS|UPGRADE \/api\/feed)\b/.test(route)
-
-describe.each(versions)('[ND8] Node %s', version => {
-  test.each(Object.entries(callers))('%s', async (_who, caller) => {
-    const base = ports.get(version)?.[caller.way ?? 'straight'] ?? 0
-    const [clients, application, readers, admins] = caller.may
-    const wrong: string[] = []
-    const check = async (at: number, routes: string | undefined, may: May, below?: string) => {
-      await Promise.all(
-        routesIn(routes).map(async route => {
-          const isIn = await isLetIn(base + at, route, caller, below)
-          const expected = may === 'all' || (may === 'look' && !changes(route))
-          if (isIn !== expected) wrong.push(`${['node', 'application', 'dashboard', 'traces'][at]}: ${route}`)
-        }),
-      )
-    }
-    await check(0, `${ofNodes.health} ${ofNodes.home}`, 'all')
-    await check(0, ofNodes.clients, clients)
-    await check(0, ofNodes.admins, admins)
-    await check(1, 'GET /_synod POST /orders UPGRADE /own', 'all')
-    await check(1, ofNodes.health, 'all', '/_synod')
-    await check(1, `${ofNodes.home} ${ofNodes.clients}`, application, '/_synod')
-    await check(1, ofNodes.admins, admins, '/_synod')
-    await check(2, ofDashboards.everybody, 'all')
-    await check(2, ofDashboards.admins, admins)
-    for (const at of [2, 3]) {
-      await check(at, ofDashboards.clients, clients)
-      await check(at, ofDashboards.readers, readers)
-    }
-    expect(wrong).toEqual([])
-  })
-})
+test.each(Object.entries(callers).filter(([, { way }]) => way === undefined))(
+  '[ND8] %s',
+  async (_who, caller) => {
+    expect(await violations(base, caller)).toEqual([])
+  },
+)

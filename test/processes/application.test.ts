@@ -71,7 +71,7 @@ const leave = (name: string) => end(name, child => child.send('leave'))
 /** First it signs no more, so that its last calls still find a majority. */
 async function rest(names: readonly string[]): Promise<void> {
   for (const name of names) running.get(name)?.send('rest')
-  await expect.poll(() => names.every(name => quiet.has(name)), { timeout: 40_000 }).toBe(true)
+  await expect.poll(() => names.every(name => quiet.has(name))).toBe(true)
   expect(failures).toEqual([])
 }
 
@@ -87,7 +87,7 @@ async function replicasAreEqual(at = 'n1'): Promise<void> {
 const count = () => [...signed.values()].reduce((sum, list) => sum + list.length, 0)
 const signedBy = (name: string) => [...signed.values()].flat().filter(by => by.startsWith(`${name}.`)).length
 const moreThan = async (before: number) => {
-  await expect.poll(() => failures.length > 0 || count() > before + 50, { timeout: 30_000 }).toBe(true)
+  await expect.poll(() => failures.length > 0 || count() > before + 50).toBe(true)
   expect(failures).toEqual([])
 }
 
@@ -118,7 +118,7 @@ test('[AP1, AP13, AP30] every signature is there once, and each process tells th
 test('[AP27] [AP28] a fourth process joins, and the first one leaves for good, while all sign', async () => {
   await Promise.all(names.map(name => start(name)))
   await start('n4')
-  await expect.poll(() => signedBy('n4'), { timeout: 60_000 }).toBeGreaterThan(0)
+  await expect.poll(() => signedBy('n4')).toBeGreaterThan(0)
   await end('n1', child => child.send('leaveForGood'))
   await moreThan(count())
   const left = ['n2', 'n3', 'n4']
@@ -141,7 +141,7 @@ async function callIsRecorded(): Promise<void> {
   const headers = { authorization: `Bearer ${adminToken(secret)}` }
   const recorded = async () => (await fetch(url, { headers })).json()
   const call = { route: 'sheets.sign', path: 'sheets/a', outcome: 'ok', transaction: expect.any(String) }
-  await expect.poll(recorded, { timeout: 20_000 }).toMatchObject({ requests: [call] })
+  await expect.poll(recorded).toMatchObject({ requests: [call] })
 }
 
 /** Between the first and the last change that a process told, it told all that any other process did, in order. */

@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { pollTimeoutMs } from '../timeouts.ts'
 import { cli, RealCluster } from './cluster.fixture.ts'
 import { call, Shop } from './shop.fixture.ts'
 
@@ -22,7 +23,7 @@ function raw(bytes: string | Buffer): Promise<string> {
   return new Promise((resolve, reject) => {
     let received = ''
     const socket = connect(Number(port), hostname, () => socket.write(bytes))
-    socket.setTimeout(30_000, () => socket.destroy(new Error('the node neither answers nor closes')))
+    socket.setTimeout(pollTimeoutMs, () => socket.destroy(new Error('the node neither answers nor closes')))
     socket.on('data', data => {
       received += data.toString('latin1')
     })
@@ -35,7 +36,7 @@ function raw(bytes: string | Buffer): Promise<string> {
 
 async function hears(socket: Socket, what: RegExp): Promise<void> {
   let received = ''
-  const signal = AbortSignal.timeout(15_000)
+  const signal = AbortSignal.timeout(pollTimeoutMs)
   while (!what.test(received)) received += (await once(socket, 'data', { signal }))[0]
 }
 

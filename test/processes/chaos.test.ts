@@ -1,8 +1,9 @@
 /** The short form of every stage of `pnpm test:chaos`. */
 import { test } from 'vitest'
 import { stages } from '../chaos/stages.ts'
+import { reseed } from '../seed.ts'
 
-/** Long enough for a busy machine. */
-const timeout = 600_000
-
-test.for(stages)('$name: $summary', { timeout }, stage => stage.run(stage.short, () => undefined))
+test.for(stages)('$name: $summary', stage => {
+  reseed(stage.name)
+  return stage.run(stage.short, () => undefined)
+})

@@ -57,6 +57,9 @@ export function runProgram(program: string, ...args: readonly string[]): Promise
 }
 
 export class RealCluster {
+  /** Set after a failed test, so that `destroy` leaves the logs and recordings for debugging. */
+  static keepData = false
+
   readonly data: string
   readonly port: number
   readonly #program: string
@@ -97,7 +100,8 @@ export class RealCluster {
   /** Ends the processes that still run, and removes the folder. */
   async destroy(): Promise<void> {
     if (this.processes().length > 0) await this.stop()
-    await rm(this.data, { recursive: true })
+    if (RealCluster.keepData) console.log(`the data of the cluster is kept in ${this.data}`)
+    else await rm(this.data, { recursive: true })
   }
 
   /** Every process of this cluster: its command line contains the data folder. */
@@ -107,8 +111,12 @@ export class RealCluster {
 
   /** Kills the launcher and all nodes at once with `kill -9`. */
   async killAll(): Promise<void> {
-    for (const { pid } of this.processes()) process.kill(pid, 'SIGKILL')
-    await until('all processes are gone', () => this.processes().length === 0)
+    // A node may exit with its launcher before its own signal, and a launcher may restart a node before it dies.
+    await until('all processes are gone', () => {
+      const running = this.processes()
+      for (const { pid } of running) process.kill(pid, 'SIGKILL')
+      return running.length === 0
+    })
   }
 
   url(node: number): string {

@@ -48,9 +48,9 @@ test('shows nodes that have no common launcher, of which it was told one', async
   const ready = { state: 'ready' }
   const overview = await asOwner(`${url}/api/views/overview`)
   expect(await overview.json()).toMatchObject({ nodes: { n1: ready, n2: ready, n3: ready } })
-  expect((await cli('status', '--url', url)).stdout).toMatch(
-    /^Fine\. 3 of 3 nodes are ready, all 4 groups have a leader.*^faults {3}off$/ms,
-  )
+  await expect
+    .poll(async () => (await cli('status', '--url', url)).stdout)
+    .toMatch(/^Fine\. 3 of 3 nodes are ready, all 4 groups have a leader.*^faults {3}off$/ms)
   expect((await cli('fault', 'heal', '--url', url)).stderr).toContain('these nodes have no common launcher')
   let complaints = ''
   own.stderr.on('data', (data: Buffer) => {

@@ -36,7 +36,7 @@ beforeAll(async () => {
   door = new FrontDoor(await ensureServer('nginx'), base, 'cluster/examples/delivery/nginx.conf')
   await door.ready()
   await until('all take part', async () => (await Promise.all([1, 2, 3].map(isReady))).every(Boolean))
-}, 300_000)
+})
 afterAll(async () => {
   await door?.stop()
   for (const child of running.values()) child.kill('SIGKILL')
@@ -97,9 +97,7 @@ test('a path that is no text is refused', async () => {
   expect((await fetch(`${url(1)}/orders/%`, { method: 'PUT' })).status).toBe(400)
 })
 
-test('no order is lost, none is placed or paid twice, and nothing stays reserved', {
-  timeout: 300_000,
-}, async () => {
+test('no order is lost, none is placed or paid twice, and nothing stays reserved', async () => {
   const numbers = Array.from({ length: 36 }, (_, at) => at)
   await Promise.all(numbers.flatMap(at => [put(`packets/soup/${at}`), put(`couriers/c${at}`)]))
   const order = (at: number) =>

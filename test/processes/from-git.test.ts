@@ -32,32 +32,28 @@ await app.leave()
 test.each([
   ['npm install', nodeVersions.oldest],
   ['npx -y pnpm add', nodeVersions.newest],
-])(
-  '%s gives the library and the command, on Node %s',
-  async (install, version) => {
-    const PATH = [dirname(await ensureNode(version)), process.env.PATH].join(delimiter)
-    const cwd = mkdtempSync(join(place, 'app-'))
-    const run = (line: string) => promisify(exec)(line, { cwd, env: { ...process.env, PATH } })
-    writeFileSync(join(cwd, 'package.json'), '{}')
-    writeFileSync(join(cwd, 'pnpm-workspace.yaml'), permission())
-    writeFileSync(join(cwd, 'counter.mjs'), program)
+])('%s gives the library and the command, on Node %s', async (install, version) => {
+  const PATH = [dirname(await ensureNode(version)), process.env.PATH].join(delimiter)
+  const cwd = mkdtempSync(join(place, 'app-'))
+  const run = (line: string) => promisify(exec)(line, { cwd, env: { ...process.env, PATH } })
+  writeFileSync(join(cwd, 'package.json'), '{}')
+  writeFileSync(join(cwd, 'pnpm-workspace.yaml'), permission())
+  writeFileSync(join(cwd, 'counter.mjs'), program)
 
-    await run(`${install} ${url}`)
-    const [all, ...parts] = ['.', 'dist/synod', 'dist/synod-cli'].map(part => {
-      const manifest = join(cwd, 'node_modules', 'synod', part, 'package.json')
-      return JSON.parse(readFileSync(manifest, 'utf8')).dependencies
-    })
-    expect(all).toEqual(Object.assign({}, ...parts))
-    expect((await run('node counter.mjs')).stdout).toBe(`${version} 1\n`)
-    await run(`npx synod start --nodes 1 --port ${await freeBasePort()} --detach`)
-    try {
-      expect((await run('npx synod status')).stdout).toMatch(/^Fine\./)
-    } finally {
-      await run('npx synod stop')
-    }
-  },
-  400_000,
-)
+  await run(`${install} ${url}`)
+  const [all, ...parts] = ['.', 'dist/synod', 'dist/synod-cli'].map(part => {
+    const manifest = join(cwd, 'node_modules', 'synod', part, 'package.json')
+    return JSON.parse(readFileSync(manifest, 'utf8')).dependencies
+  })
+  expect(all).toEqual(Object.assign({}, ...parts))
+  expect((await run('node counter.mjs')).stdout).toBe(`${version} 1\n`)
+  await run(`npx synod start --nodes 1 --port ${await freeBasePort()} --detach`)
+  try {
+    await expect.poll(async () => (await run('npx synod status')).stdout).toMatch(/^Fine\./)
+  } finally {
+    await run('npx synod stop')
+  }
+})
 
 /** What the guide says for pnpm. */
 function permission(): string {

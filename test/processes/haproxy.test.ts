@@ -99,10 +99,10 @@ const all = (state: RegExp) => async () => {
 }
 
 test('[GW14] every check sees that a node is ready, that it is not, and that it is ready again', async () => {
-  await until('up', all(/^UP L7OK 20[04]$/), 30_000)
+  await until('up', all(/^UP L7OK 20[04]$/))
   whyNot = 'it lost its data'
-  await until('down', all(/^DOWN L7STS 503$/), 30_000)
+  await until('down', all(/^DOWN L7STS 503$/))
   whyNot = undefined
-  await until('up again', all(/^UP L7OK 20[04]$/), 30_000)
+  await until('up again', all(/^UP L7OK 20[04]$/))
   expect((await fetch(`${front}/readyz`)).status).toBe(200)
 })

@@ -7,6 +7,7 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { pollTimeoutMs } from '../timeouts.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 import {
   type DocumentedRoute,
@@ -62,7 +63,7 @@ function exchange(port: number, host: string, bytes: string | Buffer): Promise<B
   return new Promise((resolve, reject) => {
     const received: Buffer[] = []
     const socket = connect(port, host, () => socket.write(bytes))
-    socket.setTimeout(30_000, () => socket.destroy(new Error('the node neither answers nor closes')))
+    socket.setTimeout(pollTimeoutMs, () => socket.destroy(new Error('the node neither answers nor closes')))
     socket.on('data', data => received.push(data))
     socket.on('error', error =>
       // A node that refuses a large body does not read the rest of it.

@@ -91,7 +91,7 @@ test('[KS1, KS2, KS4] a new keyspace serves on all nodes at once, and repeated r
     await other.destroy()
     rmSync(file)
   }
-}, 600_000)
+})
 
 test('[KS2, ME5] a node that was away hears of it when it is back, also if nobody calls it', async () => {
   await cluster.signal('n3', 'SIGSTOP')

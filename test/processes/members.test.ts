@@ -60,7 +60,7 @@ test('[ME1, ME2] nodes join and leave, one of them dies in between, and no clien
   expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('cluster replace n4') })
   for (const load of loads) await load.end()
   await cluster.verified()
-}, 400_000)
+})
 
 test('[ND15] a node that joined, and lost its disk, is ready only when it votes in all its groups', async () => {
   const { url = '' } = (await cluster.nodes()).find(({ id }) => id === 'n4') ?? {}

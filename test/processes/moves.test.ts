@@ -98,7 +98,7 @@ test('[BL2, BL3, BU5] two more nodes take their share under load, a backup has a
   } finally {
     await restored.destroy()
   }
-}, 600_000)
+})
 
 test.each([
   ['kv.99', 'kv.0', 'there is no shard kv.99; there are '],

@@ -44,7 +44,7 @@ export class FrontDoor {
     this.#child.once('close', (ended: unknown) => {
       code = ended
     })
-    await until('nginx listens', async () => code !== undefined || (await fetch(this.url)).status > 0, 20_000)
+    await until('nginx listens', async () => code !== undefined || (await fetch(this.url)).status > 0)
     if (code !== undefined) throw new Error(`nginx ended with ${String(code)}: ${this.#said}`)
   }
 

@@ -173,7 +173,7 @@ describe('nodes without a launcher', () => {
     )
     expect((await drain('n3', '--back')).stdout).toMatch(/n3 has its part again\n$/)
     await nodes.stop('n4')
-  }, 400_000)
+  })
 
   test('an invalid file ends the node with 2 and names the line', async () => {
     writeFileSync(nodes.file('n1'), 'cluster: test\nnode: n1\nmembrs: {}\n')

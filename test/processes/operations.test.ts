@@ -79,4 +79,4 @@ test('the commands of the page do what it says', async () => {
     'upgrade --confirm',
   ])
   for (const command of commands) await follow(command.split(' '))
-}, 400_000)
+})

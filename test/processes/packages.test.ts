@@ -34,7 +34,7 @@ beforeAll(async () => {
   await install(tools, join(place, 'synod-cli-0.2.0.tgz'))
   await synod('new-app', app)
   await install(app)
-}, 300_000)
+})
 afterAll(() => rmSync(place, { recursive: true, force: true }))
 
 test.each(['nodenext', 'bundler'])(
@@ -103,9 +103,11 @@ test('the command line runs a cluster with its pages', async () => {
   const port = String(await freeBasePort())
   await synod('start', '--nodes', '1', '--port', port, '--detach')
   try {
-    expect(await (await asOwner(`http://127.0.0.1:${port}`)).text()).toContain('<div id="app">')
+    await expect
+      .poll(async () => (await asOwner(`http://127.0.0.1:${port}`)).text())
+      .toContain('<div id="app">')
     await synod('kv', 'put', 'greeting', '"hello"')
-    expect((await synod('status')).stdout).toMatch(/^Fine\./)
+    await expect.poll(async () => (await synod('status')).stdout).toMatch(/^Fine\./)
   } finally {
     await synod('stop')
   }

@@ -34,7 +34,7 @@ test('[EX14] clients leave a leader that hears nobody, even if they have asked n
     await client.put('kv', key, 'before')
     await cluster.fault({ kind: 'partition', sides: [others, [leader]], oneWay: true })
     await until('another leads', async () => (await cluster.leaderOf('kv.0', watcher)) !== leader)
-    await until('the client has found it', async () => (await client.put('kv', key, 'after')) > 0, 30_000)
+    await until('the client has found it', async () => (await client.put('kv', key, 'after')) > 0)
   } finally {
     client.close()
   }

@@ -21,8 +21,15 @@ test('[DB8] a killed leader ends its leads, is down until it is back, and its su
   const killed = await cluster.leaderOf('orders.0')
   await cluster.fault({ kind: 'kill', node: killed })
   let past = await view<PastView>('past')
-  const ended = () => Object.values(past.leads).find(({ node, end }) => node === killed && end === 'died')
-  const next = () => Object.values(past.leads).find(lead => lead.group === 'orders.0' && lead.node !== killed)
+  const ended = () =>
+    Object.values(past.leads).find(
+      ({ group, node, end }) => group === 'orders.0' && node === killed && end === 'died',
+    )
+  // Another node may also have been the leader before the killed one.
+  const next = () =>
+    Object.values(past.leads).find(
+      lead => lead.group === 'orders.0' && lead.node !== killed && lead.fromMs > (ended()?.fromMs ?? 0),
+    )
   await until('another node leads', async () => {
     past = await view('past')
     return ended() !== undefined && next() !== undefined

@@ -10,7 +10,6 @@ import { keptTraces, tracesOf } from './recording.fixture.ts'
 import { inParallel, Shop } from './shop.fixture.ts'
 
 const folder = historyFolder()
-const withinMs = 30_000
 let cluster: RealCluster
 let shop: Shop
 beforeAll(async () => {
@@ -32,7 +31,7 @@ async function tracesWhen(
     traces = tracesOf(cluster.data, route).filter(isWhole)
     return traces.length >= count
   }
-  await until(`${count} traces of ${route}`, enough, withinMs)
+  await until(`${count} traces of ${route}`, enough)
   return traces
 }
 
@@ -130,19 +129,15 @@ test('[RC10] a story that was kept is as whole as in the detail', async () => {
     const kept = shapeOf(await keptTraces(cluster.urls, 'checkout'))
     return isDeepStrictEqual(kept, shapeOf(tracesOf(cluster.data, 'checkout')))
   }
-  await until('the kept trace equals that of the detail', isWhole, withinMs)
+  await until('the kept trace equals that of the detail', isWhole)
 })
 
 test('[TR7] a request that waits for a lock says so', async () => {
-  await until(
-    'one of several checkouts of the same order waits',
-    async () => {
-      const path = `/orders/checkout/${await orderOf(100, 1)}`
-      await Promise.all(Array.from({ length: 8 }, () => shop.post(path)))
-      return tracesOf(cluster.data, 'checkout').some(trace => namesOf(trace).includes('wait for a lock'))
-    },
-    withinMs,
-  )
+  await until('one of several checkouts of the same order waits', async () => {
+    const path = `/orders/checkout/${await orderOf(100, 1)}`
+    await Promise.all(Array.from({ length: 8 }, () => shop.post(path)))
+    return tracesOf(cluster.data, 'checkout').some(trace => namesOf(trace).includes('wait for a lock'))
+  })
 })
 
 test('an attempt that was aborted and its successor are in the same trace', async () => {
@@ -158,18 +153,12 @@ test('an attempt that was aborted and its successor are in the same trace', asyn
     return aborted >= 0 && choices.slice(aborted).some(({ step }) => step === 'committed')
   }
   let found: Trace | undefined
-  await until(
-    'one of several conflicting transactions tries again',
-    async () => {
-      const lists = Array.from({ length: 12 }, (_, at) =>
-        at % 2 === 0 ? operations : operations.toReversed(),
-      )
-      await Promise.all(lists.map((list, at) => transact(at, list)))
-      found = tracesOf(cluster.data, 'POST /tx').find(isRetried)
-      return found !== undefined
-    },
-    withinMs,
-  )
+  await until('one of several conflicting transactions tries again', async () => {
+    const lists = Array.from({ length: 12 }, (_, at) => (at % 2 === 0 ? operations : operations.toReversed()))
+    await Promise.all(lists.map((list, at) => transact(at, list)))
+    found = tracesOf(cluster.data, 'POST /tx').find(isRetried)
+    return found !== undefined
+  })
   if (found !== undefined) expectSound(found)
 })
 
@@ -181,11 +170,7 @@ test('[TR7] a checkout whose leader is killed shows the wait for the next one, a
   const answer = fetch(cluster.url(edge) + path, { method: 'POST' })
   const isPrepared = ({ choices }: Trace) => choices.some(({ step }) => step === 'prepared')
   // The request has not ended, so its first event names it.
-  await until(
-    'stock.0 has prepared',
-    () => tracesOf(cluster.data, 'checkout orders').some(isPrepared),
-    withinMs,
-  )
+  await until('stock.0 has prepared', () => tracesOf(cluster.data, 'checkout orders').some(isPrepared))
   await cluster.fault({ kind: 'kill', node: leader })
   await until('another node leads', async () => (await cluster.leaderOf('orders.0', edge)) !== leader)
   await cluster.mend()

@@ -24,4 +24,4 @@ test('[ME6, AM23] a node restarts although most of the first nodes are gone for 
     const n4 = (await cluster.nodes()).find(({ id }) => id === 'n4')
     return n4?.state === 'ready' && n4.pid !== killed && (await fetch(`${n4.url}/readyz`)).ok
   })
-}, 300_000)
+})

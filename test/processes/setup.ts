@@ -1,10 +1,9 @@
-/** Downloads before the test files run, because these run in parallel and share what is here. */
-import { ensureNode, nodeVersions } from '../node-versions.ts'
-import { ensureServer } from '../server-package.ts'
+/** Runs before each test file that starts real clusters: after a failed test, their data folders are kept. */
+import { beforeEach } from 'vitest'
+import { RealCluster } from './cluster.fixture.ts'
 
-export async function setup(): Promise<void> {
-  // If something is not available, the test that needs it says why.
-  for (const name of ['nginx', 'haproxy']) await ensureServer(name).catch(() => undefined)
-  await ensureServer('prometheus').catch(() => undefined)
-  for (const version of Object.values(nodeVersions)) await ensureNode(version).catch(() => undefined)
-}
+beforeEach(({ onTestFailed }) => {
+  onTestFailed(() => {
+    RealCluster.keepData = true
+  })
+})

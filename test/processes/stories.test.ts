@@ -1,14 +1,11 @@
 /** All stories on a real cluster, each in its short form. */
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
 import type { StoryLine } from '../../cluster/src/trials/stories/line.ts'
 import { stories } from '../../cluster/src/trials/stories/stories.ts'
 import type { StoriesView } from '../../dashboard/server/actions/stories.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { processesWith, RealCluster, until } from './cluster.fixture.ts'
-
-// A busy machine takes long to start the nodes of some stories.
-vi.setConfig({ testTimeout: 400_000 })
 
 let cluster: RealCluster
 beforeAll(async () => {
@@ -73,5 +70,5 @@ test('[FS3, DB2, DB5] neither a story nor a load outlives its cluster', async ()
   // A process has its own command line only some moments after it was made.
   await until('both run', () => playing(launcher).length === 2)
   await cluster.stop()
-  await until('it has ended', () => playing(launcher).length === 0, 20_000)
+  await until('it has ended', () => playing(launcher).length === 0)
 })

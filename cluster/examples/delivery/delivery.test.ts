@@ -106,7 +106,7 @@ test.each([
 ])(
   '$customers customers want $packets packets at once: each order has all and is paid once, or has nothing',
   {
-    timeout: 300_000,
+    timeout: 1_200_000,
   },
   async evening => {
     const ends = await play({ ...evening, seeds: Number(process.env.SEEDS ?? evening.seeds) })

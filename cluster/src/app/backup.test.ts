@@ -41,7 +41,7 @@ afterEach(async () => {
   for (const server of servers) server.close()
   rmSync(folder, { recursive: true })
   // Without the others, a call in progress ends only at its deadline of ten seconds.
-}, 240_000)
+})
 
 test('[BU5] one process becomes three, with its actors and their timers', async () => {
   const file = inFolder(folder, 'a.synod')
@@ -65,7 +65,7 @@ test('[BU5] one process becomes three, with its actors and their timers', async 
   )
   const counts = await Promise.all(apps.map(app => app.get(Counter, 'a').add()))
   expect(counts.sort()).toEqual([4, 5, 6])
-  await expect.poll(() => apps[0]?.get(Counter, 'a').rung(), { timeout: 10_000 }).toBe(1)
+  await expect.poll(() => apps[0]?.get(Counter, 'a').rung()).toBe(1)
 })
 
 test('[BU9] one process goes back to a moment', async () => {
@@ -82,7 +82,7 @@ test('[BU9] one process goes back to a moment', async () => {
     // The times of moments are rounded up to a second.
     const afterMs = Date.now() + 1_000
     const found = async () => Math.max(...(await rangesIn(backups)).map(({ toMs }) => toMs))
-    await expect.poll(() => found().catch(() => 0), { timeout: 15_000 }).toBeGreaterThan(afterMs)
+    await expect.poll(() => found().catch(() => 0)).toBeGreaterThan(afterMs)
     const atMs = await found()
     await expect.poll(() => Date.now()).toBeGreaterThan(atMs)
     return atMs

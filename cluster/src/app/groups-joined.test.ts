@@ -30,7 +30,7 @@ afterEach(async () => {
   await Promise.all(apps.splice(0).map(app => app.leave()))
   for (const server of servers.splice(0)) server.close()
   rmSync(folder, { recursive: true })
-}, 240_000)
+})
 
 async function start(number: number, more: Partial<JoinOptions> = {}): Promise<Joined> {
   const addressOf = (at: number) => `127.0.0.1:${base + at - 1}`
@@ -72,35 +72,31 @@ async function follow(app: Joined) {
 const armAll = (app: Joined, ms: number) => Promise.all(keys.map(key => app.get(Bell, key).arm(ms)))
 const statesIn = async (app: Joined) => (await app.list(Bell, '')).map(({ state }) => state)
 
-test(
-  '[AP70] [AP71] [AP72] [AP73] [AP74] one of five members dies, and nothing is lost or repeated',
-  patience,
-  async () => {
-    const [n1, n2, n3, n4, n5] = await five()
-    await Promise.all([n1, n2, n3, n4, n5].map(app => app.find(Bell, 'free', true)))
-    const { told, stop } = await follow(n1)
-    await armAll(n3, 3_600_000)
-    // It hands nothing over, so to the others it has died.
-    await Promise.all([armAll(n1, 200), n3.leave()])
-    const take = (app: Joined) =>
-      app.transaction(async tx => {
-        const bell = await tx.take(Bell, 'free', true)
-        await bell?.take()
-        return bell?.key
-      })
-    await expect.poll(told, patience).toEqual(keys.map(() => [1, 2, 3]))
-    const taken = await Promise.all(keys.map((_, at) => take([n1, n2, n4, n5][at % 4] as Joined)))
-    expect(taken.sort()).toEqual(keys)
-    for (const app of [n1, n2, n4, n5]) {
-      expect(await statesIn(app)).toEqual(keys.map(() => ({ changes: 4, rung: 1, isTaken: true })))
-      expect(await app.find(Bell, 'free', false)).toHaveLength(keys.length)
-    }
-    await expect.poll(told, patience).toEqual(keys.map(() => [1, 2, 3, 4]))
-    await stop()
-  },
-)
+test('[AP70] [AP71] [AP72] [AP73] [AP74] one of five members dies, and nothing is lost or repeated', async () => {
+  const [n1, n2, n3, n4, n5] = await five()
+  await Promise.all([n1, n2, n3, n4, n5].map(app => app.find(Bell, 'free', true)))
+  const { told, stop } = await follow(n1)
+  await armAll(n3, 3_600_000)
+  // It hands nothing over, so to the others it has died.
+  await Promise.all([armAll(n1, 200), n3.leave()])
+  const take = (app: Joined) =>
+    app.transaction(async tx => {
+      const bell = await tx.take(Bell, 'free', true)
+      await bell?.take()
+      return bell?.key
+    })
+  await expect.poll(told, patience).toEqual(keys.map(() => [1, 2, 3]))
+  const taken = await Promise.all(keys.map((_, at) => take([n1, n2, n4, n5][at % 4] as Joined)))
+  expect(taken.sort()).toEqual(keys)
+  for (const app of [n1, n2, n4, n5]) {
+    expect(await statesIn(app)).toEqual(keys.map(() => ({ changes: 4, rung: 1, isTaken: true })))
+    expect(await app.find(Bell, 'free', false)).toHaveLength(keys.length)
+  }
+  await expect.poll(told, patience).toEqual(keys.map(() => [1, 2, 3, 4]))
+  await stop()
+})
 
-test('[AP77] a sixth process takes its part, and another one leaves for good', patience, async () => {
+test('[AP77] a sixth process takes its part, and another one leaves for good', async () => {
   const [n1, n2] = await five()
   await armAll(n1, 3_600_000)
   const headers = { Authorization: `Bearer ${adminToken(secret)}` }
@@ -133,42 +129,38 @@ test('[AP77] a sixth process takes its part, and another one leaves for good', p
   }
 })
 
-test(
-  '[AP70] [AP77] three processes become five under load, and each then has three fifths',
-  patience,
-  async () => {
-    const members = Object.fromEntries([0, 1, 2].map(at => [`n${at + 1}`, `127.0.0.1:${base + at}`]))
-    const [n1] = await Promise.all([start(1, { members }), start(2, { members }), start(3, { members })])
-    const { told, stop } = await follow(n1)
-    const groups = () =>
-      Object.entries(keptMap(inFolder(folder, 'n1'))?.present?.groups ?? {})
-        .filter(([name]) => name.startsWith('app.'))
-        .map(([, group]) => group)
-    const shares = () =>
-      ['n1', 'n2', 'n3', 'n4', 'n5']
-        .map(nodeId)
-        .map(node => groups().filter(one => one.members.includes(node)).length)
-    await armAll(n1, 3_600_000)
-    let rounds = 1
-    const grown = async (number: number, share: number) => {
-      const app = await start(number, { members })
-      for (; shares()[number - 1] !== share; rounds++) await armAll(n1, 3_600_000)
-      return app
-    }
-    const later = [await grown(4, 4), await grown(5, 3)]
-    expect(shares()).toEqual([3, 3, 3, 3, 3])
-    expect(new Set(groups().map(({ preferred }) => preferred)).size).toBe(5)
-    for (const app of later) await armAll(app, 3_600_000)
-    rounds += later.length
-    for (const app of [n1, ...later])
-      expect(await statesIn(app)).toEqual(keys.map(() => ({ changes: rounds, rung: 0, isTaken: false })))
-    const all = Array.from({ length: rounds }, (_, at) => at + 1)
-    await expect.poll(told, patience).toEqual(keys.map(() => all))
-    await stop()
-  },
-)
+test('[AP70] [AP77] three processes become five under load, and each then has three fifths', async () => {
+  const members = Object.fromEntries([0, 1, 2].map(at => [`n${at + 1}`, `127.0.0.1:${base + at}`]))
+  const [n1] = await Promise.all([start(1, { members }), start(2, { members }), start(3, { members })])
+  const { told, stop } = await follow(n1)
+  const groups = () =>
+    Object.entries(keptMap(inFolder(folder, 'n1'))?.present?.groups ?? {})
+      .filter(([name]) => name.startsWith('app.'))
+      .map(([, group]) => group)
+  const shares = () =>
+    ['n1', 'n2', 'n3', 'n4', 'n5']
+      .map(nodeId)
+      .map(node => groups().filter(one => one.members.includes(node)).length)
+  await armAll(n1, 3_600_000)
+  let rounds = 1
+  const grown = async (number: number, share: number) => {
+    const app = await start(number, { members })
+    for (; shares()[number - 1] !== share; rounds++) await armAll(n1, 3_600_000)
+    return app
+  }
+  const later = [await grown(4, 4), await grown(5, 3)]
+  expect(shares()).toEqual([3, 3, 3, 3, 3])
+  expect(new Set(groups().map(({ preferred }) => preferred)).size).toBe(5)
+  for (const app of later) await armAll(app, 3_600_000)
+  rounds += later.length
+  for (const app of [n1, ...later])
+    expect(await statesIn(app)).toEqual(keys.map(() => ({ changes: rounds, rung: 0, isTaken: false })))
+  const all = Array.from({ length: rounds }, (_, at) => at + 1)
+  await expect.poll(told, patience).toEqual(keys.map(() => all))
+  await stop()
+})
 
-test('[AP75] actors and timers get from one group into five, and back', patience, async () => {
+test('[AP75] actors and timers get from one group into five, and back', async () => {
   const [there, back] = [inFolder(folder, 'there.synod'), inFolder(folder, 'back.synod')]
   const one = await join({ actors: [Bell], data: inFolder(folder, 'one') })
   apps.push(one)

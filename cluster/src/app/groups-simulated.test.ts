@@ -39,35 +39,31 @@ async function follow(app: App, armedMs: number): Promise<void> {
   }
 }
 
-test(
-  '[AP40] [AP72] [AP73] [AP74] [AP76] subscriptions, timers, sagas and indexes keep their promises',
-  { timeout: 170_000 },
-  () =>
-    simulate(
-      {
-        actors: [Bell],
-        sagas: [Taking],
-        replicas: 3,
-        seeds: 5,
-        deadlineMs: 3_600_000,
-      },
-      async app => {
-        const use = async () => {
-          await app.transaction(async tx => {
-            for (const key of keys) await tx.get(Bell, key).arm(ringMs)
-          })
-          await sleep(100)
-          const ends = await Promise.all(keys.map(key => app.run(Taking, key, {})))
-          expect(ends.map(({ bell }) => bell).sort()).toEqual(keys)
-          expect(await app.find(Bell, 'free', false)).toHaveLength(keys.length)
-        }
-        await Promise.all([follow(app, Date.now()), use()])
-      },
-      async app => {
-        const bells = await app.list(Bell, '')
-        expect(bells.map(({ state }) => state)).toEqual(
-          keys.map(() => ({ changes: 3, rung: 1, isTaken: true })),
-        )
-      },
-    ),
-)
+test('[AP40] [AP72] [AP73] [AP74] [AP76] subscriptions, timers, sagas and indexes keep their promises', () =>
+  simulate(
+    {
+      actors: [Bell],
+      sagas: [Taking],
+      replicas: 3,
+      seeds: 5,
+      deadlineMs: 3_600_000,
+    },
+    async app => {
+      const use = async () => {
+        await app.transaction(async tx => {
+          for (const key of keys) await tx.get(Bell, key).arm(ringMs)
+        })
+        await sleep(100)
+        const ends = await Promise.all(keys.map(key => app.run(Taking, key, {})))
+        expect(ends.map(({ bell }) => bell).sort()).toEqual(keys)
+        expect(await app.find(Bell, 'free', false)).toHaveLength(keys.length)
+      }
+      await Promise.all([follow(app, Date.now()), use()])
+    },
+    async app => {
+      const bells = await app.list(Bell, '')
+      expect(bells.map(({ state }) => state)).toEqual(
+        keys.map(() => ({ changes: 3, rung: 1, isTaken: true })),
+      )
+    },
+  ))

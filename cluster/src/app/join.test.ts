@@ -61,7 +61,7 @@ test('[AP26] a call before the first start is complete says who is missing', asy
   )
   await start('n2')
   await expect
-    .poll(() => first.get(Counter, 'a').add().catch(String), { timeout: 15_000 })
+    .poll(() => first.get(Counter, 'a').add().catch(String))
     .toContain('begins when all its nodes are there: start n3')
   const third = await start('n3')
   expect(await third.get(Counter, 'a').add()).toBe(1)
@@ -79,7 +79,7 @@ test('[AM20] [AM21] two of three members whose folders were emptied do not count
   await expect(emptied[0]?.get(Counter, 'a').add()).rejects.toThrow('start n3')
   await start('n3')
   await expect
-    .poll(() => emptied[0]?.get(Counter, 'a').add().catch(String), { timeout: 15_000 })
+    .poll(() => emptied[0]?.get(Counter, 'a').add().catch(String))
     .toContain('n1 and n2 have lost their data')
   await stopAll()
 

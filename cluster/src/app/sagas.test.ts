@@ -47,7 +47,7 @@ async function order(seeds: number, keyOf = (key: string) => key) {
   return ends
 }
 
-describe('orders', { timeout: 170_000 }, () => {
+describe('orders', () => {
   test('[AP60] get a packet, a courier and a payment, or none of them, whoever ends meanwhile', async () => {
     const ends = await order(Number(process.env.SEEDS ?? 30))
     expect([...ends.keys()]).toEqual(expect.arrayContaining(['placed', 'Undone', 'ended']))

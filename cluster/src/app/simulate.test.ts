@@ -46,7 +46,7 @@ async function holdAtOnce(app: App) {
   }
 }
 
-describe('a simulated program', { timeout: 120_000 }, () => {
+describe('a simulated program', () => {
   test('[AP40] calls actors under faults, and once they are over', async () => {
     const outcomes = new Set<string>()
     await simulate({ actors, seeds: 50 }, holdAtOnce, async (app, { sure, isKnown }) => {

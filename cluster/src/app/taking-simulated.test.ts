@@ -53,7 +53,7 @@ async function allAreFree(app: App) {
 
 const play = (seeds: number) => simulate({ actors: [Courier], seeds }, deliver, allAreFree)
 
-describe('couriers who are taken under faults', { timeout: 170_000 }, () => {
+describe('couriers who are taken under faults', () => {
   afterEach(() => {
     vi.restoreAllMocks()
   })

@@ -116,7 +116,7 @@ test('[BU9, BU12] a moment has all money, what was confirmed before it, and noth
     bank.close()
   }
   expect(moments).toBeGreaterThan(12)
-}, 120_000)
+})
 
 /** A bank at rest, with a note, and its backup. */
 async function atRest(

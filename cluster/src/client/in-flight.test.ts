@@ -14,7 +14,7 @@ import { frameOf, requestOf, toBeFilledIn } from './request.ts'
 const value = 'v'.repeat(1_000_000)
 const committed = { type: 'transacted', id: {}, outcome: { status: 'committed', results: [{ version: 3 }] } }
 const read = { type: 'read', status: 'ok', values: [{ value, version: 3 }] }
-const waits = { timeout: 20_000, interval: 5 }
+const waits = { interval: 5 }
 
 let server: WebSocketServer
 let db: Client

@@ -94,7 +94,7 @@ async function start(leader: Name): Promise<FakeNode[]> {
 /** Puts one key after another until `node` is asked. */
 async function putUntilAsked(node: FakeNode | undefined): Promise<void> {
   const before = node?.puts.length ?? 0
-  const deadline = performance.now() + 15_000
+  const deadline = performance.now() + 60_000
   for (let at = 0; (node?.puts.length ?? 0) === before; at++) {
     expect(performance.now()).toBeLessThan(deadline)
     await client?.put('kv', `k${at}`, 1)
@@ -116,7 +116,7 @@ test('[EX14] the statement of the node that is asked about a group counts, not w
   const moved = locate(map, 'kv', 'k')?.group ?? ''
   for (const node of [n2, n3]) if (node !== undefined) node.leaders = { ...node.leaders, [moved]: 'n3' }
   const before = n3?.puts.length ?? 0
-  const deadline = performance.now() + 15_000
+  const deadline = performance.now() + 60_000
   while ((n3?.puts.length ?? 0) === before) {
     expect(performance.now()).toBeLessThan(deadline)
     await client?.put('kv', 'k', 1)

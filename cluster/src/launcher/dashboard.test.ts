@@ -3,15 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type ClusterFlags, loadClusterConfig } from '../config/config.ts'
 import { Dashboard, dashboardProgram } from './dashboard.ts'
 import type { DashboardSettings } from './dashboard-settings.ts'
 import { Launcher } from './launcher.ts'
 import { freeBasePort } from './ports.fixture.ts'
-
-// A busy machine takes long to start processes.
-vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 })
 
 let data = ''
 let launcher: Launcher | undefined
@@ -40,7 +37,7 @@ function program(text: string): string {
 async function expectToServe(started: Launcher, problem: string): Promise<void> {
   const put = await fetch(`${started.nodes[0]?.spec.url}/kv/kv/a`, { method: 'PUT', body: '1' })
   expect(put.status).toBe(200)
-  await expect.poll(() => started.running().dashboardProblem, { timeout: 60_000 }).toContain(problem)
+  await expect.poll(() => started.running().dashboardProblem).toContain(problem)
 }
 
 test('[DB1] a cluster starts without a dashboard, and says so', async () => {
@@ -100,5 +97,5 @@ test('traces are also taken at --otlp-port, which must be free', async () => {
     return sent.status
   }
   // The cluster does not wait for a slow dashboard.
-  await expect.poll(() => send().catch(() => 'nobody listens'), { timeout: 60_000 }).toBe(200)
+  await expect.poll(() => send().catch(() => 'nobody listens')).toBe(200)
 })

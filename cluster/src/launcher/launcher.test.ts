@@ -23,9 +23,6 @@ import { Launcher } from './launcher.ts'
 import { freeBasePort } from './ports.fixture.ts'
 import { readRunning } from './running.ts'
 
-// A busy machine takes long to start processes.
-vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 })
-
 let data = ''
 let launcher: Launcher | undefined
 beforeEach(() => {
@@ -44,7 +41,7 @@ async function start(flags: ClusterFlags = {}, fresh = false, file?: string): Pr
   launcher = started
   // The cluster does not wait for a slow dashboard.
   const status = () => asOwner(started.baseUrl).then(answer => answer.status)
-  await expect.poll(status, { timeout: 60_000 }).toBe(200)
+  await expect.poll(status).toBe(200)
   return started
 }
 
@@ -58,8 +55,7 @@ function processOf(of: Launcher): ProcessId {
   if (id === undefined) throw new Error(`node is ${only(of).state}`)
   return id
 }
-const until = (condition: () => boolean, what: string) =>
-  expect.poll(condition, { timeout: 60_000, message: what }).toBe(true)
+const until = (condition: () => boolean, what: string) => expect.poll(condition, { message: what }).toBe(true)
 
 describe('a local cluster', () => {
   test('runs, is described in its folder, and leaves no process and no lock behind', async () => {
@@ -73,7 +69,7 @@ describe('a local cluster', () => {
       return Object.values(((await seen.json()) as Overview).groups).map(({ leader }) => leader)
     }
     // A node is ready before a leader is elected.
-    await expect.poll(leaders, { timeout: 60_000 }).toEqual(['n1', 'n1', 'n1', 'n1'])
+    await expect.poll(leaders).toEqual(['n1', 'n1', 'n1', 'n1'])
     expect(readRunning(data)).toMatchObject({
       dashboard: running.baseUrl,
       launcherUrl: running.url,
@@ -229,7 +225,7 @@ describe('faults', () => {
     expect(await rules()).toMatchObject(wanted)
     await order(running, { kind: 'restart', node: 'n1' })
     await until(() => only(running).state === 'ready', 'restarted')
-    await expect.poll(rules, { timeout: 5000 }).toMatchObject(wanted)
+    await expect.poll(rules).toMatchObject(wanted)
     await asOwner(`${running.baseUrl}/api/faults`, { method: 'DELETE' })
     expect(await rules()).toEqual([])
   })

@@ -27,9 +27,8 @@ afterEach(async () => {
   rmSync(data, { recursive: true })
 })
 
-const poll = { timeout: 15_000 }
 async function isNow(state: NodeState): Promise<void> {
-  await expect.poll(() => `${node.state} ${node.detail}`, poll).toMatch(new RegExp(`^${state} `))
+  await expect.poll(() => `${node.state} ${node.detail}`).toMatch(new RegExp(`^${state} `))
 }
 function kill(): void {
   if (node.process !== undefined) process.kill(node.process.pid, 'SIGKILL')
@@ -45,9 +44,9 @@ test('waits for a port that another process holds, and starts when it is free', 
   const holder = createServer(socket => socket.destroy())
   kill()
   // Before the node restarts a second later.
-  await expect.poll(() => node.process, poll).toBeUndefined()
+  await expect.poll(() => node.process).toBeUndefined()
   await new Promise<void>(resolve => holder.listen(port, '127.0.0.1', resolve))
-  await expect.poll(() => node.detail, poll).toMatch(text(process.pid))
+  await expect.poll(() => node.detail).toMatch(text(process.pid))
   expect(node.state).toBe('waiting')
 
   const file = join(data, 'holder.cjs')
@@ -60,7 +59,7 @@ test('waits for a port that another process holds, and starts when it is free', 
   other.send('take', holder)
   await once(other, 'message')
   await new Promise(resolve => holder.close(resolve))
-  await expect.poll(() => node.detail, poll).toMatch(text(other.pid ?? 0))
+  await expect.poll(() => node.detail).toMatch(text(other.pid ?? 0))
 
   other.kill('SIGKILL')
   await isNow('ready')
@@ -72,7 +71,7 @@ test('a node that refused to start comes back once the reason is solved', async 
   writeFileSync(node.spec.configFile, 'nod: n1')
   kill()
   await isNow('refused')
-  await expect.poll(() => node.detail, poll).toMatch(/ – the node tries again in \d+ s$/)
+  await expect.poll(() => node.detail).toMatch(/ – the node tries again in \d+ s$/)
   writeFileSync(node.spec.configFile, config)
   await isNow('ready')
 })

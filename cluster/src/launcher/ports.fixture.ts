@@ -15,20 +15,20 @@ const lanes = 4
 const lane = Number(process.env.VITEST_POOL_ID ?? process.env.TEST_PARALLEL_INDEX ?? 0) % lanes
 const perLane = Math.floor((lastPort + 1 - firstPort) / 10 / lanes)
 
-/** The last ones that were given out. A test may take several before it listens on any. */
-let given: readonly number[] = []
-const mostGiven = Math.min(32, perLane >> 1)
+/**
+ * Counts through the lane, because a test may take several ports before it listens on any. The start depends on the
+ * process, so that two test runs on one machine do not compete for the same ports.
+ */
+let counter = process.pid * 37
 
 /** A base port with seven free ports above it. */
 export async function freeBasePort(): Promise<number> {
-  for (let tries = 0; tries < 200; tries++) {
-    const base = firstPort + 10 * (lanes * Math.floor(Math.random() * perLane) + lane)
+  for (let tries = 0; tries < perLane; tries++) {
+    const base = firstPort + 10 * (lanes * (counter++ % perLane) + lane)
     const free = await Promise.all([0, 1, 2, 3, 4, 5, 6, 7].map(offset => isFree(base + offset)))
-    if (!free.every(Boolean) || given.includes(base)) continue
-    given = [base, ...given].slice(0, mostGiven)
-    return base
+    if (free.every(Boolean)) return base
   }
-  throw new Error('no free ports')
+  throw new Error(`no free ports from ${firstPort} to ${lastPort}; set SYNOD_TEST_PORTS to another range`)
 }
 
 export function isFree(port: number): Promise<boolean> {

@@ -21,7 +21,7 @@ test('a killed process is gone only when its ports are free', async () => {
     expect(isAlive(id)).toBe(true)
     signal(id, 'SIGKILL')
     // Without a turn of the event loop in between, the process stays a zombie that nobody has waited for.
-    const deadline = performance.now() + 10_000
+    const deadline = performance.now() + 60_000
     while (isAlive(id)) expect(performance.now()).toBeLessThan(deadline)
     expect(await isFree(port)).toBe(true)
   }

@@ -229,6 +229,6 @@ test('[CT11] only so much waits, the oldest traces give way, and all are counted
   expect(lost + waiting).toBe(80)
   await expect.poll(() => got).toHaveLength(1)
   answer()
-  await expect.poll(() => exported.figures().waiting, { timeout: 10_000 }).toBe(0)
+  await expect.poll(() => exported.figures().waiting).toBe(0)
   expect(exported.figures()).toEqual({ sent: 80 - lost, rejected: 0, lost, waiting: 0 })
 })

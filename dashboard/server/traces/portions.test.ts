@@ -85,7 +85,7 @@ it('[TS11] a collector may send 60 MiB at once, and somebody else is served mean
   const answer = Promise.resolve(app.request('/v1/traces', { method: 'POST', body, headers })).finally(() => {
     isDone = true
   })
-  await expect.poll(() => store.trace(traceId(1)), { interval: 1, timeout: 15_000 }).toBeDefined()
+  await expect.poll(() => store.trace(traceId(1)), { interval: 1 }).toBeDefined()
   expect(isDone).toBe(false)
   expect(await (await answer).text()).toBe('{}')
   expect(store.figures().traces).toBe(8_192)

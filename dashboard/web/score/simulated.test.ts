@@ -28,7 +28,7 @@ const precision = 0.1
 type Run = Awaited<ReturnType<typeof simulated>>
 type Way = Pick<CloseupMessage, 'type' | 'from' | 'to'>
 
-describe('the pictures of a simulated run', { timeout: 120_000 }, () => {
+describe('the pictures of a simulated run', () => {
   test.each(runs)('show everything once, where and when it was: %s, seed %i', async (suite, seed) => {
     const run = await simulated(suite, seed)
     const whole = { fromMs: run.fromMs - 100, toMs: run.toMs + 100 }

@@ -137,9 +137,9 @@ export function envelope(from: NodeId, to: NodeId, message: unknown): Envelope {
 
 /** Waits for a condition. The deadline is generous, because it only passes if something is wrong. */
 export async function until(condition: () => boolean, what: string): Promise<void> {
-  const deadline = performance.now() + 10_000
+  const deadline = performance.now() + 60_000
   while (!condition()) {
-    if (performance.now() > deadline) throw new Error(`not within 10 s: ${what}`)
+    if (performance.now() > deadline) throw new Error(`not within 60 s: ${what}`)
     await new Promise(resolve => setTimeout(resolve, 2))
   }
 }

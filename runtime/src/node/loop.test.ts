@@ -6,7 +6,7 @@ import { MemoryStorage } from '../storage/memory.ts'
 import { machineClock, monotonicMs } from './clock.ts'
 import { TurnLoop } from './loop.ts'
 
-const deadline = { timeout: 5_000, interval: 1 }
+const polling = { interval: 1 }
 
 function ports(loop: TurnLoop, overrides: Partial<KernelPorts> = {}): KernelPorts {
   return {
@@ -35,17 +35,17 @@ test('a told message is handled in a separate turn, not inside the call', async 
   kernel.spawn({ type: probe('a'), name: 'x' })
   kernel.tell(at('a'), 'm')
   expect(kernel.stats().events).toBe(0)
-  await vi.waitFor(() => expect(kernel.stats().events).toBe(1), deadline)
+  await vi.waitFor(() => expect(kernel.stats().events).toBe(1), polling)
   loop.stop()
 })
 
 test('messages that arrive in one round of the event loop share one turn', async () => {
   const { loop, kernel } = setUp()
   kernel.spawn({ type: probe('a'), name: 'x' })
-  await vi.waitFor(() => expect(kernel.nextTurnAt()).toBe(Number.POSITIVE_INFINITY), deadline)
+  await vi.waitFor(() => expect(kernel.nextTurnAt()).toBe(Number.POSITIVE_INFINITY), polling)
   const { turns } = kernel.stats()
   for (let i = 0; i < 100; i++) kernel.tell(at('a'), 'm')
-  await vi.waitFor(() => expect(kernel.stats().events).toBe(100), deadline)
+  await vi.waitFor(() => expect(kernel.stats().events).toBe(100), polling)
   expect(kernel.stats().turns).toBe(turns + 1)
   loop.stop()
 })
@@ -58,16 +58,16 @@ test('the event loop runs between two turns', async () => {
   await vi.waitFor(() => {
     seen.push(kernel.stats().turns)
     expect(seen.at(-1)).toBeGreaterThan(3)
-  }, deadline)
+  }, polling)
   loop.stop()
 })
 
 test('timers fire, and an idle kernel does not run', async () => {
   const { loop, kernel } = setUp()
   kernel.spawn({ type: probe('a', () => {}, { begin: out => out.setTimer('t', 5) }), name: 'x' })
-  await vi.waitFor(() => expect(kernel.stats().events).toBe(1), deadline)
+  await vi.waitFor(() => expect(kernel.stats().events).toBe(1), polling)
   const { turns } = kernel.stats()
-  await vi.waitFor(() => expect(kernel.nextTurnAt()).toBe(Number.POSITIVE_INFINITY), deadline)
+  await vi.waitFor(() => expect(kernel.nextTurnAt()).toBe(Number.POSITIVE_INFINITY), polling)
   for (let i = 0; i < 10; i++) await new Promise(resolve => setImmediate(resolve))
   expect(kernel.stats().turns).toBe(turns)
   loop.stop()
@@ -79,10 +79,10 @@ test('a nearer timer fires while the loop waits for a later one', async () => {
     begin: out => out.setTimer('far', 3_600_000),
   })
   kernel.spawn({ type: near, name: 'x' })
-  await vi.waitFor(() => expect(kernel.nextTurnAt()).toBeGreaterThan(monotonicMs()), deadline)
+  await vi.waitFor(() => expect(kernel.nextTurnAt()).toBeGreaterThan(monotonicMs()), polling)
   for (const events of [2, 4]) {
     kernel.tell(at('a'), 'm')
-    await vi.waitFor(() => expect(kernel.stats().events).toBe(events), deadline)
+    await vi.waitFor(() => expect(kernel.stats().events).toBe(events), polling)
   }
   loop.stop()
 })
@@ -93,7 +93,7 @@ test('a turn that throws stops the loop and is reported', async () => {
   const { kernel, errors } = setUp({ storage })
   kernel.spawn({ type: probe('a', (_event, out) => out.save('k', 1)), name: 'x' })
   kernel.tell(at('a'), 'm')
-  await vi.waitFor(() => expect(errors).toHaveLength(1), deadline)
+  await vi.waitFor(() => expect(errors).toHaveLength(1), polling)
   expect(() => kernel.turn()).toThrow('dead')
 })
 
@@ -105,7 +105,7 @@ test('a new kernel replaces the previous one', async () => {
   next.spawn({ type: probe('a'), name: 'x' })
   next.tell(at('a'), 'to the new one')
   loop.run(next)
-  await vi.waitFor(() => expect(next.stats().events).toBe(1), deadline)
+  await vi.waitFor(() => expect(next.stats().events).toBe(1), polling)
   expect(kernel.stats().events).toBe(0)
   loop.stop()
 })

@@ -69,7 +69,7 @@ describe('three nodes', () => {
   test('tell their actors which peers are reachable', async () => {
     const { a, b, c, n1 } = await three()
     const peers = async () => ((await ask(a, n1, { type: 'who' })) as { peers: object }).peers
-    await expect.poll(peers, { timeout: 10_000 }).toEqual({ n2: true, n3: true })
+    await expect.poll(peers).toEqual({ n2: true, n3: true })
     await Promise.all([b.stop(), c.stop()])
     await until(() => a.links().every(link => !link.reachable), 'both lost')
     expect(await peers()).toEqual({ n2: false, n3: false })
@@ -298,7 +298,7 @@ describe('a node', () => {
     const who = () => ask(second, n2, { type: 'who' })
     expect(await who()).toMatchObject({ amnesiac: true })
     // A busy machine may suspect n1 for a moment.
-    await expect.poll(who, { timeout: 10_000 }).toMatchObject({ peers: { n1: true } })
+    await expect.poll(who).toMatchObject({ peers: { n1: true } })
     await until(() => first.links().every(link => link.reachable), 'n1 hears n2')
     expect(await ask(first, n2, { type: 'echo', text: 'heard under its new name' })).toBe(
       'heard under its new name',

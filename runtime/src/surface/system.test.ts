@@ -168,7 +168,7 @@ test('[SF7, SF8] a timer that came due while the system was down fires once it i
   await first.close()
   const second = await open({ data: folder, actors: [Counter] })
   const state = (): unknown => second.kernel.inspect(actorId('counter', 'a'))?.state
-  await vi.waitFor(() => expect(state()).toEqual({ count: 100 }), 5_000)
+  await vi.waitFor(() => expect(state()).toEqual({ count: 100 }))
 })
 
 test('[SF7] it fires before a request that arrives right after the start', async () => {
@@ -176,7 +176,7 @@ test('[SF7] it fires before a request that arrives right after the start', async
   await first.actor(Counter, 'a').ask('addLater', { afterMs: 100 })
   await first.close()
   const due = Date.now() + 100
-  await vi.waitFor(() => expect(Date.now()).toBeGreaterThan(due), 5_000)
+  await vi.waitFor(() => expect(Date.now()).toBeGreaterThan(due))
   for (const actors of [[Counter], []]) {
     const again = await open({ data: folder, actors })
     expect(await again.actor(Counter, 'a').ask('add', { by: 1 })).toBe(actors.length === 1 ? 101 : 102)

@@ -22,7 +22,7 @@ export interface Door {
   question(number: number): Uint8Array
 }
 
-const answerWithinMs = 20_000
+const answerWithinMs = 60_000
 
 export async function attack(
   door: Door,

@@ -13,7 +13,7 @@ let accepted = 0
 /** Requests that wait for their answer. */
 let waiting: ServerResponse[] = []
 const clients: Socket[] = []
-const waits = { timeout: 15_000, interval: 5 }
+const waits = { interval: 5 }
 
 beforeEach(async () => {
   accepted = 0

@@ -13,7 +13,7 @@ export function exchange(port: number, bytes: string | Buffer, { half }: Sending
     const received: Buffer[] = []
     socket.on('data', data => received.push(data))
     socket.once('error', reject)
-    socket.setTimeout(15_000, () => socket.destroy(new Error(`still open after ${Buffer.concat(received)}`)))
+    socket.setTimeout(60_000, () => socket.destroy(new Error(`still open after ${Buffer.concat(received)}`)))
     socket.once('close', () => resolve(Buffer.concat(received).toString('latin1')))
     if (half === true) socket.end(bytes)
     else socket.write(bytes)

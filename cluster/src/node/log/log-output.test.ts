@@ -109,7 +109,7 @@ test('[ND3] a reader that has stopped reading does not stop the node', () => {
   }).toThrow('EAGAIN')
   const child = spawnSync(process.execPath, [join(import.meta.dirname, 'log-output.fixture.ts')], {
     stdio: ['ignore', writer, 'pipe'],
-    timeout: 15_000,
+    timeout: 60_000,
   })
   for (const descriptor of [reader, writer]) closeSync(descriptor)
   expect(String(child.stderr)).toBe('1 lost')

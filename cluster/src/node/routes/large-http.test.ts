@@ -13,7 +13,7 @@ const mebibyte = 1024 * 1024
 const large = JSON.stringify('x'.repeat(900_000))
 /** More than the kernel buffers for a client that does not read. */
 const huge = 'x'.repeat(8_000_000)
-const waits = { timeout: 20_000, interval: 5 }
+const waits = { interval: 5 }
 
 let server: Server
 let memory: Memory

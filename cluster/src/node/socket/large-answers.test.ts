@@ -72,7 +72,7 @@ function requests(count: number, request: unknown, from = 0) {
   return encode(Array.from({ length: count }, (_, at) => [from + at, request]))
 }
 
-const waits = { timeout: 30_000, interval: 5 }
+const waits = { interval: 5 }
 
 test('[GW20] a client that requests hundreds of large values at once and reads them gets all, in frames that it accepts', async () => {
   const reader = await client()
@@ -85,7 +85,7 @@ test('[GW20] a client that requests hundreds of large values at once and reads t
   expect(reader.largest).toBeLessThan(2 * valueBytes)
   expect(most).toBeLessThanOrEqual(answers.bytes)
   await vi.waitFor(() => expect(answers.taken).toBe(0), waits)
-}, 240_000)
+})
 
 test('[GW20] requests of a client that does not read wait, and continue when it reads', async () => {
   const reader = await client()
@@ -98,7 +98,7 @@ test('[GW20] requests of a client that does not read wait, and continue when it 
   expect(asked).toBeLessThan(200)
   reader.socket.resume()
   await vi.waitFor(() => expect(reader.heard.size).toBe(300), waits)
-}, 240_000)
+})
 
 test('[GW20] a request that the node refuses waits while others of its client are in flight', async () => {
   most = 3
@@ -131,7 +131,7 @@ test('[GW21] clients that never read are disconnected when others need the room'
   close.mockRestore()
   expect(reader.closed).toBe(0)
   for (const { socket } of deaf) socket.terminate()
-}, 240_000)
+})
 
 test('[GW21] an incomplete frame is not kept forever', async () => {
   const half = await client()
@@ -146,7 +146,7 @@ test('[GW21] an incomplete frame is not kept forever', async () => {
     vi.advanceTimersByTime(lookMs)
     expect(half.closed).toBe(closeCodes.frameNotSent)
   }, waits)
-}, 240_000)
+})
 
 test('[GW21] an idle client may stay connected forever', async () => {
   const idle = await client()

@@ -1,8 +1,7 @@
 /** Runs tests with Playwright, and counts them from its report. */
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Count, firstLines, root, run, type Say } from './stage.ts'
+import { binary, type Count, firstLines, run, type StageContext } from './stage.ts'
 
 interface Suite {
   readonly suites?: readonly Suite[]
@@ -26,20 +25,18 @@ interface PlaywrightReport extends Suite {
 }
 
 /** Tests that did not run, because one before them failed, count as failures. */
-export async function playwright(say: Say, config: string): Promise<Count> {
-  const folder = await mkdtemp(join(tmpdir(), 'synod-test-'))
-  try {
-    const file = join(folder, 'report.json')
-    const program = join(root, 'test', 'node_modules', '.bin', 'playwright')
-    const args = ['test', '--config', config, '--reporter=list,json']
-    const { code } = await run(say, program, args, { env: { PLAYWRIGHT_JSON_OUTPUT_FILE: file } })
-    return countOf(JSON.parse(await readFile(file, 'utf8')) as PlaywrightReport, code)
-  } catch (error) {
-    say(`playwright --config ${config} left no report: ${error}\n`)
-    return { passed: 0, failed: 1 }
-  } finally {
-    await rm(folder, { recursive: true })
-  }
+export async function playwright(
+  context: StageContext,
+  config: string,
+  args: readonly string[],
+): Promise<Count> {
+  const reportFile = join(context.folder, 'report.json')
+  const options = ['test', '--config', config, '--reporter=list,json', ...args]
+  const { code } = await run(context, binary('playwright'), options, {
+    PLAYWRIGHT_JSON_OUTPUT_FILE: reportFile,
+  })
+  if (!existsSync(reportFile)) throw new Error(`playwright exited with code ${code} and wrote no report`)
+  return countOf(JSON.parse(readFileSync(reportFile, 'utf8')) as PlaywrightReport, code)
 }
 
 function countOf({ suites, errors, stats }: PlaywrightReport, code: number): Count {

@@ -1,0 +1,72 @@
+/**
+ * Builds both packages and uses them outside the project. Their declared dependencies are linked from the lockfile's
+ * versions, so no registry can change the result. `packages.test.ts` installs them with npm.
+ */
+import { execFile } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { asOwner } from '../as-owner.fixture.ts'
+import { root } from './cluster.fixture.ts'
+
+const project = mkdtempSync(join(tmpdir(), 'synod-built-'))
+// pnpm points NODE_PATH at the workspace, which would hide an undeclared dependency.
+const run = (program: string, ...args: readonly string[]) =>
+  promisify(execFile)(program, args, { cwd: project, env: { ...process.env, NODE_PATH: '' } })
+const manifestOf = (folder: string) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+
+function link(dependency: string, folder: string) {
+  const [source, target] = [join(root, 'node_modules', dependency), join(folder, 'node_modules', dependency)]
+  expect(existsSync(source), `${dependency} must be a dependency in the root package.json`).toBe(true)
+  mkdirSync(dirname(target), { recursive: true })
+  symlinkSync(source, target)
+}
+
+beforeAll(async () => {
+  await promisify(execFile)(process.execPath, ['cluster/packages/build.ts', project], { cwd: root })
+  for (const name of ['synod', 'synod-cli']) {
+    const folder = join(project, 'node_modules', name)
+    mkdirSync(folder, { recursive: true })
+    await run('tar', '-xzf', `${name}-${manifestOf(root).version}.tgz`, '-C', folder, '--strip-components=1')
+    for (const dependency of Object.keys(manifestOf(folder).dependencies)) link(dependency, folder)
+  }
+  link('@types/node', project)
+  const [, program = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? []
+  expect(program).toContain("from 'synod'")
+  writeFileSync(join(project, 'seats.mts'), program)
+})
+afterAll(() => rmSync(project, { recursive: true }))
+
+test("the README's program runs on the library, and its data survives a restart", async () => {
+  const buy = (user: string) => run(process.execPath, 'seats.mts', 'a1', user)
+  expect(await buy('ann')).toEqual({ stdout: 'ann has seat a1\n', stderr: '' })
+  await expect(buy('bob')).rejects.toThrow('ann has this seat')
+})
+
+test("the library's types accept that program, and reject a wrong argument", async () => {
+  const program = readFileSync(join(project, 'seats.mts'), 'utf8')
+  writeFileSync(join(project, 'wrong.mts'), program.replace('amount: 40', "amount: '40'"))
+  const options = ['--noEmit', '--strict', '--module', 'nodenext', '--pretty', 'false']
+  const checked = run(join(root, 'node_modules', '.bin', 'tsc'), ...options, 'seats.mts', 'wrong.mts')
+  await expect(checked).rejects.toMatchObject({
+    stdout: expect.stringMatching(/^wrong\.mts.* Type 'string' is not assignable to type 'number'\.\n$/),
+  })
+})
+
+test('the CLI runs a cluster and serves the dashboard', async () => {
+  const synod = (...args: readonly string[]) =>
+    run(process.execPath, 'node_modules/synod-cli/synod.js', ...args, '--data', 'cluster')
+  const port = await freeBasePort()
+  await synod('start', '--nodes', '1', '--port', String(port), '--detach')
+  onTestFinished(async () => {
+    await synod('stop')
+  })
+  await synod('kv', 'put', 'greeting', '"hello"')
+  expect((await synod('kv', 'get', 'greeting')).stdout).toContain('hello')
+  await expect
+    .poll(async () => (await asOwner(`http://127.0.0.1:${port}`)).text())
+    .toContain('<div id="app">')
+})

@@ -1,0 +1,119 @@
+/**
+ * A load whose effect is known exactly. Each client repeats a request under one idempotency key until it succeeds, so a
+ * lost write and a write that ran twice both show up in the totals.
+ */
+import assert from 'node:assert/strict'
+import { type RealCluster, until } from './cluster.fixture.ts'
+
+type Target = Pick<RealCluster, 'url'>
+
+const clients = 3
+const price = 7
+const initialStock = 1_000_000
+const initialCredit = price * initialStock
+/** Enough keys that every shard of `kv` has some. One transaction increments all of them. */
+const counterKeys = Array.from({ length: 16 }, (_, index) => `counter${index}`)
+const increment = {
+  operations: counterKeys.map(key => ({ op: 'add', keyspace: 'kv', key, amount: 1, initial: 0 })),
+}
+
+export interface Totals {
+  readonly checkouts: number
+  readonly increments: number
+}
+
+export class CountedLoad {
+  readonly #cluster: Target
+  #user = ''
+  #item = ''
+  #requests = 0
+  #checkouts = 0
+  #increments = 0
+
+  static async create(cluster: Target): Promise<CountedLoad> {
+    const load = new CountedLoad(cluster)
+    load.#user = (await load.#post<{ user_id: string }>('/payment/create_user')).user_id
+    load.#item = (await load.#post<{ item_id: string }>(`/stock/item/create/${price}`)).item_id
+    await load.#post(`/payment/add_funds/${load.#user}/${initialCredit}`)
+    await load.#post(`/stock/add/${load.#item}/${initialStock}`)
+    return load
+  }
+
+  private constructor(cluster: Target) {
+    this.#cluster = cluster
+  }
+
+  get acknowledged(): Totals {
+    return { checkouts: this.#checkouts, increments: this.#increments }
+  }
+
+  /** Clients write before, during and after `action`. No request is outstanding when this resolves. */
+  async during(action: () => Promise<unknown>): Promise<void> {
+    let isRunning = true
+    const client = async (): Promise<void> => {
+      while (isRunning) await this.#iterate()
+    }
+    const operator = async (): Promise<void> => {
+      await this.#iterate()
+      await action()
+      await this.#iterate()
+    }
+    const tasks = [operator(), ...Array.from({ length: clients }, client)]
+    const stop = (): void => {
+      isRunning = false
+    }
+    await Promise.all(tasks.map(task => task.finally(stop)))
+  }
+
+  /** Reads the totals from an idle cluster. Throws if a transaction was applied in part. */
+  async storedIn(cluster: Target): Promise<Totals> {
+    const get = <Body>(path: string): Promise<Body> => send<Body>(cluster, this.#requests++, path, {})
+    const { stock } = await get<{ stock: number }>(`/stock/find/${this.#item}`)
+    const { credit } = await get<{ credit: number }>(`/payment/find_user/${this.#user}`)
+    const checkouts = initialStock - stock
+    assert.equal(initialCredit - credit, checkouts * price, 'the money paid does not match the goods sold')
+    const counters = await Promise.all(counterKeys.map(key => get<{ value: number }>(`/kv/kv/${key}`)))
+    const values = counters.map(({ value }) => value)
+    assert.equal(new Set(values).size, 1, `the counters differ: ${values}`)
+    return { checkouts, increments: Math.min(...values) }
+  }
+
+  async #iterate(): Promise<void> {
+    const { order_id: order } = await this.#post<{ order_id: string }>(`/orders/create/${this.#user}`)
+    await this.#post(`/orders/addItem/${order}/${this.#item}/1`)
+    await this.#post(`/orders/checkout/${order}`)
+    this.#checkouts += 1
+    await this.#post('/tx', increment)
+    this.#increments += 1
+  }
+
+  #post<Body>(path: string, body?: object): Promise<Body> {
+    const request = this.#requests++
+    const headers = { 'Idempotency-Key': `request-${request}` }
+    return send(this.#cluster, request, path, {
+      method: 'POST',
+      headers,
+      body: body ? JSON.stringify(body) : null,
+    })
+  }
+}
+
+/** Tries the next node after a connection error, a 503 or a 504. Any other status than 200 fails the test. */
+async function send<Body>(
+  cluster: Target,
+  firstNode: number,
+  path: string,
+  init: RequestInit,
+): Promise<Body> {
+  let node = firstNode
+  let last = { status: 0, text: '', isJson: false }
+  await until(`${path} gets a definite response`, async () => {
+    const response = await fetch(cluster.url(node++) + path, init)
+    const isJson = /\bjson\b/.test(response.headers.get('content-type') ?? '')
+    last = { status: response.status, text: await response.text(), isJson }
+    assert.ok(last.status !== 503 && last.status !== 504, last.text)
+    return true
+  })
+  assert.equal(last.status, 200, `${path}: ${last.text}`)
+  return (last.isJson ? JSON.parse(last.text) : last.text) as Body
+}

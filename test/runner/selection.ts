@@ -1,0 +1,66 @@
+/**
+ * Which test files each suite runs in which stage. The full suite finds its files by pattern, so a new file needs no
+ * entry here. Browser tests join the CI suite with the tag `@ci`.
+ */
+import { globSync } from 'node:fs'
+import unitConfig from '../../vitest.config.ts'
+import type { SeedRange } from './simulation.ts'
+import { root } from './stage.ts'
+
+export type SuiteName = 'ci' | 'all'
+export type VitestStage = 'unit' | 'processes' | 'releases' | 'packages' | 'chaos'
+
+/** Unit test files that only the full suite runs: searches over many seeds or states, and many cluster starts. */
+export const slowUnitFiles: readonly string[] = [
+  'cluster/examples/booking/booking.test.ts',
+  'cluster/examples/delivery/delivery.test.ts',
+  'cluster/src/app/groups-joined.test.ts',
+  'cluster/src/launcher/dashboard.test.ts',
+  'cluster/src/launcher/launcher.test.ts',
+  'cluster/src/launcher/port.test.ts',
+  'dashboard/web/score/simulated.test.ts',
+  'test/conformance/lab.test.ts',
+  'test/conformance/search.test.ts',
+  'test/conformance/simulated-recording.test.ts',
+  'test/conformance/simulation.test.ts',
+  'test/conformance/waits.test.ts',
+]
+
+/** Fewer histories in `transactions.random.test.ts`; the simulation stage covers the same protocol. */
+export const ciUnitEnv: NodeJS.ProcessEnv = { TX_SEEDS: '10' }
+
+export function filesOf(suite: SuiteName): Readonly<Record<VitestStage, readonly string[]>> {
+  const unit = find(unitConfig.test?.include ?? [], unitConfig.test?.exclude)
+  if (suite === 'ci') {
+    return {
+      unit: unit.filter(file => !slowUnitFiles.includes(file)),
+      processes: named('processes', ['lifecycle', 'access', 'shop', 'bad-input']),
+      releases: named('releases', ['folders', 'backups']),
+      packages: named('processes', ['built-packages']),
+      chaos: [],
+    }
+  }
+  const packages = named('processes', ['built-packages', 'packages', 'from-git'])
+  const chaos = named('processes', ['chaos', 'stories', 'bytes'])
+  const processes = find(['test/processes/**/*.test.ts'], [...packages, ...chaos])
+  return { unit, processes, releases: find(['test/releases/**/*.test.ts']), packages, chaos }
+}
+
+const freshSeeds = 100
+
+/** The seeds of each simulation suite. The fresh ranges of two test seeds do not overlap. */
+export function seedRangesOf(suite: SuiteName, seed: number): readonly SeedRange[] {
+  if (suite === 'ci') return [{ from: 1, seeds: 25 }]
+  return [
+    { from: 1, seeds: 300 },
+    { from: seed * freshSeeds, seeds: freshSeeds },
+  ]
+}
+
+function named(folder: string, names: readonly string[]): string[] {
+  return names.map(name => `test/${folder}/${name}.test.ts`)
+}
+
+function find(include: readonly string[], exclude: readonly string[] = []): string[] {
+  return globSync([...include], { cwd: root, exclude }).sort()
+}

@@ -1,0 +1,10 @@
+/** Timeouts only catch hangs. They are far longer than a passing test needs on an overloaded machine. */
+
+/** Waiting for one condition: `expect.poll`, `vi.waitFor`, an assertion of Playwright. */
+export const pollTimeoutMs = 60_000
+
+/** A unit test, a browser test, or one of their hooks. */
+export const testTimeoutMs = 300_000
+
+/** A test or hook that runs real clusters. */
+export const longTestTimeoutMs = 600_000
