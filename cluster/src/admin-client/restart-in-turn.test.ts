@@ -27,7 +27,7 @@ test('a node transfers its leadership to the most current replica before its res
     pid += 1
     return true
   })
-  vi.spyOn(http, 'request').mockImplementation(async (_url, options = {}) => {
+  vi.spyOn(http, 'request').mockImplementation(async (_url, options) => {
     const { group, node } = options.body as LeadOrder
     steps.push(`${group} to ${node}`)
     return new Response() as never
