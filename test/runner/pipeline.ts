@@ -46,7 +46,7 @@ async function runStage(stage: Stage, options: PipelineOptions): Promise<StageRe
   await chmod(folder, 0o711)
   const outcome = await outcomeOf(stage, folder, options)
   await killLeftovers(folder, options.write)
-  const isKept = outcome.failed > 0 && !options.signal.aborted && (await hasTestData(folder))
+  const isKept = outcome.failed > 0 && !options.signal.aborted && (await readdir(folder)).length > 0
   if (!isKept) await rm(folder, { recursive: true })
   const seconds = Math.round((performance.now() - startMs) / 1_000)
   return { ...outcome, name: stage.name, seconds, ...(isKept ? { keptFolder: folder } : {}) }
@@ -77,10 +77,6 @@ async function killLeftovers(folder: string, write: StageContext['write']): Prom
     }
     return leftovers.length === 0
   })
-}
-
-async function hasTestData(folder: string): Promise<boolean> {
-  return (await readdir(folder)).some(name => name !== 'node-compile-cache')
 }
 
 /** The text ends with the line `N passed, N failed`. */

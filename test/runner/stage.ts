@@ -1,5 +1,6 @@
 /** The contract of a stage of `pnpm test`, and how a stage runs programs. */
 import { spawn } from 'node:child_process'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 
@@ -37,6 +38,8 @@ interface Exit {
 }
 
 const maxOutputLength = 1_000_000
+/** Loading modules is most of a node's start. By default the cache would follow `TMPDIR`, and start empty in each stage. */
+const sharedCache: NodeJS.ProcessEnv = { NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache') }
 
 /** Runs a program in its own process group. No member of the group outlives the program or an aborted stage. */
 export function run(
@@ -49,7 +52,7 @@ export function run(
     signal.throwIfAborted()
     const child = spawn(command, args, {
       cwd: root,
-      env: { ...process.env, TMPDIR: folder, SYNOD_TEST_SEED: String(seed), ...env },
+      env: { ...sharedCache, ...process.env, TMPDIR: folder, SYNOD_TEST_SEED: String(seed), ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
       detached: true,
     })
