@@ -1,9 +1,6 @@
 packages: [runtime, actors, cluster, dashboard, bench, test]
 # The project runs on its own Node 24 (below), whatever Node runs pnpm: engines are held against that one.
 nodeVersion: 24.21.0
-# pnpm is pinned as a dev dependency, which `npx pnpm` prefers to the latest release. pnpm does not switch to the
-# version in `packageManager` itself: that makes every command fail behind a registry mirror that serves no signatures.
-pmOnFail: ignore
 # Node and pnpm are dev dependencies: their install scripts unpack the binaries for this machine.
 allowBuilds:
   node: true

@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs'
 if (process.env.npm_package_resolved) {
   // npm has installed only the dependencies of the package. The installation of the rest runs this file again.
   const env = { ...process.env, npm_package_resolved: '' }
-  const { packageManager } = JSON.parse(readFileSync('package.json', 'utf8'))
+  const { pnpm } = JSON.parse(readFileSync('test/package.json', 'utf8')).devDependencies
   for (const step of ['install --frozen-lockfile', 'build:packages'])
-    execSync(`npx -y ${packageManager} ${step}`, { stdio: ['ignore', 'inherit', 'inherit'], env })
+    execSync(`npx -y pnpm@${pnpm} ${step}`, { stdio: ['ignore', 'inherit', 'inherit'], env })
 }

@@ -28,7 +28,6 @@ test('engines are checked against the Node that the project brings', () => {
 test('one version of pnpm is pinned everywhere, and npx runs it without a registry', async () => {
   const read = (file: string) => readFileSync(join(root, file), 'utf8')
   const version = JSON.parse(read('test/package.json')).devDependencies.pnpm
-  expect(JSON.parse(read('package.json')).packageManager).toBe(`pnpm@${version}`)
   expect(read('deploy/Dockerfile')).toContain(`\nARG PNPM=pnpm@${version}\n`)
   const { out } = await typed('npx --offline -y pnpm exec printenv npm_execpath')
   expect(out).toContain(join(root, 'node_modules', '.pnpm', `pnpm@${version}`))
