@@ -1,7 +1,7 @@
-/** Processes of the last release beside two of today's: together they are one cluster, and each can do every part. */
+/** Processes of a release beside two of today's: together they are one cluster, and each can do every part. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { cli, main, until } from '../processes/cluster.fixture.ts'
 import { type Load, startLoad } from '../processes/load.fixture.ts'
@@ -9,26 +9,11 @@ import { localMembers, Nodes } from '../processes/nodes.fixture.ts'
 import { Offices, officeOf, officeToday } from './offices.ts'
 import { checkOut } from './released.ts'
 
-const waiting = { timeout: 30_000 }
 /** Stays the released one. */
 const old = 'n3'
 const replaced = new Set<string>()
 let source: string
 let nodes: Nodes
-beforeAll(async () => {
-  source = await checkOut('f3f364cc')
-  const released = join(source, 'cluster/src/cli/main.ts')
-  nodes = new Nodes({
-    members: localMembers(await freeBasePort()),
-    config: { faults: true },
-    command: id => [process.execPath, replaced.has(id) ? main : released, 'node', '--config'],
-  })
-  await nodes.startAll()
-})
-afterAll(async () => {
-  await nodes?.destroy()
-  if (source !== undefined) rmSync(source, { recursive: true })
-})
 
 async function leadsAll(leader: string): Promise<void> {
   for (const { group } of await nodes.groups('n1')) {
@@ -41,71 +26,6 @@ async function goesOn(load: Load): Promise<void> {
   await until('users go on', () => load.steps() > before + 50)
 }
 
-test('nodes are replaced in turn, while users buy', async () => {
-  const load = await startLoad('shop', nodes.url(old), { create: true })
-  for (const id of ['n1', 'n2']) {
-    await nodes.stop(id)
-    replaced.add(id)
-    nodes.start(id)
-    await nodes.ready(id)
-    await goesOn(load)
-  }
-  await load.end()
-  await nodes.verified()
-})
-
-test('each node leads all groups in turn, while users buy', async () => {
-  const load = await startLoad('shop', nodes.url('n1'), { create: true })
-  for (const leader of ['n1', 'n2', old]) {
-    await leadsAll(leader)
-    await goesOn(load)
-  }
-  await load.end()
-  await nodes.verified()
-})
-
-test('each node gets its data back from the others', async () => {
-  for (const id of ['n1', old]) {
-    await nodes.stop(id, 'SIGKILL')
-    rmSync(nodes.data(id), { recursive: true })
-    nodes.start(id)
-    await nodes.ready(id)
-  }
-  await nodes.verified()
-})
-
-test('[DT1] the released node drops messages that it does not know, and goes on', async () => {
-  await leadsAll(old)
-  const load = await startLoad('shop', nodes.url('n1'), { create: true })
-  const faults = new URL('/admin/faults', nodes.url('n1'))
-  await nodes.admin(faults, {
-    method: 'POST',
-    body: JSON.stringify({ id: 'cut', from: 'n2', action: 'cut' }),
-  })
-  const dropped = async () => JSON.stringify(await nodes.admin(new URL('/admin/deadletters', nodes.url(old))))
-  await until('n1 asks for a way over it', async () => (await dropped()).includes(`${old}/relay/main`))
-  await goesOn(load)
-  await nodes.admin(new URL('/admin/faults/cut', nodes.url('n1')), { method: 'DELETE' })
-  await load.end()
-  await nodes.verified()
-})
-
-test('scripts get the same from both, and only /admin needs a token now', async () => {
-  await fetch(`${nodes.url(0)}/kv/kv/a`, { method: 'PUT', body: '1' })
-  const forClients = ['/', '/healthz', '/readyz', '/kv/kv/a', '/kv/kv', '/openapi.json']
-  const forAdmins = ['status', 'links', 'groups', 'map', 'log/kv.0'].map(name => `/admin/${name}`)
-  for (const path of [...forClients, ...forAdmins]) {
-    const answers = [old, 'n1'].map(id => fetch(nodes.url(id) + path).then(({ status }) => status))
-    expect(await Promise.all(answers), path).toEqual([200, forAdmins.includes(path) ? 401 : 200])
-    const fields = async (id: string) => fieldsOf(await nodes.admin(new URL(path, nodes.url(id))))
-    // Some appear when a node has measured them.
-    await expect.poll(async () => missing(await fields(old), await fields('n1')), waiting).toEqual([])
-  }
-  const metrics = async (id: string) =>
-    new Set((await (await fetch(`${nodes.url(id)}/metrics`)).text()).match(/^# TYPE .*$/gm))
-  expect(missing(await metrics(old), await metrics('n1'))).toEqual([])
-})
-
 function missing(released: ReadonlySet<string>, today: ReadonlySet<string>): string[] {
   return [...released].filter(name => !today.has(name))
 }
@@ -117,31 +37,6 @@ function fieldsOf(value: unknown, path = ''): Set<string> {
   return new Set(Object.entries(value).flatMap(([key, one]) => [...fieldsOf(one, path + nameOf(key))]))
 }
 
-test('an application goes on with a process of the released library', async () => {
-  const released = officeOf(source)
-  const offices = new Offices(name => (name === old ? released : officeToday), join(nodes.folder, 'offices'))
-  try {
-    await offices.start()
-    await Promise.all(
-      Array.from({ length: 60 }, (_, at) => offices.call(at, '/add', { key: 'ann', amount: 1 })),
-    )
-    for (const at of [0, 1, 2]) {
-      await offices.call(at, '/hold', { key: `abba/${at}`, user: 'ann', forMs: 3_600_000 })
-      await offices.call(at + 1, '/buy', { key: `abba/${at}`, user: 'ann' }).catch((error: Error) => {
-        // There is credit for one.
-        expect([at > 0, error.message]).toEqual([true, '20 more is needed'])
-      })
-    }
-    for (const at of [0, 2])
-      expect(await offices.call(at, '/accounts')).toEqual([
-        { key: 'ann', state: { credit: 20, payments: [{ amount: 40 }] } },
-      ])
-    await offices.verified()
-  } finally {
-    await offices.stop('SIGKILL')
-  }
-})
-
 const upgrade = (...options: string[]) => cli('upgrade', ...options, '--url', nodes.url('n1'))
 async function runs(id: string, release: 'released' | 'today'): Promise<void> {
   await nodes.stop(id, 'SIGKILL')
@@ -151,42 +46,176 @@ async function runs(id: string, release: 'released' | 'today'): Promise<void> {
   await nodes.ready(id)
 }
 
-test('[LV2] until somebody confirms, a node can go back, and forward again', async () => {
-  const load = await startLoad('shop', nodes.url('n2'), { create: true })
-  const early = await upgrade('--confirm')
-  expect(early.stderr).toContain('n3 runs an earlier release: restart it with 0.2.0 first')
-  await runs('n1', 'released')
-  await goesOn(load)
-  await runs('n1', 'today')
-  await runs(old, 'today')
-  await goesOn(load)
-  const wayBack = /All nodes run 0\.2\.0\.\nThe way back .* is open for 24\.0 h/
-  await expect.poll(async () => (await upgrade()).stdout, waiting).toMatch(wayBack)
-  await load.end()
-  await nodes.verified()
+/** Starts a cluster of the release and upgrades two of its nodes. `adminStatus`: its response to /admin without a token. */
+function testMixedCluster(commit: string, adminStatus: number): void {
+  beforeAll(async () => {
+    replaced.clear()
+    source = await checkOut(commit)
+    const released = join(source, 'cluster/src/cli/main.ts')
+    nodes = new Nodes({
+      members: localMembers(await freeBasePort()),
+      config: { faults: true },
+      command: id => [process.execPath, replaced.has(id) ? main : released, 'node', '--config'],
+    })
+    await nodes.startAll()
+  })
+  afterAll(async () => {
+    await nodes?.destroy()
+    if (source !== undefined) rmSync(source, { recursive: true })
+  })
+
+  test('nodes are replaced in turn, while users buy', async () => {
+    const load = await startLoad('shop', nodes.url(old), { create: true })
+    for (const id of ['n1', 'n2']) {
+      await nodes.stop(id)
+      replaced.add(id)
+      nodes.start(id)
+      await nodes.ready(id)
+      await goesOn(load)
+    }
+    await load.end()
+    await nodes.verified()
+  })
+
+  test('each node leads all groups in turn, while users buy', async () => {
+    const load = await startLoad('shop', nodes.url('n1'), { create: true })
+    for (const leader of ['n1', 'n2', old]) {
+      await leadsAll(leader)
+      await goesOn(load)
+    }
+    await load.end()
+    await nodes.verified()
+  })
+
+  test('each node gets its data back from the others', async () => {
+    for (const id of ['n1', old]) {
+      await nodes.stop(id, 'SIGKILL')
+      rmSync(nodes.data(id), { recursive: true })
+      nodes.start(id)
+      await nodes.ready(id)
+    }
+    await nodes.verified()
+  })
+
+  test('scripts get the same from both, and only /admin needs a token now', async () => {
+    await fetch(`${nodes.url(0)}/kv/kv/a`, { method: 'PUT', body: '1' })
+    const forClients = ['/', '/healthz', '/readyz', '/kv/kv/a', '/kv/kv', '/openapi.json']
+    const forAdmins = ['status', 'links', 'groups', 'map', 'log/kv.0'].map(name => `/admin/${name}`)
+    for (const path of [...forClients, ...forAdmins]) {
+      const answers = [old, 'n1'].map(id => fetch(nodes.url(id) + path).then(({ status }) => status))
+      expect(await Promise.all(answers), path).toEqual(
+        forAdmins.includes(path) ? [adminStatus, 401] : [200, 200],
+      )
+      const fields = async (id: string) => fieldsOf(await nodes.admin(new URL(path, nodes.url(id))))
+      // Some appear when a node has measured them.
+      await expect.poll(async () => missing(await fields(old), await fields('n1'))).toEqual([])
+    }
+    const metrics = async (id: string) =>
+      new Set((await (await fetch(`${nodes.url(id)}/metrics`)).text()).match(/^# TYPE .*$/gm))
+    expect(missing(await metrics(old), await metrics('n1'))).toEqual([])
+  })
+
+  test('an application goes on with a process of the released library', async () => {
+    const released = officeOf(source)
+    const offices = new Offices(
+      name => (name === old ? released : officeToday),
+      join(nodes.folder, 'offices'),
+    )
+    try {
+      await offices.start()
+      await Promise.all(
+        Array.from({ length: 60 }, (_, at) => offices.call(at, '/add', { key: 'ann', amount: 1 })),
+      )
+      for (const at of [0, 1, 2]) {
+        await offices.call(at, '/hold', { key: `abba/${at}`, user: 'ann', forMs: 3_600_000 })
+        await offices.call(at + 1, '/buy', { key: `abba/${at}`, user: 'ann' }).catch((error: Error) => {
+          // There is credit for one.
+          expect([at > 0, error.message]).toEqual([true, '20 more is needed'])
+        })
+      }
+      for (const at of [0, 2])
+        expect(await offices.call(at, '/accounts')).toEqual([
+          { key: 'ann', state: { credit: 20, payments: [{ amount: 40 }] } },
+        ])
+      await offices.verified()
+    } finally {
+      await offices.stop('SIGKILL')
+    }
+  })
+}
+
+describe('from f3f364cc', () => {
+  testMixedCluster('f3f364cc', 200)
+
+  test('[DT1] the released node drops messages that it does not know, and goes on', async () => {
+    await leadsAll(old)
+    const load = await startLoad('shop', nodes.url('n1'), { create: true })
+    const faults = new URL('/admin/faults', nodes.url('n1'))
+    await nodes.admin(faults, {
+      method: 'POST',
+      body: JSON.stringify({ id: 'cut', from: 'n2', action: 'cut' }),
+    })
+    const dropped = async () =>
+      JSON.stringify(await nodes.admin(new URL('/admin/deadletters', nodes.url(old))))
+    await until('n1 asks for a way over it', async () => (await dropped()).includes(`${old}/relay/main`))
+    await goesOn(load)
+    await nodes.admin(new URL('/admin/faults/cut', nodes.url('n1')), { method: 'DELETE' })
+    await load.end()
+    await nodes.verified()
+  })
+
+  test('[LV2] until somebody confirms, a node can go back, and forward again', async () => {
+    const load = await startLoad('shop', nodes.url('n2'), { create: true })
+    const early = await upgrade('--confirm')
+    expect(early.stderr).toContain('n3 runs an earlier release: restart it with 0.2.0 first')
+    await runs('n1', 'released')
+    await goesOn(load)
+    await runs('n1', 'today')
+    await runs(old, 'today')
+    await goesOn(load)
+    const wayBack = /All nodes run 0\.2\.0\.\nThe way back .* is open for 24\.0 h/
+    await expect.poll(async () => (await upgrade()).stdout).toMatch(wayBack)
+    await load.end()
+    await nodes.verified()
+  })
+
+  test('[LV1, LV3] the upgrade is confirmed under load, and a node that dies meanwhile follows', async () => {
+    const load = await startLoad('shop', nodes.url('n1'), { create: true })
+    await expect.poll(async () => (await upgrade('--confirm')).code).toBe(0)
+    await runs('n2', 'today')
+    const levels = () => Promise.all(nodes.ids.map(id => nodes.admin(new URL('/admin/level', nodes.url(id)))))
+    await expect.poll(levels).toEqual(nodes.ids.map(() => ({ level: 2, since: '0.2.0' })))
+    await goesOn(load)
+    await load.end()
+    await nodes.verified()
+  })
+
+  test('[LV5, LV7] the earlier release no longer takes part, and says what to do', async () => {
+    await nodes.stop('n2')
+    replaced.delete('n2')
+    const withData = nodes.start('n2')
+    expect(await withData.ended).not.toBe(0)
+    expect(withData.said()).toContain('its format is version 8, this program reads version 7')
+    rmSync(nodes.data('n2'), { recursive: true })
+    const empty = nodes.start('n2')
+    const refusal = 'this cluster has confirmed 0.2.0: run that or a later release on n2'
+    await until('it is refused', () => empty.said().includes(refusal))
+    await runs('n2', 'today')
+    await nodes.verified()
+  })
 })
 
-test('[LV1, LV3] the upgrade is confirmed under load, and a node that dies meanwhile follows', async () => {
-  const load = await startLoad('shop', nodes.url('n1'), { create: true })
-  await expect.poll(async () => (await upgrade('--confirm')).code, waiting).toBe(0)
-  await runs('n2', 'today')
-  const levels = () => Promise.all(nodes.ids.map(id => nodes.admin(new URL('/admin/level', nodes.url(id)))))
-  await expect.poll(levels, waiting).toEqual(nodes.ids.map(() => ({ level: 2, since: '0.2.0' })))
-  await goesOn(load)
-  await load.end()
-  await nodes.verified()
-})
+// This release has the current cluster version and file format, so there is no upgrade to finalize.
+describe('from d7cd9f5c', () => {
+  testMixedCluster('d7cd9f5c', 401)
 
-test('[LV5, LV7] the earlier release no longer takes part, and says what to do', async () => {
-  await nodes.stop('n2')
-  replaced.delete('n2')
-  const withData = nodes.start('n2')
-  expect(await withData.ended).not.toBe(0)
-  expect(withData.said()).toContain('its format is version 8, this program reads version 7')
-  rmSync(nodes.data('n2'), { recursive: true })
-  const empty = nodes.start('n2')
-  const refusal = 'this cluster has confirmed 0.2.0: run that or a later release on n2'
-  await until('it is refused', () => empty.said().includes(refusal))
-  await runs('n2', 'today')
-  await nodes.verified()
+  test('a node rolls back, and then all nodes are upgraded, under load', async () => {
+    const load = await startLoad('shop', nodes.url('n2'), { create: true })
+    await runs('n1', 'released')
+    await goesOn(load)
+    await runs('n1', 'today')
+    await runs(old, 'today')
+    await load.end()
+    await nodes.verified()
+  })
 })
