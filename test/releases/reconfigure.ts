@@ -8,7 +8,7 @@ export const addedKeyspace = 'wishlists'
 /** The prefix is a position in the shard `kv.1` (docs/scaling.md). */
 export const movedKey = '60000000~moved'
 
-/** Adds a keyspace, and moves `kv.1` with its rows and idempotency records to a new group. */
+/** Adds a keyspace, and moves `kv.1` to a new group. Idempotency records stay: they are stored in `orders`. */
 export async function addKeyspaceAndMoveShard(cluster: RealCluster): Promise<Acknowledged> {
   const keyspaces = ['kv', addedKeyspace]
   const write = (phase: string): Promise<Exchange[]> =>
