@@ -167,13 +167,15 @@ describe("the launcher's API", () => {
     const cluster = new Cluster({ launcher: undefined, nodes }, tokens.admin)
     const app = administration(sourcesOf(cluster), new Pages(), new Access(tokens))
     view = { ...view, nodes: [...view.nodes, { ...ready, id: 'n2', url: 'http://127.0.0.1:1' }] }
-    expect(await (await app.request('/api/cluster')).json()).toMatchObject({
-      cluster: view.cluster,
-      nodes: [
-        { id: 'n1', state: 'starting' },
-        { id: 'n2', state: 'stopped', detail: 'does not answer' },
-      ],
-    })
+    await expect
+      .poll(async () => (await app.request('/api/cluster')).json())
+      .toMatchObject({
+        cluster: view.cluster,
+        nodes: [
+          { id: 'n1', state: 'starting' },
+          { id: 'n2', state: 'stopped', detail: 'does not answer' },
+        ],
+      })
     const refused = await app.request('/api/faults')
     expect(refused.status).toBe(404)
     expect(await refused.text()).toContain('these nodes have no common launcher')

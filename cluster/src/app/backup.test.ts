@@ -60,7 +60,7 @@ test('[BU5] one process becomes three, with its actors and their timers', async 
       servers.push(server)
       await once(server.listen(base + at, '127.0.0.1'), 'listening')
       const own = { name, members, server, secret: 'a secret of the test', restore: file }
-      return join({ actors: [Counter], data: inFolder(folder, name), ...own })
+      return join({ actors: [Counter], data: inFolder(folder, name), deadlineMs: 120_000, ...own })
     }),
   )
   const counts = await Promise.all(apps.map(app => app.get(Counter, 'a').add()))

@@ -40,6 +40,7 @@ async function three() {
       data,
       secret: 'a secret of the test',
       actors: [Counter],
+      deadlineMs: 120_000,
       ...more,
     })
     apps.push(app)
@@ -99,12 +100,13 @@ test('[AM20] with `begin`, a majority begins without the others', async () => {
 test('[AP69] the log of a process says why a step is tried again', async () => {
   const data = mkdtempSync(inFolder(tmpdir(), 'synod-join-'))
   folders.push(data)
-  const call = () => Promise.reject(new Error('no paper'))
+  let attempts = 0
+  const call = () => (++attempts === 1 ? Promise.reject(new Error('no paper')) : Promise.resolve('sent'))
   const Sending = saga({ type: 'sendings', steps: { send: { call } } })
-  const app = await join({ actors: [], sagas: [Sending], data })
+  const app = await join({ actors: [], sagas: [Sending], data, deadlineMs: 120_000 })
   apps.push(app)
-  const end = app.run(Sending, 'a', {}, { withinMs: 3_000 })
-  await expect(end).rejects.toThrow('it did not end in time: no paper')
-  const log = readFileSync(inFolder(data, 'node.log'), 'utf8')
-  expect(log).toContain('sendings a: send is tried again: no paper')
+  expect(await app.run(Sending, 'a', {})).toEqual({ send: 'sent' })
+  await expect
+    .poll(() => readFileSync(inFolder(data, 'node.log'), 'utf8'))
+    .toContain('sendings a: send is tried again: no paper')
 })

@@ -140,6 +140,14 @@ describe('a saga', () => {
     })
   })
 
+  test('[AP64] that times out while it retries a step reports the last error', async () => {
+    const Sending = sendingBy(() => Promise.reject(new Error('no paper')))
+    await playing([Sending], async ({ apps }) => {
+      const end = apps[1].run(Sending, 'a', { by: 'ann' }, { withinMs: 3_000 })
+      await expect(end).rejects.toThrow('it did not end in time: no paper')
+    })
+  })
+
   test('[AP65] is left to others by a process that does not know the step, also if that one leads', async () => {
     const change = () => 1
     const old = saga({ type: 'sendings', steps: { take: { change } } })

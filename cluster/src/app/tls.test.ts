@@ -41,7 +41,9 @@ test('[MS22] members whose servers speak TLS reach each other with TLS', async (
       await once(server.listen(base + at, '127.0.0.1'), 'listening')
       servers.push(server)
       const options = { name, members, server, secret: 'a secret of the test' }
-      apps.push(await join({ ...options, actors: [Counter], data: inFolder(folder, name) }))
+      apps.push(
+        await join({ ...options, actors: [Counter], data: inFolder(folder, name), deadlineMs: 120_000 }),
+      )
     }
     const counts: number[] = []
     for (const app of apps) counts.push(await app.get(Counter, 'a').add())

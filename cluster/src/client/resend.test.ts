@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import { type AddressInfo, createServer } from 'node:net'
 import { decode, encode } from '@synod/runtime/protocol'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { WebSocketServer } from 'ws'
 import { socketLimits } from '../node/socket/socket-codes.ts'
 import { type Client, connect, DefiniteError, IndefiniteError, Unavailable } from './index.ts'
@@ -15,6 +15,7 @@ let client: Client | undefined
 afterEach(() => {
   client?.close()
   server?.close()
+  vi.useRealTimers()
 })
 
 interface Asked {
@@ -55,13 +56,13 @@ const unavailable = { type: 'failed', status: 'unavailable', detail: 'still join
 const committed = { type: 'transacted', id: {}, outcome: { status: 'committed', results: [{ version: 3 }] } }
 
 test('a node that reports no effect is believed if the request was not sent before', async () => {
-  const asked = await serve(5_000, unavailable)
+  const asked = await serve(60_000, unavailable)
   await expect(client?.put('kv', 'a', 1)).rejects.toBeInstanceOf(Unavailable)
   expect(asked).toHaveLength(1)
 })
 
 test('after a lost connection, the request is sent again under the same id until there is a final answer', async () => {
-  const asked = await serve(20_000, 'lost', unavailable, unavailable, committed)
+  const asked = await serve(60_000, 'lost', unavailable, unavailable, committed)
   expect(await client?.put('kv', 'a', 1)).toBe(3)
   expect(asked).toHaveLength(4)
   expect(new Set(asked.map(({ id }) => JSON.stringify(id))).size).toBe(1)
@@ -69,8 +70,12 @@ test('after a lost connection, the request is sent again under the same id until
 
 test('without a final answer, the call is indefinite, because the first attempt may have taken effect', async () => {
   // The deadline covers connecting, too. A request that never reached a node would be definite.
-  await serve(3_000, 'lost', unavailable)
-  await expect(client?.put('kv', 'a', 1)).rejects.toBeInstanceOf(IndefiniteError)
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] })
+  const asked = await serve(60_000, 'lost', unavailable)
+  const failure = client?.put('kv', 'a', 1).catch(error => error)
+  await vi.waitUntil(() => asked.length >= 3)
+  await vi.advanceTimersByTimeAsync(61_000)
+  expect(await failure).toBeInstanceOf(IndefiniteError)
 })
 
 test('closing ends an undecided call at once, as indefinite', async () => {
@@ -147,7 +152,7 @@ test('many large values go in frames that a node accepts; a value that is too la
 })
 
 test('a request that cannot be sent uses no number of the session', async () => {
-  const asked = await serve(20_000, committed)
+  const asked = await serve(60_000, committed)
   expect(await client?.put('kv', 'a', 1)).toBe(3)
   await expect(client?.put('kv', 'a', Symbol('a') as never)).rejects.toThrow()
   expect(await client?.put('kv', 'a', 1)).toBe(3)

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { promisify } from 'node:util'
 import { gunzip } from 'node:zlib'
 import type { Span } from '@synod/cluster/recording'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { clean } from '../traces/clean.ts'
 import { jsonFormat } from '../traces/json-format.ts'
 import { portionsOf } from '../traces/portions.ts'
@@ -51,10 +51,10 @@ function trace(number: number, attributes: Span['attributes'] = { 'synod.slot': 
   return storedSpans([span], '1')
 }
 
-function exportTo(url: string, environment: Environment = {}) {
+function exportTo(url: string, environment: Environment = {}, pause: Promise<void> = Promise.resolve()) {
   const told: (string | undefined)[] = []
   const pauses: number[] = []
-  const destination = destinationOf(url, { OTEL_EXPORTER_OTLP_TIMEOUT: '100', ...environment }, line => {
+  const destination = destinationOf(url, { OTEL_EXPORTER_OTLP_TIMEOUT: '60000', ...environment }, line => {
     throw new Error(line)
   })
   if (destination === undefined) throw new Error('the spans are to be sent nowhere')
@@ -62,7 +62,10 @@ function exportTo(url: string, environment: Environment = {}) {
     destination,
     postTo(destination, '1'),
     trouble => told.push(trouble),
-    async ms => pauses.push(ms),
+    ms => {
+      pauses.push(ms)
+      return pause
+    },
   )
   return { exported, told, pauses }
 }
@@ -150,15 +153,23 @@ test('[CT13] a warning of a store that takes everything is told, too', async () 
 })
 
 const closes: RequestListener = request => request.socket.destroy()
-const hangs: RequestListener = () => undefined
+/** The timeouts of the requests so far. The test expires them, so a slow machine cannot. */
+const timeouts: AbortController[] = []
+const hangs: RequestListener = () => timeouts.at(-1)?.abort()
 test.each<[string, RequestListener, string]>([
   ['answers with 429', says(429), 'it answers with status 429'],
   ['answers with 502', says(502, {}, 'a page'), 'it answers with status 502'],
   ['answers with 503', says(503, proto, encodeRefusal('disk full')), 'it answers with status 503: disk full'],
   ['answers with 504', says(504), 'it answers with status 504'],
-  ['hangs', hangs, 'no answer came within 100 ms'],
+  ['hangs', hangs, 'no answer came within 60000 ms'],
   ['closes the connection', closes, 'socket hang up'],
 ])('[CT14] a store that %s gets the spans later, and one line says why', async (_, answer, why) => {
+  const timeout = vi.spyOn(AbortSignal, 'timeout').mockImplementation(() => {
+    const controller = new AbortController()
+    timeouts.push(controller)
+    return controller.signal
+  })
+  onTestFinished(() => timeout.mockRestore())
   // A closed connection is tried twice: it may have been an old one.
   const { url, got } = await storeWith(answer, answer, answer, answer)
   const { exported, told, pauses } = exportTo(url)
@@ -166,6 +177,7 @@ test.each<[string, RequestListener, string]>([
   await expect.poll(() => exported.figures()).toEqual({ sent: 1, rejected: 0, lost: 0, waiting: 0 })
   expect(told).toEqual([`traces cannot be sent to ${url}: ${why}; they are kept here`, undefined])
   expect(got).toHaveLength(5)
+  expect(timeout).toHaveBeenCalledWith(60_000)
   // Each pause is longer than the one before, but for a random part.
   for (const [at, ms] of pauses.entries()) {
     expect(ms).toBeGreaterThanOrEqual(500 * 2 ** at)
@@ -210,7 +222,8 @@ test.each([301, 400, 401, 404, 413, 500, 501])(
 test('[CT11] a store that is gone is named with the reason', async () => {
   const url = await listening(() => undefined)
   servers[0]?.close()
-  const { exported, told } = exportTo(url)
+  // The exporter never gives up, and a later test could listen on this port. So its first pause never ends.
+  const { exported, told } = exportTo(url, {}, new Promise(() => undefined))
   exported.add([trace(1)])
   await expect.poll(() => told).toEqual([expect.stringMatching(/^traces cannot be sent to .*ECONNREFUSED/)])
 })

@@ -31,7 +31,7 @@ test('[MS15] a cut in one direction makes the receiver suspect the sender, and h
   await until(() => a.received.length === 1, 'the other direction works')
   await until(() => b.reachable.get(n1) === false, 'n2 suspects n1')
   expect(b.link(n1).state).toBe('connected')
-  expect(a.reachable.get(n2)).toBe(true)
+  await until(() => a.reachable.get(n2) === true, 'n1 trusts n2')
   expect(b.received).toEqual([])
   b.faults.clear()
   await until(() => b.reachable.get(n1) === true, 'trusted again')

@@ -215,7 +215,8 @@ describe('[GW6] input that is not HTTP is named as such, and never taken for the
 test('[GW17] an unread answer is dropped, but an answer in preparation is not', async () => {
   const own = createNodeServer('n1', { access: 'token', admin: 'admin' })
   await own.listen('127.0.0.1', 0)
-  own.server.timeout = 20
+  // The timeout starts after the request has arrived, however long that takes.
+  own.server.prependListener('request', ({ socket }) => socket.setTimeout(20))
   const { port: at } = own.server.address() as AddressInfo
   const silent = new Promise<void>(resolve => {
     own.server.once('timeout', () => resolve())
