@@ -3,11 +3,15 @@
  * lost write and a write that ran twice both show up in the totals.
  */
 import assert from 'node:assert/strict'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { type RealCluster, until } from './cluster.fixture.ts'
+import { inParallel } from './shop.fixture.ts'
 
 type Target = Pick<RealCluster, 'url'>
 
 const clients = 3
+/** Caps the rate, because every order is read back after every step. */
+const minIterationMs = 200
 const price = 7
 const initialStock = 1_000_000
 const initialCredit = price * initialStock
@@ -15,6 +19,12 @@ const initialCredit = price * initialStock
 const counterKeys = Array.from({ length: 16 }, (_, index) => `counter${index}`)
 const increment = {
   operations: counterKeys.map(key => ({ op: 'add', keyspace: 'kv', key, amount: 1, initial: 0 })),
+}
+/** Sent again before each count: if its idempotency record is lost, it runs twice. */
+const firstIncrement: RequestInit = {
+  method: 'POST',
+  headers: { 'Idempotency-Key': 'first' },
+  body: JSON.stringify(increment),
 }
 
 export interface Totals {
@@ -26,8 +36,9 @@ export class CountedLoad {
   readonly #cluster: Target
   #user = ''
   #item = ''
+  #firstResponse: unknown
   #requests = 0
-  #checkouts = 0
+  readonly #paidOrders: string[] = []
   #increments = 0
 
   static async create(cluster: Target): Promise<CountedLoad> {
@@ -36,6 +47,8 @@ export class CountedLoad {
     load.#item = (await load.#post<{ item_id: string }>(`/stock/item/create/${price}`)).item_id
     await load.#post(`/payment/add_funds/${load.#user}/${initialCredit}`)
     await load.#post(`/stock/add/${load.#item}/${initialStock}`)
+    load.#firstResponse = await send(cluster, 0, '/tx', firstIncrement)
+    load.#increments += 1
     return load
   }
 
@@ -44,14 +57,14 @@ export class CountedLoad {
   }
 
   get acknowledged(): Totals {
-    return { checkouts: this.#checkouts, increments: this.#increments }
+    return { checkouts: this.#paidOrders.length, increments: this.#increments }
   }
 
   /** Clients write before, during and after `action`. No request is outstanding when this resolves. */
   async during(action: () => Promise<unknown>): Promise<void> {
     let isRunning = true
     const client = async (): Promise<void> => {
-      while (isRunning) await this.#iterate()
+      while (isRunning) await Promise.all([this.#iterate(), sleep(minIterationMs)])
     }
     const operator = async (): Promise<void> => {
       await this.#iterate()
@@ -65,9 +78,14 @@ export class CountedLoad {
     await Promise.all(tasks.map(task => task.finally(stop)))
   }
 
-  /** Reads the totals from an idle cluster. Throws if a transaction was applied in part. */
-  async storedIn(cluster: Target): Promise<Totals> {
+  /** Reads the totals from an idle cluster. Throws if a transaction is incomplete, or an order in `expected` is unpaid. */
+  async storedIn(cluster: Target, expected: Totals = this.acknowledged): Promise<Totals> {
     const get = <Body>(path: string): Promise<Body> => send<Body>(cluster, this.#requests++, path, {})
+    assert.deepEqual(await send(cluster, this.#requests, '/tx', firstIncrement), this.#firstResponse)
+    const reads = this.#paidOrders.slice(0, expected.checkouts).map(order => async () => {
+      assert.ok((await get<{ paid: boolean }>(`/orders/find/${order}`)).paid, `order ${order} is not paid`)
+    })
+    await inParallel(16, reads)
     const { stock } = await get<{ stock: number }>(`/stock/find/${this.#item}`)
     const { credit } = await get<{ credit: number }>(`/payment/find_user/${this.#user}`)
     const checkouts = initialStock - stock
@@ -82,7 +100,7 @@ export class CountedLoad {
     const { order_id: order } = await this.#post<{ order_id: string }>(`/orders/create/${this.#user}`)
     await this.#post(`/orders/addItem/${order}/${this.#item}/1`)
     await this.#post(`/orders/checkout/${order}`)
-    this.#checkouts += 1
+    this.#paidOrders.push(order)
     await this.#post('/tx', increment)
     this.#increments += 1
   }

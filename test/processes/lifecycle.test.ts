@@ -27,6 +27,7 @@ async function command(verb: string, ...args: readonly string[]) {
   let result = { code: -1, stdout: '', stderr: '' }
   await until(`${verb} is accepted`, async () => {
     result = await cluster.cli(verb, ...args)
+    if (result.code !== 0) console.log(`${verb}: ${result.stderr}`)
     expect(result.stderr).not.toContain('nothing happened; try again')
     return true
   })
@@ -99,7 +100,7 @@ test('every acknowledged write is applied exactly once, from the first crash to 
   expect(await cli('verify', file)).toMatchObject({ code: 0 })
 
   restored = await RealCluster.start('--restore', file)
-  const stored = await load.storedIn(restored)
+  const stored = await load.storedIn(restored, beforeBackup)
   for (const total of ['checkouts', 'increments'] as const) {
     expect(stored[total]).toBeGreaterThanOrEqual(beforeBackup[total])
     expect(stored[total]).toBeLessThan(load.acknowledged[total])
