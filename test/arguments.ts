@@ -29,7 +29,8 @@ export function readArguments<Name extends string>(
     process.exit(0)
   }
   const unknown = positionals.filter(name => names?.includes(name) !== true)
-  if (unknown.length > 0) wrong(`there is no ${unknown.join(', ')}`)
+  if (unknown.length > 0)
+    wrong(`unknown ${names === undefined ? 'argument' : 'stage'}: ${unknown.join(', ')}`)
   const numbers: Partial<Record<Name, number>> = {}
   for (const name of options) {
     const text = values[name]

@@ -29,7 +29,7 @@ const absent = selected.find(name => !stages.some(stage => stage.name === name))
 if (absent !== undefined) rejectUsage(`only the full suite has the stage ${absent}: pnpm test all ${absent}`)
 
 const defaultSeed = suite === 'ci' ? fixedSeed : seedOfDate(new Date())
-const seed = numbers.seed ?? (process.env.SYNOD_TEST_SEED === undefined ? defaultSeed : testSeed)
+const seed = numbers.seed ?? (process.env.SYNOD_TEST_SEED ? testSeed : defaultSeed)
 const interrupt = new AbortController()
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
   process.on(signal, () => interrupt.abort(new Error(`interrupted by ${signal}`)))

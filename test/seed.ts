@@ -3,7 +3,7 @@ import { type Random, seededRandom } from '@synod/runtime/simulation'
 
 export const fixedSeed = 1
 
-export const testSeed: number = Number(process.env.SYNOD_TEST_SEED ?? fixedSeed)
+export const testSeed: number = Number(process.env.SYNOD_TEST_SEED || fixedSeed)
 if (!Number.isSafeInteger(testSeed) || testSeed < 1)
   throw new Error(`SYNOD_TEST_SEED must be a positive integer, not "${process.env.SYNOD_TEST_SEED}"`)
 

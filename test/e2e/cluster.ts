@@ -32,6 +32,9 @@ interface OfWorker {
   readonly cluster: Cluster
 }
 
+/** After a failed test, the worker keeps its cluster's logs and recordings. */
+let hasFailed = false
+
 /** `page` opens paths of the dashboard. A test fails if its page reports an error, and a failure notes what it showed. */
 export const test = base.extend<object, OfWorker>({
   flags: ['--faults', { option: true, scope: 'worker' }],
@@ -61,7 +64,7 @@ export const test = base.extend<object, OfWorker>({
       } finally {
         await run('stop')
       }
-      await rm(folder, { recursive: true })
+      if (!hasFailed) await rm(folder, { recursive: true })
     },
     { scope: 'worker', timeout: 300_000 },
   ],
@@ -73,6 +76,7 @@ export const test = base.extend<object, OfWorker>({
     page.on('pageerror', error => errors.push(error))
     await use(page)
     if (info.status !== info.expectedStatus) {
+      hasFailed = true
       const shown = await page.locator('body').textContent({ timeout: 5_000 }).catch(String)
       info.annotations.push({ type: 'page', description: String(shown).slice(0, 500) })
     }

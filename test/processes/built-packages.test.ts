@@ -10,7 +10,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { asOwner } from '../as-owner.fixture.ts'
-import { root } from './cluster.fixture.ts'
+import { RealCluster, root } from './cluster.fixture.ts'
 
 const project = mkdtempSync(join(tmpdir(), 'synod-built-'))
 // pnpm points NODE_PATH at the workspace, which would hide an undeclared dependency.
@@ -38,7 +38,9 @@ beforeAll(async () => {
   expect(program).toContain("from 'synod'")
   writeFileSync(join(project, 'seats.mts'), program)
 })
-afterAll(() => rmSync(project, { recursive: true }))
+afterAll(() => {
+  if (!RealCluster.keepData) rmSync(project, { recursive: true })
+})
 
 test("the README's program runs on the library, and its data survives a restart", async () => {
   const buy = (user: string) => run(process.execPath, 'seats.mts', 'a1', user)

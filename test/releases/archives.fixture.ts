@@ -13,10 +13,12 @@ export function named(kind: string): string[] {
   return names
 }
 
-/** Unpacks an archive. The parent folder of `data` is removed when the test ends. */
+/** Unpacks an archive. The parent folder of `data` is removed if the test passes. */
 export async function opened<Confirmed>(name: string): Promise<{ data: string; confirmed: Confirmed }> {
   const folder = await unpack(join(folders, name))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  onTestFinished(({ task }) => {
+    if (task.result?.state !== 'fail') rmSync(folder, { recursive: true })
+  })
   const confirmed = JSON.parse(readFileSync(join(folder, 'confirmed.json'), 'utf8')) as Confirmed
   return { data: join(folder, 'data'), confirmed }
 }

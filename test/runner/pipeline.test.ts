@@ -1,4 +1,5 @@
-import { spawnSync } from 'node:child_process'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -137,6 +138,24 @@ test('[CI6] an interrupt stops the run and its processes, including detached one
   interrupt.abort(new Error('interrupted by SIGINT'))
   expect((await running).text).toMatch(/interrupted by SIGINT.*next +did not run: interrupted/s)
   await expect.poll(() => processesWith(marker)).toEqual([])
+})
+
+test('[CI6] a leftover process that holds the output pipes is killed, but a reader of the logs is not', async () => {
+  let reader!: ChildProcess
+  const clusters: Stage['run'] = context => {
+    reader = spawn('tail', ['-F', join(context.folder, 'node.log')], { stdio: 'ignore' })
+    onTestFinished(() => void reader.kill())
+    return script(`
+      const args = ['--eval', 'setTimeout(() => {}, 600000)', os.tmpdir() + '/data']
+      child_process.spawn(process.execPath, args, { detached: true, stdio: 'inherit' }).unref()`)(context)
+  }
+  const output: string[] = []
+  expect(await pipeline({ clusters }, { write: text => output.push(text) })).toMatchObject({
+    isSuccess: true,
+  })
+  expect(output.join('')).toContain('killing leftover process')
+  expect(reader.kill('SIGTERM')).toBe(true)
+  expect(await once(reader, 'exit')).toEqual([null, 'SIGTERM'])
 })
 
 test('[CI6] only a failed stage keeps its temporary files', async () => {

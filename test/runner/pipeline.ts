@@ -67,10 +67,15 @@ async function outcomeOf(stage: Stage, folder: string, options: PipelineOptions)
   }
 }
 
-/** Detached clusters leave the stage's process group, but their command lines name its folder. */
+/**
+ * Detached clusters leave the stage's process group. They run Node and name the stage's folder; a pager or an editor
+ * on one of their logs only names the folder.
+ */
 async function killLeftovers(folder: string, write: StageContext['write']): Promise<void> {
   await until('the processes of the stage have exited', () => {
-    const leftovers = processesWith(`${folder}/`)
+    const leftovers = processesWith(`${folder}/`).filter(
+      ({ command }) => /^(\S*\/)?node /.test(command) || command.startsWith(process.execPath),
+    )
     for (const { pid, command } of leftovers) {
       write(`killing leftover process ${pid}: ${command.slice(0, 200)}\n`)
       kill(pid)
@@ -98,6 +103,7 @@ export function summarize(
   })
   const totalSeconds = results.reduce((total, { seconds }) => total + seconds, 0)
   const { passed, failed } = sum(results)
+  if (passed + failed === 0) details.push('\nnot ok: no test ran')
   const lines = [...details, '', ...rows, `${'total'.padEnd(12)} ${totalSeconds} s`, '']
   return {
     text: [...lines, `${passed} passed, ${failed} failed`].join('\n'),

@@ -33,11 +33,12 @@ export function binary(name: string): string {
 
 interface Exit {
   readonly code: number
-  /** The end of the standard output, at most `maxOutputLength` characters. */
+  /** The end of the output on both streams, at most `maxOutputLength` characters. */
   readonly output: string
 }
 
 const maxOutputLength = 1_000_000
+const drainMs = 1_000
 /** Loading modules is most of a node's start. By default the cache would follow `TMPDIR`, and start empty in each stage. */
 const sharedCache: NodeJS.ProcessEnv = { NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache') }
 
@@ -59,23 +60,23 @@ export function run(
     const killGroup = (): void => {
       if (child.pid !== undefined) kill(-child.pid)
     }
-    const abort = (): void => {
-      killGroup()
-      // A process outside the group may have inherited the pipes.
-      child.stdout.destroy()
-      child.stderr.destroy()
-    }
-    signal.addEventListener('abort', abort)
+    signal.addEventListener('abort', killGroup)
     let output = ''
-    child.stderr.setEncoding('utf8').on('data', write)
-    child.stdout.setEncoding('utf8').on('data', (text: string) => {
-      write(text)
-      output = (output + text).slice(-maxOutputLength)
-    })
+    const pipes = [child.stdout, child.stderr]
+    for (const pipe of pipes) {
+      pipe.setEncoding('utf8').on('data', (text: string) => {
+        write(text)
+        output = (output + text).slice(-maxOutputLength)
+      })
+    }
     child.on('error', reject)
-    child.on('exit', killGroup)
+    child.on('exit', () => {
+      killGroup()
+      // A process outside the group may hold the pipes open. The immediate runs after their last output has been read.
+      for (const pipe of pipes) setTimeout(() => setImmediate(() => pipe.destroy()), drainMs).unref()
+    })
     child.on('close', code => {
-      signal.removeEventListener('abort', abort)
+      signal.removeEventListener('abort', killGroup)
       if (signal.aborted) reject(signal.reason)
       else resolve({ code: code ?? 1, output })
     })
