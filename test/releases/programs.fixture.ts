@@ -1,6 +1,6 @@
 /** Programs of released commits, as they are, with a cluster or the library of today. */
-import { exec } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { exec, execFile } from 'node:child_process'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -23,7 +23,18 @@ const others = new Set([
   'sim',
   'story',
   'quorum',
+  'lab',
 ])
+
+/** Their examples change the membership, and name nodes that must exist. So they run last, in this order. */
+const membershipCommands = ['join', 'place', 'drain', 'replace']
+/** These examples read a stopped node's folder or scheduled backups, without a cluster. */
+const offline = /--from \.synod|\/backups/
+/** The releases before 0.2.0, and what `upgrade` prints for a cluster of each. */
+const earlyReleases: Readonly<Record<string, string>> = {
+  cdf0ece: 'stop the cluster, and start it again',
+  f3f364cc: 'is installed. Restart with it: ',
+}
 
 /**
  * Tests the programs of one commit. `replaced`: what they imported and is replaced since, as `PACKAGE NAME`. Nothing else
@@ -31,6 +42,7 @@ const others = new Set([
  */
 export function testPrograms(commit: string, replaced: readonly string[]): void {
   const folder = mkdtempSync(join(tmpdir(), 'synod-programs-'))
+  const isEarly = commit in earlyReleases
   let source: string
   let program: string
   let cluster: RealCluster
@@ -42,7 +54,9 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
     // Commands find it there if they run in this folder.
     cluster = new RealCluster(join(folder, '.synod'), await freeBasePort())
     const config = join(folder, 'cluster.yaml')
-    writeFileSync(config, JSON.stringify({ keyspaces: { presence: { replication: 'registers' } } }))
+    // An example replaces n2, which must not have a vote then.
+    const presence = { replication: 'registers', ...(!isEarly && { weights: { n2: 0 } }) }
+    writeFileSync(config, JSON.stringify({ keyspaces: { presence } }))
     await cluster.start('--config', config, '--faults')
   })
   afterAll(async () => {
@@ -99,29 +113,78 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
     await (await fetch(`${cluster.url(0)}/stock/batch_init/1/1/1`, { method: 'POST' })).text()
     writeFileSync(join(folder, 'operations.json'), '[{"op":"get","keyspace":"kv","key":"a"}]')
     const examples = surface.filter(line => line.startsWith('$')).map(line => line.slice(2))
-    const asking = examples.filter(line => !others.has(line.split(' ')[0] ?? '') && !line.includes('--url'))
+    const asking = examples.filter(
+      line => !others.has(line.split(' ')[0] ?? '') && !line.includes('--url') && !offline.test(line),
+    )
     expect(asking.length).toBeGreaterThan(30)
     // Others read what it saves.
     asking.sort((one, other) => Number(other.startsWith('record')) - Number(one.startsWith('record')))
+    const rank = (line: string): number => membershipCommands.indexOf(line.split(' ')[0] ?? '')
+    asking.sort((one, other) => rank(one) - rank(other))
     for (const line of asking) await typed(here(line, order.order_id))
-  }, 300_000)
+  })
 
   /** A command line of the released program, without `npx -y pnpm cluster`. */
   async function typed(line: string): Promise<string> {
-    const { stdout } = await promisify(exec)(`"${process.execPath}" "${program}" ${line}`, { cwd: folder })
-    return stdout
+    const deadline = performance.now() + 120_000
+    for (;;) {
+      try {
+        const { stdout } = await promisify(exec)(`"${process.execPath}" "${program}" ${line}`, {
+          cwd: folder,
+        })
+        return stdout
+      } catch (error) {
+        // A 503 during an election, such as the one that follows a move of the directory.
+        const isTransient = String(error).includes('nothing happened; try again')
+        if (!isTransient || performance.now() > deadline) throw error
+      }
+    }
   }
 
-  test('with a URL, commands need a token now', async () => {
-    const token = (await cluster.cli('token')).stdout.trim()
-    for (const command of ['status', 'kv scan', 'order demo']) {
-      const args = [...command.split(' '), '--url', cluster.url(0)]
-      const { code, stderr } = await runProgram(program, ...args)
-      expect(code).not.toBe(0)
-      expect(stderr).toContain('on the machine of the cluster, this prints one: npx -y pnpm cluster token')
-      await succeeds(program, ...args, '--token', token)
-    }
-  })
+  if (isEarly) {
+    test('with a URL, commands need a token now', async () => {
+      const token = (await cluster.cli('token')).stdout.trim()
+      for (const command of ['status', 'kv scan', 'order demo']) {
+        const args = [...command.split(' '), '--url', cluster.url(0)]
+        const { code, stderr } = await runProgram(program, ...args)
+        expect(code).not.toBe(0)
+        expect(stderr).toContain('on the machine of the cluster, this prints one: npx -y pnpm cluster token')
+        await succeeds(program, ...args, '--token', token)
+      }
+    })
+  } else {
+    test('with a URL, commands find their token', async () => {
+      for (const command of ['status', 'kv scan', 'order demo'])
+        await succeeds(program, ...command.split(' '), '--url', cluster.url(0))
+    })
+
+    test('the program of the README keeps its data with the current library', async () => {
+      const withToday = examplesWithToday(source, join(folder, 'seats'))
+      // A development dependency of the release, so `checkOut` has not installed it.
+      symlinkSync('../src/app', join(source, 'cluster/node_modules/synod'))
+      const buy = (sources: string, seat: string, user: string): Promise<{ stdout: string }> =>
+        promisify(execFile)(process.execPath, [join(sources, 'cluster/examples/seats.ts'), seat, user], {
+          cwd: withToday,
+        })
+      expect((await buy(source, 'a1', 'ann')).stdout).toBe('ann has seat a1\n')
+      await expect(buy(withToday, 'a1', 'bob')).rejects.toThrow('ann has this seat')
+      expect((await buy(withToday, 'a2', 'ann')).stdout).toBe('ann has seat a2\n')
+      await expect(buy(withToday, 'a3', 'ann')).rejects.toThrow('20 more is needed')
+    })
+
+    test('the example services pass their own tests with the current library', async () => {
+      const withToday = examplesWithToday(source, join(folder, 'services'))
+      const options = ['--root', withToday, '--maxWorkers', '1', '--testTimeout', '180000']
+      // The test of the chat example imports an internal fixture.
+      await succeeds(
+        join(root, 'node_modules/vitest/vitest.mjs'),
+        'run',
+        ...options,
+        'examples/booking/',
+        'examples/delivery/',
+      )
+    })
+  }
 
   test('stop ends the cluster', async () => {
     await succeeds(program, 'stop', '--data', cluster.data)
@@ -134,9 +197,7 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
     await succeeds(program, 'start', '--detach', '--port', port, '--data', data)
     try {
       const { stdout, stderr } = await cli('upgrade', '--data', data)
-      const isFirst = commit === 'cdf0ece'
-      const way = isFirst ? 'stop the cluster, and start it again' : 'is installed. Restart with it: '
-      expect(stdout + stderr).toContain(way)
+      expect(stdout + stderr).toContain(earlyReleases[commit] ?? 'All nodes run 0.2.0')
     } finally {
       await succeeds(program, 'stop', '--data', data)
     }
@@ -147,6 +208,10 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
 function here(line: string, order: string): string {
   if (line.startsWith('trace ')) return line.replace(/^trace \S+/, `trace ${order}`)
   if (line.startsWith('load ')) return `${line.replace(/ --(users|seconds) \d+/g, '')} --users 8 --seconds 1`
+  // The example before it has taken the name.
+  if (line.startsWith('keyspace add carts --groups')) return line.replace('carts', 'sales')
+  // The default layout has one group for orders.
+  if (line.startsWith('move orders.0 ')) return line.replace('orders.2', 'new')
   if (line.includes('--anonymous')) return line.replace('slow.rec', 'without-keys.rec')
   return line.replace(' --follow', '')
 }

@@ -37,7 +37,9 @@ export function examplesWithToday(source: string, folder: string): string {
       symlinkSync(join(root, name, part), join(folder, name, part))
   }
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
-  const settings = { extends: join(root, 'tsconfig.json'), include: ['*/examples/**/*.ts'] }
+  // Through the link, like relative imports: the compiler treats two paths to one file as unrelated types.
+  const compilerOptions = { paths: { synod: ['./cluster/src/app/index.ts'] } }
+  const settings = { extends: join(root, 'tsconfig.json'), compilerOptions, include: ['*/examples/**/*.ts'] }
   // It has a project of its own.
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ ...settings, exclude: ['**/new-app'] }))
   return folder

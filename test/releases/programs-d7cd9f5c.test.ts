@@ -1,0 +1,3 @@
+import { testPrograms } from './programs.fixture.ts'
+
+testPrograms('d7cd9f5c', [])
