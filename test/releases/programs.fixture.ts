@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileS
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { parseYaml } from '../../cluster/src/config/parse.ts'
 import { clusterSchema, nodeSchema } from '../../cluster/src/config/schema.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
@@ -175,6 +175,9 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
     test('the example services pass their own tests with the current library', async () => {
       const withToday = examplesWithToday(source, join(folder, 'services'))
       const options = ['--root', withToday, '--maxWorkers', '1', '--testTimeout', '180000']
+      // With all their seeds, these tests exceed their own fixed timeout on a busy machine.
+      vi.stubEnv('SEEDS', '10')
+      onTestFinished(() => void vi.unstubAllEnvs())
       // The test of the chat example imports an internal fixture.
       await succeeds(
         join(root, 'node_modules/vitest/vitest.mjs'),

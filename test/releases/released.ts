@@ -25,7 +25,7 @@ export async function sourcesOf(commit: string): Promise<string> {
 export async function checkOut(commit: string): Promise<string> {
   const folder = await sourcesOf(commit)
   const install = ['install', '--prefer-offline', '--frozen-lockfile', '--prod', '--ignore-scripts']
-  await run('npx', ['-y', 'pnpm', ...install], { cwd: folder })
+  await run(join(root, 'node_modules', '.bin', 'pnpm'), install, { cwd: folder })
   return folder
 }
 
