@@ -175,7 +175,7 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
     test('the example services pass their own tests with the current library', async () => {
       const withToday = examplesWithToday(source, join(folder, 'services'))
       const options = ['--root', withToday, '--maxWorkers', '1', '--testTimeout', '180000']
-      // With all their seeds, these tests exceed their own fixed timeout on a busy machine.
+      // With all their seeds, these tests can exceed their own fixed timeout on a busy machine.
       vi.stubEnv('SEEDS', '10')
       onTestFinished(() => void vi.unstubAllEnvs())
       // The test of the chat example imports an internal fixture.
