@@ -134,7 +134,7 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
         })
         return stdout
       } catch (error) {
-        // A 503 during an election, such as the one that follows a move of the directory.
+        // A 503 during an election.
         const isTransient = String(error).includes('nothing happened; try again')
         if (!isTransient || performance.now() > deadline) throw error
       }

@@ -1,4 +1,6 @@
 /** Asks the directory for the shard map that counts now, and changes it. */
+
+import { setTimeout as sleep } from 'node:timers/promises'
 import {
   type Change,
   type Changed,
@@ -63,22 +65,45 @@ export async function askLeader<Result extends { readonly type: string }>(
 }
 
 const mostTries = 5
+/** Below the 15 s that the CLI waits for a response. */
+const confirmTimeoutMs = 8_000
+const pollMs = 50
 
 /**
  * Changes the map as `change` says, which gets the present one, and returns undefined once nothing is left to change.
- * Another change may come first, so it may be called again. Throws `BadInput` if the directory has no leader.
+ * Another change may come first, so it may be called again. Throws `BadInput`: 503 if nothing was sent, and 504 if a
+ * change was sent but not confirmed (ME11).
  */
 export async function changeMap(
   node: Asking,
   known: ShardMap,
   change: (map: ShardMap) => Omit<Change, 'type' | 'epoch'> | undefined,
 ): Promise<ShardMap> {
-  for (let tries = 0; tries < mostTries; tries++) {
-    const { source, map } = await currentMap(node, known)
-    if (source !== 'directory') throw new BadInput('the directory has no leader now', 503, 'unavailable')
+  const first = await currentMap(node, known)
+  if (first.source !== 'directory') throw new BadInput('the directory has no leader now', 503, 'unavailable')
+  let { map } = first
+  for (let tries = 0; ; tries++) {
     const asked = change(map)
     if (asked === undefined) return map
+    if (tries === mostTries) throw outcomeUnknown('other changes of the shard map came first')
     await askDirectory<Changed>(node, map, { type: 'change', epoch: map.epoch, ...asked })
+    map = await mapAfterChange(node, map)
   }
-  throw new BadInput('other changes of the shard map came first', 503, 'unavailable')
+}
+
+async function mapAfterChange(node: Asking, known: ShardMap): Promise<ShardMap> {
+  const deadlineMs = performance.now() + confirmTimeoutMs
+  for (;;) {
+    const { source, map } = await currentMap(node, known)
+    if (source === 'directory') return map
+    if (performance.now() >= deadlineMs) throw outcomeUnknown('the directory lost its leader')
+    // The wait must not keep a stopped node's process alive.
+    await sleep(pollMs, undefined, { ref: false })
+  }
+}
+
+/** The error for a change of the shard map that was sent but not confirmed. */
+export function outcomeUnknown(cause: string): BadInput {
+  const detail = `${cause}; the change may have taken effect, so check \`cluster status\` before you repeat it`
+  return new BadInput(detail, 504, 'outcome-unknown')
 }

@@ -56,7 +56,7 @@ export class Part {
       await orderNode({ node: this.#id, leaves }, this.#ports)
       return true
     } catch (error) {
-      if (error instanceof BadInput && error.status === 503) return false
+      if (error instanceof BadInput && [503, 504].includes(error.status)) return false
       throw error
     }
   }

@@ -16,7 +16,7 @@ import { jsonBody } from '../edge/body.ts'
 import { parse } from '../edge/parse.ts'
 import { BadInput } from '../edge/problem.ts'
 import type { ClusterLevel } from '../level/level.ts'
-import { type Asking, changeMap } from './directory.ts'
+import { type Asking, changeMap, outcomeUnknown } from './directory.ts'
 
 const schema = z.strictObject({ group: z.string(), members: z.array(z.string()).min(1).max(7) })
 export interface PlaceOrder {
@@ -66,7 +66,7 @@ export async function place(order: PlaceOrder, ports: MembersPorts): Promise<Pla
     if (leader !== undefined) return { group: config.group, members: config.members, leader }
     await pause(lookMs)
   }
-  throw new BadInput(`${order.group} has no leader yet`, 503, 'unavailable')
+  throw outcomeUnknown(`${order.group} has no leader yet`)
 }
 
 /** Nodes of the first level do not know groups that change their members. */

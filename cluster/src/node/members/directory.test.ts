@@ -1,0 +1,45 @@
+import type { ShardMap } from '@synod/actors'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { type Asking, changeMap } from './directory.ts'
+
+beforeEach(() => vi.useFakeTimers({ toFake: ['performance'] }))
+afterEach(() => vi.useRealTimers())
+
+/** A directory that applies a change and then has no leader for `electionMs`. Each request takes 500 ms. */
+function directory(electionMs: number, leaderFromMs = 0) {
+  let map = {
+    epoch: 1,
+    groups: { directory: { group: 'directory', members: ['n1'] } },
+  } as unknown as ShardMap
+  let electedMs = leaderFromMs
+  const ask = async (_to: unknown, { type }: { type: string }) => {
+    vi.advanceTimersByTime(500)
+    if (performance.now() < electedMs) return { outcome: 'answered', result: { type: 'notLeader' } }
+    if (type === 'getMap') return { outcome: 'answered', result: { type: 'map', map } }
+    map = { ...map, epoch: map.epoch + 1, balance: 'off' }
+    electedMs = performance.now() + electionMs
+    return { outcome: 'answered', result: { type: 'changed', isDone: true } }
+  }
+  const node = { ask } as unknown as Asking
+  return {
+    stopBalancer: () =>
+      changeMap(node, map, ({ balance }) => (balance === 'off' ? undefined : { balance: 'off' })),
+    epoch: () => map.epoch,
+  }
+}
+
+test('[ME11] a change that is followed by an election succeeds, and is applied once', async () => {
+  expect(await directory(3_000).stopBalancer()).toMatchObject({ epoch: 2, balance: 'off' })
+})
+
+test('[ME11] if no leader confirms a change that was sent, its outcome is unknown', async () => {
+  const { stopBalancer, epoch } = directory(Number.POSITIVE_INFINITY)
+  await expect(stopBalancer()).rejects.toMatchObject({ status: 504, type: 'outcome-unknown' })
+  expect(epoch()).toBe(2)
+})
+
+test('[ME11] without a leader from the start, the change is rejected and has no effect', async () => {
+  const { stopBalancer, epoch } = directory(0, Number.POSITIVE_INFINITY)
+  await expect(stopBalancer()).rejects.toMatchObject({ status: 503, type: 'unavailable' })
+  expect(epoch()).toBe(1)
+})
