@@ -34,7 +34,10 @@ interface Calling {
   /** Of the idempotency key. Undefined for requests that are safe to repeat without one. */
   readonly session: string | undefined
   readonly patienceMs: number
+  readonly startMs: number
   readonly giveUpMs: number
+  /** Barely longer than the client retries, so that some records expire during the faults. */
+  readonly retainMs: number
   readonly done: (called: Called) => void
   maybe: boolean
   tries: number
@@ -51,8 +54,9 @@ export class ServiceCaller {
   call(call: Call, patienceMs: number, done: (called: Called) => void, hasKey = true): void {
     this.#calls += 1
     const session = hasKey ? `${this.#ports.name}.${this.#calls}` : undefined
-    const giveUpMs = this.#ports.sim.now + patienceMs
-    this.#try({ call, session, patienceMs, giveUpMs, done, maybe: false, tries: 0 })
+    const startMs = this.#ports.sim.now
+    const times = { patienceMs, startMs, giveUpMs: startMs + patienceMs, retainMs: 3 * patienceMs }
+    this.#try({ call, session, ...times, done, maybe: false, tries: 0 })
   }
 
   #try(calling: Calling): void {
@@ -72,8 +76,7 @@ export class ServiceCaller {
     const key = session !== undefined && {
       id: { session, sequence: 1 },
       fingerprint: JSON.stringify(request),
-      // No longer than the client may ask for it, so that some answers expire during the faults.
-      retainMs: calling.patienceMs + mostMs,
+      retainMs: calling.retainMs,
     }
     const asked = { ...request, deadlineMs, ...key }
     sim.ask(node, address(node, service, 'main'), asked, deadlineMs + 2000, answer => {
@@ -110,9 +113,15 @@ export class ServiceCaller {
         if (this.#ports.sim.network.doubled) calling.maybe = true
         this.#again(calling)
         return
+      case 'expired': {
+        // [RM11] No wall clock may shorten the retention, but a stalled node can delay a retry beyond it.
+        const earlyMs = calling.startMs + calling.retainMs - this.#ports.sim.now
+        assert(hasKey, 'a request without an idempotency key expired')
+        assert(earlyMs <= 0, `the idempotency record of ${calling.session} expired ${earlyMs} ms early`)
+        calling.done({ status: 'unknown' })
+        return
+      }
       default:
-        // [RM10] `expired` is wrong as well, whatever the clocks show: the answer is kept for longer than the client
-        // asks for it.
         assert(false, `a client with its own ids was told ${JSON.stringify(answer)}`)
     }
   }
