@@ -12,9 +12,15 @@ export type VitestStage = 'unit' | 'processes' | 'releases' | 'packages' | 'chao
 
 /** Unit test files that only the full suite runs: searches over many seeds or states, and many cluster starts. */
 export const slowUnitFiles: readonly string[] = [
+  'actors/src/paxos/paxos.random.test.ts',
+  'actors/src/transactions/transactions.random.test.ts',
   'cluster/examples/booking/booking.test.ts',
   'cluster/examples/delivery/delivery.test.ts',
   'cluster/src/app/groups-joined.test.ts',
+  'cluster/src/app/taking-simulated.test.ts',
+  'cluster/src/lab/commit.test.ts',
+  'cluster/src/lab/replication.test.ts',
+  'cluster/src/lab/synod.test.ts',
   'cluster/src/launcher/dashboard.test.ts',
   'cluster/src/launcher/launcher.test.ts',
   'cluster/src/launcher/port.test.ts',
@@ -26,15 +32,12 @@ export const slowUnitFiles: readonly string[] = [
   'test/conformance/waits.test.ts',
 ]
 
-/** Fewer histories in `transactions.random.test.ts`; the simulation stage covers the same protocol. */
-export const ciUnitEnv: NodeJS.ProcessEnv = { TX_SEEDS: '10' }
-
 export function filesOf(suite: SuiteName): Readonly<Record<VitestStage, readonly string[]>> {
   const unit = find(unitConfig.test?.include ?? [], unitConfig.test?.exclude)
   if (suite === 'ci') {
     return {
       unit: unit.filter(file => !slowUnitFiles.includes(file)),
-      processes: named('processes', ['lifecycle', 'access', 'shop', 'bad-input']),
+      processes: named('processes', ['lifecycle', 'access']),
       releases: named('releases', ['folders', 'backups']),
       packages: named('processes', ['built-packages']),
       chaos: [],

@@ -4,7 +4,7 @@ import { ensureChromium } from '../e2e/chromium.ts'
 import { ensureNode, nodeVersions } from '../node-versions.ts'
 import { ensureServer } from '../server-package.ts'
 import { playwright } from './playwright.ts'
-import { ciUnitEnv, filesOf, type SuiteName, seedRangesOf, type VitestStage } from './selection.ts'
+import { filesOf, type SuiteName, seedRangesOf, type VitestStage } from './selection.ts'
 import { simulate } from './simulation.ts'
 import { type Count, type Stage, type StageContext, sum, tool } from './stage.ts'
 import { vitest } from './vitest.ts'
@@ -12,7 +12,7 @@ import { vitest } from './vitest.ts'
 export function stagesOf(suite: SuiteName): readonly Stage[] {
   const isCi = suite === 'ci'
   const files = filesOf(suite)
-  const unit = { config: 'vitest.config.ts', files: files.unit, env: isCi ? ciUnitEnv : {} }
+  const unit = { config: 'vitest.config.ts', files: files.unit }
   const onClusters = (name: VitestStage, folder: 'processes' | 'releases'): Stage => ({
     name,
     run: withPages(async context => {

@@ -28,19 +28,15 @@ export interface VitestRun {
   /** Relative to the project's root. */
   readonly files: readonly string[]
   readonly args?: readonly string[]
-  readonly env?: NodeJS.ProcessEnv
 }
 
 /** Skipped tests and files that did not run count as failures (CI3). */
-export async function vitest(
-  context: StageContext,
-  { config, files, args = [], env }: VitestRun,
-): Promise<Count> {
+export async function vitest(context: StageContext, { config, files, args = [] }: VitestRun): Promise<Count> {
   const reportFile = join(context.folder, 'report.json')
   const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`]
   const paths = files.map(file => resolve(root, file))
   const options = ['run', '--config', config, '--allowOnly=false', ...reporters, ...args]
-  const { code } = await run(context, binary('vitest'), [...options, ...paths], env)
+  const { code } = await run(context, binary('vitest'), [...options, ...paths])
   if (!existsSync(reportFile)) throw new Error(`vitest exited with code ${code} and wrote no report`)
   const report = JSON.parse(readFileSync(reportFile, 'utf8')) as VitestReport
   context.write(slowestFiles(report))
