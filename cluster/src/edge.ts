@@ -3,9 +3,9 @@
  * the launcher.
  */
 export { type BlockReader, type RecordingEntry, type Requested, readBlocks } from '@synod/runtime/host'
-export type { JournalState } from './app/journal.ts'
-export { actorIn } from './app/keys.ts'
-export type { Row } from './app/row.ts'
+export { actorIn } from './app/actors/keys.ts'
+export type { Row } from './app/actors/row.ts'
+export type { JournalState } from './app/sagas/journal.ts'
 export { clusterCommand, clusterLine, clusterProgram, isInstalled, pnpm, quoted } from './config/command.ts'
 export { baseUrl } from './launcher/addresses.ts'
 export type { DashboardSettings } from './launcher/dashboard-settings.ts'

@@ -9,6 +9,8 @@ interface Floor {
   readonly holds: string
   /** Folders, with all inside them, and files. Those inside the folder itself need no mention. */
   readonly imports: readonly string[]
+  /** Whether its subfolders form one layer with it: they may import each other, and what it may import. */
+  readonly includesSubfolders?: true
 }
 
 interface House {
@@ -182,11 +184,8 @@ export const houses: Readonly<Record<string, House>> = {
       client: { holds: '`@synod/cluster/client`: `connect(urls)`', imports: ['config', 'node/socket'] },
       app: {
         holds: '`@synod/cluster/app`, published as `synod`: actors in the processes of a service',
-        imports: ['process', 'config', 'backup', 'node', 'client'],
-      },
-      'app/simulation': {
-        holds: 'the same actors in virtual time',
-        imports: ['config', 'recording', 'client', 'app'],
+        imports: ['process', 'config', 'recording', 'backup', 'node', 'client'],
+        includesSubfolders: true,
       },
       launcher: {
         holds: 'the parent of the processes of a local cluster; causes their faults',
@@ -308,13 +307,11 @@ export function linterRules(): string {
       const closed = [...strangersTo(house.split('/')[0] ?? ''), ...own]
       return [
         rule([`${house}/**`, ...tests], closed, `This folder has no floor yet. ${table}`),
-        ...byDepth(Object.entries(floors)).map(([folder, { imports }]) =>
-          floor(
-            join(house, folder),
-            closed,
-            imports.map(path => join(house, path)),
-          ),
-        ),
+        ...byDepth(Object.entries(floors)).flatMap(([folder, { imports, includesSubfolders }]) => {
+          const paths = imports.map(path => join(house, path))
+          const own = floor(join(house, folder), closed, paths)
+          return includesSubfolders ? [own, subfolderRule(join(house, folder), closed, paths)] : [own]
+        }),
       ]
     }),
     ...Object.entries(cells).map(([folder, imports]) => floor(folder, ['**', '!./**'], imports)),
@@ -343,6 +340,12 @@ function floor(folder: string, closed: readonly string[], imports: readonly stri
   const open = imports.map(path => `!${isPath(path) ? patternFrom(folder, path) : path}`)
   const names = imports.length === 0 ? 'no other folder' : imports.join(', ')
   return rule([`${folder}/**`, ...tests], [...closed, ...open], `${folder} may import ${names}. ${table}`)
+}
+
+function subfolderRule(folder: string, closed: readonly string[], imports: readonly string[]) {
+  const open = imports.map(path => `!../${patternFrom(folder, path)}`)
+  const group = [...closed, '!../*.ts', '!../*/*.ts', '../../**', ...open]
+  return rule([`${folder}/*/*.ts`, ...tests], group, `${folder} may import ${imports.join(', ')}. ${table}`)
 }
 
 /** Of a folder around it, only the files: the folders beside it have floors of their own. */

@@ -11,14 +11,14 @@ import { configuration, declare, linkPackages } from './declared.ts'
 /**
  * Today's declarations of these files count for the release, too. The compiler cannot compare types that depend on the
  * methods of an actor or the steps of a saga. The examples of the release, and warehouse.ts, show that programs still
- * compile with them.
+ * compile with them. Path in the release → path today.
  */
-const taken = [
-  'runtime/src/surface/define-actor',
-  'runtime/src/surface/ref',
-  'cluster/src/app/definition',
-  'cluster/src/app/saga',
-]
+const taken = {
+  'runtime/src/surface/define-actor': 'runtime/src/surface/define-actor',
+  'runtime/src/surface/ref': 'runtime/src/surface/ref',
+  'cluster/src/app/definition': 'cluster/src/app/actors/definition',
+  'cluster/src/app/saga': 'cluster/src/app/sagas/definition',
+}
 
 /** Of two exports with the same name. One line must compile. */
 interface Comparison {
@@ -38,8 +38,8 @@ export async function changedExports(source: string, folder: string): Promise<Re
   linkPackages(source)
   const released = await declare(source, before)
   const today = await declare(root, after)
-  for (const file of taken) {
-    writeFileSync(join(before, `${file}.d.ts`), `export * from '${join(after, file)}.ts'\n`)
+  for (const [file, current] of Object.entries(taken)) {
+    writeFileSync(join(before, `${file}.d.ts`), `export * from '${join(after, current)}.ts'\n`)
   }
   const api = new API()
   const open = (name: string, files: readonly string[]): Project => {

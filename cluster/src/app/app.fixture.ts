@@ -1,10 +1,10 @@
 /** An application of three processes in virtual time, without faults. */
 import { type Application as Outside, Simulation } from '@synod/runtime/simulation'
+import { type Actor, actor } from './actors/definition.ts'
 import type { Application } from './application.ts'
-import { type Actor, actor } from './definition.ts'
-import type { Saga } from './saga.ts'
+import type { Saga } from './sagas/definition.ts'
 import { nodesFor, Process } from './simulation/process.ts'
-import type { Update } from './watch.ts'
+import type { Update } from './watch/watch.ts'
 
 export interface Cluster {
   readonly sim: Simulation

@@ -1,11 +1,11 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { describe, expect, test } from 'vitest'
 import { z } from 'zod'
+import { counter, OutOfBounds } from './actors/counter.ts'
+import { actor } from './actors/definition.ts'
+import { rowKey } from './actors/keys.ts'
+import { NewerState } from './actors/row.ts'
 import { type Cluster, next, play, Shelf, SoldOut } from './app.fixture.ts'
-import { counter, OutOfBounds } from './counter.ts'
-import { actor } from './definition.ts'
-import { rowKey } from './keys.ts'
-import { NewerState } from './row.ts'
 
 const settled = (calls: readonly Promise<unknown>[]) => Promise.allSettled(calls)
 

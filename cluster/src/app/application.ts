@@ -3,11 +3,7 @@ import { milliseconds, type Request } from '@synod/runtime/protocol'
 import { Bodies } from '../client/bodies.ts'
 import type { StuckSaga } from '../node/admin/admin.ts'
 import type { OpenRequest } from '../node/edge/edge.ts'
-import { Asking } from './asking.ts'
-import type { CallLog } from './call-log.ts'
-import { withCallSite } from './call-site.ts'
-import { catchUp, mark, nowhereIn, type Points } from './catch-up.ts'
-import { Cells } from './cells.ts'
+import { ActorCalls } from './actors/actor-calls.ts'
 import {
   type Actor,
   byType,
@@ -16,24 +12,28 @@ import {
   type Ref,
   type StateOf,
   type ValueOf,
-} from './definition.ts'
-import { type Group, Groups } from './groups.ts'
-import { isOver } from './journal.ts'
-import { actorIn, checkKey } from './keys.ts'
-import { find, type Listing, type ListOptions, type ListPorts, list } from './list.ts'
-import type { MergePorts } from './merge.ts'
-import { OpenCalls } from './open-calls.ts'
-import type { Caller, Outside, SessionNode } from './outside.ts'
-import { asBody, refuseInBody } from './own-calls.ts'
-import type { Question } from './questions.ts'
-import { refTo } from './ref.ts'
-import type { Replica } from './replicas.ts'
-import type { ResultsOf, RunInput, Saga, Steps } from './saga.ts'
-import { jsonIn, once, Sagas } from './sagas.ts'
-import { type NoRoom, Store } from './store.ts'
-import { Timekeeper } from './timekeeper.ts'
-import { type Transaction, transact } from './transaction.ts'
-import { type Update, type WatchOptions, watch, watchGroups } from './watch.ts'
+} from './actors/definition.ts'
+import { actorIn, checkKey } from './actors/keys.ts'
+import { refTo } from './actors/ref.ts'
+import { TimerScheduler } from './actors/timer-scheduler.ts'
+import type { CallLog } from './calls/call-log.ts'
+import { withCallSite } from './calls/call-site.ts'
+import { OpenCalls } from './calls/open-calls.ts'
+import type { Caller, Outside, SessionNode } from './environment.ts'
+import { type Group, Groups } from './groups/groups.ts'
+import type { Replica } from './groups/replicas.ts'
+import { catchUp, mark, nowhereIn, type Points } from './queries/catch-up.ts'
+import { find, type Listing, type ListOptions, type ListPorts, list } from './queries/list.ts'
+import { RemoteClient } from './remote/client.ts'
+import type { Question } from './remote/protocol.ts'
+import type { ResultsOf, RunInput, Saga, Steps } from './sagas/definition.ts'
+import { jsonIn, once, Sagas } from './sagas/engine.ts'
+import { isOver } from './sagas/journal.ts'
+import { asBody, refuseInBody } from './transactions/nested-calls.ts'
+import { type NoRoom, Store } from './transactions/store.ts'
+import { type Transaction, transact } from './transactions/transaction.ts'
+import type { MergePorts } from './watch/merge.ts'
+import { type Update, type WatchOptions, watch, watchGroups } from './watch/watch.ts'
 
 export interface ApplicationPorts {
   readonly actors: readonly Actor[]
@@ -66,7 +66,7 @@ const patienceMs = 1_000
 
 export class Application {
   readonly #store: Store
-  readonly #cells: Cells
+  readonly #cells: ActorCalls
   readonly #groups: Groups
   readonly #actors: ReadonlyMap<string, Actor>
   readonly #sagas: Sagas
@@ -96,13 +96,13 @@ export class Application {
   }: ApplicationPorts) {
     this.#deadlineMs = milliseconds('deadlineMs', deadlineMs ?? defaultDeadlineMs, { least: 1 })
     this.#actors = byType([...actors, once, ...sagas.map(({ journal }) => journal)])
-    const asking = isPartial ? new Asking(doors, { outside, actors: this.#actors }) : undefined
+    const asking = isPartial ? new RemoteClient(doors, { outside, actors: this.#actors }) : undefined
     const journals = [once, ...sagas].map(({ type }) => type)
     const groups = new Groups(replicas, { outside, asking, journals, waits })
     this.#groups = groups
     this.#isReady = asking && (() => waits?.() === undefined)
     this.#store = new Store(doors, outside, noRoom, replicas.length > 1 ? row => groups.of(row) : undefined)
-    this.#cells = new Cells(this.#store, groups)
+    this.#cells = new ActorCalls(this.#store, groups)
     this.#bodies = new Bodies(outside, this.#deadlineMs, bodyGraceMs)
     this.#cluster = cluster ?? this
     this.#log = log
@@ -127,7 +127,7 @@ export class Application {
   #keepTime(group: Group, mayLead: boolean): void {
     const { feed, replica } = group
     const noChange = { op: 'check', ...nowhereIn(group, this.#groups), version: 0 } as const
-    void new Timekeeper({
+    void new TimerScheduler({
       feed,
       outside: this.#store.outside,
       clusterMs: () => group.now().earliestMs,
@@ -274,7 +274,7 @@ export class Application {
     return watch(all[0].feed, actor, keys, options, caughtUp)
   }
 
-  #merging(asking: Asking, { type }: Pick<Actor, 'type'>, keys: string): MergePorts {
+  #merging(asking: RemoteClient, { type }: Pick<Actor, 'type'>, keys: string): MergePorts {
     const [store, groups] = [this.#store, this.#groups]
     const marked = (group: Group) =>
       this.#run(`${type} watch`, keys, caller => mark(store, groups, group, caller))

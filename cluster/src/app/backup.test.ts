@@ -7,7 +7,7 @@ import { join as inFolder } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { rangesIn } from '../backup/ranges.ts'
 import { freeBasePort } from '../launcher/ports.fixture.ts'
-import { actor } from './definition.ts'
+import { actor } from './actors/definition.ts'
 import { type Joined, join } from './join.ts'
 
 const Counter = actor({

@@ -1,7 +1,6 @@
 /** `synod`: durable, replicated, transactional actors in the processes of an application. */
 export { DefiniteError, IndefiniteError, Refused, Unavailable } from '../client/errors.ts'
-export type { App as Application } from './application.ts'
-export { type Bounds, Counter, counter, OutOfBounds } from './counter.ts'
+export { type Bounds, Counter, counter, OutOfBounds } from './actors/counter.ts'
 export {
   type Actor,
   actor,
@@ -14,12 +13,14 @@ export {
   type StateOf,
   type Taken,
   type ValueOf,
-} from './definition.ts'
+} from './actors/definition.ts'
+export { NewerState } from './actors/row.ts'
+export { Invalid, type Schema } from './actors/schema.ts'
+export type { App as Application } from './application.ts'
 export { type Joined, join, type LeaveOptions } from './join.ts'
 export type { JoinOptions } from './join-options.ts'
-export type { Listing, ListOptions } from './list.ts'
-export type { Listed, Unreadable } from './readable.ts'
-export { NewerState } from './row.ts'
+export type { Listing, ListOptions } from './queries/list.ts'
+export type { Listed, Unreadable } from './queries/readable.ts'
 export {
   type ArgsOf,
   Impossible,
@@ -29,8 +30,7 @@ export {
   type SagaDefinition,
   saga,
   Undone,
-} from './saga.ts'
-export { Invalid, type Schema } from './schema.ts'
-export { type SimulateOptions, simulate } from './simulate.ts'
-export type { Transaction } from './transaction.ts'
-export type { Update, WatchOptions } from './watch.ts'
+} from './sagas/definition.ts'
+export { type SimulateOptions, simulate } from './simulation/simulate.ts'
+export type { Transaction } from './transactions/transaction.ts'
+export type { Update, WatchOptions } from './watch/watch.ts'

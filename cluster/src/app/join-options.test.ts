@@ -2,7 +2,7 @@ import { createServer } from 'node:http'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { actor } from './definition.ts'
+import { actor } from './actors/definition.ts'
 import { configOf, type JoinOptions } from './join-options.ts'
 
 const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: {} })

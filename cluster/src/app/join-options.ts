@@ -9,9 +9,9 @@ import type { BackupSettings, Member, NodeConfig } from '../config/config.ts'
 import { endpointForm, splitEndpoint } from '../config/endpoint.ts'
 import { pathFrom } from '../config/path.ts'
 import { defaultLimits } from '../config/schema.ts'
-import { type Actor, byType } from './definition.ts'
-import { carried, layoutFor } from './layout.ts'
-import type { Saga } from './saga.ts'
+import { type Actor, byType } from './actors/definition.ts'
+import { carried, layoutFor } from './groups/layout.ts'
+import type { Saga } from './sagas/definition.ts'
 
 export interface JoinOptions {
   /** All actor types of the application, also those that this process does not call: their timers fire here, too. */

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os'
 import { join as inFolder } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { freeBasePort } from '../launcher/ports.fixture.ts'
-import { actor } from './definition.ts'
+import { actor } from './actors/definition.ts'
 import { type Joined, join } from './join.ts'
 import type { JoinOptions } from './join-options.ts'
-import { saga } from './saga.ts'
+import { saga } from './sagas/definition.ts'
 
 const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add: state => ++state.count } })
 

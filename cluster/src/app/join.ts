@@ -17,13 +17,13 @@ import { waitText } from '../node/state/readiness.ts'
 import { writableFolder } from '../process/failure.ts'
 import { leaveToken } from '../process/port-token.ts'
 import { type App, Application } from './application.ts'
-import { CallLog } from './call-log.ts'
-import { deskFor } from './desk.ts'
+import { CallLog } from './calls/call-log.ts'
+import type { Outside, SessionNode } from './environment.ts'
+import { refuseOtherLayout } from './groups/layout.ts'
+import { listenerFor, replicasOf } from './groups/replicas.ts'
 import { configOf, type JoinOptions, path, restoreOf } from './join-options.ts'
-import { refuseOtherLayout } from './layout.ts'
 import { mount } from './mount.ts'
-import type { Outside, SessionNode } from './outside.ts'
-import { listenerFor, replicasOf } from './replicas.ts'
+import { remoteServer } from './remote/server.ts'
 
 /**
  * Starts this process's node. Calls wait until a majority of the members is there, so the order in which processes start
@@ -60,7 +60,7 @@ export async function join(options: JoinOptions): Promise<Joined> {
   let application: Application | undefined
   hosted = await startHost(config, door, { log, output }, onFatal, {
     changes: group => listenerFor(replicas, group),
-    beside: isPartial ? [deskFor((...asked) => application?.serve(...asked))] : [],
+    beside: isPartial ? [remoteServer((...asked) => application?.serve(...asked))] : [],
     begin: options.begin,
     restore: restoreOf(options),
   })

@@ -7,7 +7,7 @@ import { join as inFolder } from 'node:path'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { afterAll, expect, test } from 'vitest'
 import { freeBasePort } from '../launcher/ports.fixture.ts'
-import { actor } from './definition.ts'
+import { actor } from './actors/definition.ts'
 import { type Joined, join } from './join.ts'
 
 const folder = mkdtempSync(inFolder(tmpdir(), 'synod-tls-'))

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join as inFolder } from 'node:path'
 import { expect, test } from 'vitest'
-import { actor } from '../app/definition.ts'
+import { actor } from '../app/actors/definition.ts'
 import { join } from '../app/join.ts'
 import { cluster } from './program.fixture.ts'
 

@@ -1,12 +1,12 @@
 /** An application's way to its actors through several processes: each call goes through one that is up. */
 import type { Random } from '@synod/runtime/simulation'
+import type { Actor, IndexOf, Methods, Ref, StateOf, ValueOf } from '../actors/definition.ts'
+import { refTo } from '../actors/ref.ts'
 import type { App } from '../application.ts'
-import type { Actor, IndexOf, Methods, Ref, StateOf, ValueOf } from '../definition.ts'
-import type { Listing, ListOptions } from '../list.ts'
-import { refTo } from '../ref.ts'
-import type { ResultsOf, RunInput, Saga, Steps } from '../saga.ts'
-import type { Transaction } from '../transaction.ts'
-import type { Update, WatchOptions } from '../watch.ts'
+import type { Listing, ListOptions } from '../queries/list.ts'
+import type { ResultsOf, RunInput, Saga, Steps } from '../sagas/definition.ts'
+import type { Transaction } from '../transactions/transaction.ts'
+import type { Update, WatchOptions } from '../watch/watch.ts'
 import type { Process } from './process.ts'
 import type { Program } from './program.ts'
 

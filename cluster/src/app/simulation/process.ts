@@ -10,13 +10,13 @@ import {
 } from '@synod/actors'
 import { address, type NodeId } from '@synod/runtime/protocol'
 import type { Application as Outside, Simulation } from '@synod/runtime/simulation'
+import type { Actor } from '../actors/definition.ts'
+import { firstDue } from '../actors/row.ts'
 import { Application } from '../application.ts'
-import type { Actor } from '../definition.ts'
-import { deskFor } from '../desk.ts'
-import { fewestThatShare, layoutFor } from '../layout.ts'
-import { listenerFor, type Replica, replicasOf } from '../replicas.ts'
-import { firstDue } from '../row.ts'
-import type { Saga } from '../saga.ts'
+import { fewestThatShare, layoutFor } from '../groups/layout.ts'
+import { listenerFor, type Replica, replicasOf } from '../groups/replicas.ts'
+import { remoteServer } from '../remote/server.ts'
+import type { Saga } from '../sagas/definition.ts'
 import type { Caller } from './caller.ts'
 
 export interface ProcessOptions {
@@ -126,7 +126,7 @@ export class Process {
       const feed = listenerFor(this.replicas, group.group)
       return feed && tellingMachines(map, stirring(feed, outside))(group)
     }
-    const desk = deskFor((...asked) => {
+    const desk = remoteServer((...asked) => {
       this.application.serve(...asked)
       outside.stir()
     })

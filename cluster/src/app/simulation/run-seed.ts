@@ -5,8 +5,8 @@ import { Recording } from '@synod/runtime/simulation'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { clusterLine, isInstalled } from '../../config/command.ts'
 import { described } from '../../recording/described.ts'
-import type { SimulateOptions } from '../simulate.ts'
 import { type Programs, playSeed } from './play-seed.ts'
+import type { SimulateOptions } from './simulate.ts'
 
 export async function runSeed(
   seed: number,

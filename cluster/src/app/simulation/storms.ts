@@ -3,7 +3,7 @@
  * anything for a while, the processes sleep instead, so that long waits cost nothing.
  */
 import { drawMix, type Application as Outside, type Random, type Simulation } from '@synod/runtime/simulation'
-import type { Replica } from '../replicas.ts'
+import type { Replica } from '../groups/replicas.ts'
 import { loseDisk } from './lost-disk.ts'
 import { idleMs as idleMsOf, type Process } from './process.ts'
 import type { Program } from './program.ts'
@@ -83,7 +83,7 @@ export class Storms {
     this.#wakesAtMs = sim.now + sleepMs
     for (const node of sim.nodes) sim.pause(node, sleepMs)
     await this.#outside.sleep(sleepMs + calmMs)
-    // The processes write the time down if timers wait (timekeeper.ts). Before that, a restart of all would lose it.
+    // The processes write the time down if timers wait (../actors/timer-scheduler.ts). Before that, a restart of all would lose it.
     const haveTimers = groups.map(replicas => replicas.some(one => idleMsOf(one) < Number.POSITIVE_INFINITY))
     while (groups.some((replicas, at) => haveTimers[at] && point(replicas) === before[at]))
       await this.#outside.sleep(lookMs)

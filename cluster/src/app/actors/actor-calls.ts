@@ -1,0 +1,248 @@
+/**
+ * The calls of this process to one actor wait for each other, and those that wait together share a commit. So many calls
+ * at once cost little, and do not conflict. Calls of other processes are found by the version of the row, and then
+ * they wait for each other at the leader (../../client/attempts.ts).
+ */
+import type { Operation } from '@synod/actors'
+import { type Ahead, type Attempt, placeOf, untilCommitted } from '../../client/attempts.ts'
+import { Refused } from '../../client/errors.ts'
+import { Pace } from '../../client/pace.ts'
+import { type Caller, dueSecond } from '../environment.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import type { Store } from '../transactions/store.ts'
+import { copyOf } from './copy.ts'
+import type { Actor } from './definition.ts'
+import { Draft, type Method } from './draft.ts'
+import { keyspace, rowKey } from './keys.ts'
+import { firstState, type Kept } from './row.ts'
+
+interface Call {
+  readonly method: Method | undefined
+  readonly caller: Caller
+  readonly resolve: (value: unknown) => void
+  readonly reject: (error: unknown) => void
+}
+
+interface Cell {
+  readonly group: Group
+  readonly waiting: Call[]
+  isBusy: boolean
+  /** The row after the last call of this process. Another process may have changed it since. */
+  known: Kept | undefined
+  /** The place of that call in the history. A row that it has deleted has no version. */
+  knownAt: number
+  readonly hasCounters: boolean
+  /** Other processes change the row, too. So calls claim it, instead of trying with the row that is known. */
+  isContended: boolean
+  readonly pace: Pace
+}
+
+/** Calls that share a commit. */
+interface Batch {
+  readonly cell: Cell
+  readonly actor: Actor
+  readonly key: string
+  readonly calls: readonly Call[]
+  /** Asks for all of them. */
+  readonly caller: Caller
+}
+
+interface Ran {
+  readonly draft: Draft
+  /** Tell the callers once the changes are kept. */
+  readonly ends: readonly (() => void)[]
+}
+
+/** How many rows are remembered, how many are then forgotten, and how many calls share a commit. */
+const cellLimits = { known: 10_000, forgotten: 1_000, together: 100 }
+
+export class ActorCalls {
+  readonly #store: Store
+  readonly #groups: Groups
+  readonly #cells = new Map<string, Cell>()
+  /** The methods that changed their actor in their last call to a group elsewhere, like `seats.hold`. */
+  readonly #changing = new Set<string>()
+
+  constructor(store: Store, groups: Groups) {
+    this.#store = store
+    this.#groups = groups
+    for (const { feed } of groups.all) {
+      feed.follow({
+        changed: ({ changes, point }) => {
+          for (const { row } of changes) this.#replicated(row, point)
+        },
+        skipped: () => undefined,
+        ended: () => undefined,
+      })
+    }
+  }
+
+  /** Without a method, only the timers of the actor fire that are due. */
+  call(actor: Actor, key: string, method: Method | undefined, caller: Caller): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const cell = this.#cellOf(actor, rowKey(actor.type, key))
+      cell.waiting.push({ method, caller, resolve, reject })
+      if (!cell.isBusy) void this.#work(cell, actor, key)
+    })
+  }
+
+  /** A transaction has changed the actor. Its next call here would otherwise find that the replica is behind. */
+  changed(draft: Draft, version: number): void {
+    if (this.#groups.of(draft.rowKey).isHere)
+      this.#keep(this.#cellOf(draft.actor, draft.rowKey), draft, version)
+  }
+
+  #keep(cell: Cell, draft: Draft, version: number): void {
+    cell.known = draft.keptAs(version)
+    cell.knownAt = Math.max(version, cell.known.version)
+    this.#replicated(draft.rowKey, cell.group.feed.kept(draft.rowKey)?.version ?? 0)
+  }
+
+  /** The replica in this process has the row as it was at this point. A second copy would only take memory. */
+  #replicated(row: string, point: number): void {
+    const cell = this.#cells.get(row)
+    if (cell?.known?.row !== undefined && !cell.hasCounters && cell.known.version <= point)
+      cell.known = undefined
+  }
+
+  /** Moves the cell to the end, so that the first ones were not used for the longest time. */
+  #cellOf(actor: Actor, row: string): Cell {
+    const cell = this.#cells.get(row) ?? newCell(actor, this.#groups.of(row))
+    this.#cells.delete(row)
+    this.#cells.set(row, cell)
+    if (this.#cells.size > cellLimits.known) this.#forgetSome()
+    return cell
+  }
+
+  /** Many at a time, because each pass over a `Map` first steps over all that were deleted from its beginning. */
+  #forgetSome(): void {
+    for (const [row, { isBusy }] of this.#cells) {
+      if (this.#cells.size <= cellLimits.known - cellLimits.forgotten || isBusy) return
+      this.#cells.delete(row)
+    }
+  }
+
+  async #work(cell: Cell, actor: Actor, key: string): Promise<void> {
+    cell.isBusy = true
+    while (cell.waiting.length > 0) await this.#serve(cell, actor, key, takeTogether(cell.waiting))
+    cell.isBusy = false
+    if (cell.group.isHere) return
+    // Nothing would tell that others have changed the row, and a conflict costs more than a read.
+    cell.known = undefined
+    cell.isContended = false
+  }
+
+  async #serve(cell: Cell, actor: Actor, key: string, calls: readonly Call[]): Promise<void> {
+    try {
+      const caller = together(calls)
+      await this.#store.line.run(caller, () => this.#run({ cell, actor, key, calls, caller }))
+    } catch (error) {
+      cell.known = undefined
+      if (!(error instanceof Refused) || calls.length === 1) {
+        for (const { reject } of calls) reject(calls.length === 1 ? error : copyOf(error))
+        return
+      }
+      // One of them has made the state too large. Nothing has happened, so the others try again without it.
+      const half = Math.floor(calls.length / 2)
+      await this.#serve(cell, actor, key, calls.slice(0, half))
+      await this.#serve(cell, actor, key, calls.slice(half))
+    }
+  }
+
+  async #run(batch: Batch): Promise<void> {
+    const { cell, actor, key, caller } = batch
+    const at = { keyspace, key: rowKey(actor.type, key) }
+    let known = this.#known(cell, at.key)
+    const before = known?.version
+    let version = 0
+    const committer = this.#store.committer(caller)
+    const commit = async (operations: readonly Operation[], hasClaims: boolean) => {
+      const results = await committer.commit(operations, hasClaims)
+      const written = results.at(-1)
+      if (written !== undefined && 'version' in written) version = written.version
+      return results
+    }
+    const attempt = (ahead: Ahead) => {
+      const claimed = ahead.get(placeOf(at))
+      if (claimed !== undefined) cell.isContended = claimed.version !== before
+      const first = claimed === undefined ? known : undefined
+      // If this attempt fails, the row was outdated.
+      known = undefined
+      cell.known = undefined
+      return this.#attempt(batch, ahead, first)
+    }
+    const ways = { ...committer, commit, paces: undefined }
+    const nowMs = this.#store.outside.nowMs()
+    const mustClaim = cell.pace.mustClaim(nowMs, cell.isContended)
+    if (mustClaim) cell.pace.hadTurn(nowMs)
+    const remote = cell.group.isHere ? undefined : `${actor.type}.${batch.calls[0]?.method?.name}`
+    // [AP78]
+    if (remote !== undefined && this.#changing.has(remote) && !mustClaim)
+      known ??= await this.#store.guessActor(actor, key, caller)
+    const { draft, ends } = await untilCommitted(attempt, ways, mustClaim ? [at] : [])
+    if (remote !== undefined) this.#changing[draft.isChanged ? 'add' : 'delete'](remote)
+    this.#keep(cell, draft, version)
+    for (const { caller: own } of batch.calls) {
+      if (own.open !== undefined) own.open.transaction = caller.open?.transaction
+    }
+    for (const end of ends) end()
+  }
+
+  /** The newer one of what this process did last and what its replica has. */
+  #known({ group, known, knownAt, hasCounters }: Cell, row: string): Kept | undefined {
+    if (hasCounters || !group.isHere) return known
+    const replicated = group.feed.kept(row)
+    return known === undefined || (replicated?.version ?? 0) > knownAt ? replicated : known
+  }
+
+  async #attempt(batch: Batch, ahead: Ahead, known?: Kept): Promise<Attempt<Ran>> {
+    const { cell, actor, key, calls, caller } = batch
+    const kept = known ?? (await this.#store.readActor(actor, key, caller, ahead))
+    const time = cell.group.timeFor(kept.row, caller)
+    if (time !== undefined) await time
+    const draft = new Draft(actor, key, kept, cell.group.now)
+    const ends = calls.map(call => endOf(draft, call))
+    const isChecked = draft.isChanged && !draft.isDoubtful
+    // No commit would show that these answers are outdated.
+    if (known !== undefined && !isChecked) return this.#attempt(batch, ahead)
+    if (draft.isChanged) this.#store.requireRoom(() => draft.isLarger)
+    return { result: { draft, ends }, operations: draft.isChanged ? draft.operations() : [] }
+  }
+}
+
+function newCell(actor: Actor, group: Group): Cell {
+  const hasCounters = firstState(actor).counters.size > 0
+  return {
+    group,
+    waiting: [],
+    isBusy: false,
+    known: undefined,
+    knownAt: 0,
+    hasCounters,
+    isContended: false,
+    pace: new Pace(),
+  }
+}
+
+/** Takes the next calls that share a commit. */
+function takeTogether(waiting: Call[]): readonly Call[] {
+  const next = waiting.slice(0, cellLimits.together)
+  const due = next.map(({ caller }) => dueSecond(caller))
+  const later = due.findIndex(second => second !== due[0])
+  return waiting.splice(0, later < 0 ? next.length : later)
+}
+
+/** The first call is the cause of what is done for all. */
+function together(calls: readonly Call[]): Caller {
+  return { dueAt: Math.max(...calls.map(({ caller }) => caller.dueAt)), open: calls[0]?.caller.open }
+}
+
+/** Runs the method now, and returns the function that tells its caller once the changes are kept. */
+function endOf(draft: Draft, { method, resolve, reject }: Call): () => void {
+  try {
+    const answer = method === undefined ? undefined : draft.run(method)
+    return () => resolve(answer)
+  } catch (error) {
+    return () => reject(error)
+  }
+}

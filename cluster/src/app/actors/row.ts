@@ -1,0 +1,146 @@
+/** The row of an actor: its state, the version of the state's form, and its timers. */
+import { flawOf, flawText, isPlainJson, type Json, withoutUndefined } from '@synod/runtime/protocol'
+import { clusterLine } from '../../config/command.ts'
+import { Counter } from './counter.ts'
+import type { Actor } from './definition.ts'
+import { keyspace } from './keys.ts'
+import { checked } from './schema.ts'
+
+export interface Row {
+  readonly state: Json
+  /** Missing: 1. */
+  readonly form?: number
+  /** Timer → when it is due, by the clock of the group. */
+  readonly timers?: Readonly<Record<string, number>>
+}
+
+/** A row as it was read. `version` 0: there is none. */
+export interface Kept {
+  readonly row: Row | undefined
+  readonly version: number
+  /** The values of the actor's counters; undefined where nothing was added yet. */
+  readonly counters?: Readonly<Record<string, number | undefined>>
+}
+
+/** The state was written by newer code, which this process does not have yet. Nothing has happened. */
+export class NewerState extends Error {
+  override readonly name = 'NewerState'
+}
+
+/** The counters have rows of their own, so they are apart. Parts of the state may be constants of the application. */
+export function firstState({ definition }: Actor): {
+  readonly state: object
+  readonly counters: ReadonlyMap<string, Counter>
+} {
+  const state = definition.state()
+  const fields = Object.entries(state)
+  const counters = new Map(fields.filter((field): field is [string, Counter] => field[1] instanceof Counter))
+  if (counters.size === 0) return { state, counters }
+  return { state: Object.fromEntries(fields.filter(([name]) => !counters.has(name))), counters }
+}
+
+/** A copy of the state in the form of this version of the code, without counters. `key`: of the row. */
+export function stateOf(actor: Actor, key: string, row: Row | undefined): object {
+  if (row === undefined) return jsonOf(actor, firstState(actor).state) as object
+  if (!isRow(row)) throw foreignValue(key, row)
+  const { type, definition } = actor
+  const { version = 1, migrate } = definition
+  const { form = 1 } = row
+  if (form > version) {
+    throw new NewerState(
+      `${type}: the state has version ${form}, and this process knows ${version}: update it`,
+    )
+  }
+  const copy = withoutUndefined(row.state) as object
+  const state = form === version || migrate === undefined ? copy : migrate(copy as never, form)
+  const former = counterIn(actor, state)
+  if (former !== undefined) {
+    throw new TypeError(
+      `${type}: ${former} is a counter, and was something else before: give the counter a name of its own, and let ` +
+        'a method add the earlier value to it',
+    )
+  }
+  if (missingIn(actor, state) !== undefined) {
+    return jsonOf(actor, { ...firstState(actor).state, ...state }) as object
+  }
+  return state === copy ? state : (jsonOf(actor, state) as object)
+}
+
+/** [AP37] The `kv` commands can write anything anywhere. */
+export function isRow(value: unknown): value is Row {
+  if (!isFields(value) || !isFields(value.state)) return false
+  const { form = 1, timers = {} } = value
+  return Number.isInteger(form) && isFields(timers) && Object.values(timers).every(Number.isFinite)
+}
+
+/** When the first timer of a row is due. Infinitely late if it has none. */
+export function firstDue(row: Row | undefined): number {
+  return Math.min(...Object.values((isRow(row) && row.timers) || {}))
+}
+
+function isFields(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+const mostShown = 80
+
+/** `key`: of the row. */
+export function foreignValue(key: string, value: unknown): TypeError {
+  const member = ['--url', 'http://HOST:PORT/_synod']
+  const remove = clusterLine('kv', 'delete', key, '--keyspace', keyspace, ...member)
+  const shown = JSON.stringify(value).slice(0, mostShown)
+  return new TypeError(`${key} holds ${shown}, which no actor has written. This removes it: ${remove}`)
+}
+
+interface Names {
+  readonly fields: readonly string[]
+  readonly counters: readonly string[]
+}
+
+const firstNames = new WeakMap<Actor, Names>()
+
+/** Of the first state. */
+function namesIn(actor: Actor): Names {
+  let names = firstNames.get(actor)
+  if (names === undefined) {
+    const { state, counters } = firstState(actor)
+    names = { fields: Object.keys(jsonOf(actor, state) as object), counters: [...counters.keys()] }
+    firstNames.set(actor, names)
+  }
+  return names
+}
+
+/** [AP36] A field of the first state that a state does not have. */
+export function missingIn(actor: Actor, state: object): string | undefined {
+  return namesIn(actor).fields.find(name => !Object.hasOwn(state, name))
+}
+
+/** [AP37] A field that has the name of a counter. */
+function counterIn(actor: Actor, state: object): string | undefined {
+  return namesIn(actor).counters.find(name => Object.hasOwn(state, name))
+}
+
+/** A copy of the state as it is kept. Throws a `TypeError` if JSON cannot express it. */
+export function jsonOf({ type }: Actor, state: object): Json {
+  const flaw = isPlainJson(state) ? undefined : flawOf(state, 'json')
+  if (flaw !== undefined) throw new TypeError(flawText(`the state of ${type}`, flaw))
+  return withoutUndefined(state) as Json
+}
+
+/** `state`: as `jsonOf` returns it. */
+export function rowOf({ definition, type }: Actor, state: Json, timers: ReadonlyMap<string, number>): Row {
+  const { version = 1, schema } = definition
+  if (schema?.state !== undefined) checked(schema.state, withoutUndefined(state), `the state of ${type}`)
+  return {
+    state,
+    ...(version > 1 && { form: version }),
+    ...(timers.size > 0 && { timers: Object.fromEntries(timers) }),
+  }
+}
+
+/** Whether the row has the form that this version of the code writes. */
+export function isPresent(actor: Actor, row: Row): boolean {
+  if (!isRow(row) || (row.form ?? 1) !== (actor.definition.version ?? 1)) return false
+  const state = row.state as object
+  return missingIn(actor, state) === undefined && counterIn(actor, state) === undefined
+}

@@ -1,0 +1,62 @@
+/** The calls of an application in the recording and the metrics of its node (../SPEC.md, AP13). */
+import { hexOf } from '@synod/runtime/host'
+import { callerTrace } from '../../client/caller-trace.ts'
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import { type Traced, withTrace } from '../../client/trace-hint.ts'
+import type { DashboardAddress } from '../../node/edge/dashboard-address.ts'
+import type { Edge, OpenRequest } from '../../node/edge/edge.ts'
+import type { Latencies, RequestOutcome } from '../../node/metrics/latencies.ts'
+
+export interface CallLogPorts {
+  /** Of this process, for commands. Undefined while it cannot be asked. */
+  url(): string | undefined
+  readonly edge: Edge
+  readonly latencies: Latencies
+  readonly dashboard: Pick<DashboardAddress, 'url'>
+}
+
+export class CallLog {
+  readonly #ports: CallLogPorts
+
+  constructor(ports: CallLogPorts) {
+    this.#ports = ports
+  }
+
+  /** `name`: of the call, like `seats.hold`. `key`: of the actor. */
+  async run<Result>(
+    name: string,
+    key: string,
+    call: (open: OpenRequest) => Promise<Result>,
+  ): Promise<Result> {
+    const { edge, latencies, dashboard } = this.#ports
+    const open = edge.begin(name, 'application', callerTrace())
+    open.path = key
+    let outcome: RequestOutcome = 'ok'
+    try {
+      return await call(open)
+    } catch (error) {
+      outcome = outcomeOf(error)
+      open.outcome = outcome === 'unknown' ? 'outcome-unknown' : outcome
+      throw traced(error, { trace: hexOf(open.trace), url: this.#ports.url(), statusPage: dashboard.url })
+    } finally {
+      edge.end(open)
+      latencies.record(name, outcome, open.endedMs - open.beganMs)
+    }
+  }
+}
+
+/** Calls that share a commit fail with the same error, and each names its own trace. */
+function traced(error: unknown, seen: Traced): unknown {
+  // One with a trace comes from another cluster, which the code of the call has asked.
+  const isOwn =
+    (error instanceof Unavailable || error instanceof IndefiniteError) && error.trace === undefined
+  if (!isOwn) return error
+  const Kind = error instanceof Unavailable ? Unavailable : IndefiniteError
+  return new Kind(withTrace(error.message, seen), seen.trace)
+}
+
+/** An error of the application's own code refuses the call: nothing has changed. */
+function outcomeOf(error: unknown): RequestOutcome {
+  if (error instanceof IndefiniteError) return 'unknown'
+  return error instanceof Unavailable ? 'unavailable' : 'refused'
+}

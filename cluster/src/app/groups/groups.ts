@@ -1,0 +1,130 @@
+/**
+ * The groups that keep the actors. Without the option `replicas` there is one, and each process is a member. With it, a
+ * process asks a member for what it has no replica of (../remote/client.ts).
+ */
+import { placement } from '@synod/actors'
+import { firstDue, type Row } from '../actors/row.ts'
+import type { Caller, Outside } from '../environment.ts'
+import { Choices, type Share } from '../queries/choices.ts'
+import { Indexes } from '../queries/indexes.ts'
+import type { RemoteClient } from '../remote/client.ts'
+import { Journals } from '../sagas/journal-index.ts'
+import type { ChangeFeed } from '../watch/change-feed.ts'
+import { ClusterClock, type ClusterTime } from './cluster-clock.ts'
+import type { Replica } from './replicas.ts'
+
+export interface GroupPorts {
+  readonly outside: Outside
+  /** Undefined if each process has all actors. */
+  readonly asking: RemoteClient | undefined
+  /** The types of the journals of sagas. */
+  readonly journals: readonly string[]
+  /** The reason why the node of this process does not take part yet. */
+  readonly waits: (() => string | undefined) | undefined
+}
+
+/** How long the time that a member has told is used. */
+const freshMs = 1_000
+
+export class Group {
+  readonly name: string
+  readonly replica: Replica
+  readonly feed: ChangeFeed
+  readonly indexes: Indexes
+  readonly choices: Choices
+  readonly journals: Journals
+  readonly clock: ClusterClock
+  readonly #ports: GroupPorts
+  /** What a member has told last. `askedAt`: by the clock of this process. */
+  #told: { readonly askedAt: number; readonly rememberMs: number } | undefined
+  #question: Promise<void> | undefined
+
+  /** `count`: of all groups. */
+  constructor(replica: Replica, count: number, ports: GroupPorts) {
+    this.name = replica.group
+    this.replica = replica
+    this.feed = replica.feed
+    this.indexes = new Indexes(this.feed)
+    this.choices = new Choices(this.feed, () => shareOf(replica), ports.outside)
+    this.journals = new Journals(this.feed, ports.journals, count)
+    this.clock = new ClusterClock(ports.outside, () => (this.isHere ? replica.time : undefined), ports.waits)
+    this.#ports = ports
+  }
+
+  /** Whether this process is a member, and has the rows. They may be a moment old. */
+  get isHere(): boolean {
+    const { replica } = this
+    return this.#ports.asking === undefined || (this.feed.point > 0 && replica.members.includes(replica.node))
+  }
+
+  /** Whether the replica in this process is at this point or later, and knows the time. */
+  has(point: number): boolean {
+    if (this.#ports.asking === undefined) return true
+    return this.isHere && this.feed.point >= point && this.replica.time !== undefined
+  }
+
+  /** By the clock of this group. */
+  readonly now = (): ClusterTime => this.clock.now()
+
+  /** How long the end of a saga is remembered. */
+  get rememberMs(): number {
+    return this.isHere || this.#told === undefined ? this.journals.rememberMs : this.#told.rememberMs
+  }
+
+  /**
+   * [AP73] Resolves when `now` is good for methods on a row that was just read. Undefined if it is so already. A group's
+   * clock goes back if all members restart, so an earlier answer never lets a timer fire.
+   */
+  timeFor(row: Row | undefined, caller: Caller): Promise<void> | undefined {
+    if (this.has(0)) return undefined
+    const nowMs = this.#ports.outside.nowMs()
+    const since = firstDue(row) <= this.now().latestMs ? nowMs : nowMs - freshMs
+    return this.#wasTold(since) ? undefined : this.#learn(since, caller)
+  }
+
+  #wasTold(since: number): boolean {
+    return this.#told !== undefined && this.#told.askedAt >= since
+  }
+
+  async #learn(since: number, caller: Caller): Promise<void> {
+    await this.#ports.asking?.until(this, caller, async () => {
+      this.#question ??= this.#askTime().finally(() => {
+        this.#question = undefined
+      })
+      await this.#question
+      return this.#wasTold(since) || undefined
+    })
+  }
+
+  async #askTime(): Promise<void> {
+    const { outside, asking } = this.#ports
+    const told = await asking?.round(this, { type: 'time' })
+    if (told === undefined) return
+    const { askedAt, rememberMs, earliestMs, latestMs } = told
+    this.clock.set({ earliestMs, latestMs: latestMs + outside.nowMs() - askedAt })
+    this.#told = { askedAt, rememberMs }
+  }
+}
+
+export class Groups {
+  readonly all: readonly [Group, ...Group[]]
+  readonly asking: RemoteClient | undefined
+
+  constructor(replicas: readonly Replica[], ports: GroupPorts) {
+    this.all = replicas.map(replica => new Group(replica, replicas.length, ports)) as [Group, ...Group[]]
+    this.asking = ports.asking
+  }
+
+  /** The group of a row, or of all rows with a prefix that has a `/`. */
+  of(row: string): Group {
+    const { all } = this
+    if (all.length === 1) return all[0]
+    const at = placement(row)
+    return all.find(({ replica }) => replica.shards.some(({ from, to }) => at >= from && at < to)) as Group
+  }
+}
+
+/** The same in all processes, in whichever order their options name the members. */
+function shareOf({ node, members }: Replica): Share {
+  return { at: Math.max(0, members.toSorted().indexOf(node)), of: Math.max(1, members.length) }
+}

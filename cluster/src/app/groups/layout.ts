@@ -1,0 +1,53 @@
+/** In how many groups the actors lie, and how data gets from one layout into another. */
+import { inspect } from 'node:util'
+import { defaultReplication, type ShardMap } from '@synod/actors'
+import type { Json } from '@synod/runtime/protocol'
+import { keptMap, settingsOf } from '../../config/kept-map.ts'
+import { exitCode, Failure } from '../../process/failure.ts'
+import { keyspace } from '../actors/keys.ts'
+import { isRow } from '../actors/row.ts'
+
+/** Throws a `TypeError` if it is no choice. */
+export function checkReplicas(replicas: unknown): void {
+  if (replicas !== undefined && replicas !== 3 && replicas !== 5) {
+    throw new TypeError(
+      `replicas is ${inspect(replicas)}: use 3 or 5, or leave it out, so that every process keeps all actors`,
+    )
+  }
+}
+
+/** [AP70] Without `replicas`, every process has a replica of all actors. */
+export function layoutFor(processes: number, replicas?: number) {
+  checkReplicas(replicas)
+  const groups = replicas === undefined ? 1 : Math.max(processes, fewestThatShare(replicas))
+  return {
+    [keyspace]: { shards: 16, groups, replicas: replicas ?? processes, replication: defaultReplication },
+  }
+}
+
+/** The smallest cluster in which a process has only a part of the actors. */
+export function fewestThatShare(replicas: number): number {
+  return replicas + 2
+}
+
+/** [AP75] Throws `Failure` if the folder was made with another option `replicas`. */
+export function refuseOtherLayout(data: string, map: ShardMap): void {
+  const kept = keptMap(data)
+  if (kept === undefined) return
+  const [was, would] = [kept, map].map(one => {
+    const { groups, replicas } = settingsOf(one, keyspace)
+    return groups === undefined || groups === 1 ? 'without the option replicas' : `with replicas: ${replicas}`
+  })
+  if (was === would) return
+  throw new Failure(
+    `the data in ${data} was created ${was}: join ${was}, or back it up and restore it into empty folders`,
+    exitCode.usage,
+  )
+}
+
+/** [AP75] The value of a row in a group whose clock shows so much more. Its timers have as long to go as before. */
+export function carried(value: Json, laterMs: number): Json {
+  if (!isRow(value) || value.timers === undefined) return value
+  const timers = Object.entries(value.timers).map(([name, dueMs]) => [name, dueMs + laterMs])
+  return { ...(value as object), timers: Object.fromEntries(timers) }
+}

@@ -1,0 +1,67 @@
+/** The groups of an application, as the node in this process has them. Real and simulated processes share this. */
+import {
+  type ChangeListener,
+  type ReplicaData,
+  replicaData,
+  type Shard,
+  type ShardMap,
+  shardsOf,
+} from '@synod/actors'
+import type { NodeId } from '@synod/runtime/protocol'
+import { keyspace } from '../actors/keys.ts'
+import { ChangeFeed } from '../watch/change-feed.ts'
+import { type ClusterTime, clusterTime } from './cluster-clock.ts'
+
+export interface ReplicaPorts {
+  readonly node: NodeId
+  /** Of the actor that is the replica. Undefined while the node starts, or if it never had the group. */
+  state(group: string): unknown
+  /** By the latest map that the node knows. */
+  members(group: string): readonly NodeId[]
+  monotonicMs(): number
+}
+
+/** It is empty as long as this process is no member of the group. */
+export class Replica {
+  readonly group: string
+  readonly node: NodeId
+  /** They stay in their group. */
+  readonly shards: readonly Shard[]
+  readonly feed = new ChangeFeed(() => this.#data())
+  readonly #ports: ReplicaPorts
+
+  constructor(group: string, shards: readonly Shard[], ports: ReplicaPorts) {
+    this.group = group
+    this.node = ports.node
+    this.shards = shards
+    this.#ports = ports
+  }
+
+  get members(): readonly NodeId[] {
+    return this.#ports.members(this.group)
+  }
+
+  get leads(): boolean {
+    return this.#data()?.leads === true
+  }
+
+  /** By the clock of the group. Undefined until the other members have told it. */
+  get time(): ClusterTime | undefined {
+    return clusterTime(this.#data(), this.#ports.monotonicMs())
+  }
+
+  #data(): ReplicaData | undefined {
+    const state = this.#ports.state(this.group)
+    return state === undefined ? undefined : replicaData(state)
+  }
+}
+
+/** `map`: the first one. */
+export function replicasOf(map: ShardMap, ports: ReplicaPorts): readonly Replica[] {
+  const groups = Map.groupBy(shardsOf(map, keyspace) ?? [], ({ group }) => group)
+  return Array.from(groups, ([group, shards]) => new Replica(group, shards, ports))
+}
+
+export function listenerFor(replicas: readonly Replica[], group: string): ChangeListener | undefined {
+  return replicas.find(replica => replica.group === group)?.feed
+}

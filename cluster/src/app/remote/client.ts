@@ -1,0 +1,126 @@
+/** Asks a member of a group: this process if it is one, and the others in turn (../SPEC.md, AP71). */
+import type { NodeId, Request } from '@synod/runtime/protocol'
+import { Unavailable } from '../../client/errors.ts'
+import type { Caller, SessionNode } from '../environment.ts'
+import type { Group } from '../groups/groups.ts'
+import { CallQueue } from '../transactions/call-queue.ts'
+import { type AnswerPorts, answer } from './handlers.ts'
+import { type Answers, mostWaitMs, type Question } from './protocol.ts'
+import { type Answered, type Asked, deskOf, type Portion } from './server.ts'
+
+/** `askedAt`: by the clock of this process. */
+export type Told<Asks extends Question> = Answers[Asks['type']] & { readonly askedAt: number }
+
+export interface RoundOptions<Asks extends Question> {
+  /** Otherwise the other members are asked, too. */
+  readonly isGood?: (told: Told<Asks>) => boolean
+  /** Begins so many members after the one that has answered last. */
+  readonly turn?: number
+  readonly dueAt?: number
+}
+
+/** How long an answer may travel. */
+const travelMs = 1_000
+/** Before the members are asked again. */
+const pauseMs = 20
+/** Each takes one of the 20,000 requests that a node may have open. Further subscriptions wait for their turn. */
+const mostWaiting = 5_000
+
+export class RemoteClient {
+  readonly #doors: readonly SessionNode[]
+  readonly #ports: AnswerPorts
+  readonly #last = new Map<Group, NodeId>()
+  /** For questions that wait for a change at another process. */
+  readonly #line: CallQueue
+  #door = 0
+
+  /** `doors`: the first one is the node of this process. */
+  constructor(doors: readonly SessionNode[], ports: AnswerPorts) {
+    this.#doors = doors
+    this.#ports = ports
+    this.#line = new CallQueue(ports.outside.nowMs, mostWaiting)
+  }
+
+  /** Throws `Unavailable` if no member answers in time. */
+  ask<Asks extends Question>(group: Group, question: Asks, caller: Caller): Promise<Told<Asks>> {
+    return this.until(group, caller, () => this.round(group, question, { dueAt: caller.dueAt }))
+  }
+
+  /** Repeats `round` until it brings something. */
+  async until<Result>(group: Group, { dueAt }: Caller, round: () => Promise<Result | undefined>) {
+    const { outside } = this.#ports
+    for (;;) {
+      const result = await round()
+      if (result !== undefined) return result
+      if (outside.nowMs() >= dueAt) {
+        const members = group.replica.members.join(', ')
+        throw new Unavailable(
+          `no member of ${group.name} (${members}) has answered in time; nothing happened`,
+        )
+      }
+      await outside.sleep(pauseMs)
+    }
+  }
+
+  /** Asks each member once at most. Returns the first good answer, or else the last one, if there is any. */
+  async round<Asks extends Question>(
+    group: Group,
+    question: Asks,
+    { isGood = () => true, turn = 0, dueAt = Number.POSITIVE_INFINITY }: RoundOptions<Asks> = {},
+  ): Promise<Told<Asks> | undefined> {
+    let last: Told<Asks> | undefined
+    for (const member of this.#order(group, turn)) {
+      const askedAt = this.#ports.outside.nowMs()
+      if (askedAt > dueAt) break
+      const got = await (member === group.replica.node
+        ? answer(group, question, this.#ports)
+        : this.#askOther(member, group, question))
+      if (got === undefined) continue
+      last = { ...got, askedAt } as Told<Asks>
+      if (!isGood(last)) continue
+      this.#last.set(group, member)
+      return last
+    }
+    this.#door += 1
+    return last
+  }
+
+  #order(group: Group, turn: number): readonly NodeId[] {
+    const { node, members } = group.replica
+    const others = members.filter(member => member !== node)
+    const known = others.indexOf(this.#last.get(group) as NodeId)
+    const first =
+      (turn + (known < 0 ? Math.floor(this.#ports.outside.random() * others.length) : known)) % others.length
+    return [...(group.isHere ? [node] : []), ...others.slice(first), ...others.slice(0, first)]
+  }
+
+  async #askOther(member: NodeId, group: Group, question: Question): Promise<object | undefined> {
+    const timeoutMs = travelMs + (question.type === 'time' ? 0 : mostWaitMs)
+    const send = () => this.#send(member, { type: 'app.question', group: group.name, question }, timeoutMs)
+    const waits = question.type === 'changes' && question.waitMs > 0
+    const first = await (waits ? this.#line.run({ dueAt: Number.POSITIVE_INFINITY }, send) : send())
+    const portions = []
+    for (let portion = first; portion !== undefined; ) {
+      portions.push(portion.items)
+      if (portion.rest === undefined) return { ...first?.answer, items: portions.flat() }
+      portion = await this.#send(member, { type: 'app.more', ...portion.rest }, timeoutMs)
+    }
+    return undefined
+  }
+
+  async #send(member: NodeId, asked: Asked, timeoutMs: number): Promise<Portion | undefined> {
+    const door = this.#doors[this.#door % this.#doors.length] as SessionNode
+    const reply = await door.ask(deskOf(member), asked, timeoutMs)
+    return (reply.outcome === 'answered' && (reply.result as Portion | null)) || undefined
+  }
+
+  /** For the question of another process. If the answer is lost, that one asks again. */
+  async serve(group: Group, question: Question, request: Request): Promise<void> {
+    const answered: Answered = {
+      type: 'app.answered',
+      request,
+      answer: await answer(group, question, this.#ports),
+    }
+    await this.#doors[0]?.ask(deskOf(group.replica.node), answered, travelMs)
+  }
+}

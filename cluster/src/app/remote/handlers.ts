@@ -1,0 +1,151 @@
+/** Answers questions about a group from the replica in this process: those of other processes, and its own. */
+import { sizeOf } from '@synod/actors'
+import type { Json } from '@synod/runtime/protocol'
+import type { Actor } from '../actors/definition.ts'
+import { actorIn } from '../actors/keys.ts'
+import type { Outside } from '../environment.ts'
+import type { Group } from '../groups/groups.ts'
+import { catchUpMs } from '../queries/catch-up.ts'
+import { otherIn } from '../queries/take.ts'
+import { rowsOf } from '../transactions/store.ts'
+import { type Change, type ChangeFeed, mostKept } from '../watch/change-feed.ts'
+import type { LogPosition } from '../watch/cursor.ts'
+import { type Range, rangeOf } from '../watch/range.ts'
+import {
+  type Answers,
+  type AnyAnswer,
+  type IndexName,
+  indexName,
+  mostWaitMs,
+  type Of,
+  type Question,
+} from './protocol.ts'
+
+export interface AnswerPorts {
+  readonly outside: Outside
+  /** By type. */
+  readonly actors: ReadonlyMap<string, Actor>
+}
+
+/** Undefined if another member must answer, also to a question of a later release. */
+export async function answer(
+  group: Group,
+  question: Question,
+  ports: AnswerPorts,
+): Promise<AnyAnswer | undefined> {
+  const { feed } = group
+  if (question.type === 'changes') return changes(group, question, ports.outside)
+  if (question.type === 'time') return time(group)
+  await reach(group, question.point, mostWaitMs, ports.outside)
+  if (!group.isHere || feed.point < question.point) return undefined
+  feed.notice()
+  switch (question.type) {
+    case 'snapshot':
+      return { items: [...rangeOf(question.range).now(feed)], place: placeIn(feed), point: feed.point }
+    case 'page':
+      return page(group, question, ports)
+    case 'choice':
+      return choice(group, question, ports)
+    default:
+      return undefined
+  }
+}
+
+function time(group: Group): Answers['time'] | undefined {
+  const now = group.isHere ? group.replica.time : undefined
+  return now && { ...now, rememberMs: group.journals.rememberMs }
+}
+
+async function reach(group: Group, point: number, waitMs: number, outside: Outside): Promise<void> {
+  const dueAt = outside.nowMs() + waitMs
+  while (group.isHere && group.feed.point < point && outside.nowMs() < dueAt) await outside.sleep(catchUpMs)
+}
+
+function placeIn({ place: { point, history } }: ChangeFeed): LogPosition {
+  return { point, history }
+}
+
+async function changes(
+  group: Group,
+  { range: name, after, waitMs }: Of<'changes'>,
+  outside: Outside,
+): Promise<Answers['changes'] | undefined> {
+  const { feed } = group
+  const range = rangeOf(name)
+  const dueAt = outside.nowMs() + Math.min(waitMs, mostWaitMs)
+  await reach(group, after.point, dueAt - outside.nowMs(), outside)
+  const since = (place: LogPosition): Answers['changes'] | undefined => {
+    if (!group.isHere) return undefined
+    if (feed.point < place.point) return { status: 'behind' }
+    feed.notice()
+    const commits = feed.after(place)?.filter(commit => commit.changes.some(range.has))
+    if (commits === undefined) return { status: 'forgotten' }
+    const items = commits.map(commit => ({ ...commit, changes: commit.changes.filter(range.has) }))
+    return { status: 'ok', items, place: placeIn(feed) }
+  }
+  const now = since(after)
+  const leftMs = dueAt - outside.nowMs()
+  if (now?.status !== 'ok' || now.items.length > 0 || leftMs <= 0) return now
+  return since({ point: await quietUntil(feed, range, outside.sleep(leftMs)), history: undefined })
+}
+
+/** Waits for a change in the range. Returns the last point before it, so that no number of other changes is too much. */
+function quietUntil(feed: ChangeFeed, range: Range, late: Promise<void>): Promise<number> {
+  return new Promise(resolve => {
+    let { point } = feed
+    const end = () => {
+      unfollow()
+      resolve(point)
+    }
+    const unfollow = feed.follow({
+      changed(commit) {
+        if (commit.changes.some(range.has)) end()
+        else point = Math.max(point, commit.point)
+      },
+      skipped: end,
+      // A process that leaves for good is a member for a while yet.
+      ended: () => undefined,
+    })
+    void late.then(end)
+  })
+}
+
+/** Undefined if this process has no such index, or another one. */
+function actorWith({ type, name, value, code }: IndexName, { actors }: AnswerPorts): Actor | undefined {
+  const actor = actors.get(type)
+  return actor && indexName(actor, name, value).code === code ? actor : undefined
+}
+
+function page(group: Group, { of, index, after, limit }: Of<'page'>, ports: AnswerPorts): Answers['page'] {
+  const actor = index && actorWith(index, ports)
+  const rows =
+    index && actor ? group.indexes.find(actor, index.name, index.value, after) : group.feed.ofType(of, after)
+  const items: Change[] = []
+  let bytes = 0
+  for (const change of rows) {
+    if (items.length >= limit || bytes > mostKept.bytes) return { items, more: true }
+    items.push(change)
+    bytes += sizeOf(change.kept as unknown as Json)
+  }
+  return { items, more: false }
+}
+
+function choice(group: Group, { index, known, how }: Of<'choice'>, ports: AnswerPorts): Answers['choice'] {
+  const { feed, indexes, choices } = group
+  const actor = actorWith(index, ports)
+  if (actor === undefined) return { status: 'otherCode' }
+  const rows = indexes.rows(actor, index.name, index.value)
+  const left = new Set(known)
+  const isKnown = (row: string) => left.has(row)
+  const row =
+    how === 'look' ? otherIn(rows, isKnown) : choices.lend({ rows, isKnown, isBold: how === 'bold' })
+  if (row === undefined) {
+    const [unknown] = indexes.unknown(actor, index.name)
+    return { status: 'none', unknown }
+  }
+  return {
+    status: 'chosen',
+    row,
+    found: rowsOf(actor, actorIn(row)?.key ?? '').map(({ key }) => feed.found(key)),
+  }
+}

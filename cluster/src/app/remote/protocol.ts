@@ -1,0 +1,78 @@
+/** What a process can ask a member of a group, and the answers. Releases of an application talk to each other by these. */
+import { hash32 } from '@synod/actors'
+import type { Found } from '../../client/attempts.ts'
+import type { Actor, IndexValue } from '../actors/definition.ts'
+import type { ClusterTime } from '../groups/cluster-clock.ts'
+import { countersOf } from '../transactions/store.ts'
+import type { Change, Commit } from '../watch/change-feed.ts'
+import type { LogPosition } from '../watch/cursor.ts'
+import type { RangeName } from '../watch/range.ts'
+
+/** The actors that an index has with a value. */
+export interface IndexName {
+  readonly type: string
+  readonly name: string
+  readonly value: IndexValue
+  /** [AP74] The member may run other code, with another index of this name. */
+  readonly code: number
+}
+
+export function indexName(actor: Actor, name: string, value: IndexValue): IndexName {
+  const { version = 1, index } = actor.definition
+  return { type: actor.type, name, value, code: hash32(`${version} ${countersOf(actor)} ${index?.[name]}`) }
+}
+
+/** `point`: a member that is not there yet waits a little, and then does not answer. */
+export type Question =
+  | { readonly type: 'time' }
+  /** All rows of a subscription, at one moment. */
+  | { readonly type: 'snapshot'; readonly range: RangeName; readonly point: number }
+  /** What has happened to them since. The member waits so long for the first change. */
+  | {
+      readonly type: 'changes'
+      readonly range: RangeName
+      readonly after: LogPosition
+      readonly waitMs: number
+    }
+  /** Rows of a type, in their order. With an index, the member may leave out those that it has with other values. */
+  | {
+      readonly type: 'page'
+      readonly of: string
+      readonly index: IndexName | undefined
+      readonly after: string | undefined
+      readonly limit: number
+      readonly point: number
+    }
+  /** Any row of an index but the `known` ones. `look`: nobody takes it. `bold`: also one that others may have chosen. */
+  | {
+      readonly type: 'choice'
+      readonly index: IndexName
+      readonly known: readonly string[]
+      readonly how: 'look' | 'take' | 'bold'
+      readonly point: number
+    }
+
+/** `items` may be many, and travel in portions. */
+export interface Answers {
+  readonly time: ClusterTime & { readonly rememberMs: number }
+  readonly snapshot: {
+    readonly items: readonly Change[]
+    readonly place: LogPosition
+    readonly point: number
+  }
+  readonly changes:
+    | { readonly status: 'ok'; readonly items: readonly Commit[]; readonly place: LogPosition }
+    | { readonly status: 'behind' | 'forgotten' }
+  readonly page: { readonly items: readonly Change[]; readonly more: boolean }
+  readonly choice: /** `found`: the row, and those of its counters. */
+    | { readonly status: 'chosen'; readonly row: string; readonly found: readonly Found[] }
+    /** `unknown`: a row whose value the member cannot tell. */
+    | { readonly status: 'none'; readonly unknown: Change | undefined }
+    | { readonly status: 'otherCode' }
+}
+
+export type Of<Type extends Question['type']> = Extract<Question, { readonly type: Type }>
+export type AnyAnswer = Answers[Question['type']]
+
+/** How long a member waits for a point, or for a change. */
+export const mostWaitMs = 1_000

@@ -1,0 +1,258 @@
+import { describe, expect, test } from 'vitest'
+import { type Cluster, play, Shelf } from '../app.fixture.ts'
+import type { App } from '../application.ts'
+import { Impossible, type Saga, saga } from './definition.ts'
+
+const minuteMs = 60_000
+
+/** Takes a book, and sends it with a service outside. */
+function sendingBy(send: (by: string, key: string) => Promise<string>) {
+  return saga({
+    type: 'sendings',
+    steps: {
+      take: {
+        change: async (tx, { by }: { by: string }) => (await tx.get(Shelf, 'books').take({ by })).left,
+        undo: { change: tx => tx.get(Shelf, 'books').putBack() },
+      },
+      send: { call: ({ by, take }: { by: string; take: number }, key) => send(`${by} ${take}`, key) },
+    },
+  })
+}
+
+// biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
+function playing<T>(sagas: readonly Saga<any>[], program: (cluster: Cluster) => Promise<T>): Promise<T> {
+  return play([Shelf], program, [Shelf], process => [sagas[process] ?? sagas[0] ?? expect.fail()])
+}
+
+const look = ({ apps }: Cluster) => apps[0].get(Shelf, 'books').look()
+
+describe('a saga', () => {
+  test('[AP60] gives each step the results of those before, and the same end to all processes', async () => {
+    const keys: string[] = []
+    const Sending = sendingBy(async (text, key) => {
+      keys.push(key)
+      return text
+    })
+    await playing([Sending], async cluster => {
+      const { apps } = cluster
+      const ends = await Promise.all(apps.map(app => app.run(Sending, 'a', { by: 'ann' })))
+      expect(ends).toEqual(Array(3).fill({ take: 2, send: 'ann 2' }))
+      expect(await apps[2].run(Sending, 'a', { by: 'ann' })).toEqual(ends[0])
+      expect([keys, (await look(cluster)).sold]).toEqual([['sendings/a/send'], ['ann']])
+      await expect(apps[1].run(Sending, 'a', { by: 'bob' })).rejects.toThrow(
+        'sendings a has begun with other arguments: use another key',
+      )
+    })
+  })
+
+  test('[AP61] is undone if a change throws, or if a call is impossible', async () => {
+    const Sending = sendingBy(() => Promise.reject(new Impossible('no such address')))
+    await playing([Sending], async cluster => {
+      const [app] = cluster.apps
+      const undone = { name: 'Undone', step: 'send', message: 'no such address' }
+      await expect(app.run(Sending, 'a', { by: 'ann' })).rejects.toMatchObject(undone)
+      await expect(cluster.apps[1].run(Sending, 'a', { by: 'ann' })).rejects.toMatchObject(undone)
+      expect((await look(cluster)).sold).toEqual([])
+      await app.get(Shelf, 'books').closeIn({ ms: 0 })
+      await expect(app.run(Sending, 'b', { by: 'bob' })).rejects.toMatchObject({
+        step: 'take',
+        message: 'bob',
+      })
+      const unknown = sendingBy(async () => '')
+      await expect(app.run(unknown, 'c', { by: 'cem' })).rejects.toThrow('name it in `sagas` of `join`')
+    })
+  })
+
+  test('[AP62] tries a call again that fails, always with the same key', async () => {
+    const keys: string[] = []
+    const Sending = sendingBy(async (text, key) => {
+      if (keys.push(key) < 8) throw new Error('no connection')
+      return text
+    })
+    await playing([Sending], async ({ apps, outside }) => {
+      const end = apps[1].run(Sending, 'a', { by: 'ann' })
+      await outside.sleep(1.5 * minuteMs)
+      const [stuck] = apps[2].stuck()
+      expect(stuck).toMatchObject({ saga: 'sendings a', why: 'send: no connection' })
+      expect(stuck?.forMs).toBeGreaterThan(minuteMs)
+      expect((await end).send).toBe('ann 2')
+      expect(new Set(keys).size).toBe(1)
+      expect(apps[2].stuck()).toEqual([])
+    })
+  })
+
+  test('[AP69] whose call never answers is repeated, and told as stuck', async () => {
+    let calls = 0
+    const Sending = sendingBy(() => (++calls < 5 ? new Promise(() => {}) : Promise.resolve('sent')))
+    await playing([Sending], async ({ apps, outside }) => {
+      const end = apps[1].run(Sending, 'a', { by: 'ann' })
+      await outside.sleep(1.6 * minuteMs)
+      expect(apps[2].stuck()).toMatchObject([{ saga: 'sendings a', why: 'send: no answer' }])
+      expect(await end).toMatchObject({ send: 'sent' })
+    })
+  })
+
+  test('[AP63] may begin later, and once', async () => {
+    const sentAt: number[] = []
+    let nowMs = () => 0
+    const Sending = sendingBy(async () => `${sentAt.push(nowMs())}`)
+    await playing([Sending], async ({ apps, outside }) => {
+      nowMs = () => outside.nowMs()
+      const began = nowMs()
+      const ends = apps.map(app => app.run(Sending, 'a', { by: 'ann' }, { delayMs: 2 * minuteMs }))
+      await outside.sleep(1.9 * minuteMs)
+      expect(apps[0].stuck()).toEqual([])
+      expect(await Promise.all(ends)).toEqual(Array(3).fill({ take: 2, send: '1' }))
+      expect(Math.round(((sentAt[0] ?? 0) - began) / 1_000)).toBe(120)
+    })
+  })
+
+  test('[AP63] begins only if the transaction that decides on it commits', async () => {
+    const sent: string[] = []
+    const Sending = sendingBy(async text => `${sent.push(text)}`)
+    await playing([Sending], async ({ apps, outside }) => {
+      const decide = (key: string, isSure: boolean) =>
+        apps[0].transaction(async tx => {
+          await tx.run(Sending, key, { by: key })
+          if (!isSure) throw new Error('no')
+        })
+      await expect(decide('ann', false)).rejects.toThrow('no')
+      await decide('bob', true)
+      await decide('bob', true)
+      await outside.sleep(2 * minuteMs)
+      expect(sent).toEqual(['bob 2'])
+    })
+  })
+
+  test('[AP64] that does not end in time is undone, and a later end of its call changes nothing', async () => {
+    const Sending = sendingBy(() => new Promise(() => {}))
+    await playing([Sending], async cluster => {
+      const { apps, outside } = cluster
+      const began = outside.nowMs()
+      const end = apps[1].run(Sending, 'a', { by: 'ann' }, { withinMs: 5_000 })
+      await expect(end).rejects.toMatchObject({
+        name: 'Undone',
+        step: 'send',
+        message: 'it did not end in time',
+      })
+      expect(outside.nowMs() - began).toBeLessThan(5_500)
+      expect((await look(cluster)).sold).toEqual([])
+    })
+  })
+
+  test('[AP64] that times out while it retries a step reports the last error', async () => {
+    const Sending = sendingBy(() => Promise.reject(new Error('no paper')))
+    await playing([Sending], async ({ apps }) => {
+      const end = apps[1].run(Sending, 'a', { by: 'ann' }, { withinMs: 3_000 })
+      await expect(end).rejects.toThrow('it did not end in time: no paper')
+    })
+  })
+
+  test('[AP65] is left to others by a process that does not know the step, also if that one leads', async () => {
+    const change = () => 1
+    const old = saga({ type: 'sendings', steps: { take: { change } } })
+    for (const at of [0, 1, 2]) {
+      let tries = 0
+      const wrap = {
+        async call() {
+          if (++tries === 1) throw new Error('no paper')
+          return at
+        },
+      }
+      const newer = saga({ type: 'sendings', steps: { wrap, take: { change } } })
+      const sagas = [0, 1, 2].map(process => (process === at ? old : newer))
+      await playing(sagas, async ({ apps }) => {
+        expect(await apps[at === 0 ? 1 : 0].run(newer, 'a')).toEqual({ wrap: at, take: 1 })
+      })
+    }
+  })
+
+  test('[AP65] goes on sooner if somebody asks again, however often', async () => {
+    let calls = 0
+    const Sending = sendingBy(text => (++calls === 1 ? new Promise(() => {}) : Promise.resolve(text)))
+    await playing([Sending], async ({ apps, outside }) => {
+      const run = (app: App) => app.run(Sending, 'a', { by: 'ann' })
+      void run(apps[0])
+      while (calls === 0) await outside.sleep(10)
+      const began = outside.nowMs()
+      const ends = apps.map(run)
+      for (let second = 0; second < 4; second++) {
+        await outside.sleep(1_000)
+        ends.push(run(apps[1]))
+      }
+      expect(new Set((await Promise.all(ends)).map(({ send }) => send))).toEqual(new Set(['ann 2']))
+      expect(outside.nowMs() - began).toBeLessThan(6_000)
+      expect(calls).toBe(2)
+    })
+  })
+
+  test('[AP65] is handed over by a process that leaves, and the same key brings its end', async () => {
+    for (const at of [0, 1, 2] as const) {
+      let calls = 0
+      const Sending = sendingBy(text => (++calls === 1 ? new Promise(() => {}) : Promise.resolve(text)))
+      await playing([Sending], async ({ apps, outside }) => {
+        const run = (app: App) => app.run(Sending, 'a', { by: 'ann' })
+        const end = run(apps[at])
+        const refused = expect(end).rejects.toThrow('run it there with the same key, to get its end')
+        while (calls === 0) await outside.sleep(10)
+        const began = outside.nowMs()
+        await apps[at].end()
+        expect(outside.nowMs() - began).toBeLessThan(1_200)
+        await refused
+        expect(await run(apps[((at + 1) % 3) as 0])).toEqual({ take: 2, send: 'ann 2' })
+        // Its node still leads here. Otherwise it takes half a second.
+        expect(outside.nowMs() - began).toBeLessThan(15_000)
+      })
+    }
+  })
+
+  test('[AP66] whose definition cannot work is refused with the name of the step', () => {
+    const bad = (steps: unknown) => () => saga({ type: 'bad', steps: steps as Record<string, never> })
+    const change = () => 1
+    expect(bad({})).toThrow(new TypeError('saga bad: it has no steps'))
+    expect(bad({ a: { change, call: change } })).toThrow('saga bad, step a: it needs a function, either')
+    expect(bad({ a: {} })).toThrow(TypeError)
+    expect(bad({ a: change })).toThrow('saga bad, step a: it needs a function, either')
+    expect(bad({ a: { change, undo: {} } })).toThrow('saga bad, step a, undo:')
+    expect(bad({ 1: { change } })).toThrow('saga bad, step 1: begin the name with a letter')
+  })
+
+  test('[AP66] has arguments and results that the compiler knows', () => {
+    const Sending = sendingBy(async () => '')
+    const calls = async (app: App) => {
+      const { take, send } = await app.run(Sending, 'a', { by: 'ann' })
+      // @ts-expect-error: `by` is a text.
+      await app.run(Sending, 'a', { by: 1 })
+      // @ts-expect-error: `by` is missing.
+      await app.run(Sending, 'a')
+      // @ts-expect-error: the name of a step.
+      await app.run(Sending, 'a', { by: 'ann', take: 3 })
+      const told: [number, string] = [take, send]
+      // @ts-expect-error: a number is no text.
+      const wrong: string = take
+      return [told, wrong]
+    }
+    expect(calls).toBeTypeOf('function')
+    // @ts-expect-error: either one.
+    expect(() => saga({ type: 'x', steps: { a: { change: () => 1, call: () => 1 } } })).toThrow(TypeError)
+    // @ts-expect-error: the first step returns a number.
+    saga({ type: 'x', steps: { a: { call: () => 1 }, b: { call: ({ a }: { a: string }) => a } } })
+  })
+})
+
+test('[AP67] a transaction with a key happens once, and brings its first answer on any process', () =>
+  play([Shelf], async cluster => {
+    const { apps } = cluster
+    const take = (app: App, by: string, key: string) =>
+      app.once(key, async tx => ({ left: (await tx.get(Shelf, 'books').take({ by })).left }))
+    const first = await Promise.all(apps.map(app => take(app, 'ann', 'request-1')))
+    expect(first).toEqual(Array(3).fill({ left: 2 }))
+    await take(apps[0], 'bob', 'request-2')
+    await take(apps[0], 'cem', 'request-3')
+    // Nothing has happened, so it may be tried again.
+    await expect(take(apps[1], 'dan', 'request-4')).rejects.toThrow('dan')
+    await apps[0].get(Shelf, 'books').putBack()
+    expect(await take(apps[2], 'dan', 'request-4')).toEqual({ left: 2 })
+    expect(await take(apps[2], 'ann', 'request-1')).toEqual({ left: 2 })
+    expect((await look(cluster)).sold).toEqual(['dan'])
+  }))

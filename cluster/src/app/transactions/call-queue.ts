@@ -1,0 +1,55 @@
+/**
+ * The work of this process for its calls (../SPEC.md, AP19). If thousands of calls began at once, all deadlines would pass
+ * before the first answer. So a limited number works at a time. The others wait, those of the oldest calls in front.
+ */
+import { type Due, DueHeap } from '@synod/runtime/host'
+import { Unavailable } from '../../client/errors.ts'
+import type { Caller } from '../environment.ts'
+
+interface Waiting extends Due {
+  readonly go: () => void
+}
+
+export class CallQueue {
+  readonly #nowMs: () => number
+  readonly #most: number
+  readonly #waiting = new DueHeap<Waiting>()
+  #working = 0
+  /** The mean of the last ones. */
+  #takesMs = 0
+
+  /** `most`: how many work at a time. */
+  constructor(nowMs: () => number, most: number) {
+    this.#nowMs = nowMs
+    this.#most = most
+  }
+
+  /** Throws `Unavailable` if the turn of `work` comes so late that it could not end in time. */
+  async run<Result>({ dueAt }: Caller, work: () => Promise<Result>): Promise<Result> {
+    if (this.#working < this.#most) this.#working += 1
+    else await this.#turn(dueAt)
+    const beganAt = this.#nowMs()
+    try {
+      return await work()
+    } finally {
+      this.#takesMs += (this.#nowMs() - beganAt - this.#takesMs) / 8
+      this.#leave()
+    }
+  }
+
+  async #turn(dueAt: number): Promise<void> {
+    await new Promise<void>(go => {
+      this.#waiting.add({ go, due: dueAt, place: -1, order: 0 }, dueAt)
+    })
+    if (this.#nowMs() + this.#takesMs < dueAt) return
+    this.#leave()
+    throw new Unavailable('this process had too many calls before this one; nothing happened')
+  }
+
+  /** The next one takes the place. */
+  #leave(): void {
+    const next = this.#waiting.takeDue(Number.POSITIVE_INFINITY)
+    if (next === undefined) this.#working -= 1
+    else next.go()
+  }
+}

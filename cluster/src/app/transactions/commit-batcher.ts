@@ -1,0 +1,128 @@
+/**
+ * Calls that change different actors in the same moment share a transaction (../SPEC.md, AP14), because a transaction costs
+ * the cluster much more than one more change in it: group commit, as in DeWitt and others, _Implementation Techniques for
+ * Main Memory Database Systems_ (SIGMOD 1984).
+ */
+import type { Operation, OperationResult } from '@synod/actors'
+import { isLongerThan } from '@synod/runtime/protocol'
+import { isConflict, type OnKey } from '../../client/attempts.ts'
+import { Refused } from '../../client/errors.ts'
+import { copyOf } from '../actors/copy.ts'
+import { type Caller, dueSecond } from '../environment.ts'
+
+export type Commit = (operations: readonly Operation[], caller: Caller) => Promise<readonly OperationResult[]>
+
+/** The same for all rows of one group. */
+export type GroupOf = (row: string) => unknown
+
+interface Part {
+  readonly operations: readonly Operation[]
+  readonly caller: Caller
+  readonly resolve: (results: readonly OperationResult[]) => void
+  readonly reject: (error: unknown) => void
+}
+
+/** The parts of a transaction, and the length from which a part has one of its own. */
+const jointLimits = { parts: 16, length: 10_000 }
+
+export class CommitBatcher {
+  readonly #commit: Commit
+  readonly #groupOf: GroupOf | undefined
+  #parts: Part[] = []
+
+  /** `groupOf`: if there are several. All operations of a part are in one group. */
+  constructor(commit: Commit, groupOf?: GroupOf) {
+    this.#groupOf = groupOf
+    this.#commit = commit
+  }
+
+  /** As if the operations had a transaction of their own. */
+  readonly commit: Commit = (operations, caller) => {
+    if (isLongerThan(jointLimits.length, operations)) return this.#commit(operations, caller)
+    return new Promise((resolve, reject) => {
+      // All callers who got their answers together have gone on by then.
+      if (this.#parts.length === 0) process.nextTick(this.#flush)
+      this.#parts.push({ operations, caller, resolve, reject })
+    })
+  }
+
+  readonly #flush = (): void => {
+    const parts = this.#parts
+    this.#parts = []
+    const groupOf = this.#groupOf
+    // [AP70] Parts of several groups would need a two-phase commit.
+    const groups = groupOf && Map.groupBy(parts, ({ operations }) => groupOf((operations[0] as OnKey).key))
+    for (const own of groups?.values() ?? [parts])
+      for (const joint of jointParts(own)) void this.#together(joint)
+  }
+
+  async #together(parts: readonly Part[]): Promise<void> {
+    const operations = parts.flatMap(part => part.operations)
+    const caller = callerOf(parts)
+    try {
+      const results = await this.#commit(operations, caller).finally(() => nameIn(parts, caller))
+      let from = 0
+      for (const { operations: own, resolve } of parts) {
+        resolve(results.slice(from, from + own.length))
+        from += own.length
+      }
+    } catch (error) {
+      this.#fail(parts, error)
+    }
+  }
+
+  /** A refusal means that nothing has happened. So the parts that it does not concern try again. */
+  #fail(parts: readonly Part[], error: unknown): void {
+    if (!(error instanceof Refused) || parts.length === 1) {
+      for (const { reject } of parts) reject(parts.length === 1 ? error : copyOf(error))
+      return
+    }
+    const refused = isConflict(error) ? partOf(parts, error.operation) : undefined
+    if (refused === undefined) {
+      // Together they may be too large.
+      const half = Math.floor(parts.length / 2)
+      this.#again(parts.slice(0, half), parts.slice(half))
+      return
+    }
+    const { part, from } = refused
+    const { reason, operation, message, trace } = error
+    part.reject(new Refused(reason, operation - from, message, trace))
+    const at = parts.indexOf(part)
+    // Those before the refused one were possible.
+    this.#again(parts.slice(0, at), parts.slice(at + 1))
+  }
+
+  #again(...groups: readonly (readonly Part[])[]): void {
+    for (const parts of groups) if (parts.length > 0) void this.#together(parts)
+  }
+}
+
+/** Those that may go together. */
+export function* jointParts<One extends Pick<Part, 'caller'>>(
+  parts: readonly One[],
+): Iterable<readonly One[]> {
+  for (const due of Map.groupBy(parts, ({ caller }) => dueSecond(caller)).values()) {
+    for (let at = 0; at < due.length; at += jointLimits.parts) yield due.slice(at, at + jointLimits.parts)
+  }
+}
+
+/** The first part is the cause of the work for all. */
+export function callerOf(parts: readonly Pick<Part, 'caller'>[]): Caller {
+  const dueAt = Math.max(...parts.map(({ caller }) => caller.dueAt))
+  return { dueAt, open: parts.find(({ caller }) => caller.open !== undefined)?.caller.open }
+}
+
+/** All parts name the transaction that they were part of. */
+function nameIn(parts: readonly Part[], { open }: Caller): void {
+  for (const { caller } of parts) if (caller.open !== undefined) caller.open.transaction = open?.transaction
+}
+
+/** The part with this operation, and the position of its first one. */
+function partOf(parts: readonly Part[], operation: number) {
+  let from = 0
+  for (const part of parts) {
+    if (operation < from + part.operations.length) return { part, from }
+    from += part.operations.length
+  }
+  return undefined
+}

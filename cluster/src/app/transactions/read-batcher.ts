@@ -1,0 +1,49 @@
+/**
+ * Calls that read actors of one group in the same moment share a request (../SPEC.md, AP70). A process must read each actor
+ * that it has no replica of, and a request costs much more than one more key in it.
+ */
+import type { Found, OnKey } from '../../client/attempts.ts'
+import { DefiniteError, Unavailable } from '../../client/errors.ts'
+import { copyOf } from '../actors/copy.ts'
+import type { Caller } from '../environment.ts'
+import { callerOf, type GroupOf, jointParts } from './commit-batcher.ts'
+
+export type Read = (rows: readonly OnKey[], caller: Caller) => Promise<readonly Found[]>
+
+interface Part extends PromiseWithResolvers<readonly Found[]> {
+  /** Of one actor. */
+  readonly rows: readonly OnKey[]
+  readonly caller: Caller
+}
+
+export function batchedReads(read: Read, groupOf: GroupOf): Read {
+  let waiting: Part[] = []
+  const together = async (parts: readonly Part[]) => {
+    try {
+      const found = [
+        ...(await read(
+          parts.flatMap(({ rows }) => rows),
+          callerOf(parts),
+        )),
+      ]
+      for (const { rows, resolve } of parts) resolve(found.splice(0, rows.length))
+    } catch (error) {
+      const mayBeTooLarge =
+        parts.length > 1 && error instanceof DefiniteError && !(error instanceof Unavailable)
+      for (const part of parts) {
+        if (mayBeTooLarge) void together([part])
+        else part.reject(copyOf(error))
+      }
+    }
+  }
+  const flush = () => {
+    const groups = Map.groupBy(waiting, ({ rows }) => groupOf((rows[0] as OnKey).key))
+    waiting = []
+    for (const own of groups.values()) for (const parts of jointParts(own)) void together(parts)
+  }
+  return (rows, caller) => {
+    const part = { ...Promise.withResolvers<readonly Found[]>(), rows, caller }
+    if (waiting.push(part) === 1) process.nextTick(flush)
+    return part.promise
+  }
+}

@@ -1,0 +1,223 @@
+/** Reads and commits rows through a session. Each commit happens once, however often it is sent. */
+import type { Operation, OperationResult, ScanAnswer, SessionRequest, TransactAnswer } from '@synod/actors'
+import { type CallAnswer, readError, results } from '../../client/answers.ts'
+import { type Ahead, type Committer, type Found, type OnKey, placeOf } from '../../client/attempts.ts'
+import { Refused, Unavailable } from '../../client/errors.ts'
+import { Paces } from '../../client/pace.ts'
+import { Session } from '../../client/session.ts'
+import { leaves } from '../../node/fullness/growth.ts'
+import type { Actor } from '../actors/definition.ts'
+import { keyspace, rowKey } from '../actors/keys.ts'
+import { firstState, type Kept, type Row } from '../actors/row.ts'
+import type { Caller, Outside, SessionNode } from '../environment.ts'
+import { CallQueue } from './call-queue.ts'
+import { CommitBatcher, type GroupOf } from './commit-batcher.ts'
+import { batchedReads, type Read } from './read-batcher.ts'
+
+/** The pause before a request is sent again. */
+const pauseMs = 20
+/** Its own answer says how a request ended, so it gets a little longer. */
+const graceMs = 500
+const mostOnPage = 1_000
+/** More at a time would not be faster. */
+const mostWorking = 1_000
+
+type How = Pick<Extract<SessionRequest, { type: 'read' }>, 'claim' | 'fast'>
+type Page = Extract<ScanAnswer, { status: 'ok' }>
+
+/** The reason why the nodes do not take a change that leaves this much behind (`leaves`). */
+export type NoRoom = (left: number) => string | undefined
+
+export class Store {
+  readonly outside: Outside
+  /** For work that may come in thousands. */
+  readonly line: CallQueue
+  /** Claims wait for other callers, who must go on meanwhile. */
+  readonly #claiming: CallQueue
+  /** The first one that answers is used. */
+  readonly #doors: readonly SessionNode[]
+  readonly #session: Session
+  /** For commits with claims, because a claim ends with the next commit of its session. */
+  readonly #turns: Session
+  readonly #noRoom: NoRoom
+  readonly #joint: CommitBatcher
+  /** The rows of one actor, as they are at one time. */
+  readonly readRows: Read
+  /** The same as their leader has them, without a round of the group. Good only if a commit checks them. */
+  readonly #guessRows: Read
+  readonly #paces = new Paces(() => this.outside.nowMs())
+  #door = 0
+  #claims = 0
+
+  constructor(
+    doors: readonly SessionNode[],
+    outside: Outside,
+    noRoom: NoRoom = () => undefined,
+    groupOf?: GroupOf,
+  ) {
+    this.#joint = new CommitBatcher(
+      (operations, caller) => this.commitAlone(operations, caller, false),
+      groupOf,
+    )
+    const joint = (read: Read) => (groupOf === undefined ? read : batchedReads(read, groupOf))
+    this.readRows = joint((rows, caller) => this.read(rows, caller))
+    this.#guessRows = joint((rows, caller) => this.read(rows, caller, () => ({ fast: true })))
+    this.#noRoom = noRoom
+    this.#doors = doors
+    this.outside = outside
+    this.line = new CallQueue(outside.nowMs, mostWorking)
+    this.#claiming = new CallQueue(outside.nowMs, mostWorking)
+    const name = `a.${outside.unique()}`
+    this.#session = new Session(name)
+    this.#turns = new Session(`${name}.t`)
+  }
+
+  /** [AP16] Throws `Refused` if the nodes are full. `isLarger`: whether the change needs more room than there was. */
+  requireRoom(isLarger: () => boolean): void {
+    const why = this.#noRoom(leaves.rows)
+    if (why === undefined || (this.#noRoom(leaves.change) === undefined && !isLarger())) return
+    throw new Refused('tooLarge', 0, `no room for more data: ${why}`)
+  }
+
+  /** For the attempts of one transaction. */
+  committer(caller: Caller): Committer {
+    const { outside } = this
+    const beganAt = outside.nowMs()
+    const number = ++this.#claims
+    const claim = () => ({
+      holder: `${this.#turns.name}/${number}`,
+      triedMs: outside.nowMs() - beganAt,
+    })
+    return {
+      commit: (operations, hasClaims) =>
+        hasClaims ? this.commitAlone(operations, caller, true) : this.commit(operations, caller),
+      paces: this.#paces,
+      claim: keys => this.#claiming.run(caller, () => this.read(keys, caller, () => ({ claim: claim() }))),
+      giveUp: keys => {
+        // If this is lost, the claims end by themselves.
+        this.read(keys, { dueAt: outside.nowMs() + graceMs }, () => ({
+          claim: { ...claim(), over: true },
+        })).catch(() => undefined)
+      },
+      leftMs: () => caller.dueAt - outside.nowMs(),
+    }
+  }
+
+  /** The rows as they are at one time. */
+  async read(keys: readonly OnKey[], caller: Caller, how?: () => How): Promise<readonly Found[]> {
+    const request = (deadlineMs: number): SessionRequest => {
+      return { type: 'read', keys, ...how?.(), deadlineMs }
+    }
+    const answer = await this.#ask(request, caller)
+    if (answer.type === 'read' && answer.status === 'ok') return answer.values
+    throw readError(answer)
+  }
+
+  /** An actor with its counters, as they are at one time. `ahead`: what was just read. */
+  async readActor(actor: Actor, key: string, caller: Caller, ahead: Ahead): Promise<Kept> {
+    const rows = rowsOf(actor, key)
+    return keptOf(actor, foundIn(ahead, rows) ?? (await this.readRows(rows, caller)))
+  }
+
+  /** [AP78] The actor as its leader has it. It may be outdated. */
+  async guessActor(actor: Actor, key: string, caller: Caller): Promise<Kept> {
+    return keptOf(actor, await this.#guessRows(rowsOf(actor, key), caller))
+  }
+
+  /** A page of the rows with this prefix, after another row. */
+  async scan(prefix: string, after: string | undefined, caller: Caller, limit = mostOnPage): Promise<Page> {
+    const range = { keyspace, prefix, limit, ...(after !== undefined && { after }) }
+    const answer = await this.#ask(deadlineMs => ({ type: 'scan', ...range, deadlineMs }), caller)
+    if (answer.type === 'scanned' && answer.status === 'ok') return answer
+    throw readError(answer)
+  }
+
+  /** Throws `Refused`, `Unavailable`, `IndefiniteError`. It may share a transaction with others. */
+  commit(operations: readonly Operation[], caller: Caller): Promise<readonly OperationResult[]> {
+    return this.#joint.commit(operations, caller)
+  }
+
+  /** In a transaction of its own. `hasClaims`: others wait for it. */
+  async commitAlone(
+    operations: readonly Operation[],
+    caller: Caller,
+    hasClaims: boolean,
+  ): Promise<readonly OperationResult[]> {
+    const session = hasClaims ? this.#turns : this.#session
+    const id = session.next()
+    const { firstIncomplete } = session
+    session.begin(id)
+    if (caller.open !== undefined) caller.open.transaction = id
+    try {
+      return results(
+        await this.#ask(
+          deadlineMs => ({ type: 'transact', operations, id, firstIncomplete, deadlineMs }),
+          caller,
+        ),
+      )
+    } finally {
+      session.end(id)
+    }
+  }
+
+  /** Asks again until there is a definite answer. The id of a commit stays the same. */
+  async #ask(request: (deadlineMs: number) => SessionRequest, { dueAt, open }: Caller): Promise<CallAnswer> {
+    let mayHaveHappened = false
+    let trouble = 'there was no time left'
+    for (let left = dueAt - this.outside.nowMs(); left > 0; left = dueAt - this.outside.nowMs()) {
+      const door = this.#doors[this.#door % this.#doors.length] as SessionNode
+      const answer = await door.ask(door.session, request(left), left + graceMs, open)
+      if (answer.outcome === 'answered') {
+        const result = answer.result as CallAnswer
+        if (!mayHaveHappened || isFinal(result)) return result
+      } else {
+        mayHaveHappened ||= answer.outcome === 'timeout'
+        trouble = answer.reason ?? 'no answer in time'
+        this.#door += 1
+      }
+      await this.outside.sleep(pauseMs)
+    }
+    if (mayHaveHappened) return { type: 'noAnswer', sent: true, trouble }
+    throw new Unavailable(`the cluster did not take the call in time (${trouble}); nothing happened`)
+  }
+}
+
+function isFinal(answer: CallAnswer): boolean {
+  if (answer.type !== 'transacted') return true
+  const { status } = (answer as TransactAnswer).outcome
+  return status === 'committed' || status === 'refused'
+}
+
+const counterNames = new WeakMap<Actor, readonly string[]>()
+
+export function countersOf(actor: Actor): readonly string[] {
+  const known = counterNames.get(actor)
+  if (known !== undefined) return known
+  const names = [...firstState(actor).counters.keys()]
+  counterNames.set(actor, names)
+  return names
+}
+
+/** The row of an actor, and then those of its counters. */
+export function rowsOf(actor: Actor, key: string): readonly OnKey[] {
+  const own = { keyspace, key: rowKey(actor.type, key) }
+  return [own, ...countersOf(actor).map(name => ({ keyspace, key: rowKey(`${actor.type}#${name}`, key) }))]
+}
+
+/** `found`: the rows of the actor. */
+export function keptOf(actor: Actor, [own, ...values]: readonly Found[]): Kept {
+  const numbers = values.map(({ value, version }) => (version === 0 ? undefined : (value as number)))
+  const names = countersOf(actor)
+  return {
+    row: own === undefined || own.version === 0 ? undefined : (own.value as unknown as Row),
+    version: own?.version ?? 0,
+    ...(names.length > 0 && { counters: Object.fromEntries(names.map((name, at) => [name, numbers[at]])) }),
+  }
+}
+
+/** Undefined unless all rows are there. */
+export function foundIn(ahead: Ahead, rows: readonly OnKey[]): readonly Found[] | undefined {
+  if (ahead.size === 0) return undefined
+  const found = rows.map(row => ahead.get(placeOf(row))).filter(row => row !== undefined)
+  return found.length === rows.length ? found : undefined
+}

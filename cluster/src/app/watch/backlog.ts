@@ -1,0 +1,107 @@
+/** What a subscription still has to tell. */
+import { type Change, type ChangeFeed, type Commit, type Follower, mostKept } from './change-feed.ts'
+
+export class Backlog<Kept extends Commit = Commit> implements Follower {
+  readonly #isWatched: (change: Change) => boolean
+  #commits: Kept[] = []
+  #bytes = 0
+  /** Everything up to here was told, or waits. */
+  #position = 0
+  #needsSnapshot = true
+  #isClosed = false
+  #hasEnded = false
+  #wake = () => {}
+  #unfollow = () => {}
+
+  constructor(isWatched: (change: Change) => boolean) {
+    this.#isWatched = isWatched
+  }
+
+  follow(feed: Pick<ChangeFeed, 'follow'>, signal?: AbortSignal): void {
+    if (signal?.aborted === true) {
+      this.ended()
+      return
+    }
+    const stop = feed.follow(this)
+    const onAbort = () => this.ended()
+    signal?.addEventListener('abort', onAbort)
+    this.#unfollow = () => {
+      stop()
+      signal?.removeEventListener('abort', onAbort)
+    }
+    if (this.#hasEnded) this.#unfollow()
+  }
+
+  /** Everything up to `point` was told, and `commits` came later. */
+  goOn(point: number, commits: readonly Kept[] = []): void {
+    this.#needsSnapshot = false
+    this.#position = point
+    for (const commit of commits) this.changed(commit)
+  }
+
+  changed(commit: Kept): void {
+    // After a restart, the replica applies older commands again.
+    if (commit.point <= this.#position || this.#needsSnapshot) return
+    this.#position = commit.point
+    if (!commit.changes.some(this.#isWatched)) return
+    this.#commits.push(commit)
+    this.#bytes += commit.size
+    // A slow reader gets the present states instead.
+    if (this.#commits.length > mostKept.changes || this.#bytes > mostKept.bytes) this.#forget()
+    this.#wake()
+  }
+
+  skipped(point: number): void {
+    if (point <= this.#position || this.#needsSnapshot) return
+    this.#forget()
+    this.#wake()
+  }
+
+  #forget(): void {
+    this.#needsSnapshot = true
+    this.#commits = []
+    this.#bytes = 0
+  }
+
+  /** Changes are missing, so all present states must be told. */
+  get needsSnapshot(): boolean {
+    return this.#needsSnapshot
+  }
+
+  take(): Kept | undefined {
+    const commit = this.#commits.shift()
+    if (commit !== undefined) this.#bytes -= commit.size
+    return commit
+  }
+
+  /** Resolves when there is more to tell, or nothing will come. */
+  more(): Promise<void> {
+    return new Promise(resolve => {
+      if (this.isClosed) resolve()
+      else this.#wake = resolve
+    })
+  }
+
+  /** Nothing more is awaited, but what is there may still be told. */
+  close(): void {
+    this.#isClosed = true
+    this.#wake()
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  /** Nothing more is told. */
+  ended(): void {
+    if (this.#hasEnded) return
+    this.#hasEnded = true
+    this.#forget()
+    this.#unfollow()
+    this.close()
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded
+  }
+}

@@ -1,0 +1,187 @@
+/** The changes of the actors of a group, as the replica in this process applies them: for subscriptions, and for timers. */
+import {
+  type ChangeListener,
+  type ReplicaData,
+  sizeOf,
+  type ValueChange,
+  valueAt,
+  valueCount,
+  valuesIn,
+} from '@synod/actors'
+import type { Found } from '../../client/attempts.ts'
+import { keyspace } from '../actors/keys.ts'
+import type { Kept, Row } from '../actors/row.ts'
+import { RowsByType } from '../queries/rows-by-type.ts'
+import type { LogPosition } from './cursor.ts'
+
+export interface Change {
+  /** The key in the store. */
+  readonly row: string
+  /** Undefined if the actor is in its first state again. */
+  readonly kept: Row | undefined
+}
+
+/** What changed at once. Its place in the history of all actors is the same in every process. */
+export interface Commit extends LogPosition {
+  readonly changes: readonly Change[]
+  /** Roughly the bytes of the rows. */
+  readonly size: number
+}
+
+export interface Follower {
+  changed(commit: Commit): void
+  /** Commits up to this point may have been skipped. */
+  skipped(point: number): void
+  /** The application leaves the cluster. */
+  ended(): void
+}
+
+/** How much is remembered for subscriptions that begin at an earlier point, and how much waits for a slow reader. */
+export const mostKept = { changes: 10_000, bytes: 32 << 20 } as const
+
+export class ChangeFeed implements ChangeListener {
+  readonly #replica: () => ReplicaData | undefined
+  readonly #followers = new Set<Follower>()
+  readonly #recent: Commit[] = []
+  /** Of all recent commits. */
+  #changes = 0
+  #bytes = 0
+  /** Every commit after this place is among the recent ones. Undefined: none was seen yet. */
+  #since: LogPosition | undefined
+  /** Made when somebody first asks for it. */
+  #types: RowsByType | undefined
+  /** The contents of the replica from which they were made. */
+  #typesOf: object | undefined
+  /** The contents of the replica when changes were last skipped. */
+  #toldOf: object | undefined
+  #hasEnded = false
+
+  /** `replica`: undefined while the node starts. */
+  constructor(replica: () => ReplicaData | undefined) {
+    this.#replica = replica
+  }
+
+  changed(values: readonly ValueChange[], history?: number): void {
+    const ours = values.filter(value => value.keyspace === keyspace)
+    const point = ours[0]?.index
+    if (point === undefined) return
+    if (this.#types !== undefined) for (const value of ours) note(this.#types, value)
+    const changes = ours.map(({ key, value }) => ({ row: key, kept: value as unknown as Row | undefined }))
+    const size = ours.reduce((sum, { value }) => sum + (value === undefined ? 0 : sizeOf(value)), 0)
+    this.#add({ changes, point, history, size })
+  }
+
+  #add(commit: Commit): void {
+    this.#recent.push(commit)
+    this.#changes += commit.changes.length
+    this.#bytes += commit.size
+    while (this.#changes > mostKept.changes || this.#bytes > mostKept.bytes) {
+      const { changes, point, history, size } = this.#recent.shift() ?? commit
+      this.#changes -= changes.length
+      this.#bytes -= size
+      this.#since = { point, history }
+    }
+    for (const follower of this.#followers) follower.changed(commit)
+  }
+
+  skipped(index: number, history?: number): void {
+    this.#recent.length = 0
+    this.#changes = 0
+    this.#bytes = 0
+    this.#since = { point: index - 1, history }
+    this.#types = undefined
+    this.#toldOf = this.contents
+    for (const follower of this.#followers) follower.skipped(index - 1)
+  }
+
+  /** Tells the followers if the replica has got all values anew, or has given them away. No command need come after that. */
+  notice(): void {
+    if (this.contents !== this.#toldOf) this.skipped(this.point + 1)
+  }
+
+  /** Returns the function that ends it. */
+  follow(follower: Follower): () => void {
+    if (this.#hasEnded) follower.ended()
+    this.#followers.add(follower)
+    return () => this.#followers.delete(follower)
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    for (const follower of this.#followers) follower.ended()
+  }
+
+  /** The commits after a place, or undefined if they are not remembered, or if the place is of other data. */
+  after(place: LogPosition): readonly Commit[] | undefined {
+    const { point, history } = place
+    const isRemembered = point === this.point || (this.#since !== undefined && point >= this.#since.point)
+    if (!isRemembered || point > this.point) return undefined
+    const last = this.#recent.findLastIndex(commit => commit.point <= point)
+    const own = this.#recent[last] ?? this.#since
+    if (history !== undefined && (own?.point !== point || own.history !== history)) return undefined
+    return this.#recent.slice(last + 1)
+  }
+
+  /** The last place that is known. No actor has changed since. */
+  get place(): LogPosition {
+    return this.#recent.at(-1) ?? this.#since ?? { point: this.point, history: undefined }
+  }
+
+  /** How far the replica is. */
+  get point(): number {
+    return this.#replica()?.index ?? 0
+  }
+
+  /**
+   * Another object once the replica has got all values anew. It tells this with its next command only, so whatever was made
+   * from the rows must compare it.
+   */
+  get contents(): object | undefined {
+    return this.#replica()?.contents
+  }
+
+  /** A row as this process knows it: perhaps a moment old. Undefined while the node starts. */
+  kept(row: string): Kept | undefined {
+    const replica = this.#replica()
+    if (replica === undefined) return undefined
+    const { value, version = 0 } = valueAt(replica.store, { keyspace, key: row }) ?? {}
+    return { row: value as unknown as Row | undefined, version }
+  }
+
+  /** The same, as the store returns what it reads. */
+  found(row: string): Found {
+    const replica = this.#replica()
+    const none = { value: null, version: 0 }
+    return (replica && valueAt(replica.store, { keyspace, key: row })) ?? none
+  }
+
+  /** All rows with this prefix now. */
+  snapshot(prefix = ''): readonly Change[] {
+    const replica = this.#replica()
+    if (replica === undefined) return []
+    return Array.from(valuesIn(replica.store, keyspace, prefix), ([row, value]) => {
+      return { row, kept: value as unknown as Row }
+    })
+  }
+
+  /** The rows of a type now, in the order of the store: those after a row, or all. */
+  *ofType(type: string, after?: string): Iterable<Change> {
+    const replica = this.#replica()
+    if (replica === undefined) return
+    if (replica.contents !== this.#typesOf) this.#types = undefined
+    this.#typesOf = replica.contents
+    this.#types ??= new RowsByType(Array.from(valuesIn(replica.store, keyspace), ([row]) => row))
+    for (const row of this.#types.after(type, after)) yield { row, kept: this.kept(row)?.row }
+  }
+
+  /** How many rows there are, of all types. */
+  get size(): number {
+    const replica = this.#replica()
+    return replica === undefined ? 0 : valueCount(replica.store)
+  }
+}
+
+function note(types: RowsByType, { key, value, isNew }: ValueChange): void {
+  if (value === undefined) types.remove(key)
+  else if (isNew) types.add(key)
+}

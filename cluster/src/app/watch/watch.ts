@@ -1,0 +1,145 @@
+/** Subscriptions: the present state of some actors, and then every change, in order and without gaps. */
+
+import type { Actor, Methods } from '../actors/definition.ts'
+import { type Listed, Readable, type Unreadable } from '../queries/readable.ts'
+import { Backlog } from './backlog.ts'
+import type { Change, ChangeFeed, Commit } from './change-feed.ts'
+import { cursorOf, type LogPosition, placeOf } from './cursor.ts'
+import { Merge, type MergePorts, type Step } from './merge.ts'
+import { type RangeName, rangeOf } from './range.ts'
+
+export interface WatchOptions {
+  /** The `cursor` or the `point` of an earlier update, to go on from there. Anything else gives a snapshot. */
+  readonly after?: string | number | undefined
+  /** Ends the subscription, also while it waits for a change. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** What a transaction has changed in one group, or calls of the same moment. */
+export interface Update<State> {
+  /** The actors that changed, as they are now. */
+  readonly actors: readonly Listed<State>[]
+  /**
+   * Changed actors whose states this process cannot read. They are missing above, and not in their first state. A
+   * subscription to a single actor throws instead.
+   */
+  readonly unreadable: readonly Unreadable[]
+  /**
+   * These are all actors that are not in their first state, and replace everything that was told before: at the begin,
+   * and again where changes are no longer remembered.
+   */
+  readonly isSnapshot: boolean
+  /** Pass it as `after` to go on from here, in any process. A line of text that fits into a header. */
+  readonly cursor: string
+  /** The same as a number, which cannot tell other data from this. With several groups, `after` does not take it. */
+  readonly point: number
+}
+
+/** Ends those that a program has dropped without a word. */
+const dropped = new FinalizationRegistry<Pick<Backlog, 'ended'>>(backlog => backlog.ended())
+
+/** `catchUp` resolves when the replica in this process has every change that was confirmed before. */
+export function watch<State extends object, On extends Methods>(
+  feed: ChangeFeed,
+  actor: Actor<On, State>,
+  keys: string,
+  { after, signal }: WatchOptions,
+  catchUp: () => Promise<unknown>,
+): AsyncGenerator<Update<State>, void, undefined> {
+  const range = rangeOf({ type: actor.type, keys })
+  const backlog = new Backlog(range.has)
+  const told = (changes: Iterable<Change>, isSnapshot: boolean, place: LogPosition, point = place.point) => {
+    return { ...statesIn(actor, changes, range.isOne), isSnapshot, cursor: cursorOf(place), point }
+  }
+  async function* tell(): AsyncGenerator<Update<State>, void, undefined> {
+    try {
+      backlog.follow(feed, signal)
+      const place = placeOf(after)
+      // After a restart, this process may be behind that place. If it is of other data, nobody ever gets there.
+      if (place !== undefined && place.point > feed.point) {
+        await Promise.race([catchUp(), backlog.more()])
+        if (backlog.isClosed) return
+      }
+      const known = place && feed.after(place)
+      if (known !== undefined) backlog.goOn(place?.point ?? 0, known)
+      while (!backlog.hasEnded) {
+        const commit = backlog.take()
+        if (commit !== undefined) yield told(commit.changes.filter(range.has), false, commit)
+        else if (backlog.needsSnapshot) {
+          const { point, place } = feed
+          backlog.goOn(point)
+          yield told(range.now(feed), true, place, point)
+        } else if (backlog.isClosed) return
+        else await backlog.more()
+      }
+    } finally {
+      backlog.ended()
+    }
+  }
+  return ending(tell(), backlog)
+}
+
+/** The same where the members of the groups are asked. `lasts`: it goes on while the application leaves. */
+export function watchGroups<State extends object, On extends Methods>(
+  ports: MergePorts,
+  actor: Actor<On, State>,
+  keys: string,
+  { after, signal, lasts = false }: WatchOptions & { readonly lasts?: boolean },
+): AsyncGenerator<Update<State>, void, undefined> {
+  const name: RangeName = { type: actor.type, keys }
+  const { has, isOne } = rangeOf(name)
+  const backlog = new Backlog<Commit & Step>(has)
+  const merge = new Merge(ports, name, backlog)
+  const told = ({ changes, cursor, sum }: Step, isSnapshot: boolean) => {
+    return { ...statesIn(actor, changes, isOne), isSnapshot, cursor, point: sum }
+  }
+  const follow = () =>
+    ports.groups.all[0].feed.follow({ changed() {}, skipped() {}, ended: () => lasts || backlog.ended() })
+  async function* tell(): AsyncGenerator<Update<State>, void, undefined> {
+    try {
+      backlog.follow({ follow }, signal)
+      if (!backlog.hasEnded) await Promise.race([merge.resume(after), backlog.more()])
+      while (!backlog.hasEnded) {
+        const step = backlog.take()
+        if (step !== undefined) yield told(step, false)
+        else if (backlog.isClosed) return
+        else if (backlog.needsSnapshot) {
+          const all = await Promise.race([merge.snapshot(), backlog.more()])
+          if (all !== undefined) yield told(all, true)
+        } else await backlog.more()
+      }
+    } finally {
+      backlog.ended()
+    }
+  }
+  return ending(tell(), backlog)
+}
+
+function statesIn<State extends object>(
+  actor: Actor<Methods, State>,
+  changes: Iterable<Change>,
+  isOne: boolean,
+) {
+  const found = new Readable(actor, isOne)
+  for (const change of changes) found.add(change)
+  return { actors: found.states, unreadable: found.unreadable }
+}
+
+function ending<Told>(
+  updates: AsyncGenerator<Told, void, undefined>,
+  backlog: Pick<Backlog, 'close' | 'ended'>,
+): AsyncGenerator<Told, void, undefined> {
+  dropped.register(updates, backlog)
+  // By itself, a generator would end only after the next change.
+  const { return: end, throw: fail } = updates
+  return Object.assign(updates, {
+    return(value?: undefined) {
+      backlog.close()
+      return end.call(updates, value)
+    },
+    throw(error: unknown) {
+      backlog.close()
+      return fail.call(updates, error)
+    },
+  })
+}
