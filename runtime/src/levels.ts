@@ -12,11 +12,12 @@ export interface Level {
 }
 
 const oldest: Level = { level: 1, file: 7, release: '0.1.0' }
-/** With it, recorded answers say where their key lies. */
-const newest: Level = { level: 2, file: 8, release: '0.2.0' }
+/** Transaction records store the position of their key, so shards can move. */
+const second: Level = { level: 2, file: 8, release: '0.2.0' }
+/** An idempotency record can outlive its result. Backups have format 2. */
+const newest: Level = { level: 3, file: 9, release: '0.3.0' }
 
-/** Of each pair of neighbours, a release knows both. */
-export const levels: readonly Level[] = [oldest, newest]
+export const levels: readonly Level[] = [oldest, second, newest]
 export const oldestLevel = oldest.level
 export const newestLevel = newest.level
 

@@ -31,7 +31,7 @@ beforeAll(async () => {
   ])
   mkdirSync(tools)
   writeFileSync(join(tools, 'package.json'), '{}')
-  await install(tools, join(place, 'synod-cli-0.2.0.tgz'))
+  await install(tools, join(place, 'synod-cli-0.3.0.tgz'))
   await synod('new-app', app)
   await install(app)
 })

@@ -200,7 +200,7 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
     await succeeds(program, 'start', '--detach', '--port', port, '--data', data)
     try {
       const { stdout, stderr } = await cli('upgrade', '--data', data)
-      expect(stdout + stderr).toContain(earlyReleases[commit] ?? 'All nodes run 0.2.0')
+      expect(stdout + stderr).toContain(earlyReleases[commit] ?? 'is installed. Restart with it: ')
     } finally {
       await succeeds(program, 'stop', '--data', data)
     }

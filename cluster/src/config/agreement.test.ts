@@ -60,11 +60,12 @@ test('[LV4, LV7] nodes whose releases have no level in common refuse each other,
   const first = told()
   expect(differs(1, first)).toBeUndefined()
   expect(differs(2, first)).toBe('this cluster has confirmed 0.2.0: run that or a later release on n2')
-  const third = { 2: '0.2.0', 3: '0.3.0' }
-  expect(differs(2, told(third, 2))).toBeUndefined()
-  expect(differs(1, told(third, 2))).toBe('run 0.2.0 on n2 first: its release is too far ahead')
-  const later = 'this cluster has confirmed 0.3.0: run that or a later release on n1'
-  expect(differs(2, told(third, 3))).toBe(later)
+  expect(differs(3, told({ 1: '0.1.0', 2: '0.2.0' }, 2))).toContain('has confirmed 0.3.0')
+  const future = { 2: '0.2.0', 3: '0.3.0', 4: '0.4.0' }
+  expect(differs(2, told(future, 2))).toBeUndefined()
+  expect(differs(1, told(future, 2))).toBe('run 0.2.0 on n2 first: its release is too far ahead')
+  const later = 'this cluster has confirmed 0.4.0: run that or a later release on n1'
+  expect(differs(2, told(future, 4))).toBe(later)
   // It has not heard of the level yet.
   expect(differs(1, told({ 1: '0.1.0', 2: '0.2.0' }, 2))).toBeUndefined()
 })

@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import Database from 'better-sqlite3'
-import { fileOfLevel, levelOfFile, levels, oldestLevel } from '../levels.ts'
+import { fileOfLevel, levelOfFile, newestLevel, oldestLevel } from '../levels.ts'
 import { rowChecksum } from './checksum.ts'
 import { largeSchema, setApart } from './large-rows.ts'
 import { renewLog } from './left-log.ts'
@@ -200,7 +200,7 @@ function refuseForeign(database: Database.Database, file: string, { readOnly }: 
   const found = version(database)
   const older = found >= 1 && found < firstFormat
   if (levelOfFile(found) !== undefined || (older && readOnly !== true)) return
-  const known = levels.map(level => level.file).join(' and ')
+  const known = `${firstFormat} to ${fileOfLevel(newestLevel)}`
   throw new StorageError(
     `${file}: its format is version ${found}, this program reads version ${known}; ` +
       (older

@@ -104,7 +104,43 @@ describe('the level of a cluster', () => {
     nodes.silent.clear()
     nodes.seconds(3)
     expect([nodes.stored, nodes.written, nodes.notes]).toEqual([all(newestLevel), all(newestLevel), []])
-    expect(nodes.levels[0]?.now()).toEqual({ level: newestLevel, since: '0.2.0' })
+    expect(nodes.levels[0]?.now()).toEqual({ level: newestLevel, since: '0.3.0' })
+  })
+
+  test('[LV6] a new single node writes the newest level after its first check', () => {
+    const nodes = new Nodes(true)
+    nodes.members = ids.slice(0, 1)
+    nodes.levels[0]?.look()
+    expect(nodes.written[0]).toBe(newestLevel)
+  })
+
+  test.each([
+    { level: 1, amnesiac: true },
+    { level: 2, amnesiac: true },
+    { level: 2, amnesiac: false },
+  ])('[LV6] replacing every disk or node does not finalize an upgrade: %o', ({ level, amnesiac }) => {
+    const nodes = new Nodes(false)
+    for (const at of [0, 1, 2]) nodes.restart(at, false, level)
+    for (const at of [0, 1, 2]) {
+      nodes.restart(at, true, 1)
+      Object.assign(nodes.running[at] ?? {}, { identity: { incarnation: '2-a', amnesiac } })
+      nodes.seconds(5)
+    }
+    expect(nodes.stored).toEqual(all(level))
+    expect(nodes.levels[0]?.now().next).toMatchObject({ missing: [] })
+    nodes.levels[0]?.confirm()
+    nodes.seconds(3)
+    expect([nodes.written, nodes.notes]).toEqual([all(newestLevel), ['confirmed']])
+  })
+
+  test.each([
+    [1, true],
+    [2, undefined],
+  ])('[LV2] a hold placed by 0.2.0 applies until that upgrade is finalized: level %i', (level, held) => {
+    const nodes = new Nodes(false)
+    nodes.kept.push(2)
+    nodes.restart(0, false, level)
+    expect(nodes.levels[0]?.now().next?.held).toBe(held)
   })
 
   test('[LV2] it rises after a day in which all nodes ran a release that knows the next one', () => {
@@ -141,8 +177,8 @@ describe('the level of a cluster', () => {
     nodes.seconds(2)
     const { missing = [] } = nodes.levels[0]?.now().next ?? {}
     expect(missing).toEqual([
-      'n2 runs an earlier release: restart it with 0.2.0 first',
-      'n3 does not answer: start it with 0.2.0 first',
+      'n2 runs an earlier release: restart it with 0.3.0 first',
+      'n3 does not answer: start it with 0.3.0 first',
     ])
     expect(() => nodes.levels[0]?.confirm()).toThrow(missing[0])
     expect(nodes.stored).toEqual(all(1))

@@ -93,6 +93,16 @@ export class ClusterLevel {
     return this.#node?.identity?.amnesiac === true && !this.#ports.areConfirmed()
   }
 
+  /** [LV6] An empty disk is not enough: the node may have lost its data, or joined a cluster of an earlier release. */
+  get #isBootstrapping(): boolean {
+    return this.#ports.isNew && this.#node?.identity?.amnesiac !== true && this.told().stored === oldestLevel
+  }
+
+  /** [LV2] An earlier release may have placed the hold, for a level that this release skips. */
+  get #isHeld(): boolean {
+    return this.#held > this.told().stored
+  }
+
   /** Call it as soon as the node has its store. */
   begin(node: Running): void {
     this.#node = node
@@ -155,10 +165,10 @@ export class ClusterLevel {
     const all = [...this.#heard.values()].map(({ told }) => told)
     this.#hold(Math.max(0, ...all.map(({ held }) => held)))
     this.#follow(node, Math.max(...all.map(({ stored }) => stored)))
+    this.#riseWhenDue(node)
     const everywhere = Math.min(...this.#others.map(one => this.#heard.get(one)?.told.stored ?? oldestLevel))
     const written = Math.max(everywhere, ...all.map(one => one.written))
     this.#write(node, Math.min(written, node.storedLevel()))
-    this.#riseWhenDue(node)
     if (node.writtenLevel >= withId) this.#name(all)
   }
 
@@ -210,18 +220,18 @@ export class ClusterLevel {
   }
 
   now(): LevelNow {
-    const { stored, isNew } = this.told()
+    const { stored } = this.told()
     const next = this.#next()
     const since = levels.find(({ level }) => level === stored)?.release ?? release
-    if (next === undefined || isNew) return { level: stored, since }
+    if (next === undefined || this.#isBootstrapping) return { level: stored, since }
     const missing = this.missing()
-    const until = this.#held >= next.level ? { held: true as const } : { inMs: dayMs - this.#readyMs }
+    const until = this.#isHeld ? { held: true as const } : { inMs: dayMs - this.#readyMs }
     return { level: stored, since, next: { release: next.release, missing, ...until } }
   }
 
+  /** [LV2] An upgrade goes directly to the newest level. */
   #next(): Level | undefined {
-    const { stored } = this.told()
-    return levels.find(({ level }) => level === stored + 1)
+    return this.told().stored < newestLevel ? levels.at(-1) : undefined
   }
 
   #hold(level: number): void {
@@ -238,7 +248,7 @@ export class ClusterLevel {
 
   /** [LV2, LV6] */
   #riseWhenDue(node: Running): void {
-    const { nowMs, isNew } = this.#ports
+    const { nowMs } = this.#ports
     const passedMs = nowMs() - this.#lookedMs
     this.#lookedMs += passedMs
     const next = this.#next()
@@ -247,13 +257,14 @@ export class ClusterLevel {
       return
     }
     this.#readyMs += passedMs
-    const areNew = isNew && [...this.#heard.values()].every(({ told }) => told.isNew)
-    if (areNew || (this.#readyMs >= dayMs && this.#held < next.level)) this.#rise(node, next)
+    const areNew = this.#isBootstrapping && [...this.#heard.values()].every(({ told }) => told.isNew)
+    if (areNew || (this.#readyMs >= dayMs && !this.#isHeld)) this.#rise(node, next)
   }
 
   #rise(node: Running, { level, release: since }: Level): void {
+    const isUpgrade = !this.#isBootstrapping
     node.raiseStore(level)
     this.#readyMs = 0
-    if (!this.#ports.isNew) node.note('confirmed', { release: since })
+    if (isUpgrade) node.note('confirmed', { release: since })
   }
 }
