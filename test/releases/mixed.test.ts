@@ -1,11 +1,14 @@
 /** Processes of a release beside two of today's: together they are one cluster, and each can do every part. */
+import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { cli, main, until } from '../processes/cluster.fixture.ts'
 import { type Load, startLoad } from '../processes/load.fixture.ts'
 import { localMembers, Nodes } from '../processes/nodes.fixture.ts'
+import { outputOf } from './commands.ts'
 import { Offices, officeOf, officeToday } from './offices.ts'
 import { checkOut } from './released.ts'
 
@@ -144,6 +147,49 @@ function testMixedCluster(commit: string, adminStatus: number): void {
   })
 }
 
+/** Continues `testMixedCluster`. `releaseName`: how messages refer to the earlier release. */
+function testFinalization(releaseName: string): void {
+  test('[LV2] until somebody confirms, a node can go back, and forward again', async () => {
+    const load = await startLoad('shop', nodes.url('n2'), { create: true })
+    const early = await upgrade('--confirm')
+    expect(early.stderr).toContain(`n3 runs ${releaseName}: restart it with 0.3.0 first`)
+    await runs('n1', 'released')
+    await goesOn(load)
+    await runs('n1', 'today')
+    await runs(old, 'today')
+    await goesOn(load)
+    const wayBack = /All nodes run 0\.3\.0\.\nThe way back .* is open for 24\.0 h/
+    await expect.poll(async () => (await upgrade()).stdout).toMatch(wayBack)
+    await load.end()
+    await nodes.verified()
+  })
+
+  test('[LV1, LV3] the upgrade is confirmed under load, and a node that dies meanwhile follows', async () => {
+    const load = await startLoad('shop', nodes.url('n1'), { create: true })
+    await expect.poll(async () => (await upgrade('--confirm')).code).toBe(0)
+    await runs('n2', 'today')
+    const levels = () => Promise.all(nodes.ids.map(id => nodes.admin(new URL('/admin/level', nodes.url(id)))))
+    await expect.poll(levels).toEqual(nodes.ids.map(() => ({ level: 3, since: '0.3.0' })))
+    await goesOn(load)
+    await load.end()
+    await nodes.verified()
+  })
+
+  test('[LV5, LV7] the earlier release no longer takes part, and says what to do', async () => {
+    await nodes.stop('n2')
+    replaced.delete('n2')
+    const withData = nodes.start('n2')
+    expect(await withData.ended).not.toBe(0)
+    expect(withData.said()).toContain('its format is version 9, this program reads version 7')
+    rmSync(nodes.data('n2'), { recursive: true })
+    const empty = nodes.start('n2')
+    const refusal = 'this cluster has confirmed 0.3.0: run that or a later release on n2'
+    await until('it is refused', () => empty.said().includes(refusal))
+    await runs('n2', 'today')
+    await nodes.verified()
+  })
+}
+
 describe('from f3f364cc', () => {
   testMixedCluster('f3f364cc', 200)
 
@@ -164,58 +210,27 @@ describe('from f3f364cc', () => {
     await nodes.verified()
   })
 
-  test('[LV2] until somebody confirms, a node can go back, and forward again', async () => {
-    const load = await startLoad('shop', nodes.url('n2'), { create: true })
-    const early = await upgrade('--confirm')
-    expect(early.stderr).toContain('n3 runs an earlier release: restart it with 0.2.0 first')
-    await runs('n1', 'released')
-    await goesOn(load)
-    await runs('n1', 'today')
-    await runs(old, 'today')
-    await goesOn(load)
-    const wayBack = /All nodes run 0\.2\.0\.\nThe way back .* is open for 24\.0 h/
-    await expect.poll(async () => (await upgrade()).stdout).toMatch(wayBack)
-    await load.end()
-    await nodes.verified()
-  })
-
-  test('[LV1, LV3] the upgrade is confirmed under load, and a node that dies meanwhile follows', async () => {
-    const load = await startLoad('shop', nodes.url('n1'), { create: true })
-    await expect.poll(async () => (await upgrade('--confirm')).code).toBe(0)
-    await runs('n2', 'today')
-    const levels = () => Promise.all(nodes.ids.map(id => nodes.admin(new URL('/admin/level', nodes.url(id)))))
-    await expect.poll(levels).toEqual(nodes.ids.map(() => ({ level: 2, since: '0.2.0' })))
-    await goesOn(load)
-    await load.end()
-    await nodes.verified()
-  })
-
-  test('[LV5, LV7] the earlier release no longer takes part, and says what to do', async () => {
-    await nodes.stop('n2')
-    replaced.delete('n2')
-    const withData = nodes.start('n2')
-    expect(await withData.ended).not.toBe(0)
-    expect(withData.said()).toContain('its format is version 8, this program reads version 7')
-    rmSync(nodes.data('n2'), { recursive: true })
-    const empty = nodes.start('n2')
-    const refusal = 'this cluster has confirmed 0.2.0: run that or a later release on n2'
-    await until('it is refused', () => empty.said().includes(refusal))
-    await runs('n2', 'today')
-    await nodes.verified()
-  })
+  testFinalization('an earlier release')
 })
 
-// This release has the current cluster version and file format, so there is no upgrade to finalize.
 describe('from d7cd9f5c', () => {
+  /** Takes a backup from an upgraded node, and reads it with the released command. */
+  async function verifyBackupWithRelease(name: string): Promise<string> {
+    const file = join(nodes.folder, name)
+    await outputOf(cli('backup', file, '--url', nodes.url('n1')))
+    const args = [join(source, 'cluster/src/cli/main.ts'), 'verify', file]
+    return (await promisify(execFile)(process.execPath, args)).stdout
+  }
+
   testMixedCluster('d7cd9f5c', 401)
 
-  test('a node rolls back, and then all nodes are upgraded, under load', async () => {
-    const load = await startLoad('shop', nodes.url('n2'), { create: true })
-    await runs('n1', 'released')
-    await goesOn(load)
-    await runs('n1', 'today')
-    await runs(old, 'today')
-    await load.end()
-    await nodes.verified()
+  test('[LV5] the release reads a backup taken before the upgrade is finalized', async () => {
+    await verifyBackupWithRelease('before.synod')
+  })
+
+  testFinalization('0.2.0')
+
+  test('[LV5] the release rejects a backup taken afterwards', async () => {
+    await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow('is from a later release')
   })
 })

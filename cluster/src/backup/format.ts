@@ -9,8 +9,13 @@ import { decode, encode } from '@synod/runtime/protocol'
 import type { KeyspaceSettings } from '../config/keyspaces.ts'
 import { Failure } from '../process/failure.ts'
 
-/** Raised when this release could not read a file of the next one. */
-export const backupFormat = 1
+/** The newest format that this release reads. */
+export const backupFormat = 2
+
+/** [LV5] Format 2 has the same frames as format 1, but may contain rows that releases before level 3 would misread. */
+export function backupFormatAt(level: number): number {
+  return level < 3 ? 1 : backupFormat
+}
 
 export interface Begin {
   readonly type: 'begin'

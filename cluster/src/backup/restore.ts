@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { placement, quorumReplicaType, replicaType, restoredRow, type ShardMap } from '@synod/actors'
 import { newestLevel, openSqlite, type Write } from '@synod/runtime/host'
 import { type ActorId, actorId, type NodeId } from '@synod/runtime/protocol'
-import { keepMap, keyspacesOf, settingsOf } from '../config/kept-map.ts'
+import { keepMap, keyspacesOf, learn, settingsOf } from '../config/kept-map.ts'
 import { type KeyspaceSettings, written } from '../config/keyspaces.ts'
 import { syncFolder } from '../process/durable-file.ts'
 import { exitCode, Failure } from '../process/failure.ts'
@@ -72,6 +72,8 @@ export function restoreNode(copies: Copies, { cluster, data, node, map, carried 
     storage.close()
   }
   keepMap(data, { ...map, id: begin.id })
+  // The rows may be of the newest level, so the node must not start by writing an older one.
+  learn(data, { written: newestLevel })
   // The store appears complete or not at all.
   renameSync(join(draft, storeFile), join(data, storeFile))
   rmSync(draft, { recursive: true })

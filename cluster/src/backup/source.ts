@@ -3,11 +3,11 @@ import type { ShardMap } from '@synod/actors'
 import type { RunningNode } from '@synod/runtime/host'
 import { Failure } from '../process/failure.ts'
 import { type Asking, collect } from './collect.ts'
-import { type BackupFrame, type Begin, encodeFrame } from './format.ts'
+import { type BackupFrame, type Begin, backupFormatAt, encodeFrame } from './format.ts'
 import { nextSecond } from './moment-time.ts'
 
 export interface SourcePorts {
-  readonly node: Pick<RunningNode, 'ask'>
+  readonly node: Pick<RunningNode, 'ask' | 'storedLevel'>
   readonly cluster: string
   readonly keyspaces: NonNullable<Begin['keyspaces']>
   /** As the directory has it now. Throws `Failure` if nobody can tell. */
@@ -37,11 +37,14 @@ export class BackupSource {
 
   /** Resolves when the cut is made. Throws `Failure` with what keeps the cluster from it. */
   async begin(): Promise<AsyncIterable<Uint8Array>> {
-    const { cluster, keyspaces, map } = this.#ports
+    const { node, cluster, keyspaces, map } = this.#ports
     const frames = collect(this.#asker(), { cluster, keyspaces, map, madeMs: 0 })
     const begun = await frames.next()
+    // Read after the cut: no node writes a level before all nodes have stored it (LV1).
+    const format = backupFormatAt(node.storedLevel())
     // [BU9] Everything in it began before this time.
-    if (begun.value?.type === 'begin') begun.value = { ...begun.value, madeMs: nextSecond(Date.now()) }
+    if (begun.value?.type === 'begin')
+      begun.value = { ...begun.value, format, madeMs: nextSecond(Date.now()) }
     return encoded(begun, frames)
   }
 }
