@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { type Called, ServiceCaller } from '../simulation/workloads/service-caller.ts'
 
 /** The response `expired` arrives this long after the requested retention has passed. */
-function expiredAfter(offsetMs: number) {
+function expiredAfter(offsetMs: number, committed?: true) {
   const sim = {
     now: 500,
     nodes: ['n1'],
@@ -16,7 +16,7 @@ function expiredAfter(offsetMs: number) {
       done: (response: object) => void,
     ) {
       sim.now += request.retainMs + offsetMs
-      done({ outcome: 'answered', result: { status: 'expired', detail: '' } })
+      done({ outcome: 'answered', result: { status: 'expired', detail: '', committed } })
     },
   }
   const caller = new ServiceCaller({
@@ -36,4 +36,8 @@ test('a record that expires within its retention is a violation', () => {
 
 test('a request that a stalled node delays beyond the retention has an unknown outcome', () => {
   expect(expiredAfter(0)).toEqual([{ status: 'unknown' }])
+})
+
+test('[EO9] a small result that expires before its key is a violation', () => {
+  expect(() => expiredAfter(0, true)).toThrow('expired before its key')
 })

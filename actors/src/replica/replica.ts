@@ -115,7 +115,7 @@ export function replica(machine: StateMachine): ActorType<ReplicaState, Received
       chosen: state.chosen,
       applied: state.host.applied,
       keys: state.host.store.size,
-      ...(state.side && machine.leader?.figures?.(state.side.state, now.monotonicMs)),
+      ...(state.side && machine.leader?.figures?.(state.side.state, now.monotonicMs, state.side.seat)),
     }),
   }
 }

@@ -153,5 +153,5 @@ export interface LeaderSide<Command, Result, State, Message> {
   refuse(seat: Seat, event: Event<Message>, leader: NodeId | undefined, out: LeaderOutbox<Command>): void
   describe(state: State): Json
   /** Numbers for metrics, as those of an actor. `nowMs`: by the monotonic clock. */
-  figures?(state: State, nowMs: number): Figures
+  figures?(state: State, nowMs: number, seat?: Seat): Figures
 }

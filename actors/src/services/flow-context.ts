@@ -72,6 +72,7 @@ export function ended(
   transaction?: Exclude<ServiceAnswer, { status: 'ok' | 'refused' }>['transaction'],
 ): ServiceAnswer {
   const { status, detail } = outcome
+  if (outcome.committed) return { status, detail, committed: true }
   const { id } = flow.request
   const known =
     transaction ?? (id && { id: roundId(id, flow.round), ...anchorKey(context.state.anchors, id) })

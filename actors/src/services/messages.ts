@@ -26,6 +26,8 @@ export type ServiceAnswer =
   | {
       readonly status: 'unavailable' | 'overloaded' | 'unknown' | 'conflictingRequest' | 'expired'
       readonly detail: string
+      /** For `expired`: the request took effect, and only its response is no longer stored. */
+      readonly committed?: true
       /** For `unknown`: the transaction to ask about, and the first key of its operations. */
       readonly transaction?: { readonly id: TxId; readonly keyspace: string; readonly key: string }
     }

@@ -7,7 +7,7 @@ import { applyWrites, type Measures } from './changes.ts'
 import type { Abort, AbortResult, Decide, Decision, Execute, NumberedResult, Refuse } from './commands.ts'
 import { evaluate } from './evaluate.ts'
 import { isExpired, record, recorded } from './exactly-once.ts'
-import { hasRoom } from './kept-answers.ts'
+import { fullRetentionLevel, hasRoom, keepAnswer, recordBytes } from './kept-answers.ts'
 import { roomFor } from './limits.ts'
 import type { Attempt } from './messages.ts'
 import type { OperationResult } from './operations.ts'
@@ -78,7 +78,7 @@ export function applyRefuse(store: Store, command: Refuse, context: ApplyContext
 export function applyAbort(store: Store, command: Abort, context: ApplyContext): AbortResult {
   const closed: Attempt[] = []
   const decided: string[] = []
-  for (const { tx: told, attempt, age, at } of command.attempts) {
+  for (const { tx: told, attempt, age, at, retainMs } of command.attempts) {
     const tx = ownText(told)
     const before = table.records(store).get(tx)
     // The record may be forgotten before all participants have finished.
@@ -89,8 +89,13 @@ export function applyAbort(store: Store, command: Abort, context: ApplyContext):
       const kept = before?.age ?? age
       const place = before?.at ?? at
       const closing: RecordRow = { closed: last, timeMs: context.timeMs }
+      // [EO10]
+      const isKeyed = retainMs !== undefined && context.rules >= fullRetentionLevel
+      const retainUntilMs = isKeyed ? context.timeMs + retainMs : before?.retainUntilMs
+      if (isKeyed) keepAnswer(store, recordBytes - (before?.bytes ?? 0))
       table.records(store).put(tx, {
         ...closing,
+        ...(retainUntilMs !== undefined && { retainUntilMs, bytes: recordBytes }),
         ...(kept !== undefined && { age: kept }),
         ...(place !== undefined && { at: place }),
       })

@@ -5,7 +5,7 @@
 import type { ApplyContext, Store } from '../replicated/state-machine.ts'
 import type { AssignShards, Forget, ForgetResult } from './commands.ts'
 import { defaultRetentionMs, isExpired, mayExpire } from './exactly-once.ts'
-import { dropRecord } from './kept-answers.ts'
+import { dropRecord, expireResult, mayExpireResult } from './kept-answers.ts'
 import { enterLedger } from './ledger.ts'
 import { assignmentOf, rowKey, table, txId, type UnfinishedRow } from './rows.ts'
 
@@ -36,7 +36,14 @@ export function applyForget(store: Store, command: Forget, context: ApplyContext
     }
   }
   for (const session of command.sessions) forgotten += closeSession(store, session, context)
-  return { forgotten }
+  let expiredResults = 0
+  for (const tx of command.results ?? []) {
+    const record = table.records(store).get(tx)
+    if (record === undefined || !mayExpireResult(store, record, context)) continue
+    expireResult(store, tx, record)
+    expiredResults += 1
+  }
+  return expiredResults === 0 ? { forgotten } : { forgotten, expiredResults }
 }
 
 /** [TX8] */

@@ -69,7 +69,11 @@ export interface Refuse extends Attempt, Retention {
 /** Closes undecided attempts: neither they nor earlier attempts can commit any longer. */
 export interface Abort {
   readonly type: 'abort'
-  readonly attempts: readonly (Attempt & { readonly age?: Age; readonly at?: number })[]
+  readonly attempts: readonly (Attempt & {
+    readonly age?: Age
+    readonly at?: number
+    readonly retainMs?: number
+  })[]
 }
 export interface FinishShares {
   readonly type: 'finish'
@@ -83,6 +87,8 @@ export interface Forget {
   readonly finished: readonly (Attempt & { readonly group: string })[]
   /** Candidates; those that have expired by the group's clock are removed. */
   readonly records: readonly TxKey[]
+  /** [EO9] Candidates whose results may expire while their records stay. From level 3 on. */
+  readonly results?: readonly TxKey[]
   readonly tombstones: readonly TxKey[]
   readonly sessions: readonly string[]
 }
@@ -146,6 +152,8 @@ export interface AbortResult {
 }
 export interface ForgetResult {
   readonly forgotten: number
+  /** [EO9] Missing if no result expired. */
+  readonly expiredResults?: number
 }
 /** Of `release` and `adopt`; null if the command came too late, or twice. */
 export interface MoveResult extends ForgetResult {

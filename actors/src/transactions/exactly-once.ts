@@ -9,9 +9,16 @@
 import type { ApplyContext, ReadonlyStore, ReadonlyTable, Store } from '../replicated/state-machine.ts'
 import { getNumbered, setNumbered } from '../replicated/store.ts'
 import type { Decision, Retention } from './commands.ts'
-import { bytesKept, dropRecord, isOversized, keepAnswer, sizeOfAnswer } from './kept-answers.ts'
+import {
+  dropRecord,
+  fullRetentionLevel,
+  isOversized,
+  isUnderPressure,
+  keepAnswer,
+  sizeOfAnswer,
+  tightRetentionMs,
+} from './kept-answers.ts'
 import { isInLedger } from './ledger.ts'
-import { limits } from './limits.ts'
 import type { Attempt, TxKey } from './messages.ts'
 import type { Outcome, TxId } from './operations.ts'
 import { afterPrefix, type RecordRow, table, txId, txKey } from './rows.ts'
@@ -25,9 +32,6 @@ export const defaultRetentionMs = 24 * 60 * 60 * 1_000
  */
 const recordsAtEase = 500_000
 const crowdedRetentionMs = 15 * 60 * 1_000
-
-/** How long any answer is kept at most while the room for answers is more than half full. */
-export const tightRetentionMs = 60 * 60 * 1_000
 
 /** A message or command with the fingerprint and the retention of its request. Most requests have neither. */
 export function retained<const Plain extends object>(
@@ -72,6 +76,8 @@ export interface New {
   readonly id: TxId
   /** Of its session. */
   readonly floor: number
+  /** [EO10] The capacity that the record of its closed attempts uses. */
+  readonly usedBytes: number
 }
 
 export function recorded(
@@ -88,7 +94,9 @@ export function recorded(
   const floor = floorOf(store, session)
   if (sequence < floor || isInLedger(store, own, session)) return { status: 'expired' }
   const closed = record?.closed ?? 0
-  return closed >= attempt ? { status: 'closed', closed } : { status: 'new', tx: own, id, floor }
+  return closed >= attempt
+    ? { status: 'closed', closed }
+    : { status: 'new', tx: own, id, floor, usedBytes: record?.bytes ?? 0 }
 }
 
 export function recordOf(store: ReadonlyStore, { session, sequence }: TxId): RecordRow | undefined {
@@ -108,7 +116,7 @@ function floorOf(store: ReadonlyStore, session: string): number {
 export function record(
   store: Store,
   { attempt, fingerprint, retainMs, firstIncomplete }: Attempt & Retention,
-  { id: { session, sequence }, floor }: New,
+  { id: { session, sequence }, floor, usedBytes }: New,
   at: number | undefined,
   outcome: Outcome,
   { timeMs, rules }: ApplyContext,
@@ -116,7 +124,7 @@ export function record(
   const row: RecordRow =
     at === undefined ? { outcome, closed: attempt, timeMs } : { outcome, closed: attempt, timeMs, at }
   const bytes = rules === 0 ? 0 : sizeOfAnswer(outcome, retainMs !== undefined)
-  keepAnswer(store, bytes)
+  keepAnswer(store, bytes - usedBytes)
   setNumbered(
     table.records(store),
     session,
@@ -170,15 +178,15 @@ export function mayExpire(
   { timeMs, rules }: Pick<ApplyContext, 'timeMs' | 'rules'>,
 ): boolean {
   if (table.unfinished(store).has(tx)) return false
+  // [RM10] Earlier releases shortened the retention under pressure, and their commands must replay as they ran.
+  const mayShorten = rules > 0 && rules < fullRetentionLevel && record.retainUntilMs !== undefined
+  if (mayShorten && isUnderPressure(store) && record.timeMs + tightRetentionMs <= timeMs) return true
   return expiresAt(store, record, rules) <= timeMs || (rules > 0 && isOversized(record))
 }
 
-/** By the group's clock. [EO6] If there are many records or large answers, they are removed sooner. */
+/** By the group's clock. [EO6] Only records without a retention of their own can expire sooner. */
 export function expiresAt(store: ReadonlyStore, record: RecordRow, rules: number): number {
-  if (record.retainUntilMs !== undefined) {
-    const isTight = rules > 0 && bytesKept(store) > limits.answerBytes / 2
-    return isTight ? Math.min(record.retainUntilMs, record.timeMs + tightRetentionMs) : record.retainUntilMs
-  }
+  if (record.retainUntilMs !== undefined) return record.retainUntilMs
   const isCrowded = rules > 0 && table.records(store).size > recordsAtEase
   return record.timeMs + (isCrowded ? crowdedRetentionMs : defaultRetentionMs)
 }

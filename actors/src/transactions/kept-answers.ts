@@ -3,14 +3,27 @@
  * sum. Answers with a retention of their own count, and so do answers with large values. All others are small, and are
  * removed when their session confirms them.
  */
-import type { ReadonlyStore, Store } from '../replicated/state-machine.ts'
+import type { ApplyContext, ReadonlyStore, Store } from '../replicated/state-machine.ts'
 import { setNumbered } from '../replicated/store.ts'
 import { limits, mebibytes, sizeOfResult } from './limits.ts'
+import type { TxKey } from './messages.ts'
 import type { Outcome, TxId } from './operations.ts'
-import { type RecordRow, rowKey, table } from './rows.ts'
+import { ownText, type RecordRow, rowKey, table } from './rows.ts'
 
 /** The memory that a record takes in addition to the values in it, in bytes. */
-const recordBytes = 1_024
+export const recordBytes = 1_024
+
+/** The first level with EO9 and EO10. */
+export const fullRetentionLevel = 3
+
+/** [EO9] How long a large result is kept while the group is under pressure. */
+export const tightRetentionMs = 60 * 60 * 1_000
+
+const expiredResult: Outcome = {
+  status: 'expired',
+  committed: true,
+  detail: 'the transaction committed, but its results are no longer stored',
+}
 
 /** The room that an answer takes; 0 if it does not count. `isKept`: the answer has a retention of its own. */
 export function sizeOfAnswer(outcome: Outcome, isKept: boolean): number {
@@ -43,9 +56,30 @@ export function isFull(store: ReadonlyStore): boolean {
 
 export function noRoom(group: string): string {
   return (
-    `${group} has no room for more answers that are kept for retries (${mebibytes(limits.answerBytes)}): ` +
-    'send the request without an Idempotency-Key, or when older answers have passed their time'
+    `${group} has no room for more idempotency keys (capacity ${mebibytes(limits.answerBytes)}); no changes were applied. ` +
+    'Retry with the same key after older keys expire. To prevent this, lower idempotency.retentionMs or add groups'
   )
+}
+
+export function isUnderPressure(store: ReadonlyStore): boolean {
+  return bytesKept(store) > limits.answerBytes / 2
+}
+
+/** [EO9] */
+export function mayExpireResult(
+  store: ReadonlyStore,
+  record: RecordRow,
+  { timeMs, rules }: Pick<ApplyContext, 'timeMs' | 'rules'>,
+): boolean {
+  if (rules < fullRetentionLevel || record.retainUntilMs === undefined) return false
+  const isLarge = (record.bytes ?? 0) >= 2 * recordBytes
+  return isLarge && record.timeMs + tightRetentionMs <= timeMs && isUnderPressure(store)
+}
+
+/** [EO9] Only committed transactions have results, so the record still states the outcome. */
+export function expireResult(store: Store, tx: TxKey, record: RecordRow): void {
+  table.records(store).put(ownText(tx), { ...record, outcome: expiredResult, bytes: recordBytes })
+  keepAnswer(store, recordBytes - (record.bytes ?? 0))
 }
 
 export function bytesKept(store: ReadonlyStore): number {

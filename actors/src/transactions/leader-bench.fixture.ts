@@ -35,6 +35,7 @@ interface Sent {
 
 interface BenchOptions {
   readonly assigned?: boolean
+  readonly level?: number
   readonly measures?: Measures
   readonly planner?: Planner
   readonly rows?: Iterable<readonly [key: string, row: unknown]>
@@ -42,7 +43,7 @@ interface BenchOptions {
   readonly away?: readonly string[]
 }
 
-export function leaderBench({ measures = {}, planner, ...options }: BenchOptions = {}) {
+export function leaderBench({ measures = {}, planner, level = currentRules, ...options }: BenchOptions = {}) {
   const machine = shardMachine({ measures, ...(planner && { planner }) })
   const side = machine.leader
   if (side === undefined) throw new Error('a shard has a leader side')
@@ -63,6 +64,7 @@ export function leaderBench({ measures = {}, planner, ...options }: BenchOptions
   let tokens: number[] = []
   const timers = new Map<string, number>()
   const out: LeaderOutbox<Command> = {
+    level,
     get timeMs() {
       return nowMs
     },
@@ -84,7 +86,7 @@ export function leaderBench({ measures = {}, planner, ...options }: BenchOptions
         index,
         timeMs: nowMs,
         wallMs: nowMs,
-        rules: currentRules,
+        rules: level,
       })
       writer.commit()
       return { ok: true, result } as const

@@ -72,6 +72,18 @@ test('[TX36] answers are kept for as long as before, whatever the clock of the n
   expect(to.store.get('r/t:1')).toMatchObject({ timeMs: 9_000_000, retainUntilMs: 9_001_000 })
 })
 
+test('[TX36, EO9, EO10] a key whose result expired moves with its shard, and counts once', () => {
+  const [from, to] = [oneShard({}, [['answers', 0.6 * 2 ** 30]]), oneShard()]
+  const retainMs = 86_400_000
+  to.apply({ type: 'abort', attempts: [{ tx: 't:1', attempt: 1, retainMs }] })
+  from.execute('t:1', [put('a', 'x'.repeat(8_000)), get('a')], { retainMs })
+  from.clock.timeMs += retainMs / 2
+  from.apply({ type: 'forget', finished: [], records: [], results: ['t:1'], tombstones: [], sessions: [] })
+  moved(from, to)
+  expect(to.execute('t:1', [put('a', 1)], now)).toMatchObject({ outcome: { committed: true } })
+  expect(to.store.get('answers')).toBe(1_024)
+})
+
 test('[TX35] versions grow in the new group, also after a delete', () => {
   const from = oneShard()
   for (let round = 1; round <= 50; round++) from.execute(`s:${round}`, [put('a', round), put('b', round)])

@@ -179,7 +179,7 @@ function adoptRecord(store: Store, tx: string, row: RecordRow, laterMs: number):
     timeMs: row.timeMs + laterMs,
     ...(retainUntilMs !== undefined && { retainUntilMs: retainUntilMs + laterMs }),
   })
-  keepAnswer(store, bytes)
+  keepAnswer(store, bytes - (own?.bytes ?? 0))
 }
 
 function adoptSession(store: Store, session: string, row: SessionRow, laterMs: number): void {

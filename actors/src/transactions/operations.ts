@@ -97,6 +97,8 @@ export type Outcome =
   | {
       readonly status: 'unavailable' | 'overloaded' | 'conflictingRequest' | 'expired' | 'unknown'
       readonly detail: string
+      /** [EO9] With `expired`: the transaction committed, and only its results are no longer stored. */
+      readonly committed?: true
     }
 
 export type RefusedOutcome = Extract<Outcome, { status: 'refused' }>

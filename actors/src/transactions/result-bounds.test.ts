@@ -1,7 +1,6 @@
 /** Bounds for everything that grows with stored data: results, pages, lists, kept answers. */
 import type { Json } from '@synod/runtime/protocol'
 import { describe, expect, test } from 'vitest'
-import { tightRetentionMs } from './exactly-once.ts'
 import { client, leaderBench, leaderOf, nonces, submit } from './leader-bench.fixture.ts'
 import { limits, sizeOf } from './limits.ts'
 import type { KeysScanned } from './messages.ts'
@@ -167,21 +166,6 @@ describe('[EO6] the room for answers that are kept', () => {
     bench.message(client, submit(2, { 'kv.0': [put('a', 1)] }))
     bench.applyAll()
     expect(bench.takeType('submitted')[0]?.message).toMatchObject({ outcome: { status: 'committed' } })
-  })
-
-  test.each([
-    [0.4, 'for the whole time that its request asked for', undefined],
-    [0.6, 'for an hour, and a later retry runs nothing', { outcome: { status: 'expired' } }],
-  ])('while %f of it is taken, an answer is kept %s', (part, _, retried) => {
-    const bench = leaderBench({ rows: [['answers', part * limits.answerBytes]] })
-    const keyed = submit(1, { 'kv.0': [put('a', 1)] }, { retainMs: 24 * tightRetentionMs })
-    bench.message(client, keyed)
-    bench.applyAll()
-    const first = bench.takeType('submitted')[0]?.message
-    bench.pass(tightRetentionMs)
-    bench.applyAll()
-    bench.message(client, keyed)
-    expect(bench.takeType('submitted')[0]?.message).toMatchObject(retried ?? first ?? {})
   })
 
   test('an answer without room leaves nothing behind', () => {

@@ -24,6 +24,7 @@ export interface Settings {
   readonly faults: boolean
   readonly deadlineMs: number
   readonly limits: SharedInput['limits']
+  readonly idempotency?: SharedInput['idempotency']
   /** Backups that the cluster makes by itself. The folder is an absolute path. */
   readonly backup?: BackupSettings | undefined
 }
@@ -205,14 +206,14 @@ function settle(
   place: (path: Path) => string,
   folder: string,
 ): Settings {
-  const { faults, deadlineMs, limits, backup } = input
+  const { faults, deadlineMs, limits, backup, idempotency } = input
   const keyspaces = settleKeyspaces(input, nodes, (name, setting, problem) => {
     if (problem === undefined) return
     const path = setting === undefined ? ['keyspaces', name] : ['keyspaces', name, setting]
     throw new ConfigError([`${place(path)}: ${path.join('.')}: ${problem}`])
   })
   const backups = backup && { ...backup, folder: pathFrom(folder, backup.folder) }
-  return { keyspaces, faults, deadlineMs, limits, backup: backups }
+  return { keyspaces, faults, deadlineMs, limits, backup: backups, ...(idempotency && { idempotency }) }
 }
 
 /** One line about everything in the file that should be deleted. */

@@ -94,6 +94,8 @@ const shared = {
   faults: flag().default(false),
   deadlineMs: whole(100, 600_000).default(10_000),
   limits: limits.prefault({}),
+  /** How long an `Idempotency-Key` is retained. No default here: earlier releases reject node files with this setting. */
+  idempotency: settings({ retentionMs: whole(1_000, 365 * 86_400_000).optional() }).optional(),
   /** Backups that the cluster makes by itself. */
   backup: settings({
     folder: text('the path of a folder'),

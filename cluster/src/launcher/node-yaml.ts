@@ -30,6 +30,7 @@ export function nodeYaml(config: ClusterConfig, layout: FolderLayout, id: string
     keyspaces: layout.keyspaces,
     faults,
     deadlineMs,
+    ...(config.idempotency && { idempotency: config.idempotency }),
     limits,
     backup,
     access: { tokenFile, hosts: hosts.length === 0 ? undefined : hosts },

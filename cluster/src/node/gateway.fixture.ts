@@ -66,7 +66,7 @@ export function gateway(
     onDefect,
   })
   const direct = directShop({ node, onDefect }, shopRoutes(node, 10_000))
-  return { app, direct, asked, ended }
+  return { app, direct, asked, ended, node }
 }
 
 export async function problemOf(response: Response): Promise<Record<string, unknown>> {

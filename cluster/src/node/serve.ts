@@ -128,7 +128,11 @@ export function serve(
   const dashboard = new DashboardAddress(statusPage, () => performance.now())
   const quorums = registers && new Set(Object.keys(registers))
   const options = { edge, noRoomFor: fullness.noRoomFor, quorums }
-  const node = { ...admitting(running, admission, options), anchors: anchorsOf(map) }
+  const node = {
+    ...admitting(running, admission, options),
+    anchors: anchorsOf(map),
+    idempotencyRetentionMs: config.idempotency?.retentionMs,
+  }
   const { memory } = node
   const onDefect = (error: Error, path: string) =>
     log('error', 'a request failed because of a bug', { path, err: error })

@@ -117,6 +117,8 @@ export class ServiceCaller {
         // [RM11] No wall clock may shorten the retention, but a stalled node can delay a retry beyond it.
         const earlyMs = calling.startMs + calling.retainMs - this.#ports.sim.now
         assert(hasKey, 'a request without an idempotency key expired')
+        // [EO9] The results of this workload are small, so they must last as long as their keys.
+        assert(answer.committed !== true, `the small result of ${calling.session} expired before its key`)
         assert(earlyMs <= 0, `the idempotency record of ${calling.session} expired ${earlyMs} ms early`)
         calling.done({ status: 'unknown' })
         return

@@ -9,6 +9,7 @@ import { rulesFor } from '../../replicated/machine-host.ts'
 import type { Decide, Decision, Execute, RefusedOperation, Retention, YesVote } from '../commands.ts'
 import { evaluate } from '../evaluate.ts'
 import { retained } from '../exactly-once.ts'
+import { noRoom } from '../kept-answers.ts'
 import { limits, resultsTooLarge, roomFor } from '../limits.ts'
 import type { Attempt, Numbered, Prepare, Share, Submit, TxKey, Vote } from '../messages.ts'
 import { assignmentOf, ownText, type RecordRow, table } from '../rows.ts'
@@ -155,7 +156,11 @@ function refuse(turn: Turn, running: Running, refused: RefusedOperation): void {
 export function close(turn: Turn, running: Running, then: AfterClosing): void {
   const { tx, attempt, age } = running
   running.phase = { at: 'closing', then }
-  turn.out.propose({ type: 'abort', attempts: [{ tx, attempt, age, ...placeFor(turn, running) }] })
+  const closing = retained(
+    { tx, attempt, age, ...placeFor(turn, running) },
+    { retainMs: running.submit.retainMs },
+  )
+  turn.out.propose({ type: 'abort', attempts: [closing] })
 }
 
 /** The log has decided about a transaction that runs here, by our command or by another leader's. */
@@ -180,8 +185,12 @@ export function onDecision(turn: Turn, command: Attempt, decision: Decision): vo
     case 'possible':
       if (isOurs(running, command)) prepareAll(turn, running)
       return
-    case 'wrongEpoch':
     case 'overloaded':
+      // Without a key, capacity returns as soon as sessions acknowledge their results, so the session retries.
+      if (isOurs(running, command))
+        close(turn, running, running.submit.retainMs === undefined ? 'overloaded' : 'atCapacity')
+      return
+    case 'wrongEpoch':
       if (isOurs(running, command)) close(turn, running, decision.status)
       return
     case 'locked':
@@ -241,6 +250,11 @@ function end(turn: Turn, running: Running, how: Exclude<AfterClosing, 'retry'>):
   if (how === 'unavailable') {
     const outcome = { status: 'unavailable', detail: 'not decided in time; nothing happened' } as const
     answerAll(turn, running, outcome, closed)
+    return
+  }
+  if (how === 'atCapacity') {
+    turn.state.idempotency.rejections += 1
+    refuseAll(turn, running, { type: 'overloaded', closed, detail: noRoom(turn.seat.group) })
     return
   }
   const epoch = assignmentOf(turn.seat.store)?.epoch ?? 0

@@ -4,7 +4,15 @@
  */
 import { type Address, type Event, type NodeId, type Request, unreachable } from '@synod/runtime/protocol'
 import type { Applied, LeaderOutbox, LeaderSide, Seat } from '../../replicated/state-machine.ts'
-import type { AbortResult, Command, Decision, MoveResult, PrepareResult, Result } from '../commands.ts'
+import type {
+  AbortResult,
+  Command,
+  Decision,
+  ForgetResult,
+  MoveResult,
+  PrepareResult,
+  Result,
+} from '../commands.ts'
 import { measure } from '../marks.ts'
 import type { Heated, TransactionMessage } from '../messages.ts'
 import { table } from '../rows.ts'
@@ -30,7 +38,7 @@ import {
 import { avoidAway, onNotLeader, onPeer } from './peers.ts'
 import { onConfirmed, onLookup, onRead } from './reads.ts'
 import { armTick, emptyState, type LeaderOptions, type LeaderState, type Turn } from './state.ts'
-import { describe, figures, statusOf } from './status.ts'
+import { describe, figures, idempotencyFigures, statusOf } from './status.ts'
 import { onSubmit } from './submit.ts'
 import { armSweep, onSweep } from './sweep.ts'
 import { onAborted, onInquire, onWound } from './termination.ts'
@@ -79,7 +87,10 @@ const side: Omit<Side, 'start'> = {
   refuse: (seat: Seat, event: Event<TransactionMessage>, leader: NodeId | undefined, out: Out) =>
     refuseMessage(seat, event, leader, out),
   describe,
-  figures,
+  figures: (state, nowMs, seat) => ({
+    ...figures(state, nowMs),
+    ...(seat && idempotencyFigures(state, seat.store)),
+  }),
 }
 
 function serve(turn: Turn): void {
@@ -221,6 +232,7 @@ function onApplied(turn: Turn, command: Command, applied: Applied<Result>) {
       if (applied.result !== null) onAssigned(turn)
       return
     case 'forget':
+      turn.state.idempotency.expiredResults += (applied.result as ForgetResult).expiredResults ?? 0
       return
     default:
       return unreachable(command)

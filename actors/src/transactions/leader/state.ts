@@ -46,7 +46,7 @@ export type TransactionPhase =
   /** The abort of this attempt is proposed. */
   | { readonly at: 'closing'; readonly then: AfterClosing }
   | { readonly at: 'backoff'; readonly endsAt: number }
-export type AfterClosing = 'retry' | 'unavailable' | 'overloaded' | 'wrongEpoch'
+export type AfterClosing = 'retry' | 'unavailable' | 'overloaded' | 'atCapacity' | 'wrongEpoch'
 
 export interface Running {
   readonly tx: TxKey
@@ -165,6 +165,13 @@ export interface LeaderState {
   armed: { tick: boolean; flush: boolean }
   forgetAt: number
   readonly sweep: { records: string; tombstones: string; sessions: string }
+  /** For metrics. `keys`: as of the last complete sweep of the records; `keysSeen`: in the current one. */
+  readonly idempotency: {
+    keys: number | undefined
+    keysSeen: number
+    expiredResults: number
+    rejections: number
+  }
 }
 
 /** The data that the functions of a leader side work with, during one event. */
@@ -214,6 +221,7 @@ export function emptyState(random: number, { planner, portion }: LeaderOptions =
     armed: { tick: false, flush: false },
     forgetAt: 0,
     sweep: { records: '', tombstones: '', sessions: '' },
+    idempotency: { keys: undefined, keysSeen: 0, expiredResults: 0, rejections: 0 },
   }
 }
 

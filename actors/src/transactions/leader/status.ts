@@ -1,8 +1,11 @@
 /** Lists the current transactions of a group, for operators. */
-import type { Json } from '@synod/runtime/protocol'
+import type { Figures, Json } from '@synod/runtime/protocol'
 import type { LockRequest } from '../../concurrency/lock-modes.ts'
 import { conflicting } from '../../concurrency/lock-table.ts'
 import type { Age } from '../../concurrency/waiting.ts'
+import type { ReadonlyStore } from '../../replicated/state-machine.ts'
+import { bytesKept } from '../kept-answers.ts'
+import { limits } from '../limits.ts'
 import type { TxKey } from '../messages.ts'
 import { firstKeys } from '../operations.ts'
 import { table } from '../rows.ts'
@@ -168,5 +171,16 @@ export function figures(
     longestDoubtMs: nowMs - doubtSince,
     unfinished: owed.size,
     ...Object.fromEntries(Array.from(changes, ([shard, count]) => [`changes ${shard}`, count])),
+  }
+}
+
+/** [EO6] The counters start at 0 with each leadership. */
+export function idempotencyFigures({ idempotency }: LeaderState, store: ReadonlyStore): Figures {
+  return {
+    ...(idempotency.keys !== undefined && { idempotencyKeys: idempotency.keys }),
+    idempotencyBytes: bytesKept(store),
+    idempotencyCapacity: limits.answerBytes,
+    idempotencyExpiredResults: idempotency.expiredResults,
+    idempotencyRejections: idempotency.rejections,
   }
 }

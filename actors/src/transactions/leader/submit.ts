@@ -79,6 +79,7 @@ function start(
     return
   }
   if (message.retainMs !== undefined && isFull(seat.store)) {
+    state.idempotency.rejections += 1
     answer(turn, from, { type: 'overloaded', group, tx, detail: noRoom(group), ...echo(message) })
     return
   }

@@ -33,6 +33,8 @@ export interface GatewayNode {
 export interface TransactingNode extends GatewayNode {
   /** The keyspace that coordinates requests with an `Idempotency-Key` (`anchorsOf`). */
   readonly anchors: string
+  /** The setting `idempotency.retentionMs`, if configured. */
+  readonly idempotencyRetentionMs?: number | undefined
 }
 
 /** An actor's answer, or the reason for its absence. All statuses except `unknown` are definite. */

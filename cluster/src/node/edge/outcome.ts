@@ -13,9 +13,20 @@ const retryAfter = { 'Retry-After': '1' }
  * The groups forget an answer once its asker has it, or after some time, and cannot say which of the two happened.
  */
 const tooOld =
-  'the answer is no longer kept: the transaction may have committed, and will not run again (an Idempotency-Key keeps an answer for 24 hours)'
+  'the answer is no longer kept: the transaction may have committed, and will not run again (an Idempotency-Key is retained for 24 hours by default)'
 
-type Failure = Exclude<Outcome['status'], 'committed' | 'refused'> | 'insufficientStorage'
+const resultExpired =
+  'the request with this Idempotency-Key committed earlier and was not executed again; its large response has expired. Read the current data, and do not resend the request with a new key'
+
+type Failure = Exclude<Outcome['status'], 'committed' | 'refused'> | 'insufficientStorage' | 'resultExpired'
+
+/** [EO9] Distinguishes an expired result, whose transaction committed, from an expired id. */
+export function failureOf({
+  status,
+  committed,
+}: Exclude<Outcome, { status: 'committed' | 'refused' }>): Failure {
+  return committed ? 'resultExpired' : status
+}
 
 /** The answer to any definite or indefinite failure, except a refusal for a reason in the request itself. */
 export function failure(c: Context, status: Failure, detail: string, transaction?: string): Response {
@@ -40,6 +51,10 @@ export function failureAnswer(
       return problemAnswer(open, 422, 'conflicting-request', detail, extra)
     case 'expired':
       return problemAnswer(open, 410, 'expired', tooOld, extra)
+    case 'resultExpired':
+      return problemAnswer(open, 410, 'result-expired', resultExpired, {
+        members: { ...extra.members, outcome: 'committed' },
+      })
     case 'unknown':
       return problemAnswer(open, 504, 'outcome-unknown', detail, extra)
   }

@@ -17,6 +17,7 @@ export type ProblemType =
   | 'refused'
   | 'conflicting-request'
   | 'expired'
+  | 'result-expired'
   | 'unavailable'
   | 'overloaded'
   | 'insufficient-storage'
@@ -36,6 +37,7 @@ const titles: Record<ProblemType, string> = {
   refused: 'The request was refused; nothing changed',
   'conflicting-request': 'This id or Idempotency-Key was used for another request',
   expired: 'The answer is no longer kept: the request may have committed, and will not run again',
+  'result-expired': 'The request already took effect, but its response is no longer stored',
   unavailable: 'This request did nothing; try again',
   overloaded: 'Too much is waiting; this request did nothing; try again later',
   'insufficient-storage': 'There is no room for more data; this request did nothing',

@@ -1,7 +1,7 @@
 /** The metrics of the groups with a member on this node. */
 import { replicaType } from '@synod/actors'
 import { type ActorId, actorId, type Figures } from '@synod/runtime/protocol'
-import { gauge, type Metric, type Sample } from './metric.ts'
+import type { Metric, Sample } from './metric.ts'
 
 /** Numbers of a group's member (`GroupFigures`) → metrics. Those of transactions come from the leader only. */
 const metrics: readonly [figure: string, name: string, help: string][] = [
@@ -24,6 +24,19 @@ const metrics: readonly [figure: string, name: string, help: string][] = [
     'synod_transactions_unfinished',
     'Decided transactions that some group has yet to carry out',
   ],
+  ['idempotencyKeys', 'synod_idempotency_keys', 'Stored records of idempotency keys'],
+  ['idempotencyBytes', 'synod_idempotency_bytes', 'Size of the records and results stored for retries'],
+  ['idempotencyCapacity', 'synod_idempotency_capacity_bytes', 'Size at which new keys are rejected'],
+  [
+    'idempotencyExpiredResults',
+    'synod_idempotency_expired_results_total',
+    'Large results that expired before their keys',
+  ],
+  [
+    'idempotencyRejections',
+    'synod_idempotency_rejections_total',
+    'Requests with a new key rejected at capacity',
+  ],
 ]
 
 export function groupMetrics(figures: ReadonlyMap<ActorId, Figures>): readonly Metric[] {
@@ -37,6 +50,6 @@ export function groupMetrics(figures: ReadonlyMap<ActorId, Figures>): readonly M
         { labels: { group: id.slice(prefix.length) }, value: figure.endsWith('Ms') ? value / 1000 : value },
       ]
     })
-    return gauge(name, help, samples)
+    return { name, help, type: name.endsWith('_total') ? 'counter' : 'gauge', samples }
   })
 }

@@ -7,10 +7,10 @@ import type { IncomingMessage } from 'node:http'
 import { anchorKey, type TxId } from '@synod/actors'
 import type { Context } from 'hono'
 import { requestOf } from '../edge/http-request.ts'
-import { askSession, type ServiceReply, type TransactingNode } from '../edge/node.ts'
+import { askSession, type GatewayNode, type ServiceReply, type TransactingNode } from '../edge/node.ts'
 import { BadInput } from '../edge/problem.ts'
 
-/** How long an answer is kept for retries. */
+/** The default of `idempotency.retentionMs`. */
 export const retentionMs = 24 * 60 * 60 * 1_000
 
 export interface Idempotency {
@@ -22,14 +22,17 @@ export interface Idempotency {
 const name = 'idempotency-key'
 
 /** The id depends only on the principal and the key, the fingerprint on the whole request. */
-export async function idempotency(c: Context): Promise<Idempotency | undefined> {
+export async function idempotency(
+  c: Context,
+  retainMs: number = retentionMs,
+): Promise<Idempotency | undefined> {
   const text = c.req.header(name)
   if (text === undefined) return undefined
   refuseSeveral(c)
   return {
     id: idOf(c, keyIn(text)),
     fingerprint: digest(c.req.method, c.req.path, await c.req.text()),
-    retainMs: retentionMs,
+    retainMs,
   }
 }
 
@@ -42,7 +45,7 @@ export async function recordedIdempotency(
   node: TransactingNode,
   deadlineMs: number,
 ): Promise<ServiceReply<Idempotency | undefined>> {
-  const result = await idempotency(c)
+  const result = await idempotency(c, node.idempotencyRetentionMs)
   const text = c.req.header(name)
   if (result === undefined || !text?.startsWith('"')) return { status: 'answered', result }
   const id = idOf(c, text)
@@ -61,6 +64,35 @@ export async function recordedIdempotency(
       return { status: 'unavailable', detail: `${outcome.detail}, so this request was not begun` }
     default:
       return { status: 'answered', result: { ...result, id } }
+  }
+}
+
+/**
+ * [GW37] Sends a request with `ask`. If the node rejects it for lack of memory or disk, but its key already has a
+ * recorded outcome, the request is a retry and is admitted.
+ */
+export async function admitRetries<Result>(
+  c: Context,
+  node: TransactingNode,
+  { id, deadlineMs }: { readonly id?: TxId | undefined; readonly deadlineMs: number },
+  ask: (node: GatewayNode) => Promise<ServiceReply<Result>>,
+): Promise<ServiceReply<Result>> {
+  const reply = await ask(node)
+  if (reply.status !== 'insufficientStorage' || id === undefined) return reply
+  const lookup = { type: 'lookup', id, ...anchorKey(node.anchors, id), deadlineMs } as const
+  const found = await askSession(node, lookup, requestOf(c))
+  if (found.status !== 'answered') return found
+  if (found.result.type !== 'transacted') throw new Error(`a lookup was answered with ${found.result.type}`)
+  const { outcome } = found.result
+  switch (outcome.status) {
+    // The group has no record of the key.
+    case 'unavailable':
+      return reply
+    case 'overloaded':
+    case 'unknown':
+      return { status: 'unavailable', detail: `${outcome.detail}, so this request was not started` }
+    default:
+      return ask({ ...node, noRoomFor: () => undefined })
   }
 }
 

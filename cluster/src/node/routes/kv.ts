@@ -7,7 +7,7 @@ import { jsonBody } from '../edge/body.ts'
 import { requestOf } from '../edge/http-request.ts'
 import { askSession, type TransactingNode } from '../edge/node.ts'
 import { parseKey, parseName, refuseShopWrites } from '../edge/operations.ts'
-import { failure, readFailure } from '../edge/outcome.ts'
+import { failure, failureOf, readFailure } from '../edge/outcome.ts'
 import { parse } from '../edge/parse.ts'
 import { BadInput, problem } from '../edge/problem.ts'
 import { parameter, type Route } from '../edge/route.ts'
@@ -195,7 +195,7 @@ async function run(
   if (asked.status !== 'answered') return failure(c, asked.status, asked.detail)
   const { outcome, id } = asked.result
   if (outcome.status === 'committed') return onCommitted(outcome.results)
-  if (outcome.status !== 'refused') return failure(c, outcome.status, outcome.detail, id)
+  if (outcome.status !== 'refused') return failure(c, failureOf(outcome), outcome.detail, id)
   if (outcome.reason === 'checkFailed' && onCheckFailed !== undefined) return onCheckFailed()
   if (outcome.reason === 'invalid') return noKeyspace(c, outcome.detail)
   return problem(c, 400, 'refused', outcome.detail, { members: { reason: outcome.reason } })

@@ -39,7 +39,7 @@ function edgeAnswers({ method, path, body }: Route): Readonly<Record<number, str
       : {
           403: 'the request comes from a page of another site',
           408: 'the body did not arrive in time',
-          410: 'the answer for this Idempotency-Key is no longer kept: the request may have committed, and will not run again',
+          410: 'the response for this Idempotency-Key is no longer stored: the request committed (result-expired) or may have (expired), and will not run again',
           413: 'the body is too large',
           422: 'this Idempotency-Key was used for another request',
           507: 'there is no room for more data; this request did nothing',
@@ -54,7 +54,7 @@ const idempotencyKey = {
   name: 'Idempotency-Key',
   in: 'header',
   description:
-    'makes the request safe to repeat on any node for 24 hours: it runs at most once, and always gets the same answer; quotes around it do not count',
+    'makes the request safe to repeat on any node for the retention period (24 hours by default): it runs at most once, and a retry gets the same response, or 410 if a large response has expired; quotes around it do not count',
   schema: { type: 'string', minLength: 1, maxLength: 255 },
 }
 

@@ -5,10 +5,10 @@ import type { Context } from 'hono'
 import type { OpenRequest } from '../edge/edge.ts'
 import { requestOf } from '../edge/http-request.ts'
 import { askActor, type ServiceReply, type TransactingNode } from '../edge/node.ts'
-import { failureAnswer } from '../edge/outcome.ts'
+import { failureAnswer, failureOf } from '../edge/outcome.ts'
 import { problemAnswer, responseOf, type ServerAnswer } from '../edge/problem.ts'
 import { readResponse } from '../edge/with-room.ts'
-import { recordedIdempotency } from './idempotency.ts'
+import { admitRetries, recordedIdempotency } from './idempotency.ts'
 import type { ShopRoute } from './shop.ts'
 import { writeHandle } from './tx-id.ts'
 
@@ -23,7 +23,14 @@ export async function serveShop(
   const open = requestOf(c)
   const key = c.req.method === 'GET' ? undefined : await recordedIdempotency(c, node, deadlineMs)
   if (key !== undefined && key.status !== 'answered') return responseOf(c, shopAnswer(key, open))
-  const told = await askActor<ServiceAnswer>(node, tag, { ...asked, ...key?.result, deadlineMs }, open)
+  const message = { ...asked, ...key?.result, deadlineMs }
+  const first = key?.result?.id
+  // [SV9] A batch writes its rows again until its second record exists.
+  const isBatch = 'type' in asked && asked.type === 'batchInit'
+  const id = first && isBatch ? { ...first, sequence: first.sequence + 1 } : first
+  const told = await admitRetries(c, node, { id, deadlineMs }, via =>
+    askActor<ServiceAnswer>(via, tag, message, open),
+  )
   return readResponse(c, node, bytesOf(told), () => responseOf(c, shopAnswer(told, open)))
 }
 
@@ -51,7 +58,7 @@ export function shopAnswer(asked: ServiceReply<ServiceAnswer>, open: OpenRequest
       return problemAnswer(open, 400, 'refused', answer.detail, { members: { reason: answer.code } })
     default: {
       const { transaction } = answer
-      return failureAnswer(open, answer.status, answer.detail, transaction && writeHandle(transaction))
+      return failureAnswer(open, failureOf(answer), answer.detail, transaction && writeHandle(transaction))
     }
   }
 }

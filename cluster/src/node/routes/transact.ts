@@ -8,7 +8,7 @@ import { requestOf } from '../edge/http-request.ts'
 import { askSession, type ServiceReply, type TransactingNode } from '../edge/node.ts'
 import { mostOperations } from '../edge/operations.ts'
 import { BadInput } from '../edge/problem.ts'
-import { recordedIdempotency } from './idempotency.ts'
+import { admitRetries, recordedIdempotency } from './idempotency.ts'
 import { writeHandle } from './tx-id.ts'
 
 export interface Transacted {
@@ -38,7 +38,8 @@ export async function transact(
   }
   const all = anchored(node.anchors, under?.id, operations)
   const open = requestOf(c)
-  const asked = await askSession(node, { type: 'transact', operations: all, deadlineMs, ...under }, open)
+  const request = { type: 'transact', operations: all, deadlineMs, ...under } as const
+  const asked = await admitRetries(c, node, request, via => askSession(via, request, open))
   if (asked.status !== 'answered') return asked
   const { result } = asked
   if (result.type !== 'transacted') throw new Error(`the session answered a transaction with ${result.type}`)

@@ -7,7 +7,7 @@ import { jsonBody } from '../edge/body.ts'
 import { requestOf } from '../edge/http-request.ts'
 import { askSession, type TransactingNode } from '../edge/node.ts'
 import { parseTransaction, transactionJsonSchema } from '../edge/operations.ts'
-import { failure } from '../edge/outcome.ts'
+import { failure, failureOf } from '../edge/outcome.ts'
 import { problem } from '../edge/problem.ts'
 import { parameter, type Route } from '../edge/route.ts'
 import { withRoom } from '../edge/with-room.ts'
@@ -90,7 +90,7 @@ function outcomeResponse(
       return problem(c, status, 'refused', detail + hint, { members: { id, reason, operation } })
     }
     default:
-      return failure(c, outcome.status, outcome.detail, id)
+      return failure(c, failureOf(outcome), outcome.detail, id)
   }
 }
 
