@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
-import { heapFlags, nodeFlags, oldLimitBytes } from './node-flags.ts'
+import { heapFlags, nodeFlags } from './node-flags.ts'
 
 const fixture = fileURLToPath(new URL('./node-flags.fixture.ts', import.meta.url))
 
@@ -38,12 +38,4 @@ test('nodes on a small machine get heaps that fit together, unless their user ch
   expect(heapFlags(1, small)).toEqual([])
   expect(heapFlags(3, { ...small, memoryBytes: 16 * gb })).toEqual([])
   expect(heapFlags(3, { ...small, chosen: '--max-old-space-size=300' })).toEqual([])
-})
-
-test('the limit of the old generation is known whatever flags a process was started with', () => {
-  const mb = 2 ** 20
-  expect(oldLimitBytes(312 * mb, '--max-old-space-size=120')).toBe(120 * mb)
-  expect(oldLimitBytes(312 * mb, '--max-old-space-size=80 --max-old-space-size=120')).toBe(120 * mb)
-  expect(oldLimitBytes(4192 * mb, '--max-semi-space-size=32')).toBe(4096 * mb)
-  expect(oldLimitBytes(4288 * mb, '')).toBe(4096 * mb)
 })

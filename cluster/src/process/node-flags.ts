@@ -44,21 +44,6 @@ const ofNode24 = process.versions.v8.startsWith('13.') ? [countBuffers, collectA
 export const nodeFlags: readonly string[] = [`${flag}=${halfMb}`, createYoung, ...ofNode24]
 
 const heapFlag = '--max-old-space-size'
-/** By default, in Node 24. Earlier versions have less. */
-const defaultHalfMb = 64
-
-/**
- * The limit of V8's heap without the young generation, for which V8 adds three halves. The process of an application may
- * have been started without the flags of a node. `chosen`: its flags, of which the last ones count.
- */
-export function oldLimitBytes(
-  limitBytes = getHeapStatistics().heap_size_limit,
-  chosen = normal([process.env.NODE_OPTIONS, ...process.execArgv].join(' ')),
-): number {
-  const megabytes = (name: string) => chosen.split(`${name}=`).slice(1).map(Number.parseFloat).at(-1)
-  const old = megabytes(heapFlag)
-  return old === undefined ? limitBytes - 3 * (megabytes(flag) ?? defaultHalfMb) * 2 ** 20 : old * 2 ** 20
-}
 
 /** For the command line of the dashboard. It keeps its data on disk, and leaves the memory to the nodes. */
 export const dashboardFlags: readonly string[] = [`${flag}=16`, `${heapFlag}=512`]
@@ -88,9 +73,14 @@ interface Machine {
   readonly chosen: string
 }
 
+/** The memory of the machine, or the limit of the container. */
+export function memoryLimitBytes(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
+}
+
 function machine(): Machine {
   return {
-    memoryBytes: Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
+    memoryBytes: memoryLimitBytes(),
     defaultBytes: getHeapStatistics().heap_size_limit,
     chosen: normal(process.env.NODE_OPTIONS),
   }

@@ -12,7 +12,7 @@ import {
 } from 'node:perf_hooks'
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { oldLimitBytes } from '../../process/node-flags.ts'
+import { oldLimitBytes } from './heap-limit.ts'
 import type { HeapUse } from './judgement.ts'
 
 /** The largest share of time for collections on request. They stop the node, for a second at some gigabytes. */
@@ -21,7 +21,7 @@ const collectingShare = 1 / 50
 export class HeapGauge {
   readonly limitBytes = oldLimitBytes()
   readonly #observer: PerformanceObserver
-  readonly #collect = collector()
+  #collect: Collect | undefined
   #usedBytes = oldBytes()
   #restUntil = Number.NEGATIVE_INFINITY
 
@@ -43,6 +43,7 @@ export class HeapGauge {
   collect(): boolean {
     const begun = performance.now()
     if (begun < this.#restUntil) return false
+    this.#collect ??= collector()
     this.#collect({ type: 'major' })
     const now = performance.now()
     this.#usedBytes = oldBytes()
@@ -55,10 +56,20 @@ export class HeapGauge {
   }
 }
 
-/** V8's own function, which collects at once. */
-function collector(): (options: { readonly type: 'major' }) => void {
-  setFlagsFromString('--expose-gc')
-  return runInNewContext('gc') as ReturnType<typeof collector>
+type Collect = (options: { readonly type: 'major' }) => void
+
+/** V8's own function, which collects at once. The flag is reset, or all later contexts and workers would have `gc`. */
+function collector(): Collect {
+  const exposed = (): Collect | undefined => runInNewContext('globalThis.gc')
+  let collect = exposed()
+  // Flags are process-wide, so a node in another thread may reset this one in between.
+  for (let attempt = 0; attempt < 10 && collect === undefined; attempt++) {
+    setFlagsFromString('--expose-gc')
+    collect = exposed()
+    setFlagsFromString('--no-expose-gc')
+  }
+  // Without it (`--expose-gc-as`), measurements include garbage until V8 collects by itself.
+  return collect ?? (() => undefined)
 }
 
 function isMajor(entry: PerformanceEntry): boolean {
