@@ -1,8 +1,9 @@
 /**
  * Small files that a start depends on. After a power failure they have the old content or the new one, never none.
  */
-import { closeSync, fsyncSync, linkSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { syncFolder } from '@synod/runtime/sync-folders'
 
 /** Writes a file that only this user can read. It is durable when this returns. */
 export function writeDurably(path: string, text: string): void {
@@ -28,8 +29,4 @@ function draft(path: string, text: string): string {
   return written
 }
 
-export function syncFolder(folder: string): void {
-  const descriptor = openSync(folder, 'r')
-  fsyncSync(descriptor)
-  closeSync(descriptor)
-}
+export { syncFolder }

@@ -5,7 +5,7 @@
 import fs, { cpSync, existsSync, linkSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
 import { actorId, nodeId } from '../address.ts'
 import { cleanUp, later, newFolder } from './sqlite.fixture.ts'
 import { openSqlite, type SqliteStorage } from './sqlite.ts'
@@ -155,4 +155,24 @@ it('[ST36] the end of a transaction that a power failure cut short is no loss', 
     expect([store.turn(), store.hole()]).toEqual([1, undefined])
   }
   expect(open(left().folder).hole()).toBeUndefined()
+})
+
+it('[ST35] a store recovers on Windows, which cannot sync a directory or replace an open file', () => {
+  const { folder } = left()
+  const { fsyncSync } = fs
+  const reject = () => {
+    throw new Error('EPERM')
+  }
+  vi.spyOn(process, 'platform', 'get').mockReturnValue('win32')
+  vi.spyOn(fs, 'renameSync').mockImplementation(reject)
+  vi.spyOn(fs, 'fsyncSync').mockImplementation(fd =>
+    fs.fstatSync(fd).isDirectory() ? reject() : fsyncSync(fd),
+  )
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    vi.restoreAllMocks()
+    syncBuiltinESMExports()
+  })
+  expect(open(folder).turn()).toBe(3)
+  expect(open(join(newFolder(), 'new')).turn()).toBe(0)
 })

@@ -13,6 +13,7 @@ import {
   fsyncSync,
   ftruncateSync,
   openSync,
+  readFileSync,
   readSync,
   renameSync,
   rmSync,
@@ -50,9 +51,24 @@ export function renewLog(file: string): boolean {
     rmSync(copy)
     return false
   }
-  renameSync(copy, log)
+  if (process.platform === 'win32') overwrite(log, copy)
+  else renameSync(copy, log)
   syncFolders(dirname(file), dirname(file))
   return true
+}
+
+/** Windows cannot replace a file that SQLite has open. The copy is a prefix of the log, so an interruption is safe. */
+function overwrite(log: string, copy: string): void {
+  const committed = readFileSync(copy)
+  const descriptor = openSync(log, 'r+')
+  try {
+    writeFileSync(descriptor, committed)
+    ftruncateSync(descriptor, committed.length)
+    fsyncSync(descriptor)
+  } finally {
+    closeSync(descriptor)
+  }
+  rmSync(copy)
 }
 
 function copyCommitted(log: string, copy: string): { readonly isEmpty: boolean; readonly hasHole: boolean } {

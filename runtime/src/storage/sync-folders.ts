@@ -5,9 +5,18 @@ import { dirname } from 'node:path'
 /** From the innermost folder up to `last`. */
 export function syncFolders(innermost: string, last: string): void {
   for (let folder = innermost; ; folder = dirname(folder)) {
-    const descriptor = openSync(folder, 'r')
-    fsyncSync(descriptor)
-    closeSync(descriptor)
+    syncFolder(folder)
     if (folder === last || folder === dirname(folder)) return
+  }
+}
+
+/** Does nothing on Windows, where fsync of a directory fails with EPERM. SQLite skips it there, too. */
+export function syncFolder(folder: string): void {
+  if (process.platform === 'win32') return
+  const descriptor = openSync(folder, 'r')
+  try {
+    fsyncSync(descriptor)
+  } finally {
+    closeSync(descriptor)
   }
 }

@@ -2,7 +2,17 @@
  * The output of a process's log (node/SPEC.md, ND1 to ND3). Only readers need it, so it never throws: a line that
  * cannot be written is lost and counted. Each line is written at once, so that the last one before a crash is there.
  */
-import { constants, copyFileSync, fstatSync, ftruncateSync, mkdirSync, openSync, writeSync } from 'node:fs'
+import {
+  closeSync,
+  constants,
+  copyFileSync,
+  fstatSync,
+  ftruncateSync,
+  mkdirSync,
+  openSync,
+  truncateSync,
+  writeSync,
+} from 'node:fs'
 import { dirname } from 'node:path'
 
 /** The limit of a log file. The lines before it are in `<file>.1`, which is as large. */
@@ -25,6 +35,7 @@ export class LogOutput {
   #isFailing = false
   /** Whether the last line is incomplete. */
   #isTorn = false
+  #isClosed = false
 
   /** Uses standard output if no file is given or the file cannot be opened. `write` is for tests. */
   constructor(file?: string, write = writeSync) {
@@ -42,7 +53,14 @@ export class LogOutput {
     return this.#lost
   }
 
+  /** Releases the descriptor. Later lines are dropped, because its number may then belong to another file. */
+  close(): void {
+    if (!this.#isClosed && this.#descriptor !== 1) closeSync(this.#descriptor)
+    this.#isClosed = true
+  }
+
   write(line: string): void {
+    if (this.#isClosed) return
     const bytes = Buffer.from(this.#isTorn ? `\n${line}` : line)
     let written = 0
     try {
@@ -91,7 +109,9 @@ export class LogOutput {
     } catch (error) {
       this.#miss(0, error)
     }
-    ftruncateSync(this.#descriptor)
+    // Windows cannot truncate through a descriptor that is open for appending.
+    if (process.platform === 'win32') truncateSync(this.#file)
+    else ftruncateSync(this.#descriptor)
     this.#bytes = 0
   }
 }
