@@ -7,6 +7,7 @@ import { compile, importedBy } from './compile.ts'
 import { declare } from './declarations.ts'
 import { licencesOf } from './licences.ts'
 import { describe, ownPackage } from './manifest.ts'
+import { bundledMsgpackr, privateZod } from './private-modules.ts'
 
 const api = 'cluster/src/app/index.ts'
 
@@ -18,7 +19,11 @@ const apart = /^(better-sqlite3|msgpackr)(\/|$)/
  * one, or none. So packages of others import what they would require, and do not ask for their optional parts.
  */
 const bundled = {
-  plugins: [esmExternalRequirePlugin({ external: builtinModules.flatMap(name => [name, `node:${name}`]) })],
+  plugins: [
+    bundledMsgpackr,
+    privateZod,
+    esmExternalRequirePlugin({ external: builtinModules.flatMap(name => [name, `node:${name}`]) }),
+  ],
   define: {
     ...ownPackage('synod'),
     'process.env.WS_NO_BUFFER_UTIL': '"1"',
@@ -34,7 +39,8 @@ export async function buildSynod(folder: string): Promise<void> {
   writeFileSync(join(folder, 'index.js'), "import './node-version.js'\nexport * from './app.js'\n")
   writeFileSync(join(folder, 'LICENCES-OF-OTHERS.txt'), licencesOf(chunks))
   await declare(api, folder)
-  describe(folder, importedBy(chunks), {
+  // The installed msgpackr supplies the native addon for the bundled copy.
+  describe(folder, [...importedBy(chunks), 'msgpackr'], {
     name: 'synod',
     description: 'Durable, replicated, transactional actors in the processes of an application',
     exports: { '.': { types: './index.d.ts', default: './index.js' } },

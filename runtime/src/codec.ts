@@ -3,8 +3,10 @@
  * one piece of a stream cannot spoil the next. Objects are written as maps, or, if their shape is listed in
  * `shapes.ts`, as records without field names.
  */
-import { addExtension, Packr, Unpackr } from 'msgpackr'
+import { msgpackr } from './private-msgpackr.ts'
 import { replaced, shapes } from './shapes.ts'
+
+const { addExtension, Packr, Unpackr } = msgpackr
 
 /** The tree of the listed shapes: each level is one more field name. */
 interface Shape {

@@ -58,6 +58,15 @@ test("the library's types accept that program, and reject a wrong argument", asy
   })
 })
 
+test('the library adds no globals, and leaves the installed msgpackr unchanged', async () => {
+  const program = `
+    import { pack, unpack } from './node_modules/synod/node_modules/msgpackr/node-index.js'
+    const before = Object.keys(globalThis)
+    await import('synod')
+    console.log(Object.keys(globalThis).filter(key => !before.includes(key)), unpack(pack(/a/g)))`
+  expect((await run(process.execPath, '--input-type=module', '-e', program)).stdout).toBe("[] [ 'a', 'g' ]\n")
+})
+
 test('the CLI runs a cluster and serves the dashboard', async () => {
   const synod = (...args: readonly string[]) =>
     run(process.execPath, 'node_modules/synod-cli/synod.js', ...args, '--data', 'cluster')

@@ -37,7 +37,7 @@ export function filesOf(suite: SuiteName): Readonly<Record<VitestStage, readonly
   if (suite === 'ci') {
     return {
       unit: unit.filter(file => !slowUnitFiles.includes(file)),
-      processes: named('processes', ['lifecycle', 'access']),
+      processes: named('processes', ['lifecycle', 'access', 'host-process']),
       releases: named('releases', ['folders', 'backups']),
       packages: named('processes', ['built-packages']),
       chaos: [],

@@ -1,5 +1,6 @@
 /** Lets a node share the server of an application: the requests below one path go to the node. */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import { intercept } from '../node/http/intercept.ts'
 import type { NodeServer } from '../node/http/server.ts'
 import { judgeUpgrades } from '../node/http/upgrades.ts'
 
@@ -10,14 +11,16 @@ export function mount(
   node: Pick<NodeServer, 'server' | 'takesUpgrade'>,
 ): () => void {
   const isOurs = ({ url = '' }: IncomingMessage) => url.startsWith(`${path}/`)
-  const emit = server.emit
   // Listeners of the application that come later must not see these requests either.
-  server.emit = function (this: Server, event: string, ...args: unknown[]): boolean {
-    const [request] = args as [IncomingMessage]
-    if (event !== 'request' || !isOurs(request)) return emit.apply(this, [event, ...args] as never)
-    request.url = request.url?.slice(path.length) ?? '/'
-    return node.server.emit(event, ...args)
-  } as Server['emit']
+  const restore = intercept<[IncomingMessage, ServerResponse]>(
+    server,
+    'request',
+    ([request, response], next) => {
+      if (!isOurs(request)) return next()
+      request.url = request.url?.slice(path.length) ?? '/'
+      return node.server.emit('request', request, response)
+    },
+  )
   const endUpgrades = judgeUpgrades(server, request => {
     // The application may have sockets of its own. Besides its listeners, there is one of ours.
     if (!isOurs(request)) return server.listenerCount('upgrade') > 1 ? server : undefined
@@ -31,7 +34,7 @@ export function mount(
   server.off('request', letGo).prependListener('request', letGo)
   return () => {
     endUpgrades()
-    server.emit = emit
+    restore()
   }
 }
 

@@ -46,7 +46,13 @@ export async function startHost(
   const data = await openData(config, log, restore)
   door.upgrades.add(meshPath).add(clientPath)
   const records = startRecording(config, data, server)
-  const actors = await startActors(config, records, { server, log, onFatal }, parts)
+  const actors = await startActors(config, records, { server, log, onFatal }, parts).catch(
+    (error: unknown) => {
+      // Without a flush, because the folder may belong to a running node.
+      records.recording.recordings.close()
+      throw error
+    },
+  )
   const ended = new AbortController()
   const joins = config.later?.find(({ id }) => id === config.node)
   // Also one that they know: they may have forgotten it while it was away, or look for it at an earlier address.

@@ -64,5 +64,6 @@ export class NodeRecording {
   stop(): void {
     this.#running = undefined
     this.recordings.stop()
+    this.recordings.close()
   }
 }

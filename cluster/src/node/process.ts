@@ -40,7 +40,11 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
   const log = logTo(output, { node: config.node })
   if (config.advice !== undefined) log('warn', config.advice, {})
   const admin = adminToken(config.secret)
-  const door = createNodeServer(config.node, { access: config.token, admin, hosts: hostsOf(config) })
+  const door = createNodeServer(
+    config.node,
+    { access: config.token, admin, hosts: hostsOf(config) },
+    { ownsProcess: true },
+  )
   let hosted: HostedNode | undefined
   const stop = stopOnce(log, door, () => hosted)
   process.on('SIGTERM', () => stop('SIGTERM', exitCode.fine))

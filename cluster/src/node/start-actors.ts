@@ -125,6 +125,7 @@ export async function startActors(
     },
     ...parts,
   }).catch((error: unknown) => {
+    fullness.stop()
     // The error itself says what to change, for example for a damaged store or one of another node.
     throw error instanceof Error ? new Failure(error.message) : error
   })

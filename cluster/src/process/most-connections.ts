@@ -19,7 +19,9 @@ export function byFiles(files: number): number {
 /** How many files this process may have open. */
 function openFiles(): number {
   // Leaves out the names of connected machines, because Node would look them up.
+  const excludeNetwork: unknown = Reflect.get(process.report, 'excludeNetwork')
   const report = Object.assign(process.report, { excludeNetwork: true }).getReport()
+  Object.assign(process.report, { excludeNetwork })
   const { userLimits } = report as { readonly userLimits?: { readonly open_files?: { soft: unknown } } }
   const files = Number(userLimits?.open_files?.soft)
   return Number.isFinite(files) ? files : Number.POSITIVE_INFINITY

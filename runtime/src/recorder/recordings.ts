@@ -127,6 +127,12 @@ export class Recordings {
     this.recorder.flush()
   }
 
+  /** Releases the timer and the files without writing. */
+  close(): void {
+    clearInterval(this.#work)
+    for (const file of [...Object.values(this.files), this.tape]) file.close()
+  }
+
   #tick(): void {
     this.retention.nodes = this.#links().length + 1
     this.#requests.flush()

@@ -104,6 +104,8 @@ function replaceAll(): () => void {
   syncBuiltinESMExports()
   return () => {
     for (const restore of restores) restore()
+    // In Node 22, an enabled storage slows down every promise of the process.
+    worlds.disable()
     syncBuiltinESMExports()
   }
 }

@@ -42,7 +42,9 @@ async function boundUnsized(c: Context, gate: Gate, handle: Handle): Promise<Res
   if (reader === undefined) return handle()
   const body = new Collected()
   const answer = () => {
-    c.req.raw = new Request(c.req.raw, { body: body.bytes() })
+    // Node's own `Request` cannot copy the adapter's lightweight one.
+    const { url, method, headers, signal } = c.req.raw
+    c.req.raw = new Request(url, { method, headers, signal, body: body.bytes() })
     return handle()
   }
   if (await body.collect(reader, smallBytes)) return answer()

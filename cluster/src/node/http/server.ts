@@ -40,12 +40,20 @@ export interface NodeServer {
   drain(withinMs: number): Promise<void>
 }
 
-export function createNodeServer(node: string, settings: AccessSettings): NodeServer {
+/** With `ownsProcess`, Hono replaces the global `Request` and `Response` with its faster ones. */
+export function createNodeServer(
+  node: string,
+  settings: AccessSettings,
+  { ownsProcess = false } = {},
+): NodeServer {
   const access = new Access(settings)
   const denied = (caller: Caller): Denied | undefined =>
     access.deny(caller, audienceOf(caller.path, access.isClosed))
   let fetch: Fetch = request => starting(node, new URL(request.url).pathname)
-  const listener = getRequestListener((request, env) => fetch(request, env), listenerOptions)
+  const listener = getRequestListener((request, env) => fetch(request, env), {
+    ...listenerOptions,
+    overrideGlobalObjects: ownsProcess,
+  })
   let { isBusy, ended, direct }: Required<ServeOptions> = unused
   const upgrades = new Set<string>()
   const work = new Work()

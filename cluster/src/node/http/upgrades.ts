@@ -7,8 +7,7 @@ import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { Server as TlsServer } from 'node:tls'
 import { answeringAt } from './in-turn.ts'
-
-type Emit = Server['emit']
+import { intercept } from './intercept.ts'
 
 /**
  * `takerOf` returns the server whose `upgrade` listeners get the socket, or undefined. Returns a function that ends the
@@ -18,23 +17,21 @@ export function judgeUpgrades(
   server: Server,
   takerOf: (request: IncomingMessage) => Server | undefined,
 ): () => void {
-  const emit = server.emit
-  server.emit = function (this: Server, event: string, ...args: unknown[]): boolean {
-    if (event !== 'upgrade') return emit.apply(this, [event, ...args] as never)
-    const [request, socket, head] = args as [IncomingMessage, Duplex, Buffer]
+  const restore = intercept<[IncomingMessage, Duplex, Buffer]>(server, 'upgrade', (args, next) => {
+    const [request, socket, head] = args
     afterAnswers(socket, () => {
       const taker = takerOf(request)
       if (taker === undefined) readAgain(server, request, socket, head)
-      else if (taker === server) emit.apply(this, [event, ...args] as never)
+      else if (taker === server) next()
       else taker.emit('upgrade', request, socket, head)
     })
     return true
-  } as Emit
+  })
   // Without a listener, Node serves upgrades as requests by itself, and nobody could take one.
   const listener = () => undefined
   server.on('upgrade', listener)
   return () => {
-    server.emit = emit
+    restore()
     server.off('upgrade', listener)
   }
 }
