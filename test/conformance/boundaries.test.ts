@@ -109,7 +109,9 @@ test.each(Object.entries(houses))(
   (house, { floors }) => {
     const files = globSync('*/**/*.ts', { cwd: join(root, house) })
     const folders = files.filter(file => !/\.(test|fixture)\.ts$/.test(file)).map(dirname)
-    expect(Object.keys(floors).sort()).toEqual([...new Set(folders)].sort())
+    const layerOf = (folder: string) =>
+      floors[dirname(folder)]?.includesSubfolders ? dirname(folder) : folder
+    expect(Object.keys(floors).sort()).toEqual([...new Set(folders.map(layerOf))].sort())
     const order = Object.keys(floors)
     const upwards = Object.entries(floors).flatMap(([folder, { imports }], at) =>
       imports.filter(path => order.indexOf(path) >= at).map(path => `${folder} → ${path}`),
