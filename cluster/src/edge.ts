@@ -5,7 +5,7 @@
 export { type BlockReader, type RecordingEntry, type Requested, readBlocks } from '@synod/runtime/host'
 export { actorIn } from './app/actors/keys.ts'
 export type { Row } from './app/actors/row.ts'
-export type { JournalState } from './app/sagas/journal.ts'
+export type { LegacyJournal as JournalState } from './app/sagas/journal-format.ts'
 export { clusterCommand, clusterLine, clusterProgram, isInstalled, pnpm, quoted } from './config/command.ts'
 export { baseUrl } from './launcher/addresses.ts'
 export type { DashboardSettings } from './launcher/dashboard-settings.ts'

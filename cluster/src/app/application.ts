@@ -1,8 +1,11 @@
 /** An application's way to its actors. */
+
+import { newestLevel } from '@synod/runtime/host'
 import { milliseconds, type Request } from '@synod/runtime/protocol'
 import { Bodies } from '../client/bodies.ts'
 import type { StuckSaga } from '../node/admin/admin.ts'
 import type { OpenRequest } from '../node/edge/edge.ts'
+import type { Log } from '../node/log/log.ts'
 import { ActorCalls } from './actors/actor-calls.ts'
 import {
   type Actor,
@@ -13,8 +16,9 @@ import {
   type StateOf,
   type ValueOf,
 } from './actors/definition.ts'
-import { actorIn, checkKey } from './actors/keys.ts'
+import { actorIn, checkKey, keyspace } from './actors/keys.ts'
 import { refTo } from './actors/ref.ts'
+import type { Row } from './actors/row.ts'
 import { TimerScheduler } from './actors/timer-scheduler.ts'
 import type { CallLog } from './calls/call-log.ts'
 import { withCallSite } from './calls/call-site.ts'
@@ -22,13 +26,18 @@ import { OpenCalls } from './calls/open-calls.ts'
 import type { Caller, Outside, SessionNode } from './environment.ts'
 import { type Group, Groups } from './groups/groups.ts'
 import type { Replica } from './groups/replicas.ts'
+import { type OnceActor, onceActor, onceType, runOnce } from './idempotency/once.ts'
+import { type IdempotencyOptions, idempotencyLimits } from './idempotency/records.ts'
+import { Retention } from './idempotency/retention.ts'
 import { catchUp, mark, nowhereIn, type Points } from './queries/catch-up.ts'
 import { find, type Listing, type ListOptions, type ListPorts, list } from './queries/list.ts'
 import { RemoteClient } from './remote/client.ts'
 import type { Question } from './remote/protocol.ts'
-import type { ResultsOf, RunInput, Saga, Steps } from './sagas/definition.ts'
-import { jsonIn, once, Sagas } from './sagas/engine.ts'
-import { isOver } from './sagas/journal.ts'
+import { type SagaControl, sagaControl } from './sagas/control.ts'
+import type { ResultsOf, RunInput, RunOptions, Saga, Steps } from './sagas/definition.ts'
+import { SagaEngine } from './sagas/engine.ts'
+import type { OpenSaga } from './sagas/journal-index.ts'
+import { JournalStore } from './sagas/journal-store.ts'
 import { asBody, refuseInBody } from './transactions/nested-calls.ts'
 import { type NoRoom, Store } from './transactions/store.ts'
 import { type Transaction, transact } from './transactions/transaction.ts'
@@ -53,7 +62,10 @@ export interface ApplicationPorts {
   /** Records the calls. */
   readonly log?: CallLog | undefined
   /** Writes to the log of the process. */
-  readonly warn?: ((reason: string) => void) | undefined
+  readonly logger?: Log | undefined
+  readonly idempotency?: IdempotencyOptions | undefined
+  /** The cluster level that this process may write; by default the newest. */
+  readonly level?: (() => number) | undefined
   /** The same object for all applications of this cluster that share a process, as in a simulation. */
   readonly cluster?: object | undefined
 }
@@ -65,11 +77,16 @@ const bodyGraceMs = 600
 const patienceMs = 1_000
 
 export class Application {
+  /** Status, cancel, retry and skip, for the sagas of all processes. */
+  readonly sagas: SagaControl
   readonly #store: Store
   readonly #cells: ActorCalls
   readonly #groups: Groups
   readonly #actors: ReadonlyMap<string, Actor>
-  readonly #sagas: Sagas
+  readonly #sagas: SagaEngine
+  readonly #journals: JournalStore
+  readonly #retention: Retention
+  readonly #once: OnceActor
   readonly #deadlineMs: number
   /** What a call waits for, if not for the time. */
   readonly #isReady: (() => boolean) | undefined
@@ -90,15 +107,26 @@ export class Application {
     mayLead = true,
     deadlineMs,
     log,
-    warn = () => undefined,
+    logger = () => undefined,
+    idempotency,
+    level = () => newestLevel,
     noRoom,
     cluster,
   }: ApplicationPorts) {
     this.#deadlineMs = milliseconds('deadlineMs', deadlineMs ?? defaultDeadlineMs, { least: 1 })
-    this.#actors = byType([...actors, once, ...sagas.map(({ journal }) => journal)])
-    const asking = isPartial ? new RemoteClient(doors, { outside, actors: this.#actors }) : undefined
-    const journals = [once, ...sagas].map(({ type }) => type)
-    const groups = new Groups(replicas, { outside, asking, journals, waits })
+    byType([...actors, ...sagas, { type: onceType }])
+    this.#actors = byType(actors)
+    const limits = idempotencyLimits(idempotency)
+    const { retentionMs } = limits
+    const asking = isPartial
+      ? new RemoteClient(doors, { outside, actors: this.#actors, retentionMs })
+      : undefined
+    const groups = new Groups(replicas, {
+      outside,
+      asking,
+      waits,
+      isActorType: type => this.#actors.has(type),
+    })
     this.#groups = groups
     this.#isReady = asking && (() => waits?.() === undefined)
     this.#store = new Store(doors, outside, noRoom, replicas.length > 1 ? row => groups.of(row) : undefined)
@@ -106,22 +134,49 @@ export class Application {
     this.#bodies = new Bodies(outside, this.#deadlineMs, bodyGraceMs)
     this.#cluster = cluster ?? this
     this.#log = log
-    this.#sagas = new Sagas(sagas, {
-      groups,
+    const expireResult = (row: string): Promise<void> => this.#expireResult(row)
+    this.#retention = new Retention({ groups, limits, level, expireResult, log: logger })
+    this.#once = onceActor(this.#retention)
+    this.#journals = this.#journalStore()
+    this.#sagas = new SagaEngine(sagas, {
+      store: this.#journals,
+      outside,
+      log: logger,
+      traced: (name, key, run) => (log === undefined ? run() : log.run(name, key, run)),
+      transaction: (name, key, body) => this.#recorded(name, key, this.#transact(body)),
+    })
+    this.sagas = sagaControl(this.#journals, (name, key, call) =>
+      withCallSite(() => this.#run(name, key, call)),
+    )
+    for (const group of groups.all) this.#keepTime(group, mayLead)
+  }
+
+  #journalStore(): JournalStore {
+    const { asking } = this.#groups
+    return new JournalStore({
+      groups: this.#groups,
+      settings: this.#retention,
+      get: (actor, key) => this.#internalRef(actor, key),
+      read: async key => {
+        const [found] = await this.#store.readRows([{ keyspace, key }], { dueAt: await this.#begin() })
+        return (found?.value ?? undefined) as Row | undefined
+      },
       watch:
         asking &&
         ((journal, key, signal) =>
           watchGroups(this.#merging(asking, journal, key), journal, key, { signal, lasts: true })),
-      get: (actor, key, open) =>
-        refTo(actor, async method =>
-          this.#cells.call(actor, key, method, { dueAt: await this.#begin(), open }),
-        ),
-      recorded: (name, key, run) => (log === undefined ? run() : log.run(name, key, run)),
-      transaction: (name, key, body) => this.#recorded(name, key, this.#transact(body)),
-      sleep: ms => outside.sleep(ms),
-      warn,
     })
-    for (const group of groups.all) this.#keepTime(group, mayLead)
+  }
+
+  /** Like `get`, but its calls are not traced, and work while the process leaves. */
+  #internalRef<On extends Methods>(actor: Actor<On>, key: string): Ref<On> {
+    return refTo(actor, async method => this.#cells.call(actor, key, method, { dueAt: await this.#begin() }))
+  }
+
+  #expireResult(row: string): Promise<void> {
+    const { type = '', key = '' } = actorIn(row) ?? {}
+    if (type === onceType) return this.#internalRef(this.#once, key).expireResult()
+    return this.#internalRef(this.#journals.actor(type), key).expireResult()
   }
 
   #keepTime(group: Group, mayLead: boolean): void {
@@ -134,7 +189,10 @@ export class Application {
       leads: () => mayLead && replica.leads,
       fire: row => this.#fire(row),
       writeTime: async () => this.#store.commit([noChange], { dueAt: await this.#begin() }),
-      look: this.#groups.asking && (() => feed.notice()),
+      look: () => {
+        if (this.#groups.asking !== undefined) feed.notice()
+        if (mayLead && replica.leads) void this.#retention.trim(group)
+      },
     }).run()
   }
 
@@ -162,39 +220,57 @@ export class Application {
   }
 
   /**
-   * Carries out a saga, and resolves to the results of its steps, whichever process ends it. The same key again, for a day
-   * after its end, does nothing and brings the same results. Throws `Undone` if it will not happen, and `IndefiniteError`
-   * if this process leaves before its end.
+   * Runs a saga, and resolves to the results of its steps, whichever process completes it. The same key again returns the
+   * same outcome until it expires, by default a day after the saga has finished.
+   *
+   * Throws `Undone` if the saga failed, `SagaParked` if it needs an operator, `ResultExpired` if it completed but its
+   * large results were dropped, and `IndefiniteError` if this process stops waiting while the saga continues.
    */
   run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<ResultsOf<Saga<Of>>> {
-    const begin = this.#transact(tx => tx.run(saga, key, ...input))
+    const [args, options] = input as [args?: object, options?: RunOptions]
+    const start = this.#transact(tx => this.#sagas.start(tx, saga, key, args, options))
     return withCallSite(() =>
       this.#run(saga.type, key, async caller => {
-        await begin(caller)
-        return (await this.#sagas.end(saga, key)) as ResultsOf<Saga<Of>>
+        const started = await start(caller)
+        this.#sagas.assign(started)
+        return (await this.#sagas.outcomes.of({ type: saga.type, key }, started.journal)) as ResultsOf<
+          Saga<Of>
+        >
       }),
     )
   }
 
   /**
-   * A transaction that happens once for this key: for a day, the same key again brings the first answer, on any process.
-   * So a request may be repeated. If it throws, nothing has happened, and the same key runs it again.
+   * A transaction with an idempotency key. The same key again returns the first result, on any process, until it expires
+   * (by default after a day). If the body throws, nothing has happened, and the same key runs it again.
+   *
+   * Throws `ResultExpired` if the key is known but its large result was dropped, and `CapacityExceeded` if no more keys
+   * can be stored.
    */
   once<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
-    const attempt = async (tx: Transaction) => {
-      const journal = tx.get(once, key)
-      const known = await journal.look()
-      if (isOver(known)) return known.done[0]?.result as Result
-      const result = jsonIn(await body(tx), `the answer for ${key}`)
-      await journal.did({ step: '', result, next: '', isChange: true, ...this.#sagas.worker(once, key) })
-      return result as Result
-    }
-    return withCallSite(() => this.#run('once', key, this.#transact(attempt)))
+    const attempt = this.#transact(tx => runOnce(tx, this.#once, key, body))
+    return withCallSite(() => this.#run('once', key, attempt))
   }
 
-  /** The sagas in the groups of this process that have made no progress for a minute. @internal */
+  /** The sources of the application's metrics. @internal */
+  get monitored(): { readonly engine: SagaEngine; readonly retention: Retention; readonly groups: Groups } {
+    return { engine: this.#sagas, retention: this.#retention, groups: this.#groups }
+  }
+
+  /** The unfinished sagas in the groups of this process. @internal */
+  openSagas(): readonly OpenSaga[] {
+    return this.#groups.all.flatMap(({ journals, now }) => [...journals.open(now().earliestMs)])
+  }
+
+  /** Those that are parked, or have made no progress for a minute. @internal */
   stuck(): readonly StuckSaga[] {
-    return this.#groups.all.flatMap(({ journals, now }) => journals.stuck(now().earliestMs))
+    return this.openSagas()
+      .filter(({ isStuck }) => isStuck)
+      .map(({ type, key, waitingFor, stalledMs }) => ({
+        saga: `${type} ${key}`,
+        why: waitingFor,
+        forMs: stalledMs,
+      }))
   }
 
   /** Answers the question of another process. @internal */
@@ -319,8 +395,8 @@ export class Application {
 
   async #fire(row: string): Promise<void> {
     const { type = '', key = '' } = actorIn(row) ?? {}
-    if (await this.#sagas.resume(type, key)) return
-    const actor = this.#actors.get(type)
+    if (await this.#sagas.onTimer({ type, key })) return
+    const actor = type === onceType ? this.#once : this.#actors.get(type)
     if (actor === undefined) return
     await this.#run(`${type} timer`, key, caller => this.#cells.call(actor, key, undefined, caller))
   }
@@ -328,4 +404,4 @@ export class Application {
 
 /** Calls the actors of an application. It is the same in a process and in a simulation. */
 export interface App
-  extends Pick<Application, 'get' | 'transaction' | 'run' | 'once' | 'list' | 'find' | 'watch'> {}
+  extends Pick<Application, 'get' | 'transaction' | 'run' | 'once' | 'list' | 'find' | 'watch' | 'sagas'> {}

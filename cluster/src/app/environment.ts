@@ -7,6 +7,8 @@ export interface Outside {
   /** Milliseconds since any origin. */
   nowMs(): number
   sleep(ms: number): Promise<void>
+  /** Like `sleep`, but returns a function that cancels the timer. It may run early after very long delays. */
+  schedule(ms: number, run: () => void): () => void
   /** Uniform in [0, 1). */
   random(): number
   /** A name that nobody else has or has ever had. */

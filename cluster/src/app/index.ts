@@ -1,5 +1,5 @@
 /** `synod`: durable, replicated, transactional actors in the processes of an application. */
-export { DefiniteError, IndefiniteError, Refused, Unavailable } from '../client/errors.ts'
+export { DefiniteError, IndefiniteError, Refused, SynodError, Unavailable } from '../client/errors.ts'
 export { type Bounds, Counter, counter, OutOfBounds } from './actors/counter.ts'
 export {
   type Actor,
@@ -17,20 +17,26 @@ export {
 export { NewerState } from './actors/row.ts'
 export { Invalid, type Schema } from './actors/schema.ts'
 export type { App as Application } from './application.ts'
+export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './idempotency/records.ts'
 export { type Joined, join, type LeaveOptions } from './join.ts'
 export type { JoinOptions } from './join-options.ts'
 export type { Listing, ListOptions } from './queries/list.ts'
 export type { Listed, Unreadable } from './queries/readable.ts'
+export type { SagaControl } from './sagas/control.ts'
 export {
   type ArgsOf,
-  Impossible,
+  type Backoff,
   type ResultsOf,
   type RunOptions,
   type Saga,
   type SagaDefinition,
+  type StepContext,
+  type StepOptions,
   saga,
-  Undone,
 } from './sagas/definition.ts'
+export { Impossible, ResultUnavailable, SagaCommandRejected, SagaParked, Undone } from './sagas/errors.ts'
+export type { SagaFailure, SagaState, StepState } from './sagas/journal.ts'
+export type { SagaStatus, StepStatus } from './sagas/status.ts'
 export { type SimulateOptions, simulate } from './simulation/simulate.ts'
 export type { Transaction } from './transactions/transaction.ts'
 export type { Update, WatchOptions } from './watch/watch.ts'

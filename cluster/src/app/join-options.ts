@@ -11,6 +11,7 @@ import { pathFrom } from '../config/path.ts'
 import { defaultLimits } from '../config/schema.ts'
 import { type Actor, byType } from './actors/definition.ts'
 import { carried, layoutFor } from './groups/layout.ts'
+import { type IdempotencyOptions, idempotencyLimits } from './idempotency/records.ts'
 import type { Saga } from './sagas/definition.ts'
 
 export interface JoinOptions {
@@ -68,6 +69,8 @@ export interface JoinOptions {
   readonly backup?: Partial<BackupSettings> & Pick<BackupSettings, 'folder'>
   /** How long a call is tried, in milliseconds; default 10,000. Then it fails with `Unavailable` or `IndefiniteError`. */
   readonly deadlineMs?: number | undefined
+  /** How long the keys of `once` and of sagas are honoured, and how many are stored. */
+  readonly idempotency?: IdempotencyOptions | undefined
   /** Called when the store has failed. The process must then end. Default: an uncaught exception. */
   readonly onFatal?: ((error: unknown) => void) | undefined
 }
@@ -79,7 +82,8 @@ const alone = { name: 'n1', members: { n1: '127.0.0.1:1' } }
 /** Throws a `TypeError` that says what to change. */
 export function configOf(options: JoinOptions): NodeConfig {
   const { actors, sagas = [], data, secret, replicas, deadlineMs = 10_000 } = options
-  byType([...actors, ...sagas.map(({ journal }) => journal)])
+  byType([...actors, ...sagas])
+  idempotencyLimits(options.idempotency)
   if (typeof data !== 'string') throw new TypeError('data: name a folder for this process')
   const { self, members, later } = membersOf(options)
   if ((members.length > 1 || later !== undefined) && (secret ?? '').length < 16) {

@@ -97,7 +97,7 @@ test('[AM20] with `begin`, a majority begins without the others', async () => {
   expect(await first.get(Counter, 'a').add()).toBe(1)
 })
 
-test('[AP69] the log of a process says why a step is tried again', async () => {
+test('[SG14] the log of a process says why a step is tried again', async () => {
   const data = mkdtempSync(inFolder(tmpdir(), 'synod-join-'))
   folders.push(data)
   let attempts = 0
@@ -108,5 +108,5 @@ test('[AP69] the log of a process says why a step is tried again', async () => {
   expect(await app.run(Sending, 'a', {})).toEqual({ send: 'sent' })
   await expect
     .poll(() => readFileSync(inFolder(data, 'node.log'), 'utf8'))
-    .toContain('sendings a: send is tried again: no paper')
+    .toContain('saga sendings a: step send failed: no paper')
 })

@@ -16,6 +16,7 @@ import { LogOutput } from '../node/log/log-output.ts'
 import { waitText } from '../node/state/readiness.ts'
 import { writableFolder } from '../process/failure.ts'
 import { leaveToken } from '../process/port-token.ts'
+import { attachAdmin } from './admin.ts'
 import { type App, Application } from './application.ts'
 import { CallLog } from './calls/call-log.ts'
 import type { Outside, SessionNode } from './environment.ts'
@@ -66,7 +67,7 @@ export async function join(options: JoinOptions): Promise<Joined> {
   })
   const { running, calls, noRoom, backups, part, stop } = hosted
   const session = address(own, 'session', 'main')
-  const { actors, sagas, deadlineMs } = options
+  const { actors, sagas, deadlineMs, idempotency } = options
   const ask: SessionNode['ask'] = (to, message, timeoutMs, open) =>
     calls.edge.asking(open, () => running.ask(to, message, timeoutMs))
   const doors = [{ session, ask }]
@@ -85,10 +86,12 @@ export async function join(options: JoinOptions): Promise<Joined> {
     deadlineMs,
     noRoom,
     log: new CallLog({ ...calls, url: () => urlOf(config, options.server) }),
-    warn: reason => log('warn', reason),
+    logger: log,
+    idempotency,
+    level: () => running.writtenLevel,
   })
   application = app
-  calls.sagas.stuck = () => app.stuck()
+  attachAdmin(calls, app)
   void running.whenReady.then(() => part.begin())
   const end = async (forGood: boolean) => {
     await app.end()
@@ -161,6 +164,10 @@ function leaveTokenFor(server: Server, admin: string, log: Log): () => void {
 const outside: Outside = {
   nowMs: monotonicMs,
   sleep: ms => new Promise(done => setTimeout(done, ms)),
+  schedule(ms, run) {
+    const timer = setTimeout(run, Math.min(ms, 2 ** 31 - 1))
+    return () => clearTimeout(timer)
+  },
   random: Math.random,
   unique: () => crypto.randomUUID(),
 }

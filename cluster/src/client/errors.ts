@@ -1,7 +1,14 @@
 /** The ways in which a client's call can fail. Each error says whether the call may have taken effect. */
 import type { Refusal } from '@synod/actors'
 
-class CallError extends Error {
+/** The base class of Synod's errors. */
+export class SynodError extends Error {
+  static readonly code: string = 'SYNOD_ERROR'
+  /** Identifies the kind of error. Unlike the message, it is stable across releases. */
+  readonly code: string = (this.constructor as typeof SynodError).code
+}
+
+class CallError extends SynodError {
   /** The id of the call's trace, if a node answered: `pnpm cluster trace <id>` shows how the call went. */
   declare readonly trace?: string
 

@@ -82,6 +82,8 @@ export interface Actor<
 > {
   readonly type: string
   readonly definition: Definition<object, Readonly<Record<string, Method<object>>>>
+  /** A record of the library itself, which may grow while the cluster is full (SG18). @internal */
+  readonly isInternal?: true
   /** For the compiler only. */
   readonly [methods]?: { readonly on: On; readonly state: State; readonly index: Index }
 }
@@ -165,20 +167,27 @@ export function actor<
   definition: Definition<State, On, Timers, Index> & { readonly on: Synchronous<On> },
 ): Actor<On, State, Index> {
   const { type, state, on, timers = {}, index = {} } = definition
-  if (typeof type !== 'string' || !typeForm.test(type)) {
-    throw new TypeError(
-      `actor type ${JSON.stringify(type)}: use 1 to 63 letters, digits, '.', '_' or '-', starting with a letter`,
-    )
-  }
+  checkType(type)
   for (const [name, part] of Object.entries({ state, ...on, ...timers, ...index })) {
     if (typeof part !== 'function') throw new TypeError(`actor type ${type}: ${name} is not a function`)
   }
   return { type, definition: definition as unknown as Actor['definition'] }
 }
 
+/** Throws a `TypeError` if it is not a valid name for a type of actor or saga. */
+export function checkType(type: unknown): void {
+  if (typeof type !== 'string' || !typeForm.test(type)) {
+    throw new TypeError(
+      `actor type ${JSON.stringify(type)}: use 1 to 63 letters, digits, '.', '_' or '-', starting with a letter`,
+    )
+  }
+}
+
 /** Throws a `TypeError` if two have the same name: their actors would share their states. */
-export function byType(actors: readonly Actor[]): ReadonlyMap<string, Actor> {
-  const types = new Map<string, Actor>()
+export function byType<Type extends { readonly type: string }>(
+  actors: readonly Type[],
+): ReadonlyMap<string, Type> {
+  const types = new Map<string, Type>()
   for (const actor of actors) {
     if (types.has(actor.type)) throw new TypeError(`two actor types are called ${actor.type}: rename one`)
     types.set(actor.type, actor)

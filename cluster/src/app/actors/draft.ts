@@ -121,6 +121,7 @@ export class Draft {
 
   /** Whether the row needs more room than before. */
   get isLarger(): boolean {
+    if (this.actor.isInternal && this.#kept.row !== undefined) return false
     const sizeOfRow = (row: Row | undefined) => (row === undefined ? 0 : sizeOf(row as unknown as Json))
     return this.#isRowChanged && sizeOfRow(this.#row) > sizeOfRow(this.#kept.row)
   }

@@ -24,7 +24,7 @@ test('[AP20, AP37] timers that ended while changes were skipped are forgotten, a
   }
   await new TimerScheduler({
     feed: feed as unknown as ChangeFeed,
-    outside: { nowMs: () => nowMs, sleep, random: () => 0, unique: () => '' },
+    outside: { nowMs: () => nowMs, sleep, schedule: () => () => {}, random: () => 0, unique: () => '' },
     clusterMs: () => nowMs,
     leads: () => true,
     fire: async row => fired.push(row),

@@ -50,7 +50,8 @@ function traced(error: unknown, seen: Traced): unknown {
   // One with a trace comes from another cluster, which the code of the call has asked.
   const isOwn =
     (error instanceof Unavailable || error instanceof IndefiniteError) && error.trace === undefined
-  if (!isOwn) return error
+  // A subclass would lose its type.
+  if (!isOwn || (error.constructor !== Unavailable && error.constructor !== IndefiniteError)) return error
   const Kind = error instanceof Unavailable ? Unavailable : IndefiniteError
   return new Kind(withTrace(error.message, seen), seen.trace)
 }

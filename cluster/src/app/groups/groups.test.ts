@@ -5,7 +5,6 @@ import { actor } from '../actors/definition.ts'
 import { type Five, keyIn, next, playGroups, Shelf } from '../app.fixture.ts'
 import { Courier } from '../queries/courier.fixture.ts'
 import { saga } from '../sagas/definition.ts'
-import { Journals } from '../sagas/journal-index.ts'
 import { Store } from '../transactions/store.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import type { ChangeFeed } from '../watch/change-feed.ts'
@@ -290,17 +289,6 @@ test('[AP76] any process runs a saga once, and learns its end', () =>
     },
     [Adding],
   ))
-
-test('[AP76] an answer is remembered as long as the room in its group allows', () =>
-  play(async ({ apps, outside }) => {
-    const room = vi.spyOn(Journals.prototype, 'rememberMs', 'get')
-    // The first call is that of a member, when it tells the time.
-    room.mockReturnValueOnce(5_000).mockReturnValue(3_600_000)
-    const once = (at: 0 | 4) => apps[at].once(keyIn(1), tx => tx.get(Note, keyIn(1)).add())
-    expect([await once(0), await once(4)]).toEqual([1, 1])
-    await outside.sleep(6_000)
-    expect(await once(0)).toBe(2)
-  }))
 
 test('[AP77] a process whose replica is gone does not fire its timers any more', () =>
   play(async ({ apps: [app], processes, outside }) => {

@@ -5,10 +5,11 @@
 import { placement } from '@synod/actors'
 import { firstDue, type Row } from '../actors/row.ts'
 import type { Caller, Outside } from '../environment.ts'
+import { RecordIndex } from '../idempotency/record-index.ts'
 import { Choices, type Share } from '../queries/choices.ts'
 import { Indexes } from '../queries/indexes.ts'
 import type { RemoteClient } from '../remote/client.ts'
-import { Journals } from '../sagas/journal-index.ts'
+import { JournalIndex } from '../sagas/journal-index.ts'
 import type { ChangeFeed } from '../watch/change-feed.ts'
 import { ClusterClock, type ClusterTime } from './cluster-clock.ts'
 import type { Replica } from './replicas.ts'
@@ -17,8 +18,8 @@ export interface GroupPorts {
   readonly outside: Outside
   /** Undefined if each process has all actors. */
   readonly asking: RemoteClient | undefined
-  /** The types of the journals of sagas. */
-  readonly journals: readonly string[]
+  /** Whether the application defines an actor with this type. */
+  isActorType(type: string): boolean
   /** The reason why the node of this process does not take part yet. */
   readonly waits: (() => string | undefined) | undefined
 }
@@ -32,21 +33,22 @@ export class Group {
   readonly feed: ChangeFeed
   readonly indexes: Indexes
   readonly choices: Choices
-  readonly journals: Journals
+  readonly journals: JournalIndex
+  readonly records: RecordIndex
   readonly clock: ClusterClock
   readonly #ports: GroupPorts
   /** What a member has told last. `askedAt`: by the clock of this process. */
-  #told: { readonly askedAt: number; readonly rememberMs: number } | undefined
+  #told: { readonly askedAt: number; readonly keyCount: number } | undefined
   #question: Promise<void> | undefined
 
-  /** `count`: of all groups. */
-  constructor(replica: Replica, count: number, ports: GroupPorts) {
+  constructor(replica: Replica, ports: GroupPorts) {
     this.name = replica.group
     this.replica = replica
     this.feed = replica.feed
     this.indexes = new Indexes(this.feed)
     this.choices = new Choices(this.feed, () => shareOf(replica), ports.outside)
-    this.journals = new Journals(this.feed, ports.journals, count)
+    this.journals = new JournalIndex(this.feed, ports.isActorType)
+    this.records = new RecordIndex(this.feed, this.journals, () => ports.outside.nowMs())
     this.clock = new ClusterClock(ports.outside, () => (this.isHere ? replica.time : undefined), ports.waits)
     this.#ports = ports
   }
@@ -66,9 +68,9 @@ export class Group {
   /** By the clock of this group. */
   readonly now = (): ClusterTime => this.clock.now()
 
-  /** How long the end of a saga is remembered. */
-  get rememberMs(): number {
-    return this.isHere || this.#told === undefined ? this.journals.rememberMs : this.#told.rememberMs
+  /** The number of idempotency keys in the group (IK4). */
+  get keyCount(): number {
+    return this.isHere || this.#told === undefined ? this.records.keyCount : this.#told.keyCount
   }
 
   /**
@@ -100,9 +102,9 @@ export class Group {
     const { outside, asking } = this.#ports
     const told = await asking?.round(this, { type: 'time' })
     if (told === undefined) return
-    const { askedAt, rememberMs, earliestMs, latestMs } = told
+    const { askedAt, keyCount = 0, earliestMs, latestMs } = told
     this.clock.set({ earliestMs, latestMs: latestMs + outside.nowMs() - askedAt })
-    this.#told = { askedAt, rememberMs }
+    this.#told = { askedAt, keyCount }
   }
 }
 
@@ -111,7 +113,7 @@ export class Groups {
   readonly asking: RemoteClient | undefined
 
   constructor(replicas: readonly Replica[], ports: GroupPorts) {
-    this.all = replicas.map(replica => new Group(replica, replicas.length, ports)) as [Group, ...Group[]]
+    this.all = replicas.map(replica => new Group(replica, ports)) as [Group, ...Group[]]
     this.asking = ports.asking
   }
 

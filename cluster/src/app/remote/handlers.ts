@@ -23,6 +23,8 @@ import {
 
 export interface AnswerPorts {
   readonly outside: Outside
+  /** Of idempotency keys. */
+  readonly retentionMs: number
   /** By type. */
   readonly actors: ReadonlyMap<string, Actor>
 }
@@ -35,7 +37,7 @@ export async function answer(
 ): Promise<AnyAnswer | undefined> {
   const { feed } = group
   if (question.type === 'changes') return changes(group, question, ports.outside)
-  if (question.type === 'time') return time(group)
+  if (question.type === 'time') return time(group, ports)
   await reach(group, question.point, mostWaitMs, ports.outside)
   if (!group.isHere || feed.point < question.point) return undefined
   feed.notice()
@@ -51,9 +53,9 @@ export async function answer(
   }
 }
 
-function time(group: Group): Answers['time'] | undefined {
+function time(group: Group, { retentionMs }: AnswerPorts): Answers['time'] | undefined {
   const now = group.isHere ? group.replica.time : undefined
-  return now && { ...now, rememberMs: group.journals.rememberMs }
+  return now && { ...now, rememberMs: retentionMs, keyCount: group.records.keyCount }
 }
 
 async function reach(group: Group, point: number, waitMs: number, outside: Outside): Promise<void> {

@@ -54,7 +54,8 @@ export type Question =
 
 /** `items` may be many, and travel in portions. */
 export interface Answers {
-  readonly time: ClusterTime & { readonly rememberMs: number }
+  /** 0.2.0 sends no `keyCount`, and takes the retention of idempotency keys from `rememberMs`. */
+  readonly time: ClusterTime & { readonly rememberMs: number; readonly keyCount?: number }
   readonly snapshot: {
     readonly items: readonly Change[]
     readonly place: LogPosition

@@ -1,24 +1,63 @@
-/** Defines sagas: steps that change actors and call the outside world, and that happen all, or are undone. */
-
+/** Defines sagas: steps that change actors and call external services, and that all happen or are compensated. */
+import { inspect } from 'node:util'
+import { checkType } from '../actors/definition.ts'
 import type { Transaction } from '../transactions/transaction.ts'
-import { journalOf, type SagaJournal } from './journal.ts'
+import type { Pool } from './concurrency.ts'
+import type { StepRecord, StepSpec, Task, WorkKind } from './journal.ts'
+import type { SagaStatus } from './status.ts'
 
 /**
- * Changes actors, in the transaction that also notes that this step has happened. So it happens exactly once. `args`: those
- * of the saga, and the results of the steps before under their names. `key`: of the saga.
+ * Changes actors, exactly once. `args`: those of the saga, and the results of earlier steps under their names. `key`: of
+ * the saga.
  */
 type Change = (tx: Transaction, args: never, key: string) => unknown
 /**
- * Calls the outside world. `key` is always the same for this step of this saga, like `placings/order-7/charge`: pass it on
- * as idempotency key, because the call may be repeated.
+ * Calls an external service, at least once. `key` is the same for every attempt, like `orders/order-7/charge`: pass it to
+ * the service as the idempotency key.
  */
-type Call = (args: never, key: string) => unknown
+type Call = (args: never, key: string, context: StepContext) => unknown
 
-type Work =
-  | { readonly change: Change; readonly call?: never }
-  | { readonly call: Call; readonly change?: never }
-/** `undo`: takes it back, if it has happened. Its `args` also have the result of this step, and `key` is the same. */
-export type Step = Work & { readonly undo?: Work }
+export interface StepContext {
+  /** Aborted at the step's timeout, at the saga's deadline, by `cancel`, at shutdown, and when the lease is lost. */
+  readonly signal: AbortSignal
+  /** Starts at 1. */
+  readonly attempt: number
+}
+
+/** The delay before a retry. Up to 10 % is added at random, within `maxMs`. */
+export interface Backoff {
+  /** Default 1,000. */
+  readonly initialMs?: number | undefined
+  /** Default 2. */
+  readonly factor?: number | undefined
+  /** Default 60,000, or `initialMs` if that is larger. */
+  readonly maxMs?: number | undefined
+}
+
+/** A step and its `undo` each have their own. */
+export interface StepOptions {
+  /** Aborts the signal of a `call` after this time. Default: 10 minutes, doubled after each timeout. */
+  readonly timeoutMs?: number | undefined
+  /** After this many attempts, a `call` fails the saga, and an `undo` parks it. Default: unlimited. */
+  readonly maxAttempts?: number | undefined
+  readonly backoff?: Backoff | undefined
+  /** How many instances each process runs at once; default 1,000. */
+  readonly concurrency?: number | undefined
+}
+
+type Work = StepOptions &
+  ({ readonly change: Change; readonly call?: never } | { readonly call: Call; readonly change?: never })
+
+type Compensation = Work & {
+  /**
+   * Declares that the compensation needs only the key, and is safe if the call never happened. A call whose outcome is
+   * unknown is then compensated directly, with an undefined result, instead of being repeated first.
+   */
+  readonly byKey?: boolean | undefined
+}
+
+/** `undo` compensates the step. Its `args` include the result of the step, and a compensating `call` has the same key. */
+export type Step = Work & { readonly undo?: Compensation }
 export type Steps = Readonly<Record<string, Step>>
 
 /** `unknown` if the function does not want any. */
@@ -27,7 +66,7 @@ type ArgsIn<F> = F extends (tx: never, args: infer Args, key: never) => unknown
     ? unknown
     : Args
   : unknown
-type CallArgsIn<F> = F extends (args: infer Args, key: never) => unknown
+type CallArgsIn<F> = F extends (args: infer Args, key: never, context: never) => unknown
   ? [Args] extends [never]
     ? unknown
     : Args
@@ -85,11 +124,10 @@ export type RunInput<Of extends Steps> =
 export interface SagaDefinition<Of extends Steps = Steps> {
   /** As the type of an actor. No actor may have the same. */
   readonly type: string
-  /**
-   * In this order. Their names stay: processes with old and new code go on with each other's sagas. A step that is taken
-   * away must stay as long as sagas run that have it.
-   */
+  /** They run in this order. A running saga keeps its step list, so keep a step as long as any saga needs it. */
   readonly steps: Of
+  /** Called at least once, on any process, when a saga has failed or was parked. Its errors are logged. */
+  readonly onFailure?: ((saga: SagaStatus) => unknown) | undefined
 }
 
 declare const steps: unique symbol
@@ -99,28 +137,11 @@ export interface Saga<Of extends Steps = Steps> {
   /** @internal */
   readonly steps: Steps
   /** @internal */
-  readonly journal: SagaJournal
+  readonly specs: readonly StepSpec[]
+  /** @internal */
+  readonly onFailure?: SagaDefinition['onFailure']
   /** For the compiler only. */
   readonly [steps]?: Of
-}
-
-/** Thrown by a step that calls the outside world: this did not happen, and never will. The steps before are undone. */
-export class Impossible extends Error {
-  override readonly name = 'Impossible'
-}
-
-/**
- * The saga has not happened: its changes are undone, and its calls are or will be. `message`: that of the error, in
- * whichever process it was thrown.
- */
-export class Undone extends Error {
-  override readonly name = 'Undone'
-  /** The step that has failed, or that had not ended in time. */
-  readonly step: string
-  constructor(message: string, step: string) {
-    super(message)
-    this.step = step
-  }
 }
 
 /**
@@ -142,24 +163,87 @@ export class Undone extends Error {
 export function saga<const Of extends Steps>(
   definition: SagaDefinition<Of> & { readonly steps: Fitting<Of> },
 ): Saga<Of> {
-  const { type, steps } = definition
-  const all = Object.entries(steps ?? {})
-  if (all.length === 0) throw new TypeError(`saga ${type}: it has no steps`)
-  for (const [name, step] of all) {
-    const where = `saga ${type}, step ${name}`
-    if (!nameForm.test(name)) throw new TypeError(`${where}: begin the name with a letter`)
-    checkWork(where, step)
-    if (step.undo !== undefined) checkWork(`${where}, undo`, step.undo)
+  const { type, steps, onFailure } = definition
+  checkType(type)
+  const specs = Object.entries<Step>(steps ?? {}).map(([name, step]) => specOf(type, name, step))
+  if (specs.length === 0) throw new TypeError(`saga ${type}: it has no steps`)
+  if (onFailure !== undefined && typeof onFailure !== 'function') {
+    throw new TypeError(`saga ${type}: onFailure is not a function`)
   }
-  return { type, steps, journal: journalOf(type) }
+  return { type, steps, specs, onFailure }
 }
 
-/** Other names could change places in an object. */
-const nameForm = /^[A-Za-z]/
+function specOf(type: string, name: string, step: Step): StepSpec {
+  const where = `saga ${type}, step ${name}`
+  // JavaScript reorders keys that look like integers.
+  if (!/^[A-Za-z]/.test(name)) throw new TypeError(`${where}: begin the name with a letter`)
+  const kind = checkWork(where, step)
+  const { undo, maxAttempts } = step
+  if (kind === 'change' && maxAttempts !== undefined) {
+    throw new TypeError(
+      `${where}: maxAttempts applies to a \`call\`; a \`change\` that throws fails the saga`,
+    )
+  }
+  if (undo === undefined) return { name, kind, maxAttempts }
+  const undoKind = checkWork(`${where}, undo`, undo)
+  if (undoKind === 'change' && undo.concurrency !== undefined) {
+    throw new TypeError(
+      `${where}, undo: concurrency does not apply, because compensating changes run together`,
+    )
+  }
+  return { name, kind, maxAttempts, undo: undoKind, byKey: undo.byKey, maxUndoAttempts: undo.maxAttempts }
+}
 
-function checkWork(where: string, work: Work): void {
+function checkWork(where: string, work: Work): WorkKind {
   const given = [work?.change, work?.call].filter(part => part !== undefined)
   // A function has a `call` of its own.
-  if (given.length === 1 && typeof given[0] === 'function' && typeof work !== 'function') return
-  throw new TypeError(`${where}: it needs a function, either \`change\` or \`call\``)
+  if (given.length !== 1 || typeof given[0] !== 'function' || typeof work === 'function') {
+    throw new TypeError(`${where}: it needs a function, either \`change\` or \`call\``)
+  }
+  const { timeoutMs, maxAttempts, concurrency, backoff = {} } = work
+  const isBackoff =
+    typeof backoff === 'object' &&
+    backoff !== null &&
+    Object.keys(backoff).every(name => name in defaultBackoff)
+  if (!isBackoff)
+    throw new TypeError(`${where}: backoff is ${inspect(backoff)}: use { initialMs, factor, maxMs }`)
+  for (const [name, value] of Object.entries({ timeoutMs, maxAttempts, concurrency, ...backoff })) {
+    const isNumber = name === 'factor' ? Number.isFinite(value) : Number.isSafeInteger(value)
+    if (value === undefined || (isNumber && value >= 1)) continue
+    const expected = name === 'factor' ? 'a number' : 'an integer'
+    throw new TypeError(`${where}: ${name} is ${inspect(value)}: use ${expected} of at least 1`)
+  }
+  if (work.call !== undefined) return 'call'
+  if (timeoutMs === undefined) return 'change'
+  throw new TypeError(
+    `${where}: timeoutMs applies to a \`call\`; a \`change\` is limited by deadlineMs of \`join\``,
+  )
+}
+
+const defaultBackoff = { initialMs: 1_000, factor: 2, maxMs: 60_000 } as const
+const defaultConcurrency = 1_000
+
+/** The code and options for the first step of a task. @internal */
+export function workOf({ type, steps }: Saga, { type: action, steps: [name = ''] }: Task): Work {
+  const work = action === 'execute' ? steps[name] : steps[name]?.undo
+  if (work === undefined) throw new Error(`saga ${type} has no code to ${action} step ${name}`)
+  return work
+}
+
+/** @internal */
+export function poolOf(saga: Saga, task: Task): Pool {
+  const size = workOf(saga, task).concurrency ?? defaultConcurrency
+  return { name: `${saga.type} ${task.type} ${task.steps[0]}`, size }
+}
+
+/** It grows, so that a call of any duration completes eventually, and one that hangs is still retried. @internal */
+export function defaultTimeoutMs({ timeouts = 0 }: StepRecord): number {
+  return 600_000 * 2 ** timeouts
+}
+
+/** `random`: uniform in [0, 1). @internal */
+export function backoffMs({ backoff = {} }: Work, earlierFailures: number, random: number): number {
+  const { initialMs = defaultBackoff.initialMs, factor = defaultBackoff.factor } = backoff
+  const maxMs = backoff.maxMs ?? Math.max(initialMs, defaultBackoff.maxMs)
+  return Math.round(Math.min(initialMs * factor ** earlierFailures * (1 + random / 10), maxMs))
 }

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { type Cluster, play, Shelf } from '../app.fixture.ts'
 import type { App } from '../application.ts'
-import { Impossible, type Saga, saga } from './definition.ts'
+import { type Saga, saga } from './definition.ts'
+import { Impossible } from './errors.ts'
 
 const minuteMs = 60_000
 
@@ -27,7 +28,7 @@ function playing<T>(sagas: readonly Saga<any>[], program: (cluster: Cluster) => 
 const look = ({ apps }: Cluster) => apps[0].get(Shelf, 'books').look()
 
 describe('a saga', () => {
-  test('[AP60] gives each step the results of those before, and the same end to all processes', async () => {
+  test('[SG3] gives each step the results of those before, and the same end to all processes', async () => {
     const keys: string[] = []
     const Sending = sendingBy(async (text, key) => {
       keys.push(key)
@@ -45,7 +46,7 @@ describe('a saga', () => {
     })
   })
 
-  test('[AP61] is undone if a change throws, or if a call is impossible', async () => {
+  test('[SG11] is undone if a change throws, or if a call is impossible', async () => {
     const Sending = sendingBy(() => Promise.reject(new Impossible('no such address')))
     await playing([Sending], async cluster => {
       const [app] = cluster.apps
@@ -63,7 +64,7 @@ describe('a saga', () => {
     })
   })
 
-  test('[AP62] tries a call again that fails, always with the same key', async () => {
+  test('[SG4] tries a call again that fails, always with the same key', async () => {
     const keys: string[] = []
     const Sending = sendingBy(async (text, key) => {
       if (keys.push(key) < 8) throw new Error('no connection')
@@ -77,22 +78,11 @@ describe('a saga', () => {
       expect(stuck?.forMs).toBeGreaterThan(minuteMs)
       expect((await end).send).toBe('ann 2')
       expect(new Set(keys).size).toBe(1)
-      expect(apps[2].stuck()).toEqual([])
+      expect(apps[1].stuck()).toEqual([])
     })
   })
 
-  test('[AP69] whose call never answers is repeated, and told as stuck', async () => {
-    let calls = 0
-    const Sending = sendingBy(() => (++calls < 5 ? new Promise(() => {}) : Promise.resolve('sent')))
-    await playing([Sending], async ({ apps, outside }) => {
-      const end = apps[1].run(Sending, 'a', { by: 'ann' })
-      await outside.sleep(1.6 * minuteMs)
-      expect(apps[2].stuck()).toMatchObject([{ saga: 'sendings a', why: 'send: no answer' }])
-      expect(await end).toMatchObject({ send: 'sent' })
-    })
-  })
-
-  test('[AP63] may begin later, and once', async () => {
+  test('[SG2] may begin later, and once', async () => {
     const sentAt: number[] = []
     let nowMs = () => 0
     const Sending = sendingBy(async () => `${sentAt.push(nowMs())}`)
@@ -107,7 +97,7 @@ describe('a saga', () => {
     })
   })
 
-  test('[AP63] begins only if the transaction that decides on it commits', async () => {
+  test('[SG2] begins only if the transaction that decides on it commits', async () => {
     const sent: string[] = []
     const Sending = sendingBy(async text => `${sent.push(text)}`)
     await playing([Sending], async ({ apps, outside }) => {
@@ -124,7 +114,7 @@ describe('a saga', () => {
     })
   })
 
-  test('[AP64] that does not end in time is undone, and a later end of its call changes nothing', async () => {
+  test('[SG11] that does not end in time is undone, and a later end of its call changes nothing', async () => {
     const Sending = sendingBy(() => new Promise(() => {}))
     await playing([Sending], async cluster => {
       const { apps, outside } = cluster
@@ -140,7 +130,7 @@ describe('a saga', () => {
     })
   })
 
-  test('[AP64] that times out while it retries a step reports the last error', async () => {
+  test('[SG11] that times out while it retries a step reports the last error', async () => {
     const Sending = sendingBy(() => Promise.reject(new Error('no paper')))
     await playing([Sending], async ({ apps }) => {
       const end = apps[1].run(Sending, 'a', { by: 'ann' }, { withinMs: 3_000 })
@@ -148,7 +138,7 @@ describe('a saga', () => {
     })
   })
 
-  test('[AP65] is left to others by a process that does not know the step, also if that one leads', async () => {
+  test('[SG5] is left to others by a process that does not know the step, also if that one leads', async () => {
     const change = () => 1
     const old = saga({ type: 'sendings', steps: { take: { change } } })
     for (const at of [0, 1, 2]) {
@@ -167,46 +157,7 @@ describe('a saga', () => {
     }
   })
 
-  test('[AP65] goes on sooner if somebody asks again, however often', async () => {
-    let calls = 0
-    const Sending = sendingBy(text => (++calls === 1 ? new Promise(() => {}) : Promise.resolve(text)))
-    await playing([Sending], async ({ apps, outside }) => {
-      const run = (app: App) => app.run(Sending, 'a', { by: 'ann' })
-      void run(apps[0])
-      while (calls === 0) await outside.sleep(10)
-      const began = outside.nowMs()
-      const ends = apps.map(run)
-      for (let second = 0; second < 4; second++) {
-        await outside.sleep(1_000)
-        ends.push(run(apps[1]))
-      }
-      expect(new Set((await Promise.all(ends)).map(({ send }) => send))).toEqual(new Set(['ann 2']))
-      expect(outside.nowMs() - began).toBeLessThan(6_000)
-      expect(calls).toBe(2)
-    })
-  })
-
-  test('[AP65] is handed over by a process that leaves, and the same key brings its end', async () => {
-    for (const at of [0, 1, 2] as const) {
-      let calls = 0
-      const Sending = sendingBy(text => (++calls === 1 ? new Promise(() => {}) : Promise.resolve(text)))
-      await playing([Sending], async ({ apps, outside }) => {
-        const run = (app: App) => app.run(Sending, 'a', { by: 'ann' })
-        const end = run(apps[at])
-        const refused = expect(end).rejects.toThrow('run it there with the same key, to get its end')
-        while (calls === 0) await outside.sleep(10)
-        const began = outside.nowMs()
-        await apps[at].end()
-        expect(outside.nowMs() - began).toBeLessThan(1_200)
-        await refused
-        expect(await run(apps[((at + 1) % 3) as 0])).toEqual({ take: 2, send: 'ann 2' })
-        // Its node still leads here. Otherwise it takes half a second.
-        expect(outside.nowMs() - began).toBeLessThan(15_000)
-      })
-    }
-  })
-
-  test('[AP66] whose definition cannot work is refused with the name of the step', () => {
+  test('[SG16] whose definition cannot work is refused with the name of the step', () => {
     const bad = (steps: unknown) => () => saga({ type: 'bad', steps: steps as Record<string, never> })
     const change = () => 1
     expect(bad({})).toThrow(new TypeError('saga bad: it has no steps'))
@@ -214,10 +165,14 @@ describe('a saga', () => {
     expect(bad({ a: {} })).toThrow(TypeError)
     expect(bad({ a: change })).toThrow('saga bad, step a: it needs a function, either')
     expect(bad({ a: { change, undo: {} } })).toThrow('saga bad, step a, undo:')
+    expect(bad({ a: { call: change, timeoutMs: '5s' } })).toThrow("step a: timeoutMs is '5s': use an integer")
+    expect(bad({ a: { call: change, concurrency: 0 } })).toThrow('step a: concurrency is 0')
+    expect(bad({ a: { call: change, backoff: 100 } })).toThrow('use { initialMs, factor, maxMs }')
+    expect(bad({ a: { change, maxAttempts: 3 } })).toThrow('maxAttempts applies to a `call`')
     expect(bad({ 1: { change } })).toThrow('saga bad, step 1: begin the name with a letter')
   })
 
-  test('[AP66] has arguments and results that the compiler knows', () => {
+  test('[SG16] has arguments and results that the compiler knows', () => {
     const Sending = sendingBy(async () => '')
     const calls = async (app: App) => {
       const { take, send } = await app.run(Sending, 'a', { by: 'ann' })
@@ -240,7 +195,7 @@ describe('a saga', () => {
   })
 })
 
-test('[AP67] a transaction with a key happens once, and brings its first answer on any process', () =>
+test('[IK1] a transaction with a key happens once, and brings its first answer on any process', () =>
   play([Shelf], async cluster => {
     const { apps } = cluster
     const take = (app: App, by: string, key: string) =>

@@ -1,119 +1,105 @@
-/** The journals of a group, as the replica in this process has them: who waits for an end, what is stuck, and their room. */
-import { sizeOf } from '@synod/actors'
-import type { Json } from '@synod/runtime/protocol'
-import type { StuckSaga } from '../../node/admin/admin.ts'
+/** The unfinished sagas in this process's replica of a group, and notifications of their changes. */
 import { actorIn } from '../actors/keys.ts'
 import { isRow, type Row } from '../actors/row.ts'
+import { onceType } from '../idempotency/once.ts'
 import type { ChangeFeed } from '../watch/change-feed.ts'
-import { isOver, type JournalState, rememberedMs, stepOf } from './journal.ts'
+import { isTerminal, outstanding, type SagaState, sagaState } from './journal.ts'
+import { decodeJournal, isJournalState, type StoredJournal, timerNames } from './journal-format.ts'
+import { stalledMs, waitingFor } from './status.ts'
 
-/** A shorter trouble ends by itself. */
-const stuckMs = 60_000
-/** What all remembered ends may take. */
-const room = { journals: 100_000, bytes: 32 << 20 } as const
-const leastRememberedMs = 60_000
-
-export class Journals {
-  readonly #feed: ChangeFeed
-  readonly #types: ReadonlySet<string>
-  readonly #waiting = new Map<string, PromiseWithResolvers<JournalState>>()
-  /** By row: those that have not ended. */
-  readonly #open = new Map<string, Row>()
-  /** By row: the bytes of those that have ended, and are remembered. */
-  readonly #ended = new Map<string, number>()
-  readonly #groups: number
-  #bytes = 0
-  #left: Error | undefined
-
-  /** `groups`: how many share the room. */
-  constructor(feed: ChangeFeed, types: readonly string[], groups = 1) {
-    this.#groups = groups
-    this.#feed = feed
-    this.#types = new Set(types)
-    feed.follow({
-      changed: ({ changes }) => {
-        for (const { row, kept } of changes) this.#note(row, kept)
-      },
-      skipped: () => this.#noteAll(),
-      ended: () => undefined,
-    })
-    this.#noteAll()
-  }
-
-  /** Resolves when all steps have happened, or when it is sure that they will not. */
-  end(row: string): Promise<JournalState> {
-    const waiting = this.#waiting.get(row) ?? Promise.withResolvers<JournalState>()
-    this.#waiting.set(row, waiting)
-    this.#note(row, this.#feed.kept(row)?.row)
-    if (this.#left !== undefined) this.leave(this.#left)
-    return waiting.promise
-  }
-
-  /** Those who wait for an end. */
-  get waiting(): readonly Promise<unknown>[] {
-    return Array.from(this.#waiting.values(), ({ promise }) => promise)
-  }
-
-  /** From now on, nobody here will learn of an end. */
-  leave(error: Error): void {
-    this.#left = error
-    for (const { reject } of this.#waiting.values()) reject(error)
-    this.#waiting.clear()
-  }
-
-  /** How long an end is remembered: the fuller the room, the shorter. */
-  get rememberMs(): number {
-    const taken = this.#groups * Math.max(this.#ended.size / room.journals, this.#bytes / room.bytes)
-    return Math.max(leastRememberedMs, rememberedMs * Math.max(0, 1 - taken) ** 4)
-  }
-
-  /** By the clock of the cluster. */
-  stuck(nowMs: number): readonly StuckSaga[] {
-    return Array.from(this.#open, ([row, kept]) => stuckSaga(row, kept, nowMs)).filter(
-      ({ forMs }) => forMs > stuckMs,
-    )
-  }
-
-  #noteAll(): void {
-    this.#open.clear()
-    this.#ended.clear()
-    this.#bytes = 0
-    for (const { row, kept } of this.#feed.snapshot()) this.#note(row, kept)
-  }
-
-  #note(row: string, kept: Row | undefined): void {
-    this.#bytes -= this.#ended.get(row) ?? 0
-    this.#ended.delete(row)
-    this.#open.delete(row)
-    // Each journal has one, and most other actors have none.
-    if (kept?.timers === undefined || !this.#types.has(actorIn(row)?.type ?? '') || !isRow(kept)) return
-    const journal = kept.state as unknown as JournalState
-    if (isOver(journal)) {
-      const bytes = sizeOf(kept as unknown as Json)
-      this.#ended.set(row, bytes)
-      this.#bytes += bytes
-    } else this.#open.set(row, kept)
-    this.tell(row, journal)
-  }
-
-  /** For those who wait. The journal may be from the replica of another process. */
-  tell(row: string, journal: JournalState): void {
-    // The changes are undone when the reason is noted.
-    if (journal.reason === null && !isOver(journal)) return
-    this.#waiting.get(row)?.resolve(journal)
-    this.#waiting.delete(row)
-  }
+export interface OpenSaga {
+  readonly type: string
+  readonly key: string
+  readonly state: SagaState
+  readonly waitingFor: string
+  /** The time since its last progress. */
+  readonly stalledMs: number
+  /** It has a parked step, or has made no progress for a minute. */
+  readonly isStuck: boolean
 }
 
-function stuckSaga(row: string, { state, timers }: Row, nowMs: number): StuckSaga {
-  const { type, key } = actorIn(row) ?? {}
-  const journal = state as unknown as JournalState
-  const { trouble } = journal
-  const sinceMs = trouble?.sinceMs ?? timers?.silence ?? nowMs
-  const why = trouble?.message ?? 'no process has gone on. Does their code have this step?'
-  return {
-    saga: `${type} ${key}`,
-    why: `${trouble?.step ?? stepOf(journal)}: ${why}`,
-    forMs: Math.max(0, nowMs - sinceMs),
+/** Undefined: the replica has no journal with this key. */
+export type JournalListener = (journal: StoredJournal | undefined) => void
+
+const stuckAfterMs = 60_000
+
+export class JournalIndex {
+  readonly #feed: ChangeFeed
+  readonly #isActorType: (type: string) => boolean
+  readonly #open = new Set<string>()
+  readonly #listeners = new Map<string, Set<JournalListener>>()
+
+  constructor(feed: ChangeFeed, isActorType: (type: string) => boolean) {
+    this.#feed = feed
+    this.#isActorType = isActorType
+    feed.follow({
+      changed: ({ changes }) => {
+        for (const { row, kept } of changes) this.publish(row, this.#index(row, kept))
+      },
+      skipped: () => this.#rebuild(),
+      ended: () => undefined,
+    })
+    this.#rebuild()
+  }
+
+  /** Journals are recognized by their shape, so that those of a type that was removed from the code stay visible. */
+  isJournal(row: string, kept: Row | undefined): kept is Row {
+    if (!isRow(kept) || !isJournalState(kept.state as object)) return false
+    const type = actorIn(row)?.type
+    return type !== undefined && type !== onceType && !this.#isActorType(type)
+  }
+
+  decode(row: string, kept: Row | undefined): StoredJournal | undefined {
+    return this.isJournal(row, kept) ? decodeJournal(kept.state as object) : undefined
+  }
+
+  /** The replica's copy, which may be out of date. */
+  current(row: string): StoredJournal | undefined {
+    return this.decode(row, this.#feed.kept(row)?.row)
+  }
+
+  /** Listeners run within a turn of the node, so they must only schedule work. Returns the function that unsubscribes. */
+  subscribe(row: string, listener: JournalListener): () => void {
+    const listeners = this.#listeners.get(row) ?? new Set()
+    this.#listeners.set(row, listeners.add(listener))
+    return () => {
+      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(row)
+    }
+  }
+
+  /** Also for copies from other replicas, and from the commits of this process. */
+  publish(row: string, journal: StoredJournal | undefined): void {
+    for (const listener of this.#listeners.get(row) ?? []) listener(journal)
+  }
+
+  /** `nowMs`: by the clock of the group. */
+  *open(nowMs: number): Generator<OpenSaga> {
+    for (const row of this.#open) {
+      const kept = this.#feed.kept(row)?.row
+      const journal = this.decode(row, kept)
+      const name = actorIn(row)
+      if (journal === undefined || name === undefined) continue
+      const stalled = stalledMs(journal, kept?.timers?.[timerNames.wake], nowMs)
+      yield {
+        ...name,
+        state: sagaState(journal),
+        waitingFor: waitingFor(journal) ?? '',
+        stalledMs: stalled,
+        isStuck: stalled > stuckAfterMs || outstanding(journal).some(({ parked }) => parked !== undefined),
+      }
+    }
+  }
+
+  #rebuild(): void {
+    this.#open.clear()
+    for (const { row, kept } of this.#feed.snapshot()) this.#index(row, kept)
+    for (const row of this.#listeners.keys()) this.publish(row, this.current(row))
+  }
+
+  #index(row: string, kept: Row | undefined): StoredJournal | undefined {
+    const journal = this.decode(row, kept)
+    if (journal === undefined || isTerminal(journal)) this.#open.delete(row)
+    else this.#open.add(row)
+    return journal
   }
 }

@@ -1,192 +1,175 @@
-/** The journal of a saga: an actor with the steps that have happened, and the next one. */
-import { type Json, sameJson } from '@synod/runtime/protocol'
-import { actor, type Context } from '../actors/definition.ts'
+/** The state of one saga (SPEC.md), and what follows from it. Pure; transitions.ts changes it. */
+import type { Json } from '@synod/runtime/protocol'
 
-/** After so long without progress, another process goes on. */
-const silenceMs = 30_000
-/** The same if somebody asks again. A proxy does, if the process has died. */
-const askedSilenceMs = 5_000
-/** How long the end is remembered, if there is room. */
-export const rememberedMs = 24 * 3_600_000
-/** Before the next try of a step that has failed. It doubles each time. */
-const pauseMs = { first: 1_000, most: 60_000 } as const
+export const sagaLimits = {
+  /** [SG6] */
+  leaseMs: 10_000,
+  /** [SG8] */
+  maxCrashes: 4,
+  /** [SG7] Each abandoned attempt may hold a connection. */
+  maxAbandoned: 8,
+  /** After this many, compensating changes run separately, because one of them may be the cause. */
+  maxRollbackInterruptions: 3,
+  /** [SG5] How long a saga waits for a process that defines its step, and how often it checks again. */
+  definitionWaitMs: 60_000,
+} as const
 
-/** What a step has returned. */
-export interface Entry {
-  readonly step: string
-  readonly result?: Json | undefined
+export type WorkKind = 'change' | 'call'
+
+/** The part of a step's definition that the protocol depends on. */
+export interface StepSpec {
+  readonly name: string
+  kind: WorkKind
+  undo?: WorkKind | undefined
+  byKey?: boolean | undefined
+  maxAttempts?: number | undefined
+  maxUndoAttempts?: number | undefined
 }
 
-/** Why the saga does not happen. */
-export interface Reason {
+/** `inDoubt`: a call that has started, and may have happened. `skipped`: an operator waived its compensation. */
+export type StepState = 'pending' | 'inDoubt' | 'done' | 'rejected' | 'compensated' | 'skipped'
+
+export type ParkCause = 'maxAttempts' | 'crashes' | 'definition' | 'abandoned' | 'error'
+
+/** Missing counters are 0. */
+export interface StepRecord extends StepSpec {
+  state: StepState
+  result?: Json | undefined
+  /** [SG13] Why the result was not stored. `result` is then its JSON form, if it has one, for the compensation only. */
+  resultError?: string | undefined
+  failures?: number | undefined
+  undoFailures?: number | undefined
+  timeouts?: number | undefined
+  /** Attempts of a change that ended without an outcome. They have no effect, so they are not failures. */
+  interruptions?: number | undefined
+  /** Consecutive attempts whose lease was taken over. */
+  crashes?: number | undefined
+  /** The last error. */
+  error?: string | undefined
+  /** Set while the step waits for its retry. */
+  backoffMs?: number | undefined
+  parked?: ParkCause | undefined
+  /** [SG7] The numbers of attempts that may still be running. */
+  abandoned?: number[] | undefined
+}
+
+/** Why a saga does not complete. */
+export interface SagaFailure {
+  /** The step that failed, or that was next. */
   readonly step: string
   readonly message: string
+  readonly cause: 'rejected' | 'deadline' | 'cancelled' | 'maxAttempts' | 'invalidResult'
 }
 
-/** A step that keeps failing, since this time by the clock of the cluster. */
-export interface Trouble extends Reason {
-  readonly sinceMs: number
-  readonly times: number
+export interface Task {
+  readonly type: 'execute' | 'compensate' | 'report'
+  /** One step, or several compensating changes, or none for a report. */
+  readonly steps: readonly string[]
 }
 
-export interface JournalState {
+export interface Lease {
+  readonly owner: string
+  readonly task: Task
+  /** [SG7] An abandoned attempt was outstanding when this compensation started. */
+  readonly isProvisional?: true
+}
+
+export interface Journal {
   args: Json
-  /** In their order. */
-  done: Entry[]
-  /** The next step. Empty before the begin and after the end. */
-  next: string
-  isLate: boolean
-  /** No process works on it. */
-  isIdle: boolean
-  /** Somebody has asked again since the last step. */
-  isAsked: boolean
-  reason: Reason | null
-  /** The steps whose calls must be undone yet. */
-  undo: string[]
-  trouble: Trouble | null
+  steps: StepRecord[]
+  /** [SG17] False while only some steps are known, and only by name. */
+  hasStepList: boolean
+  /** [SG1] The fencing token. */
+  attempt: number
+  lease: Lease | null
+  /** A worker may claim the saga. With a lease, this means that the lease has expired. */
+  isDue: boolean
+  failure: SagaFailure | null
+  /** [SG14] How many more workers may try to deliver the report; 0 if there is nothing to report. */
+  reportAttemptsLeft: number
 }
 
-/** The one that is next. */
-export function stepOf({ undo, next }: JournalState): string {
-  return undo[0] ?? next
+export type SagaState = 'running' | 'compensating' | 'parked' | 'completed' | 'compensated'
+
+/** The next step, or after a failure all steps that still need compensation, the last one first. */
+export function outstanding({ steps, failure }: Journal): StepRecord[] {
+  if (failure === null) return steps.filter(({ state }) => state !== 'done').slice(0, 1)
+  return steps.filter(step => step.undo !== undefined && mayHaveHappened(step)).reverse()
 }
 
-/** Another process has gone on, or the time is over. */
-export class Overtaken extends Error {}
-
-export function isOver({ next, reason, undo, done, isLate }: JournalState): boolean {
-  if (reason !== null) return undo.length === 0
-  return next === '' && done.length > 0 && !isLate
+function mayHaveHappened({ state }: StepRecord): boolean {
+  return state === 'done' || state === 'inDoubt'
 }
 
-const first = (): JournalState => ({
-  args: null,
-  done: [],
-  next: '',
-  isLate: false,
-  isIdle: false,
-  isAsked: false,
-  reason: null,
-  undo: [],
-  trouble: null,
-})
-
-interface Begin {
-  readonly args: Json
-  readonly step: string
-  readonly delayMs?: number | undefined
-  readonly withinMs?: number | undefined
-}
-interface Done extends Entry {
-  /** The step after it, or empty. */
-  readonly next: string
-  readonly isChange: boolean
-}
-/** What the process tells of itself with each step. */
-export interface Worker {
-  /** How long the end is remembered, if this is the end. */
-  readonly rememberMs: number
-  /** It leaves the next step to another process. */
-  readonly leaves: boolean
+export function sagaState(journal: Journal): SagaState {
+  const steps = outstanding(journal)
+  if (steps.length === 0) return journal.failure === null ? 'completed' : 'compensated'
+  if (steps.every(({ parked }) => parked !== undefined)) return 'parked'
+  return journal.failure === null ? 'running' : 'compensating'
 }
 
-export function journalOf(type: string) {
-  return actor({
-    type,
-    state: first,
-    timers: {
-      silence(journal, { timer }) {
-        // `take` knows the time.
-        if (!journal.isIdle)
-          journal.trouble ??= { step: stepOf(journal), message: 'no answer', sinceMs: 0, times: 0 }
-        journal.isIdle = true
-        // Until a process takes it.
-        timer('silence', pauseMs.first)
-      },
-      late(journal, { timer }) {
-        Object.assign(journal, { isLate: true, isIdle: true })
-        timer('silence', pauseMs.first)
-      },
-      forget(journal) {
-        Object.assign(journal, first())
-      },
-    },
-    on: {
-      look: journal => journal,
-      /** Returns undefined if nothing is to be done now. */
-      begin(journal, { args, step, delayMs, withinMs }: Begin, { timer, key }) {
-        if (journal.done.length > 0 || journal.next !== '') {
-          if (!sameJson(journal.args, args)) {
-            throw new TypeError(`${type} ${key} has begun with other arguments: use another key`)
-          }
-          const { isIdle, isAsked, trouble } = journal
-          if (stepOf(journal) === '' || isIdle || isAsked || trouble !== null) return undefined
-          journal.isAsked = true
-          timer('silence', askedSilenceMs)
-          return undefined
-        }
-        Object.assign(journal, { args, next: step, isIdle: delayMs !== undefined })
-        timer('silence', delayMs ?? silenceMs)
-        if (withinMs !== undefined) timer('late', withinMs)
-        return delayMs === undefined ? journal : undefined
-      },
-      /** Lets a process go on, if none does. */
-      take(journal, { nowMs }: { nowMs: number }, { timer }) {
-        if (!journal.isIdle) return undefined
-        if (journal.trouble?.sinceMs === 0) {
-          journal.trouble = { ...journal.trouble, sinceMs: nowMs - silenceMs }
-        }
-        journal.isIdle = false
-        timer('silence', silenceMs)
-        return journal
-      },
-      /** The process leaves that works on it. */
-      handOver(journal, _, { timer }) {
-        if (journal.isIdle || stepOf(journal) === '') return
-        journal.isIdle = true
-        timer('silence', 0)
-      },
-      did(journal, { step, result, next, isChange, ...worker }: Done & Worker, context) {
-        const isUnknown = journal.undo.includes(step) && journal.done.every(entry => entry.step !== step)
-        if (journal.next !== step && !isUnknown) throw new Overtaken()
-        // What has happened outside cannot be refused.
-        if (isChange && journal.isLate) throw new Overtaken()
-        journal.done.push({ step, result })
-        if (journal.next === step) journal.next = next
-        return goneOn(journal, context, worker)
-      },
-      failed(journal, { step, message, nowMs }: Reason & { nowMs: number }, { timer }) {
-        const { sinceMs = nowMs, times = 0 } = journal.trouble ?? {}
-        journal.trouble = { step, message, sinceMs, times: times + 1 }
-        // The others need not wait for this one.
-        if (journal.undo[0] === step) journal.undo.push(...journal.undo.splice(0, 1))
-        timer('silence', Math.min(pauseMs.first * 2 ** times, pauseMs.most))
-      },
-      /** `undo`: the steps whose calls must be undone. */
-      undo(journal, { reason, undo, ...worker }: Worker & { reason: Reason; undo: string[] }, context) {
-        Object.assign(journal, { reason, undo, next: '' })
-        return goneOn(journal, context, worker)
-      },
-      undid(journal, { step, ...worker }: Worker & { step: string }, context) {
-        journal.undo = journal.undo.filter(name => name !== step)
-        return goneOn(journal, context, worker)
-      },
-    },
-  })
+export function isTerminal(journal: Journal): boolean {
+  return outstanding(journal).length === 0
 }
 
-function goneOn(
-  journal: JournalState,
-  { timer, cancelTimer }: Context<'silence' | 'late' | 'forget'>,
-  { rememberMs, leaves }: Worker,
-): JournalState {
-  Object.assign(journal, { isIdle: leaves, isAsked: false, trouble: null })
-  if (isOver(journal)) {
-    cancelTimer('silence')
-    timer('forget', rememberMs)
-  } else timer('silence', leaves ? 0 : silenceMs)
-  if (journal.next === '') cancelTimer('late')
-  return journal
+/** Terminal, and reported. Only the idempotency record is left. */
+export function isFinished(journal: Journal): boolean {
+  return isTerminal(journal) && journal.reportAttemptsLeft === 0
 }
 
-export type SagaJournal = ReturnType<typeof journalOf>
+/** [SG12] What an outstanding step needs next. */
+export function actionFor({ failure }: Journal, { state, byKey }: StepRecord): 'execute' | 'compensate' {
+  return failure === null || (state === 'inDoubt' && byKey !== true) ? 'execute' : 'compensate'
+}
+
+/** [SG11] The compensating changes that run together, before callers learn of the failure. */
+export function pendingRollback(journal: Journal): StepRecord[] {
+  if (journal.failure === null) return []
+  return outstanding(journal).filter(
+    ({ undo, state, parked, undoFailures = 0, interruptions = 0 }) =>
+      undo === 'change' &&
+      state === 'done' &&
+      parked === undefined &&
+      undoFailures === 0 &&
+      interruptions < sagaLimits.maxRollbackInterruptions,
+  )
+}
+
+export function isRunnable({ parked, backoffMs }: StepRecord): boolean {
+  return parked === undefined && backoffMs === undefined
+}
+
+/** Undefined if the saga is finished, parked, or waiting for a retry. */
+export function nextTask(journal: Journal): Task | undefined {
+  const rollback = pendingRollback(journal).filter(isRunnable)
+  if (rollback.length > 0) return { type: 'compensate', steps: rollback.map(({ name }) => name) }
+  const step = outstanding(journal).find(isRunnable)
+  if (step !== undefined) return { type: actionFor(journal, step), steps: [step.name] }
+  return journal.reportAttemptsLeft > 0 ? { type: 'report', steps: [] } : undefined
+}
+
+/** Whether a caller of `run` can be given its response. */
+export function hasOutcome(journal: Journal): boolean {
+  const state = sagaState(journal)
+  if (state !== 'compensating') return state !== 'running'
+  return journal.hasStepList && pendingRollback(journal).length === 0
+}
+
+/** [SG5] Whether code with this definition can do what the step needs next. */
+export function supports(definition: readonly StepSpec[], journal: Journal, step: StepRecord): boolean {
+  if (!journal.hasStepList) return false
+  const own = definition.find(({ name }) => name === step.name)
+  if (own === undefined) return false
+  return actionFor(journal, step) === 'execute' ? own.kind === step.kind : own.undo === step.undo
+}
+
+export function stepNamed({ steps }: Journal, name: string | undefined): StepRecord {
+  const step = steps.find(one => one.name === name)
+  if (step === undefined) throw new Error(`the journal has no step ${name}`)
+  return step
+}
+
+/** A copy that transitions can change. It shares arguments and results, which they only replace. */
+export function copyJournal<Of extends Journal>(journal: Of): Of {
+  return { ...journal, steps: journal.steps.map(step => ({ ...step })) }
+}

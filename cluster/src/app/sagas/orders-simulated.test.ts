@@ -48,11 +48,11 @@ async function order(seeds: number, keyOf = (key: string) => key) {
 }
 
 describe('orders', () => {
-  test('[AP60] get a packet, a courier and a payment, or none of them, whoever ends meanwhile', async () => {
+  test('[SG3] get a packet, a courier and a payment, or none of them, whoever ends meanwhile', async () => {
     const ends = await order(Number(process.env.SEEDS ?? 30))
     expect([...ends.keys()]).toEqual(expect.arrayContaining(['placed', 'Undone', 'ended']))
   })
 
-  test('[AP62] are charged twice by a call that does not pass its key on', () =>
+  test('[SG4] are charged twice by a call that does not pass its key on', () =>
     expect(order(50, key => `${key} ${Math.random()}`)).rejects.toThrow(/the program failed: expected \[/))
 })

@@ -1,7 +1,8 @@
 /** An order of a packet and a courier, paid from outside. Everything is given, or nothing. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { actor } from '../actors/definition.ts'
-import { Impossible, saga } from './definition.ts'
+import { saga } from './definition.ts'
+import { Impossible } from './errors.ts'
 
 export class Taken extends Error {}
 

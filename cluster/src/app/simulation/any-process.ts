@@ -17,6 +17,12 @@ export class AnyProcess implements App {
   readonly #processes: readonly Pick<Process, 'application' | 'isUp'>[]
   readonly #program: Calling
   readonly #random: Random
+  readonly sagas: App['sagas'] = {
+    status: (...args) => this.#program.calling(this.#one().application.sagas.status(...args)),
+    cancel: (...args) => this.#program.calling(this.#one().application.sagas.cancel(...args)),
+    retry: (...args) => this.#program.calling(this.#one().application.sagas.retry(...args)),
+    skip: (...args) => this.#program.calling(this.#one().application.sagas.skip(...args)),
+  }
 
   constructor(processes: readonly Pick<Process, 'application' | 'isUp'>[], program: Calling, random: Random) {
     this.#processes = processes

@@ -12,14 +12,15 @@ import { address, type NodeId } from '@synod/runtime/protocol'
 import type { Application as Outside, Simulation } from '@synod/runtime/simulation'
 import type { Actor } from '../actors/definition.ts'
 import { firstDue } from '../actors/row.ts'
-import { Application } from '../application.ts'
+import { Application, type ApplicationPorts } from '../application.ts'
 import { fewestThatShare, layoutFor } from '../groups/layout.ts'
 import { listenerFor, type Replica, replicasOf } from '../groups/replicas.ts'
 import { remoteServer } from '../remote/server.ts'
 import type { Saga } from '../sagas/definition.ts'
 import type { Caller } from './caller.ts'
 
-export interface ProcessOptions {
+export interface ProcessOptions
+  extends Pick<ApplicationPorts, 'idempotency' | 'level' | 'logger' | 'noRoom'> {
   // biome-ignore lint/suspicious/noExplicitAny: methods and states are private to each type.
   readonly actors: readonly Actor<any, any>[]
   // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
@@ -49,7 +50,7 @@ export function nodesFor(replicas: number | undefined): string[] {
 
 export class Process {
   readonly node: NodeId
-  readonly application: Application
+  #application: Application | undefined
   readonly replicas: readonly Replica[]
   /** Of which it is a member, with the directory. */
   readonly groups: readonly string[]
@@ -57,7 +58,7 @@ export class Process {
   readonly #ports: ProcessPorts
   readonly #options: ProcessOptions
 
-  constructor(ports: ProcessPorts, options: ProcessOptions) {
+  constructor(ports: ProcessPorts, options: ProcessOptions, startsApplication = true) {
     const { sim, node, outside } = ports
     this.node = node
     this.#sim = sim
@@ -74,7 +75,18 @@ export class Process {
       .filter(({ members }) => members.includes(node))
       .map(({ group }) => group)
     this.#place(map, outside)
-    this.application = this.#join(immortal, true)
+    if (startsApplication) this.startApplication(immortal)
+  }
+
+  get application(): Application {
+    if (this.#application === undefined) throw new Error(`the application of ${this.node} has not started`)
+    return this.#application
+  }
+
+  /** Starts the application that fires this process's timers, or replaces one that has ended. */
+  startApplication(life: Mortal, code: Partial<ProcessOptions> = {}): Application {
+    this.#application = this.#join(life, true, code)
+    return this.#application
   }
 
   /** The application as this caller sees it. Timers are left to that of the process. */
@@ -82,19 +94,28 @@ export class Process {
     return this.#join(caller, false)
   }
 
-  #join(caller: Mortal, mayLead: boolean): Application {
+  #join(caller: Mortal, mayLead: boolean, code: Partial<ProcessOptions> = {}): Application {
     const { sim, node, outside, asleepMs } = this.#ports
     // A call goes on in another process if this one dies.
     const doors = [node, ...sim.nodes.filter(other => other !== node)]
+    const sleep = (ms: number): Promise<void> => caller.hears(outside.sleep(Math.max(ms, asleepMs())))
     return new Application({
       ...this.#options,
+      ...code,
       replicas: this.replicas,
       isPartial: this.#options.replicas !== undefined,
       outside: {
         nowMs: () => outside.nowMs(),
         random: () => outside.random(),
         unique: () => outside.unique(),
-        sleep: ms => caller.hears(outside.sleep(Math.max(ms, asleepMs()))),
+        sleep,
+        schedule(ms, run) {
+          let isCancelled = false
+          void sleep(ms).then(() => isCancelled || run())
+          return () => {
+            isCancelled = true
+          }
+        },
       },
       doors: doors.map(door => {
         const { ask } = outside.through(door)

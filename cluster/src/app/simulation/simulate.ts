@@ -3,6 +3,7 @@
 import type { Actor } from '../actors/definition.ts'
 import type { App } from '../application.ts'
 import { checkReplicas } from '../groups/layout.ts'
+import type { IdempotencyOptions } from '../idempotency/records.ts'
 import type { Saga } from '../sagas/definition.ts'
 
 export interface SimulateOptions {
@@ -22,6 +23,8 @@ export interface SimulateOptions {
   readonly deadlineMs?: number
   /** As in `join`. Then there are two more processes than that, and each has a part of the actors. */
   readonly replicas?: number
+  /** As in `join`. */
+  readonly idempotency?: IdempotencyOptions
 }
 
 /**

@@ -1,6 +1,5 @@
 /** A transaction over actors: all of its changes are kept, or none. */
 import { defaultSessionLimits, type Operation } from '@synod/actors'
-import type { Json } from '@synod/runtime/protocol'
 import { type Ahead, type Found, type OnKey, untilCommitted } from '../../client/attempts.ts'
 import { type Bodies, resultOf } from '../../client/bodies.ts'
 import type { ActorCalls } from '../actors/actor-calls.ts'
@@ -14,7 +13,7 @@ import type { Points } from '../queries/catch-up.ts'
 import { checkIndex } from '../queries/indexes.ts'
 import { Taking } from '../queries/take.ts'
 import type { RunInput, RunOptions, Saga, Steps } from '../sagas/definition.ts'
-import { type Begun, jsonIn, type Sagas } from '../sagas/engine.ts'
+import type { Assignment, SagaEngine } from '../sagas/engine.ts'
 import { foundIn, keptOf, rowsOf, type Store } from './store.ts'
 
 /** Calls actors within a transaction. Valid until its body ends. */
@@ -38,14 +37,14 @@ export interface Transaction {
     value: ValueOf<Type, Name>,
   ): Promise<Taken<Type> | undefined>
   /**
-   * Begins a saga if this transaction commits. The same key again, for a day after its end, does nothing. Throws a
-   * `TypeError` if it has begun with other arguments.
+   * Starts a saga if this transaction commits. The same key again does nothing until it expires, by default a day after
+   * the saga has finished. Throws a `TypeError` if the key was used with other arguments.
    */
   run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void>
 }
 
 export interface Parts {
-  readonly sagas: Pick<Sagas, 'check' | 'work' | 'leaves'>
+  readonly sagas: Pick<SagaEngine, 'start' | 'assign'>
   readonly store: Store
   readonly cells: ActorCalls
   readonly bodies: Bodies
@@ -99,7 +98,7 @@ export async function transact<Result>(
   }
   try {
     const { value, begun } = resultOf(await untilCommitted(attempt, { ...committer, commit }))
-    for (const one of begun) void sagas.work(one)
+    for (const one of begun) sagas.assign(one)
     return value
   } finally {
     taking.end(points)
@@ -113,7 +112,7 @@ interface DraftPorts {
   readonly ahead: Ahead
   readonly groups: Groups
   readonly taking: Taking
-  readonly sagas: Pick<Sagas, 'check' | 'leaves'>
+  readonly sagas: Pick<SagaEngine, 'start'>
   readonly caller: Caller
 }
 
@@ -123,7 +122,7 @@ class Drafts implements Transaction {
   readonly #drafts = new Map<string, Promise<Draft>>()
   readonly #taken = new Set<string>()
   readonly #checks: { readonly own: Operation[]; readonly counters: Operation[] } = { own: [], counters: [] }
-  readonly begun: Begun[] = []
+  readonly begun: Assignment[] = []
   #hasEnded = false
 
   constructor(ports: DraftPorts) {
@@ -193,13 +192,8 @@ class Drafts implements Transaction {
   }
 
   async run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void> {
-    this.#ports.sagas.check(saga)
-    const [given = {}, options = {}] = input as [args?: object, options?: RunOptions]
-    const args = jsonIn(given, `the arguments of ${saga.type}`) as Json
-    const [step = ''] = Object.keys(saga.steps)
-    const own = this.#ports.sagas.leaves ? { delayMs: 0 } : {}
-    const journal = await this.get(saga.journal, key).begin({ args, step, ...own, ...options })
-    if (journal !== undefined) this.begun.push({ saga, key, journal })
+    const [args, options] = input as [args?: object, options?: RunOptions]
+    this.begun.push(await this.#ports.sagas.start(this, saga, key, args, options))
   }
 
   close(): void {

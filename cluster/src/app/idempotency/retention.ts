@@ -1,0 +1,71 @@
+/** [IK3, IK4] Keeps the records of an application within their limits, without forgetting a key. */
+import type { Log } from '../../node/log/log.ts'
+import { rowKey } from '../actors/keys.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import { CapacityExceeded, type IdempotencyLimits, type RecordSettings } from './records.ts'
+
+export interface RetentionPorts {
+  readonly groups: Groups
+  readonly limits: IdempotencyLimits
+  readonly log: Log
+  /** The cluster level that this process may write. */
+  level(): number
+  expireResult(row: string): Promise<void>
+}
+
+/** The first cluster level with the present formats of records. */
+const recordLevel = 3
+const maxConcurrentExpiries = 64
+
+export class Retention implements RecordSettings {
+  readonly retentionMs: number
+  /** Each group's share of the limits. */
+  readonly perGroup: Omit<IdempotencyLimits, 'retentionMs'>
+  /** Since this process started. */
+  readonly counters = { rejectedKeys: 0, expiredResults: 0 }
+  readonly #ports: RetentionPorts
+  readonly #trimming = new Set<Group>()
+
+  constructor(ports: RetentionPorts) {
+    const { retentionMs, maxKeys, maxResultBytes } = ports.limits
+    const { length } = ports.groups.all
+    this.#ports = ports
+    this.retentionMs = retentionMs
+    this.perGroup = { maxKeys: Math.ceil(maxKeys / length), maxResultBytes: maxResultBytes / length }
+  }
+
+  writesLegacyFormat(): boolean {
+    return this.#ports.level() < recordLevel
+  }
+
+  nowMs(type: string, key: string): number {
+    return Math.floor(this.#ports.groups.of(rowKey(type, key)).now().earliestMs)
+  }
+
+  requireCapacity(type: string, key: string): void {
+    const group = this.#ports.groups.of(rowKey(type, key))
+    if (group.keyCount < this.perGroup.maxKeys) return
+    this.counters.rejectedKeys += 1
+    throw new CapacityExceeded(
+      `group ${group.name} has reached its limit of ${this.perGroup.maxKeys} idempotency keys; nothing happened. ` +
+        'Retry when keys have expired, or raise idempotency.maxKeys',
+    )
+  }
+
+  /** Expires the group's excess results. Its leader calls this regularly. Never rejects. */
+  async trim(group: Group): Promise<void> {
+    if (this.#trimming.has(group) || this.writesLegacyFormat()) return
+    this.#trimming.add(group)
+    try {
+      const rows = [...group.records.excess(this.perGroup.maxResultBytes)]
+      while (rows.length > 0) {
+        const expired = await Promise.all(rows.splice(0, maxConcurrentExpiries).map(this.#ports.expireResult))
+        this.counters.expiredResults += expired.length
+      }
+    } catch (error) {
+      this.#ports.log('warn', 'stored results could not be expired, and will be retried', { err: error })
+    } finally {
+      this.#trimming.delete(group)
+    }
+  }
+}

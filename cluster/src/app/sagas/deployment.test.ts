@@ -1,0 +1,112 @@
+/** Sagas that are running when the application's code, or Synod itself, is replaced. */
+import { expect, test, vi } from 'vitest'
+import { actor } from '../actors/definition.ts'
+import type { Step } from './definition.ts'
+import { emptyLegacyJournal, type LegacyJournal } from './journal-format.ts'
+import { append, type Service, withService } from './sagas.fixture.ts'
+
+const blocked: Step = { call: () => Promise.reject(new Error('service down')) }
+const gate: Step = { call: () => undefined }
+const [debit, credit, fee] = [append('debit'), append('credit'), append('fee')]
+
+async function runUntilGate(service: Service, steps: Record<string, Step>): Promise<void> {
+  service.deploy(steps)
+  void service.run()
+  await service.until(async () => (await service.status())?.waitingFor === 'gate: service down')
+}
+
+test('[SG5] a running saga keeps its steps when they are reordered and added to', () =>
+  withService(async service => {
+    await runUntilGate(service, { debit, gate: blocked, credit })
+    service.deploy({ credit, gate, fee, debit })
+    await service.run()
+    expect(await service.ledger()).toEqual(['debit', 'credit'])
+  }))
+
+test('[SG5] a saga that has not started takes added steps, and one that has is parked if it reads their result', () =>
+  withService(async service => {
+    await runUntilGate(service, { gate: blocked })
+    void service.run('later', { delayMs: 2_000 })
+    await service.reaches('running', 'later')
+    service.deploy({ tax: { call: () => 19 }, gate: { call: ({ tax }: { tax: number }) => 100 + tax } })
+    expect(await service.run('later')).toEqual({ tax: 19, gate: 119 })
+    expect((await service.run()).message).toContain(
+      'step gate reads the result of tax, which this saga has not run',
+    )
+    service.deploy({
+      tax: { call: () => 19 },
+      gate: { call: (args: object) => 100 + { tax: 0, ...args }.tax },
+    })
+    await service.command('retry')
+    expect(await service.run()).toEqual({ gate: 100 })
+  }))
+
+test.each([
+  ['its step', { debit, gate }],
+  ['its type', undefined],
+])('[SG5] a saga is parked when %s is removed, and resumes when that is deployed again', (_, steps) =>
+  withService(async service => {
+    await runUntilGate(service, { debit, gate: blocked, credit })
+    service.deploy(() => steps)
+    await service.until(() => service.logs.some(line => line.includes('is parked')))
+    expect((await service.status())?.waitingFor).toContain('the deployed code does not define this step')
+    service.deploy({ debit, gate, credit })
+    await service.until(() => service.app().openSagas().length === 0)
+    expect(await service.ledger()).toEqual(['debit', 'credit'])
+  }),
+)
+
+/** Changes the row as 0.2.0 does: only its own fields. */
+const Legacy = actor({
+  type: 'orders',
+  state: () => ({ ...emptyLegacyJournal }),
+  timers: { silence() {} },
+  on: {
+    write(journal, fields: Partial<LegacyJournal>, { timer }) {
+      timer('silence', 100)
+      return Object.assign(journal, fields)
+    },
+  },
+})
+
+const writeLegacy = (service: Service, fields: Partial<LegacyJournal>) =>
+  service.app().transaction(tx => tx.get(Legacy, 'a').write(fields))
+
+test('[SG17] a journal of 0.2.0 runs each remaining step once, even if the steps were reordered', () =>
+  withService(async service => {
+    service.deploy({ credit, gate, debit })
+    await writeLegacy(service, { args: {}, done: [{ step: 'debit' }], next: 'gate' })
+    await service.run()
+    expect(await service.ledger()).toEqual(['credit'])
+  }))
+
+test('[SG17] below level 3, a step that 0.2.0 completed meanwhile is not repeated', () =>
+  withService(
+    async service => {
+      await runUntilGate(service, { gate: blocked, debit, credit })
+      expect(await writeLegacy(service, {})).toMatchObject({ done: [], next: 'gate', isIdle: true, undo: [] })
+      await writeLegacy(service, {
+        done: [{ step: 'gate' }, { step: 'debit' }],
+        next: 'credit',
+        trouble: null,
+      })
+      await service.run()
+      expect(await service.ledger()).toEqual(['credit'])
+    },
+    { level: () => 2 },
+  ))
+
+test('[SG17] below level 3, 0.2.0 is kept from a saga whose compensating change it would skip', () =>
+  withService(
+    async service => {
+      const change = vi.fn<() => unknown>(() => Promise.reject(new Error('no credit')))
+      await runUntilGate(service, { debit: { ...debit, undo: { change } }, gate: blocked })
+      await service.command('cancel')
+      await service.run()
+      expect((await writeLegacy(service, { isIdle: false })).undo).toContain('(needs Synod 0.3.0)')
+      change.mockReset().mockReturnValue(undefined)
+      await service.reaches('compensated')
+      expect(change).toHaveBeenCalled()
+    },
+    { level: () => 2 },
+  ))

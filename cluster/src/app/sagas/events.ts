@@ -1,0 +1,81 @@
+/** The inputs and effects of the saga state machine (transitions.ts). */
+import type { Json } from '@synod/runtime/protocol'
+import type { StepSpec, Task } from './journal.ts'
+
+export interface Start {
+  readonly args: Json
+  readonly definition: readonly StepSpec[]
+  readonly delayMs?: number | undefined
+  readonly withinMs?: number | undefined
+}
+
+/** [SG1] Identifies the lease under which a worker acts. */
+export interface Fence {
+  readonly owner: string
+  readonly attempt: number
+}
+
+/** Worker: requests the lease for the next task. */
+export interface Claim {
+  readonly type: 'claim'
+  readonly owner: string
+  /** The steps in the worker's code. */
+  readonly definition: readonly StepSpec[]
+  /** [SG9] The only task for which the worker has capacity; null for none. Default: any. */
+  readonly only?: Task | null
+  /** [SG5] No other process has claimed the saga for a long time, so steps that this one lacks are parked. */
+  readonly isLastResort?: boolean
+}
+
+/** Worker: an attempt ended with an error that does not reject the step. */
+export interface Failed {
+  readonly type: 'failed'
+  readonly steps: readonly string[]
+  readonly message: string
+  readonly backoffMs: number
+  /**
+   * `interrupted`: the cluster did not commit a change. `permanent`: a retry with the same code cannot succeed.
+   * `abandoned`: the call is still running.
+   */
+  readonly kind: 'error' | 'timeout' | 'abandoned' | 'interrupted' | 'permanent'
+}
+
+/** Worker: the step has happened. */
+export interface Succeeded {
+  readonly type: 'succeeded'
+  readonly result?: Json | undefined
+  readonly resultError?: string | undefined
+}
+
+export type TaskOutcome =
+  | Succeeded
+  | Failed
+  /** The step did not happen, and never will. */
+  | { readonly type: 'rejected'; readonly message: string }
+  | { readonly type: 'compensated'; readonly steps: readonly string[] }
+  | { readonly type: 'reported' }
+
+/** [SG15] Operator or application. */
+export type SagaCommand =
+  | { readonly type: 'cancel'; readonly message: string }
+  | { readonly type: 'retry' }
+  | { readonly type: 'skip' }
+
+export type SagaEvent =
+  | Claim
+  | (Fence & (TaskOutcome | { readonly type: 'renew' }))
+  /** Worker: an abandoned attempt has returned. */
+  | { readonly type: 'returned'; readonly attempt: number }
+  | { readonly type: SagaTimer }
+  | SagaCommand
+
+/** `wake` ends the initial delay, a lease, or a backoff. */
+export type SagaTimer = 'wake' | 'deadline'
+
+/** They commit atomically with the journal. */
+export interface SagaEffects {
+  setTimer(name: SagaTimer, delayMs: number): void
+  cancelTimer(name: SagaTimer): void
+  /** Starts the retention period of the saga's key. */
+  retain(): void
+}

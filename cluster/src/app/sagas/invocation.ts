@@ -1,0 +1,37 @@
+/** A running function that a worker supervises. JavaScript cannot stop it; it can only be asked to return. */
+import type { CallResult } from '../../client/bodies.ts'
+
+export class Invocation {
+  /** Undefined while it runs. */
+  end: CallResult<unknown> | undefined
+  /** Never rejects. */
+  readonly ended: Promise<void>
+  /** When the supervisor stops waiting. */
+  abandonAtMs = Number.POSITIVE_INFINITY
+  readonly #controller = new AbortController()
+
+  constructor(supervisor: { wake(): void }, run: (signal: AbortSignal) => Promise<unknown>) {
+    const finish = (end: CallResult<unknown>): void => {
+      this.end = end
+      supervisor.wake()
+    }
+    this.ended = run(this.#controller.signal).then(
+      value => finish({ value }),
+      error => finish({ error }),
+    )
+  }
+
+  get hasSucceeded(): boolean {
+    return this.end !== undefined && 'value' in this.end
+  }
+
+  get abortReason(): Error | undefined {
+    return this.#controller.signal.reason
+  }
+
+  /** The first reason counts, and the earliest time. */
+  abort(message: string, abandonAtMs: number, name: 'AbortError' | 'TimeoutError' = 'AbortError'): void {
+    this.abandonAtMs = Math.min(this.abandonAtMs, abandonAtMs)
+    if (this.abortReason === undefined) this.#controller.abort(new DOMException(message, name))
+  }
+}

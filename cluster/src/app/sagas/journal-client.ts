@@ -1,0 +1,141 @@
+/** A worker's access to its journal: the latest copy that it has seen, its lease, and commits that survive outages. */
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import type { Outside } from '../environment.ts'
+import type { Transaction } from '../transactions/transaction.ts'
+import type { Fence, SagaEvent } from './events.ts'
+import { sagaLimits } from './journal.ts'
+import type { Applied, EventBatch } from './journal-actor.ts'
+import type { StoredJournal } from './journal-format.ts'
+import { holdsLease } from './transitions.ts'
+
+export interface JournalPorts {
+  readonly outside: Outside
+  /** Within `tx`, or in a commit of its own. */
+  apply(batch: EventBatch, tx?: Transaction): Promise<Applied>
+  /** `name`: for the trace, like `orders.hold`. */
+  transaction<Result>(name: string, body: (tx: Transaction) => Promise<Result>): Promise<Result>
+  /** Whether the process has left its cluster. */
+  hasStopped(): boolean
+}
+
+/** [SG3] Aborts a transaction whose event the journal did not accept. */
+export class Fenced extends Error {}
+
+/** [SG6] */
+export const renewIntervalMs = 3_000
+const commitRetryMs = 200
+
+export class JournalClient {
+  readonly owner: string
+  readonly #ports: JournalPorts
+  #journal: StoredJournal
+  /** When the last acknowledged claim or renewal was sent. The lease cannot have started earlier. */
+  #leaseFromMs: number
+  #isRenewing = false
+  #wake: (() => void) | undefined
+
+  constructor(ports: JournalPorts, journal: StoredJournal, owner: string, leaseFromMs: number) {
+    this.#ports = ports
+    this.#journal = journal
+    this.owner = owner
+    this.#leaseFromMs = leaseFromMs
+  }
+
+  get journal(): StoredJournal {
+    return this.#journal
+  }
+
+  /** By the clock of this process. */
+  get leaseEndsMs(): number {
+    return this.#leaseFromMs + sagaLimits.leaseMs
+  }
+
+  holds(fence: Fence): boolean {
+    return holdsLease(this.#journal, fence) && !this.#ports.hasStopped()
+  }
+
+  /** Accepts a copy from any source, unless it is older. */
+  observe(journal: StoredJournal | undefined): void {
+    if (journal?.id !== this.#journal.id || journal.revision <= this.#journal.revision) return
+    this.#journal = journal
+    this.wake()
+  }
+
+  wake(): void {
+    this.#wake?.()
+  }
+
+  /** Resolves at `wake`, which a newer journal also causes, or at `untilMs`. Only one caller may wait at a time. */
+  async wait(untilMs = Number.POSITIVE_INFINITY): Promise<void> {
+    const { outside } = this.#ports
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#wake = resolve
+    const cancel = Number.isFinite(untilMs)
+      ? outside.schedule(Math.max(1, untilMs - outside.nowMs()), resolve)
+      : undefined
+    await promise
+    cancel?.()
+  }
+
+  /** Like `wait`, but renews the lease meanwhile. It may resolve early. */
+  waitRenewing(fence: Fence, untilMs: number, onError: (error: unknown) => void): Promise<void> {
+    if (this.#isRenewing || !this.holds(fence)) return this.wait(untilMs)
+    const renewMs = this.#leaseFromMs + renewIntervalMs
+    if (this.#ports.outside.nowMs() < renewMs) return this.wait(Math.min(untilMs, renewMs))
+    this.#isRenewing = true
+    this.commit([{ type: 'renew', ...fence }]).then(
+      () => {
+        this.#isRenewing = false
+        this.wake()
+      },
+      error => {
+        this.#detach()
+        onError(error)
+      },
+    )
+    return this.wait(untilMs)
+  }
+
+  /** Retries while the cluster is unavailable. That is safe because an event that was applied fences its own repetition. */
+  async commit(events: readonly SagaEvent[]): Promise<void> {
+    const { outside, apply, hasStopped } = this.#ports
+    while (!hasStopped()) {
+      const sentMs = outside.nowMs()
+      try {
+        return this.#onResponse(await apply({ id: this.#journal.id, events }), events, sentMs)
+      } catch (error) {
+        if (!(error instanceof Unavailable || error instanceof IndefiniteError)) throw error
+      }
+      await outside.sleep(commitRetryMs)
+    }
+    this.#detach()
+  }
+
+  /** [SG3] Commits the changes of `body` together with the events that it returns. Throws `Fenced` if they do not apply. */
+  async commitWith(name: string, body: (tx: Transaction) => Promise<readonly SagaEvent[]>): Promise<void> {
+    const { outside, apply, transaction } = this.#ports
+    const response = await transaction(name, async tx => {
+      const events = await body(tx)
+      const sentMs = outside.nowMs()
+      const applied = await apply({ id: this.#journal.id, events }, tx)
+      if (!applied.isAccepted) throw new Fenced('the saga changed during this step')
+      return [applied, events, sentMs] as const
+    })
+    this.#onResponse(...response)
+  }
+
+  #onResponse({ journal, isAccepted }: Applied, events: readonly SagaEvent[], sentMs: number): void {
+    if (isAccepted && events.some(({ type }) => type === 'claim' || type === 'renew')) {
+      this.#leaseFromMs = Math.max(this.#leaseFromMs, sentMs)
+    }
+    if (journal === undefined) this.#detach()
+    // The same revision can differ: a worker may start from a preview, and 0.2.0 does not count revisions.
+    else if (journal.revision >= this.#journal.revision) this.#journal = journal
+  }
+
+  /** The journal is gone or unreachable, so this worker has nothing more to do. */
+  #detach(): void {
+    this.#journal = { ...this.#journal, lease: null, isDue: false, revision: Number.POSITIVE_INFINITY }
+    this.wake()
+  }
+}

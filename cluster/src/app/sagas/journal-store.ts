@@ -1,0 +1,82 @@
+/** Reads, updates and follows the journals of an application, in whichever group they are stored. */
+import type { Actor, Methods, Ref } from '../actors/definition.ts'
+import { rowKey } from '../actors/keys.ts'
+import type { Row } from '../actors/row.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import type { RecordSettings } from '../idempotency/records.ts'
+import type { Transaction } from '../transactions/transaction.ts'
+import type { Update } from '../watch/watch.ts'
+import { type Applied, type EventBatch, type JournalActor, journalActor } from './journal-actor.ts'
+import { decodeJournal, type StoredJournal } from './journal-format.ts'
+import type { JournalListener } from './journal-index.ts'
+
+export interface SagaName {
+  readonly type: string
+  readonly key: string
+}
+
+/** These work while the process leaves, too. */
+export interface JournalStorePorts {
+  readonly groups: Groups
+  readonly settings: RecordSettings
+  get<On extends Methods>(actor: Actor<On>, key: string): Ref<On>
+  /** Linearizable. Fires no timers. */
+  read(row: string): Promise<Row | undefined>
+  /** Undefined if every process has a replica of every group. */
+  readonly watch:
+    | ((actor: Actor, key: string, signal: AbortSignal) => AsyncIterable<Update<object>>)
+    | undefined
+}
+
+export class JournalStore {
+  readonly #ports: JournalStorePorts
+  readonly #actors = new Map<string, JournalActor>()
+
+  constructor(ports: JournalStorePorts) {
+    this.#ports = ports
+  }
+
+  actor(type: string): JournalActor {
+    const actor = this.#actors.get(type) ?? journalActor(type, this.#ports.settings)
+    this.#actors.set(type, actor)
+    return actor
+  }
+
+  locate({ type, key }: SagaName): { readonly row: string; readonly group: Group } {
+    const row = rowKey(type, key)
+    return { row, group: this.#ports.groups.of(row) }
+  }
+
+  async read(name: SagaName): Promise<StoredJournal | undefined> {
+    const { row, group } = this.locate(name)
+    return group.journals.decode(row, await this.#ports.read(row))
+  }
+
+  /** Fires the journal's due timers first. */
+  apply({ type, key }: SagaName, batch: EventBatch, tx?: Transaction): Promise<Applied> {
+    return (tx ?? this.#ports).get(this.actor(type), key).apply(batch)
+  }
+
+  /** Reports the changes that reach this process anyway. Returns the function that unsubscribes. */
+  subscribe(name: SagaName, listener: JournalListener): () => void {
+    const { row, group } = this.locate(name)
+    const journal = group.journals.current(row)
+    if (journal !== undefined) listener(journal)
+    return group.journals.subscribe(row, listener)
+  }
+
+  /** Makes all changes reach this process, which may have no replica. Returns the function that stops it. */
+  follow(name: SagaName, onError: (error: unknown) => void): () => void {
+    const { watch } = this.#ports
+    if (watch === undefined) return () => undefined
+    const { row, group } = this.locate(name)
+    const controller = new AbortController()
+    const forward = async (): Promise<void> => {
+      for await (const { actors } of watch(this.actor(name.type), name.key, controller.signal)) {
+        for (const { state } of actors) group.journals.publish(row, decodeJournal(state))
+      }
+    }
+    forward().catch(onError)
+    return () => controller.abort()
+  }
+}

@@ -1,0 +1,84 @@
+/** The callers of `run`: each waits until its saga has an outcome, whichever process works on it. */
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import { ResultExpired } from '../idempotency/records.ts'
+import { messageOf, SagaParked, Undone } from './errors.ts'
+import { hasOutcome, isTerminal, outstanding } from './journal.ts'
+import type { StoredJournal } from './journal-format.ts'
+import type { JournalStore, SagaName } from './journal-store.ts'
+import { resultsOf } from './results.ts'
+import { waitingFor } from './status.ts'
+
+export class Outcomes {
+  readonly #store: JournalStore
+  readonly #waiters = new Set<PromiseWithResolvers<StoredJournal>>()
+  #isClosed = false
+
+  constructor(store: JournalStore) {
+    this.#store = store
+  }
+
+  /** Resolves to the results of the steps. `started`: the journal as the caller's own transaction saw it. */
+  async of(name: SagaName, started: StoredJournal): Promise<Record<string, unknown>> {
+    const journal = hasOutcome(started) ? started : await this.#wait(name, started)
+    const { failure } = journal
+    const saga = `saga ${name.type} ${name.key}`
+    if (failure !== null) {
+      const pending = outstanding(journal).map(step => step.name)
+      throw new Undone(failure.message, failure.step, pending)
+    }
+    if (!isTerminal(journal)) {
+      throw new SagaParked(`${saga} is parked until it is retried or cancelled (${waitingFor(journal)})`)
+    }
+    if (journal.argsDigest !== undefined) throw new ResultExpired(saga)
+    return resultsOf(journal)
+  }
+
+  get pending(): Promise<unknown>[] {
+    return Array.from(this.#waiters, ({ promise }) => promise)
+  }
+
+  /** [SG10] */
+  close(): void {
+    this.#isClosed = true
+    for (const { reject } of this.#waiters) reject(unknownOutcome(leaving))
+  }
+
+  async #wait(name: SagaName, started: StoredJournal): Promise<StoredJournal> {
+    if (this.#isClosed) throw unknownOutcome(leaving)
+    const waiter = Promise.withResolvers<StoredJournal>()
+    // The saga has started, so no error may claim that nothing happened.
+    const giveUp = (error: unknown): void =>
+      waiter.reject(
+        unknownOutcome(error instanceof Unavailable ? 'the cluster is unavailable' : messageOf(error)),
+      )
+    const onJournal = (journal: StoredJournal | undefined): void => {
+      if (journal?.id !== started.id) confirm().catch(giveUp)
+      else if (journal.revision >= started.revision && hasOutcome(journal)) waiter.resolve(journal)
+    }
+    // A replica without the journal is either behind, or has skipped its whole retention period.
+    const confirm = async (): Promise<void> => {
+      const journal = await this.#store.read(name)
+      if (journal?.id === started.id) onJournal(journal)
+      else
+        waiter.reject(
+          new IndefiniteError('the saga finished, but its key expired before the outcome was read'),
+        )
+    }
+    this.#waiters.add(waiter)
+    const stops = [this.#store.subscribe(name, onJournal), this.#store.follow(name, giveUp)]
+    try {
+      return await waiter.promise
+    } finally {
+      this.#waiters.delete(waiter)
+      for (const stop of stops) stop()
+    }
+  }
+}
+
+const leaving = 'this process is leaving its cluster'
+
+function unknownOutcome(cause: string): IndefiniteError {
+  return new IndefiniteError(
+    `${cause}; the saga continues: run it again with the same key to get its outcome`,
+  )
+}

@@ -1,0 +1,114 @@
+/** The values that pass between steps: which results a journal can store, and what later steps and callers receive. */
+import { sizeOf, transactionLimits } from '@synod/actors'
+import { flawOf, flawText, isPlainJson, type Json, withoutUndefined } from '@synod/runtime/protocol'
+import type { Saga } from './definition.ts'
+import { maxMessageLength, messageOf, ResultUnavailable } from './errors.ts'
+import type { Succeeded } from './events.ts'
+import { type Journal, stepNamed } from './journal.ts'
+
+/** Returns a copy. Throws a `TypeError` if a record cannot store the value. `what` names it. */
+export function requireJson(value: unknown, what: string): Json | undefined {
+  if (value === undefined) return undefined
+  // The depth of a row is limited, and the value lies several levels down.
+  const nested = [[[[[value]]]]]
+  const flaw = isPlainJson(nested) ? undefined : (flawOf(value, 'json') ?? flawOf(nested, 'json'))
+  if (flaw !== undefined) throw new TypeError(flawText(what, flaw))
+  return withoutUndefined(value) as Json
+}
+
+/** The limit for arguments and results together. The rest of the row is reserved, so that errors can always be recorded. */
+export function maxPayloadBytes(stepCount: number): number {
+  const { valueBytes } = transactionLimits
+  return valueBytes - Math.min((stepCount + 4) * 2 * maxMessageLength, valueBytes / 4)
+}
+
+export function payloadBytes({ args, steps }: Journal): number {
+  return steps.reduce((sum, { result }) => sum + (result === undefined ? 0 : sizeOf(result)), sizeOf(args))
+}
+
+/** Throws a `TypeError` if the journal cannot store the result. */
+export function requireResult(
+  { type }: Saga,
+  journal: Journal,
+  step: string,
+  value: unknown,
+): Json | undefined {
+  if (value === undefined) return undefined
+  const what = `the result of step ${step} of ${type}`
+  if (Object.hasOwn(Object(journal.args), step)) {
+    throw new TypeError(`${what} would replace the argument ${step}: rename one, or return nothing`)
+  }
+  const result = requireJson(value, what) as Json
+  const maxBytes = maxPayloadBytes(journal.steps.length)
+  if (payloadBytes(journal) + sizeOf(result) <= maxBytes) return result
+  throw new TypeError(
+    `${what} is too large: arguments and results may have ${maxBytes} bytes in total; return a reference instead`,
+  )
+}
+
+/** [SG13] The event for a call that has returned. Never throws, because the call has happened. */
+export function callSucceeded(saga: Saga, journal: Journal, step: string, value: unknown): Succeeded {
+  try {
+    return { type: 'succeeded', result: requireResult(saga, journal, step, value) }
+  } catch (error) {
+    return { type: 'succeeded', resultError: messageOf(error), result: jsonForm(saga, journal, step, value) }
+  }
+}
+
+function jsonForm(saga: Saga, journal: Journal, step: string, value: unknown): Json | undefined {
+  try {
+    const text = JSON.stringify(value)
+    return text === '{}' ? undefined : requireResult(saga, journal, step, JSON.parse(text))
+  } catch {
+    // It has none. `resultError` already gives the cause to any code that reads the result.
+    return undefined
+  }
+}
+
+/** The results by step name. Reading one that was not stored throws `ResultUnavailable`. */
+export function resultsOf({ steps }: Journal): Record<string, unknown> {
+  const results: Record<string, unknown> = {}
+  for (const { name, state, result, resultError } of steps) {
+    if (resultError !== undefined) defineUnavailable(results, name, resultError)
+    else if (state === 'done' || result !== undefined) results[name] = withoutUndefined(result)
+  }
+  return results
+}
+
+/**
+ * The first parameter of a step or of its compensation: the arguments of the saga, and the results so far. `unstored`:
+ * results that only the memory of this worker has.
+ */
+export function inputFor(
+  { specs }: Saga,
+  journal: Journal,
+  step: string,
+  unstored: ReadonlyMap<string, unknown>,
+): never {
+  const input = resultsOf(journal)
+  const own = stepNamed(journal, step)
+  const ownResult = own.resultError && (unstored.get(step) ?? withoutUndefined(own.result))
+  if (ownResult !== undefined) defineValue(input, step, ownResult)
+  // [SG5] The current code expects the results of all steps that it lists earlier.
+  for (const { name } of specs) {
+    if (name === step) break
+    if (journal.steps.some(one => one.name === name && one.state !== 'pending')) continue
+    const message = `step ${step} reads the result of ${name}, which this saga has not run: it started with other steps`
+    defineUnavailable(input, name, message)
+  }
+  for (const [name, value] of Object.entries(withoutUndefined(journal.args) ?? {}))
+    defineValue(input, name, value)
+  return input as never
+}
+
+function defineValue(target: object, name: string, value: unknown): void {
+  Object.defineProperty(target, name, { value, configurable: true, enumerable: true, writable: true })
+}
+
+/** Not enumerable, so that spreading the object omits it. */
+function defineUnavailable(target: object, name: string, message: string): void {
+  const get = (): never => {
+    throw new ResultUnavailable(message)
+  }
+  Object.defineProperty(target, name, { get, configurable: true })
+}

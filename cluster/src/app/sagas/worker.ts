@@ -1,0 +1,321 @@
+/**
+ * Runs the user's code for one saga: claims a task, performs it, and records the outcome, for as long as a task is due.
+ * It decides nothing about the saga itself; transitions.ts does.
+ */
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import type { Log } from '../../node/log/log.ts'
+import { NewerState } from '../actors/row.ts'
+import type { Outside } from '../environment.ts'
+import { CapacityExceeded } from '../idempotency/records.ts'
+import type { ConcurrencyLimiter, Pool } from './concurrency.ts'
+import { backoffMs, defaultTimeoutMs, poolOf, type Saga, workOf } from './definition.ts'
+import { Impossible, messageOf, ResultUnavailable } from './errors.ts'
+import type { Claim, Failed, Fence, SagaEvent, TaskOutcome } from './events.ts'
+import { Invocation } from './invocation.ts'
+import {
+  isRunnable,
+  type Journal,
+  pendingRollback,
+  sagaLimits,
+  stepNamed,
+  supports,
+  type Task,
+} from './journal.ts'
+import { Fenced, type JournalClient, renewIntervalMs } from './journal-client.ts'
+import type { StoredJournal } from './journal-format.ts'
+import { callSucceeded, inputFor, requireResult } from './results.ts'
+import { preview } from './transitions.ts'
+
+export interface WorkerPorts {
+  readonly outside: Outside
+  readonly limiter: ConcurrencyLimiter
+  readonly log: Log
+  /** [SG10] When running calls are abandoned. Infinite until the process leaves. */
+  shutdownMs(): number
+  /** Records a call in the node's traces. */
+  traced<Result>(name: string, run: () => Promise<Result>): Promise<Result>
+  /** [SG14] */
+  report(journal: StoredJournal): Promise<void>
+  count(event: 'completed' | 'failedAttempt'): void
+}
+
+/** [SG8] */
+const quarantine: Pool = { name: 'quarantine', size: 1 }
+/** [SG10] */
+const shutdownGraceMs = 1_000
+const never = Number.POSITIVE_INFINITY
+
+export class Worker {
+  readonly client: JournalClient
+  readonly #saga: Saga
+  readonly #key: string
+  readonly #ports: WorkerPorts
+  /** Those in which it has a slot, or waits for one. */
+  readonly #pools = new Set<string>()
+  /** [SG13] By step. */
+  readonly #unstored = new Map<string, unknown>()
+
+  constructor(saga: Saga, key: string, client: JournalClient, ports: WorkerPorts) {
+    this.#saga = saga
+    this.#key = key
+    this.client = client
+    this.#ports = ports
+  }
+
+  /** Never rejects. If it stops early, its lease expires, and another worker continues. */
+  async run(isLastResort: boolean): Promise<void> {
+    const { client } = this
+    try {
+      for (;;) {
+        const { lease, attempt } = client.journal
+        const fence = { owner: client.owner, attempt }
+        if (lease !== null && client.holds(fence)) await this.#perform(lease.task, fence)
+        else if (!(await this.#claim(isLastResort))) return
+      }
+    } catch (error) {
+      this.#logError(error)
+    } finally {
+      this.#releaseExcept([])
+    }
+  }
+
+  /** Returns false if there is nothing to claim. */
+  async #claim(isLastResort: boolean): Promise<boolean> {
+    const claim = claimFor(this.#saga, this.client.owner, isLastResort)
+    const claimed = this.#isLeaving ? undefined : preview(this.client.journal, claim)
+    if (claimed === undefined) return false
+    const pools = this.#poolsFor(claimed)
+    this.#releaseExcept(pools)
+    if (this.#acquire(pools)) await this.client.commit([{ ...claim, only: claimed.lease?.task ?? null }])
+    else await this.client.wait()
+    return true
+  }
+
+  /** The outcome, and a claim of the next task in the same commit if there is capacity for it. */
+  #eventsFor(outcome: TaskOutcome, fence: Fence): SagaEvent[] {
+    const event = { ...outcome, ...fence }
+    const claim = claimFor(this.#saga, fence.owner)
+    const claimed = this.#isLeaving ? undefined : preview(this.client.journal, event, claim)
+    if (!claimed?.lease || !this.#acquire(this.#poolsFor(claimed))) return [event]
+    return [event, { ...claim, only: claimed.lease.task }]
+  }
+
+  async #perform(task: Task, fence: Fence): Promise<void> {
+    const { client } = this
+    const pools = this.#poolsFor(client.journal)
+    this.#releaseExcept(pools)
+    // [SG6] The claim may have been acknowledged late, for example after a pause.
+    while (!this.#acquire(pools) || client.leaseEndsMs - this.#ports.outside.nowMs() < renewIntervalMs) {
+      await this.#wait(fence, never)
+      if (!client.holds(fence)) return
+    }
+    if (task.type === 'report') await this.#report(fence)
+    else if (workOf(this.#saga, task).call !== undefined) await this.#call(task, fence)
+    else await this.#underLease(fence, new Invocation(client, () => this.#change(task, fence)))
+    const { attempt, failure, steps } = client.journal
+    const isCompleted = failure === null && steps.every(({ state }) => state === 'done')
+    if (isCompleted && attempt === fence.attempt) this.#ports.count('completed')
+  }
+
+  /** [SG3] */
+  async #change(task: Task, fence: Fence): Promise<void> {
+    const { client } = this
+    const { journal } = client
+    const isForward = task.type === 'execute'
+    const [first = ''] = task.steps
+    let culprits = task.steps
+    try {
+      await client.commitWith(`${this.#saga.type}${isForward ? `.${first}` : ' undo'}`, async tx => {
+        let value: unknown
+        for (const name of task.steps) {
+          culprits = [name]
+          const input = inputFor(this.#saga, journal, name, this.#unstored)
+          value = await workOf(this.#saga, { type: task.type, steps: [name] }).change?.(tx, input, this.#key)
+        }
+        culprits = task.steps
+        if (!isForward) return this.#eventsFor({ type: 'compensated', steps: task.steps }, fence)
+        const result = requireResult(this.#saga, journal, first, value)
+        return this.#eventsFor({ type: 'succeeded', result }, fence)
+      })
+    } catch (error) {
+      const outcome: TaskOutcome = isInterruption(error)
+        ? this.#failed(task, 'interrupted', error)
+        : isForward && !(error instanceof ResultUnavailable)
+          ? { type: 'rejected', message: messageOf(error) }
+          : this.#failed({ type: task.type, steps: culprits }, failureKind(error), error)
+      await client.commit(this.#eventsFor(outcome, fence))
+    }
+  }
+
+  /** [SG4, SG7] */
+  async #call(task: Task, fence: Fence): Promise<void> {
+    const { client } = this
+    const { type } = this.#saga
+    const step = stepNamed(client.journal, task.steps[0])
+    const work = workOf(this.#saga, task)
+    const isForward = task.type === 'execute'
+    const attempt = 1 + ((isForward ? step.failures : step.undoFailures) ?? 0)
+    const input = inputFor(this.#saga, client.journal, step.name, this.#unstored)
+    const call = new Invocation(client, signal =>
+      this.#ports.traced(`${type}.${step.name}${isForward ? '' : ' undo'}`, async () =>
+        work.call?.(input, `${type}/${this.#key}/${step.name}`, { signal, attempt }),
+      ),
+    )
+    await this.#supervise(call, fence, work.timeoutMs ?? defaultTimeoutMs(step), step.undo !== undefined)
+    const isAbandoned = call.end === undefined
+    await client.commit(this.#eventsFor(this.#outcomeOf(call, task), fence))
+    if (isAbandoned && isForward) {
+      call.ended
+        .then(() => client.commit([{ type: 'returned', attempt: fence.attempt }]))
+        .catch(this.#logError)
+    }
+  }
+
+  /** Resolves when the call has returned, or must be abandoned. */
+  async #supervise(call: Invocation, fence: Fence, timeoutMs: number, hasUndo: boolean): Promise<void> {
+    const { client } = this
+    const { outside, shutdownMs } = this.#ports
+    const timeoutAtMs = outside.nowMs() + timeoutMs
+    const hadFailed = client.journal.failure !== null
+    let rollback: Invocation | undefined
+    while (call.end === undefined) {
+      const nowMs = outside.nowMs()
+      const graceEndsMs = nowMs + sagaLimits.leaseMs
+      const leaveAtMs = shutdownMs() - shutdownGraceMs
+      const { failure } = client.journal
+      if (nowMs >= timeoutAtMs) call.abort(`it timed out after ${timeoutMs} ms`, graceEndsMs, 'TimeoutError')
+      if (nowMs >= leaveAtMs) call.abort('its process was shutting down', shutdownMs())
+      if (!client.holds(fence)) call.abort('another process took over the saga', graceEndsMs)
+      if (nowMs >= client.leaseEndsMs) call.abort('its lease could not be renewed', never)
+      // A compensation must not overtake its own call, so that call keeps its whole timeout.
+      if (failure !== null && !hadFailed) call.abort(failure.message, hasUndo ? never : graceEndsMs)
+      if (nowMs >= call.abandonAtMs) break
+      if (rollback === undefined || rollback.hasSucceeded) rollback = this.#startRollback(fence)
+      const times = [timeoutAtMs, leaveAtMs, client.leaseEndsMs, call.abandonAtMs]
+      await this.#wait(fence, Math.min(...times.filter(ms => ms > nowMs)))
+    }
+    if (rollback !== undefined) await this.#underLease(fence, rollback)
+  }
+
+  /** [SG11] Releases what the saga holds, without waiting for its running call. */
+  #startRollback(fence: Fence): Invocation | undefined {
+    const { journal } = this.client
+    const steps = pendingRollback(journal)
+    if (steps.length === 0 || !this.client.holds(fence)) return undefined
+    if (!steps.every(step => supports(this.#saga.specs, journal, step))) return undefined
+    return new Invocation(this.client, async () => {
+      if (!steps.every(isRunnable)) await this.#ports.outside.sleep(renewIntervalMs)
+      await this.#change({ type: 'compensate', steps: steps.map(({ name }) => name) }, fence)
+    })
+  }
+
+  #outcomeOf({ end, abortReason }: Invocation, task: Task): TaskOutcome {
+    const [name = ''] = task.steps
+    if (end === undefined) {
+      const failed = this.#failed(
+        task,
+        'abandoned',
+        `${abortReason?.message}, and it ignored the abort signal`,
+      )
+      // At shutdown, the call has not had its grace period yet.
+      return this.#isLeaving ? { ...failed, backoffMs: sagaLimits.leaseMs } : failed
+    }
+    if ('value' in end) {
+      if (task.type !== 'execute') return { type: 'compensated', steps: task.steps }
+      const succeeded = callSucceeded(this.#saga, this.client.journal, name, end.value)
+      if (succeeded.resultError === undefined) return succeeded
+      this.#unstored.set(name, end.value)
+      this.#warn(`step ${name} succeeded, but its result was not stored: ${succeeded.resultError}`)
+      return succeeded
+    }
+    const { error } = end
+    if (task.type === 'execute' && error instanceof Impossible) {
+      return { type: 'rejected', message: messageOf(error) }
+    }
+    if (abortReason?.name === 'TimeoutError') return this.#failed(task, 'timeout', abortReason)
+    return this.#failed(task, failureKind(error), abortReason ?? error)
+  }
+
+  #failed(task: Task, kind: Failed['kind'], error: unknown): Failed {
+    const step = stepNamed(this.client.journal, task.steps[0])
+    const isForward = task.type === 'execute'
+    const message = messageOf(error)
+    if (!(error instanceof Fenced)) {
+      this.#ports.count('failedAttempt')
+      const what = `${isForward ? 'step' : 'the compensation of step'} ${step.name}`
+      if (step.error !== message) this.#warn(`${what} failed: ${message}`)
+    }
+    const earlier = ((isForward ? step.failures : step.undoFailures) ?? 0) + (step.interruptions ?? 0)
+    const delayMs = backoffMs(workOf(this.#saga, task), earlier, this.#ports.outside.random())
+    return { type: 'failed', steps: task.steps, kind, message, backoffMs: delayMs }
+  }
+
+  /** [SG14] A callback that hangs must not hold the lease forever. */
+  async #report(fence: Fence): Promise<void> {
+    const { outside, report } = this.#ports
+    const delivery = new Invocation(this.client, () => report(this.client.journal))
+    await this.#underLease(fence, delivery, outside.nowMs() + sagaLimits.leaseMs)
+    await this.client.commit(this.#eventsFor({ type: 'reported' }, fence))
+  }
+
+  async #underLease(fence: Fence, work: Invocation, untilMs = never): Promise<void> {
+    while (work.end === undefined && this.#ports.outside.nowMs() < untilMs) await this.#wait(fence, untilMs)
+    if (work.end !== undefined && 'error' in work.end) throw work.end.error
+  }
+
+  #wait(fence: Fence, untilMs: number): Promise<void> {
+    return this.client.waitRenewing(fence, untilMs, this.#logError)
+  }
+
+  #poolsFor(journal: Journal): Pool[] {
+    const task = journal.lease?.task
+    if (task === undefined || task.type === 'report') return []
+    const { crashes = 0 } = stepNamed(journal, task.steps[0])
+    return [...(crashes >= sagaLimits.maxCrashes - 1 ? [quarantine] : []), poolOf(this.#saga, task)]
+  }
+
+  #acquire(pools: readonly Pool[]): boolean {
+    return pools.every(pool => {
+      this.#pools.add(pool.name)
+      return this.#ports.limiter.acquire(pool, this.client)
+    })
+  }
+
+  /** Slots are acquired in order, to avoid deadlock. So none is kept without the first. */
+  #releaseExcept(pools: readonly Pool[]): void {
+    const kept = this.#pools.has(pools[0]?.name ?? '') ? pools : []
+    for (const name of this.#pools) {
+      if (kept.some(pool => pool.name === name)) continue
+      this.#pools.delete(name)
+      this.#ports.limiter.release(name, this.client)
+    }
+  }
+
+  get #isLeaving(): boolean {
+    return this.#ports.shutdownMs() !== never
+  }
+
+  #warn(text: string): void {
+    const { type } = this.#saga
+    this.#ports.log('warn', `saga ${type} ${this.#key}: ${text}`, { saga: type, key: this.#key })
+  }
+
+  readonly #logError = (error: unknown): void => {
+    this.#warn(`its journal could not be updated, and another worker will retry: ${messageOf(error)}`)
+  }
+}
+
+export function claimFor({ specs }: Saga, owner: string, isLastResort = false): Claim {
+  return { type: 'claim', owner, definition: specs, isLastResort }
+}
+
+/** The change was not committed, for a reason that says nothing about the step. */
+function isInterruption(error: unknown): boolean {
+  return [Unavailable, IndefiniteError, NewerState, CapacityExceeded, Fenced].some(
+    kind => error instanceof kind,
+  )
+}
+
+function failureKind(error: unknown): Failed['kind'] {
+  return error instanceof Impossible || error instanceof ResultUnavailable ? 'permanent' : 'error'
+}
