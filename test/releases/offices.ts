@@ -80,6 +80,10 @@ export class Offices {
     )
   }
 
+  signal(signal: 'SIGSTOP' | 'SIGCONT', name: string): void {
+    if (this.#running.get(name)?.kill(signal) !== true) throw new Error(`${name} is not running`)
+  }
+
   url(office: number): string {
     return `http://${this.#members[names[office % names.length] ?? '']}`
   }
@@ -91,8 +95,17 @@ export class Offices {
   }
 
   /** Throws the refusal of a method. */
-  async call(office: number, route: string, args: object = {}): Promise<unknown> {
-    const response = await fetch(this.url(office) + route, { method: 'POST', body: JSON.stringify(args) })
+  async call(
+    office: number,
+    route: string,
+    args: object = {},
+    signal: AbortSignal | null = null,
+  ): Promise<unknown> {
+    const response = await fetch(this.url(office) + route, {
+      method: 'POST',
+      body: JSON.stringify(args),
+      signal,
+    })
     const answer: unknown = await response.json()
     if (!response.ok) throw new Error(String(answer))
     return answer
