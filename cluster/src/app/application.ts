@@ -16,8 +16,11 @@ import {
   type StateOf,
   type ValueOf,
 } from './actors/definition.ts'
+import type { TimerFailure } from './actors/draft.ts'
+import { checkInitialStates } from './actors/initial-state.ts'
 import { actorIn, checkKey, keyspace } from './actors/keys.ts'
 import { refTo } from './actors/ref.ts'
+import { Registry } from './actors/registry.ts'
 import type { Row } from './actors/row.ts'
 import { TimerScheduler } from './actors/timer-scheduler.ts'
 import type { CallLog } from './calls/call-log.ts'
@@ -57,12 +60,18 @@ export interface ApplicationPorts {
   readonly waits?: (() => string | undefined) | undefined
   /** Whether it fires the timers of the groups that its node leads; by default it does. */
   readonly mayLead?: boolean | undefined
+  /** Timers fire and sagas resume only after this. Their code may use variables that are set once `join` has resolved. */
+  readonly started?: Promise<void> | undefined
   readonly deadlineMs?: number | undefined
   readonly noRoom?: NoRoom | undefined
   /** Records the calls. */
   readonly log?: CallLog | undefined
   /** Writes to the log of the process. */
   readonly logger?: Log | undefined
+  /** Shows a warning to the developer; by default it is logged. */
+  readonly warn?: ((code: string, message: string) => void) | undefined
+  /** A reloaded definition has replaced another one on its first use. */
+  readonly onReplaced?: (() => void) | undefined
   readonly idempotency?: IdempotencyOptions | undefined
   /** The cluster level that this process may write; by default the newest. */
   readonly level?: (() => number) | undefined
@@ -75,6 +84,8 @@ const defaultDeadlineMs = 10_000
 const bodyGraceMs = 600
 /** How long a list waits until this process has caught up. Then it asks the leader for everything. */
 const patienceMs = 1_000
+/** Of one attempt to check the initial states. It is short, because it can delay the exit of a process that has left. */
+const checkTimeoutMs = 2_000
 
 export class Application {
   /** Status, cancel, retry and skip, for the sagas of all processes. */
@@ -82,7 +93,7 @@ export class Application {
   readonly #store: Store
   readonly #cells: ActorCalls
   readonly #groups: Groups
-  readonly #actors: ReadonlyMap<string, Actor>
+  readonly #registry: Registry
   readonly #sagas: SagaEngine
   readonly #journals: JournalStore
   readonly #retention: Retention
@@ -105,27 +116,30 @@ export class Application {
     isPartial,
     waits,
     mayLead = true,
+    started,
     deadlineMs,
     log,
     logger = () => undefined,
+    warn = (code, message) => logger('warn', message, { code }),
+    onReplaced = () => undefined,
     idempotency,
     level = () => newestLevel,
     noRoom,
     cluster,
   }: ApplicationPorts) {
     this.#deadlineMs = milliseconds('deadlineMs', deadlineMs ?? defaultDeadlineMs, { least: 1 })
-    byType([...actors, ...sagas, { type: onceType }])
-    this.#actors = byType(actors)
+    this.#registry = new Registry({ warn, replaced: onReplaced })
+    this.define(actors, sagas)
     const limits = idempotencyLimits(idempotency)
     const { retentionMs } = limits
     const asking = isPartial
-      ? new RemoteClient(doors, { outside, actors: this.#actors, retentionMs })
+      ? new RemoteClient(doors, { outside, actors: this.#registry.actors, retentionMs })
       : undefined
     const groups = new Groups(replicas, {
       outside,
       asking,
       waits,
-      isActorType: type => this.#actors.has(type),
+      isActorType: type => this.#registry.actors.has(type),
     })
     this.#groups = groups
     this.#isReady = asking && (() => waits?.() === undefined)
@@ -138,7 +152,7 @@ export class Application {
     this.#retention = new Retention({ groups, limits, level, expireResult, log: logger })
     this.#once = onceActor(this.#retention)
     this.#journals = this.#journalStore()
-    this.#sagas = new SagaEngine(sagas, {
+    this.#sagas = new SagaEngine(this.#registry, {
       store: this.#journals,
       outside,
       log: logger,
@@ -148,7 +162,23 @@ export class Application {
     this.sagas = sagaControl(this.#journals, (name, key, call) =>
       withCallSite(() => this.#run(name, key, call)),
     )
-    for (const group of groups.all) this.#keepTime(group, mayLead)
+    const startTimers = (): void => {
+      for (const group of groups.all) this.#keepTime(group, mayLead, logger)
+    }
+    if (started === undefined) startTimers()
+    else void started.then(startTimers)
+  }
+
+  /** [AP91] Adds or replaces definitions. @internal */
+  define(actors: readonly Actor[], sagas: readonly Saga[] = []): void {
+    byType([...actors, ...sagas, { type: onceType }])
+    this.#registry.register([...actors, ...sagas])
+  }
+
+  /** [AP82] @internal */
+  async checkInitialStates(report: (message: string) => void): Promise<void> {
+    const caller = { dueAt: this.#store.outside.nowMs() + checkTimeoutMs }
+    await checkInitialStates(this.#store, [...this.#registry.actors.values()], caller, report)
   }
 
   #journalStore(): JournalStore {
@@ -179,7 +209,7 @@ export class Application {
     return this.#internalRef(this.#journals.actor(type), key).expireResult()
   }
 
-  #keepTime(group: Group, mayLead: boolean): void {
+  #keepTime(group: Group, mayLead: boolean, log: Log): void {
     const { feed, replica } = group
     const noChange = { op: 'check', ...nowhereIn(group, this.#groups), version: 0 } as const
     void new TimerScheduler({
@@ -187,6 +217,7 @@ export class Application {
       outside: this.#store.outside,
       clusterMs: () => group.now().earliestMs,
       leads: () => mayLead && replica.leads,
+      log,
       fire: row => this.#fire(row),
       writeTime: async () => this.#store.commit([noChange], { dueAt: await this.#begin() }),
       look: () => {
@@ -205,7 +236,7 @@ export class Application {
     return refTo(actor, method =>
       withCallSite(() =>
         this.#run(`${actor.type}.${method.name}`, key, caller =>
-          this.#cells.call(this.#known(actor), key, method, caller),
+          this.#cells.call(this.#registry.require(actor), key, method, caller),
         ),
       ),
     )
@@ -284,6 +315,7 @@ export class Application {
   #transact<Result>(body: (tx: Transaction) => Promise<Result>): (caller: Caller) => Promise<Result> {
     const parts = {
       store: this.#store,
+      registry: this.#registry,
       cells: this.#cells,
       bodies: this.#bodies,
       groups: this.#groups,
@@ -295,7 +327,7 @@ export class Application {
   }
 
   /**
-   * The actors of this type that are not in their first state, in a fixed order. `prefix`: `abba/` for those
+   * The stored actors of this type, in a fixed order. `prefix`: `abba/` for those
    * whose keys begin with it, or `''` for all. Every change that was confirmed before is there. Actors whose states this
    * process cannot read are named in `unreadable`. Without a `limit`, throws a `RangeError` if there are more than
    * 10,000.
@@ -305,7 +337,8 @@ export class Application {
     prefix: string,
     options: ListOptions = {},
   ): Promise<Listing<State>> {
-    const read = (caller: Caller) => list(this.#listPorts(caller), actor, prefix, options, caller)
+    const read = (caller: Caller) =>
+      list(this.#listPorts(caller), this.#registry.prefer(actor), prefix, options, caller)
     return withCallSite(() => this.#run(`${actor.type} list`, prefix, read))
   }
 
@@ -320,7 +353,7 @@ export class Application {
     options: ListOptions = {},
   ): Promise<Listing<StateOf<Type>>> {
     const read = (caller: Caller) =>
-      find(this.#listPorts(caller), this.#known(actor) as Type, index, value, options, caller)
+      find(this.#listPorts(caller), this.#registry.require(actor), index, value, options, caller)
     return withCallSite(() => this.#run(`${actor.type} find`, `${index} ${value}`, read))
   }
 
@@ -339,10 +372,11 @@ export class Application {
    * `Unavailable` if this process does not get to the place of `after` in time.
    */
   watch<On extends Methods, State extends object>(
-    actor: Actor<On, State>,
+    given: Actor<On, State>,
     keys: string,
     options: WatchOptions = {},
   ): AsyncGenerator<Update<State>, void, undefined> {
+    const actor = this.#registry.prefer(given)
     refuseInBody(this.#cluster, `${actor.type} watch`)
     const { all, asking } = this.#groups
     if (asking !== undefined) return watchGroups(this.#merging(asking, actor, keys), actor, keys, options)
@@ -388,17 +422,14 @@ export class Application {
     return dueAt
   }
 
-  #known(actor: Actor): Actor {
-    if (this.#actors.get(actor.type) === actor) return actor
-    throw new TypeError(`actor type ${actor.type}: name it in the list of actors, so that its timers fire`)
-  }
-
-  async #fire(row: string): Promise<void> {
+  async #fire(row: string): Promise<TimerFailure | undefined> {
     const { type = '', key = '' } = actorIn(row) ?? {}
-    if (await this.#sagas.onTimer({ type, key })) return
-    const actor = type === onceType ? this.#once : this.#actors.get(type)
-    if (actor === undefined) return
-    await this.#run(`${type} timer`, key, caller => this.#cells.call(actor, key, undefined, caller))
+    if (await this.#sagas.onTimer({ type, key })) return undefined
+    const actor = type === onceType ? this.#once : this.#registry.actors.get(type)
+    if (actor === undefined)
+      throw new TypeError(`this process does not define ${type}: add it to \`actors\` of \`join\``)
+    const fire = (caller: Caller): Promise<unknown> => this.#cells.call(actor, key, undefined, caller)
+    return (await this.#run(`${type} timer`, key, fire)) as TimerFailure | undefined
   }
 }
 

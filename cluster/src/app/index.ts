@@ -14,12 +14,14 @@ export {
   type Taken,
   type ValueOf,
 } from './actors/definition.ts'
+export { DefinitionConflict } from './actors/registry.ts'
 export { NewerState } from './actors/row.ts'
 export { Invalid, type Schema } from './actors/schema.ts'
 export type { App as Application } from './application.ts'
 export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './idempotency/records.ts'
 export { type Joined, join, type LeaveOptions } from './join.ts'
 export type { JoinOptions } from './join-options.ts'
+export { AlreadyJoined } from './open-folders.ts'
 export type { Listing, ListOptions } from './queries/list.ts'
 export type { Listed, Unreadable } from './queries/readable.ts'
 export type { SagaControl } from './sagas/control.ts'

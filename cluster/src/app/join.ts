@@ -1,9 +1,12 @@
 /** Makes a process of an application a member of its own cluster. */
+import { realpathSync } from 'node:fs'
 import type { Server } from 'node:http'
+import { isDeepStrictEqual } from 'node:util'
 import { frontDoor } from '@synod/actors'
 import { monotonicMs } from '@synod/runtime/host'
 import { actorOf, address, nodeId } from '@synod/runtime/protocol'
 import { writeBackup } from '../backup/file.ts'
+import { IndefiniteError, Unavailable } from '../client/errors.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { urlOfMember } from '../config/endpoint.ts'
 import { pathFrom } from '../config/path.ts'
@@ -24,11 +27,16 @@ import { refuseOtherLayout } from './groups/layout.ts'
 import { listenerFor, replicasOf } from './groups/replicas.ts'
 import { configOf, type JoinOptions, path, restoreOf } from './join-options.ts'
 import { mount } from './mount.ts'
+import { AlreadyJoined, claimFolder, ownerOf } from './open-folders.ts'
 import { remoteServer } from './remote/server.ts'
+import { messageOf } from './sagas/errors.ts'
 
 /**
  * Starts this process's node. Calls wait until a majority of the members is there, so the order in which processes start
  * and servers listen does not matter.
+ *
+ * If this process has already joined with the same folder, as after a hot reload, it returns the same application with
+ * the new definitions, or throws `AlreadyJoined` if the settings differ.
  *
  * Throws a `TypeError` if the options do not fit together, and an error that names the remedy if the folder cannot be
  * used.
@@ -40,15 +48,68 @@ import { remoteServer } from './remote/server.ts'
 export async function join(options: JoinOptions): Promise<Joined> {
   const config = configOf(options)
   writableFolder(config.data)
+  const folder = realpathSync(config.data)
+  for (let owner = ownerOf<Owner>(folder); owner !== undefined; owner = ownerOf<Owner>(folder)) {
+    const app = await (await owner)?.rejoin(options)
+    if (app !== undefined) return app
+  }
+  const started = Promise.withResolvers<Member | undefined>()
+  const resources = new Resources()
+  resources.add(claimFolder<Owner>(folder, started.promise))
+  try {
+    const member = await startMember(options, config, resources)
+    started.resolve(member)
+    return member.app
+  } catch (error) {
+    await resources.release().finally(() => started.resolve(undefined))
+    throw error
+  }
+}
+
+interface Member {
+  readonly app: Joined
+  /** [AP91] Resolves to undefined, once the folder is free, if the member is leaving. */
+  rejoin(options: JoinOptions): Promise<Joined | undefined>
+}
+
+/** Resolves to undefined if the member failed to start. */
+type Owner = Promise<Member | undefined>
+
+/** [AP92] What a member holds. It is released in reverse order, even if a step throws. */
+class Resources {
+  readonly #releases: (() => unknown)[] = []
+
+  add(release: () => unknown): void {
+    this.#releases.push(release)
+  }
+
+  async release(): Promise<void> {
+    try {
+      await this.#releases.pop()?.()
+    } finally {
+      if (this.#releases.length > 0) await this.release()
+    }
+  }
+}
+
+async function startMember(options: JoinOptions, config: NodeConfig, resources: Resources): Promise<Member> {
+  const settings = fixedSettingsOf(options)
   const first = mapOf(config)
   refuseOtherLayout(config.data, first)
   const output = new LogOutput(config.logFile)
+  resources.add(() => output.close())
   const log = logTo(output, { node: config.node })
+  const warn = warningsTo(log)
   const admin = adminToken(config.secret)
   const door = createNodeServer(config.node, { admin, isClosed: true })
-  const dismount = options.server && mount(options.server, path, door)
-  const forget = options.server && leaveTokenFor(options.server, admin, log)
-  const onFatal = options.onFatal ?? throwLater
+  const attach = (to: Server | undefined): (() => void)[] =>
+    to === undefined ? [] : [mount(to, path, door), leaveTokenFor(to, admin, log)]
+  let { server, onFatal = throwLater } = options
+  let attachments = attach(server)
+  const detach = (): void => {
+    for (const release of attachments.splice(0)) release()
+  }
+  resources.add(detach)
   let hosted: HostedNode | undefined
   const own = nodeId(config.node)
   const replicas = replicasOf(first, {
@@ -59,13 +120,14 @@ export async function join(options: JoinOptions): Promise<Joined> {
   })
   const isPartial = options.replicas !== undefined
   let application: Application | undefined
-  hosted = await startHost(config, door, { log, output }, onFatal, {
+  hosted = await startHost(config, door, { log, output }, error => onFatal(error), {
     changes: group => listenerFor(replicas, group),
     beside: isPartial ? [remoteServer((...asked) => application?.serve(...asked))] : [],
     begin: options.begin,
     restore: restoreOf(options),
   })
   const { running, calls, noRoom, backups, part, stop } = hosted
+  resources.add(() => stop('the application leaves'))
   const session = address(own, 'session', 'main')
   const { actors, sagas, deadlineMs, idempotency } = options
   const ask: SessionNode['ask'] = (to, message, timeoutMs, open) =>
@@ -75,7 +137,8 @@ export async function join(options: JoinOptions): Promise<Joined> {
     const wait = running.waitsFor()
     return wait === undefined ? part.lacks() : waitText(own, wait)
   }
-  const app = new Application({
+  const started = Promise.withResolvers<void>()
+  const app: Application = new Application({
     actors,
     sagas,
     doors,
@@ -85,8 +148,11 @@ export async function join(options: JoinOptions): Promise<Joined> {
     waits,
     deadlineMs,
     noRoom,
-    log: new CallLog({ ...calls, url: () => urlOf(config, options.server) }),
+    log: new CallLog({ ...calls, url: () => urlOf(config, server) }),
     logger: log,
+    warn,
+    started: started.promise,
+    onReplaced: () => void check(),
     idempotency,
     level: () => running.writtenLevel,
   })
@@ -96,9 +162,7 @@ export async function join(options: JoinOptions): Promise<Joined> {
   const end = async (forGood: boolean) => {
     await app.end()
     if (forGood) await part.given()
-    await stop('the application leaves')
-    dismount?.()
-    forget?.()
+    await resources.release()
   }
   let ending: Promise<void> | undefined
   const leave = async ({ forGood = false }: LeaveOptions = {}) => {
@@ -110,7 +174,86 @@ export async function join(options: JoinOptions): Promise<Joined> {
     await running.whenReady
     await writeBackup(pathFrom(process.cwd(), file), await backups.begin())
   }
-  return Object.assign(app, { ready: running.whenReady, leave, backup })
+  const joined = Object.assign(app, { ready: running.whenReady, leave, backup })
+  const check = async (): Promise<void> => {
+    const checked = running.whenReady.then(() => reportInitialStates(app, warn, () => ending !== undefined))
+    // Members cannot wait for each other here: their servers may not listen yet. A server that does needs `app` now.
+    if (options.members !== undefined || server?.listening === true) return
+    const timeout = Promise.withResolvers<void>()
+    await Promise.race([checked, timeout.promise]).finally(outside.schedule(maxCheckWaitMs, timeout.resolve))
+  }
+  const rejoin = async (next: JoinOptions): Promise<Joined | undefined> => {
+    if (ending !== undefined) return ending.then(() => undefined)
+    requireSameSettings(settings, next)
+    app.define(next.actors, next.sagas)
+    onFatal = next.onFatal ?? onFatal
+    if (next.server !== undefined && next.server !== server) {
+      detach()
+      server = next.server
+      attachments = attach(server)
+    }
+    await check()
+    return joined
+  }
+  await check()
+  setImmediate(started.resolve)
+  return { app: joined, rejoin }
+}
+
+type Settings = Readonly<Record<string, unknown>>
+
+/** The options that a running member cannot change. */
+function fixedSettingsOf(options: JoinOptions): Settings {
+  const { name, members, address, replicas, secret, backup, deadlineMs, idempotency } = options
+  return JSON.parse(
+    JSON.stringify({ name, members, address, replicas, secret, backup, deadlineMs, idempotency }),
+  )
+}
+
+function requireSameSettings(settings: Settings, options: JoinOptions): void {
+  const next = fixedSettingsOf(options)
+  const changed = Object.keys({ ...settings, ...next }).filter(
+    name => !isDeepStrictEqual(settings[name], next[name]),
+  )
+  if (changed.length === 0) return
+  throw new AlreadyJoined(
+    `this process has already joined with the folder ${options.data}, and these options differ: ${changed.join(', ')}. ` +
+      'To change them, call leave() first or restart the process. Another member needs its own folder.',
+  )
+}
+
+type Warn = (code: string, message: string) => void
+
+const maxRememberedWarnings = 1_000
+const maxCheckWaitMs = 5_000
+const checkRetryMs = 500
+
+/** Writes each warning once, to the log and to standard error. */
+function warningsTo(log: Log): Warn {
+  const shown = new Set<string>()
+  return (code, message) => {
+    if (shown.has(message)) return
+    if (shown.size >= maxRememberedWarnings) shown.clear()
+    shown.add(message)
+    log('warn', message, { code })
+    // `process.emitWarning` is often silenced, and is lost if the process exits in the same tick.
+    console.warn(`synod: [${code}] ${message}`)
+  }
+}
+
+/** [AP82] Retries until the cluster is available. */
+async function reportInitialStates(app: Application, warn: Warn, hasLeft: () => boolean): Promise<void> {
+  while (!hasLeft()) {
+    try {
+      return await app.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
+    } catch (error) {
+      if (hasLeft()) return
+      if (!(error instanceof Unavailable || error instanceof IndefiniteError)) {
+        return warn('SYNOD_INITIAL_STATE_UNCHECKED', `cannot check the initial states: ${messageOf(error)}`)
+      }
+      await outside.sleep(checkRetryMs)
+    }
+  }
 }
 
 export interface LeaveOptions {

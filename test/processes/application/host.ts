@@ -94,7 +94,7 @@ if (override === 'never') {
   const other = { ...options, server: undefined, name: 'other', members: { other: `127.0.0.1:${port}` } }
   await assert.rejects(join(other))
   const owner = await join({ ...options, server: undefined })
-  await assert.rejects(join({ ...options, server: undefined }))
+  await assert.rejects(join(other), { code: 'SYNOD_ALREADY_JOINED' })
   await owner.leave()
   await check('failed join')
   const seed = { actors: [Counter], seeds: 1 }
@@ -102,7 +102,7 @@ if (override === 'never') {
   await assert.rejects(simulate(seed, () => Promise.reject(new Error('planned'))))
   await check('simulate')
 }
-const leaked = openFiles(options.data).filter(name => name !== 'node.log')
+const leaked = openFiles(options.data)
 assert.deepEqual(leaked, [])
 server.close()
 process.stdout.write('unchanged')

@@ -9,12 +9,12 @@ import { Refused } from '../../client/errors.ts'
 import { Pace } from '../../client/pace.ts'
 import { type Caller, dueSecond } from '../environment.ts'
 import type { Group, Groups } from '../groups/groups.ts'
-import type { Store } from '../transactions/store.ts'
+import { countersOf, type Store } from '../transactions/store.ts'
 import { copyOf } from './copy.ts'
 import type { Actor } from './definition.ts'
 import { Draft, type Method } from './draft.ts'
 import { keyspace, rowKey } from './keys.ts'
-import { firstState, type Kept } from './row.ts'
+import type { Kept } from './row.ts'
 
 interface Call {
   readonly method: Method | undefined
@@ -24,6 +24,8 @@ interface Call {
 }
 
 interface Cell {
+  /** The definition of the latest call. A hot reload replaces it. */
+  actor: Actor
   readonly group: Group
   readonly waiting: Call[]
   isBusy: boolean
@@ -31,7 +33,6 @@ interface Cell {
   known: Kept | undefined
   /** The place of that call in the history. A row that it has deleted has no version. */
   knownAt: number
-  readonly hasCounters: boolean
   /** Other processes change the row, too. So calls claim it, instead of trying with the row that is known. */
   isContended: boolean
   readonly pace: Pace
@@ -77,12 +78,14 @@ export class ActorCalls {
     }
   }
 
-  /** Without a method, only the timers of the actor fire that are due. */
+  /** Without a method, it only fires the due timers, and resolves to a `TimerFailure` if one stays due. */
   call(actor: Actor, key: string, method: Method | undefined, caller: Caller): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const cell = this.#cellOf(actor, rowKey(actor.type, key))
+      if (cell.actor !== actor) cell.known = undefined
+      cell.actor = actor
       cell.waiting.push({ method, caller, resolve, reject })
-      if (!cell.isBusy) void this.#work(cell, actor, key)
+      if (!cell.isBusy) void this.#work(cell, key)
     })
   }
 
@@ -101,7 +104,7 @@ export class ActorCalls {
   /** The replica in this process has the row as it was at this point. A second copy would only take memory. */
   #replicated(row: string, point: number): void {
     const cell = this.#cells.get(row)
-    if (cell?.known?.row !== undefined && !cell.hasCounters && cell.known.version <= point)
+    if (cell?.known?.row !== undefined && countersOf(cell.actor).length === 0 && cell.known.version <= point)
       cell.known = undefined
   }
 
@@ -122,9 +125,9 @@ export class ActorCalls {
     }
   }
 
-  async #work(cell: Cell, actor: Actor, key: string): Promise<void> {
+  async #work(cell: Cell, key: string): Promise<void> {
     cell.isBusy = true
-    while (cell.waiting.length > 0) await this.#serve(cell, actor, key, takeTogether(cell.waiting))
+    while (cell.waiting.length > 0) await this.#serve(cell, cell.actor, key, takeTogether(cell.waiting))
     cell.isBusy = false
     if (cell.group.isHere) return
     // Nothing would tell that others have changed the row, and a conflict costs more than a read.
@@ -189,8 +192,8 @@ export class ActorCalls {
   }
 
   /** The newer one of what this process did last and what its replica has. */
-  #known({ group, known, knownAt, hasCounters }: Cell, row: string): Kept | undefined {
-    if (hasCounters || !group.isHere) return known
+  #known({ group, known, knownAt, actor }: Cell, row: string): Kept | undefined {
+    if (countersOf(actor).length > 0 || !group.isHere) return known
     const replicated = group.feed.kept(row)
     return known === undefined || (replicated?.version ?? 0) > knownAt ? replicated : known
   }
@@ -211,14 +214,13 @@ export class ActorCalls {
 }
 
 function newCell(actor: Actor, group: Group): Cell {
-  const hasCounters = firstState(actor).counters.size > 0
   return {
     group,
     waiting: [],
     isBusy: false,
     known: undefined,
     knownAt: 0,
-    hasCounters,
+    actor,
     isContended: false,
     pace: new Pace(),
   }
@@ -240,7 +242,7 @@ function together(calls: readonly Call[]): Caller {
 /** Runs the method now, and returns the function that tells its caller once the changes are kept. */
 function endOf(draft: Draft, { method, resolve, reject }: Call): () => void {
   try {
-    const answer = method === undefined ? undefined : draft.run(method)
+    const answer = method === undefined ? draft.timerFailure : draft.run(method)
     return () => resolve(answer)
   } catch (error) {
     return () => reject(error)

@@ -16,6 +16,8 @@ export class OutOfBounds extends Error {
   override readonly name = 'OutOfBounds'
 }
 
+const brand = Symbol.for('synod.Counter')
+
 /** A counter within a method. `counter(100)` makes one. */
 export class Counter {
   readonly initial: number
@@ -23,6 +25,16 @@ export class Counter {
   #value: number
   #added = 0
   #isDoubtful = false
+  #isWritten = false
+
+  static {
+    Object.defineProperty(Counter.prototype, brand, { value: true })
+  }
+
+  /** Also recognizes the counters of another copy of the package. @internal */
+  static [Symbol.hasInstance](value: unknown): boolean {
+    return typeof value === 'object' && value !== null && brand in value
+  }
 
   constructor(initial: number, { min = 0, max = Number.MAX_SAFE_INTEGER }: Bounds) {
     this.initial = initial
@@ -46,6 +58,7 @@ export class Counter {
       throw new OutOfBounds(`${sum} is ${sum < min ? `below ${min}` : `above ${max}`}`)
     }
     this.#added += amount
+    this.#isWritten = true
   }
 
   /** For one method. It begins with this value. @internal */
@@ -57,6 +70,10 @@ export class Counter {
   /** The sum of everything added. @internal */
   get added(): number {
     return this.#added
+  }
+  /** Whether anything was added, even zero. @internal */
+  get isWritten(): boolean {
+    return this.#isWritten
   }
   /** Whether the outcome depends on the value, which may be old. @internal */
   get isDoubtful(): boolean {

@@ -14,6 +14,11 @@ export interface Context<Timers extends string = string> {
   timer(name: Timers, delayMs: number): void
   /** Does nothing if the timer is not armed. */
   cancelTimer(name: Timers): void
+  /**
+   * Deletes the actor's state, timers and counters when this method or timer returns, including what it changes after
+   * this call. The next method sees the initial state.
+   */
+  deleteActor(): void
 }
 
 /**
@@ -47,9 +52,19 @@ export interface Definition<
    * too.
    */
   readonly state: () => State
+  /**
+   * Stores the actor from its first write until `deleteActor`, even if its state equals the initial state. Recommended.
+   * By default such a state is not stored, so it changes when a later release changes `state`.
+   */
+  readonly alwaysStore?: boolean
+  /** Raise it to accept a change of the initial state that is reported at startup; default 1. */
+  readonly initialStateRevision?: number
   /** The methods: functions of the state, an argument and the context, which may change the state. */
   readonly on: On
-  /** What happens when a timer fires. One that throws is tried again, and until then the calls of its actor fail. */
+  /**
+   * What happens when a timer fires. One that throws is logged and retried. Until it succeeds, the calls of its actor
+   * fail, except those that cancel it or delete the actor.
+   */
   readonly timers?: Readonly<Record<Timers, (state: State, context: Context<NoInfer<Timers>>) => Nothing>>
   /**
    * What `find` and `take` look for, for example `{ free: courier => (courier.isFree ? courier.zone : undefined) }`. The
@@ -84,6 +99,8 @@ export interface Actor<
   readonly definition: Definition<object, Readonly<Record<string, Method<object>>>>
   /** A record of the library itself, which may grow while the cluster is full (SG18). @internal */
   readonly isInternal?: true
+  /** The module that defined it, if the stack trace names one (AP90). @internal */
+  readonly file?: string | undefined
   /** For the compiler only. */
   readonly [methods]?: { readonly on: On; readonly state: State; readonly index: Index }
 }
@@ -171,7 +188,20 @@ export function actor<
   for (const [name, part] of Object.entries({ state, ...on, ...timers, ...index })) {
     if (typeof part !== 'function') throw new TypeError(`actor type ${type}: ${name} is not a function`)
   }
-  return { type, definition: definition as unknown as Actor['definition'] }
+  const { alwaysStore = false, initialStateRevision = 1 } = definition
+  if (typeof alwaysStore !== 'boolean')
+    throw new TypeError(`actor type ${type}: alwaysStore must be a boolean`)
+  if (!Number.isSafeInteger(initialStateRevision) || initialStateRevision < 1) {
+    throw new TypeError(`actor type ${type}: initialStateRevision must be an integer of at least 1`)
+  }
+  return { type, definition: definition as unknown as Actor['definition'], file: definingFile() }
+}
+
+/** The caller of `actor`, without the position, and without the query that loaders append for a reload. */
+function definingFile(): string | undefined {
+  const trace: { stack?: unknown } = {}
+  Error.captureStackTrace(trace, actor)
+  return /\n\s*at (?:.*? \()?(.*?)(?:\?.*)?:\d+:\d+/.exec(String(trace.stack))?.[1]
 }
 
 /** Throws a `TypeError` if it is not a valid name for a type of actor or saga. */

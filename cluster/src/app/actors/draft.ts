@@ -3,6 +3,7 @@ import { type Operation, sizeOf } from '@synod/actors'
 import { type Json, milliseconds, sameJson, synchronous, withoutUndefined } from '@synod/runtime/protocol'
 import type { ClusterTime } from '../groups/cluster-clock.ts'
 import { valueIn } from '../queries/indexes.ts'
+import { observeAssignments } from './assignments.ts'
 import { answerOf, copyOf } from './copy.ts'
 import type { Counter } from './counter.ts'
 import type { Actor, Context, IndexValue } from './definition.ts'
@@ -32,14 +33,23 @@ interface Run {
   readonly counters: ReadonlyMap<string, Counter>
   readonly timers: Map<string, number>
   readonly context: Context
+  readonly effects: { isDeleted: boolean; isAssigned: boolean }
+}
+
+/** A due timer that did not fire, and stays due. */
+export interface TimerFailure {
+  readonly timer: string
+  readonly error: unknown
 }
 
 /** A counter of the actor, and everything that the methods of this draft have added. */
 interface Sum {
   readonly counter: Counter
-  /** The value before. */
-  readonly kept: number
-  added: number
+  /** The value before; undefined if the counter has no row. */
+  readonly kept: number | undefined
+  readonly added: number
+  /** Deletes the row, before anything is added. */
+  readonly deletion?: readonly Operation[]
 }
 
 export class Draft {
@@ -55,7 +65,11 @@ export class Draft {
   readonly #first: Json
   /** After the last method that did not throw. */
   #row: Row | undefined
-  readonly #sums = new Map<string, Sum>()
+  #sums = new Map<string, Sum>()
+  /** [AP81] Whether the row and all counters must be stored, whatever their values. */
+  #mustStore = false
+  /** [AP21] The first due timer that threw. */
+  #failure: TimerFailure | undefined
   #isDoubtful = false
 
   constructor(actor: Actor, key: string, kept: Kept, now: () => ClusterTime) {
@@ -67,11 +81,11 @@ export class Draft {
     const { state: first, counters } = firstState(actor)
     this.#first = jsonOf(actor, first)
     for (const [name, counter] of counters) {
-      this.#sums.set(name, { counter, kept: this.#counted(name) ?? counter.initial, added: 0 })
+      this.#sums.set(name, { counter, kept: this.#counted(name), added: 0 })
     }
     this.#before = this.#present(kept.row)
     this.#row = this.#before
-    this.#fireDue()
+    this.#failure = this.#fireDue()[0]
   }
 
   #present(row: Row | undefined): Row | undefined {
@@ -87,7 +101,38 @@ export class Draft {
   }
 
   /** Returns a copy of the method's answer. If the method throws, the draft is as before. */
-  run({ name, args }: Method): unknown {
+  run(method: Method): unknown {
+    return this.#failure === undefined ? this.#call(method) : this.#recover(method, this.#failure)
+  }
+
+  /** [AP83] The method counts only if it removes a timer that throws. All other due timers fire before it. */
+  #recover(method: Method, { error }: TimerFailure): unknown {
+    const before = [this.#row, new Map(this.#sums), this.#mustStore] as const
+    try {
+      const failures = this.#fireDue({ continues: true })
+      const answer = this.#call(method)
+      const left = failures.filter(({ timer }) => timersOf(this.#row).has(timer))
+      if (left.length > 0 && left.length === failures.length) throw error
+      this.#failure = left[0]
+      return answer
+    } catch {
+      ;[this.#row, this.#sums, this.#mustStore] = before
+      // The method's own error would describe a state in which the timer has not fired.
+      throw error
+    }
+  }
+
+  /** [AP83, AP84] A due timer that throws, or that this code does not define. */
+  get timerFailure(): TimerFailure | undefined {
+    if (this.#failure !== undefined) return this.#failure
+    const [timer] = this.#dueTimers().find(([name]) => !this.#defines(name)) ?? []
+    if (timer === undefined) return undefined
+    const error =
+      'this process does not define it. If it was renamed or removed, keep a handler with the old name'
+    return { timer, error }
+  }
+
+  #call({ name, args }: Method): unknown {
     const { on, schema } = this.actor.definition
     const method = Object.hasOwn(on, name) ? on[name] : undefined
     if (method === undefined) throw new TypeError(`${this.actor.type} has no method ${name}`)
@@ -96,22 +141,46 @@ export class Draft {
     // A schema may return what it was given, or something that it returns to others, too.
     const given = form === undefined ? own : copyOf(checked(form, own, `the arguments of ${name}`))
     return this.#atomically(run => {
-      const answer = synchronous(method(run.state, given as never, run.context), 'method ', name)
+      const answer = synchronous(
+        this.#observed(run, () => method(run.state, given as never, run.context)),
+        'method ',
+        name,
+      )
       return answerOf(answer, run.counters.size > 0)
     })
   }
 
+  /** [AP81] An assignment of an equal value matters only while some part of the actor is not stored. */
+  #observed<Result>({ state, effects }: Run, body: () => Result): Result {
+    if (this.actor.definition.alwaysStore !== true || this.#mustStore) return body()
+    const hasRow = this.#row !== undefined && this.#before === this.#kept.row
+    if (hasRow && [...this.#sums.values()].every(({ kept }) => kept !== undefined)) return body()
+    const onAssign = (): void => {
+      effects.isAssigned = true
+    }
+    return observeAssignments(state, onAssign, body)
+  }
+
   /** The value by which an index finds the actor, once the changes are kept. */
   valueIn(index: string): IndexValue | undefined {
+    if (this.#failure !== undefined) throw this.#failure.error
     return valueIn(this.actor, index, { row: this.rowKey, kept: this.#row })
   }
 
   get isChanged(): boolean {
-    return this.#isRowChanged || [...this.#sums.values()].some(({ added }) => added !== 0)
+    return (
+      this.#isRowChanged ||
+      [...this.#sums.values()].some(sum => sum.deletion !== undefined || this.#writes(sum))
+    )
   }
 
   get #isRowChanged(): boolean {
-    return this.#row !== this.#before && !sameRow(this.#row, this.#before)
+    const before = this.#mustStore ? this.#kept.row : this.#before
+    return this.#row !== before && !sameRow(this.#row, before)
+  }
+
+  #writes({ kept, added }: Sum): boolean {
+    return added !== 0 || (this.#mustStore && kept === undefined)
   }
 
   /** Whether an answer depends on the value of a counter, which nothing checks at the commit. */
@@ -130,15 +199,24 @@ export class Draft {
   operations(): readonly Operation[] {
     const key = this.rowKey
     const { version } = this.#kept
-    const adds = [...this.#sums].flatMap(([name, sum]) => this.#addOf(name, sum))
+    const adds = [...this.#sums].flatMap(([name, sum]) => [
+      ...(sum.deletion ?? []),
+      ...this.#addOf(name, sum),
+    ])
     if (!this.#isRowChanged) return [{ op: 'check', keyspace, key, version }, ...adds]
     if (this.#row === undefined) return [...adds, { op: 'delete', keyspace, key, version }]
     return [...adds, { op: 'put', keyspace, key, value: this.#row as unknown as Json, version }]
   }
 
-  #addOf(name: string, { counter: { initial, bounds }, added: amount }: Sum): Operation[] {
-    if (amount === 0) return []
-    return [{ op: 'add', keyspace, key: this.#counterKey(name), amount, initial, ...bounds }]
+  #addOf(name: string, sum: Sum): Operation[] {
+    if (!this.#writes(sum)) return []
+    const {
+      counter: { initial, bounds },
+      added: amount,
+    } = sum
+    // Adding zero only stores the initial value, which may lie outside the bounds.
+    const limits = amount === 0 ? { min: Number.MIN_SAFE_INTEGER, max: Number.MAX_SAFE_INTEGER } : bounds
+    return [{ op: 'add', keyspace, key: this.#counterKey(name), amount, initial, ...limits }]
   }
 
   #counterKey(name: string): string {
@@ -148,24 +226,41 @@ export class Draft {
   /** The row once the change is committed as this version. */
   keptAs(version: number): Kept {
     const counters = Object.fromEntries(
-      Array.from(this.#sums, ([name, { kept, added }]) => [name, kept + added]),
+      Array.from(this.#sums, ([name, sum]) => [name, this.#writes(sum) ? totalOf(sum) : sum.kept]),
     )
     if (!this.#isRowChanged) return { ...this.#kept, counters }
     return { row: this.#row, version: this.#row === undefined ? 0 : version, counters }
   }
 
-  /** In the order in which they are due. A timer may arm itself again, and change the others. */
-  #fireDue(): void {
+  /** In the order in which they are due. */
+  #dueTimers(): readonly (readonly [name: string, dueAt: number])[] {
     const nowMs = this.#now().earliestMs
-    const due = [...timersOf(this.#row)].filter(([, dueAt]) => dueAt <= nowMs).sort((a, b) => a[1] - b[1])
-    for (const [name, dueAt] of due) {
-      const handler = this.actor.definition.timers?.[name]
-      this.#atomically(run => {
-        if (run.timers.get(name) !== dueAt) return
-        run.timers.delete(name)
-        if (handler !== undefined) synchronous(handler(run.state, run.context), 'timer ', name)
-      })
+    return [...timersOf(this.#row)].filter(([, dueAt]) => dueAt <= nowMs).sort((a, b) => a[1] - b[1])
+  }
+
+  #defines(timer: string): boolean {
+    return Object.hasOwn(this.actor.definition.timers ?? {}, timer)
+  }
+
+  /** A timer may arm itself again, and change the others. `continues`: past a timer that throws. */
+  #fireDue({ continues = false } = {}): readonly TimerFailure[] {
+    const { definition, isInternal } = this.actor
+    const failures: TimerFailure[] = []
+    for (const [timer, dueAt] of this.#dueTimers()) {
+      if (this.#row?.timers?.[timer] !== dueAt || !(isInternal || this.#defines(timer))) continue
+      const handler = definition.timers?.[timer]
+      try {
+        this.#atomically(run => {
+          run.timers.delete(timer)
+          if (handler !== undefined) synchronous(handler(run.state, run.context), 'timer ', timer)
+        })
+      } catch (error) {
+        if (isInternal) throw error
+        failures.push({ timer, error })
+        if (!continues) break
+      }
     }
+    return failures
   }
 
   /** A field that is gone could not be told from one that newer code has added. */
@@ -181,16 +276,48 @@ export class Draft {
     const run = this.#begin()
     try {
       const result = change(run)
-      const state = jsonOf(this.actor, run.state)
-      this.#refuseLost(state)
-      const isFirst = run.timers.size === 0 && sameJson(state, this.#first)
-      const row = isFirst ? undefined : rowOf(this.actor, state, run.timers)
-      this.#requireValues(row)
-      this.#row = row
-      for (const [name, { added }] of run.counters) (this.#sums.get(name) as Sum).added += added
+      if (run.effects.isDeleted) this.#delete(run)
+      else this.#apply(run)
       return result
     } finally {
       this.#isDoubtful ||= [...run.counters.values()].some(({ isDoubtful }) => isDoubtful)
+    }
+  }
+
+  #apply({ state: changed, timers, counters, effects }: Run): void {
+    const state = jsonOf(this.actor, changed)
+    this.#refuseLost(state)
+    const { alwaysStore = false } = this.actor.definition
+    const isWritten = alwaysStore && (effects.isAssigned || [...counters.values()].some(one => one.isWritten))
+    const exists = isWritten || (alwaysStore && this.#row !== undefined)
+    const isOmitted = !exists && timers.size === 0 && sameJson(state, this.#first)
+    const row = isOmitted ? undefined : rowOf(this.actor, state, timers)
+    this.#requireValues(row)
+    this.#mustStore ||= isWritten || (alwaysStore && row !== undefined && !sameRow(row, this.#row))
+    this.#row = row
+    for (const [name, sum] of this.#sums) {
+      this.#sums.set(name, { ...sum, added: sum.added + (counters.get(name)?.added ?? 0) })
+    }
+  }
+
+  /** [AP80] */
+  #delete({ counters }: Run): void {
+    this.#row = undefined
+    this.#mustStore = false
+    for (const [name, { counter, kept, added, deletion }] of this.#sums) {
+      const row = { keyspace, key: this.#counterKey(name) }
+      const { initial } = counter
+      const { isDoubtful, isWritten } = counters.get(name) as Counter
+      // If a result depends on the value, these bounds turn a concurrent add into a conflict instead of losing it.
+      const value = kept ?? initial
+      const check: Operation = { op: 'add', ...row, amount: 0, initial, min: value, max: value }
+      const checks = this.#isDoubtful || isDoubtful || isWritten || added !== 0 ? [check] : []
+      this.#sums.set(name, {
+        counter,
+        kept: undefined,
+        added: 0,
+        deletion: deletion ?? [...checks, { op: 'delete', ...row }],
+      })
     }
   }
 
@@ -204,16 +331,16 @@ export class Draft {
   #begin(): Run {
     const state = withoutUndefined(this.#row?.state ?? this.#first) as object
     const counters = new Map<string, Counter>()
-    for (const [name, { counter, kept, added }] of this.#sums) {
-      const value = counter.from(kept + added)
+    for (const [name, sum] of this.#sums) {
+      const value = sum.counter.from(totalOf(sum))
       counters.set(name, value)
       // Methods see it in the state. Whatever copies or compares the state does not.
       Object.defineProperty(state, name, { value, configurable: true })
     }
     const timers = timersOf(this.#row)
-    const { type, definition } = this.actor
+    const { type } = this.actor
     const timer = (name: string, delayMs: number) => {
-      if (!Object.hasOwn(definition.timers ?? {}, name)) {
+      if (!this.#defines(name)) {
         throw new TypeError(`timer ${name} is not in the definition of ${type}`)
       }
       milliseconds(`the delay of timer ${name}`, delayMs, { least: 0 })
@@ -221,8 +348,16 @@ export class Draft {
       timers.set(name, delayMs === 0 ? Math.floor(earliestMs) : Math.ceil(latestMs + delayMs))
     }
     const cancelTimer = (name: string) => void timers.delete(name)
-    return { state, counters, timers, context: { key: this.#key, timer, cancelTimer } }
+    const effects = { isDeleted: false, isAssigned: false }
+    const deleteActor = (): void => {
+      effects.isDeleted = true
+    }
+    return { state, counters, timers, effects, context: { key: this.#key, timer, cancelTimer, deleteActor } }
   }
+}
+
+function totalOf({ counter, kept = counter.initial, added }: Sum): number {
+  return kept + added
 }
 
 function sameRow(one: Row | undefined, other: Row | undefined): boolean {

@@ -78,7 +78,7 @@ export function firstDue(row: Row | undefined): number {
   return Math.min(...Object.values((isRow(row) && row.timers) || {}))
 }
 
-function isFields(value: unknown): value is Readonly<Record<string, unknown>> {
+export function isFields(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 

@@ -27,7 +27,8 @@ test('[AP20, AP37] timers that ended while changes were skipped are forgotten, a
     outside: { nowMs: () => nowMs, sleep, schedule: () => () => {}, random: () => 0, unique: () => '' },
     clusterMs: () => nowMs,
     leads: () => true,
-    fire: async row => fired.push(row),
+    fire: async row => void fired.push(row),
+    log: () => {},
     writeTime: async () => {},
   }).run()
   expect(fired).not.toContain('a/seats/0')

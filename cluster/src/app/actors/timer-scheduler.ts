@@ -3,13 +3,21 @@
  * fires them. A timer is part of its actor's row, so it fires once, whoever tries.
  */
 import { type Due, DueHeap } from '@synod/runtime/host'
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import type { Log } from '../../node/log/log.ts'
 import type { Outside } from '../environment.ts'
+import { messageOf } from '../sagas/errors.ts'
 import type { Change, ChangeFeed } from '../watch/change-feed.ts'
+import type { TimerFailure } from './draft.ts'
+import { actorIn } from './keys.ts'
 import { firstDue } from './row.ts'
 
 interface Waiting extends Due {
   readonly row: string
   dueMs: number
+  timers: Readonly<Record<string, number>>
+  /** Failed attempts for the timer that is due at `dueMs`, and when the next one may start. */
+  backoff?: { readonly failures: number; readonly failedMs: number; readonly retryMs: number } | undefined
 }
 
 const longestSleepMs = 1_000
@@ -19,6 +27,9 @@ const writtenMs = 5_000
 const lateMs = 10_000
 /** When to look again after a timer that another process should fire, or that could not be fired. */
 const againMs = 500
+const maxBackoffMs = 60_000
+/** One faulty handler may fail for every actor of its type. */
+const maxLogLinesPerMinute = 100
 
 export interface TimerSchedulerPorts {
   readonly feed: ChangeFeed
@@ -27,7 +38,8 @@ export interface TimerSchedulerPorts {
   clusterMs(): number
   leads(): boolean
   /** Lets the timers of an actor fire that are due. */
-  fire(row: string): Promise<unknown>
+  fire(row: string): Promise<TimerFailure | undefined>
+  readonly log: Log
   /** Writes the cluster's time down, as every change does. */
   writeTime(): Promise<unknown>
   /** Called at least once a second. */
@@ -43,6 +55,7 @@ export class TimerScheduler {
   #wake: () => void = () => undefined
   #wakeMs = Number.POSITIVE_INFINITY
   #writtenMs = Number.NEGATIVE_INFINITY
+  #logged = { minute: 0, lines: 0 }
 
   constructor(ports: TimerSchedulerPorts) {
     this.#ports = ports
@@ -86,8 +99,44 @@ export class TimerScheduler {
   async #fire(waiting: Waiting, nowMs: number): Promise<void> {
     this.#heap.add(waiting, nowMs + againMs)
     // If this fails, the timer is tried again. If it fires, the change of the row removes it.
-    if (this.#ports.leads() || nowMs > waiting.dueMs + lateMs)
-      await this.#ports.fire(waiting.row).catch(() => undefined)
+    if (!this.#ports.leads() && nowMs <= waiting.dueMs + lateMs) return
+    const { row, dueMs, timers } = waiting
+    const failure = await this.#ports.fire(row).catch((error: unknown) => {
+      const timer = Object.keys(timers).find(name => timers[name] === dueMs) ?? ''
+      if (!(error instanceof Unavailable || error instanceof IndefiniteError)) return { timer, error }
+      // No backoff: the timer must fire as soon as the cluster is available.
+      this.#log('warn', row, { timer, error })
+      return undefined
+    })
+    if (failure === undefined) return
+    this.#log('error', row, failure)
+    if (this.#waiting.get(row) !== waiting || waiting.dueMs !== dueMs) return
+    const failures = (waiting.backoff?.failures ?? 0) + 1
+    const retryMs = nowMs + Math.min(againMs * 2 ** failures, maxBackoffMs)
+    waiting.backoff = { failures, failedMs: nowMs, retryMs }
+    this.#schedule(waiting, timers)
+  }
+
+  /** [AP83] The backoff of one timer does not delay the others. `before`: the timers before a change of the row. */
+  #schedule(waiting: Waiting, before: Waiting['timers']): void {
+    const { backoff, dueMs, timers } = waiting
+    const untried = ({ failedMs }: { readonly failedMs: number }): number[] =>
+      Object.entries(timers).flatMap(([name, ms]) => (ms > failedMs || ms !== before[name] ? [ms] : []))
+    const atMs = backoff === undefined ? dueMs : Math.min(backoff.retryMs, ...untried(backoff))
+    this.#heap.add(waiting, atMs)
+    if (atMs < this.#wakeMs) this.#wake()
+  }
+
+  #log(level: 'warn' | 'error', row: string, { timer, error }: TimerFailure): void {
+    const { outside, log } = this.#ports
+    const minute = Math.floor(outside.nowMs() / 60_000)
+    const lines = minute === this.#logged.minute ? this.#logged.lines + 1 : 1
+    this.#logged = { minute, lines }
+    if (this.#isOver || lines > maxLogLinesPerMinute) return
+    const { type, key } = actorIn(row) ?? {}
+    const fields = { actor: type, key, timer, stack: error instanceof Error ? error.stack : undefined }
+    log(level, `timer ${timer} of ${type} ${key} failed and will be retried: ${messageOf(error)}`, fields)
+    if (lines === maxLogLinesPerMinute) log('warn', 'further timer failures in this minute are not logged')
   }
 
   #writeTime(nowMs: number): void {
@@ -112,10 +161,12 @@ export class TimerScheduler {
       this.#waiting.delete(row)
       return
     }
-    const waiting = known ?? { row, due, dueMs: due, place: -1, order: 0 }
+    const waiting: Waiting = known ?? { row, due, dueMs: due, timers: {}, place: -1, order: 0 }
+    const before = waiting.timers
+    if (waiting.dueMs !== due) waiting.backoff = undefined
+    waiting.timers = kept?.timers ?? {}
     waiting.dueMs = due
     this.#waiting.set(row, waiting)
-    this.#heap.add(waiting, due)
-    if (due < this.#wakeMs) this.#wake()
+    this.#schedule(waiting, before)
   }
 }

@@ -102,6 +102,8 @@ export class Indexes implements Follower {
   readonly #feed: ChangeFeed
   /** Type → name → index. Each is made when somebody first asks for it. */
   readonly #types = new Map<string, Map<string, Index>>()
+  /** By type: the definition from which they were made. A hot reload replaces it. */
+  readonly #definitions = new Map<string, Actor>()
   /** The contents of the replica from which they were made. */
   #contents: object | undefined
 
@@ -156,6 +158,8 @@ export class Indexes implements Follower {
     const { contents } = this.#feed
     if (contents !== this.#contents) this.#types.clear()
     this.#contents = contents
+    if (this.#definitions.get(actor.type) !== actor) this.#types.delete(actor.type)
+    this.#definitions.set(actor.type, actor)
     const names = this.#types.get(actor.type) ?? new Map<string, Index>()
     this.#types.set(actor.type, names)
     const index =

@@ -59,7 +59,7 @@ describe('a saga', () => {
         step: 'take',
         message: 'bob',
       })
-      const unknown = sendingBy(async () => '')
+      const unknown = { ...sendingBy(async () => ''), type: 'unknown' }
       await expect(app.run(unknown, 'c', { by: 'cem' })).rejects.toThrow('name it in `sagas` of `join`')
     })
   })

@@ -3,6 +3,7 @@ import { sizeOf } from '@synod/actors'
 import { type Json, milliseconds } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import type { Log } from '../../node/log/log.ts'
+import type { Registry } from '../actors/registry.ts'
 import type { Outside } from '../environment.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import { ConcurrencyLimiter } from './concurrency.ts'
@@ -48,34 +49,30 @@ export class SagaEngine {
   /** By saga type. */
   readonly counters = new Map<string, SagaCounters>()
   readonly #ports: SagaEnginePorts
-  readonly #types: ReadonlyMap<string, Saga>
+  readonly #registry: Registry
   readonly #limiter = new ConcurrencyLimiter()
   /** By row. One worker per saga, so that a process never takes over its own running call. */
   readonly #workers = new Map<string, { readonly client: JournalClient; readonly ended: Promise<void> }>()
   #shutdownMs = Number.POSITIVE_INFINITY
   #hasStopped = false
 
-  constructor(sagas: readonly Saga[], ports: SagaEnginePorts) {
-    this.#types = new Map(sagas.map(saga => [saga.type, saga]))
+  constructor(registry: Registry, ports: SagaEnginePorts) {
+    this.#registry = registry
     this.#ports = ports
     this.outcomes = new Outcomes(ports.store)
-    for (const { type } of sagas) this.#countersOf(type)
+    for (const type of registry.sagas.keys()) this.#countersOf(type)
   }
 
   /** Starts a saga in `tx`, or finds the one with this key. Call `assign` once `tx` has committed. */
   async start(
     tx: Transaction,
-    saga: Saga,
+    requested: Saga,
     key: string,
     given: object = {},
     { delayMs, withinMs }: RunOptions = {},
   ): Promise<Assignment> {
+    const saga = this.#registry.require(requested)
     const { type, specs: definition } = saga
-    if (this.#types.get(type) !== saga) {
-      throw new TypeError(
-        `saga ${type}: name it in \`sagas\` of \`join\`, so that other processes can end it`,
-      )
-    }
     for (const [name, ms] of Object.entries({ delayMs, withinMs })) {
       if (ms !== undefined) milliseconds(name, ms, { least: 0 })
     }
@@ -124,7 +121,8 @@ export class SagaEngine {
     }
     const isLastResort = overdueMs('wake') > sagaLimits.definitionWaitMs
     const saga =
-      this.#types.get(name.type) ?? (isLastResort ? { type: name.type, steps: {}, specs: [] } : undefined)
+      this.#registry.sagas.get(name.type) ??
+      (isLastResort ? { type: name.type, steps: {}, specs: [] } : undefined)
     if (saga !== undefined) {
       this.assign(
         { saga, key: name.key, journal, owner: outside.unique(), sinceMs: outside.nowMs() },

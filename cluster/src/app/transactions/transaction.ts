@@ -7,6 +7,7 @@ import type { Actor, IndexOf, IndexValue, Methods, Ref, Taken, ValueOf } from '.
 import { Draft } from '../actors/draft.ts'
 import { actorIn, checkKey, rowKey } from '../actors/keys.ts'
 import { refTo } from '../actors/ref.ts'
+import type { Registry } from '../actors/registry.ts'
 import type { Caller } from '../environment.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { Points } from '../queries/catch-up.ts'
@@ -45,6 +46,7 @@ export interface Transaction {
 
 export interface Parts {
   readonly sagas: Pick<SagaEngine, 'start' | 'assign'>
+  readonly registry: Registry
   readonly store: Store
   readonly cells: ActorCalls
   readonly bodies: Bodies
@@ -54,7 +56,7 @@ export interface Parts {
 
 /** Runs `body` until it commits without a conflict, or until the caller's deadline. */
 export async function transact<Result>(
-  { store, cells, bodies, groups, sagas, catchUp }: Parts,
+  { store, cells, bodies, groups, sagas, registry, catchUp }: Parts,
   body: (tx: Transaction) => Promise<Result>,
   caller: Caller,
 ): Promise<Result> {
@@ -71,7 +73,7 @@ export async function transact<Result>(
       if (committer.leftMs() <= 0) throw bodies.late()
       return inTurn(ahead.size > 0, () => store.readRows(rows, caller))
     }
-    const drafts = new Drafts({ read, ahead, groups, taking, sagas, caller })
+    const drafts = new Drafts({ read, ahead, groups, taking, sagas, registry, caller })
     const run = async () => {
       const value = await body(drafts)
       return { value, used: await drafts.end(), begun: drafts.begun }
@@ -112,6 +114,7 @@ interface DraftPorts {
   readonly ahead: Ahead
   readonly groups: Groups
   readonly taking: Taking
+  readonly registry: Registry
   readonly sagas: Pick<SagaEngine, 'start'>
   readonly caller: Caller
 }
@@ -129,7 +132,8 @@ class Drafts implements Transaction {
     this.#ports = ports
   }
 
-  get<On extends Methods>(actor: Actor<On>, key: string): Ref<On> {
+  get<On extends Methods>(given: Actor<On>, key: string): Ref<On> {
+    const actor = this.#ports.registry.prefer(given)
     checkKey(actor.type, key)
     return refTo(actor, async method => {
       this.#refuseLate()
@@ -138,11 +142,12 @@ class Drafts implements Transaction {
   }
 
   async take<Type extends Actor, Name extends IndexOf<Type>>(
-    actor: Type,
+    given: Type,
     index: Name,
     value: ValueOf<Type, Name>,
   ): Promise<Taken<Type> | undefined> {
     this.#refuseLate()
+    const actor = this.#ports.registry.prefer(given)
     checkIndex(actor, index, value)
     const row = await this.#ports.taking.take({
       actor,
