@@ -4,6 +4,7 @@ import { actor, join } from 'synod'
 
 const Counter = actor({
   type: 'counters',
+  alwaysStore: true,
   state: () => ({ count: 0 }),
   on: { add: counter => ++counter.count },
 })

@@ -3,11 +3,10 @@ import { actor, join } from 'synod'
 
 const Seat = actor({
   type: 'seats',
+  alwaysStore: true,
   state: () => ({ user: '', isSold: false }),
   timers: {
-    release(seat) {
-      seat.user = ''
-    },
+    release: (_seat, { deleteActor }) => deleteActor(),
   },
   on: {
     hold(seat, { user }: { user: string }, { timer }) {
@@ -24,6 +23,7 @@ const Seat = actor({
 })
 const Account = actor({
   type: 'accounts',
+  alwaysStore: true,
   state: () => ({ credit: 100 }),
   on: {
     pay(account, { amount }: { amount: number }) {

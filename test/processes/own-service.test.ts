@@ -216,6 +216,21 @@ test('the other files run, and all of them compile', async () => {
   await run(join(root, 'node_modules', '.bin', 'tsc'), ['--noEmit'], { cwd: folder })
 })
 
+/** Runs a program of `guide/` among the files of the guide. */
+async function runWithGuide(name: string, ...args: readonly string[]): Promise<string> {
+  cpSync(join(import.meta.dirname, 'guide', name), join(folder, name))
+  return (await run(process.execPath, [name, ...args], { cwd: folder, env })).stdout
+}
+
+test('the failure paths of the examples release the seat and return the money', async () => {
+  expect(await runWithGuide('failures.fixture.mjs', new URL(url('n7')).port)).toBe('passed\n')
+})
+
+test('[AP90, AP91] Vite reloads the application, also with a second copy of the package', async () => {
+  symlinkSync(join(root, 'dashboard', 'node_modules', 'vite'), join(folder, 'node_modules', 'vite'))
+  expect(await runWithGuide('reload.fixture.mjs', join(root, 'cluster', 'src', 'app'))).toBe('passed\n')
+})
+
 const example = (name: string) => join(root, 'cluster', 'examples', name)
 
 test('the program in the README runs unchanged', async () => {

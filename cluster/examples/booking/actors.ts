@@ -10,11 +10,10 @@ export class Sorry extends Error {}
 /** Key: `show/seat`, for example `abba/a1`. */
 export const Seat = actor({
   type: 'seats',
+  alwaysStore: true,
   state: () => ({ heldBy: '', soldTo: '' }),
   timers: {
-    expire(seat) {
-      seat.heldBy = ''
-    },
+    expire: (_seat, { deleteActor }) => deleteActor(),
   },
   on: {
     look: seat => seat,
@@ -25,10 +24,8 @@ export const Seat = actor({
       seat.heldBy = by
       timer('expire', holdMs)
     },
-    release(seat, { by }: { by: string }, { cancelTimer }) {
-      if (seat.heldBy !== by) return
-      seat.heldBy = ''
-      cancelTimer('expire')
+    release(seat, { by }: { by: string }, { deleteActor }) {
+      if (seat.heldBy === by && seat.soldTo === '') deleteActor()
     },
     /** Returns false if it was sold to this customer before. */
     sell(seat, { to }: { to: string }, { cancelTimer }) {
@@ -44,6 +41,7 @@ export const Seat = actor({
 
 export const Customer = actor({
   type: 'customers',
+  alwaysStore: true,
   state: () => ({ money: 0, lastDeposit: '' }),
   on: {
     look: customer => customer,
@@ -62,6 +60,7 @@ export const Customer = actor({
 
 export const Show = actor({
   type: 'shows',
+  alwaysStore: true,
   state: () => ({ takings: counter() }),
   on: {
     look: show => show,

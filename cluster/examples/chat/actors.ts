@@ -12,6 +12,7 @@ type Message = z.infer<typeof Message>
 /** Key: its name. */
 export const Room = actor({
   type: 'rooms',
+  alwaysStore: true,
   state: () => ({ messages: [] as Message[] }),
   schema: { args: { say: Message } },
   on: {
@@ -25,11 +26,10 @@ export const Room = actor({
 /** Key: `room/name`. */
 export const Visitor = actor({
   type: 'visitors',
+  alwaysStore: true,
   state: () => ({ isHere: false }),
   timers: {
-    leave(visitor) {
-      visitor.isHere = false
-    },
+    leave: (_visitor, { deleteActor }) => deleteActor(),
   },
   on: {
     stay(visitor, _, { timer }) {

@@ -8,6 +8,7 @@ export const withinMs = 30_000
 /** What the kitchen has cooked. Key: `dish/number`, for example `pizza/17`. */
 export const Packet = actor({
   type: 'packets',
+  alwaysStore: true,
   state: () => ({ dish: '', order: '', isPlaced: false }),
   index: { free: packet => (packet.dish !== '' && packet.order === '' ? packet.dish : undefined) },
   on: {
@@ -24,15 +25,14 @@ export const Packet = actor({
     place(packet) {
       packet.isPlaced = true
     },
-    eat(packet) {
-      Object.assign(packet, { dish: '', order: '', isPlaced: false })
-    },
+    eat: (_packet, _args, { deleteActor }) => deleteActor(),
   },
 })
 
 /** Key: the courier's name. */
 export const Courier = actor({
   type: 'couriers',
+  alwaysStore: true,
   state: () => ({ isHere: false, order: '', isPlaced: false, trips: 0 }),
   index: { free: courier => (courier.isHere && courier.order === '' ? true : undefined) },
   on: {
@@ -56,6 +56,7 @@ export const Courier = actor({
 /** Money that the customer has here. The card pays the rest. Key: the customer's name. */
 export const Wallet = actor({
   type: 'wallets',
+  alwaysStore: true,
   state: () => ({ money: 0 }),
   on: {
     look: wallet => wallet,
@@ -76,6 +77,7 @@ type Status = '' | 'being placed' | 'placed' | 'delivered' | 'not placed'
 /** Key: the number that the customer's page has given it. */
 export const Order = actor({
   type: 'orders',
+  alwaysStore: true,
   state: () => ({ customer: '', dish: '', status: '' as Status, packet: '', courier: '' }),
   on: {
     look: order => order,

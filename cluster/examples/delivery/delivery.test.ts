@@ -94,7 +94,7 @@ async function play({ customers, packets, couriers, seeds }: Evening) {
         ends.add(end)
         if (end !== 'ended') expect(placed.includes(`${caller}`)).toBe(end === 'placed')
       }
-      expect(await app.list(Wallet, '')).toEqual([])
+      expect((await app.list(Wallet, '')).filter(({ state }) => state.money !== 0)).toEqual([])
     },
   )
   return ends

@@ -13,4 +13,6 @@ test('visits are counted', async () => {
   const visit = async () => (await fetch(url)).text()
   assert.equal(await visit(), 'visit 1\n')
   assert.equal(await visit(), 'visit 2\n')
+  await (await fetch(url, { method: 'DELETE' })).text()
+  assert.equal(await visit(), 'visit 1\n')
 })

@@ -1,0 +1,45 @@
+/** Loads the guide's `app.ts` with Vite, edits an actor, and loads it again. */
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { pathToFileURL } from 'node:url'
+import { actor } from 'synod'
+import { createServer } from 'vite'
+
+const server = { middlewareMode: true, ws: false, watch: null }
+const vite = await createServer({
+  configFile: false,
+  logLevel: 'error',
+  server,
+  optimizeDeps: { noDiscovery: true },
+})
+const source = readFileSync('seats.ts', 'utf8')
+async function edit(message) {
+  writeFileSync('seats.ts', source.replace('somebody has this seat', message))
+  vite.moduleGraph.invalidateAll()
+  return (await vite.ssrLoadModule('/seats.ts')).Seat
+}
+
+const First = await edit('first')
+const { app } = await vite.ssrLoadModule('/app.ts')
+const hold = Seat => app.get(Seat, 'a').hold({ user: 'ann' })
+await hold(First)
+await edit('second')
+assert.equal((await vite.ssrLoadModule('/app.ts')).app, app)
+await assert.rejects(hold(First), { message: 'second' })
+// Without another `join`, as for an application in `globalThis`.
+await assert.rejects(hold(await edit('third')), { message: 'third' })
+writeFileSync('seats.ts', source)
+
+// Second copies of the modules that must recognize the first.
+const library = process.argv[2]
+const { counter } = await vite.ssrLoadModule(`${library}/actors/counter.ts`)
+const { ownerOf } = await import(`${pathToFileURL(library)}/open-folders.ts?copy`)
+const { join } = await import(`${pathToFileURL(library)}/join.ts?copy`)
+assert.ok(ownerOf(`${process.cwd()}/data/dev`))
+const Stock = actor({ type: 'stock', state: () => ({ left: counter(5) }), on: { look: stock => stock } })
+assert.equal(await join({ actors: [Stock], data: 'data/dev' }), app)
+assert.deepEqual(await app.get(Stock, 'a').look(), { left: 5 })
+
+await app.leave()
+await vite.close()
+process.stdout.write('passed\n')
