@@ -89,9 +89,12 @@ export class ClusterObserver {
         return { ...node, ...(value && { now: value }), ...(problem === undefined ? {} : { problem }) }
       }),
     )
-    const all = told.find(({ now }) => now !== undefined)?.now?.nodes ?? this.#nodes
+    const source = told.find(({ now }) => now !== undefined)
+    const all = source?.now?.nodes ?? this.#nodes
     if (launcher !== undefined || isSame(all, this.#nodes)) return told
-    this.#nodes = all
+    // An application with one process does not know its own address.
+    this.#nodes =
+      all.length === 1 && source !== undefined ? all.map(node => ({ ...node, url: source.url })) : all
     return this.#askNodes(launcher, withinMs)
   }
 
