@@ -68,3 +68,43 @@ tests:
         exp_alerts:
           - exp_labels: { node: n1 }
             exp_annotations: { summary: "the disk of n1 takes more than 100 ms for a commit" }
+
+  - name: orders are parked, payouts stall, and the keys of a group reach their limit
+    interval: 1m
+    input_series:
+      - { series: 'synod_sagas{type="orders", state="parked"}', values: "0x4 2x30" }
+      - { series: 'synod_sagas_stuck{type="orders"}', values: "0x4 2x30" }
+      - { series: 'synod_sagas{type="payouts", state="parked"}', values: "0x35" }
+      - { series: 'synod_sagas_stuck{type="payouts"}', values: "1x35" }
+      - { series: 'synod_app_idempotency_keys{group="app.0"}', values: "70x9 100x25" }
+      - { series: 'synod_app_idempotency_max_keys{group="app.0"}', values: "100x35" }
+      - { series: 'synod_app_idempotency_rejections_total{node="n1"}', values: "0x9 1+1x25" }
+    alert_rule_test:
+      - { alertname: SagaParked, eval_time: 5m }
+      - alertname: SagaParked
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { type: orders }
+            exp_annotations:
+              summary: sagas of type orders are parked; see `synod saga list`
+      - { alertname: SagaStuck, eval_time: 5m }
+      - alertname: SagaStuck
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { type: payouts }
+            exp_annotations:
+              summary: sagas of type payouts make no progress; see `synod saga list`
+      - { alertname: IdempotencyKeysNearLimit, eval_time: 5m }
+      - alertname: IdempotencyKeysNearLimit
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { group: app.0 }
+            exp_annotations:
+              summary: app.0 is above 80% of its key limit; raise idempotency.maxKeys
+      - { alertname: IdempotencyKeysRejected, eval_time: 5m }
+      - alertname: IdempotencyKeysRejected
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { node: n1 }
+            exp_annotations:
+              summary: n1 rejects new sagas and once calls; raise idempotency.maxKeys

@@ -41,3 +41,22 @@ groups:
         for: 1m
         annotations:
           { summary: "the clocks of {{ $labels.node }} and {{ $labels.peer }} differ; let NTP set them" }
+      - alert: SagaParked
+        expr: max by (type) (synod_sagas{state="parked"}) > 0
+        for: 1m
+        annotations:
+          summary: "sagas of type {{ $labels.type }} are parked; see `synod saga list`"
+      - alert: SagaStuck
+        expr: max by (type) (synod_sagas_stuck - ignoring (state) synod_sagas{state="parked"}) > 0
+        for: 15m
+        annotations:
+          summary: "sagas of type {{ $labels.type }} make no progress; see `synod saga list`"
+      - alert: IdempotencyKeysNearLimit
+        expr: max by (group) (synod_app_idempotency_keys / synod_app_idempotency_max_keys) > 0.8
+        for: 5m
+        annotations:
+          summary: "{{ $labels.group }} is above 80% of its key limit; raise idempotency.maxKeys"
+      - alert: IdempotencyKeysRejected
+        expr: increase(synod_app_idempotency_rejections_total[5m]) > 0
+        annotations:
+          summary: "{{ $labels.node }} rejects new sagas and once calls; raise idempotency.maxKeys"

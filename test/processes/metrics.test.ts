@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { startOrders } from '../../cluster/src/app/admin.fixture.ts'
 import { connect } from '../../cluster/src/client/index.ts'
 import { ensureServer } from '../server-package.ts'
 import { RealCluster, root, until } from './cluster.fixture.ts'
@@ -13,10 +14,12 @@ import { Prometheus } from './prometheus.fixture.ts'
 
 let cluster: RealCluster
 let ofNode = ''
-/** With those of the dashboard. */
+let ofApplication = ''
+/** With those of the dashboard, and those that only applications have. */
 let text = ''
 let prometheus: Prometheus | undefined
 beforeAll(async () => {
+  ofApplication = await applicationMetrics()
   cluster = await RealCluster.start()
   const url = cluster.url(0)
   await fetch(`${url}/kv/kv/a`, { method: 'PUT', body: '1' })
@@ -26,7 +29,7 @@ beforeAll(async () => {
   // The node must lead a group and have heard from its peers.
   await until('each metric has a sample', async () => {
     ofNode = await textOf(`${url}/metrics`)
-    text = ofNode + (await textOf(`${cluster.dashboard}/metrics`))
+    text = ofNode + ofApplication + (await textOf(`${cluster.dashboard}/metrics`))
     return [...text.matchAll(/^# TYPE (\w+)/gm)].every(([, name]) => sampleOf(name) !== undefined)
   })
 })
@@ -37,6 +40,19 @@ afterAll(async () => {
 
 const textOf = async (url: string) => (await fetch(url)).text()
 
+async function applicationMetrics() {
+  const orders = await startOrders()
+  try {
+    await orders.park('7')
+    const response = await fetch(`${orders.url}/metrics`, {
+      headers: { authorization: `Bearer ${orders.token}` },
+    })
+    return (await response.text()).match(/^(# \w+ )?synod_(sagas|app_).*\n/gm)?.join('') ?? ''
+  } finally {
+    await orders.stop()
+  }
+}
+
 async function promtool(args: readonly string[], input = '') {
   const { path, env } = await ensureServer('promtool', 'prometheus')
   const options = { input, encoding: 'utf8', env: { ...process.env, ...env } } as const
@@ -45,7 +61,7 @@ async function promtool(args: readonly string[], input = '') {
 }
 
 test('promtool has no complaint about the metrics of a node', async () => {
-  expect(await promtool(['check', 'metrics'], ofNode)).toEqual({ status: 0, said: '' })
+  expect(await promtool(['check', 'metrics'], ofNode + ofApplication)).toEqual({ status: 0, said: '' })
 })
 
 test('the shipped alerts are raised in time, and only then', async () => {

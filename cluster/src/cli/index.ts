@@ -6,8 +6,16 @@ export { dataOption } from '../admin-client/paths.ts'
 export { type Recorded, RecordedCluster } from '../admin-client/recorded.ts'
 export { savedBlocks } from '../admin-client/recorded-file.ts'
 export { recordedName } from '../admin-client/request-id.ts'
+export { commandSaga, listSagas, outcomeUnknownExitCode, readSaga } from '../admin-client/sagas.ts'
 export { type GroupTransactions, type Led, transactionsOf } from '../admin-client/transactions.ts'
 export type { GroupRow } from '../node/admin/admin.ts'
+export {
+  applicableCommands,
+  listLimits,
+  type SagaCommandName,
+  type SagaDetails,
+  sagaCommands,
+} from '../node/admin/saga-messages.ts'
 export type { Balance } from '../node/shards/balance.ts'
 export { Failure } from '../process/failure.ts'
 export type { FoundRequest, FoundRequests } from '../recording/find-requests.ts'

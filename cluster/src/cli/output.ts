@@ -1,5 +1,6 @@
 /** How verbs print: tables for people, JSON for programs, and colour only on a terminal that supports it. */
 import pc from 'picocolors'
+import { quoted } from '../config/command.ts'
 
 interface Environment {
   readonly FORCE_COLOR?: string | undefined
@@ -46,7 +47,7 @@ export function print(text: string): void {
 
 /** One line of JSON. */
 export function printJson(value: unknown): void {
-  print(JSON.stringify(value))
+  print(printable(String(JSON.stringify(value))))
 }
 
 export type Cell = string | number | boolean | null | undefined
@@ -97,4 +98,16 @@ export function state(name: string): string {
   if (name === 'ready' || name === 'leader' || name === 'up') return colour.green(name)
   if (name === 'killed' || name === 'refused' || name === 'down') return colour.red(name)
   return colour.yellow(name)
+}
+
+/** Escapes the characters with which stored text could control the terminal, or break or reorder a line. */
+export function printable(text: string): string {
+  return text.replace(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, character => {
+    return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+  })
+}
+
+/** Printable text that Bash and Zsh read back as the original. */
+export function shellWord(text: string): string {
+  return printable(text) === text ? quoted(text) : `$'${printable(text.replace(/['\\]/g, '\\$&'))}'`
 }

@@ -6,6 +6,7 @@ import type { NodeConfig } from '../config/config.ts'
 import { urlOfMember } from '../config/endpoint.ts'
 import { type AdminOptions, adminApp } from './admin/admin.ts'
 import { handOver } from './admin/leads.ts'
+import type { SagaAdmin } from './admin/sagas.ts'
 import { Admission, admitting, defaultAdmission } from './edge/admission.ts'
 import { DashboardAddress } from './edge/dashboard-address.ts'
 import { Edge } from './edge/edge.ts'
@@ -19,6 +20,7 @@ import { isQuiet, place } from './members/place.ts'
 import { Planner } from './members/planner.ts'
 import { changeWitnesses } from './members/witnesses.ts'
 import type { Latencies } from './metrics/latencies.ts'
+import type { Metric } from './metrics/metric.ts'
 import { recorderMetrics } from './metrics/recorder-metrics.ts'
 import { createGateway } from './routes/app.ts'
 import { shopRoutes } from './routes/shop.ts'
@@ -37,9 +39,11 @@ export interface Logs {
   readonly output: LogOutput
 }
 
-/** The application says which of its sagas are stuck. */
-interface StuckSagas {
-  stuck: AdminOptions['stuck']
+/** What an application adds to the admin routes and the metrics of its node. */
+interface ApplicationAdmin {
+  readonly sagas: SagaAdmin
+  readonly stuck: AdminOptions['stuck']
+  metrics(): readonly Metric[]
 }
 
 export interface Served {
@@ -48,7 +52,7 @@ export interface Served {
     readonly edge: Edge
     readonly latencies: Latencies
     readonly dashboard: DashboardAddress
-    readonly sagas: StuckSagas
+    attach(application: ApplicationAdmin): void
   }
   readonly backups: BackupSource
   readonly part: Part
@@ -139,6 +143,10 @@ export function serve(
   const sockets = admitting(running, admission, { ...options, memory, latencies: metrics.sockets })
   const closeClients = serveClients(door.server, { ...sockets, dashboard }, onDefect)
   const shop = hasShop(map)
+  let application: ApplicationAdmin | undefined
+  const attach = (attached: ApplicationAdmin): void => {
+    application = attached
+  }
   const gateway = createGateway({
     cluster,
     statusPage,
@@ -152,11 +160,11 @@ export function serve(
       ...fullness.metrics(),
       ...recorderMetrics(recordings),
       ...logMetrics(output),
+      ...(application?.metrics() ?? []),
     ],
     notReady: () => readiness.whyNot(now.look().groups) ?? part.lacks(),
     onDefect,
   })
-  const sagas: StuckSagas = { stuck: () => [] }
   const admin = adminApp({
     ...ports,
     anchors: node.anchors,
@@ -165,7 +173,9 @@ export function serve(
     next: () => planner.next(),
     events,
     fullness: () => fullness.told(),
-    stuck: () => sagas.stuck(),
+    stuck: () => application?.stuck() ?? [],
+    sagas: () => application?.sagas,
+    log,
     backups: backups.source,
     recordings,
     dashboard,
@@ -180,7 +190,7 @@ export function serve(
     direct: shop ? directShop({ node, onDefect }, shopRoutes(node, deadlineMs)) : undefined,
   })
   return {
-    calls: { edge, latencies: metrics.calls, dashboard, sagas },
+    calls: { edge, latencies: metrics.calls, dashboard, attach },
     backups: backups.source,
     part,
     hasHeardLeader: () => readiness.hasHeardLeader(now.look().groups),

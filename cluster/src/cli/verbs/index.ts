@@ -123,6 +123,12 @@ export const verbs: readonly ListedVerb[] = [
     load: async () => (await import('./keyspace.ts')).keyspace,
   },
   {
+    name: 'saga',
+    chapter: 'Running',
+    summary: 'list, inspect, cancel, retry or skip the sagas of an application',
+    load: async () => (await import('./saga.ts')).saga,
+  },
+  {
     name: 'status',
     chapter: 'Looking',
     summary: 'what is wrong and how to end it, and the state of the nodes',

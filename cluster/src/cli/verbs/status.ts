@@ -3,6 +3,7 @@ import type { LinkStatus } from '@synod/runtime/host'
 import { answered, askAll, type NodeAnswer } from '../../admin-client/ask-nodes.ts'
 import { type FoundCluster, getJson, sameCluster } from '../../admin-client/find-cluster.ts'
 import { overviewOf } from '../../admin-client/observer.ts'
+import { clusterLine } from '../../config/command.ts'
 import type { ClusterView } from '../../launcher/http.ts'
 import type { StuckSaga } from '../../node/admin/admin.ts'
 import type { FullnessStatus } from '../../node/fullness/watch.ts'
@@ -10,7 +11,7 @@ import { inMb, ofLimit } from '../../node/fullness/words.ts'
 import type { Overview, Verdict } from '../../overview/overview.ts'
 import { clocksApart } from '../clocks.ts'
 import { look } from '../look.ts'
-import { duration, state, table } from '../output.ts'
+import { duration, printable, state, table } from '../output.ts'
 import { replicaSetLines } from '../replica-sets.ts'
 import { verdictLines } from '../verdict-lines.ts'
 
@@ -37,7 +38,7 @@ interface Seen {
   readonly replicaSets?: readonly string[]
   /** Node → how full it is. */
   readonly fullness: Readonly<Record<string, FullnessStatus>>
-  /** The sagas of an application that have made no progress for a minute. */
+  /** The sagas of an application that are parked, or have made no progress for a minute. */
   readonly sagas: readonly string[]
   /** The last good backup that the cluster made by itself. Null if it makes none. */
   readonly backup: string | null
@@ -61,7 +62,7 @@ type ToldByNodes =
 
 export const status = look<object, Seen>({
   examples: ['status', 'status --json', 'status --url http://127.0.0.1:8001'],
-  async see(found) {
+  async see(found, options) {
     const [overview, links, statuses, top] = await Promise.all([
       overviewOf(found),
       askAll<readonly LinkStatus[]>(found, '/links'),
@@ -80,7 +81,10 @@ export const status = look<object, Seen>({
       groups: { total: Object.keys(groups).length, led },
       ...(replicaSets && { replicaSets: replicaSetLines(overview) }),
       fullness,
-      sagas: stuckSagas(answered(statuses).map(({ answer }) => answer)),
+      sagas: stuckSagas(
+        answered(statuses).map(({ answer }) => answer),
+        sameCluster(options),
+      ),
       backup: lastBackup(overview),
       disagreements: disagreementsIn(links),
       clocks: clocksApart(links),
@@ -127,22 +131,33 @@ export const status = look<object, Seen>({
 interface StatusAnswer {
   readonly fullness?: FullnessStatus
   readonly stuck?: readonly StuckSaga[]
+  /** Missing in the responses of 0.2.0, which has no saga administration. */
+  readonly stuckCount?: number
 }
 
-const mostSagas = 5
+const maxSagas = 5
 
-/** Each node knows those of its groups. */
-function stuckSagas(answers: readonly StatusAnswer[]): string[] {
-  const all = [...new Map(answers.flatMap(({ stuck = [] }) => stuck).map(one => [one.saga, one])).values()]
-  const shown = all
-    .slice(0, mostSagas)
-    .map(({ saga, why, forMs }) => `${saga} is stuck for ${duration(forMs)} at ${why}`)
+/** Each node reports the most urgent ones of its own groups, so the total is a lower bound. */
+function stuckSagas(answers: readonly StatusAnswer[], where: readonly string[]): string[] {
+  const reported = answers
+    .flatMap(({ stuck = [] }) => stuck)
+    .sort((one, other) => Number(other.isParked === true) - Number(one.isParked === true))
+  const all = [...Map.groupBy(reported, ({ saga }) => saga).values()].flatMap(copies => copies.slice(0, 1))
   if (all.length === 0) return []
-  const more = all.length > mostSagas ? [`and ${all.length - mostSagas} more`] : []
+  const lines = all
+    .slice(0, maxSagas)
+    .map(({ saga, why, forMs, isParked }) =>
+      printable(`${saga} is ${isParked === true ? 'parked' : `stuck for ${duration(forMs)}`} at ${why}`),
+    )
+  const total = Math.max(all.length, ...answers.map(({ stuckCount = 0 }) => stuckCount))
+  if (total > maxSagas) lines.push(`and at least ${total - maxSagas} more`)
+  if (answers.every(({ stuckCount }) => stuckCount === undefined)) {
+    return [...lines, 'each is retried every minute: repair what the step calls, or deploy a corrected step']
+  }
   return [
-    ...shown,
-    ...more,
-    'Each is tried again every minute: mend what the step calls, or deploy a step that does without',
+    ...lines,
+    `list them: ${clusterLine('saga', 'list', '--state', 'stuck', ...where)}`,
+    `fix the cause, then retry (or cancel, or skip): ${clusterLine('saga', 'retry', 'TYPE', 'KEY', ...where)}`,
   ]
 }
 

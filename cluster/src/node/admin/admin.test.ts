@@ -102,6 +102,8 @@ function appWith({ answers = {}, faults = true }: Given = {}) {
     },
     backups: { begin: () => Promise.reject(new Failure('no leader')) },
     stuck: () => [],
+    sagas: () => undefined,
+    log: () => undefined,
     fullness: () => ({
       heap: { usedBytes: 1, limitBytes: 4 },
       disk: { freeBytes: 3, lowBytes: 2, untouchedBytes: 1, sweepBytes: 1 },

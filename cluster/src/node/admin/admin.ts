@@ -42,6 +42,7 @@ import { changeLevel } from './level.ts'
 import { actorRows } from './purposes.ts'
 import { findRequests } from './recorded-requests.ts'
 import { type RecordingSource, sendBlocks, sendRecording, switchRecording } from './recording.ts'
+import { type SagaRoutePorts, sagaRoutes } from './sagas.ts'
 
 export interface AdminNode extends Omit<GatewayNode, 'request' | 'memory' | 'edge'> {
   /** Undefined until the node has settled its standing. */
@@ -55,17 +56,20 @@ export interface AdminNode extends Omit<GatewayNode, 'request' | 'memory' | 'edg
   /** The last committed turn. */
   turn(): number
 }
-/** A saga of the application in this process that has made no progress for a while. */
+/** A saga of the application in this process that is parked, or has made no progress for a while. */
 export interface StuckSaga {
   /** Like `placings order-7`. */
   readonly saga: string
   /** The step, and the reason. */
   readonly why: string
   readonly forMs: number
+  /** Missing in the responses of 0.2.0. */
+  readonly isParked?: boolean
 }
 
 export interface AdminOptions
-  extends Pick<MembersPorts, 'first' | 'isEverywhere'>,
+  extends SagaRoutePorts,
+    Pick<MembersPorts, 'first' | 'isEverywhere'>,
     Pick<ShardsPorts, 'room' | 'surveyor' | 'isApplication'> {
   readonly node: AdminNode
   readonly cluster: string
@@ -82,6 +86,7 @@ export interface AdminOptions
   readonly next: () => Step | undefined
   readonly events: EventSource
   readonly fullness: () => FullnessStatus
+  /** The most urgent first. */
   readonly stuck: () => readonly StuckSaga[]
   readonly level: Pick<ClusterLevel, 'now' | 'told' | 'incarnations' | 'mapsKept' | 'confirm' | 'hold'>
   readonly backups: Pick<BackupSource, 'begin'>
@@ -93,6 +98,7 @@ export interface AdminOptions
 
 const askMs = 3000
 const mostSlots = 1000
+const maxStuckSagas = 20
 const shownVersions = 12
 
 /** Serves all paths that begin with `/admin`. */
@@ -137,6 +143,7 @@ export function adminApp(options: AdminOptions): Hono {
   app.delete('/keyspaces/:name', c => deleteKeyspace(c, options))
   app.get('/level', c => json(c, options.level.now()))
   app.post('/level', c => changeLevel(c, options.level))
+  app.route('/sagas', sagaRoutes(options))
   app.route('/faults', faultRoutes(node, options.monotonicMs))
   app.onError((error, c) => {
     if (error instanceof BadInput) return problem(c, error.status, error.type, error.message)
@@ -152,6 +159,7 @@ function json(c: Context, value: unknown): Response {
 }
 
 function statusOf({ node, cluster, members, fullness, stuck }: AdminOptions) {
+  const stuckSagas = stuck()
   return {
     cluster,
     release,
@@ -163,7 +171,8 @@ function statusOf({ node, cluster, members, fullness, stuck }: AdminOptions) {
     uptimeMs: Math.round(process.uptime() * 1000),
     memoryBytes: process.memoryUsage.rss(),
     fullness: fullness(),
-    stuck: stuck(),
+    stuck: stuckSagas.slice(0, maxStuckSagas),
+    stuckCount: stuckSagas.length,
     kernel: node.kernel?.stats() ?? null,
     turn: node.turn(),
     faults: node.faults === undefined ? null : node.faults.rules().length,

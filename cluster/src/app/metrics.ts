@@ -1,0 +1,69 @@
+/** The metrics of an application's sagas and idempotency keys (docs/metrics.md). */
+import { unfinishedStates } from '../node/admin/saga-messages.ts'
+import { counter, gauge, type Metric, type Sample } from '../node/metrics/metric.ts'
+import type { Application } from './application.ts'
+import type { Group } from './groups/groups.ts'
+import type { SagaCounters } from './sagas/engine.ts'
+import type { OpenSaga } from './sagas/journal-index.ts'
+
+export function applicationMetrics(
+  { engine, retention, groups }: Application['monitored'],
+  unfinished: readonly OpenSaga[],
+): Metric[] {
+  const byType = Map.groupBy(unfinished, ({ type }) => type)
+  // A type that was removed from the code may still have sagas.
+  const types = [...new Set([...engine.counters.keys(), ...byType.keys()])]
+  const count = (matches: (saga: OpenSaga) => boolean, labels: Sample['labels'] = {}): Sample[] =>
+    types.map(type => ({ labels: { type, ...labels }, value: byType.get(type)?.filter(matches).length ?? 0 }))
+  const events = (name: keyof SagaCounters): Sample[] =>
+    Array.from(engine.counters, ([type, counters]) => ({ labels: { type }, value: counters[name] }))
+  const perGroup = (read: (group: Group) => number): Sample[] =>
+    groups.all
+      .filter(({ isHere }) => isHere)
+      .map(group => ({ labels: { group: group.name }, value: read(group) }))
+  return [
+    gauge(
+      'synod_sagas',
+      'Unfinished sagas',
+      unfinishedStates.flatMap(state => count(saga => saga.state === state, { state })),
+    ),
+    gauge(
+      'synod_sagas_stuck',
+      'Sagas with a parked step, or without progress for a minute',
+      count(saga => saga.isStuck),
+    ),
+    counter('synod_sagas_completed_total', 'Sagas that completed', events('completed')),
+    counter('synod_sagas_failed_total', 'Sagas that failed or were cancelled', events('failed')),
+    counter('synod_sagas_parked_total', 'Times that a saga was parked', events('parked')),
+    counter(
+      'synod_sagas_failed_attempts_total',
+      'Failed attempts of steps and compensations',
+      events('failedAttempt'),
+    ),
+    gauge(
+      'synod_app_idempotency_keys',
+      'Stored keys of sagas and once calls',
+      perGroup(group => group.keyCount),
+    ),
+    gauge(
+      'synod_app_idempotency_max_keys',
+      'Number of keys at which new ones are rejected',
+      perGroup(() => retention.perGroup.maxKeys),
+    ),
+    gauge(
+      'synod_app_idempotency_result_bytes',
+      'Size of the stored results over 1 KiB',
+      perGroup(group => group.records.resultBytes),
+    ),
+    counter(
+      'synod_app_idempotency_rejections_total',
+      'New keys rejected at capacity',
+      retention.counters.rejectedKeys,
+    ),
+    counter(
+      'synod_app_idempotency_expired_results_total',
+      'Large results that expired before their keys',
+      retention.counters.expiredResults,
+    ),
+  ]
+}
