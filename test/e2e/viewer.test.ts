@@ -23,6 +23,7 @@ const actions = [
   ['POST', '/api/stories/leader-dies'],
   ['DELETE', '/api/stories'],
   ['POST', '/api/leads'],
+  ['POST', '/api/sagas/skip'],
   ['POST', '/api/faults'],
   ['DELETE', '/api/faults'],
   ['POST', '/v1/traces'],

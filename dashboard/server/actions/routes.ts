@@ -1,4 +1,5 @@
 /** Requests that do something on the cluster. Each one has a command that does the same. */
+import { commandSaga, Failure, outcomeUnknownExitCode, sagaCommands } from '@synod/cluster/cli'
 import { BadInput, jsonBody, parse } from '@synod/cluster/edge'
 import { orderFrom } from '@synod/cluster/workloads'
 import { type Context, Hono } from 'hono'
@@ -8,7 +9,13 @@ import type { Sources } from '../views/view.ts'
 import { loadSchema } from './load.ts'
 import { playSchema } from './stories.ts'
 
-export const actionPaths: readonly string[] = ['/api/order', '/api/load', '/api/stories', '/api/leads']
+export const actionPaths: readonly string[] = [
+  '/api/order',
+  '/api/load',
+  '/api/stories',
+  '/api/leads',
+  '/api/sagas',
+]
 
 /** A person clicks now and then. More orders are a load. */
 const mostOrders = 8
@@ -17,6 +24,8 @@ const mostOrders = 8
 const orderSchema = z.strictObject({
   fault: z.looseObject({ kind: z.string(), node: z.string().optional() }).optional(),
 })
+
+const sagaSchema = z.strictObject({ type: z.string(), key: z.string(), reason: z.string().optional() })
 
 export function actionRoutes({ cluster, load, stories }: Sources): Hono {
   let orders = 0
@@ -51,6 +60,18 @@ export function actionRoutes({ cluster, load, stories }: Sources): Hono {
     .delete('/api/stories', c => {
       stories.stop()
       return c.json(stories.view, 202)
+    })
+    .post('/api/sagas/:command', async c => {
+      const { command } = parse(z.object({ command: z.enum(sagaCommands) }), c.req.param())
+      const body = parse(sagaSchema, await jsonBody(c))
+      try {
+        return c.json<object>(await commandSaga(await cluster.running(), command, body))
+      } catch (error) {
+        if (!(error instanceof Failure)) throw error
+        throw error.exitCode === outcomeUnknownExitCode
+          ? new BadInput(error.message, 504, 'outcome-unknown')
+          : new BadInput(error.message, 409, 'refused')
+      }
     })
     .post('/api/leads', async c => {
       const node = (await cluster.view()).nodes.find(({ state }) => state === 'ready')

@@ -4,7 +4,7 @@ import { z } from 'zod'
 import { getJson } from '../cluster/ask-node.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { Unreadable, view } from '../views/view.ts'
-import { isJournal, type SagaView, sagaIn } from './saga.ts'
+import { type SagaView, sagaIn } from './saga.ts'
 
 export type { SagaView } from './saga.ts'
 
@@ -59,6 +59,6 @@ function instanceIn({
   // Counters have rows of their own.
   if (type === undefined || key === undefined || type.includes('#')) return undefined
   const { state, timers = {} } = value
-  const saga = isJournal(state) ? { saga: sagaIn(state) } : {}
-  return [[row, { type, key, state: JSON.stringify(state), timers, version, ...saga }]]
+  const saga = sagaIn(type, key, state)
+  return [[row, { type, key, state: JSON.stringify(state), timers, version, ...(saga && { saga }) }]]
 }

@@ -2,43 +2,59 @@ import type { JournalState } from '@synod/cluster/edge'
 import { expect, test } from 'vitest'
 import { sagaIn } from './saga.ts'
 
-const begun: JournalState = {
-  ...{
-    args: { dish: 'pizza' },
-    next: 'card',
-    isLate: false,
-    isIdle: false,
-    isAsked: false,
-    reason: null,
-    undo: [],
-    trouble: null,
-  },
-  done: [{ step: 'packet', result: 'pizza/1' }, { step: 'courier' }],
+const legacy: JournalState = {
+  args: { dish: 'pizza' },
+  done: [{ step: 'packet', result: null }],
+  next: 'card',
+  isLate: false,
+  isIdle: false,
+  isAsked: false,
+  reason: null,
+  undo: [],
+  trouble: null,
 }
-const refused = { step: 'place', message: 'no street has this name' }
-const trouble = { step: 'card', message: 'no answer', sinceMs: 0, times: 3 }
-const stepsOf = (journal: JournalState) => sagaIn(journal).steps.map(({ name, state }) => `${name} ${state}`)
 
-test('a saga tells the step that it is at, and why it does not go on', () => {
-  expect(stepsOf(begun)).toEqual(['packet happened', 'courier happened', 'card goes on'])
-  expect(sagaIn(begun).words).toBe('at card: under way')
-  expect(sagaIn({ ...begun, trouble }).words).toBe('at card: no answer, tried 3 times')
-  expect(sagaIn({ ...begun, next: '' }).words).toBe('happened: packet, courier')
+test('a journal of 0.2.0 shows its steps and its last error', () => {
+  const trouble = { step: 'card', message: 'timeout', sinceMs: 0, times: 3 }
+  expect(sagaIn('orders', '7', { ...legacy, trouble })).toMatchObject({
+    summary: 'running at card: timeout',
+    steps: [
+      { state: 'done', result: 'null' },
+      { state: 'inDoubt', error: 'timeout' },
+    ],
+    commands: ['retry', 'cancel'],
+  })
+  const reason = { step: 'card', message: 'declined' }
+  expect(sagaIn('orders', '7', { ...legacy, next: '', reason })).toMatchObject({
+    summary: 'compensated: declined',
+    commands: [],
+  })
 })
 
-test('an undone saga tells what failed, what is taken back, and what is not yet', () => {
-  const done = [...begun.done, { step: 'card', result: 'charge 7' }]
-  const undoing = { ...begun, done, next: '', reason: refused, undo: ['card'] }
-  const back = ['packet taken back', 'courier taken back']
-  expect(stepsOf(undoing)).toEqual([...back, 'card goes on', 'place failed'])
-  expect(sagaIn({ ...undoing, trouble }).words).toBe('at card: is taken back: no answer, tried 3 times')
-  expect(sagaIn({ ...undoing, undo: [] }).words).toBe('undone: no street has this name')
-  // Nobody knows yet whether the card was charged.
-  const late = {
-    ...begun,
-    next: '',
-    reason: { step: 'card', message: 'it did not end in time' },
-    undo: ['card'],
+test('[DB15] a parked compensation can be retried or skipped', () => {
+  const steps = [
+    { name: 'card', kind: 'call', undo: 'call', state: 'done', parked: 'error', error: 'frozen' },
+  ]
+  const failure = { step: 'ship', message: 'unknown address', cause: 'rejected' }
+  expect(sagaIn('orders', '7', { $saga: { args: {}, steps, failure, lease: null } })).toMatchObject({
+    summary: 'parked at compensation of card: frozen',
+    commands: ['retry', 'skip'],
+  })
+})
+
+test('a once record shows its result in both formats, or that it has expired', () => {
+  for (const state of [
+    { ...legacy, next: '', done: [{ step: '', result: 5 }] },
+    { isExpired: false, result: 5 },
+  ]) {
+    expect(sagaIn('synod.once', 'a', state)).toMatchObject({
+      steps: [{ name: 'transaction', result: '5' }],
+      commands: [],
+    })
   }
-  expect(stepsOf(late)).toEqual([...back, 'card goes on'])
+  expect(sagaIn('synod.once', 'a', { isExpired: true })?.summary).toContain('expired')
+})
+
+test.each([null, 5, { isExpired: true }, { $saga: 'text' }])('the state %j is not a saga', state => {
+  expect(sagaIn('rooms', 'a', state)).toBeUndefined()
 })

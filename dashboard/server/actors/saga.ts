@@ -1,75 +1,62 @@
-/** What the journal of a saga tells: which steps have happened, which one waits for what, and what is taken back. */
-import type { JournalState } from '@synod/cluster/edge'
+/** A saga or a `once` record as the pages show it. */
+import { applicableCommands, type SagaCommandName, type SagaDetails } from '@synod/cluster/cli'
+import { decodeJournal, decodeOnce, onceType, sagaStatusOf } from '@synod/cluster/edge'
 
-export interface SagaStep {
-  readonly name: string
-  readonly state: 'happened' | 'goes on' | 'failed' | 'taken back'
-  /** What it has returned, or why it is not over. */
-  readonly seen: string
-}
+type StepDetails = SagaDetails['steps'][number]
 
-export interface SagaView {
-  /** `at charge: the payment service answers 500` */
-  readonly words: string
-  readonly steps: readonly SagaStep[]
+export interface SagaStep
+  extends Pick<StepDetails, 'name' | 'state' | 'failedAttempts' | 'isParked' | 'error'> {
   /** JSON. */
-  readonly args: string
+  readonly result?: string
 }
 
-const ownFields = ['done', 'next', 'undo', 'trouble'] as const
-
-/** Other actors have other fields. */
-export function isJournal(state: unknown): state is JournalState {
-  return typeof state === 'object' && state !== null && ownFields.every(name => Object.hasOwn(state, name))
+/** Values are JSON text, because the feed cannot carry `null`. */
+export interface SagaView extends Pick<SagaDetails, 'type' | 'key' | 'state' | 'failure'> {
+  /** Like `parked at charge: connection refused`. */
+  readonly summary: string
+  readonly steps: readonly SagaStep[]
+  /** Missing once they have expired, and for a `once` record. */
+  readonly args?: string
+  readonly commands: readonly SagaCommandName[]
 }
 
-export function sagaIn(journal: JournalState): SagaView {
-  const { reason, args } = journal
-  const steps = reason === null ? forward(journal) : backward(journal, reason)
-  const open = steps.find(({ state }) => state === 'goes on')
-  const end =
-    reason === null ? `happened: ${steps.map(({ name }) => name).join(', ')}` : `undone: ${reason.message}`
+/** Undefined if the state is that of an ordinary actor. */
+export function sagaIn(type: string, key: string, state: unknown): SagaView | undefined {
+  if (typeof state !== 'object' || state === null) return undefined
+  if (type === onceType) return onceView(key, state)
+  const journal = decodeJournal(state)
+  return Array.isArray(journal?.steps) ? sagaView(sagaStatusOf(type, key, journal)) : undefined
+}
+
+export function sagaView(details: SagaDetails): SagaView {
+  const { type, key, state, waitingFor, failure, args, steps } = details
+  const outcome = failure === undefined ? state : `${state}: ${failure.message}`
   return {
-    words: open === undefined ? end : `at ${open.name}: ${open.seen}`,
-    steps,
-    args: JSON.stringify(args),
+    type,
+    key,
+    state,
+    summary: waitingFor === undefined ? outcome : `${state} at ${waitingFor}`,
+    steps: steps.map(({ result, ...step }) => ({
+      ...step,
+      ...(result !== undefined && { result: JSON.stringify(result) }),
+    })),
+    commands: applicableCommands(details),
+    ...(failure !== undefined && { failure }),
+    ...(args !== undefined && { args: JSON.stringify(args) }),
   }
 }
 
-function forward(journal: JournalState): readonly SagaStep[] {
-  const { done, next } = journal
-  const happened = done.map(({ step, result }): SagaStep => {
-    // That of `once` has no name.
-    return {
-      name: step || 'transaction',
-      state: 'happened',
-      seen: result === undefined ? '' : JSON.stringify(result),
-    }
-  })
-  return next === ''
-    ? happened
-    : [...happened, { name: next, state: 'goes on', seen: whyOpen(journal, next) }]
-}
-
-/** The changes are taken back at once, and the calls one by one. */
-function backward(journal: JournalState, reason: NonNullable<JournalState['reason']>): readonly SagaStep[] {
-  const { done, undo } = journal
-  const names = done.map(({ step }) => step)
-  const back = names.map((name): SagaStep => {
-    return undo.includes(name)
-      ? { name, state: 'goes on', seen: `is taken back: ${whyOpen(journal, name)}` }
-      : { name, state: 'taken back', seen: 'taken back' }
-  })
-  if (names.includes(reason.step)) return back
-  // Only its answer tells whether it has happened.
-  const isUnknown = undo.includes(reason.step)
-  const seen = isUnknown ? `${reason.message}; it is asked whether it has happened` : reason.message
-  return [...back, { name: reason.step, state: isUnknown ? 'goes on' : 'failed', seen }]
-}
-
-function whyOpen({ trouble, isIdle }: JournalState, name: string): string {
-  if (trouble?.step === name) {
-    return trouble.times > 1 ? `${trouble.message}, tried ${trouble.times} times` : trouble.message
+function onceView(key: string, state: object): SagaView | undefined {
+  const record = decodeOnce(state)
+  if (record === undefined) return undefined
+  const { result, isExpired } = record
+  const step: StepDetails = {
+    name: 'transaction',
+    state: 'done',
+    failedAttempts: 0,
+    isParked: false,
+    ...(result !== undefined && { result }),
   }
-  return isIdle ? 'waits' : 'under way'
+  const view = sagaView({ type: onceType, key, state: 'completed', steps: [step] })
+  return isExpired ? { ...view, summary: 'completed; the result has expired' } : view
 }

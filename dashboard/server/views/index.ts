@@ -7,6 +7,7 @@ import { stories } from '../actions/stories.view.ts'
 import { actor, rows } from '../actors/actor.view.ts'
 import { actors } from '../actors/actors.view.ts'
 import { instances } from '../actors/instances.view.ts'
+import { saga, sagas } from '../actors/sagas.view.ts'
 import { overview } from '../cluster/overview.view.ts'
 import { heat } from '../groups/heat.view.ts'
 import { log } from '../groups/log.view.ts'
@@ -41,6 +42,8 @@ export const views = {
   overview,
   past,
   requests,
+  saga,
+  sagas,
   search,
   shards,
   slot,

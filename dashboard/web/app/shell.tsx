@@ -12,6 +12,7 @@ import { Reports } from '../parts/report.tsx'
 import { ScoreProvider, useScore } from '../score/context.tsx'
 import { Score } from '../score/score.tsx'
 import { Header } from './header.tsx'
+import { SagaNotice } from './saga-notice.tsx'
 
 /** Nobody should take the past for the present. A story has a time of its own. */
 function PastNote(): ReactNode {
@@ -81,6 +82,7 @@ export function Shell(): ReactNode {
         <ScoreProvider>
           <Header />
           <PastNote />
+          <SagaNotice />
           <main className="min-h-0 flex-1 overflow-y-auto">
             <Outlet />
           </main>

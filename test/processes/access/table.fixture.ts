@@ -39,7 +39,9 @@ export const ofNodes = {
     GET /admin/level      POST /admin/level                    GET /admin/plan       POST /admin/place
     POST /admin/nodes     PUT /admin/keyspaces/:name           DELETE /admin/keyspaces/:name
     POST /admin/move      POST /admin/split     POST /admin/merge
-    GET /admin/balance    POST /admin/balance`,
+    GET /admin/balance    POST /admin/balance
+    GET /admin/sagas      GET /admin/sagas/status
+    POST /admin/sagas/cancel                 POST /admin/sagas/retry                 POST /admin/sagas/skip`,
 }
 export const ofDashboards = {
   everybody: 'GET /healthz',
@@ -54,7 +56,7 @@ export const ofDashboards = {
     UPGRADE /api/feed     GET /api/access   GET /api/views        GET /api/views/:name
     POST /api/order       GET /api/load      POST /api/load    DELETE /api/load      POST /api/stories/:name
     DELETE /api/stories   POST /api/leads    GET /assets/*     GET /*                ALL /api/faults
-    ALL /api/cluster      ALL /api/events    ALL /api/recording`,
+    ALL /api/cluster      ALL /api/events    ALL /api/recording                      POST /api/sagas/:command`,
 }
 export type Doors = Readonly<Record<string, string>>
 export const routesIn = (text = '') => text.match(/[A-Z]+ \S+/g) ?? []

@@ -1,6 +1,6 @@
 /** Every actor of every node, the longest wait first; one of them in full at the right. Of the past, what they did. */
 import { isApplication, isSlow, longWaitMs } from '@synod/cluster/overview'
-import { useNavigate, useParams } from '@tanstack/react-router'
+import { Link, useNavigate, useParams } from '@tanstack/react-router'
 import { type ReactNode, useMemo, useState } from 'react'
 import type { ActorsView } from '../../../server/actors/actors.view.ts'
 import { useView } from '../../feed/index.ts'
@@ -13,31 +13,43 @@ import { Seen } from '../../parts/seen.tsx'
 import { ActorTable, type Row } from './actor-table.tsx'
 import { Inspector } from './inspector.tsx'
 import { Instances } from './instances.tsx'
+import { Sagas } from './sagas.tsx'
+
+const sections = {
+  application: 'Application actors',
+  sagas: 'Unfinished sagas',
+  nodes: 'Node actors',
+} as const
 
 /** An application shows its own actors first. */
 export function Actors(): ReactNode {
   const { node } = useParams({ strict: false })
   const { isLive } = useMoment()
   const { value: overview } = useView('overview')
-  const [{ of }, choose] = useFilters<'of'>()
+  const [{ of }] = useFilters<'of'>()
   if (overview === undefined || !isApplication(overview)) return <NodesActors />
-  const isOwn = of !== 'nodes' && node === undefined
-  const other = isOwn ? 'Those of the nodes' : 'Those of the application'
+  const ownSection = of === 'sagas' ? 'sagas' : 'application'
+  const section = of === 'nodes' || node !== undefined ? 'nodes' : ownSection
+  const content = section === 'sagas' ? <Sagas /> : <Instances />
   return (
     <>
-      <div className="px-6 pt-3">
-        <button
-          type="button"
-          className="underline underline-offset-2"
-          onClick={() => choose({ of: isOwn ? 'nodes' : undefined })}
-        >
-          {other}
-        </button>
-      </div>
-      {isOwn ? (
+      <nav aria-label="Sections" className="flex gap-5 px-6 pt-3">
+        {Object.entries(sections).map(([name, title]) => (
+          <Link
+            key={name}
+            to="/actors/{-$node}/{-$type}/{-$name}"
+            params={{ node: undefined, type: undefined, name: undefined }}
+            search={before => ({ ...before, of: name })}
+            className={name === section ? 'font-semibold' : 'underline underline-offset-2'}
+          >
+            {title}
+          </Link>
+        ))}
+      </nav>
+      {section !== 'nodes' ? (
         <div className="px-6 pt-3 pb-4">
-          <h1 className="mb-3 text-title">Actors</h1>
-          {isLive ? <Instances /> : <LiveOnly title="The states of actors are shown live only." />}
+          <h1 className="mb-3 text-title">{section === 'sagas' ? 'Sagas' : 'Actors'}</h1>
+          {isLive ? content : <LiveOnly title="The states of actors are shown live only." />}
         </div>
       ) : (
         <NodesActors />

@@ -23,9 +23,9 @@ const columns: readonly Column<Row>[] = [
     cell: ({ state, saga }) => (
       <span
         className={`block max-w-[420px] truncate text-ink2 ${saga === undefined ? 'font-code' : ''}`}
-        title={saga?.words ?? state}
+        title={saga?.summary ?? state}
       >
-        {saga?.words ?? state}
+        {saga?.summary ?? state}
       </span>
     ),
   },
@@ -107,7 +107,7 @@ function List({ instances, more, chosen, choose }: ListProps): ReactNode {
             {JSON.stringify(JSON.parse(open.state), null, 2)}
           </pre>
         ) : (
-          <Saga instance={open} saga={open.saga} />
+          <Saga saga={open.saga} deadlineMs={open.timers.late} />
         )}
       </section>
     </div>

@@ -1,62 +1,91 @@
-/** How far a saga is: its steps, who waits for what, and what was taken back. */
+/** One saga: its state, steps and errors, and the commands that apply. */
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
-import type { Instance, SagaView } from '../../../server/actors/instances.view.ts'
+import type { SagaView } from '../../../server/actors/instances.view.ts'
 import type { RequestRow } from '../../../server/requests/requests.view.ts'
 import { useView } from '../../feed/index.ts'
-import { timeOfDay } from '../../parts/numbers.ts'
+import { counted, timeOfDay } from '../../parts/numbers.ts'
 import { type Step, type StepState, Steps } from '../../parts/steps.tsx'
+import { SagaCommands } from './saga-commands.tsx'
+
+type SagaStep = SagaView['steps'][number]
 
 const hourMs = 3_600_000
 
-const marks = {
-  happened: 'ok',
-  'goes on': 'running',
-  failed: 'unexpected',
-  'taken back': 'stopped',
-} as const satisfies Record<SagaView['steps'][number]['state'], StepState>
+const marks: Readonly<Record<SagaStep['state'], StepState>> = {
+  pending: 'waiting',
+  inDoubt: 'running',
+  done: 'ok',
+  rejected: 'unexpected',
+  compensated: 'stopped',
+  skipped: 'stopped',
+}
 const states = {
-  waiting: 'not begun',
-  running: 'goes on',
-  ok: 'happened',
-  unexpected: 'failed',
-  stopped: 'taken back',
+  waiting: 'not started',
+  running: 'in doubt',
+  ok: 'done',
+  unexpected: 'failed or parked',
+  stopped: 'compensated or skipped',
 } as const
 
 interface Props {
-  readonly instance: Instance
   readonly saga: SagaView
+  readonly deadlineMs?: number | undefined
 }
 
-export function Saga({ instance: { type, key, timers }, saga: { steps, args } }: Props): ReactNode {
+export function Saga({ saga, deadlineMs }: Props): ReactNode {
+  const { type, key, summary, failure, steps, args } = saga
   const { value } = useView('requests', { about: key, lastMs: hourMs, order: 'newest' })
   const requests = Object.values(value?.requests ?? {})
     .filter(({ title }) => title.startsWith(type))
     .toSorted((one, other) => one.atMs - other.atMs)
-  const lines = steps.map(({ name, state, seen }): Step => {
+  const lines = steps.map((step): Step => {
+    const { name, state, isParked } = step
     // A call may be repeated, and its last answer counts.
     const request = requests.findLast(({ title }) => title === `${type}.${name} ${key}`)
-    const endedMs = request && state !== 'goes on' ? request.atMs + request.tookMs : undefined
+    const endedMs = request && state !== 'inDoubt' ? request.atMs + request.tookMs : undefined
     return {
       id: name,
       words: <StepName name={name} request={request} />,
-      state: marks[state],
-      seen,
+      state: isParked ? 'unexpected' : marks[state],
+      seen: <StepOutcome step={step} />,
       afterMs: endedMs && endedMs - (requests[0]?.atMs ?? 0),
     }
   })
   return (
-    <>
-      <div className="mt-2">
-        <Steps heads={['step', 'result']} steps={lines} states={states} />
-      </div>
-      {timers.late !== undefined && (
-        <p className="mt-2 text-ink2">What has not ended by {timeOfDay(timers.late)} is taken back.</p>
+    <div className="wrap-anywhere">
+      <p className={`mt-2 font-semibold ${saga.state === 'parked' ? 'text-warntext' : ''}`}>{summary}</p>
+      {failure !== undefined && (
+        <p className="mt-1 text-ink2">
+          Failed at {failure.step}: {failure.message}
+        </p>
       )}
-      <h3 className="mt-4 font-semibold">Begun with</h3>
-      <pre className="mt-1 whitespace-pre-wrap break-words font-code text-ink2">
-        {JSON.stringify(JSON.parse(args), null, 2)}
-      </pre>
+      <SagaCommands key={`${type}/${key}`} saga={saga} />
+      <div className="mt-2">
+        <Steps heads={['step', 'outcome']} steps={lines} states={states} />
+      </div>
+      {deadlineMs !== undefined && <p className="mt-2 text-ink2">Deadline: {timeOfDay(deadlineMs)}</p>}
+      {args !== undefined && (
+        <>
+          <h3 className="mt-4 font-semibold">Arguments</h3>
+          <pre className="mt-1 whitespace-pre-wrap font-code text-ink2">
+            {JSON.stringify(JSON.parse(args), null, 2)}
+          </pre>
+        </>
+      )}
+    </div>
+  )
+}
+
+function StepOutcome({ step }: { readonly step: SagaStep }): ReactNode {
+  const { state, isParked, failedAttempts, error, result } = step
+  return (
+    <>
+      {state === 'inDoubt' ? 'in doubt' : state}
+      {isParked && (state === 'done' ? ', compensation parked' : ', parked')}
+      {failedAttempts > 0 && `, ${counted(failedAttempts, 'failed attempt')}`}
+      {error !== undefined && <p className="font-normal">{error}</p>}
+      {result !== undefined && <p className="line-clamp-4 font-code font-normal text-ink2">{result}</p>}
     </>
   )
 }

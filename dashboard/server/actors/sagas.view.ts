@@ -1,0 +1,25 @@
+/** The unfinished sagas of an application, and the status of one saga. */
+import { Failure, listLimits, listSagas, readSaga } from '@synod/cluster/cli'
+import { z } from 'zod'
+import { Unreadable, view } from '../views/view.ts'
+import { sagaView } from './saga.ts'
+
+export const sagas = view({
+  /** With a limit of 0, only the counts. */
+  query: z.strictObject({
+    limit: z.coerce.number().int().min(0).max(listLimits.max).default(listLimits.default),
+  }),
+  everyMs: 2_000,
+  read: async (query, { cluster }) => listSagas(await cluster.running(), query).catch(unreadable),
+})
+
+export const saga = view({
+  query: z.strictObject({ type: z.string().max(100), key: z.string().max(1_000) }),
+  everyMs: 2_000,
+  read: async (id, { cluster }) =>
+    sagaView((await readSaga(await cluster.running(), id).catch(unreadable)).saga),
+})
+
+function unreadable(error: unknown): never {
+  throw error instanceof Failure ? new Unreadable(503, error.message) : error
+}

@@ -1,0 +1,99 @@
+/** An operator finds and settles the sagas of a real application. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import AxeBuilder from '@axe-core/playwright'
+import { test as base, expect } from '@playwright/test'
+import { startOrders } from '../../cluster/src/app/admin.fixture.ts'
+import { clusterProgram } from '../../cluster/src/config/command.ts'
+import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { linkTo } from '../../cluster/src/node/http/passes.ts'
+import { asOwner } from '../as-owner.fixture.ts'
+
+const test = base.extend<{ orders: Awaited<ReturnType<typeof startOrders>> & { dashboard: string } }>({
+  orders: [
+    async ({ page }, use) => {
+      const errors: Error[] = []
+      page.on('pageerror', error => errors.push(error))
+      const orders = await startOrders()
+      const port = String(await freeBasePort())
+      const flags = ['--nodes', orders.url, '--secret-file', orders.secretFile, '--port', port]
+      const args = [clusterProgram, 'dashboard', ...flags, '--data', join(orders.folder, 'dashboard')]
+      const child = spawn(process.execPath, args, { stdio: ['ignore', 'ignore', 'inherit'] })
+      const exited = once(child, 'exit')
+      try {
+        const dashboard = `http://127.0.0.1:${port}`
+        const html = () => asOwner(dashboard).then(response => response.text(), String)
+        await expect.poll(html, { timeout: 240_000 }).toContain('/assets/')
+        await use({ ...orders, dashboard })
+      } finally {
+        child.kill()
+        await exited
+        await orders.stop()
+      }
+      expect(errors).toEqual([])
+    },
+    { timeout: 300_000 },
+  ],
+})
+
+test('[DB15] a viewer sees parked sagas, and an operator skips, retries and cancels', async ({
+  page,
+  orders,
+}) => {
+  await orders.schedule('later')
+  await orders.park('eu/7 & ?#')
+  await orders.park('us/8')
+  const button = (name: string) => page.getByRole('button', { name })
+  const dialog = page.getByRole('alertdialog')
+  const select = async (key: string) => {
+    await page.getByRole('table', { name: 'Unfinished sagas' }).getByRole('button', { name: key }).click()
+    const details = page.getByRole('region', { name: `orders ${key}` })
+    await expect(details).toBeVisible()
+    return details
+  }
+  const enter = async (role: 'viewer' | 'operator') => {
+    await page.goto(linkTo(orders.dashboard, orders.token, role))
+    await expect(page.getByText('2 sagas are parked')).toBeVisible()
+    await page.getByRole('link', { name: 'Show sagas' }).click()
+  }
+
+  await enter('viewer')
+  await expect(button('Retry now')).toBeDisabled()
+  await expect(button('Skip compensation')).toBeDisabled()
+
+  await enter('operator')
+  const skipped = await select('eu/7 & ?#')
+  await expect(skipped).toContainText('parked at compensation of charge: the account is frozen')
+  await expect(skipped).toContainText('Failed at ship: unknown address')
+  for (const colorScheme of ['light', 'dark'] as const) {
+    await page.emulateMedia({ colorScheme })
+    const { violations } = await new AxeBuilder({ page })
+      .withTags(['wcag2a', 'wcag2aa', 'wcag22aa'])
+      .analyze()
+    expect(violations).toEqual([])
+  }
+  await button('Skip compensation').click()
+  await button('Back').click()
+  expect(await orders.app.sagas.status({ type: 'orders' }, 'eu/7 & ?#')).toMatchObject({ state: 'parked' })
+  await button('Skip compensation').click()
+  await dialog.getByRole('button', { name: 'Skip compensation' }).click()
+  await expect(skipped).toContainText('skipped')
+
+  orders.service.error = ''
+  const retried = await select('us/8')
+  await button('Retry now').click()
+  await expect(retried).toContainText('compensated: unknown address')
+  expect(orders.service.refunds).toEqual(['orders/us/8/charge'])
+  await expect(page.getByRole('link', { name: 'Show sagas' })).toBeHidden()
+
+  await select('later')
+  await button('Cancel saga').click()
+  await dialog.getByLabel('Reason').fill('ordered twice')
+  await dialog.getByRole('button', { name: 'Cancel saga' }).click()
+  await expect(page.getByText('No unfinished sagas found.')).toBeVisible()
+  await page.getByRole('link', { name: 'Application actors' }).click()
+  await expect(page.getByRole('table', { name: 'Actors of the application' })).toContainText(
+    'compensated: ordered twice',
+  )
+})
