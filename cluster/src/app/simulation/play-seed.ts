@@ -5,6 +5,7 @@ import { AnyProcess } from './any-process.ts'
 import { Caller } from './caller.ts'
 import { nodesFor, Process, type ProcessOptions } from './process.ts'
 import { Program } from './program.ts'
+import { StepFaults } from './step-faults.ts'
 import { Storms } from './storms.ts'
 import { within } from './virtual-globals.ts'
 
@@ -30,9 +31,12 @@ export async function playSeed(
     const user = new Program(outside)
     const storms = new Storms(sim, outside.beside('storms'), user)
     const asleepMs = () => storms.asleepMs
+    const stepFaults = options.sagas && new StepFaults(options.sagas, user, sim.random.fork('steps'))
     // The steps of sagas see the world of the program, too.
     const processes = await within(user, async () =>
-      sim.nodes.map(node => new Process({ sim, node, outside: outside.beside(node), asleepMs }, options)),
+      sim.nodes.map(
+        node => new Process({ sim, node, outside: outside.beside(node), asleepMs, stepFaults }, options),
+      ),
     )
     const app = new AnyProcess(processes, user, sim.random.fork('processes'))
     storms.run(processes).catch(user.failed)
@@ -50,6 +54,9 @@ export async function playSeed(
       const result = await (callers === undefined
         ? program(app, 0)
         : Promise.all(Array.from({ length: callers }, call)))
+      // Repairing starts the nodes that are down, so their first start must have happened.
+      if (sim.now === 0) await user.sleep(0)
+      stepFaults?.end()
       storms.end()
       await afterwards(app, result)
     }

@@ -13,11 +13,12 @@ import type { Application as Outside, Simulation } from '@synod/runtime/simulati
 import type { Actor } from '../actors/definition.ts'
 import { firstDue } from '../actors/row.ts'
 import { Application, type ApplicationPorts } from '../application.ts'
+import type { CallLog } from '../calls/call-log.ts'
 import { fewestThatShare, layoutFor } from '../groups/layout.ts'
 import { listenerFor, type Replica, replicasOf } from '../groups/replicas.ts'
 import { remoteServer } from '../remote/server.ts'
 import type { Saga } from '../sagas/definition.ts'
-import type { Caller } from './caller.ts'
+import { type Mortal, PausableCode, type StepFaults } from './step-faults.ts'
 
 export interface ProcessOptions
   extends Pick<ApplicationPorts, 'idempotency' | 'level' | 'logger' | 'noRoom'> {
@@ -35,10 +36,8 @@ export interface ProcessPorts {
   readonly outside: Outside
   /** How long the process still sleeps. */
   asleepMs(): number
+  readonly stepFaults?: StepFaults | undefined
 }
-
-/** A caller in a process of its own, which may end. */
-type Mortal = Pick<Caller, 'hears' | 'sending'>
 
 const immortal: Mortal = { hears: promise => promise, sending: send => send() }
 
@@ -94,8 +93,10 @@ export class Process {
     return this.#join(caller, false)
   }
 
-  #join(caller: Mortal, mayLead: boolean, code: Partial<ProcessOptions> = {}): Application {
-    const { sim, node, outside, asleepMs } = this.#ports
+  #join(life: Mortal, mayLead: boolean, code: Partial<ProcessOptions> = {}): Application {
+    const { sim, node, outside, asleepMs, stepFaults } = this.#ports
+    const pausable = stepFaults && new PausableCode(stepFaults, life)
+    const caller = pausable ?? life
     // A call goes on in another process if this one dies.
     const doors = [node, ...sim.nodes.filter(other => other !== node)]
     const sleep = (ms: number): Promise<void> => caller.hears(outside.sleep(Math.max(ms, asleepMs())))
@@ -125,6 +126,7 @@ export class Process {
         }
       }),
       mayLead,
+      log: pausable as Pick<CallLog, 'run'> | undefined as CallLog | undefined,
       cluster: sim,
     })
   }

@@ -58,6 +58,13 @@ describe('a simulated program', () => {
     expect(outcomes).toContain('1 of 3')
   })
 
+  test('[AP40] may be empty', () =>
+    simulate(
+      { actors, seeds: 3 },
+      async () => {},
+      app => app.get(Seat, 'abba/a1').look(),
+    ))
+
   test('[AP41] sees virtual time and seeded randomness, however it asks for them', async () => {
     const runs: unknown[][] = []
     const program = async () => {

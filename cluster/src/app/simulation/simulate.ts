@@ -48,6 +48,8 @@ export function simulate<Result>(
  * fail with `Unavailable` and `IndefiniteError`, as in production. Then everything is repaired, and `afterwards` gets the
  * result of `program` and can check what must hold in the end.
  *
+ * Workers of sagas pause for longer than their lease, and steps are slow, so a mock service can get a request late.
+ *
  * `Date`, `Math.random`, `crypto.randomUUID` and timers come from the simulation in both functions. So the same seed
  * gives the same history, and long waits take no time.
  *

@@ -4,6 +4,7 @@
  */
 import { drawMix, type Application as Outside, type Random, type Simulation } from '@synod/runtime/simulation'
 import type { Replica } from '../groups/replicas.ts'
+import { sagaLimits } from '../sagas/journal.ts'
 import { loseDisk } from './lost-disk.ts'
 import { idleMs as idleMsOf, type Process } from './process.ts'
 import type { Program } from './program.ts'
@@ -61,7 +62,7 @@ export class Storms {
       const idleMs = this.#idleMs(processes)
       if (idleMs === Number.POSITIVE_INFINITY) throw new Error(nothingComes)
       if (idleMs > earlierMs) await this.#sleep(idleMs - earlierMs, processes)
-      storm()
+      if (!hasLongStep(processes, idleMs)) storm()
     }
     throw new Error(`it was busy for ${mostBusyMs / 60_000} minutes of virtual time, and did not end`)
   }
@@ -88,6 +89,13 @@ export class Storms {
     while (groups.some((replicas, at) => haveTimers[at] && point(replicas) === before[at]))
       await this.#outside.sleep(lookMs)
   }
+}
+
+/** [SG20] A storm at every renewal of its lease would never let a long step finish, and would park its saga (SG8). */
+function hasLongStep(processes: readonly Process[], idleMs: number): boolean {
+  if (idleMs > sagaLimits.leaseMs) return false
+  const sagas = processes.flatMap(({ application }) => application.openSagas())
+  return sagas.some(({ state, stalledMs }) => state !== 'parked' && stalledMs > sagaLimits.leaseMs)
 }
 
 const nothingComes = 'it waits for a change of an actor, but nothing will change one'
