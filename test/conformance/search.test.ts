@@ -7,6 +7,8 @@ import { searched } from '../../cluster/src/cli/verbs/sim.ts'
 import { commitModel, conflictModel } from '../simulation/search/commit-model.ts'
 import { models } from '../simulation/search/models.ts'
 import { paxosModel } from '../simulation/search/paxos-model.ts'
+import { sagaBugs } from '../simulation/search/saga-bugs.ts'
+import { type SagaModelName, sagaModel, sagaScenarios } from '../simulation/search/saga-model.ts'
 
 const states = 200_000
 /** The searches take some seconds, and longer on a busy machine. */
@@ -76,6 +78,42 @@ describe('planted bugs are found, by a shortest path', () => {
     const broken = model && search(model, { depth: 6, states }).broken
     expect(broken).toMatchObject({ rule })
     expect(broken?.way.length).toBe(steps ?? broken?.way.length)
+  })
+})
+
+describe('sagas', () => {
+  const limits = { depth: 100, states: 500_000 }
+
+  test.each(Object.keys(sagaScenarios))('[SG19] %s is exhausted', { timeout: 600_000 }, name => {
+    const { broken, missed, exhausted } = search(sagaModel(name as SagaModelName), limits)
+    expect({ broken, missed, exhausted }).toEqual({ broken: undefined, missed: [], exhausted: true })
+  })
+
+  const found = [
+    ['noFencing', 'saga-small', 'SG6'],
+    ['attemptNotChecked', 'saga-small', 'SG3'],
+    ['argumentsReplaced', 'saga-small', 'SG12'],
+    ['lateFailureRevives', 'saga-small', 'SG2'],
+    ['unstorableRepeated', 'saga-results', 'SG19'],
+    ['renewalIgnored', 'saga-small', 'SG6'],
+    ['repeatEndsLease', 'saga-small', 'SG6'],
+    ['deadlineEndsLease', 'saga-small', 'SG6'],
+    ['stepsByPosition', 'saga', 'SG11'],
+    ['crashesNotCounted', 'saga-crashes', 'SG8'],
+    ['compensationBlocks', 'saga-undo', 'SG19'],
+    ['failureNotReported', 'saga-small', 'SG14'],
+    ['blindRefund', 'saga-small', 'SG12'],
+    ['timerLost', 'saga-results', 'SG15'],
+    ['rejectedClaimCounts', 'saga-small', 'SG1'],
+    ['serviceForgetsKey', 'saga-small', 'SG11'],
+  ] as const
+
+  test.each(found)('the planted bug %s is found in %s', { timeout }, (bug, name, rule) => {
+    expect(search(sagaModel(name, bug), limits).broken?.rule.split(' ')[0]).toBe(rule)
+  })
+
+  test('every planted bug is searched for', () => {
+    expect(found.map(([bug]) => bug)).toEqual(Object.keys(sagaBugs))
   })
 })
 

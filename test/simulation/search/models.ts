@@ -3,6 +3,8 @@ import type { SearchModel } from '@synod/runtime/simulation'
 import { commitBugs } from './commit-groups.ts'
 import { commitModel, conflictModel } from './commit-model.ts'
 import { paxosModel } from './paxos-model.ts'
+import { sagaBugs } from './saga-bugs.ts'
+import { type SagaModelName, sagaModel, sagaScenarios } from './saga-model.ts'
 
 export interface ModelEntry {
   readonly name: string
@@ -35,4 +37,8 @@ export const models: readonly ModelEntry[] = [
   entry('paxos', 6, paxosBugs, paxosModel),
   entry('commit', 8, commitBugs, commitModel),
   entry('conflict', 8, commitBugs, conflictModel),
+  // These are finite, and end before this depth.
+  ...Object.keys(sagaScenarios).map(name =>
+    entry(name, 100, Object.keys(sagaBugs), bug => sagaModel(name as SagaModelName, bug)),
+  ),
 ]

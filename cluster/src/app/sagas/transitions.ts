@@ -144,6 +144,10 @@ function onClaim(stored: Journal, claim: Claim, out: SagaEffects): boolean {
   }
   const task = nextTask(journal)
   if (task?.steps.some(name => !supports(claim.definition, journal, stepNamed(journal, name)))) return false
+  // [SG5] The timer must stay due, or a leader without the code would hide the saga from a process that has it.
+  const needsOtherCode =
+    task === undefined && outstanding(journal).some(({ parked }) => parked === 'definition')
+  if (needsOtherCode && stored.lease === null && claim.isLastResort !== true) return false
   Object.assign(stored, journal)
   schedule(stored, out)
   if (task !== undefined && (claim.only === undefined || isSameTask(task, claim.only))) {

@@ -13,7 +13,20 @@ const suites = fileURLToPath(new URL('../../../../test/simulation/run.ts', impor
 const models = fileURLToPath(new URL('../../../../test/simulation/search.ts', import.meta.url))
 
 /** The models of the test package (simulation/search/models.ts), which is not part of every installation. */
-export const searched: readonly string[] = ['paxos', 'commit', 'conflict']
+export const searched: readonly string[] = [
+  'paxos',
+  'commit',
+  'conflict',
+  'saga',
+  'saga-small',
+  'saga-upgrade',
+  'saga-attempts',
+  'saga-by-key',
+  'saga-undo',
+  'saga-results',
+  'saga-abandoned',
+  'saga-crashes',
+]
 
 const atLeast0 = within(0, Number.MAX_SAFE_INTEGER)
 

@@ -1,0 +1,117 @@
+/** The code that the saga models check, and planted bugs that wrap it. */
+import type { SagaEffects, SagaEvent } from '../../../cluster/src/app/sagas/events.ts'
+import { isTerminal, type Journal, outstanding } from '../../../cluster/src/app/sagas/journal.ts'
+import { journalActor } from '../../../cluster/src/app/sagas/journal-actor.ts'
+import {
+  decodeJournal,
+  encodeJournal,
+  type StoredJournal,
+} from '../../../cluster/src/app/sagas/journal-format.ts'
+import { transition } from '../../../cluster/src/app/sagas/transitions.ts'
+
+export interface Implementation {
+  readonly transition: typeof transition
+  /** A client repeats its request. */
+  restart(journal: Journal, args: number, out: SagaEffects): Journal
+  /** The service forgets a key when it compensates it. */
+  readonly forgetsKeys?: true
+}
+
+// A repeated start that used the settings or a timer would throw, and fail the search.
+const { start } = journalActor('orders', {} as never).definition.on as unknown as {
+  start(state: object, request: object, context: object): void
+}
+
+export const correct: Implementation = {
+  transition,
+  restart(journal, args) {
+    const state = encodeJournal(journal as StoredJournal, false)
+    try {
+      start(state, { args }, { key: 'order' })
+    } catch (error) {
+      if (args === journal.args || !String(error).includes('other arguments')) throw error
+    }
+    return decodeJournal(state) as Journal
+  },
+}
+
+/** Changes the journal, or replaces the event, before each transition. */
+function before(change: (journal: Journal, event: SagaEvent) => SagaEvent): Partial<Implementation> {
+  return { transition: (journal, event, out) => transition(journal, change(journal, event), out) }
+}
+
+/** Runs after each accepted event. */
+function after(
+  change: (journal: Journal, event: SagaEvent, out: SagaEffects) => void,
+): Partial<Implementation> {
+  return {
+    transition(journal, event, out) {
+      const isAccepted = transition(journal, event, out)
+      if (isAccepted) change(journal, event, out)
+      return isAccepted
+    },
+  }
+}
+
+export const sagaBugs: Readonly<Record<string, Partial<Implementation>>> = {
+  noFencing: before(({ lease, attempt }, event) =>
+    event.type === 'rejected' && lease?.task.type === 'execute'
+      ? { ...event, owner: lease.owner, attempt }
+      : event,
+  ),
+  attemptNotChecked: before(({ lease, attempt }, event) =>
+    event.type === 'succeeded' && lease?.task.type === 'execute' ? { ...event, attempt } : event,
+  ),
+  argumentsReplaced: {
+    restart: (journal, args) => (journal.failure === null ? journal : { ...journal, args }),
+  },
+  lateFailureRevives: {
+    transition(journal, event, out) {
+      if (event.type !== 'rejected' || !isTerminal(journal)) return transition(journal, event, out)
+      journal.failure ??= { step: '', message: event.message, cause: 'rejected' }
+      return true
+    },
+  },
+  unstorableRepeated: before(({ lease }, event) =>
+    event.type === 'succeeded' && event.resultError !== undefined
+      ? { ...event, type: 'failed', steps: lease?.task.steps ?? [], kind: 'error', message: '', backoffMs: 1 }
+      : event,
+  ),
+  renewalIgnored: {
+    transition: (journal, event, out) => event.type === 'renew' || transition(journal, event, out),
+  },
+  repeatEndsLease: { restart: journal => (journal.lease === null ? journal : { ...journal, isDue: true }) },
+  deadlineEndsLease: after((journal, { type }) => {
+    if (type === 'deadline') journal.isDue = true
+  }),
+  stepsByPosition: after((journal, event) => {
+    if (event.type !== 'claim' || journal.lease?.task.type !== 'execute') return
+    journal.steps = journal.steps.map((step, at) => ({ ...step, ...event.definition[at] }))
+    journal.lease = {
+      owner: event.owner,
+      task: { type: 'execute', steps: outstanding(journal).map(({ name }) => name) },
+    }
+  }),
+  crashesNotCounted: after(({ steps }) => {
+    for (const step of steps) delete step.crashes
+  }),
+  compensationBlocks: after(journal => {
+    const [first, ...others] = outstanding(journal)
+    if (first?.undoFailures === undefined) return
+    for (const step of others) Object.assign(step, { backoffMs: first.backoffMs, parked: first.parked })
+  }),
+  failureNotReported: after(journal => {
+    journal.reportAttemptsLeft = 0
+  }),
+  blindRefund: after(({ steps, failure }) => {
+    for (const step of steps) if (failure !== null && step.state === 'inDoubt') step.state = 'done'
+  }),
+  timerLost: after((_journal, { type }, out) => {
+    if (type === 'failed') out.cancelTimer('wake')
+  }),
+  rejectedClaimCounts: before((journal, event) => {
+    if (event.type === 'claim') journal.attempt += 1
+    return event
+  }),
+  serviceForgetsKey: { forgetsKeys: true },
+}
