@@ -18,6 +18,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/examples/delivery/delivery.test.ts',
   'cluster/src/app/groups/groups-joined.test.ts',
   'cluster/src/app/queries/take-simulated.test.ts',
+  'cluster/src/app/simulation/step-faults.test.ts',
   'cluster/src/lab/commit.test.ts',
   'cluster/src/lab/replication.test.ts',
   'cluster/src/lab/synod.test.ts',

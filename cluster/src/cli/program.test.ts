@@ -159,7 +159,10 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
     ],
     [['sim', '--seeds', '-1'], "error: option '--seeds <n>' argument '-1' is invalid. It must be 0 or more."],
     [['verify', '--history', folder], `${folder}: it is a folder`],
-    [['sim', '--search', 'foo'], '--search: there is no model "foo"; known: paxos, commit, conflict'],
+    [
+      ['sim', '--search', 'foo'],
+      '--search: there is no model "foo"; known: paxos, commit, conflict, saga, saga-small, saga-upgrade, saga-attempts, saga-by-key, saga-undo, saga-results, saga-abandoned, saga-crashes',
+    ],
     [['sim', '--search', 'comit'], '--search: there is no model "comit"; did you mean "commit"?'],
   ])('%j', async (argv, message) => {
     expect(await cluster(...argv)).toEqual({ code: 2, out: '', err: message })

@@ -91,3 +91,8 @@ test('[SG1, SG20] a worker that resumes during a later step does not complete th
   })
   expect(new Set(ends)).toEqual(new Set(['completed']))
 })
+
+test('[AP41] AbortSignal.timeout follows virtual time', () =>
+  simulate({ actors: [], seeds: 1 }, () =>
+    expect(sleep(120_000, 1, { signal: AbortSignal.timeout(100_000) })).rejects.toThrow('timed out'),
+  ))

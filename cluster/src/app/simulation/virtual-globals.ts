@@ -81,6 +81,14 @@ function later(
   })
 }
 
+function timeoutSignal(world: VirtualWorld, ms: number): AbortSignal {
+  const controller = new AbortController()
+  void world
+    .sleep(ms)
+    .then(() => controller.abort(new DOMException(`timed out after ${ms} ms`, 'TimeoutError')))
+  return controller.signal
+}
+
 const named = { randomUUID: uuid }
 
 function uuid(world: VirtualWorld): string {
@@ -95,6 +103,7 @@ function replaceAll(): () => void {
     ...replace(globalThis, timers),
     ...replace(promises, awaited),
     ...replace(performance, { now: world => world.nowMs() }),
+    ...replace(AbortSignal, { timeout: timeoutSignal }),
     ...replace(Math, { random: world => world.random() }),
     ...replace(globalThis.crypto, named),
     ...replace(crypto, named),
