@@ -1,4 +1,5 @@
 /** Checks durations that an application sets. Node's timers silently treat an invalid duration as "at once". */
+import { rangeError } from './errors.ts'
 
 interface Bounds {
   /** Default: anything above 0. */
@@ -13,5 +14,5 @@ export function milliseconds(option: string, given: unknown, bounds: Bounds = {}
   const from = bounds.least === undefined ? 'above 0' : `from ${least}`
   const to = bounds.most === undefined ? '' : `, at most ${most}`
   const shown = typeof given === 'string' ? JSON.stringify(given.slice(0, 40)) : String(given)
-  throw new RangeError(`${option} is ${shown}: use a number of milliseconds ${from}${to}`)
+  throw rangeError(`${option} is ${shown}: use a number of milliseconds ${from}${to}`)
 }

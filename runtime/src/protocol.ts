@@ -9,6 +9,7 @@ export {
 } from './churn-map.ts'
 export { decode, decodeReceived, encode, encodeKept, hasDoubtfulText } from './codec.ts'
 export { milliseconds } from './duration.ts'
+export { isErrorOfClass, rangeError, SynodError, usageError, withCode } from './errors.ts'
 export { deepFreeze } from './kernel/freeze.ts'
 export { isLongerThan } from './length.ts'
 export { newestLevel } from './levels.ts'

@@ -2,7 +2,8 @@
  * Handlers are synchronous. A handler that waited would continue after its turn was committed, with an outdated
  * state.
  */
-import { assert } from './actor.ts'
+import { InvariantBroken } from './actor.ts'
+import { withCode } from './errors.ts'
 
 type Returned<H> = H extends (...input: never) => infer Result ? Result : never
 type IsAny<T> = 0 extends 1 & T ? true : false
@@ -34,5 +35,8 @@ export function synchronous<T>(value: T, what: string, name: string): T {
   if (typeof value.then !== 'function') return value
   // The promise was refused. Its later rejection concerns nobody and must not end the process.
   value.then(undefined, () => undefined)
-  assert(false, `${what}${name} is synchronous: it returns its answer, not a promise`)
+  throw withCode(
+    new InvariantBroken(`${what}${name} is synchronous: it returns its answer, not a promise`),
+    'SYNOD_USAGE',
+  )
 }

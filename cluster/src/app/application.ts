@@ -1,7 +1,7 @@
 /** An application's way to its actors. */
 
 import { newestLevel } from '@synod/runtime/host'
-import { milliseconds, type Request } from '@synod/runtime/protocol'
+import { milliseconds, type Request, usageError } from '@synod/runtime/protocol'
 import { Bodies } from '../client/bodies.ts'
 import type { StuckSaga } from '../node/admin/admin.ts'
 import type { OpenRequest } from '../node/edge/edge.ts'
@@ -427,7 +427,7 @@ export class Application {
     if (await this.#sagas.onTimer({ type, key })) return undefined
     const actor = type === onceType ? this.#once : this.#registry.actors.get(type)
     if (actor === undefined)
-      throw new TypeError(`this process does not define ${type}: add it to \`actors\` of \`join\``)
+      throw usageError(`this process does not define ${type}: add it to \`actors\` of \`join\``)
     const fire = (caller: Caller): Promise<unknown> => this.#cells.call(actor, key, undefined, caller)
     return (await this.#run(`${type} timer`, key, fire)) as TimerFailure | undefined
   }

@@ -1,8 +1,10 @@
 /** What a process says when it joins its cluster, and the configuration that follows for its node. */
+
 import { randomBytes } from 'node:crypto'
 import type { Server } from 'node:http'
 import { join as inFolder } from 'node:path'
 import { Server as TlsServer } from 'node:tls'
+import { usageError } from '@synod/runtime/protocol'
 import { momentForm, parseMoment } from '../backup/moment-time.ts'
 import type { Restore } from '../backup/restore.ts'
 import type { BackupSettings, Member, NodeConfig } from '../config/config.ts'
@@ -84,10 +86,10 @@ export function configOf(options: JoinOptions): NodeConfig {
   const { actors, sagas = [], data, secret, replicas, deadlineMs = 10_000 } = options
   byType([...actors, ...sagas])
   idempotencyLimits(options.idempotency)
-  if (typeof data !== 'string') throw new TypeError('data: name a folder for this process')
+  if (typeof data !== 'string') throw usageError('data: name a folder for this process')
   const { self, members, later } = membersOf(options)
   if ((members.length > 1 || later !== undefined) && (secret ?? '').length < 16) {
-    throw new TypeError('members need a secret of at least 16 characters, the same in all processes')
+    throw usageError('members need a secret of at least 16 characters, the same in all processes')
   }
   const folder = pathFrom(process.cwd(), data)
   return {
@@ -118,17 +120,16 @@ export function restoreOf({ restore, at }: JoinOptions): Restore | undefined {
   if (restore === undefined) return undefined
   const atMs = at instanceof Date ? at.getTime() : at && parseMoment(at, Date.now())
   if (at !== undefined && !Number.isFinite(atMs))
-    throw new TypeError(`at: ${JSON.stringify(at)} is not ${momentForm}`)
+    throw usageError(`at: ${JSON.stringify(at)} is not ${momentForm}`)
   return { path: pathFrom(process.cwd(), restore), atMs: atMs || undefined, carried }
 }
 
 function backupOf({ backup }: JoinOptions): BackupSettings | undefined {
   if (backup === undefined) return undefined
   const { folder, everyMs = 86_400_000, keep = 7, momentsMs = 10_000 } = backup
-  if (typeof folder !== 'string') throw new TypeError('backup: name a folder')
-  if (!(everyMs >= 1_000 && keep >= 1)) throw new TypeError('backup: everyMs is at least 1000, and keep 1')
-  if (momentsMs !== 0 && !(momentsMs >= 1_000))
-    throw new TypeError('backup: momentsMs is 0, or at least 1000')
+  if (typeof folder !== 'string') throw usageError('backup: name a folder')
+  if (!(everyMs >= 1_000 && keep >= 1)) throw usageError('backup: everyMs is at least 1000, and keep 1')
+  if (momentsMs !== 0 && !(momentsMs >= 1_000)) throw usageError('backup: momentsMs is 0, or at least 1000')
   return { folder: pathFrom(process.cwd(), folder), everyMs, keep, momentsMs }
 }
 
@@ -141,19 +142,19 @@ function membersOf({ name, members: all, address, server }: JoinOptions) {
   const self = isLater ? memberAt(name, address, isSecure) : first
   if (self === undefined) {
     const names = members.map(({ id }) => id).join(', ')
-    throw new TypeError(
+    throw usageError(
       `name ${JSON.stringify(name)} is not among the members ${names}; to let it join them, add its address: 'host:port'`,
     )
   }
   const { length } = members
-  if (length % 2 === 0 || length > 7) throw new TypeError(`${length} members: use 1, 3, 5 or 7`)
+  if (length % 2 === 0 || length > 7) throw usageError(`${length} members: use 1, 3, 5 or 7`)
   if ((length > 1 || isLater) && server === undefined)
-    throw new TypeError('members need a server to reach each other')
+    throw usageError('members need a server to reach each other')
   return { self, members, later: isLater ? [self] : undefined }
 }
 
 function memberAt(id: string, at: string, isSecure: boolean): Member {
   if (endpointForm.test(at)) return { id, ...splitEndpoint(at), path, isSecure }
   const told = JSON.stringify(at)
-  throw new TypeError(`the address of member ${id} is ${told}: use host:port, like 10.0.0.1:3001`)
+  throw usageError(`the address of member ${id} is ${told}: use host:port, like 10.0.0.1:3001`)
 }

@@ -4,7 +4,7 @@ import type { Server } from 'node:http'
 import { isDeepStrictEqual } from 'node:util'
 import { frontDoor } from '@synod/actors'
 import { monotonicMs } from '@synod/runtime/host'
-import { actorOf, address, nodeId } from '@synod/runtime/protocol'
+import { actorOf, address, nodeId, withCode } from '@synod/runtime/protocol'
 import { writeBackup } from '../backup/file.ts'
 import { IndefiniteError, Unavailable } from '../client/errors.ts'
 import type { NodeConfig } from '../config/config.ts'
@@ -45,7 +45,16 @@ import { messageOf } from './sagas/errors.ts'
  * const app = await join({ actors: [Counter], data: 'data' })
  * await app.get(Counter, 'visits').add({ by: 1 })
  */
-export async function join(options: JoinOptions): Promise<Joined> {
+export function join(options: JoinOptions): Promise<Joined> {
+  return openMember(options).catch(operationFailed)
+}
+
+/** [AP93] For errors from the node, the store and the file system. */
+function operationFailed(error: unknown): never {
+  throw withCode(error, 'SYNOD_OPERATION_FAILED')
+}
+
+async function openMember(options: JoinOptions): Promise<Joined> {
   const config = configOf(options)
   writableFolder(config.data)
   const folder = realpathSync(config.data)
@@ -166,13 +175,15 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
   }
   let ending: Promise<void> | undefined
   const leave = async ({ forGood = false }: LeaveOptions = {}) => {
-    if (forGood && ending === undefined) await part.leave()
+    if (forGood && ending === undefined) await part.leave().catch(operationFailed)
     ending ??= end(forGood)
     return ending
   }
   const backup = async (file: string) => {
     await running.whenReady
-    await writeBackup(pathFrom(process.cwd(), file), await backups.begin())
+    await writeBackup(pathFrom(process.cwd(), file), await backups.begin().catch(operationFailed)).catch(
+      operationFailed,
+    )
   }
   const joined = Object.assign(app, { ready: running.whenReady, leave, backup })
   const check = async (): Promise<void> => {

@@ -1,12 +1,9 @@
 /** The ways in which a client's call can fail. Each error says whether the call may have taken effect. */
-import type { Refusal } from '@synod/actors'
 
-/** The base class of Synod's errors. */
-export class SynodError extends Error {
-  static readonly code: string = 'SYNOD_ERROR'
-  /** Identifies the kind of error. Unlike the message, it is stable across releases. */
-  readonly code: string = (this.constructor as typeof SynodError).code
-}
+import type { Refusal } from '@synod/actors'
+import { SynodError } from '@synod/runtime/protocol'
+
+export { SynodError }
 
 class CallError extends SynodError {
   /** The id of the call's trace, if a node answered: `pnpm cluster trace <id>` shows how the call went. */
@@ -20,6 +17,7 @@ class CallError extends SynodError {
 
 /** The call did not take effect. */
 export class DefiniteError extends CallError {
+  static override readonly code: string = 'SYNOD_DEFINITE'
   override readonly name: string = 'DefiniteError'
   readonly definite = true
 }
@@ -29,11 +27,13 @@ export class DefiniteError extends CallError {
  * safe.
  */
 export class Unavailable extends DefiniteError {
+  static override readonly code: string = 'SYNOD_UNAVAILABLE'
   override readonly name = 'Unavailable'
 }
 
 /** Refused for a reason in the request: a failed check or a bound. The transaction changed nothing. */
 export class Refused extends DefiniteError {
+  static override readonly code: string = 'SYNOD_REFUSED'
   override readonly name = 'Refused'
   readonly reason: Refusal
   /** The index of the refused operation. */
@@ -47,6 +47,7 @@ export class Refused extends DefiniteError {
 
 /** The call may or may not have taken effect. Read the data that it would have changed to find out. */
 export class IndefiniteError extends CallError {
+  static override readonly code: string = 'SYNOD_INDEFINITE'
   override readonly name = 'IndefiniteError'
   readonly definite = false
 }

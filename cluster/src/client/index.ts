@@ -19,7 +19,7 @@ import { type Transaction, transact, type Versioned } from './transaction.ts'
 
 export type { Operation, OperationResult } from '@synod/actors'
 export type { Json } from '@synod/runtime/protocol'
-export { DefiniteError, IndefiniteError, Refused, Unavailable } from './errors.ts'
+export { DefiniteError, IndefiniteError, Refused, SynodError, Unavailable } from './errors.ts'
 export type { Kept } from './kept.ts'
 export type { ConnectOptions } from './options.ts'
 export type { Transaction, Versioned } from './transaction.ts'

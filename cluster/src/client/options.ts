@@ -1,5 +1,5 @@
 /** The options of `connect`, and clear refusals of invalid ones. */
-import { milliseconds } from '@synod/runtime/protocol'
+import { milliseconds, rangeError, usageError } from '@synod/runtime/protocol'
 
 export interface ConnectOptions {
   /**
@@ -19,22 +19,20 @@ const mostDeadlineMs = 600_000
 export function checkedOptions(urls: readonly string[], options: ConnectOptions): Required<ConnectOptions> {
   const { deadlineMs = 10_000, startAt = Math.floor(Math.random() * urls.length), token = '' } = options
   if (!Number.isSafeInteger(startAt) || startAt < 0) {
-    throw new RangeError(`startAt is ${String(startAt)}: use the index of one of the URLs, from 0`)
+    throw rangeError(`startAt is ${String(startAt)}: use the index of one of the URLs, from 0`)
   }
   if (typeof token !== 'string' || /[^\x20-\x7e]/.test(token)) {
-    throw new TypeError('the token must be a text of ASCII characters, without an end of line')
+    throw usageError('the token must be a text of ASCII characters, without an end of line')
   }
   return { deadlineMs: milliseconds('deadlineMs', deadlineMs, { most: mostDeadlineMs }), startAt, token }
 }
 
 /** Throws a `TypeError` that names the URL. */
 export function checkUrls(urls: unknown): asserts urls is readonly string[] {
-  if (!Array.isArray(urls)) throw new TypeError("connect takes a list: connect(['http://127.0.0.1:8001'])")
-  if (urls.length === 0) throw new TypeError('connect needs the URL of at least one node')
+  if (!Array.isArray(urls)) throw usageError("connect takes a list: connect(['http://127.0.0.1:8001'])")
+  if (urls.length === 0) throw usageError('connect needs the URL of at least one node')
   for (const url of urls) {
     if (/^(http|ws)s?:$/.test(URL.parse(url)?.protocol ?? '')) continue
-    throw new TypeError(
-      `${JSON.stringify(url)} is not the URL of a node: write it like http://127.0.0.1:8001`,
-    )
+    throw usageError(`${JSON.stringify(url)} is not the URL of a node: write it like http://127.0.0.1:8001`)
   }
 }

@@ -5,7 +5,7 @@
  * Robinson 1981; attempts.ts).
  */
 import { defaultSessionLimits, type Operation } from '@synod/actors'
-import type { Json } from '@synod/runtime/protocol'
+import { type Json, usageError } from '@synod/runtime/protocol'
 import { type Ahead, type Committer, type Found, type OnKey, placeOf, untilCommitted } from './attempts.ts'
 import { type Bodies, resultOf } from './bodies.ts'
 import { copyOf } from './flaw.ts'
@@ -102,7 +102,7 @@ export class Transaction {
 
   /** A call that nobody awaited would otherwise be lost silently. */
   #assertOpen(): void {
-    if (this.#hasEnded) throw new Error('this transaction has ended: await everything in its body')
+    if (this.#hasEnded) throw usageError('this transaction has ended: await everything in its body')
   }
 
   #remembered(keyspace: string, key: string): Promise<Versioned> {

@@ -2,6 +2,7 @@
  * A number within bounds that many may change at once, for stock and credit. Adding locks nobody out (O'Neil, _The Escrow
  * Transactional Method_, TODS 1986): the cluster only makes sure that the bounds hold whatever commits first.
  */
+import { SynodError, usageError } from '@synod/runtime/protocol'
 
 /** Integers. The value of a counter never leaves them. */
 export interface Bounds {
@@ -12,7 +13,8 @@ export interface Bounds {
 }
 
 /** The sum would leave the bounds of a counter. Nothing has changed. */
-export class OutOfBounds extends Error {
+export class OutOfBounds extends SynodError {
+  static override readonly code: string = 'SYNOD_OUT_OF_BOUNDS'
   override readonly name = 'OutOfBounds'
 }
 
@@ -50,7 +52,7 @@ export class Counter {
 
   /** Adds an integer, which may be negative. Throws `OutOfBounds` if the sum would leave the bounds. */
   add(amount: number): void {
-    if (!Number.isSafeInteger(amount)) throw new TypeError(`a counter takes integers, not ${amount}`)
+    if (!Number.isSafeInteger(amount)) throw usageError(`a counter takes integers, not ${amount}`)
     const { min, max } = this.bounds
     const sum = this.#value + this.#added + amount
     if (sum < min || sum > max) {

@@ -1,5 +1,5 @@
 /** Defines actors for applications: plain state, and synchronous methods that change it. */
-import type { Nothing, Synchronous } from '@synod/runtime/protocol'
+import { type Nothing, type Synchronous, usageError } from '@synod/runtime/protocol'
 import type { Counter } from './counter.ts'
 import type { Schema } from './schema.ts'
 
@@ -186,13 +186,12 @@ export function actor<
   const { type, state, on, timers = {}, index = {} } = definition
   checkType(type)
   for (const [name, part] of Object.entries({ state, ...on, ...timers, ...index })) {
-    if (typeof part !== 'function') throw new TypeError(`actor type ${type}: ${name} is not a function`)
+    if (typeof part !== 'function') throw usageError(`actor type ${type}: ${name} is not a function`)
   }
   const { alwaysStore = false, initialStateRevision = 1 } = definition
-  if (typeof alwaysStore !== 'boolean')
-    throw new TypeError(`actor type ${type}: alwaysStore must be a boolean`)
+  if (typeof alwaysStore !== 'boolean') throw usageError(`actor type ${type}: alwaysStore must be a boolean`)
   if (!Number.isSafeInteger(initialStateRevision) || initialStateRevision < 1) {
-    throw new TypeError(`actor type ${type}: initialStateRevision must be an integer of at least 1`)
+    throw usageError(`actor type ${type}: initialStateRevision must be an integer of at least 1`)
   }
   return { type, definition: definition as unknown as Actor['definition'], file: definingFile() }
 }
@@ -207,7 +206,7 @@ function definingFile(): string | undefined {
 /** Throws a `TypeError` if it is not a valid name for a type of actor or saga. */
 export function checkType(type: unknown): void {
   if (typeof type !== 'string' || !typeForm.test(type)) {
-    throw new TypeError(
+    throw usageError(
       `actor type ${JSON.stringify(type)}: use 1 to 63 letters, digits, '.', '_' or '-', starting with a letter`,
     )
   }
@@ -219,7 +218,7 @@ export function byType<Type extends { readonly type: string }>(
 ): ReadonlyMap<string, Type> {
   const types = new Map<string, Type>()
   for (const actor of actors) {
-    if (types.has(actor.type)) throw new TypeError(`two actor types are called ${actor.type}: rename one`)
+    if (types.has(actor.type)) throw usageError(`two actor types are called ${actor.type}: rename one`)
     types.set(actor.type, actor)
   }
   return types

@@ -1,6 +1,13 @@
 /** An actor while methods run on it. Nothing is visible to others before the operations of the draft are committed. */
 import { type Operation, sizeOf } from '@synod/actors'
-import { type Json, milliseconds, sameJson, synchronous, withoutUndefined } from '@synod/runtime/protocol'
+import {
+  type Json,
+  milliseconds,
+  sameJson,
+  synchronous,
+  usageError,
+  withoutUndefined,
+} from '@synod/runtime/protocol'
 import type { ClusterTime } from '../groups/cluster-clock.ts'
 import { valueIn } from '../queries/indexes.ts'
 import { observeAssignments } from './assignments.ts'
@@ -135,7 +142,7 @@ export class Draft {
   #call({ name, args }: Method): unknown {
     const { on, schema } = this.actor.definition
     const method = Object.hasOwn(on, name) ? on[name] : undefined
-    if (method === undefined) throw new TypeError(`${this.actor.type} has no method ${name}`)
+    if (method === undefined) throw usageError(`${this.actor.type} has no method ${name}`)
     const form = schema?.args?.[name]
     const own = copyOf(args)
     // A schema may return what it was given, or something that it returns to others, too.
@@ -267,7 +274,7 @@ export class Draft {
   #refuseLost(state: Json): void {
     const name = missingIn(this.actor, state as object)
     if (name === undefined) return
-    throw new TypeError(
+    throw usageError(
       `the state of ${this.actor.type} has lost ${name}: a method may set it to null, but not remove it`,
     )
   }
@@ -341,7 +348,7 @@ export class Draft {
     const { type } = this.actor
     const timer = (name: string, delayMs: number) => {
       if (!this.#defines(name)) {
-        throw new TypeError(`timer ${name} is not in the definition of ${type}`)
+        throw usageError(`timer ${name} is not in the definition of ${type}`)
       }
       milliseconds(`the delay of timer ${name}`, delayMs, { least: 0 })
       const { earliestMs, latestMs } = this.#now()

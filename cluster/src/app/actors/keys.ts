@@ -2,6 +2,7 @@
  * The place of an actor in the store. All actors share one keyspace. Actors with the same part before the first `/` lie
  * together, so that they can change together in one group.
  */
+import { usageError } from '@synod/runtime/protocol'
 export const keyspace = 'app'
 
 /** `abba/a1` of type `seats` → `abba/seats/a1` */
@@ -30,5 +31,5 @@ export function checkKey(type: string, key: unknown): asserts key is string {
           : key.isWellFormed()
             ? undefined
             : 'holds half of a character'
-  if (problem !== undefined) throw new TypeError(`the key of an actor of type ${type} ${problem}`)
+  if (problem !== undefined) throw usageError(`the key of an actor of type ${type} ${problem}`)
 }

@@ -1,4 +1,5 @@
 /** [AP90] The current definition of each actor and saga type. A hot reload evaluates definitions again. */
+import { usageError } from '@synod/runtime/protocol'
 import { SynodError } from '../../client/errors.ts'
 import type { Saga } from '../sagas/definition.ts'
 import type { Actor } from './definition.ts'
@@ -43,7 +44,7 @@ export class Registry {
     const current = this.#resolve(given)
     if (current instanceof DefinitionConflict) throw current
     if (current !== undefined) return current
-    throw new TypeError(
+    throw usageError(
       isActor(given)
         ? `actor type ${given.type}: name it in the list of actors, so that its timers fire`
         : `saga ${given.type}: name it in \`sagas\` of \`join\`, so that other processes can end it`,

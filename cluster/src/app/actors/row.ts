@@ -1,5 +1,13 @@
 /** The row of an actor: its state, the version of the state's form, and its timers. */
-import { flawOf, flawText, isPlainJson, type Json, withoutUndefined } from '@synod/runtime/protocol'
+import {
+  flawOf,
+  flawText,
+  isPlainJson,
+  type Json,
+  SynodError,
+  usageError,
+  withoutUndefined,
+} from '@synod/runtime/protocol'
 import { clusterLine } from '../../config/command.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
@@ -23,7 +31,8 @@ export interface Kept {
 }
 
 /** The state was written by newer code, which this process does not have yet. Nothing has happened. */
-export class NewerState extends Error {
+export class NewerState extends SynodError {
+  static override readonly code: string = 'SYNOD_NEWER_STATE'
   override readonly name = 'NewerState'
 }
 
@@ -55,7 +64,7 @@ export function stateOf(actor: Actor, key: string, row: Row | undefined): object
   const state = form === version || migrate === undefined ? copy : migrate(copy as never, form)
   const former = counterIn(actor, state)
   if (former !== undefined) {
-    throw new TypeError(
+    throw usageError(
       `${type}: ${former} is a counter, and was something else before: give the counter a name of its own, and let ` +
         'a method add the earlier value to it',
     )
@@ -89,7 +98,7 @@ export function foreignValue(key: string, value: unknown): TypeError {
   const member = ['--url', 'http://HOST:PORT/_synod']
   const remove = clusterLine('kv', 'delete', key, '--keyspace', keyspace, ...member)
   const shown = JSON.stringify(value).slice(0, mostShown)
-  return new TypeError(`${key} holds ${shown}, which no actor has written. This removes it: ${remove}`)
+  return usageError(`${key} holds ${shown}, which no actor has written. This removes it: ${remove}`)
 }
 
 interface Names {
@@ -123,7 +132,7 @@ function counterIn(actor: Actor, state: object): string | undefined {
 /** A copy of the state as it is kept. Throws a `TypeError` if JSON cannot express it. */
 export function jsonOf({ type }: Actor, state: object): Json {
   const flaw = isPlainJson(state) ? undefined : flawOf(state, 'json')
-  if (flaw !== undefined) throw new TypeError(flawText(`the state of ${type}`, flaw))
+  if (flaw !== undefined) throw usageError(flawText(`the state of ${type}`, flaw))
   return withoutUndefined(state) as Json
 }
 

@@ -1,7 +1,7 @@
 /** In how many groups the actors lie, and how data gets from one layout into another. */
 import { inspect } from 'node:util'
 import { defaultReplication, type ShardMap } from '@synod/actors'
-import type { Json } from '@synod/runtime/protocol'
+import { type Json, usageError } from '@synod/runtime/protocol'
 import { keptMap, settingsOf } from '../../config/kept-map.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { keyspace } from '../actors/keys.ts'
@@ -10,7 +10,7 @@ import { isRow } from '../actors/row.ts'
 /** Throws a `TypeError` if it is no choice. */
 export function checkReplicas(replicas: unknown): void {
   if (replicas !== undefined && replicas !== 3 && replicas !== 5) {
-    throw new TypeError(
+    throw usageError(
       `replicas is ${inspect(replicas)}: use 3 or 5, or leave it out, so that every process keeps all actors`,
     )
   }

@@ -1,5 +1,7 @@
 /** What the records of `once` and of sagas share: their settings and errors (SPEC.md). */
+
 import { inspect } from 'node:util'
+import { usageError } from '@synod/runtime/protocol'
 import { DefiniteError, SynodError } from '../../client/errors.ts'
 
 /** For the keys of `once` and of sagas. Use the same values in all processes. */
@@ -23,10 +25,10 @@ export function idempotencyLimits(options: IdempotencyOptions = {}): Idempotency
   for (const [name, value] of given) {
     const min = minimums[name as keyof IdempotencyLimits]
     if (min === undefined) {
-      throw new TypeError(`idempotency has no option ${name}: use ${Object.keys(defaults).join(', ')}`)
+      throw usageError(`idempotency has no option ${name}: use ${Object.keys(defaults).join(', ')}`)
     }
     if (!Number.isSafeInteger(value) || value < min) {
-      throw new TypeError(`idempotency.${name} is ${inspect(value)}: use an integer of at least ${min}`)
+      throw usageError(`idempotency.${name} is ${inspect(value)}: use an integer of at least ${min}`)
     }
   }
   return { ...defaults, ...Object.fromEntries(given) }

@@ -2,7 +2,9 @@
  * Finds actors by values that follow from their states. Each process keeps the indexes that it was asked for in memory, and
  * follows the changes that its replica applies.
  */
+
 import { insertKey, keysBetween, removeKey, type SortedKeys, sortedKeys } from '@synod/actors'
+import { usageError } from '@synod/runtime/protocol'
 import type { Actor, IndexValue } from '../actors/definition.ts'
 import { actorIn } from '../actors/keys.ts'
 import { stateOf } from '../actors/row.ts'
@@ -18,7 +20,7 @@ export function valueIn(actor: Actor, name: string, { row, kept }: Change): Inde
   if (kept === undefined) return undefined
   const state = stateOf(actor, row, kept)
   const fail = (reason: string, cause?: unknown) =>
-    new TypeError(`the index ${name} of ${actor.type} fails for ${actorIn(row)?.key}: ${reason}`, { cause })
+    usageError(`the index ${name} of ${actor.type} fails for ${actorIn(row)?.key}: ${reason}`, { cause })
   let value: unknown
   try {
     value = actor.definition.index?.[name]?.(state as never)
@@ -41,10 +43,10 @@ function isValue(value: unknown): value is IndexValue {
 export function checkIndex({ type, definition }: Actor, name: string, value: unknown): void {
   const names = Object.keys(definition.index ?? {})
   if (!names.includes(name)) {
-    throw new TypeError(`${type} has no index ${name}, but ${names.join(' and ') || 'none at all'}`)
+    throw usageError(`${type} has no index ${name}, but ${names.join(' and ') || 'none at all'}`)
   }
   if (isValue(value)) return
-  throw new TypeError(`${type}, index ${name}: look for a text, a finite number, true or false, not ${value}`)
+  throw usageError(`${type}, index ${name}: look for a text, a finite number, true or false, not ${value}`)
 }
 
 /** In place of a value that nobody can tell. */

@@ -1,6 +1,6 @@
 /** Lists actors page by page. Every change that was confirmed before is there. */
 import { sizeOf } from '@synod/actors'
-import type { Json } from '@synod/runtime/protocol'
+import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
 import type { Actor, IndexValue, Methods, StateOf } from '../actors/definition.ts'
 import { actorIn, checkKey, rowKey } from '../actors/keys.ts'
 import type { Row } from '../actors/row.ts'
@@ -153,30 +153,30 @@ function listing<State extends object>({ states, unreadable }: Readable<State>):
 function checkRange(type: string, prefix: string, { after, limit = longestList }: ListOptions): void {
   if (prefix !== '') checkKey(type, prefix)
   if (prefix !== '' && !prefix.endsWith('/')) {
-    throw new TypeError(
+    throw usageError(
       `a list takes the part of the keys before a slash, like ${prefix}/, or '' for all ${type}`,
     )
   }
   if (after !== undefined) checkKey(type, after)
   if (!(Number.isInteger(limit) && limit >= 1 && limit <= longestList)) {
-    throw new RangeError(`the limit of a list is ${limit}: use 1 to ${longestList}`)
+    throw rangeError(`the limit of a list is ${limit}: use 1 to ${longestList}`)
   }
 }
 
 function tooMany(type: string, prefix: string): RangeError {
-  return new RangeError(
+  return rangeError(
     `there are more than ${longestList} ${type}${prefix && ` below ${prefix}`}: give a limit, and go on with after`,
   )
 }
 
 function tooLarge(count: number): RangeError {
-  return new RangeError(
+  return rangeError(
     `${count} states are all that fit into a list of ${mostBytes >> 20} MB: use a smaller limit, and go on with after`,
   )
 }
 
 function tooManyUnreadable(type: string, [first]: readonly Unreadable[]): RangeError {
-  return new RangeError(
+  return rangeError(
     `more than ${longestList} ${type} cannot be read, such as ${first?.key}: ${first?.reason}`,
   )
 }

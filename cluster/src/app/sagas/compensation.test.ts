@@ -9,8 +9,7 @@ const decline = { call: () => Promise.reject(new Impossible('declined')) }
 const down = () => Promise.reject(new Error('service down'))
 
 describe.each([2, 3])('at cluster level %i', level => {
-  const play = (program: (service: Service) => Promise<unknown>) =>
-    withService(program, { level: () => level })
+  const play = (program: (service: Service) => Promise<void>) => withService(program, { level: () => level })
 
   test('[SG2] a saga that failed in its first step is not reopened', () =>
     play(async service => {

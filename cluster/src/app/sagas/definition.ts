@@ -1,5 +1,7 @@
 /** Defines sagas: steps that change actors and call external services, and that all happen or are compensated. */
+
 import { inspect } from 'node:util'
+import { usageError } from '@synod/runtime/protocol'
 import { checkType } from '../actors/definition.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import type { Pool } from './concurrency.ts'
@@ -57,7 +59,11 @@ type Compensation = Work & {
 }
 
 /** `undo` compensates the step. Its `args` include the result of the step, and a compensating `call` has the same key. */
-export type Step = Work & { readonly undo?: Compensation }
+export type Step = Work & {
+  readonly undo?: Compensation
+  /** New sagas omit the step, and running ones keep it. Delete it once they have finished. */
+  readonly retired?: boolean | undefined
+}
 export type Steps = Readonly<Record<string, Step>>
 
 /** `unknown` if the function does not want any. */
@@ -166,9 +172,9 @@ export function saga<const Of extends Steps>(
   const { type, steps, onFailure } = definition
   checkType(type)
   const specs = Object.entries<Step>(steps ?? {}).map(([name, step]) => specOf(type, name, step))
-  if (specs.length === 0) throw new TypeError(`saga ${type}: it has no steps`)
+  if (specs.every(({ retired }) => retired)) throw usageError(`saga ${type}: it has no steps`)
   if (onFailure !== undefined && typeof onFailure !== 'function') {
-    throw new TypeError(`saga ${type}: onFailure is not a function`)
+    throw usageError(`saga ${type}: onFailure is not a function`)
   }
   return { type, steps, specs, onFailure }
 }
@@ -176,29 +182,33 @@ export function saga<const Of extends Steps>(
 function specOf(type: string, name: string, step: Step): StepSpec {
   const where = `saga ${type}, step ${name}`
   // JavaScript reorders keys that look like integers.
-  if (!/^[A-Za-z]/.test(name)) throw new TypeError(`${where}: begin the name with a letter`)
+  if (!/^[A-Za-z]/.test(name)) throw usageError(`${where}: begin the name with a letter`)
   const kind = checkWork(where, step)
-  const { undo, maxAttempts } = step
+  const { undo, maxAttempts, retired } = step
   if (kind === 'change' && maxAttempts !== undefined) {
-    throw new TypeError(
-      `${where}: maxAttempts applies to a \`call\`; a \`change\` that throws fails the saga`,
-    )
+    throw usageError(`${where}: maxAttempts applies to a \`call\`; a \`change\` that throws fails the saga`)
   }
-  if (undo === undefined) return { name, kind, maxAttempts }
+  if (undo === undefined) return { name, kind, retired, maxAttempts }
   const undoKind = checkWork(`${where}, undo`, undo)
   if (undoKind === 'change' && undo.concurrency !== undefined) {
-    throw new TypeError(
-      `${where}, undo: concurrency does not apply, because compensating changes run together`,
-    )
+    throw usageError(`${where}, undo: concurrency does not apply, because compensating changes run together`)
   }
-  return { name, kind, maxAttempts, undo: undoKind, byKey: undo.byKey, maxUndoAttempts: undo.maxAttempts }
+  return {
+    name,
+    kind,
+    retired,
+    maxAttempts,
+    undo: undoKind,
+    byKey: undo.byKey,
+    maxUndoAttempts: undo.maxAttempts,
+  }
 }
 
 function checkWork(where: string, work: Work): WorkKind {
   const given = [work?.change, work?.call].filter(part => part !== undefined)
   // A function has a `call` of its own.
   if (given.length !== 1 || typeof given[0] !== 'function' || typeof work === 'function') {
-    throw new TypeError(`${where}: it needs a function, either \`change\` or \`call\``)
+    throw usageError(`${where}: it needs a function, either \`change\` or \`call\``)
   }
   const { timeoutMs, maxAttempts, concurrency, backoff = {} } = work
   const isBackoff =
@@ -206,16 +216,16 @@ function checkWork(where: string, work: Work): WorkKind {
     backoff !== null &&
     Object.keys(backoff).every(name => name in defaultBackoff)
   if (!isBackoff)
-    throw new TypeError(`${where}: backoff is ${inspect(backoff)}: use { initialMs, factor, maxMs }`)
+    throw usageError(`${where}: backoff is ${inspect(backoff)}: use { initialMs, factor, maxMs }`)
   for (const [name, value] of Object.entries({ timeoutMs, maxAttempts, concurrency, ...backoff })) {
     const isNumber = name === 'factor' ? Number.isFinite(value) : Number.isSafeInteger(value)
     if (value === undefined || (isNumber && value >= 1)) continue
     const expected = name === 'factor' ? 'a number' : 'an integer'
-    throw new TypeError(`${where}: ${name} is ${inspect(value)}: use ${expected} of at least 1`)
+    throw usageError(`${where}: ${name} is ${inspect(value)}: use ${expected} of at least 1`)
   }
   if (work.call !== undefined) return 'call'
   if (timeoutMs === undefined) return 'change'
-  throw new TypeError(
+  throw usageError(
     `${where}: timeoutMs applies to a \`call\`; a \`change\` is limited by deadlineMs of \`join\``,
   )
 }

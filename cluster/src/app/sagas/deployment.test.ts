@@ -23,6 +23,14 @@ test('[SG5] a running saga keeps its steps when they are reordered and added to'
     expect(await service.ledger()).toEqual(['debit', 'credit'])
   }))
 
+test('[SG5] a retired step runs only in the sagas that already list it', () =>
+  withService(async service => {
+    await runUntilGate(service, { gate: blocked, debit })
+    service.deploy({ debit: { ...debit, retired: true }, gate, fee })
+    await Promise.all([service.run(), service.run('new')])
+    expect([await service.ledger(), await service.ledger('new')]).toEqual([['debit'], ['fee']])
+  }))
+
 test('[SG5] a saga that has not started takes added steps, and one that has is parked if it reads their result', () =>
   withService(async service => {
     await runUntilGate(service, { gate: blocked })

@@ -94,7 +94,7 @@ export class SagaEngine {
 
   /** [SG9] A slot cannot be reserved for a transaction that may not commit. So a step with a limit claims later. */
   #canStartAtOnce(saga: Saga): boolean {
-    const task: Task = { type: 'execute', steps: [saga.specs[0]?.name ?? ''] }
+    const task: Task = { type: 'execute', steps: [saga.specs.find(({ retired }) => !retired)?.name ?? ''] }
     return (
       this.#shutdownMs === Number.POSITIVE_INFINITY &&
       workOf(saga, task).concurrency === undefined &&
@@ -193,7 +193,8 @@ export class SagaEngine {
     const isParked = status.steps.some(step => step.isParked)
     // It was retried before its parking was reported.
     if (failure === undefined && !isParked) return
-    this.#countersOf(type)[isParked ? 'parked' : 'failed'] += 1
+    if (failure !== undefined) this.#countersOf(type).failed += 1
+    if (isParked) this.#countersOf(type).parked += 1
     const fields = { saga: type, key, state }
     const texts = [
       ...(failure === undefined ? [] : [`failed at step ${failure.step}: ${failure.message}`]),

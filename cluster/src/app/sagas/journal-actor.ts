@@ -1,6 +1,6 @@
 /** Hosts the saga state machine in an actor, so that it commits with other actors, and has durable timers. */
 import { createHash } from 'node:crypto'
-import { type Json, sameJson } from '@synod/runtime/protocol'
+import { type Json, sameJson, withCode } from '@synod/runtime/protocol'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { type RecordSettings, replaceState } from '../idempotency/records.ts'
 import type { Claim, SagaEffects, SagaEvent, SagaTimer, Start } from './events.ts'
@@ -60,7 +60,8 @@ export function journalActor(type: string, settings: RecordSettings): JournalAct
         const existing = decodeJournal(state)
         if (existing !== undefined) {
           if (hasArguments(existing, request.args)) return existing
-          throw new TypeError(`${type} ${context.key} has begun with other arguments: use another key`)
+          const message = `${type} ${context.key} has begun with other arguments: use another key`
+          throw withCode(new TypeError(message), 'SYNOD_KEY_REUSED')
         }
         settings.requireCapacity(type, context.key)
         const out = effectsOn(context, settings)

@@ -24,6 +24,8 @@ export interface StepSpec {
   byKey?: boolean | undefined
   maxAttempts?: number | undefined
   maxUndoAttempts?: number | undefined
+  /** [SG5] It is added to no step list. */
+  readonly retired?: boolean | undefined
 }
 
 /** `inDoubt`: a call that has started, and may have happened. `skipped`: an operator waived its compensation. */

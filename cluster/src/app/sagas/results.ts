@@ -1,6 +1,13 @@
 /** The values that pass between steps: which results a journal can store, and what later steps and callers receive. */
 import { sizeOf, transactionLimits } from '@synod/actors'
-import { flawOf, flawText, isPlainJson, type Json, withoutUndefined } from '@synod/runtime/protocol'
+import {
+  flawOf,
+  flawText,
+  isPlainJson,
+  type Json,
+  usageError,
+  withoutUndefined,
+} from '@synod/runtime/protocol'
 import type { Saga } from './definition.ts'
 import { maxMessageLength, messageOf, ResultUnavailable } from './errors.ts'
 import type { Succeeded } from './events.ts'
@@ -12,7 +19,7 @@ export function requireJson(value: unknown, what: string): Json | undefined {
   // The depth of a row is limited, and the value lies several levels down.
   const nested = [[[[[value]]]]]
   const flaw = isPlainJson(nested) ? undefined : (flawOf(value, 'json') ?? flawOf(nested, 'json'))
-  if (flaw !== undefined) throw new TypeError(flawText(what, flaw))
+  if (flaw !== undefined) throw usageError(flawText(what, flaw))
   return withoutUndefined(value) as Json
 }
 
@@ -36,12 +43,12 @@ export function requireResult(
   if (value === undefined) return undefined
   const what = `the result of step ${step} of ${type}`
   if (Object.hasOwn(Object(journal.args), step)) {
-    throw new TypeError(`${what} would replace the argument ${step}: rename one, or return nothing`)
+    throw usageError(`${what} would replace the argument ${step}: rename one, or return nothing`)
   }
   const result = requireJson(value, what) as Json
   const maxBytes = maxPayloadBytes(journal.steps.length)
   if (payloadBytes(journal) + sizeOf(result) <= maxBytes) return result
-  throw new TypeError(
+  throw usageError(
     `${what} is too large: arguments and results may have ${maxBytes} bytes in total; return a reference instead`,
   )
 }

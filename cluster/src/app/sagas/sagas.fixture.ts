@@ -111,9 +111,9 @@ interface RunSettings {
 }
 
 export function withService(
-  program: (service: Service) => Promise<unknown>,
+  program: (service: Service) => Promise<void>,
   options: Partial<ProcessOptions> = {},
-): Promise<unknown> {
+): Promise<void> {
   const sim = new Simulation({ seed: 1, nodes: nodesFor(options.replicas) })
   return sim.play(
     outside => {

@@ -25,7 +25,7 @@ export function startSaga({ args, definition, delayMs, withinMs }: Start, out: S
   if (withinMs !== undefined) out.setTimer('deadline', withinMs)
   return {
     args,
-    steps: definition.map(pendingStep),
+    steps: activeSteps(definition),
     hasStepList: true,
     attempt: 0,
     lease: null,
@@ -198,8 +198,10 @@ function adopt(journal: Journal, definition: readonly StepSpec[]): void {
     if (definesAll) completeStepList(journal, specs)
     return
   }
-  if (journal.attempt === 0 && definesAll && specs.size > journal.steps.length) {
-    journal.steps = definition.map(pendingStep)
+  if (journal.attempt === 0) {
+    const steps = activeSteps(definition)
+    const keepsAll = journal.steps.every(({ name }) => steps.some(step => step.name === name))
+    if (keepsAll && steps.length > journal.steps.length) journal.steps = steps
   }
   for (const step of journal.steps) {
     const spec = specs.get(step.name)
@@ -214,13 +216,20 @@ function adopt(journal: Journal, definition: readonly StepSpec[]): void {
 
 function completeStepList(journal: Journal, specs: ReadonlyMap<string, StepSpec>): void {
   const done = journal.steps.filter(({ state }) => state === 'done').map(({ name }) => name)
-  journal.steps = Array.from(new Set([...done, ...specs.keys()]), name => {
+  const names = [...specs.values()]
+    .filter(({ name, retired }) => !retired || journal.steps.some(step => step.name === name))
+    .map(({ name }) => name)
+  journal.steps = Array.from(new Set([...done, ...names]), name => {
     const spec = specs.get(name) as StepSpec
     const known = journal.steps.find(step => step.name === name)
     if (known === undefined || (known.state === 'inDoubt' && spec.kind === 'change')) return pendingStep(spec)
     return { ...known, ...spec, undo: spec.undo }
   })
   journal.hasStepList = true
+}
+
+function activeSteps(definition: readonly StepSpec[]): StepRecord[] {
+  return definition.filter(({ retired }) => !retired).map(pendingStep)
 }
 
 function pendingStep(spec: StepSpec): StepRecord {

@@ -1,6 +1,8 @@
 /** Runs one seed of a program, with a recording if it is wanted, and says how to repeat a failure. */
+
 import { writeFileSync } from 'node:fs'
 import { messages } from '@synod/actors'
+import { withCode } from '@synod/runtime/protocol'
 import { Recording } from '@synod/runtime/simulation'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { clusterLine, isInstalled } from '../../config/command.ts'
@@ -20,7 +22,8 @@ export async function runSeed(
     const { message, cause = error } = error as Error
     recording?.note('simulation', 'broken promise', { error: message })
     const isUsual = cause instanceof Unavailable || cause instanceof IndefiniteError
-    throw new Error([message, ...(isUsual ? [usual] : []), nextSteps(seed, record)].join('\n\n'), { cause })
+    const text = [message, ...(isUsual ? [usual] : []), nextSteps(seed, record)].join('\n\n')
+    throw withCode(new Error(text, { cause }), 'SYNOD_SIMULATION_FAILED')
   } finally {
     if (record !== undefined && recording !== undefined)
       writeFileSync(record, Buffer.concat(recording.blocks()))

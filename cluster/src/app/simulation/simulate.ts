@@ -1,4 +1,5 @@
 /** Runs a program of an application against its actors in virtual time, under faults. One seed draws everything. */
+import { rangeError } from '@synod/runtime/protocol'
 
 import type { Actor } from '../actors/definition.ts'
 import type { App } from '../application.ts'
@@ -75,8 +76,8 @@ export async function simulate(
   afterwards: (app: App, result: never) => Promise<unknown> = async () => {},
 ): Promise<void> {
   const { seeds = 100, from = 1, callers = 1 } = options
-  if (!(Number.isSafeInteger(seeds) && seeds >= 1)) throw new RangeError('seeds: use 1 or more')
-  if (!(Number.isSafeInteger(callers) && callers >= 1)) throw new RangeError('callers: use 1 or more')
+  if (!(Number.isSafeInteger(seeds) && seeds >= 1)) throw rangeError('seeds: use 1 or more')
+  if (!(Number.isSafeInteger(callers) && callers >= 1)) throw rangeError('callers: use 1 or more')
   checkReplicas(options.replicas)
   // An application that serves does not load the simulator.
   const { runSeed } = await import('./run-seed.ts')

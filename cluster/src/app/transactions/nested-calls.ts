@@ -2,7 +2,9 @@
  * [AP25] Calls of an application in the body of a transaction, that are no part of it. They would change what the
  * transaction has read, so that it starts over until its deadline, and repeats them each time.
  */
+
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { usageError } from '@synod/runtime/protocol'
 
 interface Body {
   readonly cluster: object
@@ -26,7 +28,7 @@ export async function asBody<Result>(cluster: object, run: () => Promise<Result>
 export function refuseInBody(cluster: object, name: string): void {
   const body = bodies.getStore()
   if (body === undefined || body.isOver || body.cluster !== cluster) return
-  throw new Error(
+  throw usageError(
     `${name} is called by the application in the body of a transaction, and would be no part of it: ` +
       'write tx.get(…) instead of app.get(…), or call it before the transaction',
   )

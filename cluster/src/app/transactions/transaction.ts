@@ -1,5 +1,7 @@
 /** A transaction over actors: all of its changes are kept, or none. */
+
 import { defaultSessionLimits, type Operation } from '@synod/actors'
+import { usageError } from '@synod/runtime/protocol'
 import { type Ahead, type Found, type OnKey, untilCommitted } from '../../client/attempts.ts'
 import { type Bodies, resultOf } from '../../client/bodies.ts'
 import type { ActorCalls } from '../actors/actor-calls.ts'
@@ -193,7 +195,7 @@ class Drafts implements Transaction {
 
   #refuseLate(): void {
     // A call that nobody awaited would otherwise be lost silently.
-    if (this.#hasEnded) throw new Error('this transaction has ended: await everything in its body')
+    if (this.#hasEnded) throw usageError('this transaction has ended: await everything in its body')
   }
 
   async run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void> {
