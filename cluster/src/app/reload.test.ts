@@ -90,7 +90,7 @@ test('[AP82] a changed initial state is reported at startup, also after a restor
 test('[AP83, AP84] throwing, renamed and unregistered timers are logged and kept', async () => {
   const logged = (text: string) =>
     expect
-      .poll(() => readFileSync(`${folder}/data/node.log`, 'utf8'), { timeout: 10_000 })
+      .poll(() => readFileSync(`${folder}/data/node.log`, 'utf8'))
       .toContain(`timer tick of counts a failed and will be retried: ${text}`)
   const Broken = counts(0)
   const app = await start([Broken])

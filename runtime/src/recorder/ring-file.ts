@@ -23,8 +23,7 @@ export class RingFile implements BlockSink {
   lostBytes = 0
   readonly blockBytes: number
   readonly #blocks: number
-  readonly #file: number
-  #isClosed = false
+  #file: number
 
   /** Creates the file if necessary. A file of another version is written over. */
   constructor(path: string, blockBytes: number, blocks: number) {
@@ -37,7 +36,6 @@ export class RingFile implements BlockSink {
   }
 
   write(sequence: number, offset: number, bytes: Uint8Array): void {
-    if (this.#isClosed) return
     try {
       writeSync(this.#file, bytes, 0, bytes.length, (sequence % this.#blocks) * this.blockBytes + offset)
     } catch {
@@ -62,7 +60,6 @@ export class RingFile implements BlockSink {
   }
 
   #headers(): { sequence: number; monotonicMs: number; wallMs: number }[] {
-    if (this.#isClosed) return []
     const start = Buffer.alloc(header.words * 4)
     const found = []
     for (let place = 0; place < this.#blocks; place++) {
@@ -80,16 +77,15 @@ export class RingFile implements BlockSink {
 
   /** One block, or undefined if it was replaced. */
   read(sequence: number): Uint8Array | undefined {
-    if (this.#isClosed) return undefined
     const block = Buffer.allocUnsafeSlow(this.blockBytes)
     const length = readSync(this.#file, block, 0, block.length, (sequence % this.#blocks) * this.blockBytes)
     const isIt = length > header.words * 4 && block.readDoubleLE(header.sequence * 4) === sequence
     return isIt ? block.subarray(0, length) : undefined
   }
 
-  /** Later writes are dropped and reads find nothing, because the descriptor may then belong to another file. */
+  /** Later reads and writes fail, instead of reaching another file that reuses the descriptor. */
   close(): void {
-    if (!this.#isClosed) closeSync(this.#file)
-    this.#isClosed = true
+    if (this.#file >= 0) closeSync(this.#file)
+    this.#file = -1
   }
 }

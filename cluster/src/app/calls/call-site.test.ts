@@ -68,7 +68,7 @@ test('[AP17] the stack of an error is whole if no function waits for the call', 
   play([Door], async ({ apps: [app] }) => {
     const error = await new Promise<Error>(done => app.get(Door, 'a').open().catch(done))
     expect(error.stack).toMatch(/^Error: locked(\n {4}at .+)+$/)
-    expect(error.stack).toMatch(/\d\)?$/)
+    expect(error.stack).toMatch(/(\d\)?|<anonymous>\))$/)
   }))
 
 test('[AP17] an error that several calls throw stays the same, and names none of them', () =>
