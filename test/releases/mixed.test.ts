@@ -231,6 +231,6 @@ describe('from d7cd9f5c', () => {
   testFinalization('0.2.0')
 
   test('[LV5] the release rejects a backup taken afterwards', async () => {
-    await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow('is from a later release')
+    await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow('needs Synod 0.3.0')
   })
 })

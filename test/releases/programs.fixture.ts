@@ -121,7 +121,12 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
     asking.sort((one, other) => Number(other.startsWith('record')) - Number(one.startsWith('record')))
     const rank = (line: string): number => membershipCommands.indexOf(line.split(' ')[0] ?? '')
     asking.sort((one, other) => rank(one) - rank(other))
-    for (const line of asking) await typed(here(line, order.order_id))
+    for (const line of asking) {
+      const output = typed(here(line, order.order_id))
+      // [LV5] A release can take a backup of a later cluster level, but must not interpret it.
+      if (line === 'verify shop.synod') await expect(output).rejects.toThrow('needs Synod 0.3.0')
+      else await output
+    }
   })
 
   /** A command line of the released program, without `npx -y pnpm cluster`. */

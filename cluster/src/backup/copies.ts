@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { GroupCopy, machineOf, type ShardMap, type ShardPlaces, settle } from '@synod/actors'
 import { Failure } from '../process/failure.ts'
-import { type BackupFrame, type Begin, type LogPart, type Moment, unpacked } from './format.ts'
+import { type BackupFrame, type Begin, guardGroup, type LogPart, type Moment, unpacked } from './format.ts'
 
 export type Keys = Extract<BackupFrame, { type: 'keys' }>['entries']
 
@@ -23,6 +23,7 @@ export async function copiesIn(frames: AsyncIterable<BackupFrame>, moment?: Mome
   const later = new Map<string, readonly Uint8Array[]>()
   let begin: Begin | undefined
   for await (const frame of frames) {
+    if (frame.type === 'group' && frame.group === guardGroup) continue
     if (frame.type === 'begin') begin = frame
     else if (begin === undefined) throw new Failure('a backup begins with its map')
     else if (frame.type === 'group') groups.set(frame.group, copyFor(begin.map, frame))

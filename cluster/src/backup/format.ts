@@ -10,11 +10,17 @@ import type { KeyspaceSettings } from '../config/keyspaces.ts'
 import { Failure } from '../process/failure.ts'
 
 /** The newest format that this release reads. */
-export const backupFormat = 2
+export const backupFormat = 1
 
-/** [LV5] Format 2 has the same frames as format 1, but may contain rows that releases before level 3 would misread. */
-export function backupFormatAt(level: number): number {
-  return level < 3 ? 1 : backupFormat
+/**
+ * [LV5] From level 3, a backup has rows that 0.2.0 would misread. That release rejects a group that the map lacks, so such
+ * a group follows the first frame. A new format number would also stop its CLI from taking backups.
+ */
+export const guardGroup = '(this backup needs Synod 0.3.0 or later)'
+
+export function guardFrames(level: number): readonly Group[] {
+  if (level < 3) return []
+  return [{ type: 'group', group: guardGroup, slot: 0, index: 0, timeMs: 0, digest: 0, cut: 0 }]
 }
 
 export interface Begin {

@@ -16,7 +16,7 @@ import { openSqlite, StorageError } from '@synod/runtime/host'
 import { actorId } from '@synod/runtime/protocol'
 import type { Learned } from '../config/kept-map.ts'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
-import { type BackupFrame, backupFormatAt, encodeFrame } from './format.ts'
+import { type BackupFrame, backupFormat, encodeFrame, guardFrames } from './format.ts'
 
 export interface Salvaged {
   readonly node: string
@@ -53,8 +53,8 @@ export function salvaged(folder: string): Salvaged {
     return { copy, values, lastMs: last === undefined ? 0 : decodeBatch(last).wallMs }
   })
   function* frames(): Iterable<BackupFrame> {
-    const format = backupFormatAt(storage.level())
-    yield { type: 'begin', format, id: crypto.randomUUID(), cluster, madeMs: Date.now(), map }
+    yield { type: 'begin', format: backupFormat, id: crypto.randomUUID(), cluster, madeMs: Date.now(), map }
+    yield* guardFrames(storage.level())
     for (const { copy, values } of copies) {
       const { group, position } = copy
       yield { type: 'group', group, ...position, cut: position.slot + values.length }

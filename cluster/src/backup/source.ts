@@ -3,7 +3,7 @@ import type { ShardMap } from '@synod/actors'
 import type { RunningNode } from '@synod/runtime/host'
 import { Failure } from '../process/failure.ts'
 import { type Asking, collect } from './collect.ts'
-import { type BackupFrame, type Begin, backupFormatAt, encodeFrame } from './format.ts'
+import { type BackupFrame, type Begin, encodeFrame, guardFrames } from './format.ts'
 import { nextSecond } from './moment-time.ts'
 
 export interface SourcePorts {
@@ -41,19 +41,20 @@ export class BackupSource {
     const frames = collect(this.#asker(), { cluster, keyspaces, map, madeMs: 0 })
     const begun = await frames.next()
     // Read after the cut: no node writes a level before all nodes have stored it (LV1).
-    const format = backupFormatAt(node.storedLevel())
+    const guard = guardFrames(node.storedLevel())
     // [BU9] Everything in it began before this time.
-    if (begun.value?.type === 'begin')
-      begun.value = { ...begun.value, format, madeMs: nextSecond(Date.now()) }
-    return encoded(begun, frames)
+    if (begun.value?.type === 'begin') begun.value = { ...begun.value, madeMs: nextSecond(Date.now()) }
+    return encoded(begun, guard, frames)
   }
 }
 
 async function* encoded(
   first: IteratorResult<BackupFrame>,
+  guard: readonly BackupFrame[],
   others: AsyncIterable<BackupFrame>,
 ): AsyncGenerator<Uint8Array> {
   if (first.done !== true) yield encodeFrame(first.value)
+  yield* guard.map(encodeFrame)
   for await (const frame of others) yield encodeFrame(frame)
 }
 
