@@ -42,10 +42,17 @@ const changedSinceF3f364cc: Readonly<Record<string, string>> = {
   '@synod/cluster/app counter': leaked,
 }
 
+/** Unions that gained a member. */
+const widened: Readonly<Record<string, string>> = {
+  '@synod/actors shardMachine': 'an idempotency key can be rejected at capacity',
+  '@synod/actors shardOf': 'an idempotency key can be rejected at capacity',
+  '@synod/cluster/edge BadInput': 'there is a problem type for an expired result',
+}
+
 const changedSince: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  f3f364cc: changedSinceF3f364cc,
+  f3f364cc: { ...changedSinceF3f364cc, ...widened },
   // Unchanged, but the compiler cannot compare it.
-  d7cd9f5c: { '@synod/actors replicated': 'depends on the methods of an object' },
+  d7cd9f5c: { '@synod/actors replicated': 'depends on the methods of an object', ...widened },
 }
 const releases = Object.entries(changedSince)
 
