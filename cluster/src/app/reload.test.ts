@@ -60,6 +60,13 @@ test('[AP90] a definition that is evaluated again takes effect, and a different 
   expect(warnings).toEqual([expect.stringContaining(conflict.code)])
 })
 
+test('[AP90] using a definition cannot change an initial value or drop a step', async () => {
+  const steps = { charge: { call: () => 1 }, send: { call: () => 2 } }
+  const app = await start([counts(1)], { sagas: [saga({ type: 'mails', steps })] })
+  await expect(app.get(counts(1, 500), 'a').add()).rejects.toThrow('call join again with it')
+  await expect(app.run(mails('free'), 'a')).rejects.toThrow('call join again with it')
+})
+
 test('[AP91] joins for one folder share a member, and wait for one that leaves', async () => {
   const Old = counts(1)
   const [app, same] = await Promise.all([start([Old]), start([counts(10)])])

@@ -62,6 +62,7 @@ export class Registry {
   #resolve<Type extends Defined>(given: Type): Type | DefinitionConflict | undefined {
     const current = this.#current(given)
     if (current === undefined || this.#accepted.has(given)) return current as Type | undefined
+    if (needsJoin(current, given)) return conflict(current, given)
     if (sourceOf(current) !== sourceOf(given)) {
       if (!isEdit(current, given)) return conflict(current, given)
       this.#ports.warn(
@@ -125,6 +126,20 @@ function isRelated(current: Defined, next: Defined): boolean {
 /** Without a `join` that declares the replacement, an actor must also come from the same file. */
 function isEdit(current: Defined, next: Defined): boolean {
   return isRelated(current, next) && shapeOf(current).file === shapeOf(next).file
+}
+
+/** A dropped step or another initial value changes what existing callers get, so only `join` may introduce it. */
+function needsJoin(current: Defined, next: Defined): boolean {
+  if (!isActor(current) || !isActor(next)) {
+    return shapeOf(current).operations.some(name => !shapeOf(next).operations.includes(name))
+  }
+  const valuesOf = ({ definition }: Actor): Map<string, string> =>
+    new Map(Object.entries(definition.state()).map(([name, value]) => [name, JSON.stringify(value)]))
+  // A field that differs between two evaluations is nondeterministic.
+  const [before, after, again] = [valuesOf(current), valuesOf(next), valuesOf(current)]
+  return [...before].some(
+    ([name, value]) => again.get(name) === value && (after.get(name) ?? value) !== value,
+  )
 }
 
 function conflict(current: Defined, next: Defined): DefinitionConflict {
