@@ -20,7 +20,7 @@ export function actorIn(row: string): { readonly type: string; readonly key: str
 const mostKeyLength = 900
 
 /** Throws a `TypeError` that says what to change. */
-export function checkKey(type: string, key: unknown): asserts key is string {
+export function checkKey(type: string, key: unknown, subject?: string): asserts key is string {
   const problem =
     typeof key !== 'string'
       ? 'must be a text'
@@ -31,5 +31,6 @@ export function checkKey(type: string, key: unknown): asserts key is string {
           : key.isWellFormed()
             ? undefined
             : 'holds half of a character'
-  if (problem !== undefined) throw usageError(`the key of an actor of type ${type} ${problem}`)
+  if (problem !== undefined)
+    throw usageError(`${subject ?? `the key of an actor of type ${type}`} ${problem}`)
 }

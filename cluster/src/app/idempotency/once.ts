@@ -1,6 +1,7 @@
 /** [IK1] Transactions with an idempotency key. Below cluster level 3, a record is a saga journal of 0.2.0 with one step. */
 import type { Json } from '@synod/runtime/protocol'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
+import { checkKey } from '../actors/keys.ts'
 import { emptyLegacyJournal, isLegacyJournal, timerNames } from '../sagas/journal-format.ts'
 import { requireJson } from '../sagas/results.ts'
 import type { Transaction } from '../transactions/transaction.ts'
@@ -57,6 +58,7 @@ export async function runOnce<Result>(
   key: string,
   body: (tx: Transaction) => Promise<Result>,
 ): Promise<Result> {
+  checkKey(onceType, key, 'an idempotency key')
   const record = tx.get(records, key)
   const earlier = await record.admit()
   if (earlier?.isExpired === true) throw new ResultExpired(`the transaction with the key ${key}`)

@@ -120,6 +120,30 @@ describe.each([2, 3])('at cluster level %i', level => {
     }),
   )
 
+  test('[SG13] a compensation gets its result, not an argument with the same name', () =>
+    play(async service => {
+      const refund = vi.fn().mockImplementationOnce(down)
+      service.deploy({ charge: { call: () => 'c1', undo: { call: refund } } })
+      await service.run('a', { args: { charge: 40 } })
+      await service.reaches('compensated')
+      expect(refund.mock.calls.map(([{ charge }]) => charge)).toEqual(['c1', 'c1'])
+    }))
+
+  test('[SG19] nothing is compensated while an irreversible call may have happened', () =>
+    play(async service => {
+      const call = vi.fn(() => service.sleep(3_000))
+      service.deploy({ hold, ship: { call, maxAttempts: 1, irreversible: true } })
+      const slow = service.run('a', { withinMs: 1_500 })
+      await service.until(() => call.mock.calls.length > 0)
+      await expect(service.command('cancel')).rejects.toThrow('its irreversible step starts')
+      expect(await slow).not.toBeInstanceOf(Error)
+      call.mockImplementation(down)
+      expect(await service.run('b')).toMatchObject({ name: 'SagaParked' })
+      expect([await service.ledger('a'), await service.ledger('b')]).toEqual([['held'], ['held']])
+      await service.command('cancel', 'b')
+      await service.reaches('compensated', 'b')
+    }))
+
   test('[SG15] a scheduled saga can be cancelled, and a completed or unknown one cannot', () =>
     play(async service => {
       const call = vi.fn()

@@ -43,7 +43,7 @@ export function sagaControl(store: JournalStore, run: RunCall): SagaControl {
 }
 
 const preconditions: Readonly<Record<SagaCommand['type'], string>> = {
-  cancel: 'cancel applies only until it completes',
+  cancel: 'cancel applies only until it completes or its irreversible step starts',
   retry: 'retry applies only to steps that are parked or waiting for a retry',
   skip: 'skip applies only to the parked compensations of a failed or cancelled saga',
 }

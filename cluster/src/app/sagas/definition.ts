@@ -61,6 +61,8 @@ type Compensation = Work & {
 /** `undo` compensates the step. Its `args` include the result of the step, and a compensating `call` has the same key. */
 export type Step = Work & {
   readonly undo?: Compensation
+  /** For a last `call` without `undo`: once it has started, earlier steps are not compensated unless it is rejected. */
+  readonly irreversible?: boolean | undefined
   /** New sagas omit the step, and running ones keep it. Delete it once they have finished. */
   readonly retired?: boolean | undefined
 }
@@ -173,6 +175,11 @@ export function saga<const Of extends Steps>(
   checkType(type)
   const specs = Object.entries<Step>(steps ?? {}).map(([name, step]) => specOf(type, name, step))
   if (specs.every(({ retired }) => retired)) throw usageError(`saga ${type}: it has no steps`)
+  const last = specs.findLast(({ retired }) => !retired)
+  for (const { name, kind, undo, retired } of specs.filter(({ irreversible }) => irreversible)) {
+    if (kind === 'call' && undo === undefined && (retired || name === last?.name)) continue
+    throw usageError(`saga ${type}, step ${name}: only a last \`call\` without \`undo\` can be irreversible`)
+  }
   if (onFailure !== undefined && typeof onFailure !== 'function') {
     throw usageError(`saga ${type}: onFailure is not a function`)
   }
@@ -184,11 +191,11 @@ function specOf(type: string, name: string, step: Step): StepSpec {
   // JavaScript reorders keys that look like integers.
   if (!/^[A-Za-z]/.test(name)) throw usageError(`${where}: begin the name with a letter`)
   const kind = checkWork(where, step)
-  const { undo, maxAttempts, retired } = step
+  const { undo, maxAttempts, retired, irreversible } = step
   if (kind === 'change' && maxAttempts !== undefined) {
     throw usageError(`${where}: maxAttempts applies to a \`call\`; a \`change\` that throws fails the saga`)
   }
-  if (undo === undefined) return { name, kind, retired, maxAttempts }
+  if (undo === undefined) return { name, kind, retired, irreversible, maxAttempts }
   const undoKind = checkWork(`${where}, undo`, undo)
   if (undoKind === 'change' && undo.concurrency !== undefined) {
     throw usageError(`${where}, undo: concurrency does not apply, because compensating changes run together`)
@@ -197,6 +204,7 @@ function specOf(type: string, name: string, step: Step): StepSpec {
     name,
     kind,
     retired,
+    irreversible,
     maxAttempts,
     undo: undoKind,
     byKey: undo.byKey,

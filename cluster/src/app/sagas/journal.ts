@@ -24,6 +24,8 @@ export interface StepSpec {
   byKey?: boolean | undefined
   maxAttempts?: number | undefined
   maxUndoAttempts?: number | undefined
+  /** [SG19] */
+  readonly irreversible?: boolean | undefined
   /** [SG5] It is added to no step list. */
   readonly retired?: boolean | undefined
 }

@@ -58,14 +58,16 @@ export function callSucceeded(saga: Saga, journal: Journal, step: string, value:
   try {
     return { type: 'succeeded', result: requireResult(saga, journal, step, value) }
   } catch (error) {
-    return { type: 'succeeded', resultError: messageOf(error), result: jsonForm(saga, journal, step, value) }
+    return { type: 'succeeded', resultError: messageOf(error), result: jsonForm(journal, value) }
   }
 }
 
-function jsonForm(saga: Saga, journal: Journal, step: string, value: unknown): Json | undefined {
+function jsonForm(journal: Journal, value: unknown): Json | undefined {
   try {
     const text = JSON.stringify(value)
-    return text === '{}' ? undefined : requireResult(saga, journal, step, JSON.parse(text))
+    const json = requireJson(JSON.parse(text), 'the result') as Json
+    const fits = payloadBytes(journal) + sizeOf(json) <= maxPayloadBytes(journal.steps.length)
+    return fits && text !== '{}' ? json : undefined
   } catch {
     // It has none. `resultError` already gives the cause to any code that reads the result.
     return undefined
@@ -95,7 +97,6 @@ export function inputFor(
   const input = resultsOf(journal)
   const own = stepNamed(journal, step)
   const ownResult = own.resultError && (unstored.get(step) ?? withoutUndefined(own.result))
-  if (ownResult !== undefined) defineValue(input, step, ownResult)
   // [SG5] The current code expects the results of all steps that it lists earlier.
   for (const { name } of specs) {
     if (name === step) break
@@ -105,6 +106,9 @@ export function inputFor(
   }
   for (const [name, value] of Object.entries(withoutUndefined(journal.args) ?? {}))
     defineValue(input, name, value)
+  // After the arguments: a compensation must not take one with the step's name for the result.
+  if (ownResult !== undefined) defineValue(input, step, ownResult)
+  else if (own.resultError !== undefined) defineUnavailable(input, step, own.resultError)
   return input as never
 }
 
@@ -117,5 +121,5 @@ function defineUnavailable(target: object, name: string, message: string): void 
   const get = (): never => {
     throw new ResultUnavailable(message)
   }
-  Object.defineProperty(target, name, { get, configurable: true })
+  Object.defineProperty(target, name, { get, configurable: true, enumerable: false })
 }

@@ -97,6 +97,9 @@ function onDeadline(journal: Journal, out: SagaEffects): boolean {
 function onAbort(journal: Journal, cause: SagaFailure['cause'], message: string, out: SagaEffects): boolean {
   const [step] = outstanding(journal)
   if (journal.failure !== null || step === undefined) return false
+  // [SG19]
+  const isOperatorDecision = cause === 'cancelled' && step.parked !== undefined
+  if (step.irreversible && step.state === 'inDoubt' && !isOperatorDecision) return false
   fail(journal, step, cause, message)
   return schedule(journal, out)
 }
@@ -325,7 +328,7 @@ function enforceMaxAttempts(journal: Journal): void {
     return step.parked === undefined && max !== undefined && (step[counter] ?? 0) >= max
   }
   for (const step of outstanding(journal).filter(isExhausted)) {
-    fail(journal, step, 'maxAttempts', `no attempts are left: ${step.error}`)
+    if (!step.irreversible) fail(journal, step, 'maxAttempts', `no attempts are left: ${step.error}`)
   }
   for (const step of outstanding(journal).filter(isExhausted)) {
     const what = actionFor(journal, step) === 'execute' ? 'its outcome is unknown' : 'its compensation failed'
