@@ -129,7 +129,7 @@ describe.each([2, 3])('at cluster level %i', level => {
       expect(refund.mock.calls.map(([{ charge }]) => charge)).toEqual(['c1', 'c1'])
     }))
 
-  test('[SG19] nothing is compensated while an irreversible call may have happened', () =>
+  test('[SG21] nothing is compensated while an irreversible call may have happened', () =>
     play(async service => {
       const call = vi.fn(() => service.sleep(3_000))
       service.deploy({ hold, ship: { call, maxAttempts: 1, irreversible: true } })

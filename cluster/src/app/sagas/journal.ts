@@ -24,7 +24,7 @@ export interface StepSpec {
   byKey?: boolean | undefined
   maxAttempts?: number | undefined
   maxUndoAttempts?: number | undefined
-  /** [SG19] */
+  /** [SG21] */
   readonly irreversible?: boolean | undefined
   /** [SG5] It is added to no step list. */
   readonly retired?: boolean | undefined

@@ -97,7 +97,7 @@ function onDeadline(journal: Journal, out: SagaEffects): boolean {
 function onAbort(journal: Journal, cause: SagaFailure['cause'], message: string, out: SagaEffects): boolean {
   const [step] = outstanding(journal)
   if (journal.failure !== null || step === undefined) return false
-  // [SG19]
+  // [SG21]
   const isOperatorDecision = cause === 'cancelled' && step.parked !== undefined
   if (step.irreversible && step.state === 'inDoubt' && !isOperatorDecision) return false
   fail(journal, step, cause, message)
