@@ -177,8 +177,11 @@ function followPrimary(
   if (view > state.view) enterView(state, view, out)
   if (view < state.view) return alignViews(state, from, view, out)
   if (state.leader !== from) {
-    // This member has resigned or restarted since its primary actor sent the message.
-    if (from === state.member.node) return false
+    if (from === state.member.node) {
+      // [VR13] This member has resigned or restarted, and its primary actor may have missed the report.
+      reportFollowing(state, out)
+      return false
+    }
     state.leader = from
     reportFollowing(state, out)
   }
@@ -206,7 +209,7 @@ function onPrepare(state: LogState, from: NodeId, message: Of<'prepareOp'>, now:
   if (!followPrimary(state, from, message, now, out)) return
   const { view, op, value } = message
   if (from === state.member.node && op > state.op + 1) {
-    // The mailbox overflowed. Backups could not fetch the lost entry from this log.
+    // [VR13] The mailbox overflowed. Backups could not fetch the lost entry from this log.
     resign(state, out)
     return
   }

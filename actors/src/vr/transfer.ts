@@ -16,7 +16,7 @@ import {
 } from './log-state.ts'
 import { dropStaleVotes, primaryOf, toLog, toPrimary, toReplica } from './member.ts'
 import type { LogSummary, Of } from './messages.ts'
-import { causeOf, enterView, nominate, reportFollowing, resetTimeout } from './view-change.ts'
+import { causeOf, enterView, nominate, reportFollowing, resetTimeout, resign } from './view-change.ts'
 
 /** A recovering member selects another source after this many ticks without a usable response. */
 const maxIdleTicks = 20
@@ -85,6 +85,14 @@ export function retryTransfer(state: LogState, transfer: Transfer, out: Outbox):
 
 export function onGetState(state: LogState, node: NodeId, from: number, out: Outbox): void {
   if (!state.votes) return
+  if (node === state.member.node) {
+    // [VR13] A heartbeat can overtake an entry in the mailbox, but this request cannot.
+    if (state.transfer?.node === node && from > state.op) {
+      state.transfer = undefined
+      resign(state, out)
+    }
+    return
+  }
   const entries = chunkOf(state, from, state.op)
   if (from + entries.length > state.op) state.leases.delete(node)
   else state.leases.set(node, { from, tick: state.ticks })

@@ -217,3 +217,35 @@ test('[VR12] a primary without a quorum resigns', () => {
   }
   expect(actor.describe()).toMatchObject({ role: 'backup' })
 })
+
+/** n2 leads view 2, and its heartbeat announces an entry that its own log has not received. */
+function primaryAheadOfItsLog() {
+  const log = backup(1)
+  log.message(logOn('n3'), doViewChange({}))
+  const heartbeat = () =>
+    log.message(primaryOn('n2'), { type: 'commit', view: 2, op: 2, commit: 2, round: 2 })
+  heartbeat()
+  log.timer('tick')
+  const request = { type: 'getState', from: 2 } as const
+  expect(sent(log.timer('tick'), 'getState')).toMatchObject([{ to: log.self, message: request }])
+  return { log, heartbeat, deliverRequest: () => log.message(log.self, request) }
+}
+
+test('[VR13] a primary resigns if its own log has missed the last entry', () => {
+  const { log, deliverRequest } = primaryAheadOfItsLog()
+  expect(messages(deliverRequest(), 'follow')).toEqual([{ type: 'follow', view: 2, votes: true }])
+  expect(log.describe()).toMatchObject({ primary: null, copyingFrom: null })
+})
+
+test('[VR13] a primary stays if its heartbeat has only overtaken the entry', () => {
+  const { log, deliverRequest } = primaryAheadOfItsLog()
+  log.message(primaryOn('n2'), prepare(2, 2))
+  deliverRequest()
+  expect(log.describe()).toMatchObject({ primary: 'n2', commit: 2 })
+})
+
+test('[VR13] a resignation is repeated while the primary actor sends heartbeats', () => {
+  const { log, heartbeat } = primaryAheadOfItsLog()
+  expect(messages(log.message(primaryOn('n2'), prepare(2, 3)), 'follow')).toHaveLength(1)
+  expect(messages(heartbeat(), 'follow')).toEqual([{ type: 'follow', view: 2, votes: true }])
+})
