@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
@@ -123,4 +123,22 @@ test('[ND41] rotate-secret resumes after interruptions, and then the old secret 
   expect(readdirSync(data).filter(name => name.startsWith('secret'))).toEqual(['secret'])
   // The launcher sends fault rules with its new token.
   await cluster.fault({ kind: 'partition', sides: [['n1'], ['n2', 'n3']] })
+})
+
+test('[GW39] a retry with the rotated operator token gets the first response', async () => {
+  const cluster = await RealCluster.start('--nodes', '1')
+  onTestFinished(() => cluster.destroy())
+  const put = async () => {
+    const token = adminToken(secretIn(join(cluster.data, 'secret')))
+    const headers = { Authorization: `Bearer ${token}`, 'Idempotency-Key': 'k' }
+    const response = await fetch(`${cluster.url(0)}/kv/kv/a`, { method: 'PUT', body: '1', headers })
+    expect(response.status).toBe(200)
+    return response.json()
+  }
+  const first = await put()
+  // rotate-secret needs three nodes. A start without the file generates a new secret.
+  await cluster.stop()
+  rmSync(join(cluster.data, 'secret'))
+  await cluster.start()
+  expect(await put()).toEqual(first)
 })

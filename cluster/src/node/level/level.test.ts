@@ -275,3 +275,17 @@ describe('the level of a cluster', () => {
     expect(nodes.ids.get(1)).toEqual(restored)
   })
 })
+
+test.each([2, 3])('[GW39] an emptied node learns from a peer that the level is %i', level => {
+  const nodes = new Nodes(false)
+  for (const at of [1, 2]) nodes.restart(at, false, level)
+  nodes.restart(0, true, 1)
+  Object.assign(nodes.running[0] ?? {}, { identity: { incarnation: '2-a', amnesiac: true } })
+  expect(nodes.levels[0]?.hasReached(3)).toBeUndefined()
+  nodes.seconds(1)
+  expect(nodes.levels[0]?.hasReached(3)).toBe(level === 3)
+})
+
+test('[GW39] a new cluster has the newest level from its first request', () => {
+  expect(new Nodes(true).levels[0]?.hasReached(newestLevel)).toBe(true)
+})

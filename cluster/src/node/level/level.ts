@@ -141,6 +141,16 @@ export class ClusterLevel {
     return this.told().stored === oldestLevel && !this.#isBootstrapping
   }
 
+  /** Whether releases below this level are ruled out. Undefined until an emptied or joining node has heard a peer. */
+  hasReached(level: number): boolean | undefined {
+    const own = this.told().stored
+    if (own >= level) return true
+    const peers = [...this.#heard.values()].map(({ told }) => told)
+    if (this.#isBootstrapping) return peers.every(({ knows }) => knows >= level)
+    if (this.#ports.isNew && own === oldestLevel && peers.length === 0) return undefined
+    return peers.some(({ stored }) => stored >= level)
+  }
+
   /** The id that the cluster has given itself (LV8). */
   named(): string | undefined {
     return this.#identity?.isNamed ? this.#identity.id : undefined

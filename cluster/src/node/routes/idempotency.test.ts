@@ -4,6 +4,7 @@ import { serve } from '@hono/node-server'
 import type { Outcome } from '@synod/actors'
 import { Hono } from 'hono'
 import { expect, test } from 'vitest'
+import { setPrincipal } from '../edge/principal.ts'
 import { gateway, nodeWhere, problemOf } from '../gateway.fixture.ts'
 import { type Idempotency, idempotency, recordedIdempotency, retentionMs } from './idempotency.ts'
 
@@ -145,4 +146,44 @@ test('[GW31] a request with several keys is refused, also if they are the same',
   server.close()
   expect(status).toBe(400)
   expect(asked).toEqual([])
+})
+
+/** The ID under which key `k` runs for this caller, or the status of its rejection. */
+async function idFor(name: string, token: string, isFinalized: boolean | undefined, recorded?: string) {
+  const node = {
+    ...nodeWhere(async (_to, request) => {
+      const status = (request as Idempotency).id.session === recorded ? 'committed' : 'unavailable'
+      return { outcome: 'answered', result: { type: 'transacted', outcome: { status } } }
+    }),
+    hasReachedLevel: () => isFinalized,
+    operatorTokens: ['new', 'old'],
+  }
+  const server = new Hono().post('/', async c => {
+    const reply = await recordedIdempotency(c, node, 0)
+    return c.text(reply.status === 'answered' ? `${reply.result?.id.session}` : reply.status)
+  })
+  const headers = { 'idempotency-key': 'k', authorization: `Bearer ${token}` }
+  setPrincipal(headers, { name, role: 'operator' })
+  return (await server.request('/', { method: 'POST', headers }, { incoming: { headers } })).text()
+}
+
+test.each(['operator', 'access'])(
+  '[GW39] the %s token keeps its keys across a rotation and an upgrade',
+  async name => {
+    const stable = await idFor(name, 'first', true)
+    expect(await idFor(name, 'new', true)).toBe(stable)
+    expect(await idFor(name, 'new', false, stable)).toBe(stable)
+    const { session } = (await of('k', { token: 'old' })).id
+    expect(await idFor(name, 'old', false)).toBe(session)
+    expect(await idFor(name, 'old', true, session)).toBe(session)
+    expect(await idFor(name, 'old', undefined)).toBe('unavailable')
+  },
+)
+
+test('[GW39] only the operator finds the keys of the previous operator token', async () => {
+  const { session } = (await of('k', { token: 'old' })).id
+  for (const isFinalized of [false, true])
+    expect(await idFor('operator', 'new', isFinalized, session)).toBe(session)
+  const others = await Promise.all(['access', 'web'].map(name => idFor(name, 'own', true, session)))
+  expect(new Set([...others, session, await idFor('operator', 'new', true)]).size).toBe(4)
 })

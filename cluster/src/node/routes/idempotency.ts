@@ -4,9 +4,10 @@
  */
 import { createHash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { anchorKey, type TxId } from '@synod/actors'
 import type { Context } from 'hono'
-import { requestOf } from '../edge/http-request.ts'
+import { principalIn, requestOf } from '../edge/http-request.ts'
 import { askSession, type GatewayNode, type ServiceReply, type TransactingNode } from '../edge/node.ts'
 import { BadInput } from '../edge/problem.ts'
 
@@ -21,7 +22,7 @@ export interface Idempotency {
 
 const name = 'idempotency-key'
 
-/** The id depends only on the principal and the key, the fingerprint on the whole request. */
+/** The id depends only on the `Authorization` header and the key, the fingerprint on the whole request. */
 export async function idempotency(
   c: Context,
   retainMs: number = retentionMs,
@@ -30,16 +31,15 @@ export async function idempotency(
   if (text === undefined) return undefined
   refuseSeveral(c)
   return {
-    id: idOf(c, keyIn(text)),
+    id: idOf(c.req.header('authorization') ?? '', keyIn(text)),
     fingerprint: digest(c.req.method, c.req.path, await c.req.text()),
     retainMs,
   }
 }
 
 /**
- * The same for a request that is about to run. [GW31] Earlier versions took the quotes for a part of the key. If one of
- * them has recorded this request, its id counts, so that a retry across an upgrade finds the answer. While such a
- * version may still get the retry, new requests are recorded under its id, too.
+ * The same for a request that is about to run. [GW31, GW39] Releases derive different IDs from one key. If any of them
+ * has a record, that ID is used, so that a retry across an upgrade finds the response.
  */
 export async function recordedIdempotency(
   c: Context,
@@ -48,9 +48,52 @@ export async function recordedIdempotency(
 ): Promise<ServiceReply<Idempotency | undefined>> {
   const result = await idempotency(c, node.idempotencyRetentionMs)
   const text = c.req.header(name)
-  if (result === undefined || !text?.startsWith('"')) return { status: 'answered', result }
-  const legacyId = idOf(c, text)
-  const [id, fallback] = node.mayRunFirstRelease?.() ? [result.id, legacyId] : [legacyId, result.id]
+  if (result === undefined || text === undefined) return { status: 'answered', result }
+  const key = keyIn(text)
+  const spellings = node.mayRunFirstRelease?.() ? [text, key] : [key, text]
+  const caller = principalIn(c)?.name
+  const headers = [
+    c.req.header('authorization') ?? '',
+    ...(caller === 'operator' ? (node.operatorTokens ?? []).map(token => `Bearer ${token}`) : []),
+  ]
+  // A new request is recorded under the first ID.
+  const ids = [...new Set(headers)].flatMap(header => [...new Set(spellings)].map(one => idOf(header, one)))
+  if (caller === 'operator' || caller === 'access') {
+    const isFinalized = await hasReachedLevel3(node, deadlineMs)
+    if (isFinalized === undefined) {
+      return { status: 'unavailable', detail: `node ${node.node} is still joining its cluster` }
+    }
+    // It has three parts, so no header yields the same ID.
+    const stableId = idOf('built-in', caller, key)
+    if (isFinalized) ids.unshift(stableId)
+    else ids.push(stableId)
+  }
+  const [newId = result.id, ...otherIds] = ids
+  for (const id of otherIds) {
+    const found = await hasRecord(c, node, id, deadlineMs)
+    if (found.status !== 'answered') return found
+    if (found.result) return { status: 'answered', result: { ...result, id } }
+  }
+  return { status: 'answered', result: { ...result, id: newId } }
+}
+
+const levelPollMs = 50
+
+/** An emptied or joining node can be ready shortly before it knows the level. Undefined after the timeout. */
+async function hasReachedLevel3(node: TransactingNode, timeoutMs: number): Promise<boolean | undefined> {
+  for (let waitedMs = 0; ; waitedMs += levelPollMs) {
+    const hasReached = node.hasReachedLevel === undefined || node.hasReachedLevel(3)
+    if (hasReached !== undefined || waitedMs >= timeoutMs || !node.ready()) return hasReached
+    await sleep(levelPollMs)
+  }
+}
+
+async function hasRecord(
+  c: Context,
+  node: TransactingNode,
+  id: TxId,
+  deadlineMs: number,
+): Promise<ServiceReply<boolean>> {
   const lookup = { type: 'lookup', id, ...anchorKey(node.anchors, id), deadlineMs } as const
   const asked = await askSession(node, lookup, requestOf(c))
   if (asked.status !== 'answered') return asked
@@ -59,13 +102,13 @@ export async function recordedIdempotency(
   switch (outcome.status) {
     // The group knows nothing of such a request.
     case 'unavailable':
-      return { status: 'answered', result: { ...result, id: fallback } }
+      return { status: 'answered', result: false }
     case 'overloaded':
       return { status: 'overloaded', detail: outcome.detail }
     case 'unknown':
       return { status: 'unavailable', detail: `${outcome.detail}, so this request was not started` }
     default:
-      return { status: 'answered', result: { ...result, id } }
+      return { status: 'answered', result: true }
   }
 }
 
@@ -122,9 +165,8 @@ function refuseSeveral(c: Context): void {
   if (count > 1) throw new BadInput(`the request has ${count} Idempotency-Key headers: send only one`)
 }
 
-function idOf(c: Context, key: string): TxId {
-  const principal = c.req.header('authorization') ?? ''
-  return { session: `key.${digest(principal, key)}`, sequence: 1 }
+function idOf(...parts: readonly string[]): TxId {
+  return { session: `key.${digest(...parts)}`, sequence: 1 }
 }
 
 function digest(...parts: readonly string[]): string {
