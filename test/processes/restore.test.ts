@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { savedSettings } from '../../cluster/src/launcher/saved-settings.ts'
 import { cli, main, RealCluster, until } from './cluster.fixture.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-restore-'))
@@ -87,4 +88,36 @@ test('[BU36] --fresh keeps the data if the backup is corrupt, and replaces it ot
   await cluster.stop()
   await cluster.start('--fresh', '--nodes', '1')
   expect(await statuses()).toEqual([404, 404])
+})
+
+test('[BU37] a new folder keeps TLS and requireToken, and a configuration that drops them gets warnings', async () => {
+  writeFileSync(at('secure.yaml'), 'tls: true\naccess: { requireToken: true }')
+  writeFileSync(at('open.yaml'), 'keyspaces: { kv: { shards: 8, groups: 2 } }')
+  const original = await RealCluster.start('--config', at('secure.yaml'), '--nodes', '1')
+  onTestFinished(() => original.destroy())
+  expect(await cli('token', 'create', 'web', '--write', 'kv', '--data', original.data)).toMatchObject({
+    code: 0,
+  })
+  expect(await cli('kv', 'put', 'a', 'precious', '--data', original.data)).toMatchObject({ code: 0 })
+  expect((await original.cli('backup', at('secure.synod'))).stdout).toContain('--config')
+  await original.stop()
+  const restore = async (name: string, ...options: string[]) => {
+    const cluster = new RealCluster(at(name), await freeBasePort())
+    onTestFinished(() => cluster.destroy())
+    const flags = ['--detach', '--nodes', '1', '--port', String(cluster.port), ...options]
+    const started = await cluster.cli('start', '--restore', at('secure.synod'), ...flags)
+    expect(started).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('named tokens are not restored (web)'),
+    })
+    expect((await cli('kv', 'get', 'a', '--data', cluster.data)).stdout).toContain('precious')
+    await cluster.stop()
+    return started
+  }
+
+  expect((await restore('kept')).stdout).toContain('https://')
+  expect(savedSettings(at('kept'))).toMatchObject({ tls: true, access: { requireToken: true } })
+  expect((await restore('dropped', '--config', at('open.yaml'))).stderr).toMatch(
+    /plaintext.*\n.*requireToken/,
+  )
 })

@@ -8,6 +8,7 @@ const sentWithinMs = 86_400_000
 /** Any node can send it. Throws `Failure` with the reasons of all if none does. */
 export async function fetchBackup<Result>(
   { nodes, token }: FoundCluster,
+  operation: 'backup' | 'export' | 'snapshot download',
   take: (pieces: AsyncIterable<Uint8Array>) => Promise<Result>,
 ): Promise<Result> {
   const problems: string[] = []
@@ -23,5 +24,5 @@ export async function fetchBackup<Result>(
       problems.push(`${id}: ${error.message}`)
     }
   }
-  throw new Failure(`the backup failed: ${problems.join('; ')}`)
+  throw new Failure(`the ${operation} failed: ${problems.join('; ')}`)
 }

@@ -69,6 +69,15 @@ export function salvageWarnings({ salvage }: Pick<Begin, 'salvage'>): readonly s
   return warnings
 }
 
+/** [BU37] What was enabled on the node that took the base backup. It contains no credentials. */
+export interface SecuritySettings {
+  readonly tls: boolean
+  readonly requireToken: boolean
+  readonly accessToken: boolean
+  /** Absent if the node did not know them yet. */
+  readonly tokenNames?: readonly string[]
+}
+
 export interface Begin {
   readonly type: 'begin'
   readonly format: number
@@ -90,6 +99,8 @@ export interface Begin {
   readonly isUpgraded?: true
   readonly timeline?: Timeline
   readonly salvage?: Salvage
+  /** Absent before 0.3.0, and in a backup of one data folder. */
+  readonly security?: SecuritySettings
 }
 /** The state of a group at `slot`, whose entries follow, and then the values up to `cut`. */
 export interface Group {

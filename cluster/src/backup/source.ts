@@ -16,6 +16,7 @@ export interface SourcePorts {
   earlier(): readonly string[]
   clusterId(): string | null
   readonly isUpgraded?: boolean
+  security?(): Begin['security']
   timeline(): Begin['timeline']
   /** The cluster level. Undefined while this node cannot know it. */
   level(map: ShardMap): number | undefined
@@ -61,6 +62,7 @@ export class BackupSource {
     // Read after the cut: no node writes a level before all nodes have stored it (LV1).
     const level = this.#level(first.map)
     const timeline = this.#ports.timeline()
+    const security = this.#ports.security?.()
     const begin: Begin = {
       ...first,
       // [BU9] Everything in it began before this time.
@@ -68,6 +70,7 @@ export class BackupSource {
       clusterId: this.#ports.clusterId(),
       level,
       ...(this.#ports.isUpgraded === true && { isUpgraded: true }),
+      ...(security && { security }),
       ...(timeline && { timeline }),
       ...(sequence !== undefined && { sequence }),
     }

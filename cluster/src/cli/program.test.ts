@@ -371,3 +371,13 @@ test('promises prints the table of the code, as JSON too', async () => {
   expect(JSON.parse(out)).toEqual(promises())
   expect((await cluster('promises')).out.trimEnd().split('\n')).toHaveLength(promises().length + 1)
 })
+
+test.each(['export', 'backup'])('a failed download is reported as a failed %s', async verb => {
+  const node = await fakeNode({ 'GET /admin/backup': { status: 503, detail: 'kv.0 has no leader' } })
+  onTestFinished(() => void node.close())
+  const output = [...(verb === 'export' ? ['--output'] : []), join(folder, verb)]
+  expect(await cluster(verb, ...output, '--url', node.url)).toMatchObject({
+    code: 1,
+    err: `the ${verb} failed: n1: kv.0 has no leader`,
+  })
+})

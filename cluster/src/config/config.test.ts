@@ -131,11 +131,11 @@ describe('a cluster configuration', () => {
     const text =
       'keyspaces: { payment: { groups: 1 }, kv: { replicas: 1, replication: paxos }, books: { groups: kv, replicas: 1 } }'
     expect(loadClusterConfig(write('unsaid.yaml', text), {}, folder).unsaid).toEqual({
-      orders: ['groups', 'replicas', 'replication'],
-      stock: ['groups', 'replicas', 'replication'],
-      payment: ['replicas', 'replication'],
-      kv: ['groups'],
-      books: ['replication'],
+      orders: ['shards', 'groups', 'replicas', 'replication'],
+      stock: ['shards', 'groups', 'replicas', 'replication'],
+      payment: ['shards', 'replicas', 'replication'],
+      kv: ['shards', 'groups'],
+      books: ['shards', 'replication'],
     })
   })
 

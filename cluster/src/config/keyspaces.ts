@@ -35,7 +35,8 @@ function builtIn(shop: boolean): SharedInput['keyspaces'] {
   return Object.fromEntries(names.map(name => [name, keyspaceDefaults]))
 }
 /** The settings without a default in the schema. */
-const settled = ['groups', 'replicas', 'replication'] as const
+const settled = ['shards', 'groups', 'replicas', 'replication'] as const
+const defaultShards = 3
 /** The settings that are the same for all keyspaces on a group. */
 type OfGroup = Pick<KeyspaceSettings, 'replicas' | 'replication'>
 
@@ -52,7 +53,7 @@ export function settleKeyspaces(
     const { replicas, replication } = ofGroup(given, name)
     refuse(name, 'replicas', replicasProblem(replicas, nodes, replication))
     refuse(name, 'groups', groupsProblem(given, name))
-    const { shards } = own
+    const { shards = defaultShards } = own
     const groups = hostOf(given, name) ?? own.groups ?? Math.min(shards, fewestGroups(nodes, replicas))
     const votes = quorumSettings(name, own, { replication, replicas, nodes }, (setting, problem) =>
       refuse(name, setting, problem),
@@ -120,7 +121,7 @@ function ofGroup(given: Given, name: string): OfGroup {
 }
 
 function groupsProblem(given: Given, name: string): string | undefined {
-  const { groups, shards } = given.keyspaces[name] ?? keyspaceDefaults
+  const { groups, shards = defaultShards } = given.keyspaces[name] ?? keyspaceDefaults
   const host = hostOf(given, name)
   if (host !== undefined) return sharingProblem(given, name, host)
   return Number(groups) > shards

@@ -45,7 +45,7 @@ const groupsError = 'must be a whole number from 1 to 256, or the name of the ke
  * nodes equally busy; payment shares those of orders.
  */
 const keyspace = settings({
-  shards: whole(1, 256).default(3),
+  shards: whole(1, 256).optional(),
   groups: z.union([whole(1, 256), name], { error: groupsError }).optional(),
   replicas: whole(1, 7).optional(),
   replication: replication.optional(),

@@ -77,7 +77,7 @@ describe('a configuration that does not fit its folder', () => {
     ],
     [
       'keyspaces: { books: { shards: 6 }, kv: { groups: 3 } }',
-      'keyspaces: { books: {}, kv: { groups: 1 } }',
+      'keyspaces: { books: { shards: 3 }, kv: { groups: 1 } }',
       'with other settings; use keyspaces: { kv: { groups: 3 }, books: { shards: 6 } } in the configuration',
     ],
     [

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs'
 import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import type { Restore } from '../backup/restore.ts'
 import type { ClusterConfig } from '../config/config.ts'
 import { mapOf } from '../config/shard-map.ts'
 import { trustCaFile } from '../config/tls-client.ts'
@@ -30,7 +29,7 @@ import { NodeProcess, type NodeStatus, type Note, nodeProgram } from './node-pro
 import { nodeLog, nodeYaml } from './node-yaml.ts'
 import { refuseTakenPorts, tryPort } from './port.ts'
 import { Replacement } from './replacement.ts'
-import { prepareData } from './restore.ts'
+import { type DataOptions, prepareData } from './restore.ts'
 import { rulePort } from './rule-port.ts'
 import { forgetRunning, type RunningCluster, writeRunning } from './running.ts'
 import { saveSettings } from './saved-settings.ts'
@@ -41,12 +40,9 @@ import { refuseEnded } from './signals.ts'
 const readyWithinMs = 120_000
 const stopWithinMs = 5000
 
-export interface StartOptions {
-  readonly fresh: boolean
+export interface StartOptions extends DataOptions {
   /** A majority is enough, also for a new cluster. */
   readonly begin?: boolean
-  /** The backup with which the cluster begins. */
-  readonly restore?: Restore | undefined
   /** The program of the dashboard, if it is not the usual one. */
   readonly dashboard?: string
 }
@@ -87,13 +83,10 @@ export class Launcher {
       // A refused start leaves the folder as it was: nothing is written or removed.
       await refuseTakenPorts(config)
       refuseEnded(end)
-      const hosts = config.tls === true ? certificateHosts(config.host, config.hosts) : undefined
-      if (hosts !== undefined) await ensureCertificates(config.data, hosts)
-      const tls = processTls(config)
       // Unusable files must not replace the settings of the last start.
-      if (tls !== undefined) loadTls(tls, reachable(config.host))
-      trustCaFile(tls?.caFile, 'tls.caFile')
+      let hosts = await prepareTls(config)
       const settled = await prepareData(config, options, replacement)
+      if (settled.tls !== config.tls) hosts = await prepareTls(settled)
       refuseEnded(end)
       launcher = new Launcher(settled, options)
       await listen(launcher.#server, '127.0.0.1', 0)
@@ -361,4 +354,14 @@ function whyNot(node: NodeProcess): string {
 
 function tail(file: string, lines: number): string {
   return readFileSync(file, 'utf8').trimEnd().split('\n').slice(-lines).join('\n')
+}
+
+/** Creates or checks the certificates. Returns their host names if the local CA issues them. */
+async function prepareTls(config: ClusterConfig): Promise<readonly string[] | undefined> {
+  const hosts = config.tls === true ? certificateHosts(config.host, config.hosts) : undefined
+  if (hosts !== undefined) await ensureCertificates(config.data, hosts)
+  const tls = processTls(config)
+  if (tls !== undefined) loadTls(tls, reachable(config.host))
+  trustCaFile(tls?.caFile, 'tls.caFile')
+  return hosts
 }

@@ -14,6 +14,7 @@ export interface ToDetached {
   readonly options: StartOptions
 }
 export type FromDetached =
+  | { readonly type: 'notice'; readonly line: string }
   | { readonly type: 'ready'; readonly running: RunningCluster }
   | { readonly type: 'failed'; readonly message: string; readonly code: number }
 
@@ -26,7 +27,8 @@ process.once('message', message => {
 
 async function launch({ config, options }: ToDetached): Promise<void> {
   try {
-    const launcher = await Launcher.start(config, options, end)
+    const report = (line: string): void => void tell({ type: 'notice', line })
+    const launcher = await Launcher.start(config, { ...options, report }, end)
     await tell({ type: 'ready', running: launcher.running() })
     if (process.connected) process.disconnect()
     await runUntil(end, launcher)

@@ -80,3 +80,19 @@ test('[BU5] a restore rejects two protocols for the same groups', async () => {
     'payment shares the groups of orders',
   )
 })
+
+test.each([
+  ['', 'kv: { shards: 8, groups: 2 }', { shards: 8, groups: 2 }],
+  ['kv: { shards: 8, groups: 4 }', '', { shards: 8, groups: 4 }],
+  ['kv: { shards: 8, groups: 4 }', 'kv: { shards: 3 }', { shards: 3, groups: 3 }],
+  ['kv: { shards: 1 }', 'kv: { groups: 2 }', { shards: 2, groups: 2 }],
+  ['stock: { replication: vr }', 'kv: { groups: stock }', { groups: 'stock', replication: 'vr' }],
+])('[BU5] a backup of { %s } restored with { %s } has %o', async (before, after, kv) => {
+  expect(await restoreWith(before, after)).toMatchObject({ kv })
+})
+
+test('[BU5] a restore rejects sharing the groups of a keyspace that has none', async () => {
+  await expect(restoreWith('', 'orders: { groups: kv }')).rejects.toThrow(
+    'configure a number of groups for payment',
+  )
+})

@@ -7,6 +7,7 @@ import { nodeId } from '@synod/runtime/protocol'
 import { momentText } from '../backup/moment-time.ts'
 import { restoreInto } from '../backup/restore.ts'
 import { decideRestore, type RestoreView } from '../backup/restore-decision.ts'
+import { securityWarnings } from '../backup/security.ts'
 import { firstIncarnation, newTimeline } from '../backup/timeline.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { History, HistoryTerms, RestoredTimeline, RestoreOffer } from '../config/history.ts'
@@ -150,6 +151,7 @@ export class Bootstrap implements History {
       of: momentText(copies.begin.madeMs),
       timeline: timeline.name,
     })
+    for (const warning of securityWarnings(copies.begin, this.#config)) this.#log('warn', warning, {})
     restoreInto(storage, copies, {
       cluster,
       data,

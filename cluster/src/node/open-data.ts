@@ -13,6 +13,7 @@ import {
   requireKeyspaces,
   restoreNode,
 } from '../backup/restore.ts'
+import { securityWarnings } from '../backup/security.ts'
 import { newTimeline } from '../backup/timeline.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { RestoredTimeline } from '../config/history.ts'
@@ -109,6 +110,7 @@ async function prepareRestore(
   if (!isAlone || awaitsContact) return { copies, carried }
   const timeline = newTimeline(copies.begin, Date.now())
   log('info', 'restoring from a backup', { of: momentText(copies.begin.madeMs), timeline: timeline.name })
+  for (const warning of securityWarnings(copies.begin, config)) log('warn', warning, {})
   restoreNode(copies, { cluster, data, node: nodeId(node), map, carried, timeline })
   return undefined
 }

@@ -122,7 +122,7 @@ export function serve(
     note: (name, attributes) => running.note(name, attributes),
     log,
   })
-  const backups = startBackups(config, actors, log)
+  const backups = startBackups(config, actors, () => tokens.names(), log)
   const readiness = new Readiness(running, present)
   const now = new Now(running, readiness, {
     cluster,
@@ -159,6 +159,10 @@ export function serve(
     ...admitting(running, admission, options),
     anchors: anchorsOf(map),
     mayRunFirstRelease: () => level.mayRunFirstRelease(),
+    hasReachedLevel: (wanted: number) => level.hasReached(wanted),
+    operatorTokens: [config.secret, config.acceptedSecret].flatMap(secret =>
+      secret ? [adminToken(secret)] : [],
+    ),
     idempotencyRetentionMs: config.idempotency?.retentionMs,
   }
   const { memory } = node

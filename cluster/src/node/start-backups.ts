@@ -7,6 +7,7 @@ import { IsolatedFs } from '../backup/isolated-fs.ts'
 import type { Owner } from '../backup/retention.ts'
 import { tickMs } from '../backup/schedule.ts'
 import { BackupScheduler, type BackupStatus } from '../backup/scheduler.ts'
+import { securityOf } from '../backup/security.ts'
 import { BackupSource } from '../backup/source.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { keptMap, learn } from '../config/kept-map.ts'
@@ -43,7 +44,12 @@ export async function createBackupFolder({ backup }: NodeConfig, log: Log): Prom
   }
 }
 
-export function startBackups(config: NodeConfig, actors: StartedActors, log: Log): Backups {
+export function startBackups(
+  config: NodeConfig,
+  actors: StartedActors,
+  readTokenNames: () => readonly string[] | undefined,
+  log: Log,
+): Backups {
   const { backup, cluster, node, keyspaces, data } = config
   const { running, present, agreement, level, records } = actors
   const clusterId = (): string | null => level.told().identity?.id ?? null
@@ -55,6 +61,10 @@ export function startBackups(config: NodeConfig, actors: StartedActors, log: Log
     earlier: agreement.earlier,
     clusterId,
     isUpgraded,
+    security() {
+      const tokenNames = readTokenNames()
+      return { ...securityOf(config), ...(tokenNames && { tokenNames }) }
+    },
     timeline: () => actors.timeline(),
     level: levelReader(actors),
     async map() {

@@ -36,6 +36,9 @@ export const backup: Verb = {
   },
 }
 
+const configHint =
+  'Add --config with your configuration to keep its certificates, access token and backup schedule.'
+
 interface Target {
   readonly file: string
   /** A stream cannot be rewound for a second attempt. */
@@ -54,12 +57,13 @@ async function act(name: string, options: Options): Promise<void> {
   if (options.json === true || target.isStream) return
   print(`Verify it   ${clusterLine('verify', target.file)}`)
   print(`Restore it  ${clusterLine('start', '--restore', target.file, '--data', 'restored')}`)
+  print(configHint)
 }
 
 async function fromCluster({ file, isStream, write, report }: Target, options: Options): Promise<void> {
   const beganMs = performance.now()
   // `fetchBackup` tries the next node after a thrown error, so errors that must not be retried are returned.
-  const result = await fetchBackup(await findCluster(options), pieces =>
+  const result = await fetchBackup(await findCluster(options), 'backup', pieces =>
     write(pieces).catch((error: Error) => {
       if (!isStream && !('syscall' in error)) throw error
       return new Failure(`the backup is incomplete: ${systemProblem(error) ?? error.message}`)
@@ -112,6 +116,7 @@ async function list(path: string, { json, timeline }: Options): Promise<void> {
     print(`${listed(ranges)}\n`)
     print(`Verify one   ${clusterLine('verify', path, ...flags)}`)
     print(`Restore one  ${clusterLine('start', '--restore', path, ...flags, '--data', 'restored')}`)
+    print(configHint)
   }
   for (const warning of warnings) printError(`warning: ${warning}`)
   if (errors.length > 0) throw new Failure(errors.join('\n'))

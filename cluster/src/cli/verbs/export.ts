@@ -74,7 +74,9 @@ async function* read(backup: string | undefined, options: Options): AsyncGenerat
   try {
     const opened = backup === undefined ? undefined : await openBackup(backup, options.at, options.timeline)
     const spool = await (opened === undefined
-      ? fetchBackup(await findCluster(options), pieces => Spool.from(readFrames('the snapshot', pieces)))
+      ? fetchBackup(await findCluster(options), 'export', pieces =>
+          Spool.from(readFrames('the snapshot', pieces)),
+        )
       : Spool.from(opened.frames))
     try {
       yield* exportLines(spool, { keyspaces: options.keyspace, warnings: opened?.warnings ?? [] })

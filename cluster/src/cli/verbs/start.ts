@@ -108,11 +108,12 @@ async function act(options: Options, remedy: string): Promise<void> {
     fresh: options.fresh === true,
     begin: options.begin === true,
     restore: await chosen(restored(options.restore, options.at, options.timeline)),
+    ...(options.config === undefined && { inherit: { tls: options.tls !== false, requireToken: true } }),
   }
   const report = (running: RunningCluster) => {
     if (running.trouble !== undefined) process.exitCode = exitCode.failed
     if (json === true) printJson(summary(running))
-    else print(welcome(running, config, performance.now() - begun, options.detach === true))
+    else print(welcome(running, performance.now() - begun, options.detach === true))
   }
   const end = untilSignal()
   if (options.detach === true) {
@@ -121,7 +122,7 @@ async function act(options: Options, remedy: string): Promise<void> {
   }
   // A detached cluster loads this in another process.
   const { Launcher } = await import('../../launcher/launcher.ts')
-  const launcher = await Launcher.start(config, how, end)
+  const launcher = await Launcher.start(config, { ...how, report: printError }, end)
   outliveReader()
   report(launcher.running())
   await runUntil(end, launcher, () => json !== true && print('stopping …'))
@@ -202,15 +203,10 @@ function summary(running: RunningCluster) {
   return { dashboard: page, link, nodes: told, data, trouble, caFile }
 }
 
-function welcome(
-  running: RunningCluster,
-  { requireToken }: ClusterConfig,
-  tookMs: number,
-  isDetached: boolean,
-): string {
+function welcome(running: RunningCluster, tookMs: number, isDetached: boolean): string {
   const first = running.nodes[0]?.url ?? running.dashboard
   const curl = running.caFile === undefined ? 'curl' : `curl --cacert ${quoted(running.caFile)}`
-  const example = requireToken
+  const example = lastSecuritySettings(running.data).access?.requireToken
     ? clusterLine('kv', 'put', 'greeting', 'hello', ...dataOption(running.data))
     : `${curl} -X PUT ${first}/kv/kv/greeting -d '"hello"'`
   const nodes = running.nodes.map(
@@ -256,8 +252,9 @@ function detached(config: ClusterConfig, options: StartOptions, end: AbortSignal
   end.addEventListener('abort', () => child.kill('SIGTERM'), { once: true })
   return new Promise((resolve, reject) => {
     let failure: Failure | undefined
-    child.once('message', (answer: FromDetached) => {
-      if (answer.type === 'failed') failure = new Failure(answer.message, answer.code)
+    child.on('message', (answer: FromDetached) => {
+      if (answer.type === 'notice') printError(answer.line)
+      else if (answer.type === 'failed') failure = new Failure(answer.message, answer.code)
       else if (end.aborted) failure = endedEarly()
       else {
         child.disconnect()

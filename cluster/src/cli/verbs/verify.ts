@@ -129,7 +129,9 @@ async function judgeCut(found: FoundCluster): Promise<readonly Finding[]> {
   const { copiesIn } = await import('../../backup/copies.ts')
   const { readFrames } = await import('../../backup/format.ts')
   const { judgeBackup } = await import('../../verify/backup.ts')
-  return fetchBackup(found, async pieces => judgeBackup(await copiesIn(readFrames('the backup', pieces))))
+  return fetchBackup(found, 'snapshot download', async pieces =>
+    judgeBackup(await copiesIn(readFrames('the backup', pieces))),
+  )
 }
 
 function ofHistory(file: string): Judged {

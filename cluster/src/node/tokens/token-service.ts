@@ -76,6 +76,11 @@ export class TokenService {
     }
   }
 
+  /** Undefined until the node has read the table from the directory. */
+  names(): readonly string[] | undefined {
+    return this.#verifier.isConfirmed ? this.#verifier.table.tokens.map(({ name }) => name) : undefined
+  }
+
   start(node: StartedNode): void {
     const { running, present } = node
     const sync = new TokenSync({
