@@ -60,6 +60,16 @@ describe('with a launcher', () => {
     expect((await map()).witnesses).toBeUndefined()
   })
 
+  test('a rolling restart includes a read replica, and skips one that is down', async () => {
+    expect(await run('upgrade', '--restart')).toContain('n3 restarted\nn4 restarted\n')
+    await cluster.fault({ kind: 'kill', node: 'n4' })
+    await exited('n4')
+    expect(await run('upgrade', '--restart')).toContain('n3 restarted\nn4 skipped: ')
+    await cluster.mend()
+    await cluster.allReady()
+    await servesLocally(replica, 'kv/a', 1)
+  })
+
   test('[RR2, ME17] two voters restart and commit while the third is down and the read replica is frozen', async () => {
     await cluster.fault({ kind: 'pause', node: 'n4' })
     for (const node of ['n2', 'n3']) await cluster.fault({ kind: 'kill', node })

@@ -5,7 +5,7 @@ import type { LeadOrder } from '../node/admin/leads.ts'
 import * as processes from '../process/process-id.ts'
 import * as http from './find-cluster.ts'
 import * as observer from './observer.ts'
-import { restartNode } from './restart-in-turn.ts'
+import { restartInTurn, restartNode } from './restart-in-turn.ts'
 
 afterEach(() => vi.restoreAllMocks())
 
@@ -17,7 +17,11 @@ test('a node transfers its leadership to the most current replica before its res
   }
   const steps: string[] = []
   let pid = 100
-  vi.spyOn(observer, 'overviewOf').mockResolvedValue({ groups, verdict: { level: 'fine' } } as never)
+  vi.spyOn(observer, 'overviewOf').mockResolvedValue({
+    nodes: {},
+    groups,
+    verdict: { level: 'fine' },
+  } as never)
   vi.spyOn(running, 'readRunning').mockImplementation(
     () => ({ nodes: [{ id: 'n1', process: { pid } }] }) as never,
   )
@@ -36,4 +40,25 @@ test('a node transfers its leadership to the most current replica before its res
 
   await restartNode({ nodes: members.map(id => ({ id, url: id })) } as never, 'data', 'n1')
   expect(steps).toEqual(['orders.0 to n3', 'SIGTERM to 100', 'n1/readyz', 'orders.0 to n1'])
+})
+
+function voterWithPausedReadReplicas() {
+  const replica = { state: 'paused', readReplica: {} }
+  const nodes = { n1: { state: 'ready' }, n2: replica, n3: replica }
+  const overview = { atMs: 0, nodes, groups: {}, links: {}, faults: {}, verdict: { level: 'warn' } }
+  vi.spyOn(observer, 'overviewOf').mockResolvedValue(overview as never)
+  vi.spyOn(running, 'readRunning').mockReturnValue({} as never)
+  return { nodes: Object.keys(nodes).map(id => ({ id, url: id })) } as never
+}
+
+test('read replicas do not count toward the three nodes of a rolling restart', async () => {
+  await expect(restartInTurn(voterWithPausedReadReplicas(), 'data', vi.fn())).rejects.toThrow(
+    'stop and start the cluster',
+  )
+})
+
+test('the restart of a paused read replica is rejected without waiting for it', async () => {
+  await expect(restartNode(voterWithPausedReadReplicas(), 'data', 'n2')).rejects.toThrow(
+    'the read replica n2 is not ready',
+  )
 })

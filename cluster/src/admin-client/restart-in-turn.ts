@@ -7,7 +7,7 @@ import type { ClusterView } from '../launcher/http.ts'
 import { type RunningCluster, type RunningNodeEntry, readRunning } from '../launcher/running.ts'
 import type { LeadOrder } from '../node/admin/leads.ts'
 import type { NodeNow } from '../node/state/node-now.ts'
-import type { Overview } from '../overview/overview.ts'
+import type { Judged, Overview } from '../overview/overview.ts'
 import { verdictOf } from '../overview/verdict.ts'
 import { Failure } from '../process/failure.ts'
 import { isAlive, type ProcessId, signal } from '../process/process-id.ts'
@@ -19,15 +19,15 @@ import { overviewOf } from './observer.ts'
 const readyWithinMs = 180_000
 const lookMs = 200
 
-/** Restarts `found.nodes`. `said` is called with each process that runs again. Throws `Failure` as soon as one does not. */
+/** Restarts `found.nodes`, except read replicas that are down. Throws `Failure` as soon as a process does not come back. */
 export async function restartInTurn(
   found: FoundCluster,
   data: string,
-  said: (name: string) => void,
+  report: (line: string) => void,
 ): Promise<void> {
   const { nodes } = found
   const { restart } = running(data)
-  if (nodes.length < 3 || restart === false) {
+  if ((await countVoters(found)) < 3 || restart === false) {
     const why =
       restart === false
         ? 'automatic restarts are disabled (--no-restart)'
@@ -35,12 +35,27 @@ export async function restartInTurn(
     throw new Failure(`${why}: stop and start the cluster`)
   }
   for (const { id } of nodes) {
+    if (isDownReadReplica(await overviewOf(found), id)) {
+      report(
+        `${id} skipped: the read replica is not ready; restart or drain it before you finalize an upgrade`,
+      )
+      continue
+    }
     await restartNode(found, data, id)
-    said(id)
+    report(`${id} restarted`)
   }
   if (running(data).dashboardProcess === undefined) return
   await restartDashboard(found, data)
-  said('the dashboard')
+  report('the dashboard restarted')
+}
+
+export async function countVoters(found: FoundCluster): Promise<number> {
+  const { nodes } = await overviewOf(found)
+  return found.nodes.filter(({ id }) => nodes[id]?.readReplica === undefined).length
+}
+
+function isDownReadReplica({ nodes }: Overview, id: string): boolean {
+  return nodes[id]?.readReplica !== undefined && nodes[id].state !== 'ready'
 }
 
 export async function restartDashboard(found: FoundCluster, data: string): Promise<void> {
@@ -55,12 +70,18 @@ export async function restartDashboard(found: FoundCluster, data: string): Promi
 
 /** Its leads are elsewhere meanwhile. */
 export async function restartNode(found: FoundCluster, data: string, id: string): Promise<void> {
-  const { groups } = await untilFine(found, `before the restart of ${id}`)
+  const overview = await untilFine(found, `before the restart of ${id}`)
+  if (isDownReadReplica(overview, id)) {
+    throw new Failure(
+      `the read replica ${id} is not ready, so it was not restarted; repeat the command when it is ready or stopped`,
+    )
+  }
+  const { groups } = overview
   await requireUsableCertificate(found, id)
   const led = Object.entries(groups).flatMap(([group, { leader }]) => (leader === id ? [group] : []))
   for (const group of led) await handOver(found, group, heir(groups, group, id))
   await restartProcess(data, id)
-  await untilFine(found, `after the restart of ${id}`)
+  await untilFine(found, `after the restart of ${id}`, id)
   // [ND21] The status reports a lagging replica only after two seconds.
   const readyz = `${found.nodes.find(node => node.id === id)?.url}/readyz`
   await until(`${id} has caught up`, async () => (await request(readyz, { token: found.token })).ok)
@@ -119,15 +140,23 @@ function handOver({ nodes, token }: FoundCluster, group: string, to: string): Pr
   })
 }
 
-export async function untilFine(found: FoundCluster, when: string): Promise<Overview> {
+/** Ignores read replicas other than `restarted`, because no quorum depends on them. */
+export async function untilFine(found: FoundCluster, when: string, restarted?: string): Promise<Overview> {
   let overview = await overviewOf(found)
   await until(`the cluster is healthy ${when}`, async () => {
     overview = await overviewOf(found)
     // Failing backups and alerts do not make a restart unsafe, and a restart may be their remedy.
     const { backup: _backup, alerts: _alerts, verdict, ...availability } = overview
-    return verdict.level === 'fine' || verdictOf(availability).level === 'fine'
+    return (
+      verdict.level === 'fine' || verdictOf(withoutReadReplicas(availability, restarted)).level === 'fine'
+    )
   })
   return overview
+}
+
+function withoutReadReplicas(overview: Judged, except: string | undefined): Judged {
+  const nodes = Object.entries(overview.nodes).filter(([id, node]) => id === except || !node.readReplica)
+  return { ...overview, nodes: Object.fromEntries(nodes) }
 }
 
 async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {

@@ -5,7 +5,7 @@ import type { RotationProgress } from '../launcher/secrets.ts'
 import { Failure } from '../process/failure.ts'
 import { currentMembers } from './current-members.ts'
 import { answerOf, type FoundCluster, findCluster, request } from './find-cluster.ts'
-import { restartDashboard, restartNode, restartProcess, untilFine } from './restart-in-turn.ts'
+import { countVoters, restartDashboard, restartNode, restartProcess, untilFine } from './restart-in-turn.ts'
 
 const stepNames = ['accept the old and the new secret', 'send the new secret', 'accept only the new secret']
 
@@ -16,9 +16,9 @@ export async function rotateSecret(
   report: (line: string) => void,
 ): Promise<void> {
   const found = await membersIn(data)
-  if (found.nodes.length < 3 || readRunning(data)?.restart === false) {
+  if ((await countVoters(found)) < 3 || readRunning(data)?.restart === false) {
     throw new Failure(
-      `a rolling restart requires at least three nodes and automatic restarts; instead, stop the cluster, delete ${join(data, 'secret')}*, and start it again`,
+      `a rolling restart requires at least three voting nodes and automatic restarts; instead, stop the cluster, delete ${join(data, 'secret')}*, and start it again`,
     )
   }
   const current = await askLauncher(found)

@@ -104,7 +104,7 @@ async function restart(found: FoundCluster, options: Options): Promise<void> {
     )
   }
   const { restartInTurn } = await import('../../admin-client/restart-in-turn.ts')
-  await restartInTurn(found, dataFolder(options), node => options.json === true || print(`${node} restarted`))
+  await restartInTurn(found, dataFolder(options), line => options.json === true || print(line))
 }
 
 /** The first releases do not tell theirs. */
