@@ -43,11 +43,15 @@ export function separationOf(seen: Seen): Separation {
   return { cutOff, pairs }
 }
 
+function labelOf([id, { readReplica }]: [string, NodeView]): string {
+  return readReplica ? `${id} (read replica)` : id
+}
+
 /** `n1 was killed and n3 is isolated`. Empty if nothing is missing. */
 export function missing(seen: Seen): string {
   const byState = Map.groupBy(downNodes(seen), ([, { state, hasLostData }]) => (hasLostData ? 'lost' : state))
   const down = [...byState].flatMap(([state, nodes]) =>
-    state === 'ready' ? [] : [`${listed(nodes.map(([id]) => id))} ${states[state](nodes.length)}`],
+    state === 'ready' ? [] : [`${listed(nodes.map(labelOf))} ${states[state](nodes.length)}`],
   )
   const { cutOff, pairs } = separationOf(seen)
   const away = cutOff.length === 0 ? [] : [`${listed(cutOff)} ${are(cutOff.length)} isolated`]

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { missing } from './missing.ts'
 import {
   down,
   group,
@@ -283,4 +284,9 @@ test('[OV8] of several troubles, the worst gives the headline', () => {
   ]
   const found = troubles.map((_, at) => verdictOf(overviewWith(5, ...troubles.slice(0, at + 1))).trouble)
   expect(found).toEqual(['slow', 'cutOff', 'down', 'inDoubt', 'leaderless', 'violated'])
+})
+
+test('a read replica that is down is distinguished from a voter', () => {
+  const nodes = { n1: { place: 0, state: 'killed' }, n4: { place: 3, state: 'killed', readReplica: {} } }
+  expect(missing({ nodes, links: {} } as never)).toBe('n1 and n4 (read replica) were killed')
 })

@@ -2,7 +2,7 @@
  * The past as the score shows it, from the tapes of all nodes: who led, who was down, faults, figures and events. A live
  * page names the width of its window (`win`), others a range. All times are Unix milliseconds.
  */
-import type { Cut, Down, Fault, Lead } from '@synod/cluster/recording'
+import { type Cut, type Down, type Fault, isView, type Lead } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { isOutage } from '../incidents/incident.ts'
 import { type IncidentSummary, summaryOf } from '../incidents/incidents.view.ts'
@@ -13,8 +13,10 @@ import { type EventView, eventKinds, eventsOf, matches } from './events.ts'
 export interface PastView {
   /** By the cluster's clock. */
   readonly nowMs: number
-  readonly nodes: Readonly<Record<string, { readonly place: number }>>
+  readonly nodes: Readonly<Record<string, { readonly place: number; readonly isReadReplica?: boolean }>>
   readonly groups: Readonly<Record<string, { readonly place: number; readonly members: readonly string[] }>>
+  /** The groups that use Viewstamped Replication. Absent if there are none. */
+  readonly vrGroups?: readonly string[]
   /** Keys without a log. Absent if there are none. */
   readonly replicaSets?: PastView['groups']
   readonly leads: Readonly<Record<string, Lead>>
@@ -66,10 +68,17 @@ export const past = view({
     )
     const sinceMs = from ?? Math.min(fromMs, nowMs - dayMs)
     const outages = incidents.all.filter(one => isOutage(one) && one.fromMs < toMs && one.seenMs >= sinceMs)
+    const vrGroups = Object.keys(groups).filter(group =>
+      isView(groups[group]?.ballot || (known.leads.findLast(lead => lead.group === group)?.ballot ?? '')),
+    )
     return {
       nowMs,
-      nodes: mapped(nodes, ({ place }) => ({ place })),
+      nodes: mapped(nodes, ({ place, readReplica }) => ({
+        place,
+        ...(readReplica && { isReadReplica: true }),
+      })),
       groups: mapped(groups, ({ place, members }) => ({ place, members })),
+      ...(vrGroups.length > 0 && { vrGroups }),
       ...(replicaSets && {
         replicaSets: mapped(replicaSets, ({ place, members }) => ({ place, members: Object.keys(members) })),
       }),

@@ -9,6 +9,7 @@ const lead = (group: string, node: string, fromMs: number, more: object = {}) =>
   ...more,
 })
 const past = {
+  nodes: { n4: { isReadReplica: true } },
   leads: {
     a: lead('orders.0', 'n1', 0, { toMs: 100, end: 'died' }),
     b: lead('stock.0', 'n2', 0, { toMs: 300, end: 'no majority' }),
@@ -27,6 +28,7 @@ test.each([
   [250, 'n2', '', ['stock.0', 'kv.0']],
   [350, 'n2', 'no quorum', []],
   [480, 'n3', 'follower', []],
+  [480, 'n4', 'read replica', []],
   [600, 'n1', '', ['stock.0']],
 ])('at %i, %s is "%s" and leads %j', (atMs, node, word, leads) => {
   expect(wordOf(past, node, atMs)).toMatchObject({ word, leads })

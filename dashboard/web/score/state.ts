@@ -25,7 +25,7 @@ const words = {
 } as const
 const orderly: ReadonlySet<string> = new Set(['stopped', 'starting'])
 
-export function wordOf({ leads, downs, cuts }: PastView, node: string, atMs: number): NodeWord {
+export function wordOf({ nodes, leads, downs, cuts }: PastView, node: string, atMs: number): NodeWord {
   const own = Object.values(leads).filter(lead => lead.node === node)
   const led = own.filter(lead => holds(lead, atMs)).map(({ group }) => group)
   const down = Object.values(downs).find(one => one.node === node && holds(one, atMs))
@@ -39,7 +39,7 @@ export function wordOf({ leads, downs, cuts }: PastView, node: string, atMs: num
   })
   return gaveUp
     ? { word: 'no quorum', isBad: true, leads: [] }
-    : { word: 'follower', isBad: false, leads: [] }
+    : { word: nodes[node]?.isReadReplica ? 'read replica' : 'follower', isBad: false, leads: [] }
 }
 
 /** Whether anybody has led the group since. */

@@ -5,6 +5,7 @@ import { overviewOf } from '../../admin-client/observer.ts'
 import type { GroupRow } from '../../node/admin/admin.ts'
 import type { Overview } from '../../overview/overview.ts'
 import { readReplicaLags } from '../../overview/read-replicas.ts'
+import { isView, termLabel } from '../../recording/tape/term-label.ts'
 import { look } from '../look.ts'
 import { table } from '../output.ts'
 import { replicaSetTable, replicasOn } from '../replica-sets.ts'
@@ -45,10 +46,15 @@ export const groups = look<object, Seen>({
       title: 'read replicas (lag)',
       value: (group: Group): string => group.members.filter(isLearner).join(' '),
     }
-    const led = table(summarize(nodes), [
+    const rows = summarize(nodes)
+    const hasViews = rows.some(({ ballot }) => isView(ballot))
+    const led = table(rows, [
       { title: 'group', value: group => group.group },
       { title: 'leader', value: group => group.leader ?? 'none' },
-      { title: 'ballot', value: group => group.ballot },
+      {
+        title: hasViews ? 'ballot or view' : 'ballot',
+        value: ({ ballot }) => (isView(ballot) ? termLabel(ballot) : ballot),
+      },
       { title: 'chosen', right: true, value: group => group.chosen },
       { title: 'commands', right: true, value: group => group.commands },
       { title: 'keys', right: true, value: group => group.keys },

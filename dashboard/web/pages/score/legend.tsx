@@ -9,6 +9,9 @@ import { type TakeOver, takeOverWords } from './named-moments.ts'
 import { longestMs } from './range.ts'
 
 interface Props {
+  /** The groups that are shown. */
+  readonly groups: readonly string[]
+  readonly vrGroups: readonly string[]
   /** Some keys have no leader: a coordinator counts votes for them. */
   readonly hasVotes: boolean
   readonly takeOvers: readonly TakeOver[]
@@ -32,7 +35,18 @@ const marks: readonly (readonly [string, ReactNode])[] = [
   [chosenWords, <Chosen key="" x={14} y={8} colour={blue} />],
 ]
 
-export function Legend({ hasVotes, takeOvers, show }: Props): ReactNode {
+const vrLabels: Readonly<Record<string, string>> = {
+  'accept, accepted': 'prepareOp, prepareOk',
+  election: 'view change',
+}
+
+export function Legend({ groups, vrGroups, hasVotes, takeOvers, show }: Props): ReactNode {
+  const vrCount = groups.filter(group => vrGroups.includes(group)).length
+  const labelOf = (paxos: string): string => {
+    const vr = vrLabels[paxos]
+    if (vr === undefined || vrCount === 0) return paxos
+    return vrCount === groups.length ? vr : `${paxos} / ${vr}`
+  }
   return (
     <div className="flex flex-wrap items-center gap-x-5 gap-y-1 py-3 text-ink2">
       {marks.map(([words, mark]) => (
@@ -41,7 +55,7 @@ export function Legend({ hasVotes, takeOvers, show }: Props): ReactNode {
             {mark}
           </svg>
           <span>
-            <Explained text={words} />
+            <Explained text={labelOf(words)} />
           </span>
           {words === chosenWords && hasVotes && ' or quorum'}
         </span>

@@ -87,7 +87,13 @@ export function ScorePage(): ReactNode {
       {past !== undefined && asked === undefined && (
         <Picture past={past} closeup={nothingRead(past)} range={range} groups={groups} />
       )}
-      <Legend hasVotes={past?.replicaSets !== undefined} takeOvers={takeOvers} show={range.choose} />
+      <Legend
+        groups={groups}
+        vrGroups={past?.vrGroups ?? []}
+        hasVotes={past?.replicaSets !== undefined}
+        takeOvers={takeOvers}
+        show={range.choose}
+      />
     </div>
   )
 }
