@@ -5,7 +5,9 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
+import { readRunning } from '../../cluster/src/launcher/running.ts'
 import { commandOf } from '../../cluster/src/process/port-holder.ts'
+import { tokenAt } from '../../cluster/src/process/port-token.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 
 export const root = join(import.meta.dirname, '..', '..')
@@ -86,6 +88,12 @@ export class RealCluster {
     const started = JSON.parse(stdout) as Started
     this.urls = started.nodes.map(({ url }) => url)
     this.dashboard = started.dashboard
+    if (this.#program !== main) return
+    // `start` waits at most 10 seconds for the dashboard, which has a low priority.
+    await until(
+      'the dashboard listens, or has failed',
+      () => tokenAt(this.port) !== undefined || readRunning(this.data)?.dashboardProblem !== undefined,
+    )
   }
 
   /** Throws if `stop` fails or leaves a process behind. */
