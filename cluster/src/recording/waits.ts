@@ -25,6 +25,9 @@ export interface Wait {
 
 export const unknownReason = 'an unknown reason'
 
+/** The `because` of a wait whose `why` is a node. The wait cannot be explained without that node's records. */
+export const missingPart = 'cause unknown, its records are missing'
+
 export function waitForResponse(actor: string, group: string): Wait {
   return { actor, why: `a response from ${group}`, group }
 }
@@ -34,7 +37,7 @@ export function waitOf(recording: Recording, own: Handled, now: Handled, trigger
   const { actor } = own
   if (now.cause < 0 && recording.sentFor(now) === undefined) {
     const missing = nodeOf(now.from)
-    return { actor, why: unknownReason, because: `records of ${missing} are missing`, missing }
+    return { actor, why: missing, because: missingPart, missing }
   }
   if (trigger?.type === 'log.confirmed') return { actor, why: 'leadership confirmation' }
   if (trigger?.type === 'map') return { actor, why: 'the shard map' }
