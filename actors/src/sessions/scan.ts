@@ -27,6 +27,7 @@ function askGroups(context: SessionContext, ask: ScanAsk) {
   if (groups === undefined) {
     return endScan(context, ask, 'refused', unknownKeyspace(context.state.map, keyspace))
   }
+  ask.epoch = context.state.map.epoch
   ask.pages.length = 0
   ask.missing = groups.length
   for (const group of groups)
@@ -44,6 +45,11 @@ export function onKeysScanned(
   if (ask?.kind !== 'scan') return
   closeCall(context, call)
   if (message.ageMs === undefined) answered(context, call, from)
+  // [EX9] A retry carries the current epoch, so this page may not match the earlier ones.
+  if (ask.epoch !== context.state.map.epoch) {
+    replanScan(context, call)
+    return
+  }
   ask.pages.push(message)
   ask.missing -= 1
   if (ask.missing > 0) return

@@ -51,6 +51,29 @@ describe('a stale map', () => {
     })
   }
 
+  it('[EX9] restarts a scan when another request has fetched a newer one', () => {
+    const tagOf = ({ message }: Wire) => (message as unknown as { tag: number }).tag
+    const respond = (wire: Wire, keys: string[] = []) =>
+      actor.message(wire.to, {
+        type: 'keysScanned',
+        tag: tagOf(wire),
+        entries: keys.map(key => ({ key, value: 1, version: 1 })),
+        more: false,
+      })
+    const scan = { type: 'scan', keyspace: 'kv', prefix: '', limit: 10, deadlineMs: 10_000 } as const
+    const sent = sentOf(actor.request(scan))
+    for (const wire of sent.slice(1)) respond(wire)
+    const fetch = only(sentOf(wrongEpoch(only(sentOf(actor.request(transact([put(k0)])))), 2)))
+    actor.message(fetch.to, { type: 'map', tag: tagOf(fetch), map: newer() })
+
+    const last = respond(only(sent.slice(0, 1)))
+    expect(answers(last)).toEqual([])
+    const again = sentOf(last).filter(({ message }) => message.type === 'scanKeys')
+    expect(again.flatMap((wire, at) => answers(respond(wire, [`key${at}`])))).toMatchObject([
+      { status: 'ok', entries: [{ key: 'key0' }, { key: 'key1' }] },
+    ])
+  })
+
   it('[EX8] is replaced by one fetch, and the refused call is planned again under the same id', () => {
     const first = only(sentOf(actor.request(transact([put(k0), put(k2)]))))
     const read = sentOf(

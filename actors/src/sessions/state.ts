@@ -108,6 +108,8 @@ export type ScanAsk = AskBase & {
   readonly kind: 'scan'
   readonly request: Extract<SessionRequest, { type: 'scan' }>
   readonly pages: KeysScanned[]
+  /** The epoch of the shard map from which the groups were selected. */
+  epoch?: number
   missing: number
 }
 export type BulkAsk = AskBase & {
