@@ -126,7 +126,12 @@ async function act(name: string, options: Options): Promise<void> {
   process.once('SIGINT', onSignal)
   const forgetParent = parent.onLost(onSignal)
   try {
-    const say = json === true ? () => undefined : progress
+    const say = (line: string): void => {
+      if (json === true) return
+      // Each line is a measurement, so none may be throttled.
+      endProgress()
+      progress(line)
+    }
     say(`preparing ${name} …`)
     const prepared = new AbortController()
     const stuck = whenStuck(found, prepared.signal).then(() => stopped(stop.signal))
