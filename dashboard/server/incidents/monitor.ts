@@ -18,6 +18,8 @@ const maxTraces = 5
 /** An incident that lasts longer gets its example traces before it ends. */
 const traceDelayMs = 60_000
 
+const noElection = 'The recordings contain no election yet, so recent incidents may be missing.'
+
 export class IncidentMonitor {
   readonly #cluster: Cluster
   readonly #tapes: Tapes
@@ -55,7 +57,8 @@ export class IncidentMonitor {
         const evidence = await this.#gather(observer)
         this.#store.save(updateHistory(this.all, deriveIncidents(evidence, this.all), evidence))
         await this.#addTraces()
-        this.#problem = undefined
+        // Detection starts at the first recorded election.
+        this.#problem = evidence.past.leads.length === 0 ? noElection : undefined
       } catch (error) {
         this.#problem = `Recent incidents may be missing: ${(error as Error).message}`
       }
