@@ -40,8 +40,23 @@ const changedSinceF3f364cc: Readonly<Record<string, string>> = {
   '@synod/cluster/app counter': leaked,
 }
 
-/** Unions that gained a member. */
+const isolation = 'the state of the lab database has the level `repeatable read`'
+const recording = 'takes an instance of the class `Recording`, which has more methods'
+
+/** Unions that gained a member, and parameters of a class that did. Programs cannot implement a class with private fields. */
 const widened: Readonly<Record<string, string>> = {
+  '@synod/actors session': 'a call has a phase for follower reads',
+  '@synod/actors/lab readCommitted': isolation,
+  '@synod/actors/lab readUncommitted': isolation,
+  '@synod/actors/lab serializable': isolation,
+  '@synod/actors/lab snapshot': isolation,
+  '@synod/cluster/edge door': 'there is an audience for metrics',
+  '@synod/cluster/edge guardedServer': 'takes an instance of the class `Access`, which has more methods',
+  '@synod/cluster/recording assemble': recording,
+  '@synod/cluster/recording criticalPathOf': recording,
+  '@synod/cluster/recording rootsOf': recording,
+  '@synod/cluster/recording spansOf': recording,
+  '@synod/cluster/recording storyOf': recording,
   '@synod/actors shardMachine': 'an idempotency key can be rejected at capacity',
   '@synod/actors shardOf': 'an idempotency key can be rejected at capacity',
   '@synod/cluster/edge BadInput': 'there is a problem type for an expired result',
@@ -52,10 +67,15 @@ const widened: Readonly<Record<string, string>> = {
   '@synod/cluster/overview verdictOf': backups,
 }
 
+/** Messages that are exported so that programs need not spell them. */
+const reworded: Readonly<Record<string, string>> = {
+  '@synod/cluster/recording missingPart': 'says that the cause of the wait is unknown',
+}
+
 const changedSince: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  f3f364cc: { ...changedSinceF3f364cc, ...widened },
+  f3f364cc: { ...changedSinceF3f364cc, ...widened, ...reworded },
   // Unchanged, but the compiler cannot compare it.
-  d7cd9f5c: { '@synod/actors replicated': 'depends on the methods of an object', ...widened },
+  d7cd9f5c: { '@synod/actors replicated': 'depends on the methods of an object', ...widened, ...reworded },
 }
 const releases = Object.entries(changedSince)
 
