@@ -175,7 +175,9 @@ test('[TR7] a checkout whose leader is killed shows the wait for the next one, a
   await until('another node leads', async () => (await cluster.leaderOf('orders.0', edge)) !== leader)
   await cluster.mend()
   expect((await answer).status).toBe(200)
-  const trace = await traceOf(path, isFinished)
+  // Nodes write their records independently, so the new leader's may appear after the end of the transaction.
+  const hasElection = (one: Trace) => namesOf(one).includes('wait for a leader of orders.0')
+  const trace = await traceOf(path, one => isFinished(one) && hasElection(one))
   expect(namesOf(trace)).toEqual(
     expect.arrayContaining([
       'submit to orders.0',
