@@ -1,4 +1,5 @@
 /** The spans of one request. Names are for people; services are chosen so that the graph of calls tells the truth. */
+
 import type { Handled, Noted } from '@synod/runtime/host'
 import { type RecordedCall, refusals } from './calls.ts'
 import { describe, interruptionOf, spanEventOf } from './causes.ts'
@@ -10,6 +11,7 @@ import type { Recording } from './recording.ts'
 import type { Attributes, Span, SpanEvent } from './span.ts'
 import type { Story } from './story.ts'
 import { roundingMs } from './timeline.ts'
+import { unknownReason } from './waits.ts'
 
 /** A trace has no more spans than this. */
 const mostSpans = 2_000
@@ -306,7 +308,12 @@ export class SpanMaker {
     const [first, last] = [segments[0], segments.at(-1)]
     if (first?.wait === undefined || last === undefined) return
     const { fromMs, node } = first
-    const { why, because, actor, group } = first.wait
+    const { actor, group, missing } = first.wait
+    // A span name contains no node ID, so that a trace backend can aggregate by it.
+    const { why, because } =
+      missing === undefined
+        ? first.wait
+        : { why: unknownReason, because: `records of ${missing} are missing` }
     const isInferred = !this.#story.events.some(event => event.node === node)
     this.#add(`wait ${number}`, {
       name: `wait for ${why}`,
