@@ -46,10 +46,6 @@ const recording = 'takes an instance of the class `Recording`, which has more me
 /** Unions that gained a member, and parameters of a class that did. Programs cannot implement a class with private fields. */
 const widened: Readonly<Record<string, string>> = {
   '@synod/actors session': 'a call has a phase for follower reads',
-  '@synod/actors/lab readCommitted': isolation,
-  '@synod/actors/lab readUncommitted': isolation,
-  '@synod/actors/lab serializable': isolation,
-  '@synod/actors/lab snapshot': isolation,
   '@synod/cluster/edge door': 'there is an audience for metrics',
   '@synod/cluster/edge guardedServer': 'takes an instance of the class `Access`, which has more methods',
   '@synod/cluster/recording assemble': recording,
@@ -74,8 +70,16 @@ const reworded: Readonly<Record<string, string>> = {
 
 const changedSince: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   f3f364cc: { ...changedSinceF3f364cc, ...widened, ...reworded },
-  // Unchanged, but the compiler cannot compare it.
-  d7cd9f5c: { '@synod/actors replicated': 'depends on the methods of an object', ...widened, ...reworded },
+  d7cd9f5c: {
+    // Unchanged, but the compiler cannot compare it.
+    '@synod/actors replicated': 'depends on the methods of an object',
+    '@synod/actors/lab readCommitted': isolation,
+    '@synod/actors/lab readUncommitted': isolation,
+    '@synod/actors/lab serializable': isolation,
+    '@synod/actors/lab snapshot': isolation,
+    ...widened,
+    ...reworded,
+  },
 }
 const releases = Object.entries(changedSince)
 
