@@ -77,8 +77,11 @@ test('[IC3] [IC5] a real partition and a killed node are reported as far as the 
     '--data',
     'dashboard',
   )
-  const view = async () =>
-    (await (await asOwner(`http://127.0.0.1:${base}/api/views/incidents`)).json()) as IncidentsView
+  const view = async () => {
+    const response = await asOwner(`http://127.0.0.1:${base}/api/views/incidents`)
+    if (!response.ok) throw new Error(await response.text())
+    return (await response.json()) as IncidentsView
+  }
   const latest = async () => (await view()).selected
   const causes = async () => (await latest())?.causes.map(({ text }) => text).join('\n')
   await expect.poll(view).not.toHaveProperty('warning')

@@ -14,7 +14,8 @@ let cluster: RealCluster
 let shop: Shop
 beforeAll(async () => {
   const config = join(folder, 'cluster.yaml')
-  writeFileSync(config, 'keyspaces: { kv: { groups: 2 } }\n')
+  // One test holds a request while it assembles traces and waits for an election.
+  writeFileSync(config, 'keyspaces: { kv: { groups: 2 } }\ndeadlineMs: 30000\n')
   cluster = await RealCluster.start('--faults', '--config', config)
   shop = new Shop(cluster)
 })
