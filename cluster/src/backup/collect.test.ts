@@ -1,5 +1,6 @@
+import { Readable } from 'node:stream'
 import { type GroupConfig, type GroupQuery, initialMap } from '@synod/actors'
-import { encode, nodeId } from '@synod/runtime/protocol'
+import { decode, encode, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { collect } from './collect.ts'
 import { copiesIn } from './copies.ts'
@@ -33,4 +34,45 @@ test('[BU14] a cut is made again if a group has begun meanwhile', async () => {
   const maps = [{ ...later, phases: { 'bank.1': 'begins' as const } }]
   const leads = [1, 1, 1]
   expect(await groupsWith(leads, async () => maps.shift() ?? later)).toBe(2)
+})
+
+/** The rows in the backup of an application whose followers lag. */
+async function rowsFrom(leaderRows: unknown[], followerRows: unknown[] = leaderRows): Promise<unknown[]> {
+  const nodes = ['n1', 'n2', 'n3'].map(nodeId)
+  const three = initialMap({ nodes, keyspaces: { app: { shards: 1, replicas: 3 } } })
+  const answerTo = (node: string, query: GroupQuery) => {
+    const [role, applied, rows] = node === 'n1' ? ['leader', 3, leaderRows] : ['follower', 2, followerRows]
+    if (query.type === 'group.status') return { role, node, applied }
+    if (query.type === 'group.cut') return { cut: query.cut, slot: 3, side: 1 }
+    if (query.type !== 'group.rows') return { base: 0, slots: [{ slot: 3, chosen: true, commands: [] }] }
+    return query.slot > applied ? null : { slot: applied, entries: encode(rows), count: 1, total: 1 }
+  }
+  const ask = async (to: string, query: unknown) =>
+    ({ outcome: 'answered', result: answerTo(to.slice(0, 2), query as GroupQuery) }) as const
+  const frames = await Readable.from(
+    collect({ ask, outside }, { cluster: 'app', map: async () => three, madeMs: 0 }),
+  ).toArray()
+  return frames.flatMap(frame => (frame.type === 'entries' ? decode(frame.entries) : []))
+}
+
+test('[BU28] the snapshot does not come from a replica that still has a deleted row', async () => {
+  expect(await rowsFrom([], [['v/', 'app/acme/users', { value: 1, version: 1 }]])).toEqual([])
+})
+
+test('[BU29] stored responses lose their keys and values, unless they have an Idempotency-Key', async () => {
+  const read = { status: 'committed', results: [{ value: 'acme', version: 1 }] }
+  const redacted = await rowsFrom([
+    ['r/', 's:1', { outcome: read }],
+    ['r/', 's:2', { outcome: { status: 'refused', reason: 'checkFailed', detail: 'app/acme/users' } }],
+  ])
+  expect(JSON.stringify(redacted)).not.toContain('acme')
+  expect(redacted).toMatchObject([
+    ['r/', 's:1', { outcome: { committed: true } }],
+    ['r/', 's:2', { outcome: { reason: 'checkFailed' } }],
+  ])
+  const unchanged = [
+    ['r/', 'k:1', { outcome: read, retainUntilMs: 1 }],
+    ['v/', 'app/a/users', { value: { outcome: read }, version: 1 }],
+  ]
+  expect(await rowsFrom(unchanged)).toEqual(unchanged)
 })

@@ -20,6 +20,7 @@ import {
 import { address, encode, type NodeId } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { type BackupFrame, type Begin, backupFormat } from './format.ts'
+import { redactResponses } from './redact.ts'
 
 export interface About extends Pick<Begin, 'cluster' | 'keyspaces' | 'madeMs'> {
   /** As the directory has it now. Throws `Failure` if nobody can tell. */
@@ -45,9 +46,18 @@ export async function* collect(asker: Asking, about: About): AsyncGenerator<Back
     yield { type: 'group', group, slot, index, timeMs, digest, cut }
     yield { type: 'values', group, values }
   }
+  // `join` always uses this cluster name.
+  const isApplication = about.cluster === 'app'
   // A capture that nobody asks for ends, so all of them are read side by side.
   for (let open = parts.map(part => new Rows(asker, part)); open.length > 0; ) {
-    for (const rows of open) yield { type: 'entries', group: rows.group, entries: await rows.next() }
+    for (const rows of open) {
+      const entries = await rows.next()
+      yield {
+        type: 'entries',
+        group: rows.group,
+        entries: isApplication ? redactResponses(entries) : entries,
+      }
+    }
     open = open.filter(rows => !rows.ended)
   }
   for (const keyspace of Object.keys(map.registers ?? {})) yield* keysOf(asker, groups, keyspace)
@@ -137,11 +147,13 @@ async function capture(asker: Asking, { group, members }: GroupConfig): Promise<
   const found = (await Promise.all(asked)).flat()
   const isLeader = ({ role }: GroupStatus) => (role === 'leader' ? 1 : 0)
   found.sort((a, b) => isLeader(a) - isLeader(b) || b.applied - a.applied)
+  // [BU28]
+  const latest = Math.max(...found.map(({ applied }) => applied))
   // [BU23] If no member has capacity for a new capture, slot 0 shares an existing one, and the log supplies the rest.
-  for (const { node, applied } of [...found, ...found.map(status => ({ ...status, applied: 0 }))]) {
+  for (const { node, slot } of [latest, 0].flatMap(slot => found.map(({ node }) => ({ node, slot })))) {
     const chunk = await ask<SnapshotChunk | null>(asker, node, group, {
       type: 'group.rows',
-      slot: applied,
+      slot,
       offset: 0,
     })
     if (chunk) return { group, node, chunk }
