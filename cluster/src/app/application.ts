@@ -28,6 +28,7 @@ import type { CallLog } from './calls/call-log.ts'
 import { CallRunner } from './calls/call-runner.ts'
 import { withCallSite } from './calls/call-site.ts'
 import type { Caller, Outside, SessionNode } from './environment.ts'
+import { type EraseOptions, type EraseResult, erase } from './erasure/erase.ts'
 import { type Group, Groups } from './groups/groups.ts'
 import type { Replica } from './groups/replicas.ts'
 import { type OnceActor, onceActor, onceType, runOnce } from './idempotency/once.ts'
@@ -285,6 +286,20 @@ export class Application {
     return withCallSite(() => this.#calls.run('once', key, attempt))
   }
 
+  /**
+   * Erases a tenant. `erase('acme/')` deletes the actors, timers, collections, sagas and stored results whose key is
+   * `acme` or starts with `acme/`. It works in batches, so stop the tenant's requests first.
+   *
+   * Throws `ErasureBlocked` if the tenant has unfinished sagas, and `ErasureIncomplete` if it was interrupted. It is
+   * safe to repeat.
+   */
+  erase(prefix: string, options?: EraseOptions): Promise<EraseResult> {
+    const call = <Result>(step: (caller: Caller) => Promise<Result>): Promise<Result> =>
+      this.#calls.run('erase', '', step)
+    const ports = { store: this.#store, groups: this.#groups, settings: this.#retention, sagas: this.sagas }
+    return withCallSite(() => erase({ ...ports, call }, prefix, options))
+  }
+
   /** The sources of the application's metrics. @internal */
   get monitored(): { readonly engine: SagaEngine; readonly retention: Retention; readonly groups: Groups } {
     return { engine: this.#sagas, retention: this.#retention, groups: this.#groups }
@@ -449,5 +464,5 @@ export class Application {
 export interface App
   extends Pick<
     Application,
-    'get' | 'transaction' | 'run' | 'once' | 'read' | 'list' | 'find' | 'watch' | 'sagas'
+    'get' | 'transaction' | 'run' | 'once' | 'read' | 'list' | 'find' | 'watch' | 'erase' | 'sagas'
   > {}

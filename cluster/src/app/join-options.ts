@@ -105,6 +105,11 @@ export interface JoinOptions {
    * and warnings about definitions go to standard error.
    */
   readonly logger?: Logger | PinoLogger | undefined
+  /**
+   * Whether the flight recorder stores the values that traced calls changed. `false` also deletes those that this
+   * process has stored. Default: true.
+   */
+  readonly recordValues?: boolean | undefined
   /** Called after an unrecoverable storage error. The process must then exit. Default: an uncaught exception. */
   readonly onFatal?: ((error: unknown) => void) | undefined
 }
@@ -119,6 +124,8 @@ export function configOf(options: JoinOptions): NodeConfig {
   byType([...actors, ...sagas])
   idempotencyLimits(options.idempotency)
   checkLogger(options.logger)
+  const { recordValues = true } = options
+  if (typeof recordValues !== 'boolean') throw usageError('recordValues must be true or false')
   if (typeof data !== 'string') throw usageError('data must be the path of a folder for this process')
   const { self, members, later } = membersOf(options)
   if ((members.length > 1 || later !== undefined) && (secret ?? '').length < 16) {
@@ -146,6 +153,7 @@ export function configOf(options: JoinOptions): NodeConfig {
     deadlineMs,
     limits: defaultLimits,
     backup: backupOf(options),
+    recordValues,
   }
 }
 

@@ -245,6 +245,7 @@ function fixedSettingsOf(options: JoinOptions): Settings {
       backup,
       deadlineMs,
       idempotency,
+      recordValues: options.recordValues ?? true,
     }),
   )
 }

@@ -28,6 +28,8 @@ export interface Settings {
   readonly deadlineMs: number
   readonly limits: SharedInput['limits']
   readonly idempotency?: SharedInput['idempotency']
+  /** Whether the flight recorder stores values; by default it does. */
+  readonly recordValues?: boolean | undefined
   /** Backups that the cluster makes by itself. The folder is an absolute path. */
   readonly backup?: BackupSettings | undefined
 }
@@ -270,14 +272,22 @@ function settle(
   place: (path: Path) => string,
   folder: string,
 ): Settings {
-  const { faults, deadlineMs, limits, backup, idempotency } = input
+  const { faults, deadlineMs, limits, backup, idempotency, recordValues } = input
   const keyspaces = settleKeyspaces(input, nodes, (name, setting, problem) => {
     if (problem === undefined) return
     const path = setting === undefined ? ['keyspaces', name] : ['keyspaces', name, setting]
     throw new ConfigError([`${place(path)}: ${path.join('.')}: ${problem}`])
   })
   const backups = backup && { ...backup, folder: pathFrom(folder, backup.folder) }
-  return { keyspaces, faults, deadlineMs, limits, backup: backups, ...(idempotency && { idempotency }) }
+  return {
+    keyspaces,
+    faults,
+    deadlineMs,
+    limits,
+    backup: backups,
+    ...(idempotency && { idempotency }),
+    ...(recordValues === false && { recordValues }),
+  }
 }
 
 /** One line about everything in the file that should be deleted. */

@@ -105,6 +105,8 @@ const shared = {
   limits: limits.prefault({}),
   /** How long an `Idempotency-Key` is retained. No default here: earlier releases reject node files with this setting. */
   idempotency: settings({ retentionMs: whole(1_000, 365 * 86_400_000).optional() }).optional(),
+  /** Whether the flight recorder stores values. No default here, for the same reason. */
+  recordValues: flag().optional(),
   /** Backups that the cluster makes by itself. */
   backup: settings({
     folder: text('the path of a folder'),

@@ -35,6 +35,7 @@ export function nodeYaml(config: ClusterConfig, layout: FolderLayout, id: string
     faults,
     deadlineMs,
     ...(config.idempotency && { idempotency: config.idempotency }),
+    ...(config.recordValues === false && { recordValues: false }),
     limits,
     backup,
     access: {

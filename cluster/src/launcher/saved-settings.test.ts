@@ -36,6 +36,7 @@ const settings = {
   backup: { folder: 'backups', keep: 3 },
   deadlineMs: 500,
   idempotency: { retentionMs: 5000 },
+  recordValues: false,
   limits: { requests: 7 },
   otlpPort: 4318,
   otlpBodyMiB: 2,

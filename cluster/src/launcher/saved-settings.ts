@@ -42,7 +42,8 @@ function nodeSettings(data: string): Values {
     .filter(existsSync)
     .sort((left, right) => statSync(right).mtimeMs - statSync(left).mtimeMs)
   if (newest === undefined) return {}
-  const { listen, access, backup, deadlineMs, idempotency, limits, faults, tls } = read(newest) ?? {}
+  const { listen, access, backup, deadlineMs, idempotency, recordValues, limits, faults, tls } =
+    read(newest) ?? {}
   const host = typeof listen === 'string' ? splitEndpoint(listen).host : undefined
   return {
     host,
@@ -50,6 +51,7 @@ function nodeSettings(data: string): Values {
     backup,
     deadlineMs,
     idempotency,
+    recordValues,
     limits,
     faults,
     tls: isDeepStrictEqual(tls, nodeTls(true)) ? true : tls,

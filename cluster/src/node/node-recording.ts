@@ -20,6 +20,7 @@ const keeper: ActorType<Keep, Told, Keep> = {
 export interface RecordedNode {
   readonly node: NodeId
   readonly folder: string
+  readonly recordValues?: boolean | undefined
 }
 
 export class NodeRecording {
@@ -32,10 +33,11 @@ export class NodeRecording {
   }
   #running: RunningNode | undefined
 
-  constructor({ node, folder }: RecordedNode) {
+  constructor({ node, folder, recordValues }: RecordedNode) {
     this.recordings = new Recordings({
       node,
       folder,
+      recordValues,
       subjects: messages,
       links: () => this.#running?.links() ?? [],
       tellOthers: message => {

@@ -17,11 +17,12 @@ export interface Records {
   stop(): void
 }
 
-export function startRecording({ node }: NodeConfig, data: OpenData, server: Server): Records {
+export function startRecording({ node, recordValues }: NodeConfig, data: OpenData, server: Server): Records {
   const metrics = new NodeMetrics(server)
   const recording = new NodeRecording({
     node: nodeId(node),
     folder: data.folder,
+    recordValues,
   })
   const tape = new NodeTape(recording.recordings.tape)
   const stop = () => {

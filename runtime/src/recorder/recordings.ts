@@ -1,5 +1,6 @@
 /** The recordings of a production node: five files in its data folder, and the work that keeps them useful. */
 import { randomBytes } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { NodeId } from '../address.ts'
 import type { LinkStatus } from '../mesh/options.ts'
@@ -33,6 +34,8 @@ export const recordingNames: readonly RecordingName[] = ['detail', 'requests', '
 export interface RecordingOptions {
   readonly node: NodeId
   readonly folder: string
+  /** [RC16] Default: true. */
+  readonly recordValues?: boolean | undefined
   readonly subjects: MessageSubjects
   readonly links: () => readonly LinkStatus[]
   readonly tellOthers: (message: KeepMessage) => void
@@ -60,7 +63,8 @@ export class Recordings {
   /** Of the keeper, as far as the retention knows. */
   #spentMs = 0
 
-  constructor({ node, folder, subjects, links, tellOthers }: RecordingOptions) {
+  constructor({ node, folder, subjects, links, tellOthers, recordValues = true }: RecordingOptions) {
+    if (!recordValues) writeFileSync(join(folder, 'values.rec'), '', { mode: 0o600 })
     const process = randomBytes(8).toString('hex')
     const precise = new PreciseClock()
     const clock = { monotonicMs, wallMs: (atMs: number) => precise.wallMs(atMs) }
@@ -85,7 +89,7 @@ export class Recordings {
     this.#kept = begin(kept, kept.next + (hasDied ? 1 : 0))
     this.#values = begin(values)
     const changes = new Changes()
-    this.recorder.changes = changes
+    if (recordValues) this.recorder.changes = changes
     const ports = {
       detail,
       kept: this.#kept,

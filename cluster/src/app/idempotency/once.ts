@@ -2,12 +2,13 @@
 import type { Json } from '@synod/runtime/protocol'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { checkKey } from '../actors/keys.ts'
+import { requireNotErased } from '../erasure/tombstones.ts'
 import { emptyLegacyJournal, isLegacyJournal, timerNames } from '../sagas/journal-format.ts'
 import { requireJson } from '../sagas/results.ts'
 import type { Transaction } from '../transactions/transaction.ts'
-import { type RecordSettings, ResultExpired, replaceState } from './records.ts'
+import { onceType, type RecordSettings, ResultExpired, replaceState } from './records.ts'
 
-export const onceType = 'synod.once'
+export { onceType }
 
 export interface OnceRecord {
   readonly isExpired: boolean
@@ -60,7 +61,7 @@ export async function runOnce<Result>(
 ): Promise<Result> {
   checkKey(onceType, key, 'an idempotency key')
   const record = tx.get(records, key)
-  const earlier = await record.admit()
+  const [, earlier] = await Promise.all([requireNotErased(tx, onceType, key), record.admit()])
   if (earlier?.isExpired === true) throw new ResultExpired(`the transaction with the key ${key}`)
   if (earlier !== undefined) return earlier.result as Result
   const result = await body(tx)

@@ -4,6 +4,8 @@ import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
 import { DefiniteError, SynodError } from '../../client/errors.ts'
 
+export const onceType = 'synod.once'
+
 /** The retention and capacity of the keys of `once` and of sagas. Use the same values in all processes. */
 export interface IdempotencyOptions {
   /** How long a key is honoured after its work has finished; default 24 hours. A change affects only later work. */

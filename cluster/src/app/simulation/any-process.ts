@@ -88,6 +88,10 @@ export class AnyProcess implements App {
     return Object.assign(updates, { next: () => this.#program.watching(next.call(updates)) })
   }
 
+  erase(...args: Parameters<App['erase']>): ReturnType<App['erase']> {
+    return this.#program.watching(this.#one().application.erase(...args))
+  }
+
   #one(): Pick<Process, 'application' | 'isUp'> {
     const up = this.#processes.filter(({ isUp }) => isUp)
     return this.#random.pick(up.length > 0 ? up : this.#processes)

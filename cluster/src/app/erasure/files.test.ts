@@ -1,0 +1,98 @@
+/** Searches real files for the keys and values of an erased tenant. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { resolve } from 'node:path'
+import { Readable } from 'node:stream'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { type BackupFrame, readFrames } from '../../backup/format.ts'
+import { exportLines } from '../../export/ndjson.ts'
+import { type Joined, join } from '../join.ts'
+import type { JoinOptions } from '../join-options.ts'
+import { KeyErased } from './errors.ts'
+import { Account, definitions, populate } from './tenant.fixture.ts'
+
+let folder: string
+const apps: Joined[] = []
+beforeEach(() => {
+  folder = mkdtempSync(resolve(tmpdir(), 'synod-erasure-'))
+})
+afterEach(async () => {
+  for (const app of apps.splice(0)) await app.leave()
+  rmSync(folder, { recursive: true })
+})
+
+async function start(data: string, options: Partial<JoinOptions> = {}) {
+  const app = await join({ ...definitions, data: resolve(folder, data), ...options })
+  apps.push(app)
+  return app
+}
+
+const filesWith = (data: string, text: string) =>
+  readdirSync(resolve(folder, data), { withFileTypes: true, recursive: true })
+    .filter(file => file.isFile() && readFileSync(resolve(file.parentPath, file.name)).includes(text))
+    .map(({ name }) => name)
+
+async function backupAndExport(file: string) {
+  const all: BackupFrame[] = await Readable.from(readFrames(file, [readFileSync(file)])).toArray()
+  async function* frames(isWanted: (frame: BackupFrame) => boolean) {
+    yield* all.filter(isWanted)
+  }
+  const decoded = all
+    .flatMap(frame => Object.values(frame).flat())
+    .map(part => (part instanceof Uint8Array ? Buffer.from(part).toString('latin1') : JSON.stringify(part)))
+  return [decoded.join(), JSON.stringify(await Readable.from(exportLines({ frames })).toArray())]
+}
+
+test('[ER7] a later backup, its export and a restored folder have nothing of the tenant', async () => {
+  const app = await start('first')
+  await populate(app, 'initech')
+  await populate(app, 'globex')
+  // The stored response to a conflict names its key.
+  const [hasRead, hasWritten] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const conflicting = app.transaction(async tx => {
+    await tx.get(Account, 'globex/a').write('globex-first')
+    hasRead.resolve()
+    await hasWritten.promise
+  })
+  await hasRead.promise
+  await app.get(Account, 'globex/a').write('globex-second')
+  hasWritten.resolve()
+  await conflicting
+  const file = resolve(folder, 'backup.synod')
+  await app.backup(file)
+  for (const text of await backupAndExport(file)) expect(text).toContain('globex-value')
+
+  await app.erase('globex/')
+  await app.backup(file)
+  for (const text of await backupAndExport(file)) {
+    expect(text).toContain('initech-value')
+    expect(text.match(/globex.{0,40}/gs)).toBeNull()
+  }
+  await app.leave()
+  expect(filesWith('first', 'globex-value')).toContain('node.db')
+
+  await (await start('restored', { restore: file })).leave()
+  expect(filesWith('restored', 'initech-value')).toContain('node.db')
+  expect(filesWith('restored', 'globex')).toEqual([])
+  const regrouped = await start('regrouped', { restore: file, replicas: 3 })
+  await expect(regrouped.once('globex/payment', async () => 1)).rejects.toThrow(KeyErased)
+})
+
+test('[RC16] recordValues: false deletes recorded values, and records no more', async () => {
+  const outsideStore = (text: string) => filesWith('data', text).filter(name => !name.startsWith('node.db'))
+  const writeUntilTraced = async (app: Joined, tenant: string, file: string) => {
+    await populate(app, tenant)
+    const isTraced = async () => {
+      await app.get(Account, `${tenant}/traced`).write(`${tenant}-value ${performance.now()}`)
+      return readFileSync(resolve(folder, 'data', file)).includes(`${tenant}/`)
+    }
+    await expect.poll(isTraced).toBe(true)
+    await app.leave()
+  }
+  await writeUntilTraced(await start('data'), 'globex', 'values.rec')
+  expect(outsideStore('globex-value')).toEqual(['values.rec'])
+  await writeUntilTraced(await start('data', { recordValues: false }), 'initech', 'kept.rec')
+  expect(outsideStore('-value')).toEqual([])
+  expect(outsideStore('initech')).toContain('requests.rec')
+  await expect(start('data', { recordValues: 'false' as never })).rejects.toThrow(TypeError)
+})

@@ -1,0 +1,44 @@
+/** A tenant with every kind of row. Its keys and values all contain its name. */
+import { counter } from '../actors/counter.ts'
+import { actor } from '../actors/definition.ts'
+import type { App } from '../application.ts'
+import { saga } from '../sagas/definition.ts'
+
+export const Account = actor({
+  type: 'accounts',
+  state: () => ({ note: '', ticks: 0, credit: counter(0) }),
+  timers: {
+    tick(account, { timer }) {
+      account.ticks += 1
+      timer('tick', 1)
+    },
+  },
+  on: {
+    write(account, note: string) {
+      account.note = note
+      account.credit.add(1)
+    },
+    tickIn: (_account, ms: number, { timer }) => timer('tick', ms),
+    read: ({ note, ticks, credit }) => ({ note, ticks, credit }),
+  },
+})
+
+export const empty = { note: '', ticks: 0, credit: 0 }
+
+export const Signup = saga({
+  type: 'signups',
+  steps: { greet: { call: async ({ note }: { note: string }) => note } },
+})
+
+export const definitions = { actors: [Account], sagas: [Signup] }
+
+/** Resolves to the number of rows. */
+export async function populate(app: App, tenant: string): Promise<number> {
+  const note = `${tenant}-value`
+  await app.get(Account, tenant).write(note)
+  await app.get(Account, `${tenant}/a`).write(note)
+  await app.get(Account, `${tenant}/a`).tickIn(3_600_000)
+  await app.once(`${tenant}/payment`, async () => note)
+  await app.run(Signup, `${tenant}/signup`, { note })
+  return 6
+}
