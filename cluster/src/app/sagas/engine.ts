@@ -7,7 +7,9 @@ import { Refused } from '../../client/errors.ts'
 import { type CallSpan, detached, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/log/log.ts'
 import type { Registry } from '../actors/registry.ts'
+import type { Row } from '../actors/row.ts'
 import type { Outside } from '../environment.ts'
+import { requireNotErased } from '../erasure/tombstones.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import { ConcurrencyLimiter } from './concurrency.ts'
 import { poolOf, type RunOptions, type Saga, workOf } from './definition.ts'
@@ -27,6 +29,8 @@ export interface SagaEnginePorts {
   readonly store: JournalStore
   readonly outside: Outside
   readonly log: Log
+  /** Whether this process runs steps. Otherwise it only starts sagas, and applies their deadlines. */
+  readonly isWorker?: boolean | undefined
   /** Undefined if the application creates no spans. */
   readonly spanAttributes: Attributes | undefined
   /** `name`: for the trace, like `orders.charge`. */
@@ -74,6 +78,11 @@ export class SagaEngine {
     for (const type of registry.sagas.keys()) this.#countersOf(type)
   }
 
+  /** The sagas that have a worker in this process. */
+  get activeCount(): number {
+    return this.#workers.size
+  }
+
   /** Starts a saga in `tx`, or finds the one with this key. Call `assign` once `tx` has committed. */
   async start(
     tx: Transaction,
@@ -109,6 +118,7 @@ export class SagaEngine {
       claim,
       trace: span && storedTraceOf(span),
     }
+    await requireNotErased(tx, type, key)
     const journal = await tx.get(store.actor(type), key).start(request)
     if (journal.trace !== undefined) span?.link(spanContextOf(journal.trace), 'saga_start')
     return { saga, key, owner, sinceMs, journal, context: journal.id === owner ? span?.context : undefined }
@@ -118,6 +128,7 @@ export class SagaEngine {
   #canStartAtOnce(saga: Saga): boolean {
     const task: Task = { type: 'execute', steps: [saga.specs.find(({ retired }) => !retired)?.name ?? ''] }
     return (
+      this.#ports.isWorker !== false &&
       this.#shutdownMs === Number.POSITIVE_INFINITY &&
       workOf(saga, task).concurrency === undefined &&
       this.#limiter.hasFreeSlot(poolOf(saga, task))
@@ -125,10 +136,10 @@ export class SagaEngine {
   }
 
   /** Handles the due timers of a row. Returns false if it is not a journal. */
-  async onTimer(name: SagaName): Promise<boolean> {
+  async onTimer(name: SagaName, offered?: Row): Promise<boolean> {
     const { store, outside } = this.#ports
     const { row, group } = store.locate(name)
-    const kept = group.feed.kept(row)?.row
+    const kept = offered ?? group.feed.kept(row)?.row
     if (!group.journals.isJournal(row, kept)) return false
     const overdueMs = (timer: keyof typeof timerNames): number =>
       group.now().earliestMs - (kept.timers?.[timerNames[timer]] ?? Number.POSITIVE_INFINITY)
@@ -155,6 +166,7 @@ export class SagaEngine {
   }
 
   assign({ saga, key, journal, owner, sinceMs, context, isAwaited }: Assignment, isLastResort = false): void {
+    if (this.#ports.isWorker === false && this.#registry.sagas.has(saga.type)) return
     const { store, outside, log, traced, transaction, spanAttributes } = this.#ports
     const name = { type: saga.type, key }
     const { row } = store.locate(name)
