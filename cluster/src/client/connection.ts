@@ -8,7 +8,7 @@ import type { OperationResult } from '@synod/actors'
 import { decodeReceived, hasDoubtfulText } from '@synod/runtime/protocol'
 import { WebSocket } from 'ws'
 import { committed } from './answers.ts'
-import { socketTo, troubleWith } from './dial.ts'
+import { socketTo, statusIn, troubleWith } from './dial.ts'
 import { flawIn } from './flaw.ts'
 import { frameBytes, InFlight } from './in-flight.ts'
 import { type Done, Pending, type Waiting } from './pending.ts'
@@ -57,6 +57,7 @@ export class Connection {
   #closed = false
   #node: string | undefined
   #trouble: string | undefined
+  #rejectedWith: string | undefined
   readonly #pings: NodeJS.Timeout
   /** When the socket was opened, was last heard, or last had nothing to answer. */
   #heardAt = 0
@@ -87,6 +88,16 @@ export class Connection {
   /** The node at the other end, or undefined while it is unknown. */
   get node(): string | undefined {
     return this.#node
+  }
+
+  /** Why the last attempt to connect failed. */
+  get trouble(): string | undefined {
+    return this.#trouble
+  }
+
+  /** The HTTP status of the last failed attempt to connect, if it had one. */
+  get rejectedWith(): string | undefined {
+    return this.#rejectedWith
   }
 
   get isOpen(): boolean {
@@ -176,6 +187,7 @@ export class Connection {
     // A close event always follows. Waiting requests are sent again on the next connection.
     socket.on('error', error => {
       this.#trouble = troubleWith(this.#displayUrl, error)
+      this.#rejectedWith = statusIn(error)
     })
     socket.on('close', () => this.#lost(socket))
   }

@@ -27,9 +27,14 @@ export function socketTo(
   return new WebSocket(`${url.replace(/^http/i, 'ws').replace(/\/$/, '')}/client`, options)
 }
 
+/** The HTTP status with which a server rejected the upgrade. */
+export function statusIn(error: Error): string | undefined {
+  return /Unexpected server response: (\d+)/.exec(error.message)?.[1]
+}
+
 /** `http://127.0.0.1:8001: connect ECONNREFUSED 127.0.0.1:8001` */
 export function troubleWith(url: string, error: Error): string {
-  const status = /Unexpected server response: (\d+)/.exec(error.message)?.[1]
+  const status = statusIn(error)
   if (status === '401') return `${url}: the token is missing or invalid: use connect(urls, { token })`
   if (status === '400' && /^(http|ws):/i.test(url))
     return `${url}: HTTP status 400: if the node requires TLS, use an https:// URL`

@@ -30,6 +30,7 @@ import { directShop } from './routes/shop-direct.ts'
 import { SecretRotation } from './secret-rotation.ts'
 import { Mover } from './shards/mover.ts'
 import { Surveyor } from './shards/survey.ts'
+import type { ApplicationHandler } from './socket/client-socket.ts'
 import { serveClients } from './socket/socket.ts'
 import type { StartedActors } from './start-actors.ts'
 import { startBackups } from './start-backups.ts'
@@ -58,6 +59,9 @@ export interface Served {
     readonly latencies: Latencies
     readonly dashboard: DashboardAddress
     attach(application: ApplicationAdmin): void
+    /** Serves the application's own requests on the client socket. */
+    attachClients(handler: ApplicationHandler): void
+    clusterId(): string | undefined
   }
   readonly backups: BackupSource
   readonly part: Part
@@ -169,7 +173,20 @@ export function serve(
   const onDefect = (error: Error, path: string) =>
     log('error', 'a request failed with an internal error', { path, err: error })
   const sockets = admitting(running, admission, { ...options, memory, latencies: metrics.sockets })
-  const closeClients = serveClients(door.server, { ...sockets, dashboard }, onDefect)
+  let clientHandler: ApplicationHandler = async () => ({
+    type: 'failed',
+    status: 'unavailable',
+    detail: 'this member is starting',
+  })
+  const attachClients = (handler: ApplicationHandler): void => {
+    clientHandler = handler
+  }
+  const handle: ApplicationHandler = (request, principal) => clientHandler(request, principal)
+  const closeClients = serveClients(
+    door.server,
+    { ...sockets, dashboard, application: config.isApplication ? handle : undefined },
+    onDefect,
+  )
   const shop = hasShop(map)
   const attach = (attached: ApplicationAdmin): void => {
     application = attached
@@ -224,7 +241,14 @@ export function serve(
     direct: shop ? directShop({ node, onDefect }, shopRoutes(node, deadlineMs)) : undefined,
   })
   return {
-    calls: { edge, latencies: metrics.calls, dashboard, attach },
+    calls: {
+      edge,
+      latencies: metrics.calls,
+      dashboard,
+      attach,
+      attachClients,
+      clusterId: () => level.named(),
+    },
     backups: backups.source,
     part,
     hasHeardLeader: () => readiness.hasHeardLeader(now.look().groups),

@@ -1,5 +1,5 @@
 /** Operations from outside: checks their form and size, with errors that name the field. */
-import { type Operation, shopKeyspaces } from '@synod/actors'
+import { type Operation, shopKeyspaces, transactionLimits } from '@synod/actors'
 import { flawOf, isPlainJson, withoutUndefined } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import { parse, unknownName } from './parse.ts'
@@ -83,6 +83,16 @@ export const mostOperations = 1_000
 export const operationsSchema = z
   .array(operationSchema)
   .min(1, 'needs at least one operation')
+  .max(mostOperations)
+
+/** The rows of an application's actors may have keys of any length that the store accepts. */
+export const rowKeySchema = text.max(transactionLimits.keyLength)
+const rowOperationKinds = operationKinds.map(kind =>
+  (kind as z.ZodObject).safeExtend({ key: rowKeySchema.min(1) }),
+)
+export const rowOperationsSchema = z
+  .array(z.discriminatedUnion('op', rowOperationKinds as [z.ZodObject, ...z.ZodObject[]]))
+  .min(1)
   .max(mostOperations)
 
 const transactionSchema = z.strictObject({ operations: operationsSchema })

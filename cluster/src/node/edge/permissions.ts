@@ -18,11 +18,12 @@ export function missingPermission(
   const required = shopKeyspaces.includes(actorType)
     ? shopPermissions(actorType, (request as { readonly type: string }).type)
     : sessionPermissions(request as SessionRequest)
-  const missing = required.find(
-    ([access, keyspace]) =>
-      !covers(token.write, keyspace) && !(access === 'read' && covers(token.read, keyspace)),
-  )
+  const missing = required.find(permission => !hasPermission(token, ...permission))
   return missing && `token ${token.name} lacks ${missing[0]} permission on keyspace ${missing[1]}`
+}
+
+export function hasPermission(token: TokenRecord, ...[access, keyspace]: Permission): boolean {
+  return covers(token.write, keyspace) || (access === 'read' && covers(token.read, keyspace))
 }
 
 function covers(granted: readonly string[], keyspace: string): boolean {

@@ -1,7 +1,8 @@
 /** One client on `/client`: its requests in progress, and the memory that they use. */
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import type { RoutesAnswer, SessionAnswer, SessionRequest } from '@synod/actors'
+import { type RoutesAnswer, type SessionAnswer, type SessionRequest, sizeOf } from '@synod/actors'
+import type { Json } from '@synod/runtime/protocol'
 import type { WebSocket } from 'ws'
 import { smallBytes } from '../bounds/room.ts'
 import { Flow } from '../bounds/standstill.ts'
@@ -17,7 +18,7 @@ import type { LocalLeaders } from './leaders.ts'
 import { isPlainTransact } from './plain-request.ts'
 import { type Read, ReadQueue } from './read-queue.ts'
 import { briefAnswers, closeCodes, socketLimits } from './socket-codes.ts'
-import { readFrame, requestSchema, type SocketFailure } from './socket-frame.ts'
+import { applicationRequestSchema, readFrame, requestSchema, type SocketFailure } from './socket-frame.ts'
 import { concluded, describe } from './socket-request.ts'
 
 export const clientPath = '/client'
@@ -26,8 +27,16 @@ const controlBytes = 6
 /** A client that does not answer our closing must not keep the socket open. */
 const closingMs = 1_000
 
+/** Responds to a request whose type starts with `app.`. Rejects with `BadInput` if it is invalid. */
+export type ApplicationHandler = (request: unknown, principal: Principal | undefined) => Promise<object>
+
+export interface SocketNode extends GatewayNode {
+  /** Only on the members of an application. */
+  readonly application?: ApplicationHandler | undefined
+}
+
 export interface SocketDeps {
-  readonly node: GatewayNode
+  readonly node: SocketNode
   readonly leaders: LocalLeaders
   readonly onDefect: (error: Error, path: string) => void
 }
@@ -53,6 +62,8 @@ export class ClientSocket {
   #waiting = 0
   /** The bytes of all waiting requests. */
   #received = 0
+  /** The bytes of the application's large responses that have not been sent. */
+  #applicationBytes = 0
 
   /** `upgrade`: the request that opened the socket. */
   constructor(socket: WebSocket, upgrade: IncomingMessage, door: SocketDeps) {
@@ -83,7 +94,10 @@ export class ClientSocket {
     // After invalid input, `ws` has sent a close code. A client that does not answer it must not keep the socket
     // open.
     socket.on('error', () => this.#giveUp())
-    socket.on('close', () => this.#reads.stop())
+    socket.on('close', () => {
+      this.#reads.stop()
+      this.#releaseApplicationBytes(this.#applicationBytes)
+    })
   }
 
   /** Called every second. */
@@ -127,9 +141,17 @@ export class ClientSocket {
   }
 
   #handle(number: number, input: unknown, hasRoom: boolean, traceparent: string | undefined): void {
+    const { application } = this.#door.node
+    if (application !== undefined && isForApplication(input)) {
+      void application(input, this.#principal)
+        .catch(error => this.#failure(error))
+        .then(response => this.#onApplicationResponse(number, response))
+      return
+    }
+    const schema = application === undefined ? requestSchema : applicationRequestSchema
     const open = this.#door.node.edge.begin('invalid', this.#client, traceparent, this.#principal)
     try {
-      const request = (isPlainTransact(input) ? input : parse(requestSchema, input)) as SessionRequest
+      const request = (isPlainTransact(input) ? input : parse<unknown>(schema, input)) as SessionRequest
       describe(open, request)
       if (request.type === 'lookup') this.#shareSession(request.id)
       if (request.type === 'transact') {
@@ -145,6 +167,25 @@ export class ClientSocket {
     } catch (error) {
       this.#answer(number, this.#failure(error), open)
     }
+  }
+
+  #onApplicationResponse(number: number, response: object): void {
+    this.#settled()
+    if (this.#socket.readyState !== this.#socket.OPEN) return
+    const bytes = sizeOf(response as Json, socketLimits.frameBytes)
+    if (bytes <= smallBytes) this.#frames.add(number, response, bytes)
+    else if (this.#door.node.memory.answers.take(bytes)) {
+      this.#applicationBytes += bytes
+      this.#frames.addLarge(number, response, bytes, () => this.#releaseApplicationBytes(bytes))
+    } else this.#frames.add(number, responseBufferFull, 0)
+  }
+
+  /** A send can complete after the socket has closed and released everything. */
+  #releaseApplicationBytes(bytes: number): void {
+    const held = Math.min(bytes, this.#applicationBytes)
+    if (held === 0) return
+    this.#applicationBytes -= held
+    this.#door.node.memory.answers.give(held)
   }
 
   /** All requests of a session get the same text object: it is hashed once, and compared by its address. */
@@ -242,12 +283,20 @@ const tooMuchReceived: SocketFailure = {
   detail: 'the request buffer of this node is full: send fewer large values at once',
 }
 
+const responseBufferFull: SocketFailure = {
+  type: 'failed',
+  status: 'overloaded',
+  detail: 'the response buffer is full: request fewer large values at once',
+}
+
 function noRoom({ request, wasAnswered }: Read): SocketFailure {
-  const detail = 'the response buffer is full: request fewer large values at once'
   // The transaction was answered before, so it has happened.
-  return {
-    type: 'failed',
-    status: wasAnswered && request.type === 'transact' ? 'unknown' : 'overloaded',
-    detail,
-  }
+  return wasAnswered && request.type === 'transact'
+    ? { ...responseBufferFull, status: 'unknown' }
+    : responseBufferFull
+}
+
+function isForApplication(input: unknown): boolean {
+  const type = (input as { readonly type?: unknown } | null | undefined)?.type
+  return typeof type === 'string' && type.startsWith('app.')
 }

@@ -38,12 +38,16 @@ export function isPlainTransact(input: unknown): boolean {
 
 function isPlainOperation(operation: unknown): boolean {
   if (!isFields(operation) || !isName(operation.keyspace) || !isKey(operation.key)) return false
+  const versions = isCount(operation.version) ? 1 : 0
   switch (operation.op) {
     case 'get':
-    case 'delete':
       return countOf(operation) === 3
+    case 'check':
+      return versions === 1 && countOf(operation) === 4
+    case 'delete':
+      return countOf(operation) === 3 + versions
     case 'put':
-      return countOf(operation) === 4 && operation.value !== null && isPlainJson(operation.value)
+      return countOf(operation) === 4 + versions && operation.value !== null && isPlainJson(operation.value)
     default:
       return false
   }

@@ -1,7 +1,13 @@
 /** The input on the client socket: frames of `[number, request]`, and the requests in them. */
 import { decodeReceived } from '@synod/runtime/protocol'
 import { z } from 'zod'
-import { keySchema, operationsSchema, prefixSchema } from '../edge/operations.ts'
+import {
+  keySchema,
+  operationsSchema,
+  prefixSchema,
+  rowKeySchema,
+  rowOperationsSchema,
+} from '../edge/operations.ts'
 import { socketLimits } from './socket-codes.ts'
 
 const name = z.string().min(1).max(63)
@@ -44,6 +50,21 @@ export const requestSchema = z.discriminatedUnion('type', [
   }),
   z.strictObject({ type: z.literal('lookup'), id: txId, keyspace: name, key, deadlineMs }),
   z.strictObject({ type: z.literal('routes'), deadlineMs }),
+])
+
+const [transact, read, scan, ...others] = requestSchema.options
+/** On the members of an application: longer keys, and reads that a commit validates. */
+export const applicationRequestSchema = z.discriminatedUnion('type', [
+  transact.extend({ operations: rowOperationsSchema }),
+  read.extend({
+    keys: z
+      .array(z.strictObject({ keyspace: name, key: rowKeySchema.min(1) }))
+      .min(1)
+      .max(10_000),
+    fast: z.boolean().optional(),
+  }),
+  scan.extend({ prefix: rowKeySchema, after: rowKeySchema.optional() }),
+  ...others,
 ])
 
 /** `traceparent`: of the caller's span, if it has one. */

@@ -9,8 +9,7 @@ import { WebSocketServer } from 'ws'
 import { mostConnections } from '../../process/most-connections.ts'
 import type { Memory } from '../bounds/memory.ts'
 import { lookMs, stuck } from '../bounds/standstill.ts'
-import type { GatewayNode } from '../edge/node.ts'
-import { ClientSocket, clientPath, type SocketDeps } from './client-socket.ts'
+import { ClientSocket, clientPath, type SocketDeps, type SocketNode } from './client-socket.ts'
 import { LocalLeaders } from './leaders.ts'
 import { socketLimits } from './socket-codes.ts'
 
@@ -23,7 +22,7 @@ const refusal =
  */
 export function serveClients(
   server: Server,
-  node: GatewayNode,
+  node: SocketNode,
   onDefect: (error: Error, path: string) => void,
   mostClients: number = mostConnections() / 2,
 ): () => void {
