@@ -1,9 +1,10 @@
 /** The processes of an application, which call their own actors turn by turn. */
 import { join } from 'node:path'
-import { freePorts, removeFolder } from '../cluster/src/launcher/places.ts'
+import { removeFolder } from '../cluster/src/launcher/places.ts'
 import { keepScript } from './children.ts'
 import { scratchFolder } from './leftovers.ts'
 import type { AppLoad, AppLoadKind, AppResult } from './loads/app-load.ts'
+import { freePorts } from './ports.ts'
 import type { Side } from './put.ts'
 
 export const couriers = 600

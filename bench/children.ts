@@ -52,6 +52,7 @@ export async function runScript<Result>(
 }
 
 export interface ChildHandle<Result> {
+  readonly pid: number | undefined
   ask(argument: unknown, timeoutMs: number): Promise<Result>
   stop(): Promise<void>
 }
@@ -71,6 +72,7 @@ export function keepScript<Result>(script: string): ChildHandle<Result> {
   // Reported to each caller. A script that was told to stop also ends here.
   lost.catch(() => undefined)
   return {
+    pid: child.pid,
     async ask(argument, timeoutMs) {
       const deadline = setTimeout(() => child.kill('SIGKILL'), timeoutMs)
       const answer = once(child, 'message') as Promise<[Result]>

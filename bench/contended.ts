@@ -3,7 +3,7 @@
  * random pauses. And calls of three processes of an application for the same seat.
  */
 import { join } from 'node:path'
-import { freePorts, removeFolder } from '../cluster/src/launcher/places.ts'
+import { removeFolder } from '../cluster/src/launcher/places.ts'
 import { keepScript, runScript } from './children.ts'
 import type { BenchReport } from './figures/figure.ts'
 import { percentile } from './figures/value.ts'
@@ -11,6 +11,7 @@ import { scratchFolder } from './leftovers.ts'
 import type { ContendedLoad, ContendedResult } from './loads/contended-load.ts'
 import type { Calls, ContendedMember } from './loads/contended-member.ts'
 import type { BenchOptions } from './options.ts'
+import { freePorts } from './ports.ts'
 import { startSynod } from './synod-cluster.ts'
 
 const clients = 32

@@ -20,6 +20,8 @@ import { benchReady } from './ready.ts'
 import { benchRecorder } from './recorder.ts'
 import { benchRemoteTell } from './remote-tell.ts'
 import { benchScaling, scalingSeconds } from './scaling.ts'
+import { benchService, serviceSeconds, serviceWarmUpSeconds, systemNames } from './service/service.ts'
+import { workloads } from './service/workloads.ts'
 import { benchSimulation } from './simulation.ts'
 import { benchSize } from './size.ts'
 import { benchTell } from './tell.ts'
@@ -39,6 +41,7 @@ const benches: Readonly<Record<string, Bench>> = {
   tracing: { run: benchTracing },
   put: { run: benchPut },
   app: { run: benchApp },
+  service: { run: benchService, seconds: serviceSeconds },
   checkout: { run: benchCheckout },
   contended: { run: benchContended },
   failover: { run: benchFailover },
@@ -56,16 +59,7 @@ const againstReleased = (commit: string, name: string): Bench => ({
   seconds: 40,
 })
 
-interface Flags {
-  readonly seconds?: number
-  readonly callers?: readonly number[]
-  readonly replication?: string
-  readonly tls?: true
-  readonly warmUp?: number
-  readonly members?: number
-  readonly kills?: number
-  readonly rows?: number
-  readonly against?: string
+interface Flags extends Partial<Omit<BenchOptions, 'progress'>> {
   readonly json?: true
   readonly check?: true
 }
@@ -81,6 +75,14 @@ function fiveOrSeven(text: string): number {
   throw new InvalidArgumentError('use 5 or 7.')
 }
 
+function listOption(flags: string, description: string, names: readonly string[]): Option {
+  return new Option(flags, `${description}: ${names.join(',')}`).argParser((text: string) => {
+    const list = text.split(',')
+    if (list.every(name => names.includes(name))) return list
+    throw new InvalidArgumentError(`choose from ${names.join(',')}.`)
+  })
+}
+
 async function bench(name: string, flags: Flags): Promise<void> {
   removeLeftoversAtExit()
   const machine = thisMachine()
@@ -89,7 +91,8 @@ async function bench(name: string, flags: Flags): Promise<void> {
   }
   const reports: BenchReport[] = []
   for (const one of name === 'all' && flags.against === undefined ? Object.keys(benches) : [name]) {
-    const found = flags.against === undefined ? benches[one] : againstReleased(flags.against, one)
+    const found =
+      flags.against === undefined || one === 'service' ? benches[one] : againstReleased(flags.against, one)
     if (found === undefined) continue
     const seconds = flags.seconds ?? found.seconds ?? defaultSeconds
     const report = await found.run({ ...flags, seconds, progress })
@@ -108,7 +111,7 @@ await new Command('bench')
   .addOption(
     new Option(
       '--seconds <n>',
-      `measuring time of each line (default ${defaultSeconds}; scaling ${scalingSeconds})`,
+      `measuring time of each line (default ${defaultSeconds}; service ${serviceSeconds}; scaling ${scalingSeconds})`,
     ).argParser(positive),
   )
   .addOption(
@@ -124,7 +127,11 @@ await new Command('bench')
     ]),
   )
   .addOption(new Option('--tls', 'put: compare TLS with plaintext').conflicts(['replication', 'against']))
-  .option('--warm-up <seconds>', `put: warm-up of each side (default ${warmUpSeconds})`, positive)
+  .option(
+    '--warm-up <seconds>',
+    `warm-up of each side (default: put ${warmUpSeconds}; service ${serviceWarmUpSeconds})`,
+    positive,
+  )
   .addOption(
     new Option('--members <n>', 'app: 5 or 7 processes with three replicas, beside 3').argParser(fiveOrSeven),
   )
@@ -134,7 +141,10 @@ await new Command('bench')
       positive,
     ),
   )
-  .option('--against <commit>', 'puts and checkouts beside the nodes of a released commit, in turns')
+  .addOption(listOption('--workloads <list>', 'service: run only some of', Object.keys(workloads)))
+  .addOption(listOption('--systems <list>', 'service: run Synod and only some of', systemNames))
+  .option('--profile <folder>', "service: write CPU profiles of Synod's processes, from an extra round")
+  .option('--against <commit>', 'put, checkout, service: compare with another commit')
   .option('--json', 'print one JSON object instead of tables')
   .option('--check', 'exit with 1 if a floor or a goal is missed')
   .action(bench)

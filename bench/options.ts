@@ -8,7 +8,7 @@ export interface BenchOptions {
   readonly replication?: string
   /** Compares puts over TLS with plaintext. */
   readonly tls?: true
-  /** The warm-up of each side of the put bench, in seconds. */
+  /** The warm-up of each side of the put and service benchmarks, in seconds. */
   readonly warmUp?: number
   /** So many processes of an application with three replicas, beside three processes. */
   readonly members?: number
@@ -16,6 +16,13 @@ export interface BenchOptions {
   readonly kills?: number
   /** Rows of each kind in the size and ready benches, instead of their default. */
   readonly rows?: number
+  /** The workloads and systems of the service benchmark. Default: all. */
+  readonly workloads?: readonly string[]
+  readonly systems?: readonly string[]
+  /** A folder for CPU profiles of the service benchmark. */
+  readonly profile?: string
+  /** A commit to compare with. */
+  readonly against?: string
   /** Tells the waiting user what is being measured now. */
   progress(what: string): void
 }

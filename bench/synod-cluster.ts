@@ -3,9 +3,10 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { clusterProgram } from '../cluster/src/config/command.ts'
-import { freePorts, removeFolder } from '../cluster/src/launcher/places.ts'
+import { removeFolder } from '../cluster/src/launcher/places.ts'
 import { run } from './children.ts'
 import { atExit, scratchFolder } from './leftovers.ts'
+import { freePorts } from './ports.ts'
 
 export interface SynodCluster {
   readonly nodes: readonly { readonly id: string; readonly url: string; readonly pid: number }[]

@@ -11,6 +11,8 @@ export interface Measured {
   /** The processor time of one operation, for the servers and for the load generator. */
   readonly serverCpuUs?: number | undefined
   readonly loadCpuUs?: number | undefined
+  /** Requests that were rejected without effect. They count for neither the rate nor the latency. */
+  readonly rejected?: number
 }
 
 export interface Figure {
@@ -80,6 +82,9 @@ function figureTable(figures: readonly Figure[]): string {
         { title: 'ratio', right: true as const, value: (figure: Figure) => costRatio(figure)?.toFixed(2) },
       ]
     : []
+  const rejections = figures.some(({ ours, peer }) => ours.rejected || peer?.rejected)
+    ? [{ title: 'rejected / peer', right: true as const, value: rejectionsOf }]
+    : []
   return table(figures, [
     { title: '', value: figure => figure.what },
     { title: 'ours /s', right: true, value: figure => count(figure.ours.rate) },
@@ -87,9 +92,14 @@ function figureTable(figures: readonly Figure[]): string {
     { title: 'ratio', right: true, value: figure => ratio(figure)?.toFixed(2) },
     ...times,
     ...costs,
+    ...rejections,
     { title: 'floor', value: floorText },
     { title: 'peer', value: figure => figure.peer?.name },
   ])
+}
+
+function rejectionsOf({ ours, peer }: Figure): string {
+  return `${count(ours.rejected ?? 0)} / ${peer === undefined ? '–' : count(peer.rejected ?? 0)}`
 }
 
 function costRatio({ ours, peer, cpuRatio }: Figure): number | undefined {

@@ -6,10 +6,11 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, existsSync, openSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { freePorts, removeFolder } from '../../cluster/src/launcher/places.ts'
+import { removeFolder } from '../../cluster/src/launcher/places.ts'
 import { run, stopChild } from '../children.ts'
 import { owned, scratchFolder } from '../leftovers.ts'
 import type { PutLoad, PutResult } from '../loads/put-load.ts'
+import { freePorts } from '../ports.ts'
 
 const source = fileURLToPath(new URL('etcd-put/main.go', import.meta.url))
 const goPath = '/usr/share/gocode'

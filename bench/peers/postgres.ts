@@ -32,14 +32,17 @@ export const missingPostgres = 'PostgreSQL was not measured: install it with apt
 export async function besidePostgres(
   task: PostgresTask,
 ): Promise<(Measured & { readonly name: string }) | undefined> {
-  const found = findPostgres()
-  if (found === undefined) return undefined
-  const name = `PostgreSQL ${found.version}, two synchronous standbys`
-  return { name, ...(await measurePostgres(found.programs, task)) }
+  if (findPostgres() === undefined) return undefined
+  const { name, folder, call, stop } = await startPostgres(task)
+  try {
+    return { name: `${name}, two synchronous standbys`, ...(await load(folder, task, call)) }
+  } finally {
+    stop()
+  }
 }
 
 /** Finds the newest installed version. */
-function findPostgres(): { readonly programs: string; readonly version: string } | undefined {
+export function findPostgres(): { readonly programs: string; readonly version: string } | undefined {
   if (!existsSync(root)) return undefined
   const versions = readdirSync(root).sort((left, right) => Number(right) - Number(left))
   const version = versions.find(one => existsSync(join(root, one, 'bin/initdb')))
@@ -58,7 +61,25 @@ function identity(): { uid: number; gid: number } | undefined {
   return { uid: Number(uid), gid: Number(gid) }
 }
 
-async function measurePostgres(programs: string, task: PostgresTask): Promise<Measured> {
+export interface PostgresCluster {
+  readonly name: string
+  /** Contains the data and the Unix sockets. */
+  readonly folder: string
+  /** The connection string of the primary. */
+  readonly url: string
+  /** The three postmasters. */
+  readonly pids: readonly number[]
+  /** Runs one of PostgreSQL's programs. */
+  call(program: string, args: readonly string[], input?: string): Promise<string>
+  stop(): void
+}
+
+export async function startPostgres(
+  task: Pick<PostgresTask, 'schema' | 'users'> & { readonly seconds?: number },
+): Promise<PostgresCluster> {
+  const found = findPostgres()
+  if (found === undefined) throw new Error(missingPostgres)
+  const { programs, version } = found
   const who = identity()
   const folder = scratchFolder('postgres')
   const data = join(folder, 'data')
@@ -66,20 +87,21 @@ async function measurePostgres(programs: string, task: PostgresTask): Promise<Me
   if (who !== undefined) for (const path of [folder, data]) chownSync(path, who.uid, who.gid)
   const call = (program: string, args: readonly string[], input?: string) =>
     run(join(programs, program), args, {
-      timeoutMs: (task.seconds + 120) * 1_000,
+      timeoutMs: ((task.seconds ?? 0) + 120) * 1_000,
       cwd: folder,
       ...who,
       ...(input === undefined ? {} : { input }),
     })
   await call('initdb', ['-D', data, '-U', 'bench', '-A', 'trust', '--no-sync'])
   const running: string[] = []
-  const stopAll = () => {
+  const stop = () => {
     for (const place of running.splice(0).reverse()) {
       const args = ['-D', place, '-w', '-m', 'immediate', 'stop']
       execFileSync(join(programs, 'pg_ctl'), args, { cwd: folder, ...who, stdio: 'pipe' })
     }
+    removeFolder(folder)
   }
-  atExit(stopAll)
+  atExit(stop)
   const start = async (place: string, port: number) => {
     const settings = `-k ${folder} -p ${port} -c listen_addresses='' -c max_connections=${task.users + 10}`
     await call('pg_ctl', ['-D', place, '-w', '-l', `${place}.log`, '-o', settings, 'start'])
@@ -95,27 +117,32 @@ async function measurePostgres(programs: string, task: PostgresTask): Promise<Me
       await call('pg_basebackup', ['-D', join(folder, name), '-d', source, '-R', '-c', 'fast', '--no-sync'])
       await start(join(folder, name), firstPort + 1 + at)
     }
-    await waitFor('PostgreSQL with its standbys', 30_000, async () =>
-      Number(await query(streaming)) === standbys.length ? true : undefined,
-    )
     await query(`ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (${standbys.join(', ')})'`)
     await query('SELECT pg_reload_conf()')
-    return await load(folder, task, call)
-  } finally {
-    stopAll()
-    removeFolder(folder)
+    await waitFor('PostgreSQL with synchronous standbys', 30_000, async () =>
+      Number(await query(streaming)) === standbys.length ? true : undefined,
+    )
+    const pids = running.map(place =>
+      Number.parseInt(readFileSync(join(place, 'postmaster.pid'), 'utf8'), 10),
+    )
+    const url = `postgresql://bench@${encodeURIComponent(folder)}:${firstPort}/postgres`
+    return { name: `PostgreSQL ${version}`, folder, url, pids, call, stop }
+  } catch (error) {
+    stop()
+    throw error
   }
 }
 
 /** The default, which pgbench and psql use. */
 const firstPort = 5_432
 const standbys = ['second', 'third']
-const streaming = "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'"
+const streaming =
+  "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = 'quorum'"
 
 async function load(
   folder: string,
   { users, seconds, script, done }: PostgresTask,
-  call: (program: string, args: readonly string[], input?: string) => Promise<string>,
+  call: PostgresCluster['call'],
 ): Promise<Measured> {
   const file = join(folder, 'script.sql')
   writeFileSync(file, script)

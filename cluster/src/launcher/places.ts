@@ -19,13 +19,13 @@ export function removeFolder(folder: string): void {
 }
 
 /** The first of `many` consecutive free ports. */
-export async function freePorts(many: number): Promise<number> {
+export async function freePorts(many: number, min = 21_000, max = 31_000): Promise<number> {
   for (let attempt = 0; attempt < 50; attempt++) {
-    const first = 21_000 + Math.floor(Math.random() * 10_000)
+    const first = min + Math.floor(Math.random() * (max - min - many + 2))
     const free = await Promise.all(Array.from({ length: many }, (_, at) => isFree(first + at)))
     if (free.every(Boolean)) return first
   }
-  throw new Error(`found no ${many} consecutive free ports between 21000 and 31000`)
+  throw new Error(`found no ${many} consecutive free ports between ${min} and ${max}`)
 }
 
 function isFree(port: number): Promise<boolean> {

@@ -1,0 +1,138 @@
+/** Closed-loop HTTP callers for one system. Requests go to its processes round-robin, as from a load balancer. */
+import { Pool } from 'undici'
+import type { Measured } from '../figures/figure.ts'
+import { Latencies } from '../figures/latencies.ts'
+import { ExpectedBalances, type Outcome } from './balances.ts'
+import { rejectedStatus } from './routes.ts'
+import type { System } from './systems.ts'
+import { accounts, add, type Operation, read, type Workload } from './workloads.ts'
+
+const initialBalance = 1_000_000_000
+const setupCallers = 64
+const timeoutMs = 60_000
+
+/** The sum of several rounds. */
+export class Totals {
+  readonly latencies = new Latencies()
+  readonly rates: number[] = []
+  readonly outcomes: Record<Outcome, number> = { done: 0, rejected: 0, unknown: 0 }
+  serverCpuSeconds = 0
+  loadCpuSeconds = 0
+
+  measured(): Measured {
+    const { done, rejected } = this.outcomes
+    const perOperation = (seconds: number): number | undefined =>
+      done > 0 && seconds > 0 ? (seconds * 1e6) / done : undefined
+    return {
+      ...this.latencies.measured(1),
+      rate: this.rates.reduce((sum, rate) => sum + rate, 0) / this.rates.length,
+      serverCpuUs: perOperation(this.serverCpuSeconds),
+      loadCpuUs: perOperation(this.loadCpuSeconds),
+      rejected,
+    }
+  }
+}
+
+export class ServiceLoad {
+  readonly system: System
+  readonly #pools: readonly Pool[]
+  readonly #expected = new ExpectedBalances()
+  #sent = 0
+  /** Of the whole run, including warm-ups. */
+  readonly failures = { rejected: 0, unknown: 0, last: '' }
+
+  constructor(system: System) {
+    this.system = system
+    this.#pools = system.urls.map(
+      url => new Pool(url, { headersTimeout: timeoutMs, keepAliveTimeout: 600_000 }),
+    )
+  }
+
+  async createAccounts(): Promise<void> {
+    await this.#sendAll(Array.from({ length: accounts }, (_, account) => add(account, initialBalance)))
+    this.#expected.takeTouched()
+  }
+
+  /** Reads every account that was written since the last check. Throws if a balance is wrong. */
+  async verify(): Promise<void> {
+    await this.#sendAll(this.#expected.takeTouched().map(read))
+  }
+
+  /** A request that finishes after the round counts for latency and CPU time, but not for the rate. */
+  async round({ callers, next }: Workload, seconds: number, totals = new Totals()): Promise<void> {
+    const serverBefore = this.system.cpuSeconds()
+    const loadBefore = process.cpuUsage()
+    const until = performance.now() + seconds * 1_000
+    let inTime = 0
+    await concurrently(callers, async () => {
+      for (let start = performance.now(); start < until; ) {
+        const outcome = await this.#send(next())
+        const end = performance.now()
+        totals.outcomes[outcome]++
+        if (outcome === 'done') totals.latencies.add(end - start)
+        if (outcome === 'done' && end < until) inTime++
+        start = end
+      }
+    })
+    const { user, system } = process.cpuUsage(loadBefore)
+    totals.loadCpuSeconds += (user + system) / 1e6
+    totals.serverCpuSeconds += this.system.cpuSeconds() - serverBefore
+    totals.rates.push(inTime / seconds)
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#pools.map(pool => pool.destroy()))
+  }
+
+  #sendAll(operations: readonly Operation[]): Promise<void> {
+    const remaining = operations.values()
+    return concurrently(setupCallers, async () => {
+      for (const operation of remaining) {
+        if ((await this.#send(operation)) !== 'done')
+          throw new Error(`${this.system.name}: ${this.failures.last}`)
+      }
+    })
+  }
+
+  async #send(operation: Operation): Promise<Outcome> {
+    const { path, reads } = operation
+    const pool = this.#pools[this.#sent++ % this.#pools.length] as Pool
+    try {
+      const { status, body } = await request(pool, reads === undefined ? 'POST' : 'GET', path)
+      const outcome = status === 200 ? 'done' : status === rejectedStatus ? 'rejected' : 'unknown'
+      this.#expected.record(operation, outcome)
+      if (outcome !== 'done') {
+        this.failures[outcome]++
+        this.failures.last = `${path}: ${body}`
+      } else if (reads !== undefined) this.#expected.check(reads, Number(body))
+      return outcome
+    } catch (cause) {
+      throw new Error(`${this.system.name}: ${path}: ${cause}`, { cause })
+    }
+  }
+}
+
+async function concurrently(callers: number, caller: () => Promise<void>): Promise<void> {
+  await Promise.all(Array.from({ length: callers }, caller))
+}
+
+/** Uses `dispatch`, which creates no stream: the generator shares its cores with the system under test. */
+function request(pool: Pool, method: string, path: string): Promise<{ status: number; body: string }> {
+  return new Promise((resolve, reject) => {
+    const response = { status: 0, body: '' }
+    pool.dispatch(
+      { method, path },
+      {
+        onRequestStart: () => undefined,
+        onResponseStart(_, status) {
+          response.status = status
+        },
+        onResponseData(_, chunk) {
+          response.body += chunk
+        },
+        onResponseEnd: () => resolve(response),
+        onResponseError: (_, error) => reject(error),
+      },
+    )
+  })
+}

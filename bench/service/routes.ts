@@ -1,0 +1,77 @@
+/** A web process of the service benchmark. All systems share this HTTP code, and differ only in their `Backend`. */
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { createServer, type RequestListener } from 'node:http'
+import { Session } from 'node:inspector/promises'
+
+export interface Backend {
+  /** Resolves to the new balance. */
+  add(account: string, amount: number): Promise<number>
+  read(account: string): Promise<number>
+  /** Moves one unit atomically. No balance may become negative. */
+  transfer(from: string, to: string): Promise<unknown>
+  /** Debits `from`, calls `charge`, and credits `to`, with durable progress. Resolves after the last step. */
+  saga(from: string, to: string, id: string): Promise<unknown>
+  /** Whether the error guarantees that the request had no effect. */
+  isRejection?(error: unknown): boolean
+}
+
+export type Command<Settings> =
+  | { readonly type: 'start'; readonly port: number; readonly settings: Settings }
+  | { readonly type: 'startProfile' }
+  | { readonly type: 'saveProfile'; readonly file: string }
+
+export const rejectedStatus = 503
+
+/** The external call of a saga. It returns immediately, so that only the cost of durability is measured. */
+export async function charge(): Promise<string> {
+  return 'receipt'
+}
+
+function route(backend: Backend, url: string): Promise<unknown> {
+  const [, name, first = '', second = '', id = ''] = url.split('/')
+  switch (name) {
+    case 'add':
+      return backend.add(first, Number(second))
+    case 'read':
+      return backend.read(first)
+    case 'transfer':
+      return backend.transfer(first, second)
+    case 'saga':
+      return backend.saga(first, second, id)
+    default:
+      throw new Error(`no route for ${url}`)
+  }
+}
+
+export function routes(backend: Backend): RequestListener {
+  return async ({ url = '' }, response) => {
+    try {
+      const result = await route(backend, url)
+      response.end(typeof result === 'number' ? String(result) : 'ok')
+    } catch (error) {
+      response.statusCode = backend.isRejection?.(error) ? rejectedStatus : 500
+      response.end(String(error))
+    }
+  }
+}
+
+/** Executes the commands of the parent process, and acknowledges each. */
+export function serve<Settings>(open: (settings: Settings) => Promise<Backend>): void {
+  const inspector = new Session()
+  process.on('disconnect', () => process.exit(1))
+  process.on('message', async (command: Command<Settings>) => {
+    if (command.type === 'start') {
+      const server = createServer({ keepAliveTimeout: 0 }, routes(await open(command.settings)))
+      await once(server.listen(command.port, '127.0.0.1'), 'listening')
+    } else if (command.type === 'startProfile') {
+      inspector.connect()
+      await inspector.post('Profiler.enable')
+      await inspector.post('Profiler.start')
+    } else {
+      writeFileSync(command.file, JSON.stringify((await inspector.post('Profiler.stop')).profile))
+      inspector.disconnect()
+    }
+    process.send?.('done')
+  })
+}

@@ -1,0 +1,60 @@
+/** The service on Synod, with default settings. It uses only the API of release d7cd9f5c, so that `--against` can run it. */
+import { createServer } from 'node:http'
+import type * as Synod from '../../../cluster/src/app/index.ts'
+import { charge, serve } from '../routes.ts'
+
+export interface SynodSettings {
+  /** The URL of the library's entry module. */
+  readonly library: string
+  readonly name: string
+  readonly members: Readonly<Record<string, string>>
+  readonly peerPort: number
+  readonly data: string
+  readonly secret: string
+}
+
+interface Payment {
+  from: string
+  to: string
+}
+
+serve<SynodSettings>(async ({ library, peerPort, ...member }) => {
+  const { actor, saga, join, DefiniteError } = (await import(library)) as typeof Synod
+  const Account = actor({
+    type: 'accounts',
+    state: () => ({ balance: 0 }),
+    on: {
+      add(account, { amount }: { amount: number }) {
+        if (account.balance + amount < 0) throw new Error('insufficient funds')
+        account.balance += amount
+        return account.balance
+      },
+      balance: account => account.balance,
+    },
+  })
+  const Pay = saga({
+    type: 'payments',
+    steps: {
+      debit: {
+        change: (tx, { from }: Payment) => tx.get(Account, from).add({ amount: -1 }),
+        undo: { change: (tx, { from }: Payment) => tx.get(Account, from).add({ amount: 1 }) },
+      },
+      charge: { call: charge },
+      credit: { change: (tx, { to }: Payment) => tx.get(Account, to).add({ amount: 1 }) },
+    },
+  })
+  const server = createServer().listen(peerPort, '127.0.0.1')
+  const app = await join({ ...member, server, actors: [Account], sagas: [Pay] })
+  await app.ready
+  return {
+    add: (account, amount) => app.get(Account, account).add({ amount }),
+    read: account => app.get(Account, account).balance(),
+    transfer: (from, to) =>
+      app.transaction(async tx => {
+        await tx.get(Account, from).add({ amount: -1 })
+        await tx.get(Account, to).add({ amount: 1 })
+      }),
+    saga: (from, to, id) => app.run(Pay, id, { from, to }),
+    isRejection: error => error instanceof DefiniteError,
+  }
+})

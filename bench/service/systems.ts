@@ -1,0 +1,91 @@
+/** Starts the systems of the service benchmark: three web processes each, and the servers behind them. */
+import { randomUUID } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { removeFolder } from '../../cluster/src/launcher/places.ts'
+import { keepScript } from '../children.ts'
+import { treeCpuSeconds } from '../figures/cpu.ts'
+import { scratchFolder } from '../leftovers.ts'
+import { type PostgresCluster, startPostgres } from '../peers/postgres.ts'
+import { freePorts } from '../ports.ts'
+import type { Command } from './routes.ts'
+import type { PostgresSettings } from './servers/postgres.ts'
+import type { SynodSettings } from './servers/synod.ts'
+
+export interface System {
+  readonly name: string
+  readonly urls: readonly string[]
+  /** Of the web processes and their servers. Always 0 where it cannot be read. */
+  cpuSeconds(): number
+  /** Writes a CPU profile of each web process to `PREFIX-N.cpuprofile`. */
+  profile(prefix: string, during: () => Promise<void>): Promise<void>
+  stop(): Promise<void>
+}
+
+interface Servers {
+  readonly name: string
+  readonly pids: readonly number[]
+  stop(): void | Promise<void>
+}
+
+const processes = 3
+
+/** `settings` gets the index of a process, and the first of three free ports for the system's own use. */
+async function startWeb<Settings>(
+  script: string,
+  servers: Servers,
+  settings: (at: number, firstPort: number) => Settings,
+): Promise<System> {
+  const port = await freePorts(2 * processes)
+  const children = Array.from({ length: processes }, () => keepScript(`./service/servers/${script}.ts`))
+  const send = (command: (at: number) => Command<Settings>): Promise<unknown> =>
+    Promise.all(children.map((child, at) => child.ask(command(at), 120_000)))
+  await send(at => ({ type: 'start', port: port + at, settings: settings(at, port + processes) }))
+  return {
+    name: servers.name,
+    urls: children.map((_, at) => `http://127.0.0.1:${port + at}`),
+    cpuSeconds: () => treeCpuSeconds([...servers.pids, ...children.flatMap(child => child.pid ?? [])]),
+    async profile(prefix, during) {
+      await send(() => ({ type: 'startProfile' }))
+      await during()
+      await send(at => ({ type: 'saveProfile', file: `${prefix}-${at + 1}.cpuprofile` }))
+    },
+    async stop() {
+      await Promise.all(children.map(child => child.stop()))
+      await servers.stop()
+    },
+  }
+}
+
+/** `checkout`: the root folder of the sources. */
+export function synodSystem(name = 'Synod', checkout = join(import.meta.dirname, '../..')): Promise<System> {
+  const folder = scratchFolder('service')
+  const secret = randomUUID()
+  return startWeb<SynodSettings>(
+    'synod',
+    { name, pids: [], stop: () => removeFolder(folder) },
+    (at, port) => ({
+      library: pathToFileURL(join(checkout, 'cluster/src/app/index.ts')).href,
+      name: `n${at + 1}`,
+      members: Object.fromEntries(
+        Array.from({ length: processes }, (_, n) => [`n${n + 1}`, `127.0.0.1:${port + n}`]),
+      ),
+      peerPort: port + at,
+      data: join(folder, `n${at + 1}`),
+      secret,
+    }),
+  )
+}
+
+function startDatabase(): Promise<PostgresCluster> {
+  return startPostgres({
+    schema: readFileSync(new URL('servers/schema.sql', import.meta.url), 'utf8'),
+    users: 90,
+  })
+}
+
+export async function postgresSystem(): Promise<System> {
+  const database = await startDatabase()
+  return startWeb<PostgresSettings>('postgres', database, () => ({ url: database.url }))
+}

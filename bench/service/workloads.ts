@@ -1,0 +1,83 @@
+/** The requests of the service benchmark, and the effect that each must have. */
+import { randomUUID } from 'node:crypto'
+
+export interface Operation {
+  readonly path: string
+  readonly changes: readonly (readonly [account: number, amount: number])[]
+  /** The account whose balance the response must contain. Only for workloads without concurrent writes. */
+  readonly reads?: number
+}
+
+export interface Workload {
+  readonly title: string
+  readonly callers: number
+  /** The target rate, as a multiple of PostgreSQL's. */
+  readonly target: number
+  /** The largest acceptable p99, as a multiple of PostgreSQL's. */
+  readonly maxP99Ratio?: number
+  next(): Operation
+}
+
+export const accounts = 10_000
+
+export function add(account: number, amount = 1): Operation {
+  return { path: `/add/${account}/${amount}`, changes: [[account, amount]] }
+}
+
+export function read(account: number): Operation {
+  return { path: `/read/${account}`, changes: [], reads: account }
+}
+
+function move(route: string, pick: () => number, id = ''): Operation {
+  const from = pick()
+  let to = pick()
+  while (to === from) to = pick()
+  return {
+    path: `/${route}/${from}/${to}/${id}`,
+    changes: [
+      [from, -1],
+      [to, 1],
+    ],
+  }
+}
+
+/** Returns a sampler of 0 to `size` − 1, in which rank k has the weight 1 / k^`exponent`. */
+export function zipf(size: number, exponent: number, random = Math.random): () => number {
+  let total = 0
+  const cumulative = Array.from({ length: size }, (_, at) => (total += (at + 1) ** -exponent))
+  return () => {
+    const point = random() * total
+    let [low, high] = [0, size - 1]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if ((cumulative[middle] as number) <= point) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}
+
+const uniform = (): number => Math.floor(Math.random() * accounts)
+const skewed = zipf(accounts, 0.99)
+
+/** Sagas run last, so that their journals do not affect the other workloads. */
+export const workloads: Readonly<Record<string, Workload>> = {
+  increment: { title: 'increment', callers: 64, target: 2, next: () => add(uniform()) },
+  single: { title: 'increment, 1 caller', callers: 1, target: 0.8, next: () => add(uniform()) },
+  hot: { title: 'one hot actor', callers: 64, target: 5, next: () => add(0) },
+  transfer: { title: 'transfer, uniform', callers: 64, target: 1.2, next: () => move('transfer', uniform) },
+  zipf: {
+    title: 'transfer, Zipf 0.99',
+    callers: 64,
+    target: 1,
+    maxP99Ratio: 2,
+    next: () => move('transfer', skewed),
+  },
+  read: { title: 'linearizable read', callers: 64, target: 1, next: () => read(uniform()) },
+  saga: {
+    title: 'saga of three steps',
+    callers: 64,
+    target: 1.2,
+    next: () => move('saga', uniform, randomUUID()),
+  },
+}
