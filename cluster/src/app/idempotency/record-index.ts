@@ -80,7 +80,9 @@ export class RecordIndex {
   #bytesOf(row: string, kept: Row | undefined): number | undefined {
     const journal = this.#journals.decode(row, kept)
     if (journal !== undefined) return isFinished(journal) ? payloadBytes(journal) : 0
-    if (kept?.timers === undefined || actorIn(row)?.type !== onceType || !isRow(kept)) return undefined
+    // A journal row without a saga holds early signals.
+    if (actorIn(row)?.type !== onceType) return this.#journals.isJournal(row, kept) ? 0 : undefined
+    if (kept?.timers === undefined || !isRow(kept)) return undefined
     return sizeOf(decodeOnce(kept.state as object)?.result ?? null)
   }
 }
