@@ -6,7 +6,7 @@ import { Impossible } from '../sagas/errors.ts'
 import { append, Ledger, untilAborted, withService } from '../sagas/sagas.fixture.ts'
 import { simulate } from '../simulation/simulate.ts'
 import { ErasureBlocked, ErasureIncomplete, KeyErased } from './errors.ts'
-import { Account, empty, populate, Signup } from './tenant.fixture.ts'
+import { Account, Checkout, definitions, empty, populate } from './tenant.fixture.ts'
 
 const fill = (app: App, count: number) =>
   Promise.all(Array.from({ length: count }, (_, at) => app.get(Ledger, `acme/${at}`).append('x')))
@@ -28,7 +28,7 @@ test('[ER1] any process erases one tenant, without its definitions or a replica'
         expect(await app.erase(`acme${at}2/`)).toEqual({ rows })
       }
     },
-    [Signup],
+    definitions.sagas,
   ))
 
 test('[ER1] other prefixes and unknown options are rejected', () =>
@@ -102,6 +102,31 @@ test('[ER3] a saga that starts during the erasure keeps its journal', () =>
     void service.run('acme/1')
     expect(await erased).toMatchObject({ name: 'ErasureIncomplete', cause: { name: 'ErasureBlocked' } })
     expect(await service.status('acme/1')).toMatchObject({ state: 'running' })
+  }))
+
+test('[ER3] waiting and scheduled sagas are cancelled, and a late signal stores nothing', () =>
+  play(
+    [],
+    async ({ apps: [app] }) => {
+      await app.transaction(async tx => {
+        await tx.run(Checkout, 'acme/waiting', {})
+        await tx.run(Checkout, 'acme/scheduled', {}, { delayMs: 3_600_000 })
+      })
+      await expect(app.erase('acme/')).rejects.toThrow(ErasureBlocked)
+      expect(await app.erase('acme/', { cancelSagas: true })).toEqual({ rows: 2 })
+      await expect(app.transaction(tx => tx.signal(Checkout, 'acme/waiting', 'paid', 1))).rejects.toThrow(
+        KeyErased,
+      )
+    },
+    [],
+    () => [Checkout],
+  ))
+
+test('[ER2] a step of a saga outside the tenant can erase it', () =>
+  withService(async service => {
+    service.deploy({ erase: { call: () => service.app().erase('acme/') } })
+    await fill(service.app(), 2)
+    expect(await service.run('deletion-1')).toEqual({ erase: { rows: 2 } })
   }))
 
 test('[ER4] busy timers neither prevent the erasure nor bring their actors back', () =>

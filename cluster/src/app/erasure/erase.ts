@@ -3,7 +3,7 @@ import { inspect } from 'node:util'
 import type { Operation } from '@synod/actors'
 import { usageError } from '@synod/runtime/protocol'
 import { type Attempt, untilCommitted } from '../../client/attempts.ts'
-import { DefiniteError } from '../../client/errors.ts'
+import { DefiniteError, IndefiniteError } from '../../client/errors.ts'
 import { actorIn, checkKey, keyspace } from '../actors/keys.ts'
 import { isRow } from '../actors/row.ts'
 import type { Caller } from '../environment.ts'
@@ -26,7 +26,7 @@ export interface EraseOptions {
 
 /** The result of `erase`. */
 export interface EraseResult {
-  /** The number of rows that this call deleted. Each actor, counter, entry, signal and stored result is a row. */
+  /** The number of rows that this call deleted. Each actor, counter, entry, saga and stored result is a row. */
   readonly rows: number
 }
 
@@ -82,7 +82,7 @@ class Erasure {
   readonly #prefix: string
   readonly #cancelsSagas: boolean
   #deletedRows = 0
-  #mayHaveWritten = false
+  #hasCancelled = false
 
   constructor(ports: ErasurePorts, prefix: string, cancelsSagas: boolean) {
     this.#ports = ports
@@ -97,7 +97,9 @@ class Erasure {
         if (await this.#pass()) return { rows: this.#deletedRows }
       }
     } catch (error) {
-      if (!this.#mayHaveWritten || (error instanceof ErasureBlocked && this.#deletedRows === 0)) throw error
+      const isAccurate =
+        error instanceof ErasureBlocked || (!this.#hasCancelled && !(error instanceof IndefiniteError))
+      if (isAccurate && this.#deletedRows === 0) throw error
       throw this.#incomplete(
         error instanceof ErasureBlocked ? 'a saga started meanwhile' : 'it was interrupted',
         error,
@@ -139,7 +141,7 @@ class Erasure {
   }
 
   async #cancel(saga: SagaName): Promise<void> {
-    this.#mayHaveWritten = true
+    this.#hasCancelled = true
     try {
       await this.#ports.sagas.cancel(saga, saga.key, 'its tenant is being erased')
     } catch (error) {
@@ -158,7 +160,6 @@ class Erasure {
       const page = await this.#scan(after, caller)
       const rows = page.rows.filter(selects)
       if (page.rows.some(isOpenSaga)) throw this.#blocked(page.rows.filter(isOpenSaga))
-      this.#mayHaveWritten ||= rows.length > 0
       return { result: { ...page, rows }, operations: rows.flatMap(row => this.#deletionOf(row)) }
     }
     const deleted = await untilCommitted(attempt, this.#ports.store.committer(caller))
@@ -229,7 +230,7 @@ class Erasure {
   }
 }
 
-/** Counters, collection entries and early signals. */
+/** Counters and collection entries. */
 function isAuxiliary({ type }: SagaName): boolean {
   return type.includes('#')
 }

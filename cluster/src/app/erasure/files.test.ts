@@ -1,11 +1,17 @@
 /** Searches real files for the keys and values of an erased tenant. */
+
+import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { resolve } from 'node:path'
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type BackupFrame, readFrames } from '../../backup/format.ts'
 import { exportLines } from '../../export/ndjson.ts'
+import { freeBasePort } from '../../launcher/ports.fixture.ts'
+import { adminToken } from '../../node/http/access.ts'
+import { connect } from '../connect/connect.ts'
 import { type Joined, join } from '../join.ts'
 import type { JoinOptions } from '../join-options.ts'
 import { KeyErased } from './errors.ts'
@@ -17,7 +23,7 @@ beforeEach(() => {
   folder = mkdtempSync(resolve(tmpdir(), 'synod-erasure-'))
 })
 afterEach(async () => {
-  for (const app of apps.splice(0)) await app.leave()
+  await Promise.all(apps.splice(0).map(app => app.leave()))
   rmSync(folder, { recursive: true })
 })
 
@@ -76,6 +82,39 @@ test('[ER7] a later backup, its export and a restored folder have nothing of the
   expect(filesWith('restored', 'globex')).toEqual([])
   const regrouped = await start('regrouped', { restore: file, replicas: 3 })
   await expect(regrouped.once('globex/payment', async () => 1)).rejects.toThrow(KeyErased)
+})
+
+test('[ER7] a client without definitions erases a tenant from three members with several groups', async ({
+  onTestFinished,
+}) => {
+  const [base, secret] = [await freeBasePort(), 'a secret of the test']
+  const members = Object.fromEntries(['a', 'b', 'c'].map((name, at) => [name, `127.0.0.1:${base + at}`]))
+  const started = Object.keys(members).map(async (name, at) => {
+    const server = createServer()
+    onTestFinished(() => void server.close())
+    await once(server.listen(base + at, '127.0.0.1'), 'listening')
+    return start(name, { name, members, server, secret, replicas: 3, deadlineMs: 60_000 })
+  })
+  const [app] = (await Promise.all(started)) as [Joined]
+  const client = await connect({
+    urls: [`http://${members.b}`],
+    token: adminToken(secret),
+    actors: [],
+    deadlineMs: 60_000,
+  })
+  try {
+    await populate(app, 'initech')
+    const rows = await populate(app, 'globex')
+    expect(await client.erase('globex/')).toEqual({ rows })
+  } finally {
+    await client.close()
+  }
+  const file = resolve(folder, 'backup.synod')
+  await app.backup(file)
+  for (const text of await backupAndExport(file)) {
+    expect(text).toContain('initech-value')
+    expect(text).not.toContain('globex')
+  }
 })
 
 test('[RC16] recordValues: false deletes recorded values, and records no more', async () => {

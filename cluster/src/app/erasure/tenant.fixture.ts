@@ -2,11 +2,12 @@
 import { counter } from '../actors/counter.ts'
 import { actor } from '../actors/definition.ts'
 import type { App } from '../application.ts'
+import { collection } from '../collections/collection.ts'
 import { saga } from '../sagas/definition.ts'
 
 export const Account = actor({
   type: 'accounts',
-  state: () => ({ note: '', ticks: 0, credit: counter(0) }),
+  state: () => ({ note: '', ticks: 0, credit: counter(0), history: collection<string>() }),
   timers: {
     tick(account, { timer }) {
       account.ticks += 1
@@ -17,6 +18,7 @@ export const Account = actor({
     write(account, note: string) {
       account.note = note
       account.credit.add(1)
+      account.history.append(note)
     },
     tickIn: (_account, ms: number, { timer }) => timer('tick', ms),
     read: ({ note, ticks, credit }) => ({ note, ticks, credit }),
@@ -30,7 +32,9 @@ export const Signup = saga({
   steps: { greet: { call: async ({ note }: { note: string }) => note } },
 })
 
-export const definitions = { actors: [Account], sagas: [Signup] }
+export const Checkout = saga({ type: 'checkouts', steps: { paid: { wait: 'paid', timeoutMs: 3_600_000 } } })
+
+export const definitions = { actors: [Account], sagas: [Signup, Checkout] }
 
 /** Resolves to the number of rows. */
 export async function populate(app: App, tenant: string): Promise<number> {
@@ -40,5 +44,6 @@ export async function populate(app: App, tenant: string): Promise<number> {
   await app.get(Account, `${tenant}/a`).tickIn(3_600_000)
   await app.once(`${tenant}/payment`, async () => note)
   await app.run(Signup, `${tenant}/signup`, { note })
-  return 6
+  await app.transaction(tx => tx.signal(Checkout, `${tenant}/early`, 'paid', note))
+  return 9
 }
