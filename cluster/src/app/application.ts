@@ -11,6 +11,8 @@ import { ActorCalls } from './actors/actor-calls.ts'
 import {
   type Actor,
   byType,
+  type CollectionOf,
+  type EntryOf,
   type IndexOf,
   type Methods,
   type Ref,
@@ -22,11 +24,17 @@ import { checkInitialStates } from './actors/initial-state.ts'
 import { actorIn, checkKey, keyspace } from './actors/keys.ts'
 import { refTo } from './actors/ref.ts'
 import { Registry } from './actors/registry.ts'
-import type { Row } from './actors/row.ts'
+import { firstDue, type Row } from './actors/row.ts'
 import { TimerScheduler } from './actors/timer-scheduler.ts'
 import type { CallLog } from './calls/call-log.ts'
 import { CallRunner } from './calls/call-runner.ts'
 import { withCallSite } from './calls/call-site.ts'
+import { entryAdmission } from './collections/admission.ts'
+import { type EntriesOptions, type EntryPage, readEntries } from './collections/entries.ts'
+import { isMarkerKey } from './collections/format.ts'
+import { GarbageCollector } from './collections/garbage.ts'
+import { AccessDenied, whileAllowed } from './connect/errors.ts'
+import { pollForWork } from './connect/work.ts'
 import type { Caller, Outside, SessionNode } from './environment.ts'
 import { type EraseOptions, type EraseResult, erase } from './erasure/erase.ts'
 import { type Group, Groups } from './groups/groups.ts'
@@ -35,18 +43,23 @@ import { type OnceActor, onceActor, onceType, runOnce } from './idempotency/once
 import { type IdempotencyOptions, idempotencyLimits } from './idempotency/records.ts'
 import { Retention } from './idempotency/retention.ts'
 import { catchUp, mark, nowhereIn, type Points } from './queries/catch-up.ts'
-import { find, type Listing, type ListOptions, type ListPorts, list } from './queries/list.ts'
+import { find, type Listing, type ListOptions, list } from './queries/list.ts'
+import type { IndexRange } from './queries/query.ts'
 import { type ReadResult, readState } from './queries/read.ts'
+import type { ListPorts } from './queries/sources.ts'
 import { RemoteClient } from './remote/client.ts'
-import type { Question } from './remote/protocol.ts'
+import { type ResponderPorts, respond } from './remote/responder.ts'
+import type { AnyQuestion } from './remote/server.ts'
 import { type SagaControl, sagaControl } from './sagas/control.ts'
 import type { ResultsOf, RunInput, RunOptions, Saga, Steps } from './sagas/definition.ts'
 import { SagaEngine } from './sagas/engine.ts'
 import type { OpenSaga } from './sagas/journal-index.ts'
 import { JournalStore } from './sagas/journal-store.ts'
+import { transact } from './transactions/execution.ts'
 import { asBody, refuseInBody } from './transactions/nested-calls.ts'
+import { Sequencer } from './transactions/sequencer.ts'
 import { type NoRoom, Store } from './transactions/store.ts'
-import { type Transaction, transact } from './transactions/transaction.ts'
+import type { Transaction } from './transactions/transaction.ts'
 import type { MergePorts } from './watch/merge.ts'
 import { type Update, type WatchOptions, watch, watchGroups } from './watch/watch.ts'
 
@@ -63,6 +76,10 @@ export interface ApplicationPorts {
   readonly waits?: (() => string | undefined) | undefined
   /** Whether it fires the timers of the groups that its node leads; by default it does. */
   readonly mayLead?: boolean | undefined
+  /** Whether it runs saga steps; by default it does. */
+  readonly worker?: boolean | undefined
+  /** Only in a client. The signal is aborted while the members reject its token. */
+  readonly access?: (() => AbortSignal) | undefined
   /** Timers fire and sagas resume only after this. Their code may use variables that are set once `join` has resolved. */
   readonly started?: Promise<void> | undefined
   readonly deadlineMs?: number | undefined
@@ -91,11 +108,13 @@ const bodyGraceMs = 600
 const patienceMs = 1_000
 /** Of one attempt to check the initial states. It is short, because it can delay the exit of a process that has left. */
 const checkTimeoutMs = 2_000
+const offerAfterMs = 1_000
 
 export class Application {
   /** Inspects, cancels and retries the sagas of all processes. */
   readonly sagas: SagaControl
   readonly #store: Store
+  readonly #sequencer: Sequencer
   readonly #cells: ActorCalls
   readonly #groups: Groups
   readonly #registry: Registry
@@ -109,6 +128,9 @@ export class Application {
   readonly #calls: CallRunner
   readonly #bodies: Bodies
   readonly #cluster: object
+  readonly #responder: ResponderPorts
+  readonly #access: ApplicationPorts['access']
+  readonly #isWorker: boolean
 
   /** @internal */
   constructor({
@@ -120,6 +142,8 @@ export class Application {
     isPartial,
     waits,
     mayLead = true,
+    worker = true,
+    access,
     started,
     deadlineMs,
     log,
@@ -137,9 +161,16 @@ export class Application {
     this.define(actors, sagas)
     const limits = idempotencyLimits(idempotency)
     const { retentionMs } = limits
-    const asking = isPartial
-      ? new RemoteClient(doors, { outside, actors: this.#registry.actors, retentionMs })
-      : undefined
+    this.#responder = {
+      outside,
+      actors: this.#registry.actors,
+      retentionMs,
+      node: doors[0] as SessionNode,
+      log: logger,
+    }
+    this.#access = access
+    this.#isWorker = worker
+    const asking = isPartial ? new RemoteClient(doors, this.#responder) : undefined
     const groups = new Groups(replicas, {
       outside,
       asking,
@@ -148,7 +179,14 @@ export class Application {
     })
     this.#groups = groups
     this.#isReady = asking && (() => waits?.() === undefined)
-    this.#store = new Store(doors, outside, noRoom, replicas.length > 1 ? row => groups.of(row) : undefined)
+    this.#store = new Store(
+      doors,
+      outside,
+      noRoom,
+      replicas.length > 1 ? row => groups.of(row) : undefined,
+      entryAdmission(outside, level),
+    )
+    this.#sequencer = new Sequencer(this.#store)
     this.#cells = new ActorCalls(this.#store, groups)
     this.#bodies = new Bodies(outside, this.#deadlineMs, bodyGraceMs)
     this.#cluster = cluster ?? this
@@ -159,6 +197,7 @@ export class Application {
     this.#journals = this.#journalStore()
     this.#sagas = new SagaEngine(this.#registry, {
       store: this.#journals,
+      isWorker: worker,
       outside,
       log: logger,
       spanAttributes,
@@ -169,7 +208,10 @@ export class Application {
       withCallSite(() => this.#calls.run(name, key, call)),
     )
     const startTimers = (): void => {
-      for (const group of groups.all) this.#keepTime(group, mayLead, logger)
+      for (const group of groups.all) {
+        if (access === undefined) this.#keepTime(group, mayLead, logger)
+        else if (worker) this.#pollForWork(group, logger)
+      }
     }
     if (started === undefined) startTimers()
     else void started.then(startTimers)
@@ -199,8 +241,7 @@ export class Application {
       },
       watch:
         asking &&
-        ((journal, key, signal) =>
-          watchGroups(this.#merging(asking, journal, key), journal, key, { signal, lasts: true })),
+        ((journal, key, signal) => this.#watchGroups(asking, journal, key, { signal, lasts: true })),
     })
   }
 
@@ -218,15 +259,22 @@ export class Application {
   #keepTime(group: Group, mayLead: boolean, log: Log): void {
     const { feed, replica } = group
     const noChange = { op: 'check', ...nowhereIn(group, this.#groups), version: 0 } as const
+    const garbage = new GarbageCollector(this.#store, batch =>
+      this.#calls.admit('collect garbage', '', batch),
+    )
     void new TimerScheduler({
       feed,
       outside: this.#store.outside,
       clusterMs: () => group.now().earliestMs,
       leads: () => mayLead && replica.leads,
       log,
-      fire: row => this.#fire(row),
+      fire: row =>
+        isMarkerKey(row)
+          ? garbage.collect(row, () => mayLead && replica.leads)
+          : this.#fireOrOffer(group, row),
       writeTime: async () => this.#store.commit([noChange], { dueAt: await this.#begin() }),
       look: () => {
+        group.offers.expire()
         if (this.#groups.asking !== undefined) feed.notice()
         if (mayLead && replica.leads) void this.#retention.trim(group)
       },
@@ -322,11 +370,10 @@ export class Application {
   }
 
   /** Answers the question of another process. @internal */
-  serve(name: string, question: Question, request: Request): void {
-    const { all, asking } = this.#groups
-    const group = all.find(one => one.name === name)
+  serve(name: string, question: AnyQuestion, request: Request): void {
+    const group = this.#groups.all.find(one => one.name === name)
     // The node is in the middle of a turn.
-    if (group !== undefined) queueMicrotask(() => void asking?.serve(group, question, request))
+    if (group !== undefined) queueMicrotask(() => void respond(group, question, request, this.#responder))
   }
 
   #transact<Result>(body: (tx: Transaction) => Promise<Result>): (caller: Caller) => Promise<Result> {
@@ -334,6 +381,7 @@ export class Application {
       store: this.#store,
       registry: this.#registry,
       cells: this.#cells,
+      sequencer: this.#sequencer,
       bodies: this.#bodies,
       groups: this.#groups,
       catchUp: (caller: Caller) => this.#catchUp(caller),
@@ -360,7 +408,7 @@ export class Application {
   }
 
   /**
-   * Lists the stored actors whose keys start with `prefix`, in a stable order. The prefix ends with a slash
+   * Lists the stored actors whose keys start with `prefix`, in key order. The prefix ends with a slash
    * (`abba/`), or is `''` for the whole type. The result includes every change that was acknowledged before the call,
    * unless `maxAgeMs` allows older data.
    *
@@ -377,18 +425,38 @@ export class Application {
   }
 
   /**
-   * Lists the actors that have `value` in a secondary index, as in `find(Courier, 'free', 'north')`. It has the
-   * options and limits of `list`. Once the index is built, the cost depends on the number of matches.
+   * Lists the actors that match a value or a range of a secondary index, ordered by value and then by key:
+   * `find(Courier, 'free', 'north')`, `find(Invoice, 'due', { lt: now })`. It has the options and limits of `list`. Once
+   * the index is built, the cost depends on the size of the result.
    */
   find<Type extends Actor, Name extends IndexOf<Type>>(
     actor: Type,
     index: Name,
-    value: ValueOf<Type, Name>,
+    value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
     options: ListOptions = {},
   ): Promise<Listing<StateOf<Type>>> {
     const read = (caller: Caller) =>
       find(this.#listPorts(caller), this.#registry.require(actor), index, value, options, caller)
-    return withCallSite(() => this.#calls.run(`${actor.type} find`, `${index} ${value}`, read))
+    return withCallSite(() =>
+      this.#calls.run(`${actor.type} find`, typeof value === 'object' ? index : `${index} ${value}`, read),
+    )
+  }
+
+  /**
+   * Reads a page of a collection, from its oldest entry or, with `reverse`, its newest. The read is linearizable, and
+   * does not fire due timers. Throws a `RangeError` if the collection was cleared since the cursor was returned.
+   */
+  entries<Type extends Actor, Name extends CollectionOf<Type>>(
+    actor: Type,
+    key: string,
+    field: Name,
+    options: EntriesOptions = {},
+  ): Promise<EntryPage<EntryOf<Type, Name>>> {
+    const read = (caller: Caller) =>
+      readEntries(this.#store, { actor: this.#registry.prefer(actor), key, field }, options, caller)
+    return withCallSite(() => this.#calls.run(`${actor.type} entries`, key, read)) as Promise<
+      EntryPage<EntryOf<Type, Name>>
+    >
   }
 
   #listPorts(caller: Caller): ListPorts {
@@ -396,7 +464,7 @@ export class Application {
     return {
       store: this.#store,
       groups: this.#groups,
-      catchUp: () => this.#catchUp({ ...caller, dueAt }),
+      catchUp: prefix => catchUp(this.#store, this.#groups, { ...caller, dueAt }, prefix),
     }
   }
 
@@ -415,16 +483,25 @@ export class Application {
     const actor = this.#registry.prefer(given)
     refuseInBody(this.#cluster, `${actor.type} watch`)
     const { all, asking } = this.#groups
-    if (asking !== undefined) return watchGroups(this.#merging(asking, actor, keys), actor, keys, options)
+    if (asking !== undefined) return this.#watchGroups(asking, actor, keys, options)
     const caughtUp = () => this.#calls.run(`${actor.type} watch`, keys, caller => this.#catchUp(caller))
     return watch(all[0].feed, actor, keys, options, caughtUp)
   }
 
-  #merging(asking: RemoteClient, { type }: Pick<Actor, 'type'>, keys: string): MergePorts {
+  #watchGroups<On extends Methods, State extends object>(
+    asking: RemoteClient,
+    actor: Actor<On, State>,
+    keys: string,
+    options: WatchOptions & { readonly lasts?: boolean },
+  ): AsyncGenerator<Update<State>, void, undefined> {
     const [store, groups] = [this.#store, this.#groups]
     const marked = (group: Group) =>
-      this.#calls.run(`${type} watch`, keys, caller => mark(store, groups, group, caller))
-    return { groups, asking, outside: store.outside, mark: marked }
+      this.#calls.run(`${actor.type} watch`, keys, caller => mark(store, groups, group, caller))
+    const ports: MergePorts = { groups, asking, outside: store.outside, mark: marked }
+    if (this.#access === undefined) return watchGroups(ports, actor, keys, options)
+    return whileAllowed(this.#access(), options.signal, signal =>
+      watchGroups(ports, actor, keys, { ...options, signal }),
+    )
   }
 
   #catchUp(caller: Caller): Promise<Points> {
@@ -441,14 +518,45 @@ export class Application {
 
   /** Returns the time by which a call that begins now must end. */
   async #begin(): Promise<number> {
+    const access = this.#access?.()
+    if (access?.aborted) throw new AccessDenied(access.reason.message)
     const dueAt = this.#store.outside.nowMs() + this.#deadlineMs
     await this.#groups.all[0].clock.known(dueAt, this.#isReady)
     return dueAt
   }
 
-  async #fire(row: string): Promise<TimerFailure | undefined> {
+  #pollForWork(group: Group, log: Log): void {
+    const { actors, sagas } = this.#registry
+    void pollForWork(group, {
+      remote: this.#groups.asking as RemoteClient,
+      outside: this.#store.outside,
+      log,
+      types: () => [...sagas.keys(), ...actors.keys()],
+      activeSagas: () => this.#sagas.activeCount,
+      fire: async ({ row, kept }) => {
+        await group.timeFor(kept, { dueAt: await this.#begin() })
+        return this.#fire(row, kept)
+      },
+    })
+  }
+
+  /** [CN6] A row that stays due is offered too, because a client may have newer code or free capacity. */
+  async #fireOrOffer(group: Group, row: string): Promise<TimerFailure | undefined> {
+    const { type = '' } = actorIn(row) ?? {}
+    const kept = group.feed.kept(row)?.row
+    const { actors, sagas } = this.#registry
+    const runsHere = type === onceType || actors.has(type) || (this.#isWorker && sagas.has(type))
+    const isOverdue = group.now().earliestMs - firstDue(kept) > offerAfterMs
+    const hasClient = (!runsHere || isOverdue) && group.offers.offer(type, row)
+    // The deadline and the expiry of a saga need no application code.
+    if (hasClient && !runsHere && !group.journals.isJournal(row, kept)) return undefined
+    return await this.#fire(row)
+  }
+
+  /** `offered`: the row, in a client. */
+  async #fire(row: string, offered?: Row): Promise<TimerFailure | undefined> {
     const { type = '', key = '' } = actorIn(row) ?? {}
-    if (await this.#sagas.onTimer({ type, key })) return undefined
+    if (await this.#sagas.onTimer({ type, key }, offered)) return undefined
     const actor = type === onceType ? this.#once : this.#registry.actors.get(type)
     if (actor === undefined)
       throw usageError(`this process does not define ${type}: add it to \`actors\` of \`join\``)
@@ -464,5 +572,15 @@ export class Application {
 export interface App
   extends Pick<
     Application,
-    'get' | 'transaction' | 'run' | 'once' | 'read' | 'list' | 'find' | 'watch' | 'erase' | 'sagas'
+    | 'get'
+    | 'transaction'
+    | 'run'
+    | 'once'
+    | 'read'
+    | 'entries'
+    | 'list'
+    | 'find'
+    | 'watch'
+    | 'erase'
+    | 'sagas'
   > {}

@@ -24,15 +24,18 @@ import { leaveToken } from '../process/port-token.ts'
 import { attachAdmin } from './admin.ts'
 import { type App, Application } from './application.ts'
 import { CallLog } from './calls/call-log.ts'
+import { ClientService } from './connect/client-service.ts'
 import type { Outside, SessionNode } from './environment.ts'
 import { refuseOtherLayout } from './groups/layout.ts'
 import { listenerFor, replicasOf } from './groups/replicas.ts'
+import { idempotencyLimits } from './idempotency/records.ts'
 import { configOf, type JoinOptions, path, restoreOf } from './join-options.ts'
-import { withLogger } from './logger.ts'
+import { type Warn, warningsTo, withLogger } from './logger.ts'
 import { mount } from './mount.ts'
 import { AlreadyJoined, claimFolder, ownerOf } from './open-folders.ts'
 import { remoteServer } from './remote/server.ts'
 import { messageOf } from './sagas/errors.ts'
+import type { EventLoop } from './transactions/store.ts'
 
 /**
  * Starts a cluster member in this process. Calls wait for a majority of the members, up to their deadline, so
@@ -134,7 +137,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
   let application: Application | undefined
   hosted = await startHost(config, door, { log, output }, error => onFatal(error), {
     changes: group => listenerFor(replicas, group),
-    beside: isPartial ? [remoteServer((...asked) => application?.serve(...asked))] : [],
+    beside: [remoteServer((...asked) => application?.serve(...asked))],
     begin: options.begin,
     mayHaveUnlistedPeers: options.members !== undefined,
     restore: restoreOf(options),
@@ -158,6 +161,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
     outside,
     replicas,
     isPartial,
+    worker: options.worker,
     waits,
     deadlineMs,
     noRoom,
@@ -176,6 +180,15 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
   })
   application = app
   attachAdmin(calls, app)
+  const clients = new ClientService({
+    node: own,
+    replicas,
+    ask,
+    idempotency: idempotencyLimits(idempotency),
+    clusterId: calls.clusterId,
+    level: () => running.writtenLevel,
+  })
+  calls.attachClients((request, principal) => clients.handle(request, principal))
   void running.whenReady.then(() => part.begin())
   const end = async (forGood: boolean) => {
     await app.end()
@@ -245,6 +258,7 @@ function fixedSettingsOf(options: JoinOptions): Settings {
       backup,
       deadlineMs,
       idempotency,
+      worker: options.worker ?? true,
       recordValues: options.recordValues ?? true,
     }),
   )
@@ -262,24 +276,8 @@ function requireSameSettings(settings: Settings, options: JoinOptions): void {
   )
 }
 
-type Warn = (code: string, message: string) => void
-
-const maxRememberedWarnings = 1_000
 const maxCheckWaitMs = 5_000
 const checkRetryMs = 500
-
-/** Writes each warning once, to the log and, unless the application has a logger, to standard error. */
-function warningsTo(log: Log, hasLogger: () => boolean): Warn {
-  const shown = new Set<string>()
-  return (code, message) => {
-    if (shown.has(message)) return
-    if (shown.size >= maxRememberedWarnings) shown.clear()
-    shown.add(message)
-    log('warn', message, { code })
-    // `process.emitWarning` is often silenced, and is lost if the process exits in the same tick.
-    if (!hasLogger()) console.warn(`synod: [${code}] ${message}`)
-  }
-}
 
 /** [AP82] Retries until the cluster is available. */
 async function reportInitialStates(app: Application, warn: Warn, hasLeft: () => boolean): Promise<void> {
@@ -345,7 +343,9 @@ function leaveTokenFor(server: Server, admin: string, log: Log): () => void {
   }
 }
 
-const outside: Outside = {
+/** @internal */
+export const outside: Outside & EventLoop = {
+  defer: run => void setImmediate(run),
   nowMs: monotonicMs,
   sleep: ms => new Promise(done => setTimeout(done, ms)),
   schedule(ms, run) {

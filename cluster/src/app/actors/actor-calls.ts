@@ -4,7 +4,7 @@
  * they wait for each other at the leader (../../client/attempts.ts).
  */
 import type { Operation } from '@synod/actors'
-import { type Ahead, type Attempt, placeOf, untilCommitted } from '../../client/attempts.ts'
+import { type Ahead, type Attempt, type Found, placeOf, untilCommitted } from '../../client/attempts.ts'
 import { Refused } from '../../client/errors.ts'
 import { Pace } from '../../client/pace.ts'
 import { inSpan } from '../../client/tracing.ts'
@@ -94,6 +94,15 @@ export class ActorCalls {
   changed(draft: Draft, version: number): void {
     if (this.#groups.of(draft.rowKey).isHere)
       this.#keep(this.#cellOf(draft.actor, draft.rowKey), draft, version)
+  }
+
+  /** [TB2] The latest row that this process knows of an actor without counters. */
+  local(row: string): Found | undefined {
+    const group = this.#groups.of(row)
+    if (!group.isHere) return undefined
+    const cell = this.#cells.get(row)
+    const kept = cell === undefined ? group.feed.kept(row) : this.#known(cell, row)
+    return kept && { value: (kept.row ?? null) as Found['value'], version: kept.version }
   }
 
   #keep(cell: Cell, draft: Draft, version: number): void {
@@ -205,7 +214,10 @@ export class ActorCalls {
     const time = cell.group.timeFor(kept.row, caller)
     if (time !== undefined) await time
     // Due timers fire here.
-    const draft = inSpan(caller.spans?.[0], () => new Draft(actor, key, kept, cell.group.now))
+    const draft = inSpan(
+      caller.spans?.[0],
+      () => new Draft(actor, key, kept, cell.group.now, cell.group.unique),
+    )
     const ends = calls.map(call => endOf(draft, call))
     const isChecked = draft.isChanged && !draft.isDoubtful
     // No commit would show that these answers are outdated.

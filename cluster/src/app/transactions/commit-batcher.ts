@@ -15,6 +15,8 @@ export type Commit = (operations: readonly Operation[], caller: Caller) => Promi
 /** The same for all rows of one group. */
 export type GroupOf = (row: string) => unknown
 
+export type Defer = (run: () => void) => void
+
 interface Part {
   readonly operations: readonly Operation[]
   readonly caller: Caller
@@ -28,10 +30,12 @@ const jointLimits = { parts: 16, length: 10_000 }
 export class CommitBatcher {
   readonly #commit: Commit
   readonly #groupOf: GroupOf | undefined
+  readonly #defer: Defer
   #parts: Part[] = []
 
   /** `groupOf`: if there are several. All operations of a part are in one group. */
-  constructor(commit: Commit, groupOf?: GroupOf) {
+  constructor(commit: Commit, groupOf?: GroupOf, defer: Defer = process.nextTick) {
+    this.#defer = defer
     this.#groupOf = groupOf
     this.#commit = commit
   }
@@ -40,8 +44,7 @@ export class CommitBatcher {
   readonly commit: Commit = (operations, caller) => {
     if (isLongerThan(jointLimits.length, operations)) return this.#commit(operations, caller)
     return new Promise((resolve, reject) => {
-      // All callers who got their answers together have gone on by then.
-      if (this.#parts.length === 0) process.nextTick(this.#flush)
+      if (this.#parts.length === 0) this.#defer(this.#flush)
       this.#parts.push({ operations, caller, resolve, reject })
     })
   }

@@ -1,12 +1,9 @@
-/**
- * Calls that read actors of one group in the same moment share a request (../SPEC.md, AP70). A process must read each actor
- * that it has no replica of, and a request costs much more than one more key in it.
- */
+/** [TB1] Concurrent reads of one group share a request, which costs much more than one more key in it. */
 import type { Found, OnKey } from '../../client/attempts.ts'
 import { DefiniteError, Unavailable } from '../../client/errors.ts'
 import { copyOf } from '../actors/copy.ts'
 import { type Caller, callerOf } from '../environment.ts'
-import { type GroupOf, jointParts } from './commit-batcher.ts'
+import { type Defer, type GroupOf, jointParts } from './commit-batcher.ts'
 
 export type Read = (rows: readonly OnKey[], caller: Caller) => Promise<readonly Found[]>
 
@@ -16,7 +13,7 @@ interface Part extends PromiseWithResolvers<readonly Found[]> {
   readonly caller: Caller
 }
 
-export function batchedReads(read: Read, groupOf: GroupOf): Read {
+export function batchedReads(read: Read, groupOf: GroupOf, defer: Defer): Read {
   let waiting: Part[] = []
   const together = async (parts: readonly Part[]) => {
     try {
@@ -43,7 +40,7 @@ export function batchedReads(read: Read, groupOf: GroupOf): Read {
   }
   return (rows, caller) => {
     const part = { ...Promise.withResolvers<readonly Found[]>(), rows, caller }
-    if (waiting.push(part) === 1) process.nextTick(flush)
+    if (waiting.push(part) === 1) defer(flush)
     return part.promise
   }
 }

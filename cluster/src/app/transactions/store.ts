@@ -11,9 +11,10 @@ import { leaves } from '../../node/fullness/growth.ts'
 import type { Actor } from '../actors/definition.ts'
 import { keyspace, rowKey } from '../actors/keys.ts'
 import { firstState, type Kept, type Row } from '../actors/row.ts'
+import type { Admission } from '../collections/admission.ts'
 import type { Caller, Outside, SessionNode } from '../environment.ts'
 import { CallQueue } from './call-queue.ts'
-import { CommitBatcher, type GroupOf } from './commit-batcher.ts'
+import { CommitBatcher, type Defer, type GroupOf } from './commit-batcher.ts'
 import { batchedReads, type Read } from './read-batcher.ts'
 
 /** The pause before a request is sent again. */
@@ -23,6 +24,8 @@ const graceMs = 500
 const mostOnPage = 1_000
 /** More at a time would not be faster. */
 const mostWorking = 1_000
+/** [TB3] */
+const responsiveMs = 1_000
 
 type How = Pick<Extract<SessionRequest, { type: 'read' }>, 'claim' | 'fast'>
 type Page = Extract<ScanAnswer, { status: 'ok' }>
@@ -30,8 +33,14 @@ type Page = Extract<ScanAnswer, { status: 'ok' }>
 /** The reason why the nodes do not take a change that leaves this much behind (`leaves`). */
 export type NoRoom = (left: number) => string | undefined
 
+export interface EventLoop {
+  /** [TB1] Runs a function after the pending I/O callbacks. A simulation has none, and omits it. */
+  readonly defer?: Defer
+}
+
 export class Store {
   readonly outside: Outside
+  readonly defer: Defer
   /** For work that may come in thousands. */
   readonly line: CallQueue
   /** Claims wait for other callers, who must go on meanwhile. */
@@ -42,26 +51,36 @@ export class Store {
   /** For commits with claims, because a claim ends with the next commit of its session. */
   readonly #turns: Session
   readonly #noRoom: NoRoom
+  readonly #admit: Admission
   readonly #joint: CommitBatcher
   /** The rows of one actor, as they are at one time. */
   readonly readRows: Read
   /** The same as their leader has them, without a round of the group. Good only if a commit checks them. */
   readonly #guessRows: Read
-  readonly #paces = new Paces(() => this.outside.nowMs())
+  readonly paces = new Paces(() => this.outside.nowMs())
+  readonly #groupOf: GroupOf
+  /** By group: when a quorum last served this process. */
+  readonly #respondedMs = new Map<unknown, number>()
+  #tickMs: number | undefined
   #door = 0
   #claims = 0
 
   constructor(
     doors: readonly SessionNode[],
-    outside: Outside,
+    outside: Outside & EventLoop,
     noRoom: NoRoom = () => undefined,
     groupOf?: GroupOf,
+    admit: Admission = () => undefined,
   ) {
+    this.#admit = admit
+    this.defer = outside.defer ?? process.nextTick
+    this.#groupOf = groupOf ?? (() => undefined)
     this.#joint = new CommitBatcher(
       (operations, caller) => this.commitAlone(operations, caller, false),
       groupOf,
+      this.defer,
     )
-    const joint = (read: Read) => (groupOf === undefined ? read : batchedReads(read, groupOf))
+    const joint = (read: Read) => batchedReads(read, this.#groupOf, this.defer)
     this.readRows = joint((rows, caller) => this.read(rows, caller))
     this.#guessRows = joint((rows, caller) => this.read(rows, caller, () => ({ fast: true })))
     this.#noRoom = noRoom
@@ -81,6 +100,26 @@ export class Store {
     throw new Refused('tooLarge', 0, `insufficient storage: ${why}`)
   }
 
+  /** A clock that advances only between ticks, so that it measures waiting and not the CPU time of other calls. */
+  tickMs(): number {
+    if (this.#tickMs !== undefined) return this.#tickMs
+    process.nextTick(() => {
+      this.#tickMs = undefined
+    })
+    this.#tickMs = this.outside.nowMs()
+    return this.#tickMs
+  }
+
+  /** [TB3] Whether the group of this row has recently served a read or a commit. */
+  isResponsive(row: string): boolean {
+    const respondedMs = this.#respondedMs.get(this.#groupOf(row))
+    return respondedMs !== undefined && this.tickMs() - respondedMs < responsiveMs
+  }
+
+  #onResponse([first]: readonly OnKey[]): void {
+    if (first !== undefined) this.#respondedMs.set(this.#groupOf(first.key), this.outside.nowMs())
+  }
+
   /** For the attempts of one transaction. */
   committer(caller: Caller): Committer {
     const { outside } = this
@@ -93,7 +132,7 @@ export class Store {
     return {
       commit: (operations, hasClaims) =>
         hasClaims ? this.commitAlone(operations, caller, true) : this.commit(operations, caller),
-      paces: this.#paces,
+      paces: this.paces,
       claim: keys => this.#claiming.run(caller, () => this.read(keys, caller, () => ({ claim: claim() }))),
       giveUp: keys => {
         // If this is lost, the claims end by themselves.
@@ -112,8 +151,9 @@ export class Store {
       return { type: 'read', keys, ...how?.(), deadlineMs }
     }
     const answer = await this.#ask(request, caller)
-    if (answer.type === 'read' && answer.status === 'ok') return answer.values
-    throw readError(answer)
+    if (answer.type !== 'read' || answer.status !== 'ok') throw readError(answer)
+    if (how === undefined) this.#onResponse(keys)
+    return answer.values
   }
 
   /** An actor with its counters, as they are at one time. `ahead`: what was just read. */
@@ -135,6 +175,7 @@ export class Store {
     caller: Caller,
   ): Promise<Kept & { readonly ageMs: number }> {
     const keys = rowsOf(actor, key)
+    if (bound === undefined) return { ...keptOf(actor, await this.readRows(keys, caller)), ageMs: 0 }
     const answer = await this.#ask(deadlineMs => ({ type: 'read', keys, ...bound, deadlineMs }), caller)
     if (answer.type !== 'read' || answer.status !== 'ok') throw readError(answer)
     return { ...keptOf(actor, answer.values), ageMs: answer.ageMs ?? 0 }
@@ -167,24 +208,34 @@ export class Store {
     return this.#joint.commit(operations, caller)
   }
 
+  /** Like `commit`, but the rows may lie in several groups. */
+  commitAnywhere(operations: readonly Operation[], caller: Caller): Promise<readonly OperationResult[]> {
+    const groups = new Set(operations.map(({ key }) => this.#groupOf(key)))
+    return groups.size === 1 ? this.commit(operations, caller) : this.commitAlone(operations, caller, false)
+  }
+
   /** In a transaction of its own. `hasClaims`: others wait for it. */
   async commitAlone(
     operations: readonly Operation[],
     caller: Caller,
     hasClaims: boolean,
   ): Promise<readonly OperationResult[]> {
+    const admitted = this.#admit(operations, caller)
+    if (admitted !== undefined) await admitted
     const session = hasClaims ? this.#turns : this.#session
     const id = session.next()
     const { firstIncomplete } = session
     session.begin(id)
     if (caller.open !== undefined) caller.open.transaction = id
     try {
-      return results(
+      const committed = results(
         await this.#ask(
           deadlineMs => ({ type: 'transact', operations, id, firstIncomplete, deadlineMs }),
           caller,
         ),
       )
+      this.#onResponse(operations)
+      return committed
     } finally {
       session.end(id)
     }

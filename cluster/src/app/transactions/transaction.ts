@@ -2,22 +2,29 @@
 
 import { defaultSessionLimits, type Operation } from '@synod/actors'
 import { usageError } from '@synod/runtime/protocol'
-import { type Ahead, type Found, type OnKey, untilCommitted } from '../../client/attempts.ts'
-import { type Bodies, resultOf } from '../../client/bodies.ts'
-import type { ActorCalls } from '../actors/actor-calls.ts'
-import type { Actor, IndexOf, IndexValue, Methods, Ref, Taken, ValueOf } from '../actors/definition.ts'
+import type { Ahead, Found, OnKey } from '../../client/attempts.ts'
+import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from '../actors/definition.ts'
 import { Draft } from '../actors/draft.ts'
 import { actorIn, checkKey, rowKey } from '../actors/keys.ts'
 import { refTo } from '../actors/ref.ts'
 import type { Registry } from '../actors/registry.ts'
 import type { Caller } from '../environment.ts'
-import type { Group, Groups } from '../groups/groups.ts'
-import type { Points } from '../queries/catch-up.ts'
+import type { Groups } from '../groups/groups.ts'
+import { type IndexKey, sameValue } from '../queries/encoding.ts'
 import { checkIndex } from '../queries/indexes.ts'
-import { Taking } from '../queries/take.ts'
-import type { RunInput, RunOptions, Saga, Steps } from '../sagas/definition.ts'
+import type { Taking } from '../queries/take.ts'
+import type {
+  RescheduleOptions,
+  RunInput,
+  RunOptions,
+  Saga,
+  SignalInput,
+  SignalName,
+  Steps,
+} from '../sagas/definition.ts'
 import type { Assignment, SagaEngine } from '../sagas/engine.ts'
-import { foundIn, keptOf, rowsOf, type Store } from './store.ts'
+import type { SignalOutcome } from '../sagas/waits.ts'
+import { foundIn, keptOf, rowsOf } from './store.ts'
 
 /** The parameter of a transaction body. It is valid until the body returns, so await every call. */
 export interface Transaction {
@@ -46,91 +53,46 @@ export interface Transaction {
    * the saga has finished. Throws a `TypeError` if the key was used with other arguments.
    */
   run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void>
+  /**
+   * Sends a signal to the `wait` step of a saga if this transaction commits. An early signal is stored, even before the
+   * saga starts. Check the outcome: a `late` signal has no effect. The value is JSON of up to 32 KiB; default `true`.
+   */
+  signal<Of extends Steps, Name extends SignalName<Of>>(
+    saga: Saga<Of>,
+    key: string,
+    name: Name,
+    ...value: SignalInput<Of, Name>
+  ): Promise<SignalOutcome>
+  /** Moves a date of a saga if this transaction commits. Throws `SagaCommandRejected` if the saga is past that date. */
+  reschedule<Of extends Steps>(saga: Saga<Of>, key: string, options: RescheduleOptions): Promise<void>
 }
 
-export interface Parts {
-  readonly sagas: Pick<SagaEngine, 'start' | 'assign'>
-  readonly registry: Registry
-  readonly store: Store
-  readonly cells: ActorCalls
-  readonly bodies: Bodies
-  readonly groups: Groups
-  catchUp(caller: Caller): Promise<Points>
-}
-
-/** Runs `body` until it commits without a conflict, or until the caller's deadline. */
-export async function transact<Result>(
-  { store, cells, bodies, groups, sagas, registry, catchUp }: Parts,
-  body: (tx: Transaction) => Promise<Result>,
-  caller: Caller,
-): Promise<Result> {
-  const committer = store.committer(caller)
-  // Those who wait for its claims may have all places in the line.
-  const inTurn = <T>(hasClaims: boolean, work: () => Promise<T>) =>
-    hasClaims ? work() : store.line.run(caller, work)
-  const taking = new Taking({ groups, outside: store.outside, caller, catchUp: () => catchUp(caller) })
-  const points = new Map<Group, number>()
-  let changed: readonly Draft[] = []
-  const attempt = async (ahead: Ahead) => {
-    taking.end()
-    const read: ReadRows = async rows => {
-      if (committer.leftMs() <= 0) throw bodies.late()
-      return inTurn(ahead.size > 0, () => store.readRows(rows, caller))
-    }
-    const drafts = new Drafts({ read, ahead, groups, taking, sagas, registry, caller })
-    const run = async () => {
-      const value = await body(drafts)
-      return { value, used: await drafts.end(), begun: drafts.begun }
-    }
-    const ended = await bodies.run(run, caller.dueAt).finally(() => drafts.close())
-    const used = 'error' in ended ? [] : ended.value.used
-    changed = used.filter(draft => draft.isChanged)
-    const isChanged = changed.length > 0
-    if (isChanged) store.requireRoom(() => used.some(draft => draft.isLarger))
-    const operations = isChanged ? used.flatMap(draft => draft.operations()) : drafts.checks(used.length)
-    // Of several actors, the first stands for all.
-    if (caller.open !== undefined) caller.open.path = actorIn(operations[0]?.key ?? '')?.key ?? ''
-    return { result: ended, operations }
-  }
-  const commit: typeof committer.commit = async (operations, hasClaims) => {
-    const results = await inTurn(hasClaims, () => store.commitAlone(operations, caller, hasClaims))
-    for (const [at, result] of results.entries()) {
-      if (!('version' in result)) continue
-      const group = groups.of((operations[at] as OnKey).key)
-      points.set(group, Math.max(points.get(group) ?? 0, result.version))
-    }
-    for (const draft of changed) cells.changed(draft, points.get(groups.of(draft.rowKey)) ?? 0)
-    return results
-  }
-  try {
-    const { value, begun } = resultOf(await untilCommitted(attempt, { ...committer, commit }))
-    for (const one of begun) sagas.assign(one)
-    return value
-  } finally {
-    taking.end(points)
-  }
-}
+/** Far below the number of rows that `checks` can validate. */
+const maxGuessedRows = 500
 
 type ReadRows = (rows: readonly OnKey[]) => Promise<readonly Found[]>
 
-interface DraftPorts {
+export interface DraftPorts {
   readonly read: ReadRows
+  /** [TB2] The row of an actor without a request. It may be stale, so the commit must validate it. */
+  readonly guess: ((actor: Actor, row: string) => Found | undefined) | undefined
   readonly ahead: Ahead
   readonly groups: Groups
   readonly taking: Taking
   readonly registry: Registry
-  readonly sagas: Pick<SagaEngine, 'start'>
+  readonly sagas: Pick<SagaEngine, 'start' | 'signal' | 'reschedule'>
   readonly caller: Caller
 }
 
 /** The actors that the body of a transaction has used. */
-class Drafts implements Transaction {
+export class Drafts implements Transaction {
   readonly #ports: DraftPorts
   readonly #drafts = new Map<string, Promise<Draft>>()
   readonly #taken = new Set<string>()
   readonly #checks: { readonly own: Operation[]; readonly counters: Operation[] } = { own: [], counters: [] }
   readonly begun: Assignment[] = []
   #hasEnded = false
+  #usesTake = false
 
   constructor(ports: DraftPorts) {
     this.#ports = ports
@@ -152,6 +114,7 @@ class Drafts implements Transaction {
   ): Promise<Taken<Type> | undefined> {
     this.#refuseLate()
     const actor = this.#ports.registry.prefer(given)
+    this.#usesTake = true
     checkIndex(actor, index, value)
     const row = await this.#ports.taking.take({
       actor,
@@ -169,15 +132,15 @@ class Drafts implements Transaction {
   }
 
   /** Opens the actor as a replica knows it, if it has the value. A timer that is due may change it. */
-  #openWith(actor: Actor, row: string, known: readonly Found[], index: string, value: IndexValue): boolean {
+  #openWith(actor: Actor, row: string, known: readonly Found[], index: string, value: IndexKey): boolean {
     const { ahead, groups } = this.#ports
     const key = actorIn(row)?.key ?? ''
     const rows = rowsOf(actor, key)
     const claimed = foundIn(ahead, rows)
     const isNewer = (claimed?.[0]?.version ?? 0) > (known[0]?.version ?? 0)
     const found = isNewer && claimed !== undefined ? claimed : known
-    const draft = new Draft(actor, key, keptOf(actor, found), groups.of(row).now)
-    if (draft.valueIn(index) !== value) return false
+    const draft = new Draft(actor, key, keptOf(actor, found), groups.of(row).now, groups.of(row).unique)
+    if (!sameValue(draft.valueIn(index), value)) return false
     this.#check(rows, found)
     this.#drafts.set(row, Promise.resolve(draft))
     this.#taken.add(row)
@@ -185,10 +148,10 @@ class Drafts implements Transaction {
   }
 
   /** An actor that calls of this transaction have given the value, or that they have only looked at. */
-  async #ownWith(actor: Actor, index: string, value: IndexValue): Promise<string | undefined> {
+  async #ownWith(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
     for (const [row, opened] of this.#drafts) {
       const draft = await opened
-      if (this.#taken.has(row) || draft.actor !== actor || draft.valueIn(index) !== value) continue
+      if (this.#taken.has(row) || draft.actor !== actor || !sameValue(draft.valueIn(index), value)) continue
       this.#taken.add(row)
       return row
     }
@@ -204,6 +167,22 @@ class Drafts implements Transaction {
     const [args, options] = input as [args?: object, options?: RunOptions]
     const { sagas, caller } = this.#ports
     this.begun.push(await sagas.start(this, saga, key, args, options, caller.spans?.[0]))
+  }
+
+  async signal(saga: Saga, key: string, name: string, ...[value]: unknown[]): Promise<SignalOutcome> {
+    const { outcome, assignment } = await this.#ports.sagas.signal(this, saga, key, name, value)
+    if (assignment !== undefined) this.begun.push(assignment)
+    return outcome
+  }
+
+  reschedule(saga: Saga, key: string, options: RescheduleOptions): Promise<void> {
+    return this.#ports.sagas.reschedule(this, saga, key, options)
+  }
+
+  /** [TB4] Counters and indexes do not reflect the uncommitted writes of a batch. */
+  get isShareable(): boolean {
+    const { own, counters } = this.#checks
+    return !this.#usesTake && counters.length === 0 && own.length <= maxGuessedRows
   }
 
   close(): void {
@@ -232,13 +211,16 @@ class Drafts implements Transaction {
 
   async #open(actor: Actor, key: string): Promise<Draft> {
     const rows = rowsOf(actor, key)
-    const found = foundIn(this.#ports.ahead, rows) ?? (await this.#ports.read(rows))
+    const { ahead, guess, read } = this.#ports
+    const canGuess = rows.length === 1 && this.#checks.own.length < maxGuessedRows
+    const guessed = canGuess ? guess?.(actor, (rows[0] as OnKey).key) : undefined
+    const found = guessed === undefined ? (foundIn(ahead, rows) ?? (await read(rows))) : [guessed]
     this.#check(rows, found)
     const kept = keptOf(actor, found)
     const group = this.#ports.groups.of(rowKey(actor.type, key))
-    const time = group.timeFor(kept.row, this.#ports.caller)
-    if (time !== undefined) await time
-    return new Draft(actor, key, kept, group.now)
+    // [AP17] Always yields, so that the body is awaiting the method, and appears in the stack of its error.
+    await group.timeFor(kept.row, this.#ports.caller)
+    return new Draft(actor, key, kept, group.now, group.unique)
   }
 
   #check(rows: readonly OnKey[], found: readonly Found[]): void {

@@ -1,0 +1,220 @@
+/** The attempts of one transaction: the first reads locally, and later ones run in a batch or alone (SPEC.md). */
+import type { Operation, OperationResult } from '@synod/actors'
+import { type Ahead, type Attempt, type Found, type OnKey, untilCommitted } from '../../client/attempts.ts'
+import { type Bodies, type CallResult, resultOf } from '../../client/bodies.ts'
+import { DefiniteError, Refused } from '../../client/errors.ts'
+import type { ActorCalls } from '../actors/actor-calls.ts'
+import type { Actor } from '../actors/definition.ts'
+import type { Draft } from '../actors/draft.ts'
+import { actorIn } from '../actors/keys.ts'
+import type { Caller } from '../environment.ts'
+import type { Group } from '../groups/groups.ts'
+import { onceType } from '../idempotency/records.ts'
+import type { Points } from '../queries/catch-up.ts'
+import { Taking } from '../queries/take.ts'
+import type { Assignment, SagaEngine } from '../sagas/engine.ts'
+import { maxBodyWaitMs } from './round.ts'
+import type { Sequencer } from './sequencer.ts'
+import type { Store } from './store.ts'
+import { type DraftPorts, Drafts, type Transaction } from './transaction.ts'
+import type { RowOperation, WriteBatch } from './write-batch.ts'
+
+export interface Parts extends Pick<DraftPorts, 'groups' | 'registry'> {
+  readonly sagas: DraftPorts['sagas'] & Pick<SagaEngine, 'assign'>
+  readonly store: Store
+  readonly sequencer: Sequencer
+  readonly cells: ActorCalls
+  readonly bodies: Bodies
+  catchUp(caller: Caller): Promise<Points>
+}
+
+type Body<Result> = (tx: Transaction) => Promise<Result>
+
+interface Run<Result> extends Attempt<CallResult<Result>> {
+  readonly changed: readonly Draft[]
+  readonly begun: readonly Assignment[]
+  /** The operations, if they can be part of a batch. */
+  readonly shareable: readonly RowOperation[] | undefined
+  /** The time for which the body waited for anything but its reads. */
+  readonly waitedMs: number
+}
+
+const nothing: Ahead = new Map()
+
+/** Runs `body` until it commits without a conflict, or until the caller's deadline. */
+export function transact<Result>(parts: Parts, body: Body<Result>, caller: Caller): Promise<Result> {
+  return new Execution(parts, body, caller).run()
+}
+
+class Execution<Result> {
+  readonly #parts: Parts
+  readonly #body: Body<Result>
+  readonly #caller: Caller
+  readonly #taking: Taking
+  readonly #points = new Map<Group, number>()
+  /** Rows from the leader. An attempt in a batch reuses them, so that the others need not wait for a read. */
+  readonly #fetched = new Map<string, Found>()
+  #last: Run<Result> | undefined
+  /** Whether the last attempt has read a row that may be stale or uncommitted. */
+  #hasGuessed = false
+
+  constructor(parts: Parts, body: Body<Result>, caller: Caller) {
+    const { groups, store, catchUp } = parts
+    this.#parts = parts
+    this.#body = body
+    this.#caller = caller
+    this.#taking = new Taking({ groups, outside: store.outside, caller, catchUp: () => catchUp(caller) })
+  }
+
+  async run(): Promise<Result> {
+    try {
+      const first = await this.#speculate()
+      if (first?.shareable !== undefined && first.changed.length > 0 && first.waitedMs <= maxBodyWaitMs) {
+        await this.#commitShared(first.shareable)
+      } else await this.#commitAlone([], first)
+      const { result, begun } = this.#last as Run<Result>
+      const value = resultOf(result)
+      for (const one of begun) this.#parts.sagas.assign(one)
+      return value
+    } finally {
+      this.#taking.end(this.#points)
+    }
+  }
+
+  async #commitShared(operations: readonly RowOperation[]): Promise<void> {
+    const outcome = await this.#parts.sequencer.commit(operations, this.#caller, async batch => {
+      this.#caller.spans?.[0]?.retry('conflict')
+      return (await this.#speculate(batch))?.shareable
+    })
+    if ('results' in outcome) this.#onCommitted(outcome.results)
+    else await this.#commitAlone(outcome.contended)
+  }
+
+  async #commitAlone(contended: readonly OnKey[], first?: Run<Result>): Promise<void> {
+    const { store, groups } = this.#parts
+    const caller = this.#caller
+    let pending = first
+    const attempt = async (ahead: Ahead): Promise<Run<Result>> => {
+      const run = pending ?? (await this.#attempt(ahead))
+      pending = undefined
+      return run
+    }
+    const commit = async (
+      operations: readonly Operation[],
+      hasClaims: boolean,
+    ): Promise<readonly OperationResult[]> => {
+      // A client's token may be read-only, so its checks must not be sent with writes.
+      const canShare = operations === first?.shareable && operations.every(({ key }) => groups.of(key).isHere)
+      const results = await this.#inTurn(hasClaims, () =>
+        canShare
+          ? store.commitAnywhere(operations, caller)
+          : store.commitAlone(operations, caller, hasClaims),
+      )
+      this.#onCommitted(results)
+      return results
+    }
+    try {
+      await untilCommitted(attempt, { ...store.committer(caller), commit }, contended)
+    } catch (error) {
+      if (!(error instanceof Refused && this.#hasGuessed && first !== undefined)) throw error
+      // [TB2] A stale row may have made the transaction too large.
+      await this.#commitAlone([])
+    }
+  }
+
+  /** Transactions that wait for this one's claims may occupy the whole queue. */
+  #inTurn<T>(hasClaims: boolean, work: () => Promise<T>): Promise<T> {
+    return hasClaims ? work() : this.#parts.store.line.run(this.#caller, work)
+  }
+
+  /** [TB2] Resolves to undefined if the attempt fails in a way that no commit can validate. */
+  async #speculate(batch?: WriteBatch): Promise<Run<Result> | undefined> {
+    try {
+      return await this.#attempt(nothing, (actor, row) => {
+        if (this.#isLate) throw this.#parts.bodies.late()
+        const found = batch?.get(row) ?? this.#local(actor, row) ?? this.#fetched.get(row)
+        this.#hasGuessed ||= found !== undefined
+        return found
+      })
+    } catch (error) {
+      if (!this.#hasGuessed || this.#isLate || !(error instanceof DefiniteError)) throw error
+      return undefined
+    }
+  }
+
+  get #isLate(): boolean {
+    return this.#parts.store.outside.nowMs() >= this.#caller.dueAt
+  }
+
+  /** [TB3] */
+  #local(actor: Actor, row: string): Found | undefined {
+    const { store, cells } = this.#parts
+    return actor.type !== onceType && store.isResponsive(row) ? cells.local(row) : undefined
+  }
+
+  async #attempt(ahead: Ahead, guess?: DraftPorts['guess']): Promise<Run<Result>> {
+    const { store, bodies, groups, sagas, registry } = this.#parts
+    const [caller, taking] = [this.#caller, this.#taking]
+    taking.end()
+    this.#hasGuessed = false
+    const startedMs = store.tickMs()
+    let readMs = 0
+    const read: DraftPorts['read'] = async rows => {
+      if (this.#isLate) throw bodies.late()
+      const sentMs = store.tickMs()
+      const found = await this.#inTurn(ahead.size > 0, () => store.readRows(rows, caller))
+      readMs += store.tickMs() - sentMs
+      this.#fetched.set((rows[0] as OnKey).key, found[0] as Found)
+      return found
+    }
+    const drafts = new Drafts({ read, guess, ahead, groups, taking, sagas, registry, caller })
+    let used: readonly Draft[] = []
+    const run = async (): Promise<Result> => {
+      const value = await this.#body(drafts)
+      used = await drafts.end()
+      return value
+    }
+    const result = await bodies.run(run, caller.dueAt).finally(() => drafts.close())
+    const changed = used.filter(draft => draft.isChanged)
+    if (changed.length > 0) store.requireRoom(() => used.some(draft => draft.isLarger))
+    const operations =
+      changed.length > 0 ? used.flatMap(draft => draft.operations()) : drafts.checks(used.length)
+    // Of several actors, the first stands for all.
+    if (caller.open !== undefined)
+      caller.open.path = actorIn(used[0]?.rowKey ?? operations[0]?.key ?? '')?.key ?? ''
+    const isShareable = drafts.isShareable && operations.length > 0 && operations.every(isRowOperation)
+    const waitedMs = store.tickMs() - startedMs - readMs
+    this.#last = {
+      result,
+      operations,
+      changed,
+      begun: drafts.begun,
+      shareable: isShareable ? operations : undefined,
+      waitedMs,
+    }
+    return this.#last
+  }
+
+  #onCommitted(results: readonly (OperationResult | undefined)[]): void {
+    const { groups, cells } = this.#parts
+    const { operations, changed } = this.#last as Run<Result>
+    const points = this.#points
+    // The version of the commit belongs to the last write of a row. Caching an earlier one under it would lose updates.
+    const replaced = new Set<string>()
+    for (const [at, result] of results.entries()) {
+      const { key } = operations[at] as OnKey
+      if (result === undefined) replaced.add(key)
+      else if ('version' in result) {
+        const group = groups.of(key)
+        points.set(group, Math.max(points.get(group) ?? 0, result.version))
+      }
+    }
+    for (const draft of changed) {
+      if (!replaced.has(draft.rowKey)) cells.changed(draft, points.get(groups.of(draft.rowKey)) ?? 0)
+    }
+  }
+}
+
+function isRowOperation(operation: Operation): operation is RowOperation {
+  return operation.op === 'check' || operation.op === 'put' || operation.op === 'delete'
+}

@@ -1,0 +1,180 @@
+/** [TB4, TB5] Commits uncontended transactions at once, and queues the others for batches (round.ts). */
+import { AsyncResource } from 'node:async_hooks'
+import { isConflict } from '../../client/attempts.ts'
+import { Refused, Unavailable } from '../../client/errors.ts'
+import type { Caller } from '../environment.ts'
+import { type Member, type Outcome, Round } from './round.ts'
+import type { Store } from './store.ts'
+import { type RowOperation, writtenKeys } from './write-batch.ts'
+
+const limits = {
+  /** Per batch. */
+  members: 100,
+  claimedRows: 500,
+  /** [AP12] Between the deadlines in a batch. */
+  deadlineSpreadMs: 400,
+  /** The number of queued transactions that one dispatch considers. */
+  window: 1_000,
+  hotRows: 10_000,
+  /** How long a row is claimed after a conflict. */
+  hotMs: 500,
+  /** After this time, a commit or round no longer delays others on its rows. */
+  stalledMs: 1_000,
+  pollMs: 100,
+} as const
+
+interface Reservation {
+  readonly untilMs: number
+}
+
+export class Sequencer {
+  readonly #store: Store
+  /** The rows of this process's running commits and rounds. */
+  readonly #busy = new Map<string, Reservation>()
+  readonly #hotUntilMs = new Map<string, number>()
+  readonly #queue: Member[] = []
+  #isScheduled = false
+  #cancelPoll: (() => void) | undefined
+  #version = 0
+
+  constructor(store: Store) {
+    this.#store = store
+  }
+
+  /** Commits the first attempt of a transaction that writes, or a later one from `rerun`. */
+  async commit(
+    operations: readonly RowOperation[],
+    caller: Caller,
+    rerun: Member['rerun'],
+  ): Promise<Outcome> {
+    const store = this.#store
+    const keys = writtenKeys(operations)
+    const nowMs = store.outside.nowMs()
+    const isContended = keys.some(key => this.#busy.has(key) || (this.#hotUntilMs.get(key) ?? 0) > nowMs)
+    if (!isContended && !store.paces.mustClaim(operations)) {
+      const release = this.#reserve(keys)
+      try {
+        return { results: await store.line.run(caller, () => store.commitAnywhere(operations, caller)) }
+      } catch (error) {
+        if (!(error instanceof Refused)) throw error
+        const { key } = operations[error.operation] ?? {}
+        // [TB2] A stale row may have made the transaction too large.
+        if (key === undefined || !isConflict(error)) return { contended: [] }
+        if (!keys.includes(key)) keys.push(key)
+        this.#markHot(key)
+      } finally {
+        release()
+      }
+    }
+    const context = new AsyncResource('synod.transaction')
+    return new Promise((resolve, reject) => {
+      this.#queue.push({
+        caller,
+        keys,
+        operations,
+        resolve,
+        reject,
+        rerun: batch => context.runInAsyncScope(rerun, undefined, batch),
+      })
+      this.#schedule()
+    })
+  }
+
+  readonly #markHot = (key: string): void => {
+    if (this.#hotUntilMs.size >= limits.hotRows) this.#hotUntilMs.clear()
+    this.#hotUntilMs.set(key, this.#store.outside.nowMs() + limits.hotMs)
+  }
+
+  #reserve(keys: readonly string[]): () => void {
+    const reservation = { untilMs: this.#store.outside.nowMs() + limits.stalledMs }
+    for (const key of keys) this.#busy.set(key, reservation)
+    return () => {
+      for (const key of keys) if (this.#busy.get(key) === reservation) this.#busy.delete(key)
+      this.#schedule()
+    }
+  }
+
+  readonly #schedule = (): void => {
+    if (this.#isScheduled || this.#queue.length === 0) return
+    this.#isScheduled = true
+    this.#store.defer(() => {
+      this.#isScheduled = false
+      this.#dispatch()
+    })
+  }
+
+  #dispatch(): void {
+    const { outside } = this.#store
+    const nowMs = outside.nowMs()
+    const window = this.#queue.splice(0, limits.window)
+    const live = window.filter(({ caller, reject, keys }) => {
+      if (caller.dueAt <= nowMs) reject(timedOut(keys))
+      return caller.dueAt > nowMs
+    })
+    const { batches, waiting } = planBatches(live, key => (this.#busy.get(key)?.untilMs ?? 0) > nowMs)
+    if (waiting.length < window.length) this.#schedule()
+    this.#queue.unshift(...waiting)
+    for (const members of batches) void this.#run(members)
+    if (this.#queue.length === 0) return
+    this.#cancelPoll ??= outside.schedule(limits.pollMs, () => {
+      this.#cancelPoll = undefined
+      this.#schedule()
+    })
+  }
+
+  async #run(members: readonly Member[]): Promise<void> {
+    const release = this.#reserve(members.flatMap(({ keys }) => keys))
+    const ports = { store: this.#store, nextVersion: () => --this.#version, onContended: this.#markHot }
+    this.#queue.unshift(...(await new Round(members, ports).run()))
+    release()
+  }
+}
+
+/** Groups the transactions that are connected by common rows. None overtakes an earlier one on the same row. */
+function planBatches(
+  queue: readonly Member[],
+  isBusy: (key: string) => boolean,
+): { batches: Iterable<readonly Member[]>; waiting: readonly Member[] } {
+  const waiting: Member[] = []
+  const blocked = new Set<string>()
+  const batches = new Set<Member[]>()
+  const batchOf = new Map<string, Member[]>()
+  for (const member of queue) {
+    const { keys } = member
+    const isBlocked = keys.some(key => blocked.has(key) || isBusy(key))
+    const related = isBlocked
+      ? []
+      : [...new Set(keys.map(key => batchOf.get(key)))].filter(one => one !== undefined)
+    if (isBlocked || !fits(member, related)) {
+      waiting.push(member)
+      for (const key of keys) blocked.add(key)
+      continue
+    }
+    const [batch = [], ...others] = related
+    for (const other of others) batches.delete(other)
+    batches.add(batch)
+    for (const added of [...others.flat(), member]) {
+      batch.push(added)
+      for (const key of added.keys) batchOf.set(key, batch)
+    }
+  }
+  return { batches, waiting }
+}
+
+function fits({ keys, caller }: Member, batches: readonly (readonly Member[])[]): boolean {
+  let [members, rows] = [1, keys.length]
+  for (const batch of batches) {
+    for (const other of batch) {
+      members += 1
+      rows += other.keys.length
+      if (Math.abs(other.caller.dueAt - caller.dueAt) > limits.deadlineSpreadMs) return false
+    }
+  }
+  return members === 1 || (members <= limits.members && rows <= limits.claimedRows)
+}
+
+function timedOut([key]: readonly string[]): Unavailable {
+  return new Unavailable(
+    `the transaction timed out waiting for conflicting transactions (first key: ${key}); no changes were applied`,
+  )
+}

@@ -1,0 +1,80 @@
+/** [TB4] Merges the operations of consecutive transactions into one commit: each row's first condition and last write. */
+import { defaultSessionLimits, type Operation, sizeOf } from '@synod/actors'
+import type { Found } from '../../client/attempts.ts'
+
+export type RowOperation = Extract<Operation, { op: 'check' | 'put' | 'delete' }>
+
+interface Entry {
+  readonly merged: RowOperation
+  /** The last write, or else the first check. */
+  readonly source: RowOperation
+  readonly bytes: number
+}
+
+/** Below the limit of one value, so a later write cannot hide an oversized one. */
+const maxBytes = 512 << 10
+const absent: Found = { value: null, version: 0 }
+
+export class WriteBatch {
+  readonly #rows: Map<string, Found>
+  readonly #entries = new Map<string, Entry>()
+  readonly #nextVersion: () => number
+  #bytes = 0
+
+  /** `nextVersion`: for uncommitted writes. It is negative, and unique across batches. */
+  constructor(rows: Iterable<readonly [string, Found]>, nextVersion: () => number) {
+    this.#rows = new Map(rows)
+    this.#nextVersion = nextVersion
+  }
+
+  /** The row after the transactions so far, if the batch knows it. */
+  get(key: string): Found | undefined {
+    return this.#rows.get(key)
+  }
+
+  /** Whether a transaction has read what it would read at the end of this batch. The commit validates unknown rows. */
+  isCurrent(operations: readonly RowOperation[]): boolean {
+    return operations.every(({ key, version }) => {
+      if (version === undefined) return true
+      const current = this.#rows.get(key)?.version ?? this.#entries.get(key)?.merged.version
+      return current === undefined ? version >= 0 : version === current
+    })
+  }
+
+  /** Appends a transaction that is current. Returns false, and changes nothing, if it does not fit. */
+  add(operations: readonly RowOperation[]): boolean {
+    const sizes = operations.map(one => one.key.length + (one.op === 'put' ? sizeOf(one.value) : 0))
+    if (sizes.reduce((sum, bytes) => sum + bytes, this.#bytes) > maxBytes) return false
+    if (this.#entries.size + operations.length > defaultSessionLimits.operations) return false
+    for (const [at, source] of operations.entries()) this.#merge(source, sizes[at] ?? 0)
+    return true
+  }
+
+  #merge(source: RowOperation, bytes: number): void {
+    const { key } = source
+    const earlier = this.#entries.get(key)
+    if (earlier !== undefined && source.op === 'check') return
+    const merged = earlier === undefined ? source : withCondition(source, earlier.merged.version)
+    this.#entries.set(key, { merged, source, bytes })
+    this.#bytes += bytes - (earlier?.bytes ?? 0)
+    if (source.op === 'put') this.#rows.set(key, { value: source.value, version: this.#nextVersion() })
+    if (source.op === 'delete') this.#rows.set(key, absent)
+  }
+
+  get operations(): readonly RowOperation[] {
+    return Array.from(this.#entries.values(), ({ merged }) => merged)
+  }
+
+  /** For each of `operations`, the operation of a transaction that it stands for. */
+  get sources(): readonly RowOperation[] {
+    return Array.from(this.#entries.values(), ({ source }) => source)
+  }
+}
+
+function withCondition({ version: _, ...write }: RowOperation, version: number | undefined): RowOperation {
+  return version === undefined ? write : { ...write, version }
+}
+
+export function writtenKeys(operations: readonly RowOperation[]): string[] {
+  return operations.filter(({ op, version }) => op !== 'check' && version !== undefined).map(({ key }) => key)
+}
