@@ -51,7 +51,15 @@ export type * from './replicated/log.ts'
 export { decodeBatch } from './replicated/machine-host.ts'
 export type * from './replicated/not-leader.ts'
 export type * from './replicated/queries.ts'
-export { insertKey, keysBetween, removeKey, type SortedKeys, sortedKeys } from './replicated/sorted-keys.ts'
+export {
+  insertKey,
+  keysBetween,
+  keysDescending,
+  removeKey,
+  type SortedKeys,
+  sliceKeys,
+  sortedKeys,
+} from './replicated/sorted-keys.ts'
 export type * from './replicated/state-machine.ts'
 export type { Walk } from './replicated/walk.ts'
 export { groupActors, laterActor, type Replications, replications } from './replications.ts'

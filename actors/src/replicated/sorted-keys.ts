@@ -71,6 +71,29 @@ export function* keysBetween(keys: SortedKeys, from: string, to?: string): Gener
   }
 }
 
+/** The keys below `to`, or from the end, down to `from`. The keys must not change during the scan. */
+export function* keysDescending({ blocks }: SortedKeys, from: string, to?: string): Generator<string> {
+  for (let at = to === undefined ? blocks.length - 1 : blockOf(blocks, to); at >= 0; at--) {
+    const block = blocks[at] as string[]
+    for (let end = to === undefined ? block.length : positionIn(block, to); end > 0; end--) {
+      const key = block[end - 1] as string
+      if (key < from) return
+      yield key
+    }
+  }
+}
+
+/** The keys from `from` and below `to`, for reading. It shares whole blocks, so it is valid only until the next change. */
+export function sliceKeys({ blocks, version }: SortedKeys, from: string, to: string): SortedKeys {
+  const touched = blocks.slice(Math.max(0, blockOf(blocks, from)), blockOf(blocks, to) + 1)
+  const trimmed = touched.map((block, at) =>
+    at === 0 || at === touched.length - 1
+      ? block.slice(positionIn(block, from), positionIn(block, to))
+      : block,
+  )
+  return { blocks: trimmed.filter(block => block.length > 0), version }
+}
+
 /** The last block whose first key is not above `key`, or -1 if there is none. */
 function blockOf(blocks: readonly string[][], key: string): number {
   let low = 0

@@ -23,9 +23,9 @@ export async function mark(store: Store, groups: Groups, group: Group, caller: C
 }
 
 /** If each process has all actors, the replica in this process is there, too. Otherwise the member that is asked waits. */
-export async function catchUp(store: Store, groups: Groups, caller: Caller): Promise<Points> {
+export async function catchUp(store: Store, groups: Groups, caller: Caller, prefix = ''): Promise<Points> {
   // [AP71] A confirmed transaction may still be prepared in some of its groups. A scan waits until they have finished it.
-  if (groups.all.length > 1) await store.scan('', '\uffff', caller, 1)
+  if (groups.all.length > 1) await store.scan(prefix, `${prefix}\uffff`, caller, 1)
   const pointOf = async (group: Group) => {
     const point = await mark(store, groups, group, caller)
     // A replica learns of a command with the next one, or a tenth of a second later.
@@ -38,5 +38,6 @@ export async function catchUp(store: Store, groups: Groups, caller: Caller): Pro
     }
     return [group, point] as const
   }
-  return new Map(await Promise.all(groups.all.map(pointOf)))
+  const needed = prefix === '' ? groups.all : [groups.of(prefix)]
+  return new Map(await Promise.all(needed.map(pointOf)))
 }

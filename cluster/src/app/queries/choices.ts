@@ -14,9 +14,14 @@ export interface Share {
   readonly of: number
 }
 
+export interface Candidates {
+  readonly entries: SortedKeys
+  rowOf(entry: string): string
+}
+
 export interface Choice {
   /** Those to choose from. */
-  readonly rows: SortedKeys
+  readonly rows: Candidates
   /** Whether the transaction knows this one already. */
   isKnown(row: string): boolean
   /** Also what others may have chosen. The commit decides. */
@@ -48,7 +53,7 @@ export class Choices {
   /** Undefined if none is left, or only for the bold. */
   choose({ rows, isKnown, isBold }: Choice): string | undefined {
     this.#forget()
-    const count = rows.blocks.reduce((sum, { length }) => sum + length, 0)
+    const count = rows.entries.blocks.reduce((sum, { length }) => sum + length, 0)
     const { at, of } = this.#share()
     const [from, to] = [at, at + 1].map(part => Math.floor((part * count) / of)) as [number, number]
     const isLeft: Fits = row =>
@@ -98,19 +103,19 @@ export class Choices {
   }
 
   /** The search begins at random, so that no actor is always the first. */
-  #anyOf(rows: SortedKeys, from: number, to: number, fits: Fits): string | undefined {
+  #anyOf(rows: Candidates, from: number, to: number, fits: Fits): string | undefined {
     const start = from + Math.floor(this.#outside.random() * (to - from))
     return first(rows, start, to, fits) ?? first(rows, from, start, fits)
   }
 }
 
 /** The first one that fits, from one position up to another. */
-function first({ blocks }: SortedKeys, from: number, to: number, fits: Fits): string | undefined {
+function first({ entries, rowOf }: Candidates, from: number, to: number, fits: Fits): string | undefined {
   let start = 0
-  for (const block of blocks) {
+  for (const block of entries.blocks) {
     const end = Math.min(block.length, to - start)
     for (let at = Math.max(0, from - start); at < end; at++) {
-      const row = block[at] as string
+      const row = rowOf(block[at] as string)
       if (fits(row)) return row
     }
     start += block.length

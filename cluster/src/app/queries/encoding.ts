@@ -80,5 +80,7 @@ export function exceededLimit(value: IndexKey): string | undefined {
   if (elements.length > maxElements) return `${elements.length} elements, but the limit is ${maxElements}`
   let characters = 0
   for (const element of elements) if (typeof element === 'string') characters += element.length
-  return characters > maxCharacters ? `${characters} characters, but the limit is ${maxCharacters}` : undefined
+  return characters > maxCharacters
+    ? `${characters} characters, but the limit is ${maxCharacters}`
+    : undefined
 }

@@ -1,23 +1,22 @@
 /** Lists actors page by page. Without `maxAgeMs`, a list includes every acknowledged change. */
 import { sizeOf } from '@synod/actors'
 import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
-import { type AgeBound, ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
-import type { Actor, IndexValue, Methods, StateOf } from '../actors/definition.ts'
-import { actorIn, checkKey, rowKey } from '../actors/keys.ts'
-import type { Row } from '../actors/row.ts'
+import { ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
+import type { Actor, Methods, StateOf } from '../actors/definition.ts'
+import { actorIn } from '../actors/keys.ts'
 import type { Caller } from '../environment.ts'
-import type { Groups } from '../groups/groups.ts'
-import { type IndexName, indexName } from '../remote/protocol.ts'
-import type { Store } from '../transactions/store.ts'
-import type { Change } from '../watch/change-feed.ts'
-import type { Points } from './catch-up.ts'
-import { checkIndex, valueIn } from './indexes.ts'
-import { pagesIn } from './pages.ts'
+import { encode } from './encoding.ts'
+import { valueIn } from './indexes.ts'
+import { findQuery, listQuery, type Query } from './query.ts'
 import { type Listed, Readable, type Unreadable } from './readable.ts'
+import { beyond, contains, maxPageBytes } from './seek.ts'
+import { type ListPorts, sourceFor } from './sources.ts'
 
-/** Pagination and staleness for `list` and `find`. */
+/** Order, pagination and staleness for `list` and `find`. */
 export interface ListOptions extends ReadOptions {
-  /** The last key of the previous page. */
+  /** Returns the actors in descending order. */
+  readonly reverse?: boolean | undefined
+  /** `next` of the previous page. Except for a range, it may also be any key. */
   readonly after?: string | undefined
   /** The page size: 1 to 10,000. */
   readonly limit?: number | undefined
@@ -27,23 +26,13 @@ export interface ListOptions extends ReadOptions {
 export interface Listing<State> extends ReadonlyArray<Listed<State>> {
   /** The stored actors that were omitted because this process cannot read their states. */
   readonly unreadable: readonly Unreadable[]
+  /** Present if the page is full. Pass it as `after` to read the next page, which may be empty. */
+  readonly next?: string
   /** With `maxAgeMs`: the list includes every change acknowledged more than this many milliseconds before the call. */
   readonly ageMs?: number
 }
 
 const longestList = 10_000
-/** Of the states together. */
-const mostBytes = 32 << 20
-
-/** From so many rows on, of all types together, it pays to look for those of one type in this process. */
-const manyRows = 1_000
-const leastOnPage = 100
-
-export interface ListPorts {
-  readonly store: Store
-  readonly groups: Groups
-  catchUp(): Promise<Points>
-}
 
 /** Throws a `RangeError` if there are too many actors for a list without a `limit`, or if their states are too large. */
 export async function list<On extends Methods, State extends object>(
@@ -53,136 +42,78 @@ export async function list<On extends Methods, State extends object>(
   options: ListOptions,
   caller: Caller,
 ): Promise<Listing<State>> {
-  const { type } = actor
-  checkRange(type, prefix, options)
-  const { all } = ports.groups
-  const [{ feed }] = all
-  const isLong = prefix === '' && all.reduce((sum, group) => sum + group.feed.size, 0) > manyRows
-  const near = isLong ? (last?: string) => feed.ofType(type, last) : undefined
-  return listed(ports, new Readable(actor), { type, prefix, near }, options, caller)
+  return run(ports, new Readable(actor), listQuery(actor, prefix, options), options, caller)
 }
 
-/** The same for the actors that an index has with a value. */
+/** The same for the actors that match a value or a range of an index. */
 export async function find<Type extends Actor>(
   ports: ListPorts,
   actor: Type,
   name: string,
-  value: IndexValue,
+  match: unknown,
   options: ListOptions,
   caller: Caller,
 ): Promise<Listing<StateOf<Type>>> {
-  const { type } = actor
-  checkIndex(actor, name, value)
-  checkRange(type, '', options)
-  const near = (last?: string) => ports.groups.all[0].indexes.find(actor, name, value, last)
-  const index = ports.groups.asking && indexName(actor, name, value)
-  const found = new Readable(
-    actor as Actor<Methods, StateOf<Type>>,
-    false,
-    change => valueIn(actor, name, change) === value,
-  )
-  return listed(ports, found, { type, prefix: '', near, index }, options, caller)
+  const query = findQuery(actor, name, match, options)
+  const found = new Readable(actor as Actor<Methods, StateOf<Type>>, false, change => {
+    const value = valueIn(actor, name, change)
+    // A function that reads a clock or a variable may no longer give the indexed value.
+    return value !== undefined && contains(query.interval, encode(value) + actorIn(change.row)?.key)
+  })
+  return run(ports, found, query, options, caller)
 }
 
-interface Range {
-  readonly type: string
-  readonly prefix: string
-  /** The rows after another one, as a process knows them that has all. Undefined: only the leader is asked. */
-  readonly near: ((last?: string) => Iterable<Change>) | undefined
-  /** For the members of the groups, where no process has all rows. */
-  readonly index?: IndexName | undefined
-}
-
-async function listed<State extends object>(
+async function run<State extends object>(
   ports: ListPorts,
   found: Readable<State>,
-  range: Range,
+  query: Query,
   options: ListOptions,
   caller: Caller,
 ): Promise<Listing<State>> {
-  const { type, prefix } = range
+  checkOptions(options)
+  const { type } = query.actor
   const { states, unreadable } = found
-  const { after, limit } = options
+  const { limit = longestList + 1 } = options
   const bound = ageBoundOf(options)
-  let ageMs = 0
+  const source = await sourceFor(ports, query, { bound, hasLimit: options.limit !== undefined }, caller)
+  let { interval } = query
   let bytes = 0
-  /** Returns whether the list is complete. */
-  const take = (change: Change): boolean => {
-    if (!found.add(change)) {
+  let skipped = 0
+  for (;;) {
+    // Pages grow with the skipped rows, so that a short list does not request them one by one.
+    const pending = source.seek({
+      ...interval,
+      limit: limit - states.length + Math.min(skipped, longestList),
+    })
+    const { entries, unknown, more } = pending instanceof Promise ? await pending : pending
+    if (interval === query.interval) for (const change of unknown) found.add(change)
+    for (const entry of entries) {
+      if (found.add(entry)) bytes += sizeOf(entry.kept as unknown as Json)
+      else skipped += 1
       if (unreadable.length > longestList) throw tooManyUnreadable(type, unreadable)
-      return false
+      if (states.length > longestList) throw tooMany(type, query.prefix)
+      if (bytes > maxPageBytes) throw tooLarge(states.length - 1)
+      if (states.length >= limit) return listing(found, bound && source.ageMs, query.cursorAt(entry.position))
     }
-    if (states.length > longestList) throw tooMany(type, prefix)
-    bytes += sizeOf(change.kept as unknown as Json)
-    if (bytes > mostBytes) throw tooLarge(states.length - 1)
-    return states.length === limit
-  }
-  const last = after === undefined ? undefined : rowKey(type, after)
-  for await (const page of pages(ports, range, last, limit ?? longestList + 1, bound, caller)) {
-    ageMs = Math.max(ageMs, page.ageMs ?? 0)
-    for (const change of page.rows) if (take(change)) return listing(found, bound && ageMs)
-  }
-  return listing(found, bound && ageMs)
-}
-
-interface Page {
-  readonly rows: Iterable<Change>
-  readonly ageMs?: number | undefined
-}
-
-/** The rows of a type after another row. Those of a page are of one moment in each group. */
-async function* pages(
-  { store, groups: { asking, all }, catchUp }: ListPorts,
-  { type, prefix, near, index }: Range,
-  last: string | undefined,
-  limit: number,
-  bound: AgeBound | undefined,
-  caller: Caller,
-): AsyncGenerator<Page, void, undefined> {
-  if (near !== undefined && bound !== undefined && asking === undefined) {
-    const [{ feed }] = all
-    const { contents } = feed
-    const ageMs = await store.localAge(bound, caller)
-    // A restart or a snapshot may have replaced the state meanwhile.
-    if (ageMs !== undefined && contents !== undefined && feed.contents === contents)
-      return yield { rows: near(last), ageMs }
-  }
-  if (near !== undefined) {
-    // A replica that is far behind is of no use here. The leader finds the rows, too, among those of all types.
-    const points = await catchUp().catch(() => undefined)
-    if (points !== undefined) {
-      if (asking === undefined) return yield { rows: near(last) }
-      // Most rows may not count, so a short list does not ask for them one by one.
-      const page = { of: type, index, after: last, limit: Math.max(limit, leastOnPage) }
-      for await (const rows of pagesIn(asking, points, page, caller)) yield { rows }
-      return
-    }
-  }
-  const start = prefix === '' ? '' : rowKey(type, prefix)
-  for (let after = last; ; ) {
-    const { entries, more, ageMs } = await store.scan(start, after, caller, undefined, bound)
-    const ours = entries.filter(({ key }) => actorIn(key)?.type === type)
-    yield { rows: ours.map(({ key, value }) => ({ row: key, kept: value as unknown as Row })), ageMs }
-    after = entries.at(-1)?.key
-    if (!more || after === undefined) return
+    const last = entries.at(-1)
+    if (!more || last === undefined) return listing(found, bound && source.ageMs)
+    interval = beyond(interval, last.position)
   }
 }
 
-/** Programs compare and print lists, so what is missing stays out of their way. */
+/** Programs compare and print lists, so the additional properties are not enumerable. */
 function listing<State extends object>(
   { states, unreadable }: Readable<State>,
   ageMs: number | undefined,
+  next?: string,
 ): Listing<State> {
   if (ageMs !== undefined) Object.defineProperty(states, 'ageMs', { value: ageMs })
+  if (next !== undefined) Object.defineProperty(states, 'next', { value: next })
   return Object.defineProperty(states, 'unreadable', { value: unreadable }) as never
 }
 
-function checkRange(type: string, prefix: string, { after, limit = longestList }: ListOptions): void {
-  if (prefix !== '') checkKey(type, prefix)
-  if (prefix !== '' && !prefix.endsWith('/')) {
-    throw usageError(`the prefix of a list must end with a slash, like ${prefix}/, or be '' for all ${type}`)
-  }
-  if (after !== undefined) checkKey(type, after)
+function checkOptions({ limit = longestList, reverse = false }: ListOptions): void {
+  if (typeof reverse !== 'boolean') throw usageError('the option reverse must be true or false')
   if (!(Number.isInteger(limit) && limit >= 1 && limit <= longestList)) {
     throw rangeError(`the limit of a list is ${limit}: use 1 to ${longestList}`)
   }
@@ -196,7 +127,7 @@ function tooMany(type: string, prefix: string): RangeError {
 
 function tooLarge(count: number): RangeError {
   return rangeError(
-    `the list exceeds ${mostBytes >> 20} MB after ${count} states: use a smaller limit, and paginate with the option after`,
+    `the list exceeds ${maxPageBytes >> 20} MB after ${count} states: use a smaller limit, and paginate with the option after`,
   )
 }
 

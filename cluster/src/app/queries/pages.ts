@@ -1,4 +1,4 @@
-/** Rows of a type from the members of several groups, in the order of lists. */
+/** Rows of a type from the members of several groups, in row order. */
 
 import type { Caller } from '../environment.ts'
 import type { RemoteClient } from '../remote/client.ts'

@@ -4,13 +4,14 @@ import type { Counter } from '../actors/counter.ts'
 import type { Actor, Methods } from '../actors/definition.ts'
 import { checkKey, rowKey } from '../actors/keys.ts'
 import { firstState, foreignValue, stateOf } from '../actors/row.ts'
+import type { Collection } from '../collections/collection.ts'
 import type { Caller } from '../environment.ts'
 import type { Store } from '../transactions/store.ts'
 
 /** The result of `read`. */
 export interface ReadResult<State> {
-  /** A copy of the state, in which each counter is a number. An actor that is not stored has its initial state. */
-  readonly state: { [Name in keyof State]: State[Name] extends Counter ? number : State[Name] }
+  /** A copy of the state, in which each counter and collection is a number. An actor that is not stored has its initial state. */
+  readonly state: { [Name in keyof State]: State[Name] extends Counter | Collection ? number : State[Name] }
   /** The state includes every change that was acknowledged more than this many milliseconds before the call. */
   readonly ageMs: number
 }

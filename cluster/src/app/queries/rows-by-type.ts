@@ -9,12 +9,13 @@ export class RowsByType {
   readonly #types: Map<string, SortedKeys>
 
   constructor(rows: Iterable<string>) {
-    const groups = Map.groupBy(rows, typeOf)
+    const groups = Map.groupBy([...rows].filter(isActor), typeOf)
     this.#types = new Map(Array.from(groups, ([type, group]) => [type, sortedKeys(group)]))
   }
 
   /** It must not be there yet. */
   add(row: string): void {
+    if (!isActor(row)) return
     const rows = this.#types.get(typeOf(row))
     if (rows === undefined) this.#types.set(typeOf(row), sortedKeys([row]))
     else insertKey(rows, row)
@@ -30,6 +31,11 @@ export class RowsByType {
     const rows = this.#types.get(type)
     return rows === undefined ? [] : keysBetween(rows, last === undefined ? '' : `${last}\0`)
   }
+}
+
+/** Counters and collection entries are never listed by type. */
+function isActor(row: string): boolean {
+  return !typeOf(row).includes('#')
 }
 
 function typeOf(row: string): string {

@@ -1,7 +1,7 @@
 /** Looks for any one of the actors that an index has with a value, for one transaction. */
-import { keysBetween, type SortedKeys, sortedKeys } from '@synod/actors'
+import { keysBetween, sortedKeys } from '@synod/actors'
 import type { Ahead, Found } from '../../client/attempts.ts'
-import type { Actor, IndexValue } from '../actors/definition.ts'
+import type { Actor } from '../actors/definition.ts'
 import { actorIn, keyspace } from '../actors/keys.ts'
 import type { Caller, Outside } from '../environment.ts'
 import type { Group, Groups } from '../groups/groups.ts'
@@ -10,6 +10,8 @@ import { type Answers, indexName, type Of } from '../remote/protocol.ts'
 import { keptOf, rowsOf } from '../transactions/store.ts'
 import type { Change } from '../watch/change-feed.ts'
 import type { Points } from './catch-up.ts'
+import type { Candidates } from './choices.ts'
+import { type IndexKey, sameValue } from './encoding.ts'
 import { valueIn } from './indexes.ts'
 import { pagesIn } from './pages.ts'
 
@@ -23,7 +25,7 @@ export interface TakingPorts {
 export interface Wanted {
   readonly actor: Actor
   readonly index: string
-  readonly value: IndexValue
+  readonly value: IndexKey
   /** What this attempt has claimed. */
   readonly ahead: Ahead
   /** The actors that the transaction has already. */
@@ -109,7 +111,8 @@ export class Taking {
     const claimed = Array.from(ahead.keys(), place => place.slice(keyspace.length + 1))
     const isKnown = (row: string) => tried.has(row) || isOver(search, row)
     for (;;) {
-      const ours = sortedKeys(claimed.filter(row => indexes.has(actor, index, value, row)))
+      const entries = sortedKeys(claimed.filter(row => indexes.has(actor, index, value, row)))
+      const ours: Candidates = { entries, rowOf: row => row }
       const rows = indexes.rows(actor, index, value)
       const row =
         choices.choose({ isKnown, rows: ours, isBold: true }) ?? choices.choose({ isKnown, rows, isBold })
@@ -202,14 +205,17 @@ function opens({ open, tried, failures }: Search, row: string, found: readonly F
 
 function fits({ actor, index, value, failures }: Search, change: Change): boolean {
   try {
-    return valueIn(actor, index, change) === value
+    return sameValue(valueIn(actor, index, change), value)
   } catch (error) {
     if (failures.size === 0) failures.set(change.row, error)
     return false
   }
 }
 
-export function otherIn(rows: SortedKeys, isKnown: (row: string) => boolean): string | undefined {
-  for (const row of keysBetween(rows, '')) if (!isKnown(row)) return row
+export function otherIn(
+  { entries, rowOf }: Candidates,
+  isKnown: (row: string) => boolean,
+): string | undefined {
+  for (const entry of keysBetween(entries, '')) if (!isKnown(rowOf(entry))) return rowOf(entry)
   return undefined
 }

@@ -14,8 +14,8 @@ import { type Range, rangeOf } from '../watch/range.ts'
 import {
   type Answers,
   type AnyAnswer,
-  type IndexName,
-  indexName,
+  type IndexId,
+  indexId,
   mostWaitMs,
   type Of,
   type Question,
@@ -45,7 +45,7 @@ export async function answer(
     case 'snapshot':
       return { items: [...rangeOf(question.range).now(feed)], place: placeIn(feed), point: feed.point }
     case 'page':
-      return page(group, question, ports)
+      return orderedPage(group, question, ports) ?? page(group, question, ports)
     case 'choice':
       return choice(group, question, ports)
     default:
@@ -113,9 +113,22 @@ function quietUntil(feed: ChangeFeed, range: Range, late: Promise<void>): Promis
 }
 
 /** Undefined if this process has no such index, or another one. */
-function actorWith({ type, name, value, code }: IndexName, { actors }: AnswerPorts): Actor | undefined {
+function actorWith({ type, name, code }: IndexId, { actors }: AnswerPorts): Actor | undefined {
   const actor = actors.get(type)
-  return actor && indexName(actor, name, value).code === code ? actor : undefined
+  return actor && indexId(actor, name).code === code ? actor : undefined
+}
+
+/** Undefined if the request has no `seek`, or if this process lacks its index. */
+function orderedPage(
+  { indexes }: Group,
+  { of, seek }: Of<'page'>,
+  ports: AnswerPorts,
+): Answers['page'] | undefined {
+  if (seek === undefined) return undefined
+  const { index } = seek
+  const actor = index && actorWith(index, ports)
+  const found = index ? actor && indexes.seek(actor, index.name, seek) : indexes.seekKeys(of, seek)
+  return found && { items: [...found.entries, ...found.unknown], more: found.more, isOrdered: true }
 }
 
 function page(group: Group, { of, index, after, limit }: Of<'page'>, ports: AnswerPorts): Answers['page'] {

@@ -1,25 +1,36 @@
 /** What a process can ask a member of a group, and the answers. Releases of an application talk to each other by these. */
 import { hash32 } from '@synod/actors'
 import type { Found } from '../../client/attempts.ts'
-import type { Actor, IndexValue } from '../actors/definition.ts'
+import type { Actor } from '../actors/definition.ts'
 import type { ClusterTime } from '../groups/cluster-clock.ts'
+import type { IndexKey } from '../queries/encoding.ts'
+import type { Seek } from '../queries/seek.ts'
 import { countersOf } from '../transactions/store.ts'
 import type { Change, Commit } from '../watch/change-feed.ts'
 import type { LogPosition } from '../watch/cursor.ts'
 import type { RangeName } from '../watch/range.ts'
 
-/** The actors that an index has with a value. */
-export interface IndexName {
+export interface IndexId {
   readonly type: string
   readonly name: string
-  readonly value: IndexValue
   /** [AP74] The member may run other code, with another index of this name. */
   readonly code: number
 }
 
-export function indexName(actor: Actor, name: string, value: IndexValue): IndexName {
+/** The actors that an index has with a value. */
+export interface IndexName extends IndexId {
+  readonly value: IndexKey
+}
+
+export function indexId(actor: Actor, name: string): IndexId {
   const { version = 1, index } = actor.definition
-  return { type: actor.type, name, value, code: hash32(`${version} ${countersOf(actor)} ${index?.[name]}`) }
+  // 0.2.0 passes no key, so the same function is a different index there.
+  const keyed = index?.[name]?.length === 1 ? '' : ' keyed'
+  return { type: actor.type, name, code: hash32(`${version} ${countersOf(actor)} ${index?.[name]}${keyed}`) }
+}
+
+export function indexName(actor: Actor, name: string, value: IndexKey): IndexName {
+  return { ...indexId(actor, name), value }
 }
 
 /** `point`: a member that is not there yet waits a little, and then does not answer. */
@@ -41,6 +52,8 @@ export type Question =
       readonly index: IndexName | undefined
       readonly after: string | undefined
       readonly limit: number
+      /** Requests a page in key or index order instead. 0.2.0 ignores it. */
+      readonly seek?: Seek & { readonly index: IndexId | undefined }
       readonly point: number
     }
   /** Any row of an index but the `known` ones. `look`: nobody takes it. `bold`: also one that others may have chosen. */
@@ -64,7 +77,12 @@ export interface Answers {
   readonly changes:
     | { readonly status: 'ok'; readonly items: readonly Commit[]; readonly place: LogPosition }
     | { readonly status: 'behind' | 'forgotten' }
-  readonly page: { readonly items: readonly Change[]; readonly more: boolean }
+  readonly page: {
+    readonly items: readonly (Change & { readonly position?: string })[]
+    readonly more: boolean
+    /** The member has served `seek`. Items without a position have unknown index values. */
+    readonly isOrdered?: true
+  }
   readonly choice: /** `found`: the row, and those of its counters. */
     | { readonly status: 'chosen'; readonly row: string; readonly found: readonly Found[] }
     /** `unknown`: a row whose value the member cannot tell. */

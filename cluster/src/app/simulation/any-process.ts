@@ -5,6 +5,7 @@ import type { Actor, IndexOf, Methods, Ref, StateOf, ValueOf } from '../actors/d
 import { refTo } from '../actors/ref.ts'
 import type { App } from '../application.ts'
 import type { Listing, ListOptions } from '../queries/list.ts'
+import type { IndexRange } from '../queries/query.ts'
 import type { ReadResult } from '../queries/read.ts'
 import type { ResultsOf, RunInput, Saga, Steps } from '../sagas/definition.ts'
 import type { Transaction } from '../transactions/transaction.ts'
@@ -19,6 +20,8 @@ export class AnyProcess implements App {
   readonly #processes: readonly Pick<Process, 'application' | 'isUp'>[]
   readonly #program: Calling
   readonly #random: Random
+  readonly entries: App['entries'] = (...args) =>
+    this.#program.calling(this.#one().application.entries(...args))
   readonly sagas: App['sagas'] = {
     status: (...args) => this.#program.calling(this.#one().application.sagas.status(...args)),
     cancel: (...args) => this.#program.calling(this.#one().application.sagas.cancel(...args)),
@@ -72,7 +75,7 @@ export class AnyProcess implements App {
   find<Type extends Actor, Name extends IndexOf<Type>>(
     actor: Type,
     index: Name,
-    value: ValueOf<Type, Name>,
+    value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
     options?: ListOptions,
   ): Promise<Listing<StateOf<Type>>> {
     return this.#program.calling(this.#one().application.find(actor, index, value, options))

@@ -56,7 +56,12 @@ export function watch<State extends object, On extends Methods>(
   const range = rangeOf({ type: actor.type, keys })
   const backlog = new Backlog(range.has)
   const told = (changes: Iterable<Change>, isSnapshot: boolean, place: LogPosition, point = place.point) => {
-    return { ...statesIn(actor, changes, range.isOne), isSnapshot, cursor: cursorOf(place), point }
+    return {
+      ...statesIn(actor, changes, range.isOne, isSnapshot),
+      isSnapshot,
+      cursor: cursorOf(place),
+      point,
+    }
   }
   async function* tell(): AsyncGenerator<Update<State>, void, undefined> {
     try {
@@ -98,7 +103,7 @@ export function watchGroups<State extends object, On extends Methods>(
   const backlog = new Backlog<Commit & Step>(has)
   const merge = new Merge(ports, name, backlog)
   const told = ({ changes, cursor, sum }: Step, isSnapshot: boolean) => {
-    return { ...statesIn(actor, changes, isOne), isSnapshot, cursor, point: sum }
+    return { ...statesIn(actor, changes, isOne, isSnapshot), isSnapshot, cursor, point: sum }
   }
   const follow = () =>
     ports.groups.all[0].feed.follow({ changed() {}, skipped() {}, ended: () => lasts || backlog.ended() })
@@ -126,9 +131,11 @@ function statesIn<State extends object>(
   actor: Actor<Methods, State>,
   changes: Iterable<Change>,
   isOne: boolean,
+  isSnapshot: boolean,
 ) {
   const found = new Readable(actor, isOne)
   for (const change of changes) found.add(change)
+  if (isSnapshot) found.states.sort((one, other) => (one.key < other.key ? -1 : 1))
   return { actors: found.states, unreadable: found.unreadable }
 }
 

@@ -1,0 +1,143 @@
+/** Validates the arguments of `list` and `find`, and translates them into an interval of positions. */
+import { usageError } from '@synod/runtime/protocol'
+import type { Actor, IndexValue } from '../actors/definition.ts'
+import { actorIn, checkKey } from '../actors/keys.ts'
+import type { Change } from '../watch/change-feed.ts'
+import { afterElements, encode, encodeElements, type IndexKey, invalidValue, keyAt } from './encoding.ts'
+import { checkIndex, checkIndexName, positionIn } from './indexes.ts'
+import { beyond, type Interval, intersect } from './seek.ts'
+
+type Leading<Value> = Value extends readonly [...infer Rest, unknown]
+  ? Readonly<Value> | Leading<Rest>
+  : Value extends readonly unknown[]
+    ? Readonly<Value>
+    : never
+type Bound<Value> = Value extends readonly (infer Element)[] ? Element | Leading<Value> : Value
+
+/**
+ * The index values that satisfy all given conditions; `{}` matches the whole index. A bound applies to the element after
+ * `prefix`, and matches only values of its own type. An array as a bound is compared with the leading elements.
+ */
+export interface IndexRange<Value = IndexKey> {
+  /** The leading elements of a compound value. */
+  readonly prefix?: Leading<Value>
+  /** Greater than. */
+  readonly gt?: Bound<Value> | undefined
+  /** Greater than or equal to. */
+  readonly gte?: Bound<Value> | undefined
+  /** Less than. */
+  readonly lt?: Bound<Value> | undefined
+  /** Less than or equal to. */
+  readonly lte?: Bound<Value> | undefined
+}
+
+export interface Query {
+  readonly actor: Actor
+  /** Of the keys. */
+  readonly prefix: string
+  /** Undefined for a list. */
+  readonly index?: string
+  /** Undefined for a list or a range. */
+  readonly value?: IndexKey
+  readonly interval: Interval
+  /** The `after` option that continues behind a position. */
+  cursorAt(position: string): string
+}
+
+interface Paging {
+  readonly after?: string | undefined
+  readonly reverse?: boolean | undefined
+}
+
+export function listQuery(actor: Actor, prefix: string, { after, reverse = false }: Paging): Query {
+  const { type } = actor
+  if (prefix !== '') checkKey(type, prefix)
+  if (prefix !== '' && !prefix.endsWith('/')) {
+    throw usageError(`the prefix of a list must end with a slash, like ${prefix}/, or be '' for all ${type}`)
+  }
+  if (after !== undefined) checkKey(type, after)
+  // `0` is the character after the slash.
+  const all = { from: prefix, to: prefix === '' ? undefined : `${prefix.slice(0, -1)}0`, reverse }
+  return { actor, prefix, interval: after === undefined ? all : beyond(all, after), cursorAt: key => key }
+}
+
+export function findQuery(actor: Actor, index: string, match: unknown, paging: Paging): Query {
+  if (Object.prototype.toString.call(match) === '[object Object]') {
+    return rangeQuery(actor, index, match as IndexRange, paging)
+  }
+  const { after, reverse = false } = paging
+  checkIndex(actor, index, match)
+  if (after !== undefined) checkKey(actor.type, after)
+  const value = match as IndexKey
+  const exact = encode(value)
+  const all = { from: exact, to: `${encodeElements(value)}\x01`, reverse, exact }
+  const interval = after === undefined ? all : beyond(all, exact + after)
+  return { actor, prefix: '', index, value, interval, cursorAt: keyAt }
+}
+
+function rangeQuery(
+  actor: Actor,
+  index: string,
+  range: IndexRange,
+  { after, reverse = false }: Paging,
+): Query {
+  checkIndexName(actor, index)
+  const subject = `${actor.type}, index ${index}`
+  checkRange(subject, range)
+  const header = `${actor.type}/${index}\0`
+  const cursorAt = (position: string): string => Buffer.from(header + position).toString('base64url')
+  const query = { actor, prefix: '', index, interval: intervalOf(range, reverse), cursorAt }
+  if (after === undefined) return query
+  const position = Buffer.from(String(after), 'base64url').toString().slice(header.length)
+  if (cursorAt(position) !== after || !position.includes('\0')) {
+    throw usageError(`${subject}: after is not a cursor of this index: pass \`next\` of the previous page`)
+  }
+  return { ...query, interval: beyond(query.interval, position) }
+}
+
+const bounds = ['gt', 'gte', 'lt', 'lte'] as const
+
+function checkRange(subject: string, range: IndexRange): void {
+  for (const [name, value] of Object.entries(range)) {
+    if (name !== 'prefix' && !bounds.some(bound => bound === name)) {
+      throw usageError(`${subject}: a range has no condition ${name}: use prefix, gt, gte, lt or lte`)
+    }
+    if (name === 'prefix' && !Array.isArray(value)) {
+      throw usageError(`${subject}: prefix must be an array of leading elements, like ['acme']`)
+    }
+    const invalid = value === undefined ? undefined : invalidValue(value)
+    if (invalid !== undefined) {
+      throw usageError(
+        `${subject}: ${name} must consist of strings, finite numbers or booleans, but is ${invalid}`,
+      )
+    }
+  }
+}
+
+/** [OQ3] */
+function intervalOf(range: IndexRange, reverse: boolean): Interval {
+  const prefix = encodeElements(range.prefix ?? [])
+  let interval = { from: prefix, to: prefix + afterElements, reverse }
+  for (const name of bounds) {
+    const bound = range[name]
+    if (bound === undefined) continue
+    const isScalar = typeof bound !== 'object'
+    if (isScalar) interval = intersect(interval, ...sameType(prefix, bound))
+    const start = (isScalar ? prefix : '') + encodeElements(bound)
+    const edge = name === 'gt' || name === 'lte' ? start + afterElements : start
+    interval = name === 'gt' || name === 'gte' ? intersect(interval, edge) : intersect(interval, '', edge)
+  }
+  return interval
+}
+
+function sameType(prefix: string, bound: IndexValue): [from: string, to: string] {
+  const tag = encodeElements(bound).charCodeAt(0)
+  return [prefix + String.fromCharCode(tag), prefix + String.fromCharCode(tag + 1)]
+}
+
+/** The position of a row by the code of this process. Undefined if the index omits it, and null if it is unknown. */
+export function positionOf({ actor, index, interval }: Query, change: Change): string | null | undefined {
+  const key = actorIn(change.row)?.key ?? ''
+  const position = index === undefined ? key : positionIn(actor, index, change)
+  return position === null && interval.exact !== undefined ? interval.exact + key : position
+}
