@@ -55,6 +55,8 @@ import type { ResultsOf, RunInput, RunOptions, Saga, Steps } from './sagas/defin
 import { SagaEngine } from './sagas/engine.ts'
 import type { OpenSaga } from './sagas/journal-index.ts'
 import { JournalStore } from './sagas/journal-store.ts'
+import { drainOutbox } from './schedules/outbox.ts'
+import { dueTimers } from './schedules/timers.ts'
 import { transact } from './transactions/execution.ts'
 import { asBody, refuseInBody } from './transactions/nested-calls.ts'
 import { Sequencer } from './transactions/sequencer.ts'
@@ -131,6 +133,7 @@ export class Application {
   readonly #responder: ResponderPorts
   readonly #access: ApplicationPorts['access']
   readonly #isWorker: boolean
+  readonly #logger: Log
 
   /** @internal */
   constructor({
@@ -170,6 +173,7 @@ export class Application {
     }
     this.#access = access
     this.#isWorker = worker
+    this.#logger = logger
     const asking = isPartial ? new RemoteClient(doors, this.#responder) : undefined
     const groups = new Groups(replicas, {
       outside,
@@ -265,7 +269,7 @@ export class Application {
     void new TimerScheduler({
       feed,
       outside: this.#store.outside,
-      clusterMs: () => group.now().earliestMs,
+      now: group.now,
       leads: () => mayLead && replica.leads,
       log,
       fire: row =>
@@ -546,7 +550,7 @@ export class Application {
     const kept = group.feed.kept(row)?.row
     const { actors, sagas } = this.#registry
     const runsHere = type === onceType || actors.has(type) || (this.#isWorker && sagas.has(type))
-    const isOverdue = group.now().earliestMs - firstDue(kept) > offerAfterMs
+    const isOverdue = group.now().earliestMs - firstDue(kept, group.now()) > offerAfterMs
     const hasClient = (!runsHere || isOverdue) && group.offers.offer(type, row)
     // The deadline and the expiry of a saga need no application code.
     if (hasClient && !runsHere && !group.journals.isJournal(row, kept)) return undefined
@@ -564,7 +568,14 @@ export class Application {
       this.#cells.call(actor, key, undefined, caller) as Promise<TimerFailure | undefined>
     // The expiry of an idempotency key runs no application code, and needs no span.
     if (type === onceType) return await this.#calls.admit(`${type} timer`, key, fire)
-    return await this.#calls.runTimer(`${type} timer`, key, fire)
+    const { feed, now } = this.#groups.of(row)
+    const kept = offered ?? feed.kept(row)?.row
+    const transaction = <Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result> =>
+      this.#calls.run(`${type} outbox`, key, this.#transact(body))
+    const ports = { sagas: this.#registry.sagas, log: this.#logger, transaction }
+    const failure = kept?.outbox && (await drainOutbox(ports, actor, key, kept.outbox))
+    if (kept?.outbox !== undefined && dueTimers(kept, now).length === 0) return failure
+    return (await this.#calls.runTimer(`${type} timer`, key, fire)) ?? failure
   }
 }
 

@@ -1,6 +1,7 @@
 /** The output of an export: a header, the rows, and an end marker (docs/how-to/export.md). */
 import { actorIn, keyspace as actorKeyspace } from '../app/actors/keys.ts'
 import { isRow } from '../app/actors/row.ts'
+import { isMarkerKey, parseEntryKey } from '../app/collections/format.ts'
 import { onceType } from '../app/idempotency/once.ts'
 import { isJournalState } from '../app/sagas/journal-format.ts'
 import { type Begin, salvageWarnings, timelineName } from '../backup/format.ts'
@@ -24,6 +25,10 @@ interface ActorName {
   readonly key: string
   /** The name of the field, if the row holds a counter. */
   readonly counter?: string | undefined
+  /** The field, its generation and the first index, if the row holds entries of a collection. */
+  readonly collection?: string
+  readonly generation?: string
+  readonly index?: number
 }
 
 export type RowLine = { readonly type: 'row'; readonly actor?: ActorName | undefined } & Row
@@ -56,7 +61,7 @@ export async function* exportLines(
   for await (const { keyspace, key, value, version } of rowsIn(source, begin)) {
     if (!selected.has(keyspace)) continue
     const actor = isApplication && keyspace === actorKeyspace ? actorNameOf(key) : undefined
-    if (actor !== undefined && isLibraryRecord(actor, value)) continue
+    if (actor !== undefined && (isMarkerKey(key) || isLibraryRecord(actor, value))) continue
     rows++
     yield { type: 'row', keyspace, key, actor, value, version }
   }
@@ -102,7 +107,7 @@ function headerOf(begin: Begin, { keyspaces, warnings = [] }: ExportOptions): He
 }
 
 function actorNameOf(rowKey: string): ActorName | undefined {
-  const actor = actorIn(rowKey)
+  const actor = parseEntryKey(rowKey) ?? actorIn(rowKey)
   const hash = actor?.type.indexOf('#') ?? -1
   if (actor === undefined || hash < 0) return actor
   return { type: actor.type.slice(0, hash), key: actor.key, counter: actor.type.slice(hash + 1) }

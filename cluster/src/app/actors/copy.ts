@@ -1,6 +1,7 @@
 /** [AP4] Copies of what applications hand over: nobody may change a value that somebody else holds. */
 import { types } from 'node:util'
 import { isPlainJson, withoutUndefined } from '@synod/runtime/protocol'
+import { Collection } from '../collections/collection.ts'
 import { Counter } from './counter.ts'
 
 /**
@@ -12,11 +13,11 @@ export function copyOf<T>(value: T): T {
   return (isPlainJson(value) ? withoutUndefined(value) : copyWithin(value, new Map())) as T
 }
 
-/** A copy with numbers for counters. Throws if a part is no data, as `structuredClone` does. */
-export function answerOf(answer: unknown, hasCounters: boolean): unknown {
+/** A copy with numbers for counters and collections. Throws if a part is no data, as `structuredClone` does. */
+export function answerOf(answer: unknown, hasHandles: boolean): unknown {
   // Most methods that change something return nothing.
   if (answer === undefined) return undefined
-  const told = hasCounters ? copyWithin(answer, new Map()) : answer
+  const told = hasHandles ? copyWithin(answer, new Map()) : answer
   return isPlainJson(told) ? withoutUndefined(told) : structuredClone(told)
 }
 
@@ -24,6 +25,7 @@ export function answerOf(answer: unknown, hasCounters: boolean): unknown {
 function copyWithin(value: unknown, copies: Map<object, object>): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (value instanceof Counter) return value.value
+  if (value instanceof Collection) return value.length
   const known = copies.get(value)
   if (known !== undefined) return known
   const copy = beginCopy(value)

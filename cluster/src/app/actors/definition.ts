@@ -1,5 +1,9 @@
 /** Defines actors for applications: plain state, and synchronous methods that change it. */
 import { type Nothing, type Synchronous, usageError } from '@synod/runtime/protocol'
+import type { Collection } from '../collections/collection.ts'
+import type { IndexKey } from '../queries/encoding.ts'
+import type { ArgsOf, Saga, Steps } from '../sagas/definition.ts'
+import type { TimerDue } from '../schedules/agenda.ts'
 import type { Counter } from './counter.ts'
 import type { Schema } from './schema.ts'
 
@@ -8,17 +12,38 @@ export interface Context<Timers extends string = string> {
   /** The key of the actor, for example `abba/a1`. */
   readonly key: string
   /**
-   * Sets a durable timer, or reschedules it if it is already set. It fires once, after `delayMs` (0 or more) on the
-   * group's clock. A timer that is due fires before the actor's next method.
+   * Sets a durable timer, or reschedules it if it is already set. A number is a delay in milliseconds on the group's
+   * clock, which pauses during downtime. `{ at }` is a wall-clock date, and `{ cron }` repeats until it is cancelled.
+   * A timer that is due fires before the actor's next method.
    */
-  timer(name: Timers, delayMs: number): void
+  timer(name: Timers, due: TimerDue): void
+  /**
+   * Starts a saga exactly once, shortly after this method or timer commits. Keys are deduplicated as in `tx.run`.
+   * The arguments are JSON of up to 8 KiB.
+   */
+  run<Of extends Steps>(
+    saga: Saga<Of>,
+    key: string,
+    ...args: Record<never, never> extends ArgsOf<Saga<Of>>
+      ? [args?: ArgsOf<Saga<Of>>]
+      : [args: ArgsOf<Saga<Of>>]
+  ): void
   /** Cancels a timer. Does nothing if the timer is not set. */
   cancelTimer(name: Timers): void
   /**
-   * Deletes the actor's state, timers and counters when this method or timer returns, including what it changes after
+   * Deletes the actor's state, timers, counters and collections when this method or timer returns, including what it changes after
    * this call. The next method sees the initial state.
    */
   deleteActor(): void
+}
+
+/** The second parameter of a timer handler. */
+export interface TimerContext<Timers extends string = string> extends Context<Timers> {
+  /**
+   * The date or cron occurrence that is firing, in Unix milliseconds, however late the handler runs. For a delay it is an
+   * estimate.
+   */
+  readonly scheduledAtMs: number
 }
 
 /**
@@ -35,9 +60,9 @@ export type Methods = Readonly<Record<string, Method<never>>>
 
 /** A value in an index: a finite number, a boolean, or a string of at most 900 characters. */
 export type IndexValue = string | number | boolean
-/** Index functions by name. Each returns the indexed value of a state, or undefined to omit the actor. */
+/** Index functions by name. Each returns the indexed value of a state and key, or undefined to omit the actor. */
 export type IndexFunctions<State extends object = never> = Readonly<
-  Record<string, (state: WithoutCounters<State>) => IndexValue | undefined>
+  Record<string, (state: WithoutCounters<State>, key: string) => IndexKey | undefined>
 >
 
 /** The argument of `actor`. */
@@ -53,7 +78,7 @@ export interface Definition<
    */
   readonly type: string
   /**
-   * Returns the initial state, which must be JSON apart from counters. It also supplies the fields that a stored
+   * Returns the initial state, which must be JSON apart from counters and collections. It also supplies the fields that a stored
    * state lacks.
    */
   readonly state: () => State
@@ -70,9 +95,11 @@ export interface Definition<
    * The timer handlers by name. A handler that throws is logged and retried. Until it succeeds, calls to its actor
    * fail, except those that cancel the timer or delete the actor.
    */
-  readonly timers?: Readonly<Record<Timers, (state: State, context: Context<NoInfer<Timers>>) => Nothing>>
+  readonly timers?: Readonly<
+    Record<Timers, (state: State, context: TimerContext<NoInfer<Timers>>) => Nothing>
+  >
   /**
-   * Secondary indexes for `find` and `take`. Each function must depend only on the state. Indexes are built in
+   * Secondary indexes for `find` and `take`. Each function must depend only on the state and key. Indexes are built in
    * memory, so they can change between deployments.
    */
   readonly index?: Index & IndexFunctions<State>
@@ -87,12 +114,14 @@ export interface Definition<
   readonly schema?: {
     readonly state?: Schema
     readonly args?: Readonly<Partial<Record<keyof On, Schema>>>
+    /** By collection: validates each appended entry. The schema's output is stored. */
+    readonly entries?: Readonly<Record<string, Schema>>
   }
   /**
    * Converts a state that was stored with an earlier `version` to the current one, excluding counters. Without it,
-   * stored states only gain new fields.
+   * stored states only gain new fields. Omit a collection to keep it, or return an array to fill an empty one.
    */
-  readonly migrate?: (state: never, version: number) => WithoutCounters<State>
+  readonly migrate?: (state: never, version: number) => Migrated<State>
 }
 
 declare const methods: unique symbol
@@ -108,6 +137,8 @@ export interface Actor<
   readonly definition: Definition<object, Readonly<Record<string, Method<object>>>>
   /** A record of the library itself, which may grow while the cluster is full (SG18). @internal */
   readonly isInternal?: true
+  /** Its only method takes a request from the outbox, and it fires no timers (WT8). @internal */
+  readonly isOutbox?: true
   /** The module that defined it, if the stack trace names one (AP90). @internal */
   readonly file?: string | undefined
   /** For the compiler only. */
@@ -126,22 +157,39 @@ type Args<M> = Input<M>['length'] extends 0 | 1
         : [args: Given]
     : never
 type Answered<M> = M extends (...input: never) => infer Result ? Told<Result> : never
-type HasCounter<T> = true extends { [Name in keyof T]: T[Name] extends Counter ? true : false }[keyof T]
+type HasCounter<T> = true extends {
+  [Name in keyof T]: T[Name] extends Counter | Collection ? true : false
+}[keyof T]
   ? true
   : false
-/** Counters are numbers in results. */
-type Told<T> = T extends Counter
+/** Counters and collections are numbers in results. */
+type Told<T> = T extends Counter | Collection
   ? number
   : T extends object
     ? HasCounter<T> extends true
-      ? { [Name in keyof T]: T[Name] extends Counter ? number : T[Name] }
+      ? { [Name in keyof T]: T[Name] extends Counter | Collection ? number : T[Name] }
       : T
     : T
 
-/** A state without its counter fields. */
+/** A state without its counter fields, in which each collection is its length. */
 export type WithoutCounters<State> = {
-  [Name in keyof State as State[Name] extends Counter ? never : Name]: State[Name]
+  [Name in keyof State as State[Name] extends Counter ? never : Name]: LengthOr<State[Name]>
 }
+type LengthOr<Field> = Field extends Collection ? number : Field
+type EntryIn<Field> = Field extends Collection<infer Entry> ? Entry : never
+type CollectionNames<State> = {
+  [Name in keyof State]-?: 0 extends 1 & State[Name] ? never : State[Name] extends Collection ? Name : never
+}[keyof State]
+type Migrated<State> = {
+  [Name in keyof State as State[Name] extends Counter | Collection ? never : Name]: State[Name]
+} & { [Name in CollectionNames<State>]?: readonly EntryIn<State[Name]>[] }
+
+/** The collection names of an actor type: `CollectionOf<typeof Wallet>`. */
+export type CollectionOf<Type extends Actor> = CollectionNames<Phantom<Type>['state']> & string
+/** The entry type of a collection: `EntryOf<typeof Wallet, 'ledger'>`. */
+export type EntryOf<Type extends Actor, Name extends CollectionOf<Type>> = EntryIn<
+  Phantom<Type>['state'][Name]
+>
 
 /**
  * A reference to an actor. Each method takes at most one argument, and resolves to a copy of the result. It rejects

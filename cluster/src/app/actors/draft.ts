@@ -1,19 +1,19 @@
 /** An actor while methods run on it. Nothing is visible to others before the operations of the draft are committed. */
 import { type Operation, sizeOf } from '@synod/actors'
-import {
-  type Json,
-  milliseconds,
-  sameJson,
-  synchronous,
-  usageError,
-  withoutUndefined,
-} from '@synod/runtime/protocol'
+import { type Json, sameJson, synchronous, usageError, withoutUndefined } from '@synod/runtime/protocol'
+import { collectionsOf, withoutCollections } from '../collections/fields.ts'
+import type { Heads } from '../collections/format.ts'
+import { MethodChanges } from '../collections/method-changes.ts'
+import { CollectionWrites } from '../collections/writes.ts'
 import type { ClusterTime } from '../groups/cluster-clock.ts'
+import type { IndexKey } from '../queries/encoding.ts'
 import { valueIn } from '../queries/indexes.ts'
+import { Agenda, scheduledIn } from '../schedules/agenda.ts'
+import { dueTimers, type SagaRequest, timerIn } from '../schedules/timers.ts'
 import { observeAssignments } from './assignments.ts'
 import { answerOf, copyOf } from './copy.ts'
 import type { Counter } from './counter.ts'
-import type { Actor, Context, IndexValue } from './definition.ts'
+import type { Actor, Context } from './definition.ts'
 import { keyspace, rowKey } from './keys.ts'
 import {
   firstState,
@@ -21,10 +21,10 @@ import {
   isPresent,
   jsonOf,
   type Kept,
+  migratedState,
   missingIn,
   type Row,
   rowOf,
-  stateOf,
 } from './row.ts'
 import { checked } from './schema.ts'
 
@@ -38,7 +38,8 @@ export interface Method {
 interface Run {
   readonly state: object
   readonly counters: ReadonlyMap<string, Counter>
-  readonly timers: Map<string, number>
+  readonly agenda: Agenda
+  readonly collections: MethodChanges | undefined
   readonly context: Context
   readonly effects: { isDeleted: boolean; isAssigned: boolean }
 }
@@ -70,6 +71,8 @@ export class Draft {
   /** In the form of this version of the actor. A state is migrated for good with its next change only. */
   readonly #before: Row | undefined
   readonly #first: Json
+  /** Undefined if the actor neither defines nor stores a collection. */
+  readonly #collections: CollectionWrites | undefined
   /** After the last method that did not throw. */
   #row: Row | undefined
   #sums = new Map<string, Sum>()
@@ -79,7 +82,13 @@ export class Draft {
   #failure: TimerFailure | undefined
   #isDoubtful = false
 
-  constructor(actor: Actor, key: string, kept: Kept, now: () => ClusterTime) {
+  constructor(
+    actor: Actor,
+    key: string,
+    kept: Kept,
+    now: () => ClusterTime,
+    unique = (): string => crypto.randomUUID(),
+  ) {
     this.actor = actor
     this.rowKey = rowKey(actor.type, key)
     this.#key = key
@@ -90,15 +99,22 @@ export class Draft {
     for (const [name, counter] of counters) {
       this.#sums.set(name, { counter, kept: this.#counted(name), added: 0 })
     }
+    const hasCollections = collectionsOf(actor).length > 0 || kept.row?.collections !== undefined
+    this.#collections = hasCollections ? new CollectionWrites(actor, key, unique) : undefined
     this.#before = this.#present(kept.row)
     this.#row = this.#before
-    this.#failure = this.#fireDue()[0]
+    this.#failure = actor.isOutbox ? undefined : this.#fireDue()[0]
   }
 
   #present(row: Row | undefined): Row | undefined {
     if (row === undefined || isPresent(this.actor, row)) return row
-    const state = stateOf(this.actor, this.rowKey, row) as Json
-    return rowOf(this.actor, state, timersOf(row))
+    if (row.isPlaceholder) return this.#placeholder(row.outbox)
+    const migrated = migratedState(this.actor, this.rowKey, row)
+    const state = withoutCollections(this.actor, migrated) as Json
+    return withHeads(
+      rowOf(this.actor, state, scheduledIn(row)),
+      this.#collections?.convert(migrated, row.collections),
+    )
   }
 
   #counted(name: string): number | undefined {
@@ -109,6 +125,7 @@ export class Draft {
 
   /** Returns a copy of the method's answer. If the method throws, the draft is as before. */
   run(method: Method): unknown {
+    if (this.actor.isOutbox) return this.#atomically(({ agenda }) => agenda.take(method.args as SagaRequest))
     return this.#failure === undefined ? this.#call(method) : this.#recover(method, this.#failure)
   }
 
@@ -118,7 +135,7 @@ export class Draft {
     try {
       const failures = this.#fireDue({ continues: true })
       const answer = this.#call(method)
-      const left = failures.filter(({ timer }) => timersOf(this.#row).has(timer))
+      const left = failures.filter(({ timer }) => timerIn(this.#row, timer) !== undefined)
       if (left.length > 0 && left.length === failures.length) throw error
       this.#failure = left[0]
       return answer
@@ -132,7 +149,7 @@ export class Draft {
   /** [AP83, AP84] A due timer that throws, or that this code does not define. */
   get timerFailure(): TimerFailure | undefined {
     if (this.#failure !== undefined) return this.#failure
-    const [timer] = this.#dueTimers().find(([name]) => !this.#defines(name)) ?? []
+    const timer = dueTimers(this.#row, this.#now).find(name => !this.#defines(name))
     if (timer === undefined) return undefined
     const error =
       'this process does not define it. If it was renamed or removed, keep a handler with the old name'
@@ -153,14 +170,14 @@ export class Draft {
         'method ',
         name,
       )
-      return answerOf(answer, run.counters.size > 0)
+      return answerOf(answer, run.counters.size > 0 || run.collections !== undefined)
     })
   }
 
   /** [AP81] An assignment of an equal value matters only while some part of the actor is not stored. */
   #observed<Result>({ state, effects }: Run, body: () => Result): Result {
     if (this.actor.definition.alwaysStore !== true || this.#mustStore) return body()
-    const hasRow = this.#row !== undefined && this.#before === this.#kept.row
+    const hasRow = isStored(this.#row) && this.#before === this.#kept.row
     if (hasRow && [...this.#sums.values()].every(({ kept }) => kept !== undefined)) return body()
     const onAssign = (): void => {
       effects.isAssigned = true
@@ -169,7 +186,7 @@ export class Draft {
   }
 
   /** The value by which an index finds the actor, once the changes are kept. */
-  valueIn(index: string): IndexValue | undefined {
+  valueIn(index: string): IndexKey | undefined {
     if (this.#failure !== undefined) throw this.#failure.error
     return valueIn(this.actor, index, { row: this.rowKey, kept: this.#row })
   }
@@ -198,6 +215,7 @@ export class Draft {
   /** Whether the row needs more room than before. */
   get isLarger(): boolean {
     if (this.actor.isInternal && this.#kept.row !== undefined) return false
+    if (this.#isRowChanged && this.#collections?.entryPuts(this.#row?.collections).length) return true
     const sizeOfRow = (row: Row | undefined) => (row === undefined ? 0 : sizeOf(row as unknown as Json))
     return this.#isRowChanged && sizeOfRow(this.#row) > sizeOfRow(this.#kept.row)
   }
@@ -211,8 +229,18 @@ export class Draft {
       ...this.#addOf(name, sum),
     ])
     if (!this.#isRowChanged) return [{ op: 'check', keyspace, key, version }, ...adds]
-    if (this.#row === undefined) return [...adds, { op: 'delete', keyspace, key, version }]
-    return [...adds, { op: 'put', keyspace, key, value: this.#row as unknown as Json, version }]
+    const others = [...adds, ...this.#collectionPuts()]
+    if (this.#row === undefined) return [...others, { op: 'delete', keyspace, key, version }]
+    return [...others, { op: 'put', keyspace, key, value: this.#row as unknown as Json, version }]
+  }
+
+  #collectionPuts(): readonly Operation[] {
+    if (this.#collections === undefined) return []
+    const heads = this.#row?.collections
+    return [
+      ...this.#collections.entryPuts(heads),
+      ...this.#collections.markerPuts(this.#kept.row?.collections, heads, this.#now().earliestMs),
+    ]
   }
 
   #addOf(name: string, sum: Sum): Operation[] {
@@ -239,12 +267,6 @@ export class Draft {
     return { row: this.#row, version: this.#row === undefined ? 0 : version, counters }
   }
 
-  /** In the order in which they are due. */
-  #dueTimers(): readonly (readonly [name: string, dueAt: number])[] {
-    const nowMs = this.#now().earliestMs
-    return [...timersOf(this.#row)].filter(([, dueAt]) => dueAt <= nowMs).sort((a, b) => a[1] - b[1])
-  }
-
   #defines(timer: string): boolean {
     return Object.hasOwn(this.actor.definition.timers ?? {}, timer)
   }
@@ -253,13 +275,16 @@ export class Draft {
   #fireDue({ continues = false } = {}): readonly TimerFailure[] {
     const { definition, isInternal } = this.actor
     const failures: TimerFailure[] = []
-    for (const [timer, dueAt] of this.#dueTimers()) {
-      if (this.#row?.timers?.[timer] !== dueAt || !(isInternal || this.#defines(timer))) continue
+    const before = this.#row
+    for (const timer of dueTimers(before, this.#now)) {
+      if (timerIn(this.#row, timer) !== timerIn(before, timer) || !(isInternal || this.#defines(timer)))
+        continue
       const handler = definition.timers?.[timer]
       try {
         this.#atomically(run => {
-          run.timers.delete(timer)
-          if (handler !== undefined) synchronous(handler(run.state, run.context), 'timer ', timer)
+          const scheduledAtMs = run.agenda.consume(timer)
+          if (handler === undefined || scheduledAtMs === undefined) return
+          synchronous(handler(run.state, { ...run.context, scheduledAtMs }), 'timer ', timer)
         })
       } catch (error) {
         if (isInternal) throw error
@@ -287,29 +312,39 @@ export class Draft {
       else this.#apply(run)
       return result
     } finally {
+      run.collections?.close()
       this.#isDoubtful ||= [...run.counters.values()].some(({ isDoubtful }) => isDoubtful)
     }
   }
 
-  #apply({ state: changed, timers, counters, effects }: Run): void {
-    const state = jsonOf(this.actor, changed)
+  #apply({ state: changed, agenda, counters, collections, effects }: Run): void {
+    collections?.requireFields(changed)
+    const heads = collections && this.#collections?.apply(collections, this.#row?.collections)
+    const state = jsonOf(this.actor, withoutCollections(this.actor, changed))
     this.#refuseLost(state)
     const { alwaysStore = false } = this.actor.definition
     const isWritten = alwaysStore && (effects.isAssigned || [...counters.values()].some(one => one.isWritten))
-    const exists = isWritten || (alwaysStore && this.#row !== undefined)
-    const isOmitted = !exists && timers.size === 0 && sameJson(state, this.#first)
-    const row = isOmitted ? undefined : rowOf(this.actor, state, timers)
+    const exists = isWritten || heads !== undefined || (alwaysStore && isStored(this.#row))
+    const { timers, dates, outbox } = agenda.scheduled
+    const isOmitted = !exists && timers === undefined && dates === undefined && sameJson(state, this.#first)
+    const row = isOmitted ? undefined : withHeads(rowOf(this.actor, state, agenda.scheduled), heads)
     this.#requireValues(row)
     this.#mustStore ||= isWritten || (alwaysStore && row !== undefined && !sameRow(row, this.#row))
-    this.#row = row
+    this.#row = row ?? this.#placeholder(outbox)
     for (const [name, sum] of this.#sums) {
       this.#sums.set(name, { ...sum, added: sum.added + (counters.get(name)?.added ?? 0) })
     }
   }
 
+  /** [WT8] The row of an actor that is not stored. */
+  #placeholder(outbox: Row['outbox']): Row | undefined {
+    const { version: form = 1 } = this.actor.definition
+    return outbox && { state: this.#first, form, outbox, isPlaceholder: true }
+  }
+
   /** [AP80] */
-  #delete({ counters }: Run): void {
-    this.#row = undefined
+  #delete({ counters, agenda }: Run): void {
+    this.#row = this.#placeholder(agenda.scheduled.outbox)
     this.#mustStore = false
     for (const [name, { counter, kept, added, deletion }] of this.#sums) {
       const row = { keyspace, key: this.#counterKey(name) }
@@ -344,23 +379,34 @@ export class Draft {
       // Methods see it in the state. Whatever copies or compares the state does not.
       Object.defineProperty(state, name, { value, configurable: true })
     }
-    const timers = timersOf(this.#row)
+    const agenda = new Agenda(this.#row, this.#now)
     const { type } = this.actor
-    const timer = (name: string, delayMs: number) => {
+    const timer: Context['timer'] = (name, due) => {
       if (!this.#defines(name)) {
         throw usageError(`timer ${name} is not in the definition of ${type}`)
       }
-      milliseconds(`the delay of timer ${name}`, delayMs, { least: 0 })
-      const { earliestMs, latestMs } = this.#now()
-      timers.set(name, delayMs === 0 ? Math.floor(earliestMs) : Math.ceil(latestMs + delayMs))
+      agenda.set(name, due)
     }
-    const cancelTimer = (name: string) => void timers.delete(name)
+    const cancelTimer = (name: string): void => agenda.cancel(name)
+    const run: Context['run'] = (saga, key, ...[args]) => agenda.request(saga, key, args)
     const effects = { isDeleted: false, isAssigned: false }
     const deleteActor = (): void => {
       effects.isDeleted = true
     }
-    return { state, counters, timers, effects, context: { key: this.#key, timer, cancelTimer, deleteActor } }
+    const collections = this.#collections && new MethodChanges(this.actor, state, this.#row?.collections)
+    return {
+      state,
+      counters,
+      collections,
+      agenda,
+      effects,
+      context: { key: this.#key, timer, cancelTimer, run, deleteActor },
+    }
   }
+}
+
+function withHeads(row: Row, collections: Heads | undefined): Row {
+  return collections === undefined ? row : { ...row, collections }
 }
 
 function totalOf({ counter, kept = counter.initial, added }: Sum): number {
@@ -373,6 +419,6 @@ function sameRow(one: Row | undefined, other: Row | undefined): boolean {
   )
 }
 
-function timersOf(row: Row | undefined): Map<string, number> {
-  return new Map(Object.entries(row?.timers ?? {}))
+function isStored(row: Row | undefined): boolean {
+  return row !== undefined && row.isPlaceholder !== true
 }

@@ -9,17 +9,22 @@ import {
   withoutUndefined,
 } from '@synod/runtime/protocol'
 import { clusterLine } from '../../config/command.ts'
+import { collectionsOf, withLengths, withoutCollections } from '../collections/fields.ts'
+import { type Heads, headIn } from '../collections/format.ts'
+import type { ClusterTime } from '../groups/cluster-clock.ts'
+import type { Scheduled } from '../schedules/timers.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
 import { keyspace } from './keys.ts'
 import { checked } from './schema.ts'
 
-export interface Row {
+export interface Row extends Scheduled {
   readonly state: Json
   /** Missing: 1. */
   readonly form?: number
-  /** Timer → when it is due, by the clock of the group. */
-  readonly timers?: Readonly<Record<string, number>>
+  readonly collections?: Heads
+  /** [WT8] The actor is not stored; the row only holds its outbox. */
+  readonly isPlaceholder?: true
 }
 
 /** A row as it was read. `version` 0: there is none. */
@@ -37,11 +42,11 @@ export class NewerState extends SynodError {
 }
 
 /** The counters have rows of their own, so they are apart. Parts of the state may be constants of the application. */
-export function firstState({ definition }: Actor): {
+export function firstState(actor: Actor): {
   readonly state: object
   readonly counters: ReadonlyMap<string, Counter>
 } {
-  const state = definition.state()
+  const state = withoutCollections(actor, actor.definition.state())
   const fields = Object.entries(state)
   const counters = new Map(fields.filter((field): field is [string, Counter] => field[1] instanceof Counter))
   if (counters.size === 0) return { state, counters }
@@ -50,6 +55,11 @@ export function firstState({ definition }: Actor): {
 
 /** A copy of the state in the form of this version of the code, without counters. `key`: of the row. */
 export function stateOf(actor: Actor, key: string, row: Row | undefined): object {
+  return withLengths(actor, migratedState(actor, key, row), row?.collections)
+}
+
+/** Like `stateOf`, but a collection field is absent, or an array that has yet to be converted (CO6). */
+export function migratedState(actor: Actor, key: string, row: Row | undefined): object {
   if (row === undefined) return jsonOf(actor, firstState(actor).state) as object
   if (!isRow(row)) throw foreignValue(key, row)
   const { type, definition } = actor
@@ -58,6 +68,12 @@ export function stateOf(actor: Actor, key: string, row: Row | undefined): object
   if (form > version) {
     throw new NewerState(
       `${type}: the state has version ${form}, but this process supports only version ${version}: update its code`,
+    )
+  }
+  const converted = convertedIn(actor, row)
+  if (converted !== undefined) {
+    throw new NewerState(
+      `${type}: ${converted} is stored as a collection, but this process defines a plain value: update its code, or rename the field`,
     )
   }
   const copy = withoutUndefined(row.state) as object
@@ -78,13 +94,22 @@ export function stateOf(actor: Actor, key: string, row: Row | undefined): object
 /** [AP37] The `kv` commands can write anything anywhere. */
 export function isRow(value: unknown): value is Row {
   if (!isFields(value) || !isFields(value.state)) return false
-  const { form = 1, timers = {} } = value
+  const { form = 1, timers = {}, dates, outbox } = value
+  if (dates !== undefined && !(isFields(dates) && Object.values(dates).every(hasDate))) return false
+  if (outbox !== undefined && !(Array.isArray(outbox) && outbox.every(hasDate))) return false
   return Number.isInteger(form) && isFields(timers) && Object.values(timers).every(Number.isFinite)
 }
 
-/** When the first timer of a row is due. Infinitely late if it has none. */
-export function firstDue(row: Row | undefined): number {
-  return Math.min(...Object.values((isRow(row) && row.timers) || {}))
+function hasDate(value: unknown): boolean {
+  return isFields(value) && Number.isFinite(value.atMs)
+}
+
+/** When the first timer or saga request of a row is due, by the clock of the group. Infinity if it has none. */
+export function firstDue(row: Row | undefined, { earliestMs, wallMs }: ClusterTime): number {
+  if (!isRow(row)) return Number.POSITIVE_INFINITY
+  const dates = [...Object.values(row.dates ?? {}), ...(row.outbox ?? [])]
+  const converted = dates.map(({ atMs }) => earliestMs + (Number.isFinite(wallMs) ? atMs - wallMs : 0))
+  return Math.min(...Object.values(row.timers ?? {}), ...converted)
 }
 
 export function isFields(value: unknown): value is Readonly<Record<string, unknown>> {
@@ -124,6 +149,11 @@ export function missingIn(actor: Actor, state: object): string | undefined {
   return namesIn(actor).fields.find(name => !Object.hasOwn(state, name))
 }
 
+/** [CO7] A plain field that is stored as a collection. */
+function convertedIn(actor: Actor, { collections }: Row): string | undefined {
+  return collections && namesIn(actor).fields.find(name => headIn(collections, name) !== undefined)
+}
+
 /** [AP37] A field that has the name of a counter. */
 function counterIn(actor: Actor, state: object): string | undefined {
   return namesIn(actor).counters.find(name => Object.hasOwn(state, name))
@@ -137,13 +167,13 @@ export function jsonOf({ type }: Actor, state: object): Json {
 }
 
 /** `state`: as `jsonOf` returns it. */
-export function rowOf({ definition, type }: Actor, state: Json, timers: ReadonlyMap<string, number>): Row {
+export function rowOf({ definition, type }: Actor, state: Json, scheduled: Scheduled): Row {
   const { version = 1, schema } = definition
   if (schema?.state !== undefined) checked(schema.state, withoutUndefined(state), `the state of ${type}`)
   return {
     state,
     ...(version > 1 && { form: version }),
-    ...(timers.size > 0 && { timers: Object.fromEntries(timers) }),
+    ...scheduled,
   }
 }
 
@@ -151,5 +181,6 @@ export function rowOf({ definition, type }: Actor, state: Json, timers: Readonly
 export function isPresent(actor: Actor, row: Row): boolean {
   if (!isRow(row) || (row.form ?? 1) !== (actor.definition.version ?? 1)) return false
   const state = row.state as object
+  if (collectionsOf(actor).some(name => Object.hasOwn(state, name))) return false
   return missingIn(actor, state) === undefined && counterIn(actor, state) === undefined
 }

@@ -4,6 +4,7 @@
  */
 import { placement } from '@synod/actors'
 import { firstDue, type Row } from '../actors/row.ts'
+import { WorkOffers } from '../connect/work.ts'
 import type { Caller, Outside } from '../environment.ts'
 import { RecordIndex } from '../idempotency/record-index.ts'
 import { Choices, type Share } from '../queries/choices.ts'
@@ -35,6 +36,7 @@ export class Group {
   readonly choices: Choices
   readonly journals: JournalIndex
   readonly records: RecordIndex
+  readonly offers: WorkOffers
   readonly clock: ClusterClock
   readonly #ports: GroupPorts
   /** What a member has told last. `askedAt`: by the clock of this process. */
@@ -49,6 +51,7 @@ export class Group {
     this.choices = new Choices(this.feed, () => shareOf(replica), ports.outside)
     this.journals = new JournalIndex(this.feed, ports.isActorType)
     this.records = new RecordIndex(this.feed, this.journals, () => ports.outside.nowMs())
+    this.offers = new WorkOffers(this.feed, ports.outside)
     this.clock = new ClusterClock(ports.outside, () => (this.isHere ? replica.time : undefined), ports.waits)
     this.#ports = ports
   }
@@ -65,6 +68,8 @@ export class Group {
     return this.isHere && this.feed.point >= point && this.replica.time !== undefined
   }
 
+  readonly unique = (): string => this.#ports.outside.unique()
+
   /** By the clock of this group. */
   readonly now = (): ClusterTime => this.clock.now()
 
@@ -80,7 +85,8 @@ export class Group {
   timeFor(row: Row | undefined, caller: Caller): Promise<void> | undefined {
     if (this.has(0)) return undefined
     const nowMs = this.#ports.outside.nowMs()
-    const since = firstDue(row) <= this.now().latestMs ? nowMs : nowMs - freshMs
+    const now = this.now()
+    const since = firstDue(row, now) <= now.latestMs ? nowMs : nowMs - freshMs
     return this.#wasTold(since) ? undefined : this.#learn(since, caller)
   }
 
@@ -102,8 +108,9 @@ export class Group {
     const { outside, asking } = this.#ports
     const told = await asking?.round(this, { type: 'time' })
     if (told === undefined) return
-    const { askedAt, keyCount = 0, earliestMs, latestMs } = told
-    this.clock.set({ earliestMs, latestMs: latestMs + outside.nowMs() - askedAt })
+    // 0.2.0 sends no wall clock.
+    const { askedAt, keyCount = 0, earliestMs, latestMs, wallMs = Number.NEGATIVE_INFINITY } = told
+    this.clock.set({ earliestMs, latestMs: latestMs + outside.nowMs() - askedAt, wallMs })
     this.#told = { askedAt, keyCount }
   }
 }

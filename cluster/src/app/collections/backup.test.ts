@@ -1,0 +1,44 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { resolve } from 'node:path'
+import { Readable } from 'node:stream'
+import { expect, onTestFinished, test } from 'vitest'
+import { type BackupFrame, readFrames } from '../../backup/format.ts'
+import { exportLines } from '../../export/ndjson.ts'
+import { type Joined, join } from '../join.ts'
+import { Chat, fill, readAll } from './chat.fixture.ts'
+
+async function backupAndExport(app: Joined, file: string) {
+  await app.backup(file)
+  async function* frames(isWanted: (frame: BackupFrame) => boolean) {
+    for await (const frame of readFrames(file, [readFileSync(file)])) if (isWanted(frame)) yield frame
+  }
+  return (await Readable.from(exportLines({ frames })).toArray()).filter(({ type }) => type === 'row')
+}
+
+test('[CO11] a restore into another layout keeps entries and collects garbage; erasure removes them', async () => {
+  const folder = mkdtempSync(resolve(tmpdir(), 'synod-collections-'))
+  const file = resolve(folder, 'backup.synod')
+  let app = await join({ actors: [Chat], data: resolve(folder, 'first') })
+  onTestFinished(async () => {
+    await app.leave()
+    rmSync(folder, { recursive: true })
+  })
+  const entry = { state: {}, timers: { remind: 1 } }
+  await app.get(Chat, 'acme/a').post(entry)
+  await fill(app, 'deleted', 3_000)
+  await app.get(Chat, 'deleted').remove()
+  expect(await backupAndExport(app, file)).toContainEqual(
+    expect.objectContaining({
+      actor: { type: 'chats', key: 'acme/a', collection: 'log', generation: expect.any(String), index: 0 },
+      value: { entries: [entry] },
+    }),
+  )
+  await app.leave()
+
+  app = await join({ actors: [Chat], data: resolve(folder, 'second'), restore: file, replicas: 3 })
+  await app.get(Chat, 'acme/a').post('later')
+  expect(await readAll(app, 'acme/a')).toEqual([entry, 'later'])
+  expect(await app.erase('acme/')).toEqual({ rows: 3 })
+  await expect.poll(async () => (await backupAndExport(app, file)).length).toBe(0)
+})
