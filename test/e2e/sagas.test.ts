@@ -1,7 +1,7 @@
 /** An operator finds and settles the sagas of a real application. */
 import AxeBuilder from '@axe-core/playwright'
 import { test as base, expect } from '@playwright/test'
-import { startOrders } from '../../cluster/src/app/admin.fixture.ts'
+import { Invoice, startOrders } from '../../cluster/src/app/admin.fixture.ts'
 import { linkTo } from '../../cluster/src/node/http/passes.ts'
 import { withDashboard } from './standalone.ts'
 
@@ -23,13 +23,14 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
   orders,
 }) => {
   await orders.schedule('later')
+  await orders.app.transaction(tx => tx.run(Invoice, 'march', { dueAt: Date.UTC(2100, 0) }))
   await orders.park('eu/7 & ?#')
   await orders.park('us/8')
   const button = (name: string) => page.getByRole('button', { name })
   const dialog = page.getByRole('alertdialog')
-  const select = async (key: string) => {
+  const select = async (key: string, type = 'orders') => {
     await page.getByRole('table', { name: 'Unfinished sagas' }).getByRole('button', { name: key }).click()
-    const details = page.getByRole('region', { name: `orders ${key}` })
+    const details = page.getByRole('region', { name: `${type} ${key}` })
     await expect(details).toBeVisible()
     return details
   }
@@ -67,6 +68,12 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
   await expect(retried).toContainText('compensated: unknown address')
   expect(orders.service.refunds).toEqual(['orders/us/8/charge'])
   await expect(page.getByRole('link', { name: 'Show sagas' })).toBeHidden()
+
+  const invoice = await select('march', 'invoices')
+  await expect(invoice).toContainText('waiting at payment: signal paid, until 2100-01-01')
+  await expect(invoice).toContainText('omitted')
+  await orders.app.transaction(tx => tx.signal(Invoice, 'march', 'paid'))
+  await expect(invoice).toContainText('completed')
 
   await select('later')
   await button('Cancel saga').click()

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { findCluster } from '../../cluster/src/admin-client/find-cluster.ts'
 import { commandSaga, listSagas } from '../../cluster/src/admin-client/sagas.ts'
-import { startOrders } from '../../cluster/src/app/admin.fixture.ts'
+import { Invoice, startOrders } from '../../cluster/src/app/admin.fixture.ts'
 import { cluster } from '../../cluster/src/cli/program.fixture.ts'
 import { RealCluster } from './cluster.fixture.ts'
 
@@ -19,6 +19,43 @@ test('[SG15] with replicas, the list merges all groups, and one member controls 
   expect(partial.warnings).toContainEqual(expect.stringContaining('are missing'))
   await Promise.all(keys.map(key => commandSaga(one, 'skip', { type: 'orders', key })))
   await expect.poll(() => listSagas(all, { limit: 100 })).toMatchObject({ total: 0, isComplete: true })
+})
+
+test('[SG27] waits and buffered signals are restored into another layout, and a missed date fires', async () => {
+  const original = await startOrders()
+  onTestFinished(() => original.stop())
+  const args = { dueAt: Date.UTC(2100, 0) }
+  await original.app.transaction(async tx => {
+    for (const key of ['open', 'overdue']) await tx.run(Invoice, key, args)
+    await tx.signal(Invoice, 'early', 'paid', 1)
+  })
+  const list = [
+    'saga',
+    'list',
+    '--state',
+    'waiting',
+    '--url',
+    original.url,
+    '--secret-file',
+    original.secretFile,
+  ]
+  await expect
+    .poll(async () => (await cluster(...list)).out)
+    .toMatch(/open +waiting .* payment: signal paid, until 2100-01-01/)
+  const at = Date.now() + 1_000
+  await original.app.transaction(tx => tx.reschedule(Invoice, 'overdue', { at }))
+  const restore = `${original.folder}/backup.synod`
+  await original.app.backup(restore)
+  await expect.poll(() => Date.now()).toBeGreaterThan(at)
+
+  const { app, stop } = await startOrders(3, { replicas: 3, restore })
+  onTestFinished(stop)
+  expect(await app.run(Invoice, 'early', args)).toEqual({ payment: 1, receipt: 'sent' })
+  await expect
+    .poll(() => app.sagas.status(Invoice, 'overdue'))
+    .toMatchObject({ failure: { cause: 'timeout' } })
+  expect(await app.transaction(tx => tx.signal(Invoice, 'open', 'paid', 2))).toBe('accepted')
+  expect(await app.run(Invoice, 'open', args)).toEqual({ payment: 2, receipt: 'sent' })
 })
 
 test('a cluster without an application reports that it has no sagas', async () => {

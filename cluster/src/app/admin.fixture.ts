@@ -11,6 +11,15 @@ import type { JoinOptions } from './join-options.ts'
 import { saga } from './sagas/definition.ts'
 import { Impossible } from './sagas/errors.ts'
 
+export const Invoice = saga({
+  type: 'invoices',
+  steps: {
+    review: { when: () => false, wait: 'approved' },
+    payment: { wait: 'paid', at: ({ dueAt }: { dueAt: number }) => dueAt },
+    receipt: { call: () => 'sent' },
+  },
+})
+
 export async function startOrders(size = 1, options: Partial<JoinOptions> = {}) {
   const folder = mkdtempSync(inFolder(tmpdir(), 'synod-orders-'))
   const secret = 'the secret of the orders'
@@ -38,7 +47,7 @@ export async function startOrders(size = 1, options: Partial<JoinOptions> = {}) 
     ...(size > 1 && { members }),
     secret,
     actors: [],
-    sagas: [Order],
+    sagas: [Order, Invoice],
     deadlineMs: 60_000,
     ...options,
   }

@@ -141,7 +141,7 @@ function actorOf<State>(type: string, behavior: Behavior<State>): ActorType<Stat
 export function storeActor({ steps }: Setup, code: Implementation): ActorType<Store, Message, unknown> {
   return actorOf<Store>('store', {
     initial() {
-      const timers = { wake: false, deadline: false }
+      const timers = { wake: false, deadline: false, wait: false }
       const journal = startSaga({ args: price, definition: steps, withinMs: 1 }, effectsOn(timers))
       return { journal, timers, ledger: {}, holder: undefined, unreported: [], lostReports: 0 }
     },

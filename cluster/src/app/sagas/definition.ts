@@ -5,7 +5,7 @@ import { usageError } from '@synod/runtime/protocol'
 import { checkType } from '../actors/definition.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import type { Pool } from './concurrency.ts'
-import type { StepRecord, StepSpec, Task, WorkKind } from './journal.ts'
+import { type StepRecord, type StepSpec, sagaLimits, type Task, type WorkKind } from './journal.ts'
 import type { SagaStatus } from './status.ts'
 
 /**
@@ -63,6 +63,8 @@ type Compensation = Work & {
 
 /** A saga step: an object with either `change` or `call`, and any `StepOptions`. */
 export type Step = Work & {
+  /** The step is omitted if this returns false. It must be synchronous and free of side effects. */
+  readonly when?: ((args: never, key: string) => boolean) | undefined
   /**
    * Compensates the step. Its `args` include the result of the step, and a compensating `call` receives the same key.
    */
@@ -72,7 +74,24 @@ export type Step = Work & {
   /** New sagas omit the step, and running ones keep it. Delete it once they have finished. */
   readonly retired?: boolean | undefined
 }
-export type Steps = Readonly<Record<string, Step>>
+
+/** A saga step with `wait`, `at`, or both: it waits for a signal, for a date, or for a signal until a date. */
+export type WaitStep = Pick<Step, 'when' | 'undo' | 'retired'> & {
+  /** How long to wait for the signal, from when the saga reaches the step. Default: no timeout. */
+  readonly timeoutMs?: number | undefined
+  /** With `continue`, a missing signal gives the result undefined. Default: `fail`. */
+  readonly onTimeout?: 'fail' | 'continue' | undefined
+} & Wait
+
+/** `wait` names the signal, whose value becomes the result of the step. */
+type Wait = { readonly change?: never; readonly call?: never; readonly irreversible?: never } & (
+  | { readonly wait: string; readonly at?: DateOf }
+  | { readonly wait?: never; readonly at: DateOf }
+)
+/** Returns the wall-clock date at which a wait ends. It must be synchronous and free of side effects. */
+type DateOf = (args: never, key: string) => Date | number
+
+export type Steps = Readonly<Record<string, Step | WaitStep>>
 
 /** `unknown` if the function does not want any. */
 type ArgsIn<F> = F extends (tx: never, args: infer Args, key: never) => unknown
@@ -88,28 +107,56 @@ type CallArgsIn<F> = F extends (args: infer Args, key: never, context: never) =>
 type Field<T, Name extends string> = T extends { readonly [N in Name]: infer Value } ? Value : undefined
 type ArgsOfWork<W> = ArgsIn<Field<W, 'change'>> & CallArgsIn<Field<W, 'call'>>
 /** Everything that a step wants to know. */
-type ArgsOfStep<S> = ArgsOfWork<S> & ArgsOfWork<Field<S, 'undo'>>
+type ArgsOfStep<S> = ArgsOfWork<S> &
+  ArgsOfWork<Field<S, 'undo'>> &
+  CallArgsIn<Field<S, 'when'>> &
+  CallArgsIn<Field<S, 'at'>>
 type All<T> = { [Name in keyof T]: (args: ArgsOfStep<T[Name]>) => void }[keyof T] extends (
   args: infer Args,
 ) => void
   ? Args
   : never
 
-type ResultOf<S> = S extends { readonly change: (...args: never) => infer Result }
+type WorkResult<S> = S extends { readonly change: (...args: never) => infer Result }
   ? Awaited<Result>
   : S extends { readonly call: (...args: never) => infer Result }
     ? Awaited<Result>
-    : never
+    : undefined
+
+/** The type that the other steps declare for the result of a wait. */
+type SignalValue<Of, Name> = Name extends keyof All<Of> ? Exclude<All<Of>[Name], undefined> : unknown
+type ResultOf<Of, Name extends keyof Of> = Of[Name] extends { readonly wait: string }
+  ? SignalValue<Of, Name>
+  : WorkResult<Of[Name]>
+/** `undefined` if a saga can pass the step without a result. */
+type Missing<S> = S extends { readonly when: object } | { readonly onTimeout: 'continue' } ? undefined : never
+
+/** The signal names of a saga. */
+export type SignalName<Of extends Steps> = Steps extends Of
+  ? string
+  : Extract<Field<Of[keyof Of], 'wait'>, string>
+/** The last parameter of `signal`: its value, which is optional unless a step declares its type. */
+export type SignalInput<Of extends Steps, Signal> = Steps extends Of
+  ? [value?: unknown]
+  : {
+      [Name in keyof Of]: Of[Name] extends { readonly wait: Signal }
+        ? true extends SignalValue<Of, Name>
+          ? [value?: SignalValue<Of, Name>]
+          : [value: SignalValue<Of, Name>]
+        : never
+    }[keyof Of]
 
 /** The names of the steps that return something. */
 type Returning<Of> = {
   // biome-ignore lint/suspicious/noConfusingVoidType: a step that returns nothing has this type.
-  [Name in keyof Of]: [ResultOf<Of[Name]>] extends [void] ? never : Name
+  [Name in keyof Of]: [ResultOf<Of, Name>] extends [void] ? never : Name
 }[keyof Of]
 
 /** The results of a saga by step name: `ResultsOf<typeof Order>`. */
 export type ResultsOf<Type> =
-  Type extends Saga<infer Of> ? { readonly [Name in keyof Of]: ResultOf<Of[Name]> } : never
+  Type extends Saga<infer Of>
+    ? { readonly [Name in keyof Of]: ResultOf<Of, Name> | Missing<Of[Name]> }
+    : never
 /** The arguments of a saga, inferred from its steps: `ArgsOf<typeof Order>`. */
 export type ArgsOf<Type> =
   Type extends Saga<infer Of> ? { [Name in Exclude<keyof All<Of>, Returning<Of>>]: All<Of>[Name] } : never
@@ -117,8 +164,15 @@ export type ArgsOf<Type> =
 /** Names the steps that want another result of an earlier step than it has. */
 type Fitting<Of> = {
   readonly [Name in keyof Of]: {
-    [Earlier in Returning<Of> & keyof ArgsOfStep<Of[Name]>]: ResultOf<Of[Earlier]>
-  } extends Pick<ArgsOfStep<Of[Name]>, Returning<Of> & keyof ArgsOfStep<Of[Name]>>
+    [Earlier in Returning<Of> & keyof ArgsOfStep<Of[Name]>]:
+      | ResultOf<Of, Earlier>
+      // A compensation has the result of its own step, and a condition can check for that of another.
+      | (Earlier extends Name
+          ? never
+          : Of[Name] extends { readonly when: object }
+            ? never
+            : Missing<Of[Earlier]>)
+  } extends { [Earlier in Returning<Of> & keyof ArgsOfStep<Of[Name]>]: ArgsOfStep<Of[Name]>[Earlier] }
     ? unknown
     : 'an earlier step returns a different type'
 }
@@ -127,8 +181,17 @@ type Fitting<Of> = {
 export interface RunOptions {
   /** The delay before the first step. Default: none. */
   readonly delayMs?: number | undefined
-  /** A deadline, counted from the start. A saga that misses it fails and is compensated. Default: none. */
+  /** The wall-clock date of the first step, instead of `delayMs`. `tx.reschedule` moves it. Default: none. */
+  readonly at?: Date | number | undefined
+  /** A deadline, counted from this call. A saga that misses it fails and is compensated. Default: none. */
   readonly withinMs?: number | undefined
+}
+/** The options of `tx.reschedule`. */
+export interface RescheduleOptions {
+  /** The new date. */
+  readonly at: Date | number
+  /** The step whose date moves. Default: the start date if the saga was given one, or else its only step with `at`. */
+  readonly step?: string | undefined
 }
 /** The last parameters of `run`: the arguments (optional if no step needs any), and `RunOptions`. */
 export type RunInput<Of extends Steps> =
@@ -185,8 +248,9 @@ export function saga<const Of extends Steps>(
 ): Saga<Of> {
   const { type, steps, onFailure } = definition
   checkType(type)
-  const specs = Object.entries<Step>(steps ?? {}).map(([name, step]) => specOf(type, name, step))
+  const specs = Object.entries<Step | WaitStep>(steps ?? {}).map(([name, step]) => specOf(type, name, step))
   if (specs.every(({ retired }) => retired)) throw usageError(`saga ${type}: it has no steps`)
+  checkSignals(type, specs)
   const last = specs.findLast(({ retired }) => !retired)
   for (const { name, kind, undo, retired } of specs.filter(({ irreversible }) => irreversible)) {
     if (kind === 'call' && undo === undefined && (retired || name === last?.name)) continue
@@ -198,29 +262,82 @@ export function saga<const Of extends Steps>(
   return { type, steps, specs, onFailure }
 }
 
-function specOf(type: string, name: string, step: Step): StepSpec {
+function specOf(type: string, name: string, step: Step | WaitStep): StepSpec {
   const where = `saga ${type}, step ${name}`
   // JavaScript reorders keys that look like integers.
   if (!/^[A-Za-z]/.test(name)) throw usageError(`${where}: the name must start with a letter`)
-  const kind = checkWork(where, step)
-  const { undo, maxAttempts, retired, irreversible } = step
-  if (kind === 'change' && maxAttempts !== undefined) {
-    throw usageError(`${where}: maxAttempts applies to a \`call\`; a \`change\` that throws fails the saga`)
-  }
-  if (undo === undefined) return { name, kind, retired, irreversible, maxAttempts }
+  const action = isWait(step) ? waitSpecOf(where, step) : workSpecOf(where, step)
+  const { undo, when, retired, irreversible } = step
+  if (when !== undefined && typeof when !== 'function')
+    throw usageError(`${where}: \`when\` is not a function`)
+  const spec = { name, ...action, retired, irreversible, ...(when && { hasCondition: true }) }
+  if (undo === undefined) return spec
   const undoKind = checkWork(`${where}, undo`, undo)
   if (undoKind === 'change' && undo.concurrency !== undefined) {
     throw usageError(`${where}, undo: concurrency does not apply, because compensating changes run together`)
   }
+  return { ...spec, undo: undoKind, byKey: undo.byKey, maxUndoAttempts: undo.maxAttempts }
+}
+
+/** @internal */
+export function isWait(step: Work | WaitStep): step is WaitStep {
+  const { wait, at } = Object(step) as Partial<Wait>
+  return typeof step === 'object' && (wait !== undefined || at !== undefined)
+}
+
+function workSpecOf(where: string, work: Work): Omit<StepSpec, 'name'> {
+  const kind = checkWork(where, work)
+  const { maxAttempts } = work
+  if (kind === 'call' || maxAttempts === undefined) return { kind, maxAttempts }
+  throw usageError(`${where}: maxAttempts applies to a \`call\`; a \`change\` that throws fails the saga`)
+}
+
+const dateOptions = ['at', 'when', 'retired']
+const signalOptions = ['wait', 'timeoutMs', 'onTimeout', 'undo', ...dateOptions]
+const maxSignalNameLength = 100
+
+function waitSpecOf(where: string, step: WaitStep): Omit<StepSpec, 'name'> {
+  const { wait, at, timeoutMs, onTimeout } = step
+  const options = wait === undefined ? dateOptions : signalOptions
+  for (const [name, value] of Object.entries(step)) {
+    if (value === undefined || options.includes(name)) continue
+    throw usageError(
+      `${where}: a step with \`${options[0]}\` cannot have \`${name}\`: use ${options.join(', ')}`,
+    )
+  }
+  const check = (name: keyof WaitStep, isValid: boolean, remedy: string): void => {
+    if (step[name] !== undefined && !isValid)
+      throw usageError(`${where}: ${name} is ${inspect(step[name])}: ${remedy}`)
+  }
+  const isName = typeof wait === 'string' && wait !== '' && wait.length <= maxSignalNameLength
+  check('wait', isName, `use a signal name of 1 to ${maxSignalNameLength} characters`)
+  check('at', typeof at === 'function', 'use a function that returns a date')
+  check(
+    'timeoutMs',
+    Number.isSafeInteger(timeoutMs) && Number(timeoutMs) >= 1,
+    'use an integer of at least 1',
+  )
+  check('timeoutMs', at === undefined, 'use either timeoutMs or `at`')
+  check('onTimeout', onTimeout === 'fail' || onTimeout === 'continue', "use 'fail' or 'continue'")
+  check('onTimeout', (timeoutMs ?? at) !== undefined, 'add timeoutMs or `at`')
   return {
-    name,
-    kind,
-    retired,
-    irreversible,
-    maxAttempts,
-    undo: undoKind,
-    byKey: undo.byKey,
-    maxUndoAttempts: undo.maxAttempts,
+    kind: 'wait',
+    signal: wait,
+    waitTimeoutMs: timeoutMs,
+    ...(at && { hasDate: true }),
+    ...(onTimeout === 'continue' && { continuesOnTimeout: true }),
+  }
+}
+
+/** Two waits for one name could not tell a second event from a repetition of the first. */
+function checkSignals(type: string, specs: readonly StepSpec[]): void {
+  const waits = specs.filter(({ signal, retired }) => signal !== undefined && !retired)
+  for (const [at, { name, signal }] of waits.entries()) {
+    const where = `saga ${type}, step ${name}`
+    if (at >= sagaLimits.maxSignals) throw usageError(`${where}: a saga can wait for at most ${at} signals`)
+    if (waits.findIndex(other => other.signal === signal) < at) {
+      throw usageError(`${where}: an earlier step waits for signal ${signal}: use another name`)
+    }
   }
 }
 
@@ -256,7 +373,8 @@ const defaultConcurrency = 1_000
 /** The code and options for the first step of a task. @internal */
 export function workOf({ type, steps }: Saga, { type: action, steps: [name = ''] }: Task): Work {
   const work = action === 'execute' ? steps[name] : steps[name]?.undo
-  if (work === undefined) throw new Error(`saga ${type} has no code to ${action} step ${name}`)
+  if (work === undefined || isWait(work))
+    throw new Error(`saga ${type} has no code to ${action} step ${name}`)
   return work
 }
 

@@ -88,6 +88,18 @@ test('[SG17] a journal of 0.2.0 runs each remaining step once, even if the steps
     expect(await service.ledger()).toEqual(['credit'])
   }))
 
+test.each([2, 3])('[SG28] at level %i, a journal of 0.2.0 honours conditions, and gets no waits', level =>
+  withService(
+    async service => {
+      service.deploy({ debit, paid: { wait: 'paid' }, gate, fee: { ...fee, when: () => false }, credit })
+      await writeLegacy(service, { args: {}, done: [{ step: 'debit' }], next: 'gate' })
+      expect(await service.run()).toEqual({})
+      expect(await service.ledger()).toEqual(['credit'])
+    },
+    { level: () => level },
+  ),
+)
+
 test('[SG17] below level 3, a step that 0.2.0 completed meanwhile is not repeated', () =>
   withService(
     async service => {

@@ -2,7 +2,7 @@
 
 import type { Attributes } from '@opentelemetry/api'
 import { sizeOf } from '@synod/actors'
-import { type Json, milliseconds } from '@synod/runtime/protocol'
+import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { type CallSpan, detached, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/log/log.ts'
@@ -10,19 +10,24 @@ import type { Registry } from '../actors/registry.ts'
 import type { Row } from '../actors/row.ts'
 import type { Outside } from '../environment.ts'
 import { requireNotErased } from '../erasure/tombstones.ts'
+import { overdueMs as timerOverdueMs } from '../schedules/timers.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import { ConcurrencyLimiter } from './concurrency.ts'
-import { poolOf, type RunOptions, type Saga, workOf } from './definition.ts'
+import { poolOf, type RescheduleOptions, type RunOptions, type Saga, workOf } from './definition.ts'
 import { messageOf } from './errors.ts'
-import { sagaLimits, type Task } from './journal.ts'
+import { unixMsOf } from './evaluation.ts'
+import { isPlain, sagaLimits, type Task } from './journal.ts'
+import { needsLevel3 } from './journal-actor.ts'
 import { JournalClient } from './journal-client.ts'
-import { type StoredJournal, timerNames } from './journal-format.ts'
+import { bufferedSignals, type StoredJournal, timerNames } from './journal-format.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 import { Outcomes } from './outcomes.ts'
 import { maxPayloadBytes, requireJson } from './results.ts'
+import { reschedule, sendSignal } from './signals.ts'
 import { statusOf } from './status.ts'
 import { type StepOrigin, spanContextOf, startStepSpan, storedTraceOf } from './step-spans.ts'
 import { preview } from './transitions.ts'
+import type { SignalOutcome } from './waits.ts'
 import { claimFor, Worker } from './worker.ts'
 
 export interface SagaEnginePorts {
@@ -58,6 +63,7 @@ export type SagaCounters = Record<'completed' | 'failed' | 'parked' | 'failedAtt
 
 /** [SG10] For sagas to finish; then for running calls to return; then for their outcomes to commit. */
 const shutdown = { drainMs: 1_000, callsMs: 4_000, commitMs: 1_000 } as const
+const levelWait = { timeoutMs: 8_000, pollMs: 50 } as const
 
 export class SagaEngine {
   readonly outcomes: Outcomes
@@ -70,6 +76,7 @@ export class SagaEngine {
   readonly #workers = new Map<string, { readonly client: JournalClient; readonly ended: Promise<void> }>()
   #shutdownMs = Number.POSITIVE_INFINITY
   #hasStopped = false
+  #levelWaitEndsMs: number | undefined
 
   constructor(registry: Registry, ports: SagaEnginePorts) {
     this.#registry = registry
@@ -89,7 +96,7 @@ export class SagaEngine {
     requested: Saga,
     key: string,
     given: object = {},
-    { delayMs, withinMs }: RunOptions = {},
+    { delayMs, withinMs, at }: RunOptions = {},
     span?: CallSpan,
   ): Promise<Assignment> {
     const saga = this.#registry.require(requested)
@@ -97,6 +104,9 @@ export class SagaEngine {
     for (const [name, ms] of Object.entries({ delayMs, withinMs })) {
       if (ms !== undefined) milliseconds(name, ms, { least: 0 })
     }
+    const atMs = at === undefined ? undefined : unixMsOf(`the start date of ${type}`, at)
+    if (at !== undefined && delayMs !== undefined)
+      throw usageError(`saga ${type}: use either delayMs or \`at\``)
     const args = requireJson(given, `the arguments of ${type}`) as Json
     const maxBytes = maxPayloadBytes(definition.length)
     if (sizeOf(args) > maxBytes) {
@@ -107,6 +117,7 @@ export class SagaEngine {
       )
     }
     const { outside, store } = this.#ports
+    if (needsLevel3({ args, definition, atMs })) await this.#awaitLevel()
     const [owner, sinceMs] = [outside.unique(), outside.nowMs()]
     const claim = this.#canStartAtOnce(saga) ? claimFor(saga, owner) : undefined
     const request = {
@@ -115,6 +126,7 @@ export class SagaEngine {
       definition,
       delayMs,
       withinMs,
+      atMs,
       claim,
       trace: span && storedTraceOf(span),
     }
@@ -124,9 +136,40 @@ export class SagaEngine {
     return { saga, key, owner, sinceMs, journal, context: journal.id === owner ? span?.context : undefined }
   }
 
+  /** [SG23] Call `assign` with the assignment, if there is one, once `tx` has committed. */
+  async signal(
+    tx: Transaction,
+    requested: Saga,
+    key: string,
+    name: string,
+    value: unknown,
+  ): Promise<{ readonly outcome: SignalOutcome; readonly assignment?: Assignment }> {
+    const { store, outside } = this.#ports
+    const saga = this.#registry.require(requested)
+    await this.#awaitLevel()
+    const { outcome, journal } = await sendSignal({ tx, store, saga, key }, name, value)
+    if (outcome !== 'accepted' || journal === undefined) return { outcome }
+    return { outcome, assignment: { saga, key, journal, owner: outside.unique(), sinceMs: outside.nowMs() } }
+  }
+
+  /** [SG27] */
+  async reschedule(tx: Transaction, saga: Saga, key: string, options: RescheduleOptions): Promise<void> {
+    await reschedule({ tx, store: this.#ports.store, saga: this.#registry.require(saga), key }, options)
+  }
+
+  /** [SG29] A new member needs a few seconds to learn the cluster level. Only the first calls wait for that. */
+  async #awaitLevel(): Promise<void> {
+    const { store, outside } = this.#ports
+    this.#levelWaitEndsMs ??= outside.nowMs() + levelWait.timeoutMs
+    while (store.writesLegacyFormat && outside.nowMs() < this.#levelWaitEndsMs)
+      await outside.sleep(levelWait.pollMs)
+  }
+
   /** [SG9] A slot cannot be reserved for a transaction that may not commit. So a step with a limit claims later. */
   #canStartAtOnce(saga: Saga): boolean {
-    const task: Task = { type: 'execute', steps: [saga.specs.find(({ retired }) => !retired)?.name ?? ''] }
+    const first = saga.specs.find(({ retired }) => !retired)
+    if (first === undefined || !isPlain(first)) return false
+    const task: Task = { type: 'execute', steps: [first.name] }
     return (
       this.#ports.isWorker !== false &&
       this.#shutdownMs === Number.POSITIVE_INFINITY &&
@@ -142,14 +185,15 @@ export class SagaEngine {
     const kept = offered ?? group.feed.kept(row)?.row
     if (!group.journals.isJournal(row, kept)) return false
     const overdueMs = (timer: keyof typeof timerNames): number =>
-      group.now().earliestMs - (kept.timers?.[timerNames[timer]] ?? Number.POSITIVE_INFINITY)
-    const needsCommit = overdueMs('deadline') >= 0 || overdueMs('expire') >= 0
+      timerOverdueMs(kept, timerNames[timer], group.now())
+    const needsCommit = overdueMs('deadline') >= 0 || overdueMs('expire') >= 0 || overdueMs('wait') >= 0
     if (!needsCommit && (this.#workers.has(row) || overdueMs('wake') < 0)) return true
     // The wake timer fires with the claim. If this process does not claim, it stays due, and others will try (AP20).
     const stored = group.journals.decode(row, kept)
     const journal = stored && preview(stored, { type: 'wake' })
     if (needsCommit || journal === undefined) {
       await store.apply(name, { id: '', events: [] })
+      await this.#logExpiredSignals(name, kept)
       return true
     }
     const isLastResort = overdueMs('wake') > sagaLimits.definitionWaitMs
@@ -163,6 +207,16 @@ export class SagaEngine {
       )
     }
     return true
+  }
+
+  /** [SG24] */
+  async #logExpiredSignals({ type, key }: SagaName, before: Row): Promise<void> {
+    const { store, log } = this.#ports
+    const signals = bufferedSignals(before.state as object)
+    if (signals === undefined || (await store.read({ type, key })) !== undefined) return
+    for (const { name } of signals) {
+      log('warn', `signal ${name} expired, because saga ${type} ${key} did not start`, { saga: type, key })
+    }
   }
 
   assign({ saga, key, journal, owner, sinceMs, context, isAwaited }: Assignment, isLastResort = false): void {
@@ -233,7 +287,7 @@ export class SagaEngine {
     const status = statusOf(type, key, journal)
     const { state, failure, waitingFor } = status
     const isParked = status.steps.some(step => step.isParked)
-    // It was retried before its parking was reported.
+    // It completed with a wait, or was retried before its parking was reported.
     if (failure === undefined && !isParked) return
     if (failure !== undefined) this.#countersOf(type).failed += 1
     if (isParked) this.#countersOf(type).parked += 1

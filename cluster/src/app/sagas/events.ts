@@ -1,12 +1,15 @@
 /** The inputs and effects of the saga state machine (transitions.ts). */
 import type { Json } from '@synod/runtime/protocol'
-import type { StepSpec, Task } from './journal.ts'
+import type { Signal, StepSpec, Task } from './journal.ts'
 
 export interface Start {
   readonly args: Json
   readonly definition: readonly StepSpec[]
   readonly delayMs?: number | undefined
   readonly withinMs?: number | undefined
+  readonly atMs?: number | undefined
+  /** [SG24] Those that arrived before the start. */
+  readonly signals?: readonly Signal[] | undefined
 }
 
 /** [SG1] Identifies the lease under which a worker acts. */
@@ -47,7 +50,24 @@ export interface Succeeded {
   readonly resultError?: string | undefined
 }
 
+/** [SG26] Worker: what `when` and `at` returned or threw. */
+export interface Evaluated {
+  readonly type: 'evaluated'
+  readonly isOmitted?: boolean | undefined
+  readonly atMs?: number | undefined
+  readonly error?: string | undefined
+}
+
+/** [SG27] Application: moves a date. */
+export interface Reschedule {
+  readonly type: 'reschedule'
+  readonly atMs: number
+  /** Undefined for the start date. */
+  readonly step: string | undefined
+}
+
 export type TaskOutcome =
+  | Evaluated
   | Succeeded
   | Failed
   /** The step did not happen, and never will. */
@@ -67,14 +87,16 @@ export type SagaEvent =
   /** Worker: an abandoned attempt has returned. */
   | { readonly type: 'returned'; readonly attempt: number }
   | { readonly type: SagaTimer }
+  | { readonly type: 'signal'; readonly signal: Signal }
+  | Reschedule
   | SagaCommand
 
-/** `wake` ends the initial delay, a lease, or a backoff. */
-export type SagaTimer = 'wake' | 'deadline'
+/** `wake` ends the initial delay, a lease, or a backoff. `wait` is a date, or the timeout of a signal. */
+export type SagaTimer = 'wake' | 'deadline' | 'wait'
 
 /** They commit atomically with the journal. */
 export interface SagaEffects {
-  setTimer(name: SagaTimer, delayMs: number): void
+  setTimer(name: SagaTimer, due: number | { readonly at: number }): void
   cancelTimer(name: SagaTimer): void
   /** Starts the retention period of the saga's key. */
   retain(): void

@@ -1,18 +1,22 @@
 /** Hosts the saga state machine in an actor, so that it commits with other actors, and has durable timers. */
 import { createHash } from 'node:crypto'
-import { type Json, sameJson, withCode } from '@synod/runtime/protocol'
+import { type Json, sameJson, usageError, withCode } from '@synod/runtime/protocol'
+import { Unavailable } from '../../client/errors.ts'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { type RecordSettings, replaceState } from '../idempotency/records.ts'
 import type { Claim, SagaEffects, SagaEvent, SagaTimer, Start } from './events.ts'
-import { isFinished, type Journal } from './journal.ts'
+import { isFinished, isPlain, isWaiting, type Journal, type Signal, sagaLimits } from './journal.ts'
 import {
+  bufferedSignals,
   decodeJournal,
   encodeJournal,
   type StoredJournal,
   type StoredTrace,
   timerNames,
 } from './journal-format.ts'
+import { requireSignalSpace } from './results.ts'
 import { startSaga, transition } from './transitions.ts'
+import { repetitionOf, type SignalOutcome, signalOutcome, stepFor } from './waits.ts'
 
 export interface StartRequest extends Start {
   readonly id: string
@@ -33,9 +37,16 @@ export interface Applied {
   readonly isAccepted: boolean
 }
 
+export interface Signalled {
+  readonly journal: StoredJournal | undefined
+  readonly outcome: SignalOutcome
+}
+
 export type JournalActor = Actor<{
   start(state: object, request: StartRequest): StoredJournal
   apply(state: object, batch: EventBatch): Applied
+  signal(state: object, signal: Signal): Signalled
+  read(state: object): StoredJournal | undefined
   expireResult(state: object): void
 }>
 
@@ -45,10 +56,26 @@ export function journalActor(type: string, settings: RecordSettings): JournalAct
     if (journal.trace !== undefined && isFinished(journal)) delete journal.trace
     replaceState(state, encodeJournal(journal, settings.writesLegacyFormat()))
   }
+  const update = (
+    state: object,
+    journal: StoredJournal,
+    [first, ...others]: readonly SagaEvent[],
+    context: Context,
+  ): boolean => {
+    const out = effectsOn(context, settings)
+    const before = progressOf(journal)
+    if (first === undefined || !transition(journal, first, out)) return false
+    for (const event of others) transition(journal, event, out)
+    if (journal.progressMs === undefined || progressOf(journal) !== before) {
+      journal.progressMs = settings.nowMs(type, context.key)
+    }
+    save(state, journal)
+    return true
+  }
   const onTimer = (timer: SagaTimer) => (state: object, context: Context) => {
     const journal = decodeJournal(state)
     if (journal === undefined) replaceState(state, {})
-    else if (transition(journal, { type: timer }, effectsOn(context, settings))) save(state, journal)
+    else update(state, journal, [{ type: timer }], context)
   }
   const defined = actor({
     type,
@@ -56,6 +83,7 @@ export function journalActor(type: string, settings: RecordSettings): JournalAct
     timers: {
       [timerNames.wake]: onTimer('wake'),
       [timerNames.deadline]: onTimer('deadline'),
+      [timerNames.wait]: onTimer('wait'),
       [timerNames.expire](state: object, { cancelTimer }: Context): void {
         const journal = decodeJournal(state)
         if (journal !== undefined && !isFinished(journal)) return
@@ -71,10 +99,19 @@ export function journalActor(type: string, settings: RecordSettings): JournalAct
           const message = `${type} ${context.key} was already started with other arguments: use another key`
           throw withCode(new TypeError(message), 'SYNOD_KEY_REUSED')
         }
-        settings.requireCapacity(type, context.key)
+        if (needsLevel3(request)) requireLevel(type, settings)
+        const signals = bufferedSignals(state)
+        if (signals === undefined) settings.requireCapacity(type, context.key)
+        else context.cancelTimer(timerNames.expire)
         const out = effectsOn(context, settings)
         const progressMs = settings.nowMs(type, context.key) + (request.delayMs ?? 0)
-        const journal: StoredJournal = { ...startSaga(request, out), id: request.id, revision: 0, progressMs }
+        const journal: StoredJournal = {
+          ...startSaga({ ...request, signals }, out),
+          id: request.id,
+          revision: 0,
+          progressMs,
+        }
+        if (signals !== undefined || !journal.steps.every(isPlain)) requireSignalSpace(type, journal)
         if (request.trace !== undefined) journal.trace = request.trace
         if (request.claim !== undefined) transition(journal, request.claim, out)
         save(state, journal)
@@ -83,39 +120,80 @@ export function journalActor(type: string, settings: RecordSettings): JournalAct
       apply(state, { id, events }: EventBatch, context: Context): Applied {
         const journal = decodeJournal(state)
         if (journal?.id !== id) return { journal: undefined, isAccepted: false }
-        const [first, ...others] = events
-        const out = effectsOn(context, settings)
-        const before = progressOf(journal)
-        if (first === undefined || !transition(journal, first, out)) return { journal, isAccepted: false }
-        for (const event of others) transition(journal, event, out)
-        if (journal.progressMs === undefined || progressOf(journal) !== before) {
-          journal.progressMs = settings.nowMs(type, context.key)
-        }
-        save(state, journal)
-        return { journal, isAccepted: true }
+        return { journal, isAccepted: update(state, journal, events, context) }
       },
+      signal(state, signal: Signal, context: Context): Signalled {
+        const journal = decodeJournal(state)
+        if (signal.step === undefined && !(journal && stepFor(journal, signal))) {
+          throw usageError(`saga ${type} has no step that waits for signal ${signal.name}`)
+        }
+        if (journal === undefined) return { journal, outcome: buffer(type, state, signal, context, settings) }
+        const outcome = signalOutcome(journal, signal)
+        update(state, journal, [{ type: 'signal', signal }], context)
+        return { journal, outcome }
+      },
+      read: (state): StoredJournal | undefined => decodeJournal(state),
       expireResult(state): void {
         const journal = decodeJournal(state)
         if (journal === undefined || !isFinished(journal) || journal.argsDigest !== undefined) return
         const steps = journal.steps.map(step => ({ ...step, result: undefined }))
-        save(state, { ...journal, args: null, argsDigest: digestOf(journal.args), steps })
+        const signals = journal.signals?.map(signal => ({ ...signal, value: undefined }))
+        save(state, { ...journal, signals, args: null, argsDigest: digestOf(journal.args), steps })
       },
     },
   })
   return { type, definition: defined.definition, isInternal: true }
 }
 
+/** [SG24] */
+function buffer(
+  type: string,
+  state: object,
+  signal: Signal,
+  context: Context,
+  settings: RecordSettings,
+): SignalOutcome {
+  const signals = bufferedSignals(state) ?? []
+  const earlier = signals.find(({ name, step }) => name === signal.name || step === signal.step)
+  if (earlier !== undefined) return repetitionOf(earlier, signal)
+  requireLevel(type, settings)
+  if (signals.length === 0) settings.requireCapacity(type, context.key)
+  if (signals.length >= sagaLimits.maxSignals) {
+    throw usageError(
+      `saga ${type} ${context.key} already has ${signals.length} buffered signals: start it first`,
+    )
+  }
+  replaceState(state, { $signals: [...signals, signal] })
+  context.timer(timerNames.expire, settings.retentionMs)
+  return 'buffered'
+}
+
+export function needsLevel3({ atMs, definition }: Start): boolean {
+  return atMs !== undefined || !definition.every(spec => spec.retired || isPlain(spec))
+}
+
+/** [SG29] The error is retryable, because a member that has just joined learns the level a few seconds later. */
+function requireLevel(type: string, settings: RecordSettings): void {
+  if (!settings.writesLegacyFormat()) return
+  throw new Unavailable(
+    `saga ${type}: signals, dates and conditions need cluster version 3; no changes were applied. ` +
+      'Upgrade all members to 0.3.0, and run: synod upgrade --confirm',
+  )
+}
+
 function effectsOn({ timer, cancelTimer }: Context, { retentionMs }: RecordSettings): SagaEffects {
   return {
-    setTimer: (name, delayMs) => timer(timerNames[name], delayMs),
+    setTimer: (name, due) => timer(timerNames[name], due),
     cancelTimer: name => cancelTimer(timerNames[name]),
     retain: () => timer(timerNames.expire, retentionMs),
   }
 }
 
 /** Starting a call is not progress; concluding a step is. */
-function progressOf({ steps }: Journal): string {
-  return steps.map(({ state }) => (state === 'inDoubt' ? 'pending' : state)).join()
+function progressOf(journal: Journal): string {
+  return isWaiting(journal)
+    ? 'waiting'
+    : journal.steps.map(({ state }) => (state === 'inDoubt' ? 'pending' : state)).join()
 }
 
 function hasArguments({ args, argsDigest }: StoredJournal, given: Json): boolean {
@@ -123,7 +201,7 @@ function hasArguments({ args, argsDigest }: StoredJournal, given: Json): boolean
 }
 
 /** Independent of the order of fields, like `sameJson`. */
-function digestOf(value: Json): string {
+export function digestOf(value: Json): string {
   const sorted = (_: string, part: unknown): unknown =>
     typeof part === 'object' && part !== null && !Array.isArray(part)
       ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1)))

@@ -4,7 +4,16 @@
  * fields since they were written, `$saga` is out of date, and the journal is derived from those fields alone.
  */
 import { type Json, sameJson } from '@synod/runtime/protocol'
-import { isTerminal, type Journal, outstanding, type SagaFailure, type StepRecord } from './journal.ts'
+import {
+  isPassed,
+  isPlain,
+  isTerminal,
+  type Journal,
+  outstanding,
+  type SagaFailure,
+  type Signal,
+  type StepRecord,
+} from './journal.ts'
 
 export interface StoredJournal extends Journal {
   /** Distinguishes sagas that use the same key after its retention. Empty for those that 0.2.0 started. */
@@ -52,7 +61,7 @@ export interface LegacyJournal {
 }
 
 /** The stored names of a journal's timers, in both formats. */
-export const timerNames = { wake: 'silence', deadline: 'late', expire: 'forget' } as const
+export const timerNames = { wake: 'silence', deadline: 'late', expire: 'forget', wait: 'wait' } as const
 
 export const emptyLegacyJournal: Readonly<LegacyJournal> = {
   args: null,
@@ -78,11 +87,18 @@ export function isLegacyJournal(state: object): state is LegacyJournal {
 }
 
 export function isJournalState(state: object): boolean {
-  return '$saga' in state || isLegacyJournal(state)
+  return '$saga' in state || '$signals' in state || isLegacyJournal(state)
+}
+
+/** [SG24] Until its saga starts, the state of a row with signals is `{ $signals }`. */
+export function bufferedSignals(state: object): readonly Signal[] | undefined {
+  return (state as { readonly $signals?: readonly Signal[] }).$signals
 }
 
 export function encodeJournal(journal: StoredJournal, isLegacy: boolean): object {
-  if (!isLegacy) return { $saga: journal }
+  // A wait implies level 3, although a member that has just joined may not know that yet.
+  if (!isLegacy || journal.startAtMs !== undefined || journal.steps.some(({ kind }) => kind === 'wait'))
+    return { $saga: journal }
   const legacy = toLegacy(journal)
   const $saga = { ...journal, args: null, steps: journal.steps.map(step => ({ ...step, result: undefined })) }
   // 0.2.0 deletes an expired journal by resetting its own fields, so an additional one would keep the row forever.
@@ -124,14 +140,15 @@ function toLegacy(journal: StoredJournal): LegacyJournal {
     open.some(
       step => step.parked !== undefined || (isLate && step.state === 'inDoubt' && step.undo === 'change'),
     ) ||
-    (open.length > 0 && steps.some(step => step.resultError !== undefined || step.abandoned !== undefined))
+    (open.length > 0 &&
+      steps.some(step => step.resultError !== undefined || step.abandoned !== undefined || !isPlain(step)))
   const isForward = failure === null || isLate
   return {
     args,
     done: steps
       .filter(step => step.state === 'done' || isCompensated(step))
       .map(({ name, result }) => ({ step: name, result })),
-    next: isForward ? (steps.find(({ state }) => state !== 'done')?.name ?? '') : '',
+    next: isForward ? (steps.find(step => !isPassed(step))?.name ?? '') : '',
     isLate,
     isIdle: lease === null || isDue,
     isAsked: true,

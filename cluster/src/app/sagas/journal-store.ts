@@ -36,6 +36,10 @@ export class JournalStore {
     this.#ports = ports
   }
 
+  get writesLegacyFormat(): boolean {
+    return this.#ports.settings.writesLegacyFormat()
+  }
+
   actor(type: string): JournalActor {
     const actor = this.#actors.get(type) ?? journalActor(type, this.#ports.settings)
     this.#actors.set(type, actor)

@@ -12,6 +12,9 @@ export const sagaLimits = {
   maxRollbackInterruptions: 3,
   /** [SG5] How long a saga waits for a process that defines its step, and how often it checks again. */
   definitionWaitMs: 60_000,
+  /** [SG24] Per saga. */
+  maxSignals: 16,
+  maxSignalBytes: 32_768,
 } as const
 
 export type WorkKind = 'change' | 'call'
@@ -19,7 +22,14 @@ export type WorkKind = 'change' | 'call'
 /** The part of a step's definition that the protocol depends on. */
 export interface StepSpec {
   readonly name: string
-  kind: WorkKind
+  kind: WorkKind | 'wait'
+  /** [SG22] The name of the signal. A wait without one waits for its date. */
+  readonly signal?: string | undefined
+  readonly waitTimeoutMs?: number | undefined
+  readonly continuesOnTimeout?: boolean | undefined
+  /** [SG26] Whether it has `when`, and `at`. */
+  readonly hasCondition?: boolean | undefined
+  readonly hasDate?: boolean | undefined
   undo?: WorkKind | undefined
   byKey?: boolean | undefined
   maxAttempts?: number | undefined
@@ -30,14 +40,30 @@ export interface StepSpec {
   readonly retired?: boolean | undefined
 }
 
-/** `inDoubt`: a call that has started, and may have happened. `skipped`: an operator waived its compensation. */
-export type StepState = 'pending' | 'inDoubt' | 'done' | 'rejected' | 'compensated' | 'skipped'
+/**
+ * `inDoubt`: a call that has started, and may have happened. `omitted`: its `when` returned false. `skipped`: an operator
+ * waived its compensation.
+ */
+export type StepState =
+  | 'pending'
+  | 'waiting'
+  | 'inDoubt'
+  | 'done'
+  | 'omitted'
+  | 'timedOut'
+  | 'rejected'
+  | 'compensated'
+  | 'skipped'
 
 export type ParkCause = 'maxAttempts' | 'crashes' | 'definition' | 'abandoned' | 'error'
 
 /** Missing counters are 0. */
 export interface StepRecord extends StepSpec {
   state: StepState
+  /** [SG26] */
+  isEvaluated?: true | undefined
+  /** [SG27] In Unix milliseconds. */
+  atMs?: number | undefined
   result?: Json | undefined
   /** [SG13] Why the result was not stored. `result` is then its JSON form, if it has one, for the compensation only. */
   resultError?: string | undefined
@@ -63,12 +89,12 @@ export interface SagaFailure {
   readonly step: string
   /** The error message, or the reason for the cancellation. */
   readonly message: string
-  /** `rejected` means that a `change` threw, or that a `call` threw `Impossible`. */
-  readonly cause: 'rejected' | 'deadline' | 'cancelled' | 'maxAttempts' | 'invalidResult'
+  /** `rejected` means that a `change` threw, or that a `call` threw `Impossible`. `timeout` is that of a `wait`. */
+  readonly cause: 'rejected' | 'timeout' | 'deadline' | 'cancelled' | 'maxAttempts' | 'invalidResult'
 }
 
 export interface Task {
-  readonly type: 'execute' | 'compensate' | 'report'
+  readonly type: 'evaluate' | 'execute' | 'compensate' | 'report'
   /** One step, or several compensating changes, or none for a report. */
   readonly steps: readonly string[]
 }
@@ -80,7 +106,21 @@ export interface Lease {
   readonly isProvisional?: true
 }
 
+export interface Signal {
+  readonly name: string
+  /** [SG28] The step that waits for it in the sender's code. */
+  readonly step?: string | undefined
+  /** Identifies the value, even after it has expired. */
+  readonly digest: string
+  /** Missing once it has become the result of its step. */
+  readonly value?: Json | undefined
+}
+
 export interface Journal {
+  /** [SG23] In order of arrival. */
+  signals?: readonly Signal[] | undefined
+  /** [SG27] The start date in Unix milliseconds; null once the saga no longer waits for it. */
+  startAtMs?: number | null | undefined
   args: Json
   steps: StepRecord[]
   /** [SG17] False while only some steps are known, and only by name. */
@@ -96,12 +136,32 @@ export interface Journal {
 }
 
 /** The state of a saga. `completed` and `compensated` are final. */
-export type SagaState = 'running' | 'compensating' | 'parked' | 'completed' | 'compensated'
+export type SagaState = 'running' | 'waiting' | 'compensating' | 'parked' | 'completed' | 'compensated'
 
 /** The next step, or after a failure all steps that still need compensation, the last one first. */
 export function outstanding({ steps, failure }: Journal): StepRecord[] {
-  if (failure === null) return steps.filter(({ state }) => state !== 'done').slice(0, 1)
+  if (failure === null) return steps.filter(step => !isPassed(step)).slice(0, 1)
   return steps.filter(step => step.undo !== undefined && mayHaveHappened(step)).reverse()
+}
+
+/** Whether a saga that has not failed continues after this step. */
+export function isPassed({ state }: StepRecord): boolean {
+  return state === 'done' || state === 'omitted' || state === 'timedOut'
+}
+
+/** For a signal or a date. */
+export function isWaiting({ startAtMs, steps }: Journal): boolean {
+  return typeof startAtMs === 'number' || steps.some(({ state }) => state === 'waiting')
+}
+
+/** Neither a wait nor conditional. */
+export function isPlain({ kind, hasCondition }: StepSpec): boolean {
+  return kind !== 'wait' && hasCondition !== true
+}
+
+/** [SG26] */
+export function needsEvaluation({ state, isEvaluated, hasCondition, hasDate }: StepRecord): boolean {
+  return state === 'pending' && !isEvaluated && (hasCondition === true || hasDate === true)
 }
 
 function mayHaveHappened({ state }: StepRecord): boolean {
@@ -112,6 +172,7 @@ export function sagaState(journal: Journal): SagaState {
   const steps = outstanding(journal)
   if (steps.length === 0) return journal.failure === null ? 'completed' : 'compensated'
   if (steps.every(({ parked }) => parked !== undefined)) return 'parked'
+  if (isWaiting(journal)) return 'waiting'
   return journal.failure === null ? 'running' : 'compensating'
 }
 
@@ -146,27 +207,33 @@ export function isRunnable({ parked, backoffMs }: StepRecord): boolean {
   return parked === undefined && backoffMs === undefined
 }
 
-/** Undefined if the saga is finished, parked, or waiting for a retry. */
+/** Undefined if the saga is finished, parked, or waiting for a retry, a signal or a date. */
 export function nextTask(journal: Journal): Task | undefined {
   const rollback = pendingRollback(journal).filter(isRunnable)
   if (rollback.length > 0) return { type: 'compensate', steps: rollback.map(({ name }) => name) }
-  const step = outstanding(journal).find(isRunnable)
-  if (step !== undefined) return { type: actionFor(journal, step), steps: [step.name] }
+  const step = isWaiting(journal) ? undefined : outstanding(journal).find(isRunnable)
+  if (step !== undefined) {
+    const type = needsEvaluation(step) ? 'evaluate' : actionFor(journal, step)
+    if (type !== 'execute' || step.kind !== 'wait') return { type, steps: [step.name] }
+  }
   return journal.reportAttemptsLeft > 0 ? { type: 'report', steps: [] } : undefined
 }
 
 /** Whether a caller of `run` can be given its response. */
 export function hasOutcome(journal: Journal): boolean {
   const state = sagaState(journal)
-  if (state !== 'compensating') return state !== 'running'
+  if (state !== 'compensating') return state !== 'running' && state !== 'waiting'
   return journal.hasStepList && pendingRollback(journal).length === 0
 }
 
 /** [SG5] Whether code with this definition can do what the step needs next. */
 export function supports(definition: readonly StepSpec[], journal: Journal, step: StepRecord): boolean {
   if (!journal.hasStepList) return false
+  if (step.kind === 'wait' && journal.failure === null && !needsEvaluation(step)) return true
   const own = definition.find(({ name }) => name === step.name)
   if (own === undefined) return false
+  const lacksFunction = (step.hasCondition && !own.hasCondition) || (step.hasDate && !own.hasDate)
+  if (lacksFunction && needsEvaluation(step)) return false
   return actionFor(journal, step) === 'execute' ? own.kind === step.kind : own.undo === step.undo
 }
 

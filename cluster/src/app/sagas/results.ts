@@ -8,10 +8,12 @@ import {
   usageError,
   withoutUndefined,
 } from '@synod/runtime/protocol'
+import { Refused } from '../../client/errors.ts'
 import type { Saga } from './definition.ts'
 import { maxMessageLength, messageOf, ResultUnavailable } from './errors.ts'
 import type { Succeeded } from './events.ts'
-import { type Journal, stepNamed } from './journal.ts'
+import { isPassed, type Journal, sagaLimits, stepNamed } from './journal.ts'
+import { stepFor } from './waits.ts'
 
 /** Returns a copy. Throws a `TypeError` if a record cannot store the value. `what` names it. */
 export function requireJson(value: unknown, what: string): Json | undefined {
@@ -29,8 +31,33 @@ export function maxPayloadBytes(stepCount: number): number {
   return valueBytes - Math.min((stepCount + 4) * 2 * maxMessageLength, valueBytes / 4)
 }
 
-export function payloadBytes({ args, steps }: Journal): number {
-  return steps.reduce((sum, { result }) => sum + (result === undefined ? 0 : sizeOf(result)), sizeOf(args))
+/** [SG24] Includes the space that is reserved for signals, which may arrive while a worker checks the size of a result. */
+export function payloadBytes(journal: Journal): number {
+  const { args, steps, signals = [], failure } = journal
+  let bytes = sizeOf(args)
+  for (const { result } of steps) if (result !== undefined) bytes += sizeOf(result)
+  for (const { value } of signals) if (value !== undefined) bytes += sizeOf(value)
+  for (const step of steps) {
+    const isExpected = step.signal !== undefined && failure === null && !isPassed(step)
+    if (isExpected && !signals.some(signal => stepFor(journal, signal) === step))
+      bytes += sagaLimits.maxSignalBytes
+  }
+  return bytes
+}
+
+/** Throws unless a new journal can store the value of each of its signals under the name of its step. */
+export function requireSignalSpace(type: string, journal: Journal): void {
+  for (const { name, signal } of journal.steps) {
+    if (signal === undefined || !Object.hasOwn(Object(journal.args), name)) continue
+    throw usageError(`the signal of step ${name} of ${type} would replace the argument ${name}: rename one`)
+  }
+  const excess = payloadBytes(journal) - maxPayloadBytes(journal.steps.length)
+  if (excess <= 0) return
+  throw new Refused(
+    'tooLarge',
+    0,
+    `the arguments of ${type} are ${excess} bytes too large to leave space for its signals; the saga did not start`,
+  )
 }
 
 /** Throws a `TypeError` if the journal cannot store the result. */
@@ -101,7 +128,10 @@ export function inputFor(
   for (const { name } of specs) {
     if (name === step) break
     if (journal.steps.some(one => one.name === name && one.state !== 'pending')) continue
-    const message = `step ${step} reads the result of ${name}, which this saga has not run: it started with other steps`
+    // [SG25] A wait can be compensated before the steps that precede it have run.
+    const cause =
+      own.kind === 'wait' && journal.failure !== null ? 'it failed first' : 'it started with other steps'
+    const message = `step ${step} reads the result of ${name}, which this saga has not run: ${cause}`
     defineUnavailable(input, name, message)
   }
   for (const [name, value] of Object.entries(withoutUndefined(journal.args) ?? {}))

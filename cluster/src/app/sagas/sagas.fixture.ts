@@ -3,7 +3,7 @@ import { Simulation } from '@synod/runtime/simulation'
 import { actor } from '../actors/definition.ts'
 import type { Application } from '../application.ts'
 import { nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
-import { type Saga, type Step, type StepContext, saga } from './definition.ts'
+import { type Saga, type Step, type StepContext, type Steps, saga } from './definition.ts'
 import type { SagaStatus } from './status.ts'
 
 export const Ledger = actor({
@@ -41,11 +41,11 @@ export class Service {
   }
 
   /** Kills the application in every process, and starts it with these steps for the saga `orders`. */
-  deploy(steps: Record<string, Step> | ((process: number) => Record<string, Step> | undefined)): void {
+  deploy(steps: Steps | ((process: number) => Steps | undefined)): void {
     for (const at of this.#processes.keys()) this.restart(at, typeof steps === 'function' ? steps(at) : steps)
   }
 
-  restart(at: number, steps: Record<string, Step> | undefined): void {
+  restart(at: number, steps: Steps | undefined): void {
     if (this.apps[at] !== undefined) this.pause(at, hang())
     const onFailure = (status: SagaStatus) => this.reports.push(status)
     const order = steps && (saga({ type: 'orders', steps: steps as never, onFailure }) as Saga)
@@ -76,6 +76,10 @@ export class Service {
   run(key = 'a', { at = 0, args = {}, ...options }: RunSettings = {}): Promise<Record<string, unknown>> {
     const app = this.app(at)
     return app.run(this.#sagas.get(app) as Saga, key, args as never, options).catch(error => error)
+  }
+
+  saga(at = 0): Saga {
+    return this.#sagas.get(this.app(at)) as Saga
   }
 
   async status(key = 'a', at = 0): Promise<SagaStatus | undefined> {

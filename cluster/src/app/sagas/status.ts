@@ -3,9 +3,11 @@ import { type Json, withoutUndefined } from '@synod/runtime/protocol'
 import {
   actionFor,
   isTerminal,
+  isWaiting,
   outstanding,
   type SagaFailure,
   type SagaState,
+  type StepRecord,
   type StepState,
   sagaState,
 } from './journal.ts'
@@ -21,6 +23,10 @@ export interface StepStatus {
   readonly failedAttempts: number
   /** Whether the step needs an operator. */
   readonly isParked: boolean
+  /** The signal of a `wait` step. */
+  readonly signal?: string
+  /** The date of the step in Unix milliseconds, once it is known. */
+  readonly at?: number
   /** The stored result, if any. */
   readonly result?: Json
   /** The last error while the step is retried or parked, or why its result was not stored. */
@@ -37,6 +43,10 @@ export interface SagaStatus {
   readonly state: SagaState
   /** What the saga waits for, like `charge: connection refused`. Missing in a final state. */
   readonly waitingFor?: string
+  /** The start date in Unix milliseconds, while the saga waits for it. */
+  readonly at?: number
+  /** The values of stored signals that no step has used, by signal name. */
+  readonly unusedSignals?: Readonly<Record<string, Json>>
   /** Present if the saga has failed. */
   readonly failure?: SagaFailure
   /** The arguments. Missing once the arguments and results have expired. */
@@ -52,14 +62,20 @@ export function statusOf(type: string, key: string, journal: StoredJournal): Sag
     state: step.state,
     failedAttempts: (step.failures ?? 0) + (step.undoFailures ?? 0),
     isParked: step.parked !== undefined,
+    signal: step.signal,
+    at: step.atMs,
     result: step.result,
     error: step.error ?? step.resultError,
   }))
+  const unused = journal.signals?.filter(({ value }) => value !== undefined) ?? []
   return withoutUndefined({
     type,
     key,
     state: sagaState(journal),
     waitingFor: waitingFor(journal),
+    at: journal.startAtMs ?? undefined,
+    unusedSignals:
+      unused.length === 0 ? undefined : Object.fromEntries(unused.map(({ name, value }) => [name, value])),
     failure: journal.failure ?? undefined,
     args: journal.argsDigest === undefined ? journal.args : undefined,
     steps,
@@ -70,14 +86,27 @@ export function waitingFor(journal: StoredJournal): string | undefined {
   const steps = outstanding(journal)
   const step = steps.find(({ parked }) => parked !== undefined) ?? steps[0]
   if (step === undefined) return undefined
+  if (typeof journal.startAtMs === 'number') return `${step.name}: starts at ${dateText(journal.startAtMs)}`
+  if (step.state === 'waiting') return `${step.name}: ${waitText(step)}`
   const what = actionFor(journal, step) === 'execute' ? step.name : `compensation of ${step.name}`
   const idle = journal.isDue ? 'waiting for a worker' : 'scheduled'
   return `${what}: ${step.error ?? (journal.lease === null ? idle : 'in progress')}`
 }
 
-/** The time without progress. An initial delay does not count. Both times are by the clock of the group. */
+function waitText({ signal, atMs, waitTimeoutMs }: StepRecord): string {
+  const parts = signal === undefined ? [] : [`signal ${signal}`]
+  if (atMs !== undefined) parts.push(`until ${dateText(atMs)}`)
+  else parts.push(waitTimeoutMs === undefined ? 'no timeout' : `timeout ${waitTimeoutMs / 1_000} s`)
+  return parts.join(', ')
+}
+
+function dateText(unixMs: number): string {
+  return new Date(unixMs).toISOString()
+}
+
+/** The time without progress. Waits and an initial delay do not count. Both times are by the clock of the group. */
 export function stalledMs(journal: StoredJournal, wakeAtMs: number | undefined, nowMs: number): number {
-  if (isTerminal(journal)) return 0
+  if (isTerminal(journal) || isWaiting(journal)) return 0
   const isDelayed = journal.attempt === 0 && !journal.isDue
   const sinceMs = isDelayed ? wakeAtMs : (journal.progressMs ?? wakeAtMs)
   return Math.max(0, nowMs - (sinceMs ?? nowMs)) || 0

@@ -1,10 +1,22 @@
 /** The saga state machine (SPEC.md). Pure: time arrives as timer events, and user code runs elsewhere (worker.ts). */
-import type { Claim, Failed, Fence, SagaEffects, SagaEvent, Start, Succeeded, TaskOutcome } from './events.ts'
+import type {
+  Claim,
+  Evaluated,
+  Failed,
+  Fence,
+  SagaEffects,
+  SagaEvent,
+  Start,
+  Succeeded,
+  TaskOutcome,
+} from './events.ts'
 import {
   actionFor,
   copyJournal,
   isFinished,
+  isPlain,
   isTerminal,
+  isWaiting,
   type Journal,
   type Lease,
   nextTask,
@@ -12,6 +24,7 @@ import {
   type ParkCause,
   pendingRollback,
   type SagaFailure,
+  type Signal,
   type StepRecord,
   type StepSpec,
   sagaLimits,
@@ -19,11 +32,15 @@ import {
   supports,
   type Task,
 } from './journal.ts'
+import { advanceWaits, closeWaits, onReschedule, signalOutcome } from './waits.ts'
 
-export function startSaga({ args, definition, delayMs, withinMs }: Start, out: SagaEffects): Journal {
+export function startSaga(
+  { args, definition, delayMs, withinMs, atMs, signals }: Start,
+  out: SagaEffects,
+): Journal {
   out.setTimer('wake', delayMs ?? 0)
   if (withinMs !== undefined) out.setTimer('deadline', withinMs)
-  return {
+  const journal: Journal = {
     args,
     steps: activeSteps(definition),
     hasStepList: true,
@@ -33,6 +50,13 @@ export function startSaga({ args, definition, delayMs, withinMs }: Start, out: S
     failure: null,
     reportAttemptsLeft: 0,
   }
+  if (signals !== undefined) journal.signals = signals
+  if (atMs !== undefined) {
+    journal.startAtMs = atMs
+    out.setTimer('wait', { at: atMs })
+  }
+  if (atMs !== undefined || (journal.isDue && journal.steps[0]?.kind === 'wait')) resume(journal, out)
+  return journal
 }
 
 /** Changes the journal in place. Returns false, and changes nothing, if the event does not apply. */
@@ -44,6 +68,12 @@ export function transition(journal: Journal, event: SagaEvent, out: SagaEffects)
       return onWake(journal, out)
     case 'deadline':
       return onDeadline(journal, out)
+    case 'wait':
+      return onWaitTimer(journal, out)
+    case 'signal':
+      return onSignal(journal, event.signal, out)
+    case 'reschedule':
+      return onReschedule(journal, event, out)
     case 'cancel':
       return onAbort(journal, 'cancelled', event.message, out)
     case 'retry':
@@ -56,6 +86,7 @@ export function transition(journal: Journal, event: SagaEvent, out: SagaEffects)
       return onReturned(journal, event.attempt, out)
     case 'renew':
       return holdsLease(journal, event) && extendLease(journal, out)
+    case 'evaluated':
     case 'succeeded':
     case 'rejected':
     case 'failed':
@@ -89,6 +120,34 @@ function onWake(journal: Journal, out: SagaEffects): true {
   return true
 }
 
+/** [SG22, SG27] */
+function onWaitTimer(journal: Journal, out: SagaEffects): boolean {
+  if (!isWaiting(journal)) return false
+  const step = journal.steps.find(({ state }) => state === 'waiting')
+  if (step === undefined) journal.startAtMs = null
+  else if (step.signal === undefined) conclude(step, 'done')
+  else {
+    conclude(step, 'timedOut')
+    if (!step.continuesOnTimeout)
+      fail(journal, step, 'timeout', `signal ${step.signal} did not arrive in time`)
+  }
+  return resume(journal, out)
+}
+
+/** [SG23] An early signal must not disturb a delay or a backoff. */
+function onSignal(journal: Journal, signal: Signal, out: SagaEffects): boolean {
+  if (signalOutcome(journal, signal) !== 'accepted') return false
+  journal.signals = [...(journal.signals ?? []), signal]
+  return !isWaiting(journal) || resume(journal, out)
+}
+
+/** Continues outside a task. If that completes the saga, a worker must still count it, which the report task does. */
+function resume(journal: Journal, out: SagaEffects): true {
+  advanceWaits(journal, out)
+  if (journal.failure === null && isTerminal(journal)) journal.reportAttemptsLeft ||= 1
+  return schedule(journal, out)
+}
+
 function onDeadline(journal: Journal, out: SagaEffects): boolean {
   const error = outstanding(journal)[0]?.error
   return onAbort(journal, 'deadline', `it did not end in time${error === undefined ? '' : `: ${error}`}`, out)
@@ -100,6 +159,7 @@ function onAbort(journal: Journal, cause: SagaFailure['cause'], message: string,
   // [SG21]
   const isOperatorDecision = cause === 'cancelled' && step.parked !== undefined
   if (step.irreversible && step.state === 'inDoubt' && !isOperatorDecision) return false
+  if (isWaiting(journal)) out.cancelTimer('wait')
   fail(journal, step, cause, message)
   return schedule(journal, out)
 }
@@ -152,7 +212,8 @@ function onClaim(stored: Journal, claim: Claim, out: SagaEffects): boolean {
     task === undefined && outstanding(journal).some(({ parked }) => parked === 'definition')
   if (needsOtherCode && stored.lease === null && claim.isLastResort !== true) return false
   Object.assign(stored, journal)
-  schedule(stored, out)
+  if (isTerminal(stored)) schedule(stored, out)
+  else resume(stored, out)
   if (task !== undefined && (claim.only === undefined || isSameTask(task, claim.only))) {
     grantLease(stored, claim.owner, task, out)
   }
@@ -184,7 +245,8 @@ function revokeLease(journal: Journal, { type, steps }: Task): void {
   journal.lease = null
   if (type === 'report') journal.reportAttemptsLeft -= 1
   for (const step of outstanding(journal).filter(({ name }) => steps.includes(name))) {
-    if ((type === 'execute' ? step.kind : step.undo) === 'change') increment(step, 'interruptions')
+    const kind = type === 'execute' ? step.kind : step.undo
+    if (type === 'evaluate' || kind === 'change') increment(step, 'interruptions')
     else increment(step, type === 'execute' ? 'failures' : 'undoFailures')
     step.error = 'its process crashed or stopped responding'
     if (increment(step, 'crashes') >= sagaLimits.maxCrashes) {
@@ -196,19 +258,20 @@ function revokeLease(journal: Journal, { type, steps }: Task): void {
 /** [SG5, SG17] Takes from the worker's code what may change while the saga runs. */
 function adopt(journal: Journal, definition: readonly StepSpec[]): void {
   const specs = new Map(definition.map(spec => [spec.name, spec]))
-  const definesAll = journal.steps.every(({ name }) => specs.has(name))
   if (!journal.hasStepList) {
-    if (definesAll) completeStepList(journal, specs)
+    // [SG28]
+    for (const { name, kind } of definition) if (kind === 'wait') specs.delete(name)
+    if (journal.steps.every(({ name }) => specs.has(name))) completeStepList(journal, specs)
     return
   }
-  if (journal.attempt === 0) {
+  if (journal.attempt === 0 && journal.steps.every(isPlain)) {
     const steps = activeSteps(definition)
     const keepsAll = journal.steps.every(({ name }) => steps.some(step => step.name === name))
-    if (keepsAll && steps.length > journal.steps.length) journal.steps = steps
+    if (keepsAll && steps.length > journal.steps.length && steps.every(isPlain)) journal.steps = steps
   }
   for (const step of journal.steps) {
     const spec = specs.get(step.name)
-    if (spec === undefined) continue
+    if (spec === undefined || (spec.kind === 'wait') !== (step.kind === 'wait')) continue
     // A compensation can be added, but not dropped: this worker may have the older code.
     const undo = step.state === 'pending' ? (spec.undo ?? step.undo) : (step.undo ?? spec.undo)
     const kind = step.state === 'pending' ? spec.kind : step.kind
@@ -248,6 +311,9 @@ function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, out: Sa
   const endsTask = names.every(name => task.steps.includes(name))
   if (!endsTask && !steps.every(one => pendingRollback(journal).includes(one))) return false
   switch (outcome.type) {
+    case 'evaluated':
+      onEvaluated(journal, step, outcome)
+      break
     case 'succeeded':
       // Unlike a call, a change can still be prevented.
       if (step.kind === 'change' && journal.failure !== null) return false
@@ -269,6 +335,18 @@ function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, out: Sa
   }
   if (endsTask) journal.lease = null
   return schedule(journal, out)
+}
+
+/** [SG26] */
+function onEvaluated(journal: Journal, step: StepRecord, { isOmitted, atMs, error }: Evaluated): void {
+  if (error !== undefined) {
+    park(journal, step, 'error', error)
+    return
+  }
+  conclude(step, isOmitted ? 'omitted' : 'pending')
+  step.isEvaluated = true
+  // [SG27] The date may have been moved meanwhile.
+  step.atMs ??= atMs
 }
 
 function onSucceeded(journal: Journal, step: StepRecord, { result, resultError }: Succeeded): void {
@@ -305,6 +383,7 @@ function onCompensated(journal: Journal, step: StepRecord, isProvisional: boolea
 
 /** Arms the timer for whatever comes next. While there is a lease, the timer is that of the lease. */
 function schedule(journal: Journal, out: SagaEffects): true {
+  advanceWaits(journal, out)
   if (journal.lease === null) enforceMaxAttempts(journal)
   const steps = outstanding(journal)
   if (journal.failure !== null || steps.length === 0) out.cancelTimer('deadline')
@@ -346,6 +425,9 @@ function fail(journal: Journal, step: StepRecord, cause: SagaFailure['cause'], m
   journal.failure = { step: step.name, message, cause }
   // A report in progress describes the saga before this failure, so it must not count for it.
   if (journal.lease?.task.type === 'report') journal.lease = null
+  // An evaluation has no effect, so there is no need to wait for it.
+  if (journal.lease?.task.type === 'evaluate') journal.lease = null
+  closeWaits(journal)
   journal.reportAttemptsLeft = sagaLimits.maxCrashes
   delete step.backoffMs
   if (step.undo === undefined || actionFor(journal, step) === 'compensate') clearErrors(step)

@@ -6,18 +6,22 @@ import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type CallSpan, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/log/log.ts'
 import { NewerState } from '../actors/row.ts'
+import { AccessDenied } from '../connect/errors.ts'
 import type { Outside } from '../environment.ts'
 import { CapacityExceeded } from '../idempotency/records.ts'
 import type { ConcurrencyLimiter, Pool } from './concurrency.ts'
 import { backoffMs, defaultTimeoutMs, poolOf, type Saga, workOf } from './definition.ts'
 import { Impossible, messageOf, ResultUnavailable } from './errors.ts'
+import { evaluate } from './evaluation.ts'
 import type { Claim, Failed, Fence, SagaEvent, TaskOutcome } from './events.ts'
 import { Invocation } from './invocation.ts'
 import {
+  isFinished,
   isRunnable,
   type Journal,
   pendingRollback,
   sagaLimits,
+  sagaState,
   stepNamed,
   supports,
   type Task,
@@ -112,11 +116,20 @@ export class Worker {
       if (!client.holds(fence)) return
     }
     if (task.type === 'report') await this.#report(task, fence)
+    else if (task.type === 'evaluate') await this.#evaluate(task, fence)
     else if (workOf(this.#saga, task).call !== undefined) await this.#call(task, fence)
     else await this.#underLease(fence, new Invocation(client, () => this.#change(task, fence)))
-    const { attempt, failure, steps } = client.journal
-    const isCompleted = failure === null && steps.every(({ state }) => state === 'done')
+    const { attempt, failure } = client.journal
+    const isCompleted = failure === null && isFinished(client.journal)
     if (isCompleted && attempt === fence.attempt) this.#ports.count('completed')
+  }
+
+  /** [SG26] */
+  #evaluate(task: Task, fence: Fence): Promise<void> {
+    const { journal } = this.client
+    const step = stepNamed(journal, task.steps[0])
+    const input = inputFor(this.#saga, journal, step.name, this.#unstored)
+    return this.client.commit(this.#eventsFor(evaluate(this.#saga, step, input, this.#key), fence))
   }
 
   /** [SG3] */
@@ -265,7 +278,8 @@ export class Worker {
   /** [SG14] A callback that hangs must not hold the lease forever. */
   async #report(task: Task, fence: Fence): Promise<void> {
     const { outside, report } = this.#ports
-    const span = this.#saga.onFailure && this.#ports.startSpan(task)
+    const isCompleted = sagaState(this.client.journal) === 'completed'
+    const span = isCompleted ? undefined : this.#saga.onFailure && this.#ports.startSpan(task)
     const delivery = new Invocation(this.client, () => inSpan(span, () => report(this.client.journal, span)))
     await this.#underLease(fence, delivery, outside.nowMs() + sagaLimits.leaseMs)
     span?.end()
@@ -283,7 +297,7 @@ export class Worker {
 
   #poolsFor(journal: Journal): Pool[] {
     const task = journal.lease?.task
-    if (task === undefined || task.type === 'report') return []
+    if (task === undefined || task.type === 'report' || task.type === 'evaluate') return []
     const { crashes = 0 } = stepNamed(journal, task.steps[0])
     return [...(crashes >= sagaLimits.maxCrashes - 1 ? [quarantine] : []), poolOf(this.#saga, task)]
   }
@@ -325,7 +339,7 @@ export function claimFor({ specs }: Saga, owner: string, isLastResort = false): 
 
 /** The change was not committed, for a reason that says nothing about the step. */
 function isInterruption(error: unknown): boolean {
-  return [Unavailable, IndefiniteError, NewerState, CapacityExceeded, Fenced].some(
+  return [Unavailable, IndefiniteError, NewerState, CapacityExceeded, AccessDenied, Fenced].some(
     kind => error instanceof kind,
   )
 }

@@ -26,7 +26,7 @@ type Action = (options: Options, id: SagaId) => Promise<void>
 
 const summaries: Readonly<Record<SagaCommandName, string>> = {
   cancel: 'fail the saga, and compensate its steps',
-  retry: 'run its parked or waiting steps now',
+  retry: 'run its parked or failing steps now',
   skip: 'skip parked compensations that you have settled manually',
 }
 const exitCodes = `
@@ -36,6 +36,7 @@ Exit codes:
   ${exitCode.usage}  invalid arguments or credentials
   ${outcomeUnknownExitCode}  the command may have taken effect: check the status`
 const maxValueLength = 200
+const stateLabels: Readonly<Record<string, string>> = { inDoubt: 'in doubt', timedOut: 'timed out' }
 
 export const saga: Verb = {
   examples: [
@@ -102,13 +103,14 @@ function show(details: SagaDetails, options: Options): void {
     printJson(details)
     return
   }
-  const { type, key, state, waitingFor, failure, args, steps } = details
+  const { type, key, state, waitingFor, failure, args, unusedSignals, steps } = details
   const fields = {
     saga: `${type} ${shellWord(key)}`,
     state,
     'waiting for': waitingFor,
     failure: failure && `${failure.step}: ${failure.message} (${failure.cause})`,
     arguments: args === undefined ? undefined : abbreviated(JSON.stringify(args)),
+    signals: unusedSignals && `${abbreviated(JSON.stringify(unusedSignals))} (unused)`,
   }
   for (const [name, value] of Object.entries(fields)) {
     if (value !== undefined) print(`${name.padEnd(12)} ${printable(value)}`)
@@ -117,8 +119,7 @@ function show(details: SagaDetails, options: Options): void {
     { title: 'step', value: step => printable(step.name) },
     {
       title: 'state',
-      value: step =>
-        `${step.state === 'inDoubt' ? 'in doubt' : step.state}${step.isParked ? ', parked' : ''}`,
+      value: step => `${stateLabels[step.state] ?? step.state}${step.isParked ? ', parked' : ''}`,
     },
     { title: 'failed attempts', right: true, value: step => step.failedAttempts },
     { title: 'result', value: step => abbreviated(JSON.stringify(step.result) ?? '') },

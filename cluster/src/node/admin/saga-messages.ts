@@ -4,8 +4,8 @@ import type { Json } from '@synod/runtime/protocol'
 export const sagaCommands = ['cancel', 'retry', 'skip'] as const
 export type SagaCommandName = (typeof sagaCommands)[number]
 
-export const unfinishedStates = ['parked', 'compensating', 'running'] as const
-/** A saga in any state is also `stuck` if it has a parked step, or has made no progress for a minute. */
+export const unfinishedStates = ['parked', 'compensating', 'running', 'waiting'] as const
+/** A saga is also `stuck` if it has a parked step, or has made no progress for a minute and is not `waiting`. */
 export const stateFilters = [...unfinishedStates, 'stuck'] as const
 export const listLimits = { default: 100, max: 1_000 } as const
 
@@ -62,9 +62,19 @@ export interface SagaDetails extends SagaId {
   readonly waitingFor?: string
   readonly failure?: { readonly step: string; readonly message: string; readonly cause: string }
   readonly args?: Json
+  readonly unusedSignals?: Readonly<Record<string, Json>>
   readonly steps: readonly {
     readonly name: string
-    readonly state: 'pending' | 'inDoubt' | 'done' | 'rejected' | 'compensated' | 'skipped'
+    readonly state:
+      | 'pending'
+      | 'waiting'
+      | 'inDoubt'
+      | 'done'
+      | 'omitted'
+      | 'timedOut'
+      | 'rejected'
+      | 'compensated'
+      | 'skipped'
     readonly failedAttempts: number
     readonly isParked: boolean
     readonly result?: Json

@@ -14,18 +14,22 @@ const hourMs = 3_600_000
 
 const marks: Readonly<Record<SagaStep['state'], StepState>> = {
   pending: 'waiting',
+  waiting: 'running',
   inDoubt: 'running',
+  omitted: 'stopped',
+  timedOut: 'stopped',
   done: 'ok',
   rejected: 'unexpected',
   compensated: 'stopped',
   skipped: 'stopped',
 }
+const labels: Readonly<Record<string, string>> = { inDoubt: 'in doubt', timedOut: 'timed out' }
 const states = {
   waiting: 'not started',
-  running: 'in doubt',
+  running: 'waiting or in doubt',
   ok: 'done',
   unexpected: 'failed or parked',
-  stopped: 'compensated or skipped',
+  stopped: 'omitted, timed out, compensated or skipped',
 } as const
 
 interface Props {
@@ -81,7 +85,7 @@ function StepOutcome({ step }: { readonly step: SagaStep }): ReactNode {
   const { state, isParked, failedAttempts, error, result } = step
   return (
     <>
-      {state === 'inDoubt' ? 'in doubt' : state}
+      {labels[state] ?? state}
       {isParked && (state === 'done' ? ', compensation parked' : ', parked')}
       {failedAttempts > 0 && `, ${counted(failedAttempts, 'failed attempt')}`}
       {error !== undefined && <p className="font-normal">{error}</p>}

@@ -1,0 +1,112 @@
+/** Explores every order of signals, timers, cancellation, rescheduling and lost workers for one saga. */
+import assert from 'node:assert/strict'
+import { expect, test } from 'vitest'
+import type { SagaEffects, SagaEvent, SagaTimer, TaskOutcome } from './events.ts'
+import { copyJournal, isFinished, type Journal, type StepSpec, sagaState } from './journal.ts'
+import { startSaga, transition } from './transitions.ts'
+
+interface World {
+  journal: Journal
+  timers: Record<SagaTimer, boolean>
+  /** What happened outside the journal. */
+  effects: string[]
+}
+
+const effectsOn = (timers: World['timers']): SagaEffects => ({
+  setTimer: name => Object.assign(timers, { [name]: true }),
+  cancelTimer: name => Object.assign(timers, { [name]: false }),
+  retain() {},
+})
+
+function eventsIn({ journal: { lease, attempt }, timers }: World, definition: StepSpec[]): SagaEvent[] {
+  const outcomes: Record<string, TaskOutcome[]> = {
+    evaluate: [
+      { type: 'evaluated', atMs: 1 },
+      { type: 'evaluated', isOmitted: true },
+      { type: 'evaluated', error: 'bug' },
+    ],
+    execute: [{ type: 'succeeded' }, { type: 'rejected', message: '' }],
+    compensate: [{ type: 'compensated', steps: lease?.task.steps ?? [] }],
+    report: [{ type: 'reported' }],
+  }
+  return [
+    ...(['wake', 'wait', 'deadline'] as const).filter(type => timers[type]).map(type => ({ type })),
+    ...(outcomes[lease?.task.type ?? ''] ?? []).map(one => ({ ...one, owner: lease?.owner ?? '', attempt })),
+    { type: 'claim', owner: lease === null ? 'first' : 'second', definition },
+    { type: 'signal', signal: { name: 'paid', digest: '', value: 1 } },
+    { type: 'reschedule', step: 'paid', atMs: 1 },
+    { type: 'cancel', message: '' },
+    { type: 'retry' },
+  ]
+}
+
+function after(world: World, event: SagaEvent): World | undefined {
+  const next = {
+    journal: copyJournal(world.journal),
+    timers: { ...world.timers },
+    effects: [...world.effects],
+  }
+  if (event.type in next.timers) next.timers[event.type as SagaTimer] = false
+  if (!transition(next.journal, event, effectsOn(next.timers))) return undefined
+  if (event.type === 'signal') next.effects.push('paid')
+  if (event.type === 'succeeded') next.effects.push(...(world.journal.lease?.task.steps ?? []))
+  if (event.type === 'compensated') next.effects.push(...event.steps.map(name => `undo ${name}`))
+  next.effects.sort()
+  next.journal.attempt = Math.min(next.journal.attempt, 1)
+  return next
+}
+
+function check({ journal, timers, effects }: World): void {
+  const state = sagaState(journal)
+  assert.equal(new Set(effects).size, effects.length)
+  assert.equal(timers.wait, state === 'waiting')
+  if (state === 'waiting') assert.equal(journal.lease?.task.type ?? 'report', 'report')
+  if (!isFinished(journal)) {
+    assert(timers.wake || timers.wait || state === 'parked')
+    return
+  }
+  for (const step of journal.steps) {
+    const hasHappened = effects.includes(step.name) && !(step.kind === 'wait' && step.state === 'omitted')
+    assert.equal(effects.includes(`undo ${step.name}`), hasHappened && state === 'compensated')
+    if (state === 'completed') assert.equal(step.state === 'done', hasHappened)
+  }
+}
+
+test.each([false, true])(
+  '[SG25] an accepted signal is used or compensated once (continue: %s)',
+  continuesOnTimeout => {
+    const definition: StepSpec[] = [
+      { name: 'hold', kind: 'change', undo: 'change', hasCondition: true },
+      {
+        name: 'paid',
+        kind: 'wait',
+        undo: 'change',
+        signal: 'paid',
+        hasDate: true,
+        hasCondition: true,
+        continuesOnTimeout,
+      },
+      { name: 'ship', kind: 'change', undo: 'change' },
+    ]
+    const timers = { wake: false, wait: false, deadline: false }
+    const journal = startSaga({ args: {}, definition, atMs: 1, withinMs: 1 }, effectsOn(timers))
+    const worlds = new Map<string, World>([['', { journal, timers, effects: [] }]])
+    for (const world of worlds.values()) {
+      check(world)
+      for (const event of eventsIn(world, definition)) {
+        const next = after(world, event)
+        if (next === undefined) continue
+        const { steps, failure, ...others } = next.journal
+        const records = steps.map(step => [
+          step.state,
+          step.isEvaluated,
+          step.atMs,
+          step.parked,
+          step.crashes,
+        ])
+        worlds.set(JSON.stringify([records, failure !== null, others, next.timers, next.effects]), next)
+      }
+    }
+    expect(new Set(Array.from(worlds.values(), world => sagaState(world.journal))).size).toBe(6)
+  },
+)

@@ -1,0 +1,91 @@
+/** The part of the saga state machine that matches signals to steps, and starts and ends waits. Pure. */
+import type { Reschedule, SagaEffects } from './events.ts'
+import { type Journal, needsEvaluation, outstanding, type Signal, type StepRecord } from './journal.ts'
+
+/**
+ * The result of `tx.signal`. Only the first two store the signal.
+ *
+ * - `accepted`: the saga has it, and uses it when it reaches the step.
+ * - `buffered`: no saga has this key. The signal is kept for the retention period, in case one starts.
+ * - `duplicate`: the same value was accepted or buffered earlier.
+ * - `conflict`: a different value was accepted or buffered earlier.
+ * - `late`: the wait has timed out, or the saga has failed or was cancelled.
+ * - `unexpected`: the saga omitted the step, or started without it.
+ */
+export type SignalOutcome = 'accepted' | 'buffered' | 'duplicate' | 'conflict' | 'late' | 'unexpected'
+
+/** [SG28] */
+export function stepFor({ steps }: Journal, { name, step }: Signal): StepRecord | undefined {
+  return (
+    steps.find(one => one.signal === name) ?? steps.find(one => one.signal !== undefined && one.name === step)
+  )
+}
+
+function signalFor(journal: Journal, step: StepRecord): Signal | undefined {
+  return journal.signals?.find(signal => stepFor(journal, signal) === step)
+}
+
+/** [SG23] */
+export function signalOutcome(journal: Journal, signal: Signal): SignalOutcome {
+  const step = stepFor(journal, signal)
+  if (step === undefined || step.state === 'omitted') return 'unexpected'
+  const earlier = signalFor(journal, step)
+  if (earlier !== undefined) return repetitionOf(earlier, signal)
+  return journal.failure === null && isOpen(step) ? 'accepted' : 'late'
+}
+
+export function repetitionOf(earlier: Signal, signal: Signal): SignalOutcome {
+  return earlier.digest === signal.digest ? 'duplicate' : 'conflict'
+}
+
+function isOpen({ state }: StepRecord): boolean {
+  return state === 'pending' || state === 'waiting'
+}
+
+/** [SG22] Passes the waits whose signals have arrived, and starts the next one. */
+export function advanceWaits(journal: Journal, out: SagaEffects): void {
+  while (journal.failure === null && typeof journal.startAtMs !== 'number') {
+    const [step] = outstanding(journal)
+    if (step?.kind !== 'wait' || needsEvaluation(step)) return
+    if (!consumeSignal(journal, step)) {
+      const due = step.atMs === undefined ? step.waitTimeoutMs : { at: step.atMs }
+      if (step.state === 'pending' && due !== undefined) out.setTimer('wait', due)
+      step.state = 'waiting'
+      return
+    }
+    out.cancelTimer('wait')
+  }
+}
+
+function consumeSignal(journal: Journal, step: StepRecord): boolean {
+  const signal = signalFor(journal, step)
+  if (signal === undefined) return false
+  const { value, ...consumed } = signal
+  step.state = 'done'
+  step.result = value
+  journal.signals = journal.signals?.map(one => (one === signal ? consumed : one))
+  return true
+}
+
+/** [SG25] For a saga that has just failed. */
+export function closeWaits(journal: Journal): void {
+  if (journal.startAtMs !== undefined) journal.startAtMs = null
+  for (const step of journal.steps.filter(isOpen)) {
+    if (!consumeSignal(journal, step)) step.state = 'pending'
+  }
+}
+
+/** [SG27] */
+export function onReschedule(journal: Journal, { step: name, atMs }: Reschedule, out: SagaEffects): boolean {
+  if (name === undefined) {
+    if (typeof journal.startAtMs !== 'number') return false
+    journal.startAtMs = atMs
+    out.setTimer('wait', { at: atMs })
+    return true
+  }
+  const step = journal.steps.find(one => one.name === name)
+  if (journal.failure !== null || !step?.hasDate || !isOpen(step)) return false
+  step.atMs = atMs
+  if (step.state === 'waiting') out.setTimer('wait', { at: atMs })
+  return true
+}
