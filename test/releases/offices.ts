@@ -20,7 +20,7 @@ export function officeOf(source: string, file: string = officeToday): string {
 
 const names = ['n1', 'n2', 'n3']
 /** Known to the folders, too. */
-const secret = 'the secret of the ticket office'
+export const secret = 'the secret of the ticket office'
 /** The library retries a call for this long, so elections on an overloaded machine do not fail it. */
 const deadlineMs = 120_000
 
