@@ -29,6 +29,11 @@ export interface JoinOptions {
   // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
   readonly sagas?: readonly Saga<any>[] | undefined
   /**
+   * Whether this process runs the steps of its sagas. With `false`, it only starts and awaits them, and other members or
+   * the clients of `connect` run them. Default: true.
+   */
+  readonly worker?: boolean | undefined
+  /**
    * The data folder, which no other process may use. A relative path starts at the working directory, and `~` is the
    * home directory.
    */
@@ -124,6 +129,7 @@ export function configOf(options: JoinOptions): NodeConfig {
   byType([...actors, ...sagas])
   idempotencyLimits(options.idempotency)
   checkLogger(options.logger)
+  checkWorker(options.worker)
   const { recordValues = true } = options
   if (typeof recordValues !== 'boolean') throw usageError('recordValues must be true or false')
   if (typeof data !== 'string') throw usageError('data must be the path of a folder for this process')
@@ -155,6 +161,10 @@ export function configOf(options: JoinOptions): NodeConfig {
     backup: backupOf(options),
     recordValues,
   }
+}
+
+export function checkWorker(worker: unknown = true): void {
+  if (typeof worker !== 'boolean') throw usageError('worker must be true or false')
 }
 
 /** Throws a `TypeError` if `at` is no time. */

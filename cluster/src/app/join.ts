@@ -35,6 +35,7 @@ import { mount } from './mount.ts'
 import { AlreadyJoined, claimFolder, ownerOf } from './open-folders.ts'
 import { remoteServer } from './remote/server.ts'
 import { messageOf } from './sagas/errors.ts'
+import { WallClock } from './schedules/wall-clock.ts'
 import type { EventLoop } from './transactions/store.ts'
 
 /**
@@ -127,11 +128,17 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
   resources.add(detach)
   let hosted: HostedNode | undefined
   const own = nodeId(config.node)
+  const wallClock = new WallClock({
+    monotonicMs,
+    localMs: () => Date.now(),
+    offsetsMs: () => hosted?.running.links().map(({ clock }) => clock?.offsetMs) ?? [],
+  })
   const replicas = replicasOf(first, {
     node: own,
     state: group => hosted?.running.kernel?.state(actorOf(frontDoor(own, group))),
     members: group => hosted?.map().groups[group]?.members ?? [],
     monotonicMs,
+    wallMs: () => wallClock.now(),
   })
   const isPartial = options.replicas !== undefined
   let application: Application | undefined

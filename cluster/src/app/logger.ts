@@ -56,3 +56,20 @@ export function withLogger(log: Log, node: string, current: () => AnyLogger | un
     })
   }
 }
+
+export type Warn = (code: string, message: string) => void
+
+const maxRememberedWarnings = 1_000
+
+/** Writes each warning once, to the log and, unless the application has a logger, to standard error. */
+export function warningsTo(log: Log, hasLogger: () => boolean): Warn {
+  const shown = new Set<string>()
+  return (code, message) => {
+    if (shown.has(message)) return
+    if (shown.size >= maxRememberedWarnings) shown.clear()
+    shown.add(message)
+    log('warn', message, { code })
+    // `process.emitWarning` is often silenced, and is lost if the process exits in the same tick.
+    if (!hasLogger()) console.warn(`synod: [${code}] ${message}`)
+  }
+}

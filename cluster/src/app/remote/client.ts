@@ -1,17 +1,20 @@
 /** Asks a member of a group: this process if it is one, and the others in turn (../SPEC.md, AP71). */
-import type { NodeId, Request } from '@synod/runtime/protocol'
+import type { NodeId } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
+import type { WorkAnswer } from '../connect/protocol.ts'
 import type { Caller, SessionNode } from '../environment.ts'
 import type { Group } from '../groups/groups.ts'
 import { CallQueue } from '../transactions/call-queue.ts'
 import { type AnswerPorts, answer } from './handlers.ts'
-import { type Answers, mostWaitMs, type Question } from './protocol.ts'
-import { type Answered, type Asked, deskOf, type Portion } from './server.ts'
+import { type Answers, mostWaitMs } from './protocol.ts'
+import { type AnyQuestion, type Asked, deskOf, type Portion } from './server.ts'
 
 /** `askedAt`: by the clock of this process. */
-export type Told<Asks extends Question> = Answers[Asks['type']] & { readonly askedAt: number }
+export type Told<Asks extends AnyQuestion> = (Answers & { readonly work: WorkAnswer })[Asks['type']] & {
+  readonly askedAt: number
+}
 
-export interface RoundOptions<Asks extends Question> {
+export interface RoundOptions<Asks extends AnyQuestion> {
   /** Otherwise the other members are asked, too. */
   readonly isGood?: (told: Told<Asks>) => boolean
   /** Begins so many members after the one that has answered last. */
@@ -42,7 +45,7 @@ export class RemoteClient {
   }
 
   /** Throws `Unavailable` if no member answers in time. */
-  ask<Asks extends Question>(group: Group, question: Asks, caller: Caller): Promise<Told<Asks>> {
+  ask<Asks extends AnyQuestion>(group: Group, question: Asks, caller: Caller): Promise<Told<Asks>> {
     return this.until(group, caller, () => this.round(group, question, { dueAt: caller.dueAt }))
   }
 
@@ -63,7 +66,7 @@ export class RemoteClient {
   }
 
   /** Asks each member once at most. Returns the first good answer, or else the last one, if there is any. */
-  async round<Asks extends Question>(
+  async round<Asks extends AnyQuestion>(
     group: Group,
     question: Asks,
     { isGood = () => true, turn = 0, dueAt = Number.POSITIVE_INFINITY }: RoundOptions<Asks> = {},
@@ -72,7 +75,7 @@ export class RemoteClient {
     for (const member of this.#order(group, turn)) {
       const askedAt = this.#ports.outside.nowMs()
       if (askedAt > dueAt) break
-      const got = await (member === group.replica.node
+      const got = await (member === group.replica.node && question.type !== 'work'
         ? answer(group, question, this.#ports)
         : this.#askOther(member, group, question))
       if (got === undefined) continue
@@ -94,7 +97,7 @@ export class RemoteClient {
     return [...(group.isHere ? [node] : []), ...others.slice(first), ...others.slice(0, first)]
   }
 
-  async #askOther(member: NodeId, group: Group, question: Question): Promise<object | undefined> {
+  async #askOther(member: NodeId, group: Group, question: AnyQuestion): Promise<object | undefined> {
     const timeoutMs = travelMs + (question.type === 'time' ? 0 : mostWaitMs)
     const send = () => this.#send(member, { type: 'app.question', group: group.name, question }, timeoutMs)
     const waits = question.type === 'changes' && question.waitMs > 0
@@ -112,15 +115,5 @@ export class RemoteClient {
     const door = this.#doors[this.#door % this.#doors.length] as SessionNode
     const reply = await door.ask(deskOf(member), asked, timeoutMs)
     return (reply.outcome === 'answered' && (reply.result as Portion | null)) || undefined
-  }
-
-  /** For the question of another process. If the answer is lost, that one asks again. */
-  async serve(group: Group, question: Question, request: Request): Promise<void> {
-    const answered: Answered = {
-      type: 'app.answered',
-      request,
-      answer: await answer(group, question, this.#ports),
-    }
-    await this.#doors[0]?.ask(deskOf(group.replica.node), answered, travelMs)
   }
 }

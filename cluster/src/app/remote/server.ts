@@ -12,17 +12,20 @@ import {
   type Placement,
   type Request,
 } from '@synod/runtime/protocol'
+import type { WorkAnswer, WorkQuestion } from '../connect/protocol.ts'
 import type { AnyAnswer, Question } from './protocol.ts'
 
+export type AnyQuestion = Question | WorkQuestion
+
 export type Asked =
-  | { readonly type: 'app.question'; readonly group: string; readonly question: Question }
+  | { readonly type: 'app.question'; readonly group: string; readonly question: AnyQuestion }
   | ({ readonly type: 'app.more' } & Rest)
 
 /** From the application to the desk of its own node. `answer` undefined: another member must be asked. */
 export interface Answered {
   readonly type: 'app.answered'
   readonly request: Request
-  readonly answer: AnyAnswer | undefined
+  readonly answer: AnyAnswer | WorkAnswer | undefined
 }
 
 interface Rest {
@@ -38,7 +41,7 @@ export interface Portion {
   readonly rest: Rest | undefined
 }
 
-export type OnQuestion = (group: string, question: Question, request: Request) => void
+export type OnQuestion = (group: string, question: AnyQuestion, request: Request) => void
 
 interface Desk {
   readonly onQuestion: OnQuestion

@@ -3,9 +3,9 @@ import { type Application as Outside, type Recording, Simulation } from '@synod/
 import type { App } from '../application.ts'
 import { AnyProcess } from './any-process.ts'
 import { Caller } from './caller.ts'
-import { nodesFor, Process, type ProcessOptions } from './process.ts'
+import { immortal, nodesFor, Process, type ProcessOptions } from './process.ts'
 import { Program } from './program.ts'
-import { StepFaults } from './step-faults.ts'
+import { type Mortal, StepFaults } from './step-faults.ts'
 import { Storms } from './storms.ts'
 import { within } from './virtual-globals.ts'
 
@@ -21,6 +21,9 @@ export interface Programs {
   afterwards(app: App, result: unknown): Promise<unknown>
 }
 
+/** Of the responses to clients. */
+const responseLossRate = 0.02
+
 /** Runs `program` under faults, and then `afterwards` without. Throws an error that names the seed. */
 export async function playSeed(
   { seed, recording, callers, ...options }: ClusterOptions,
@@ -32,20 +35,34 @@ export async function playSeed(
     const storms = new Storms(sim, outside.beside('storms'), user)
     const asleepMs = () => storms.asleepMs
     const stepFaults = options.sagas && new StepFaults(options.sagas, user, sim.random.fork('steps'))
+    const { clients } = options
+    const ofMembers = clients === undefined ? options : { ...options, worker: false }
     // The steps of sagas see the world of the program, too.
     const processes = await within(user, async () =>
       sim.nodes.map(
-        node => new Process({ sim, node, outside: outside.beside(node), asleepMs, stepFaults }, options),
+        node => new Process({ sim, node, outside: outside.beside(node), asleepMs, stepFaults }, ofMembers),
       ),
     )
-    const app = new AnyProcess(processes, user, sim.random.fork('processes'))
+    let hasFaults = true
+    const losesResponse = (): boolean => hasFaults && user.random() < responseLossRate
+    const connect = (life: Mortal) => ({
+      application: (processes[0] as Process).connect(processes, life, losesResponse),
+      isUp: true,
+    })
+    const used =
+      clients === undefined
+        ? processes
+        : await within(user, async () => Array.from({ length: clients }, () => connect(immortal)))
+    const app = new AnyProcess(used, user, sim.random.fork('processes'))
     storms.run(processes).catch(user.failed)
     const random = sim.random.fork('callers')
     const call = (_: unknown, number: number) => {
       const caller = new Caller(user, random.fork(`${number}`))
       const process = random.pick(processes)
       const run = () => {
-        const own = new AnyProcess([{ application: process.joinedBy(caller), isUp: true }], caller, random)
+        const joined =
+          clients === undefined ? { application: process.joinedBy(caller), isUp: true } : connect(caller)
+        const own = new AnyProcess([joined], caller, random)
         return program(own, number)
       }
       return within(caller, () => Promise.race([run(), caller.ended]))
@@ -58,6 +75,7 @@ export async function playSeed(
       if (sim.now === 0) await user.sleep(0)
       stepFaults?.end()
       storms.end()
+      hasFaults = false
       await afterwards(app, result)
     }
     await Promise.race([within(user, all), user.failure])

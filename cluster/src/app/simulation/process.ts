@@ -8,26 +8,38 @@ import {
   type ShardMap,
   tellingMachines,
 } from '@synod/actors'
-import { address, type NodeId } from '@synod/runtime/protocol'
-import type { Application as Outside, Simulation } from '@synod/runtime/simulation'
+import { newestLevel } from '@synod/runtime/host'
+import { address, type NodeId, nodeOf } from '@synod/runtime/protocol'
+import { epochMs, type Application as Outside, type Simulation } from '@synod/runtime/simulation'
 import type { Actor } from '../actors/definition.ts'
 import { firstDue } from '../actors/row.ts'
 import { Application, type ApplicationPorts } from '../application.ts'
 import type { CallLog } from '../calls/call-log.ts'
+import { memberInfo } from '../connect/client-service.ts'
+import { MemberPool } from '../connect/member-pool.ts'
+import type { MemberInfo } from '../connect/protocol.ts'
+import { clientPorts } from '../connect/remote-node.ts'
+import type { SessionNode } from '../environment.ts'
 import { fewestThatShare, layoutFor } from '../groups/layout.ts'
 import { listenerFor, type Replica, replicasOf } from '../groups/replicas.ts'
+import { idempotencyLimits } from '../idempotency/records.ts'
 import { remoteServer } from '../remote/server.ts'
 import type { Saga } from '../sagas/definition.ts'
+import { SimulatedLink } from './client-link.ts'
 import { type Mortal, PausableCode, type StepFaults } from './step-faults.ts'
 
 export interface ProcessOptions
-  extends Pick<ApplicationPorts, 'idempotency' | 'level' | 'logger' | 'noRoom' | 'spanAttributes'> {
+  extends Pick<
+    ApplicationPorts,
+    'idempotency' | 'level' | 'logger' | 'noRoom' | 'spanAttributes' | 'worker'
+  > {
   // biome-ignore lint/suspicious/noExplicitAny: methods and states are private to each type.
   readonly actors: readonly Actor<any, any>[]
   // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
   readonly sagas?: readonly Saga<any>[] | undefined
   readonly deadlineMs?: number | undefined
   readonly replicas?: number | undefined
+  readonly clients?: number | undefined
 }
 
 export interface ProcessPorts {
@@ -36,10 +48,12 @@ export interface ProcessPorts {
   readonly outside: Outside
   /** How long the process still sleeps. */
   asleepMs(): number
+  /** The cluster's wall clock; by default the `Date` of the program (WT11). */
+  readonly wallMs?: () => number
   readonly stepFaults?: StepFaults | undefined
 }
 
-const immortal: Mortal = { hears: promise => promise, sending: send => send() }
+export const immortal: Mortal = { hears: promise => promise, sending: send => send() }
 
 /** With `replicas`, there are enough for several groups. */
 export function nodesFor(replicas: number | undefined): string[] {
@@ -69,6 +83,7 @@ export class Process {
       state: group => sim.state(frontDoor(node, group)),
       members: group => map.groups[group]?.members ?? [],
       monotonicMs: () => sim.monotonicMs(node),
+      wallMs: ports.wallMs ?? (() => epochMs + outside.nowMs()),
     })
     this.groups = Object.values(map.groups)
       .filter(({ members }) => members.includes(node))
@@ -84,23 +99,55 @@ export class Process {
 
   /** Starts the application that fires this process's timers, or replaces one that has ended. */
   startApplication(life: Mortal, code: Partial<ProcessOptions> = {}): Application {
-    this.#application = this.#join(life, true, code)
+    this.#application = new Application(this.#portsFor(life, true, code))
     return this.#application
   }
 
   /** The application as this caller sees it. Timers are left to that of the process. */
   joinedBy(caller: Mortal): Application {
-    return this.#join(caller, false)
+    return new Application(this.#portsFor(caller, false))
   }
 
-  #join(life: Mortal, mayLead: boolean, code: Partial<ProcessOptions> = {}): Application {
+  /** A client of `members`, as from `connect`. It shares only the clock with this process. */
+  connect(
+    members: readonly Process[],
+    life: Mortal,
+    losesResponse: () => boolean,
+    code: Partial<ProcessOptions> = {},
+  ): Application {
+    const ports = this.#portsFor(life, false, { worker: true, ...code })
+    const { outside, doors } = ports
+    const dial = (node: string): SimulatedLink => {
+      const member = members.find(one => one.node === node) as Process
+      const { ask } = doors.find(({ session }) => nodeOf(session) === node) as SessionNode
+      return new SimulatedLink({
+        outside,
+        ask,
+        losesResponse,
+        info: () => (member.isUp ? member.#info() : undefined),
+      })
+    }
+    const pool = new MemberPool({ urls: members.map(({ node }) => node), outside, dial })
+    return new Application({ ...ports, ...clientPorts(pool, this.#info(), outside) })
+  }
+
+  #info(): MemberInfo {
+    const { node, replicas } = this
+    const { idempotency, level = () => newestLevel } = this.#options
+    return memberInfo(
+      { node, replicas, idempotency: idempotencyLimits(idempotency), level, clusterId: () => 'simulation' },
+      true,
+    )
+  }
+
+  #portsFor(life: Mortal, mayLead: boolean, code: Partial<ProcessOptions> = {}): ApplicationPorts {
     const { sim, node, outside, asleepMs, stepFaults } = this.#ports
     const pausable = stepFaults && new PausableCode(stepFaults, life)
     const caller = pausable ?? life
     // A call goes on in another process if this one dies.
     const doors = [node, ...sim.nodes.filter(other => other !== node)]
     const sleep = (ms: number): Promise<void> => caller.hears(outside.sleep(Math.max(ms, asleepMs())))
-    return new Application({
+    return {
       ...this.#options,
       ...code,
       replicas: this.replicas,
@@ -128,7 +175,7 @@ export class Process {
       mayLead,
       log: pausable as Pick<CallLog, 'run'> | undefined as CallLog | undefined,
       cluster: sim,
-    })
+    }
   }
 
   get isUp(): boolean {
@@ -154,15 +201,20 @@ export class Process {
       outside.stir()
     })
     const actors = nodeActors({ node: this.node, map, machine })
-    for (const actor of this.#options.replicas === undefined ? actors : [...actors, desk])
-      this.#sim.place(this.node, actor)
+    const isQueried = this.#options.replicas !== undefined || this.#options.clients !== undefined
+    for (const actor of isQueried ? [...actors, desk] : actors) this.#sim.place(this.node, actor)
   }
 }
 
-export function idleMs({ node, members, feed, time }: Replica): number {
+/** Whether the group has timers that follow its own clock. */
+export function hasDelays({ node, members, feed }: Replica): boolean {
+  return members.includes(node) && feed.snapshot().some(({ kept }) => kept?.timers !== undefined)
+}
+
+function idleMs({ node, members, feed, time }: Replica): number {
   if (!members.includes(node)) return Number.POSITIVE_INFINITY
   if (time === undefined) return 0
-  return Math.min(...feed.snapshot().map(({ kept }) => firstDue(kept))) - time.earliestMs
+  return Math.min(...feed.snapshot().map(({ kept }) => firstDue(kept, time))) - time.earliestMs
 }
 
 function stirring(feed: ChangeListener, outside: Outside): ChangeListener {

@@ -25,6 +25,11 @@ export interface SimulateOptions {
   readonly deadlineMs?: number
   /** The replication factor, as in `join`. The simulated cluster then has `replicas + 2` processes. */
   readonly replicas?: number
+  /**
+   * The number of clients, as from `connect`. They make all calls and run all saga steps, and their connections can
+   * break. Each of `callers` is then a further client. Default: none; the members do this work.
+   */
+  readonly clients?: number
   /** As in `join`. */
   readonly idempotency?: IdempotencyOptions
 }
@@ -76,9 +81,10 @@ export async function simulate(
   program: (app: App, caller: number) => Promise<unknown>,
   afterwards: (app: App, result: never) => Promise<unknown> = async () => {},
 ): Promise<void> {
-  const { seeds = 100, from = 1, callers = 1 } = options
+  const { seeds = 100, from = 1, callers = 1, clients = 1 } = options
   if (!(Number.isSafeInteger(seeds) && seeds >= 1)) throw rangeError('seeds: use 1 or more')
   if (!(Number.isSafeInteger(callers) && callers >= 1)) throw rangeError('callers: use 1 or more')
+  if (!(Number.isSafeInteger(clients) && clients >= 1)) throw rangeError('clients: use 1 or more')
   checkReplicas(options.replicas)
   // An application that serves does not load the simulator.
   const { runSeed } = await import('./run-seed.ts')

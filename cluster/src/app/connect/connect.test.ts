@@ -1,0 +1,173 @@
+/** `connect` over real sockets, to a member that is mounted on an HTTPS server. */
+import { execFile, execFileSync } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { createServer, request, type Server } from 'node:https'
+import { tmpdir } from 'node:os'
+import { json } from 'node:stream/consumers'
+import { promisify } from 'node:util'
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { freeBasePort } from '../../launcher/ports.fixture.ts'
+import { adminToken } from '../../node/http/access.ts'
+import { next } from '../app.fixture.ts'
+import { AccessDenied, type ConnectOptions, connect, type Joined, join, Unavailable } from '../index.ts'
+import type { ClientRequest } from './protocol.ts'
+import { SocketLink } from './socket-link.ts'
+import { topUp, Wallet } from './wallets.fixture.ts'
+
+const folder = mkdtempSync(`${tmpdir()}/synod-connect-`)
+const secret = 'a secret of the test'
+const opened: { close(): unknown }[] = []
+let server: Server
+let member: Joined
+let options: { urls: string[]; token: string; ca: string; deadlineMs: number }
+
+const start = () => join({ actors: [Wallet], data: `${folder}/data`, server, secret })
+
+async function open(changes: Partial<ConnectOptions> = {}) {
+  const app = await connect({ ...options, actors: [Wallet], ...changes })
+  opened.push(app)
+  return app
+}
+
+async function tokens(method: string, name: string, body?: object) {
+  const headers = { authorization: `Bearer ${adminToken(secret)}`, 'content-type': 'application/json' }
+  const sent = request(`${options.urls[0]}/_synod/admin/tokens/${name}`, {
+    method,
+    headers,
+    ca: options.ca,
+    agent: false,
+  })
+  const [response] = await once(sent.end(JSON.stringify(body)), 'response')
+  expect(response.statusCode).toBe(200)
+  return ((await json(response)) as { token: string }).token
+}
+
+beforeAll(async () => {
+  const flags =
+    '-x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test -keyout key -out cert'
+  execFileSync('openssl', ['req', ...flags.split(' '), '-addext', 'subjectAltName=IP:127.0.0.1'], {
+    cwd: folder,
+    stdio: 'pipe',
+  })
+  const ca = readFileSync(`${folder}/cert`, 'utf8')
+  server = createServer({ key: readFileSync(`${folder}/key`), cert: ca }, (_, response) =>
+    response.writeHead(404).end(),
+  )
+  const port = await freeBasePort()
+  await once(server.listen(port, '127.0.0.1'), 'listening')
+  member = await start()
+  options = { urls: [`https://127.0.0.1:${port}`], token: adminToken(secret), ca, deadlineMs: 60_000 }
+  await open()
+  options.token = await tokens('PUT', 'web', { write: ['app'] })
+})
+afterEach(() => Promise.all(opened.splice(0).map(one => one.close())))
+afterAll(async () => {
+  await member.leave()
+  server.close()
+  rmSync(folder, { recursive: true })
+})
+
+test('[CN1] long keys, large results, claims and sagas pass the socket', async () => {
+  const TopUp = topUp(async () => 'web')
+  const app = await open({ sagas: [TopUp], worker: false })
+  const worker = await open({ sagas: [topUp(async () => 'worker')], urls: [`${options.urls[0]}/_synod/`] })
+  const key = 'k'.repeat(900)
+  await Promise.all([app, worker, app, worker].map(one => one.transaction(tx => tx.get(Wallet, key).add())))
+  expect(await app.run(TopUp, key, {})).toEqual({ charge: 'worker', credit: 5 })
+  expect(await app.transaction(async tx => (await tx.take(Wallet, 'funded', 'yes'))?.add())).toBe(6)
+  const keys = [1, 2, 3, 4, 5].map(number => `large/${number}`)
+  const note = 'x'.repeat(900_000)
+  const together = app.transaction(tx => Promise.all(keys.map(one => tx.get(Wallet, one).annotate({ note }))))
+  await expect(together).rejects.toMatchObject({ name: 'Refused', reason: 'tooLarge' })
+  for (const one of keys) await app.get(Wallet, one).annotate({ note })
+  expect((await next(app.watch(Wallet, 'large/'))).actors).toHaveLength(5)
+  await app.erase('large/')
+  expect(await app.list(Wallet, 'large/')).toEqual([])
+})
+
+test('[CN2] calls and subscriptions survive a restart of the member', async () => {
+  const app = await open()
+  const updates = app.watch(Wallet, 'restart')
+  await next(updates)
+  await member.leave()
+  const added = app.get(Wallet, 'restart').add()
+  member = await start()
+  expect(await added).toBe(1)
+  await next(updates, ({ actors }) => actors[0]?.state.balance === 1)
+})
+
+test('[CN5] a token needs permission on the keyspace', async () => {
+  for (const token of ['wrong', 'synod_wrong', await tokens('PUT', 'view', { role: 'viewer' })])
+    await expect(open({ token })).rejects.toThrow(AccessDenied)
+  const token = await tokens('PUT', 'reports', { read: ['app'] })
+  const app = await open({ token })
+  await member.get(Wallet, 'read').add()
+  expect(await app.get(Wallet, 'read').balance()).toBe(1)
+  expect(await app.find(Wallet, 'funded', 'yes')).toEqual(await member.find(Wallet, 'funded', 'yes'))
+  await expect(app.get(Wallet, 'read').add()).rejects.toThrow(AccessDenied)
+  await expect(open({ token, worker: true })).rejects.toThrow(AccessDenied)
+  const link = new SocketLink(`${options.urls[0]}/_synod`, token, [options.ca])
+  opened.push(link)
+  expect(await link.request(forward({ type: 'work', types: [], limit: 1 }), 60_000)).toMatchObject({
+    type: 'denied',
+  })
+})
+
+test('[CN5] a revocation ends calls and subscriptions', async () => {
+  const app = await open({ token: await tokens('PUT', 'old', { write: ['app'] }) })
+  const updates = app.watch(Wallet, 'revoked')
+  await next(updates)
+  await tokens('DELETE', 'old')
+  await expect(updates.next()).rejects.toThrow(AccessDenied)
+  await expect(app.get(Wallet, 'revoked').add()).rejects.toThrow(/revoked or expired/)
+})
+
+test('[CN4] an untrusted certificate and invalid options are explained', async () => {
+  const link = new SocketLink(`${options.urls[0]}/_synod`, options.token, undefined)
+  expect(await link.request({ type: 'app.hello' }, 60_000)).toMatchObject({
+    trouble: expect.stringContaining('connect({ ca })'),
+  })
+  await expect(open({ ca: undefined, deadlineMs: 50 })).rejects.toThrow(Unavailable)
+  await expect(connect(options.urls as never)).rejects.toThrow('synod/client')
+  for (const invalid of [{ urls: [] }, { urls: ['n1'] }, { token: '' }, { worker: 'no' as never }])
+    await expect(open(invalid)).rejects.toThrow(TypeError)
+})
+
+function forward(question: unknown, to = 'n1') {
+  return {
+    type: 'app.forward',
+    to,
+    message: { type: 'app.question', group: 'app.0', question },
+  } as ClientRequest
+}
+
+test('[CN8] a member survives malformed requests', async () => {
+  const link = new SocketLink(`${options.urls[0]}/_synod`, options.token, [options.ca])
+  opened.push(link)
+  const internal = { type: 'app.forward', to: 'n1', message: { type: 'app.answered' } }
+  for (const invalid of [forward(null), { type: 'app.other' }, internal])
+    expect(await link.request(invalid as ClientRequest, 60_000)).toMatchObject({ status: 'invalid' })
+  const incomplete = ['changes', 'snapshot', 'choice', 'work', 'other'].map(type => forward({ type }))
+  for (const one of [...incomplete, forward({ type: 'time' }, 'no such/member')])
+    expect(await link.request(one, 60_000)).toEqual({ type: 'forwarded', portion: null })
+  expect(await (await open()).get(Wallet, 'alive').add()).toBe(1)
+})
+
+test('[CN9] a script exits after close, and after a failed connect', async () => {
+  const script = `
+    import { connect } from './connect.ts'
+    import { Wallet } from './wallets.fixture.ts'
+    const options = { ...${JSON.stringify(options)}, actors: [Wallet], deadlineMs: 600_000 }
+    await connect({ ...options, token: 'wrong' }).catch(error => console.log(error.name))
+    const app = await connect(options)
+    await app.watch(Wallet, 'script').next()
+    const add = () => app.transaction(tx => tx.get(Wallet, 'script').add()).catch(error => error.name)
+    const pending = add()
+    await app.close()
+    console.log(String(await pending), await add())`
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', script], {
+    cwd: import.meta.dirname,
+  })
+  expect(stdout).toBe('AccessDenied\n1 Unavailable\n')
+})

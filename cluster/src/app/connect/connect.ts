@@ -1,0 +1,160 @@
+/** Connects a process to an application's cluster, without making it a member. */
+import { usageError } from '@synod/runtime/protocol'
+import { checkedCa, checkedOptions, checkUrls } from '../../client/options.ts'
+import { detached } from '../../client/tracing.ts'
+import type { Log } from '../../node/log/log.ts'
+import { type Actor, byType } from '../actors/definition.ts'
+import { type App, Application } from '../application.ts'
+import type { Outside } from '../environment.ts'
+import { outside as system } from '../join.ts'
+import { checkWorker, path } from '../join-options.ts'
+import { checkLogger, type Logger, type PinoLogger, warningsTo, withLogger } from '../logger.ts'
+import type { Saga } from '../sagas/definition.ts'
+import { AccessDenied } from './errors.ts'
+import { MemberPool } from './member-pool.ts'
+import { clientPorts, readOnly } from './remote-node.ts'
+import { SocketLink } from './socket-link.ts'
+
+/** The options of `connect`. */
+export interface ConnectOptions {
+  /** The servers of one or more members, or a load balancer in front of them: `http://10.0.0.1:3001`. */
+  readonly urls: readonly string[]
+  /** A token with permission on the keyspace `app`: `synod token create web --write app`. */
+  readonly token: string
+  /** The actor types that this process calls. */
+  // biome-ignore lint/suspicious/noExplicitAny: methods and states are private to each type.
+  readonly actors: readonly Actor<any, any>[]
+  /** The saga types that this process starts or runs. */
+  // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
+  readonly sagas?: readonly Saga<any>[] | undefined
+  /**
+   * Whether this process runs the steps of its sagas, and the timers that the members do not define. With `false`, it
+   * only starts and awaits sagas. Default: true, unless the token is read-only.
+   */
+  readonly worker?: boolean | undefined
+  /** The CA certificates to trust for `https:` URLs, in PEM format. Default: the CAs that Node.js trusts. */
+  readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined
+  /** The timeout of `connect`, and of each call with its retries. Default: 10,000; maximum: 600,000. */
+  readonly deadlineMs?: number | undefined
+  /** Receives warnings and errors, such as failed saga steps. Default: they go to standard error. */
+  readonly logger?: Logger | PinoLogger | undefined
+}
+
+/** The result of `connect`. */
+export interface Connected extends App {
+  /**
+   * Waits for calls in progress, rejects new ones with `Unavailable`, ends subscriptions, hands unfinished sagas over to
+   * other processes, and closes the connections.
+   */
+  close(): Promise<void>
+}
+
+/**
+ * Connects to the members of an application as a client, which has no data folder and does not vote. It resolves when
+ * one member has accepted the token. Afterwards, it reconnects and fails over automatically.
+ *
+ * Throws a `TypeError` for invalid options, `AccessDenied` if the token is rejected, and `Unavailable` if no member can
+ * be used within `deadlineMs`.
+ *
+ * @example
+ * const app = await connect({ urls: ['http://127.0.0.1:3001'], token, actors: [Counter] })
+ * await app.get(Counter, 'visits').add({ by: 1 })
+ * await app.close()
+ */
+export function connect(options: ConnectOptions): Promise<Connected> {
+  return detached(() => openClient(options))
+}
+
+async function openClient(options: ConnectOptions): Promise<Connected> {
+  checkOptions(options)
+  const { actors, sagas, worker, logger, token } = options
+  const urls = options.urls.map(mountUrl)
+  const { deadlineMs } = checkedOptions(urls, { token, deadlineMs: options.deadlineMs ?? 10_000 })
+  const ca = checkedCa(urls, { ca: options.ca })
+  const { outside, releaseTimers } = releasableTimers()
+  const pool = new MemberPool({ urls, outside, dial: url => new SocketLink(url, token, ca) })
+  const release = (): void => {
+    pool.close()
+    releaseTimers()
+  }
+  try {
+    const info = await pool.ready(deadlineMs)
+    if (worker === true && !info.canWrite) throw new AccessDenied(readOnly)
+    const log = withLogger(
+      logger === undefined ? logToStandardError : () => undefined,
+      'client',
+      () => logger,
+    )
+    const app = new Application({
+      ...clientPorts(pool, info, outside),
+      actors,
+      sagas,
+      deadlineMs,
+      worker: worker ?? info.canWrite,
+      spanAttributes: {},
+      logger: log,
+      warn: warningsTo(log, () => true),
+      started: new Promise(resolve => setImmediate(resolve)),
+    })
+    let closing: Promise<void> | undefined
+    const close = (): Promise<void> => {
+      closing ??= app.end().finally(release)
+      return closing
+    }
+    return Object.assign(app, { close })
+  } catch (error) {
+    release()
+    throw error
+  }
+}
+
+function checkOptions(options: ConnectOptions): void {
+  if (!Array.isArray(options?.urls) || !Array.isArray(options.actors)) {
+    throw usageError(
+      "use connect({ urls: ['http://127.0.0.1:3001'], token, actors: [] }); the key-value client is in synod/client",
+    )
+  }
+  checkUrls(options.urls)
+  if (!options.token)
+    throw usageError('connect needs a token: create one with synod token create NAME --write app')
+  byType([...options.actors, ...(options.sagas ?? [])])
+  checkLogger(options.logger)
+  checkWorker(options.worker)
+}
+
+/** Accepts the URL of a server, or the one that the CLI takes. */
+function mountUrl(url: string): string {
+  const { origin, pathname } = new URL(url)
+  const base = origin + pathname.replace(/\/+$/, '')
+  return base.endsWith(path) ? base : base + path
+}
+
+const logToStandardError: Log = (level, message) => {
+  if (level !== 'debug' && level !== 'info') console.warn(`synod: ${message}`)
+}
+
+/** [CN9] Released timers still fire, so that background loops end, but they do not keep the process alive. */
+function releasableTimers(): { readonly outside: Outside; releaseTimers(): void } {
+  const timers = new Set<NodeJS.Timeout>()
+  let isReleased = false
+  const schedule = (ms: number, run: () => void): (() => void) => {
+    const fire = (): void => {
+      timers.delete(timer)
+      run()
+    }
+    const timer = setTimeout(fire, Math.min(ms, 2 ** 31 - 1))
+    if (isReleased) timer.unref()
+    timers.add(timer)
+    return () => {
+      timers.delete(timer)
+      clearTimeout(timer)
+    }
+  }
+  return {
+    outside: { ...system, schedule, sleep: ms => new Promise(resolve => schedule(ms, resolve)) },
+    releaseTimers(): void {
+      isReleased = true
+      for (const timer of timers) timer.unref()
+    },
+  }
+}

@@ -1,0 +1,201 @@
+/** A client's connections, one per URL: handshakes, reconnection, and the choice of a member for each request. */
+import { placement } from '@synod/actors'
+import type { NodeId } from '@synod/runtime/protocol'
+import { Unavailable } from '../../client/errors.ts'
+import type { CallSpan } from '../../client/tracing.ts'
+import type { Outside } from '../environment.ts'
+import { AccessDenied } from './errors.ts'
+import { type ClientRequest, clientLevel, type MemberInfo, type MemberResponse } from './protocol.ts'
+
+/** One connection. It never reconnects or repeats a request. */
+export interface Link {
+  readonly isClosed: boolean
+  /** Never rejects. */
+  request(request: ClientRequest, timeoutMs: number, span?: CallSpan): Promise<MemberResponse>
+  close(): void
+}
+
+export interface PoolPorts {
+  readonly urls: readonly string[]
+  readonly outside: Outside
+  dial(url: string): Link
+}
+
+/** A connection that has passed its handshake. */
+export interface Member {
+  readonly link: Link
+  info: MemberInfo
+  /** The first and the latest failure since its last success. */
+  failures?: { readonly firstMs: number; readonly lastMs: number } | undefined
+}
+
+interface Problem {
+  readonly detail: string
+  readonly isDenied?: boolean
+}
+
+interface Endpoint {
+  readonly url: string
+  link?: Link
+  member?: Member | undefined
+  problem?: Problem | undefined
+}
+
+const refreshMs = 1_000
+const firstRetryMs = 50
+const handshakeTimeoutMs = 5_000
+/** How long other members are preferred to one that has failed. */
+const avoidMs = 5_000
+/** A connection that only fails for this long is replaced, because a load balancer may then choose another member. */
+const redialMs = 5_000
+
+export class MemberPool {
+  readonly #ports: PoolPorts
+  readonly #endpoints: readonly Endpoint[]
+  readonly #ready = Promise.withResolvers<void>()
+  #first: MemberInfo | undefined
+  #access = new AbortController()
+  #isClosed = false
+
+  constructor(ports: PoolPorts) {
+    const { urls, outside } = ports
+    const start = Math.floor(outside.random() * urls.length)
+    this.#ports = ports
+    this.#endpoints = [...urls.slice(start), ...urls.slice(0, start)].map(url => ({ url }))
+    for (const endpoint of this.#endpoints) void this.#maintain(endpoint)
+  }
+
+  /** Resolves to the first handshake. Throws `AccessDenied` or `Unavailable`. */
+  async ready(timeoutMs: number): Promise<MemberInfo> {
+    await this.#ready.promise.finally(this.#ports.outside.schedule(timeoutMs, this.#ready.resolve))
+    if (this.#first !== undefined) return this.#first
+    if (this.#endpoints.some(({ problem }) => problem?.isDenied)) throw new AccessDenied(this.problems)
+    throw new Unavailable(`cannot connect to a member within ${timeoutMs} ms (${this.problems})`)
+  }
+
+  /** [CN5] Aborted with `AccessDenied` while no member accepts the token. */
+  get access(): AbortSignal {
+    return this.#access.signal
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  /** Why the URLs cannot be used. */
+  get problems(): string {
+    return this.#endpoints.map(({ url, problem }) => problem?.detail ?? `${url}: no response`).join('; ')
+  }
+
+  /** The members of a group, according to any connected member: one of them may have an outdated map. */
+  membersOf(group: string): readonly NodeId[] {
+    const groups = this.#connected().flatMap(({ info }) => info.groups)
+    const known = groups.length > 0 ? groups : (this.#first?.groups ?? [])
+    return [...new Set(known.flatMap(({ name, members }) => (name === group ? members : [])))]
+  }
+
+  /** Prefers the leader of the row's group, which saves a hop. */
+  forRow(row: string): Member | undefined {
+    const at = placement(row)
+    const group = this.#first?.groups.findIndex(({ shards }) =>
+      shards.some(({ from, to }) => at >= from && at < to),
+    )
+    const healthy = this.#healthy()
+    return healthy.find(({ info }) => info.groups[group ?? 0]?.isLeader) ?? healthy[0]
+  }
+
+  /** The member itself, or any that can forward to it. */
+  forNode(node: NodeId): Member | undefined {
+    const direct = this.#connected().find(({ info }) => info.node === node)
+    if (direct !== undefined) return direct
+    const healthy = this.#healthy()
+    return healthy[Math.floor(this.#ports.outside.random() * healthy.length)]
+  }
+
+  report(member: Member, hasSucceeded: boolean): void {
+    if (hasSucceeded) {
+      member.failures = undefined
+      return
+    }
+    const lastMs = this.#ports.outside.nowMs()
+    member.failures = { firstMs: member.failures?.firstMs ?? lastMs, lastMs }
+    if (lastMs - member.failures.firstMs > redialMs) member.link.close()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const { link } of this.#endpoints) link?.close()
+  }
+
+  #connected(): Member[] {
+    return this.#endpoints.flatMap(({ member }) => (member?.link.isClosed === false ? [member] : []))
+  }
+
+  /** Those without a recent failure, or else the one whose failure is the oldest. */
+  #healthy(): Member[] {
+    const sinceMs = this.#ports.outside.nowMs() - avoidMs
+    const failedMs = ({ failures }: Member): number => failures?.lastMs ?? sinceMs
+    const connected = this.#connected()
+    const healthy = connected.filter(member => failedMs(member) <= sinceMs)
+    return healthy.length > 0 ? healthy : connected.sort((a, b) => failedMs(a) - failedMs(b)).slice(0, 1)
+  }
+
+  async #maintain(endpoint: Endpoint): Promise<void> {
+    const { outside, dial } = this.#ports
+    for (let retryMs = firstRetryMs; !this.#isClosed; ) {
+      if (endpoint.link?.isClosed !== false) endpoint.link = dial(endpoint.url)
+      const { link } = endpoint
+      this.#onHandshake(endpoint, link, await link.request({ type: 'app.hello' }, handshakeTimeoutMs))
+      const isUsable = endpoint.member !== undefined
+      await outside.sleep(isUsable ? refreshMs : retryMs * (0.5 + outside.random()))
+      retryMs = isUsable ? firstRetryMs : Math.min(2 * retryMs, refreshMs)
+    }
+  }
+
+  #onHandshake(endpoint: Endpoint, link: Link, response: MemberResponse): void {
+    // Under load, a refresh can wait behind other requests. The link detects a silent member itself.
+    if (response.type === 'noAnswer' && endpoint.member?.link.isClosed === false) return
+    endpoint.problem = problemWith(endpoint.url, response, this.#first)
+    if (response.type === 'member' && endpoint.problem === undefined) {
+      if (endpoint.member?.link === link) endpoint.member.info = response
+      else endpoint.member = { link, info: response }
+      this.#first ??= response
+      this.#ready.resolve()
+    } else {
+      endpoint.member = undefined
+      link.close()
+    }
+    const problems = this.#endpoints.map(({ problem }) => problem)
+    if (!problems.includes(undefined) && problems.some(problem => problem?.isDenied)) {
+      this.#access.abort(new AccessDenied(`${this.problems}; no changes were applied`))
+      this.#ready.resolve()
+    } else if (this.access.aborted) this.#access = new AbortController()
+  }
+}
+
+/** [CN4] */
+function problemWith(
+  url: string,
+  response: MemberResponse,
+  first: MemberInfo | undefined,
+): Problem | undefined {
+  const problem = (text: string): Problem => ({ detail: `${url}: ${text}` })
+  if (response.type === 'denied') return { ...problem(response.detail), isDenied: true }
+  if (response.type === 'noAnswer') return { detail: response.trouble ?? `${url}: no response` }
+  if (response.type === 'failed' && response.status !== 'invalid') return problem(response.detail)
+  if (response.type !== 'member')
+    return problem('this member does not support connect: upgrade it to release 0.3.0')
+  if (response.level < clientLevel || response.clusterId === undefined) {
+    return problem(
+      'the cluster is starting, or its upgrade to release 0.3.0 is not finalized: see synod upgrade --confirm',
+    )
+  }
+  if (first === undefined || identityOf(first) === identityOf(response)) return undefined
+  return problem(
+    'this member belongs to another cluster: check the URLs, or restart this client after a restore',
+  )
+}
+
+function identityOf({ clusterId, groups }: MemberInfo): string {
+  return `${clusterId} ${groups.map(({ name }) => name)}`
+}

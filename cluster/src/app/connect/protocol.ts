@@ -1,0 +1,54 @@
+/** What a client sends on the client socket of a member, besides reads, scans and commits. */
+import type { SessionRequest, Shard } from '@synod/actors'
+import type { NodeId } from '@synod/runtime/protocol'
+import type { CallAnswer } from '../../client/answers.ts'
+import type { IdempotencyLimits } from '../idempotency/records.ts'
+import type { Asked, Portion } from '../remote/server.ts'
+import type { Change } from '../watch/change-feed.ts'
+
+/** From this cluster level on, all members serve clients. */
+export const clientLevel = 3
+
+export type ClientRequest =
+  | SessionRequest
+  /** The handshake. It is repeated to follow leaders and membership. */
+  | { readonly type: 'app.hello' }
+  /** A query for the replica on the member `to`. */
+  | { readonly type: 'app.forward'; readonly to: NodeId; readonly message: Asked }
+
+export type MemberResponse =
+  | CallAnswer
+  | MemberInfo
+  | { readonly type: 'forwarded'; readonly portion: Portion | null }
+  | { readonly type: 'denied'; readonly detail: string }
+
+export interface MemberInfo {
+  readonly type: 'member'
+  readonly node: NodeId
+  /** Undefined until the cluster has chosen it. */
+  readonly clusterId: string | undefined
+  readonly level: number
+  readonly groups: readonly GroupInfo[]
+  readonly idempotency: IdempotencyLimits
+  /** Whether the client's token has write permission. */
+  readonly canWrite: boolean
+}
+
+export interface GroupInfo {
+  readonly name: string
+  readonly shards: readonly Shard[]
+  readonly members: readonly NodeId[]
+  /** Of the member that responds. */
+  readonly isLeader: boolean
+}
+
+/** [CN6] A long poll for due rows of these actor and saga types. Only the leader of the group responds. */
+export interface WorkQuestion {
+  readonly type: 'work'
+  readonly types: readonly string[]
+  readonly limit: number
+}
+
+export interface WorkAnswer {
+  readonly items: readonly Change[]
+}

@@ -1,0 +1,130 @@
+/** A client against scripted members. */
+import { nodeId } from '@synod/runtime/protocol'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { idempotencyLimits } from '../idempotency/records.ts'
+import { outside as system } from '../join.ts'
+import { Store } from '../transactions/store.ts'
+import { MemberPool } from './member-pool.ts'
+import type { ClientRequest, MemberInfo, MemberResponse } from './protocol.ts'
+import { clientPorts } from './remote-node.ts'
+import { WorkOffers, workLimits } from './work.ts'
+
+beforeEach(() => void vi.useFakeTimers())
+afterEach(() => void vi.useRealTimers())
+
+const outside = { ...system, nowMs: () => Date.now(), random: () => 0 }
+const info: MemberInfo = {
+  type: 'member',
+  node: nodeId('n1'),
+  clusterId: 'one',
+  level: 3,
+  groups: [],
+  idempotency: idempotencyLimits(),
+  canWrite: true,
+}
+const lost = { type: 'noAnswer', sent: true }
+const committed = { type: 'transacted', outcome: { status: 'committed', results: [] } }
+const failed = (status: string) => ({ type: 'failed', status, detail: status })
+
+/** Returns how a commit ends. `respond` also gets the number of the connection. */
+async function commit(
+  urls: string[],
+  respond: (request: ClientRequest, connection: number, timeoutMs: number) => object,
+) {
+  let count = 0
+  const dial = () => {
+    const connection = count++
+    return {
+      isClosed: false,
+      request: async (request: ClientRequest, ms: number) =>
+        respond(request, connection, ms) as MemberResponse,
+      close() {
+        this.isClosed = true
+      },
+    }
+  }
+  const pool = new MemberPool({ urls, outside, dial })
+  const run = async () => {
+    const { doors } = clientPorts(pool, await pool.ready(1_000), outside)
+    const caller = { dueAt: Date.now() + 10_000 }
+    await new Store(doors, outside).commitAlone([{ op: 'delete', keyspace: 'app', key: 'a' }], caller, false)
+    return 'committed'
+  }
+  const end = run().catch(String)
+  await vi.advanceTimersByTimeAsync(12_000)
+  pool.close()
+  return end
+}
+
+test.each([
+  ['committed', lost, committed],
+  ['Unavailable', { ...lost, sent: false }, failed('overloaded')],
+  ['Refused', failed('unavailable'), failed('insufficientStorage')],
+  ['IndefiniteError', lost, failed('unavailable')],
+  ['IndefiniteError', lost, failed('insufficientStorage')],
+  ['IndefiniteError', failed('unknown'), failed('invalid')],
+])('[CN3] %s after %j and then %j', async (expected, first, later) => {
+  const ids: unknown[] = []
+  const end = await commit(['a', 'b'], request => {
+    if (request.type !== 'transact') return info
+    return ids.push(JSON.stringify(request.id)) === 1 ? first : later
+  })
+  expect(end).toMatch(expected)
+  expect(new Set(ids).size).toBe(1)
+})
+
+test('[CN3] a revocation does not make a lost commit definite', async () => {
+  let isRevoked = false
+  const end = await commit(['a'], ({ type }) => {
+    if (type === 'app.hello') return isRevoked ? { type: 'denied', detail: 'revoked' } : info
+    isRevoked = true
+    return lost
+  })
+  expect(end).toMatch('IndefiniteError')
+})
+
+test.each([[['a', 'b']], [['balancer']]])('[CN2] a commit leaves a partitioned member (%j)', async urls => {
+  const end = await commit(urls, ({ type }, connection, timeoutMs) => {
+    if (type === 'app.hello') return info
+    return connection > 0 ? committed : outside.sleep(timeoutMs).then(() => failed('unknown'))
+  })
+  expect(end).toBe('committed')
+})
+
+test('[CN4] old members and unfinished upgrades are reported', async () => {
+  expect(await commit(['a'], () => failed('invalid'))).toMatch(
+    /Unavailable.*a: .*upgrade it to release 0.3.0/,
+  )
+  expect(await commit(['a'], () => ({ ...info, level: 2 }))).toMatch(/Unavailable.*upgrade --confirm/)
+})
+
+test('[CN4] a commit is never repeated on another cluster', async () => {
+  const end = await commit(['a', 'b'], ({ type }, connection) => {
+    if (type === 'app.hello') return connection === 0 ? info : { ...info, clusterId: 'two' }
+    return connection === 0 ? lost : committed
+  })
+  expect(end).toMatch('IndefiniteError')
+})
+
+test('[CN6] [CN8] offers are bounded, back off, and are dropped when the clients have gone', async () => {
+  const offers = new WorkOffers({ kept: () => ({ row: { state: {} } as never, version: 1 }) }, outside)
+  const poll = async () => {
+    const polled = offers.poll({ type: 'work', types: ['t'], limit: 1_000 })
+    await vi.runAllTimersAsync()
+    return (await polled).items.length
+  }
+  await poll()
+  const counts = []
+  for (let round = 0; round < 6; round++) {
+    offers.offer('t', 'a')
+    counts.push(await poll())
+  }
+  expect(counts).toEqual([1, 0, 1, 0, 0, 1])
+  for (let row = 0; row < 2 * workLimits.offers; row++) offers.offer('t', `${row}`)
+  let total = 0
+  for (let count = await poll(); count > 0; count = await poll()) total += count
+  expect(total).toBe(workLimits.offers)
+  vi.advanceTimersByTime(11_000)
+  offers.expire()
+  expect(offers.offer('t', 'a')).toBe(false)
+})

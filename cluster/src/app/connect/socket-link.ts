@@ -1,0 +1,72 @@
+/** A link over the client socket of a member. */
+import { Connection } from '../../client/connection.ts'
+import { type Request, requestOf, toBeFilledIn } from '../../client/request.ts'
+import { type CallSpan, callerTrace } from '../../client/tracing.ts'
+import { mostOperations } from '../../node/edge/operations.ts'
+import { messageOf } from '../sagas/errors.ts'
+import type { Link } from './member-pool.ts'
+import type { ClientRequest, MemberResponse } from './protocol.ts'
+
+const remedy = 'create one with synod token create NAME --write app'
+const denials: Readonly<Record<string, string>> = {
+  401: `the token is invalid, revoked or expired: ${remedy}`,
+  403: `the token has no keyspace permissions: ${remedy}`,
+}
+
+export class SocketLink implements Link {
+  isClosed = false
+  readonly #connection: Connection
+  #trouble: string | undefined
+
+  constructor(url: string, token: string, ca: string[] | undefined) {
+    const onChange = ({ isOpen, trouble }: Connection): void => {
+      if (isOpen) return
+      this.#trouble =
+        trouble?.replace('connect(urls, { ca })', 'connect({ ca })') ?? `${url}: connection lost`
+      this.close()
+    }
+    this.#connection = new Connection(url, token, onChange, ca)
+  }
+
+  request(request: ClientRequest, timeoutMs: number, span?: CallSpan): Promise<MemberResponse> {
+    return new Promise(resolve => {
+      const encoded = encode(request, span)
+      if ('type' in encoded) return resolve(encoded)
+      this.#connection.call(encoded, performance.now() + timeoutMs, answer => {
+        const response = answer as MemberResponse
+        if (response.type !== 'noAnswer') return resolve(response)
+        const detail = denials[this.#connection.rejectedWith ?? '']
+        resolve(detail === undefined ? { ...response, trouble: this.#trouble } : { type: 'denied', detail })
+      })
+    })
+  }
+
+  close(): void {
+    if (this.isClosed) return
+    this.isClosed = true
+    this.#connection.close()
+  }
+}
+
+/** Returns the rejection if the request exceeds a limit of the socket. */
+function encode(request: ClientRequest, span: CallSpan | undefined): Request | MemberResponse {
+  const rejected = (detail: string): MemberResponse =>
+    request.type === 'transact'
+      ? { type: 'transacted', outcome: { status: 'refused', reason: 'tooLarge', operation: 0, detail } }
+      : { type: 'failed', status: 'invalid', detail }
+  if (request.type === 'transact' && request.operations.length > mostOperations)
+    return rejected(`${request.operations.length} operations: a transaction may have ${mostOperations}`)
+  // The deadline must be the last field.
+  const { deadlineMs: _, ...fields } = { deadlineMs: 0, ...request }
+  try {
+    return requestOf(
+      { ...fields, deadlineMs: toBeFilledIn },
+      undefined,
+      span && callerTrace(span),
+      undefined,
+      span,
+    )
+  } catch (error) {
+    return rejected(`a client cannot send this request (${messageOf(error)}); no changes were applied`)
+  }
+}

@@ -1,0 +1,42 @@
+/** Responds to the questions that other members and clients send to this member. */
+import type { Request } from '@synod/runtime/protocol'
+import type { Log } from '../../node/log/log.ts'
+import type { SessionNode } from '../environment.ts'
+import type { Group } from '../groups/groups.ts'
+import { type AnswerPorts, answer } from './handlers.ts'
+import { type Answered, type AnyQuestion, deskOf } from './server.ts'
+
+export interface ResponderPorts extends AnswerPorts {
+  /** The node of this process. */
+  readonly node: SessionNode
+  readonly log: Log
+}
+
+const replyTimeoutMs = 1_000
+
+/** Never rejects. If the response is lost, the sender asks again. */
+export async function respond(
+  group: Group,
+  question: AnyQuestion,
+  request: Request,
+  ports: ResponderPorts,
+): Promise<void> {
+  const response = await responseTo(group, question, ports).catch((error: unknown) => {
+    ports.log('warn', 'a query of another process failed', { group: group.name, err: error })
+    return undefined
+  })
+  const answered: Answered = { type: 'app.answered', request, answer: response }
+  await ports.node.ask(deskOf(group.replica.node), answered, replyTimeoutMs)
+}
+
+async function responseTo(
+  group: Group,
+  question: AnyQuestion,
+  ports: AnswerPorts,
+): Promise<Answered['answer']> {
+  const { feed, replica, offers } = group
+  // Without `replicas`, `isHere` is true even before the replica has its rows.
+  if (feed.point === 0 || !replica.members.includes(replica.node)) return undefined
+  if (question.type !== 'work') return await answer(group, question, ports)
+  return replica.leads ? await offers.poll(question) : undefined
+}
