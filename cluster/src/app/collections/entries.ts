@@ -21,7 +21,7 @@ import {
 
 /** The options of `entries`. */
 export interface EntriesOptions {
-  /** The maximum number of entries, from 1 to 1,000. A page has fewer if they exceed 4 MiB. Default: 100. */
+  /** The maximum number of entries, from 1 to 1,000. A page has fewer if they are large. Default: 100. */
   readonly limit?: number | undefined
   /** Reads from the newest entry to the oldest. Default: false. */
   readonly reverse?: boolean | undefined
