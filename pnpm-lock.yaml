@@ -20,6 +20,9 @@ importers:
       commander:
         specifier: ^15.1.0
         version: 15.1.0
+      croner:
+        specifier: ^11.2.0
+        version: 11.2.0
       fastest-levenshtein:
         specifier: ^1.0.16
         version: 1.0.16
@@ -121,6 +124,9 @@ importers:
       commander:
         specifier: 15.1.0
         version: 15.1.0
+      croner:
+        specifier: 11.2.0
+        version: 11.2.0
       fastest-levenshtein:
         specifier: 1.0.16
         version: 1.0.16
@@ -1231,6 +1237,10 @@ packages:
 
   cookie-es@3.1.1:
     resolution: {integrity: sha512-UaXxwISYJPTr9hwQxMFYZ7kNhSXboMXP+Z3TRX6f1/NyaGPfuNUZOWP1pUEb75B2HjfklIYLVRfWiFZJyC6Npg==}
+
+  croner@11.2.0:
+    resolution: {integrity: sha512-+Aq6/3KuXdJLKVS7sjykUMyqgfIOogCJwcaqhB/6QU/toTrOnEWNhr5EPblhms5Wx+rlOr63N9m7al6lQR0NrQ==}
+    engines: {node: '>=18.0'}
 
   csstype@3.2.4:
     resolution: {integrity: sha512-PoKaoPzQapnEoqUSnHx1u6W6ku8CVEgKsnpmmzU3m1nwkidpPBQ8V/Zq2+bWNrsOKoKLwTGdbx6xF7BXP1zLVQ==}
@@ -2445,6 +2455,8 @@ snapshots:
   commander@15.1.0: {}
 
   cookie-es@3.1.1: {}
+
+  croner@11.2.0: {}
 
   csstype@3.2.4: {}
 

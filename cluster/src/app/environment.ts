@@ -57,5 +57,5 @@ export function dueSecond({ dueAt }: Caller): number {
 export interface SessionNode {
   /** The node's session. */
   readonly session: Address
-  ask(to: Address, message: unknown, timeoutMs: number, open?: OpenRequest): Promise<Answer>
+  ask(to: Address, message: unknown, timeoutMs: number, open?: OpenRequest, span?: CallSpan): Promise<Answer>
 }

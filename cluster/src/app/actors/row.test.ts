@@ -49,7 +49,12 @@ test.each([['"hello"'], ['{"left":5}'], ['[1]'], ['7'], ['{"state":{},"timers":{
     const said = `abba/shows/a1 holds ${value}, which is not an actor state. To delete it: `
     expect(() => stateOf(Numbered, 'abba/shows/a1', row)).toThrow(said)
     expect(
-      () => new Draft(Numbered, 'abba/a1', { row, version: 3 }, () => ({ earliestMs: 0, latestMs: 0 })),
+      () =>
+        new Draft(Numbered, 'abba/a1', { row, version: 3 }, () => ({
+          earliestMs: 0,
+          latestMs: 0,
+          wallMs: 0,
+        })),
     ).toThrow(/kv delete abba\/shows\/a1 --keyspace app --url /)
   },
 )

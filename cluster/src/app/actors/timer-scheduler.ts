@@ -6,11 +6,13 @@ import { type Due, DueHeap } from '@synod/runtime/host'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Log } from '../../node/log/log.ts'
 import type { Outside } from '../environment.ts'
+import type { ClusterTime } from '../groups/cluster-clock.ts'
 import { messageOf } from '../sagas/errors.ts'
+import { DateQueue } from '../schedules/date-queue.ts'
 import type { Change, ChangeFeed } from '../watch/change-feed.ts'
 import type { TimerFailure } from './draft.ts'
 import { actorIn } from './keys.ts'
-import { firstDue } from './row.ts'
+import { isRow } from './row.ts'
 
 interface Waiting extends Due {
   readonly row: string
@@ -28,14 +30,16 @@ const lateMs = 10_000
 /** When to look again after a timer that another process should fire, or that could not be fired. */
 const againMs = 500
 const maxBackoffMs = 60_000
+/** [WT10] The limit of rows that fire at a time, and the pause when it is reached. */
+export const maxFiring = 256
+const saturatedPauseMs = 5
 /** One faulty handler may fail for every actor of its type. */
 const maxLogLinesPerMinute = 100
 
 export interface TimerSchedulerPorts {
   readonly feed: ChangeFeed
   readonly outside: Outside
-  /** The clock of the group. */
-  clusterMs(): number
+  now(): ClusterTime
   leads(): boolean
   /** Lets the timers of an actor fire that are due. */
   fire(row: string): Promise<TimerFailure | undefined>
@@ -50,6 +54,9 @@ export class TimerScheduler {
   readonly #ports: TimerSchedulerPorts
   readonly #heap = new DueHeap<Waiting>()
   readonly #waiting = new Map<string, Waiting>()
+  readonly #dates = new DateQueue()
+  /** The rows that are firing, and whether each has come due again since. */
+  readonly #firing = new Map<string, boolean>()
   #isOver = false
   /** Ends the pause until the next timer, because another one is due before. */
   #wake: () => void = () => undefined
@@ -73,21 +80,40 @@ export class TimerScheduler {
   /** Runs until the application leaves. */
   async run(): Promise<void> {
     this.#noteAll()
+    let previousMs = Number.NEGATIVE_INFINITY
     while (!this.#isOver) {
       this.#ports.look?.()
-      const nowMs = this.#ports.clusterMs()
-      for (let next = this.#heap.takeDue(nowMs); next !== undefined; next = this.#heap.takeDue(nowMs)) {
-        void this.#fire(next, nowMs)
-      }
-      this.#writeTime(nowMs)
+      const now = this.#ports.now()
+      // The group's clock can go back after a restart, which must not postpone dates that were already due.
+      if (now.earliestMs < previousMs - longestSleepMs) this.#noteAll()
+      previousMs = now.earliestMs
+      this.#fireDue(now)
+      this.#writeTime(now.earliestMs)
       await this.#pause()
     }
   }
 
+  /** [WT10] Admits one due date for each row that it fires, so that delays do not queue behind a backlog of dates. */
+  #fireDue(now: ClusterTime): void {
+    const admit = (row: string): void => this.#note({ row, kept: this.#ports.feed.kept(row)?.row }, now)
+    while (this.#firing.size < maxFiring) {
+      const row = this.#dates.takeDue(now.wallMs)
+      if (row !== undefined) admit(row)
+      const next = this.#heap.takeDue(now.earliestMs)
+      if (next !== undefined && this.#dates.isEarly(next.row, now.wallMs)) admit(next.row)
+      else if (next !== undefined) void this.#fire(next, now.earliestMs)
+      else if (row === undefined) return
+    }
+  }
+
   async #pause(): Promise<void> {
-    const { outside, clusterMs } = this.#ports
-    const nowMs = clusterMs()
-    const sleepMs = Math.min(Math.max(this.#heap.next - nowMs, 1), longestSleepMs)
+    const { outside, now } = this.#ports
+    const { earliestMs: nowMs, wallMs } = now()
+    if (this.#firing.size >= maxFiring) return await outside.sleep(saturatedPauseMs)
+    const sleepMs = Math.max(
+      Math.min(this.#heap.next - nowMs, this.#dates.nextMs - wallMs, longestSleepMs),
+      1,
+    )
     // As long as the time is unknown, each timer wakes it.
     this.#wakeMs = Number.isFinite(nowMs) ? nowMs + sleepMs : Number.POSITIVE_INFINITY
     const woken = new Promise<void>(wake => {
@@ -101,6 +127,9 @@ export class TimerScheduler {
     // If this fails, the timer is tried again. If it fires, the change of the row removes it.
     if (!this.#ports.leads() && nowMs <= waiting.dueMs + lateMs) return
     const { row, dueMs, timers } = waiting
+    const isFiring = this.#firing.has(row)
+    this.#firing.set(row, isFiring)
+    if (isFiring) return
     const failure = await this.#ports.fire(row).catch((error: unknown) => {
       const timer = Object.keys(timers).find(name => timers[name] === dueMs) ?? ''
       if (!(error instanceof Unavailable || error instanceof IndefiniteError)) return { timer, error }
@@ -108,6 +137,9 @@ export class TimerScheduler {
       this.#log('warn', row, { timer, error })
       return undefined
     })
+    const current = this.#firing.get(row) ? this.#waiting.get(row) : undefined
+    this.#firing.delete(row)
+    if (current !== undefined) this.#schedule(current, timers)
     if (failure === undefined) return
     this.#log('error', row, failure)
     if (this.#waiting.get(row) !== waiting || waiting.dueMs !== dueMs) return
@@ -150,11 +182,17 @@ export class TimerScheduler {
   #noteAll(): void {
     for (const waiting of this.#waiting.values()) this.#heap.remove(waiting)
     this.#waiting.clear()
+    this.#dates.clear()
     for (const change of this.#ports.feed.snapshot()) this.#note(change)
   }
 
-  #note({ row, kept }: Change): void {
-    const due = firstDue(kept)
+  /** `admitted`: the time, if the row's due dates join its delays now. */
+  #note({ row, kept }: Change, admitted?: ClusterTime): void {
+    const valid = isRow(kept) ? kept : undefined
+    const nextDateMs = this.#dates.nextMs
+    const timers = { ...valid?.timers, ...this.#dates.update(row, valid, admitted) }
+    if (this.#dates.nextMs < nextDateMs) this.#wake()
+    const due = Math.min(...Object.values(timers))
     const known = this.#waiting.get(row)
     if (due === Number.POSITIVE_INFINITY) {
       if (known !== undefined) this.#heap.remove(known)
@@ -164,7 +202,7 @@ export class TimerScheduler {
     const waiting: Waiting = known ?? { row, due, dueMs: due, timers: {}, place: -1, order: 0 }
     const before = waiting.timers
     if (waiting.dueMs !== due) waiting.backoff = undefined
-    waiting.timers = kept?.timers ?? {}
+    waiting.timers = timers
     waiting.dueMs = due
     this.#waiting.set(row, waiting)
     this.#schedule(waiting, before)

@@ -8,7 +8,7 @@ test('[AP14] calls that wait for the time of the cluster go on in the same momen
   const outside = { nowMs: () => 0, sleep, schedule: () => () => {}, random: () => 0, unique: () => '' }
   const clock = new ClusterClock(outside, () => told)
   const calls = [clock.known(1_000), clock.known(1_000)]
-  told = { earliestMs: 5, latestMs: 6 }
+  told = { earliestMs: 5, latestMs: 6, wallMs: 7 }
   expect(sleeps).toHaveLength(1)
   sleeps[0]?.()
   await Promise.all(calls)

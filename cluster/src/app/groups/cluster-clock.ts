@@ -17,15 +17,29 @@ const pauseMs = 10
 export interface ClusterTime {
   readonly earliestMs: number
   readonly latestMs: number
+  /** The cluster's wall clock (WT2), in Unix milliseconds. */
+  readonly wallMs: number
 }
 
 /** By a replica, when the monotonic clock of its node shows this time. */
-export function clusterTime(replica: ReplicaData | undefined, monotonicMs: number): ClusterTime | undefined {
+export function clusterTime(
+  replica: ReplicaData | undefined,
+  monotonicMs: number,
+  wallMs: () => number,
+): ClusterTime | undefined {
   if (replica?.aheadMs === undefined) return undefined
-  return { earliestMs: monotonicMs + replica.aheadMs, latestMs: monotonicMs + replica.mostAheadMs }
+  return {
+    earliestMs: monotonicMs + replica.aheadMs,
+    latestMs: monotonicMs + replica.mostAheadMs,
+    wallMs: wallMs(),
+  }
 }
 
-const unknown: ClusterTime = { earliestMs: Number.NEGATIVE_INFINITY, latestMs: Number.NEGATIVE_INFINITY }
+const unknown: ClusterTime = {
+  earliestMs: Number.NEGATIVE_INFINITY,
+  latestMs: Number.NEGATIVE_INFINITY,
+  wallMs: Number.NEGATIVE_INFINITY,
+}
 
 export class ClusterClock {
   readonly #outside: Outside
@@ -83,6 +97,6 @@ export class ClusterClock {
   }
 }
 
-function plus({ earliestMs, latestMs }: ClusterTime, ms: number): ClusterTime {
-  return { earliestMs: earliestMs + ms, latestMs: latestMs + ms }
+function plus({ earliestMs, latestMs, wallMs }: ClusterTime, ms: number): ClusterTime {
+  return { earliestMs: earliestMs + ms, latestMs: latestMs + ms, wallMs: wallMs + ms }
 }

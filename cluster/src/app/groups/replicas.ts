@@ -19,6 +19,8 @@ export interface ReplicaPorts {
   /** By the latest map that the node knows. */
   members(group: string): readonly NodeId[]
   monotonicMs(): number
+  /** The cluster's wall clock (WT2). */
+  wallMs(): number
 }
 
 /** It is empty as long as this process is no member of the group. */
@@ -47,7 +49,7 @@ export class Replica {
 
   /** By the clock of the group. Undefined until the other members have told it. */
   get time(): ClusterTime | undefined {
-    return clusterTime(this.#data(), this.#ports.monotonicMs())
+    return clusterTime(this.#data(), this.#ports.monotonicMs(), this.#ports.wallMs)
   }
 
   #data(): ReplicaData | undefined {

@@ -6,7 +6,7 @@ import { drawMix, type Application as Outside, type Random, type Simulation } fr
 import type { Replica } from '../groups/replicas.ts'
 import { sagaLimits } from '../sagas/journal.ts'
 import { loseDisk } from './lost-disk.ts'
-import { idleMs as idleMsOf, type Process } from './process.ts'
+import { hasDelays, type Process } from './process.ts'
 import type { Program } from './program.ts'
 
 const lookMs = 200
@@ -87,7 +87,7 @@ export class Storms {
     for (const node of sim.nodes) sim.pause(node, sleepMs)
     await this.#outside.sleep(sleepMs + calmMs)
     // The processes write the time down if timers wait (../actors/timer-scheduler.ts). Before that, a restart of all would lose it.
-    const haveTimers = groups.map(replicas => replicas.some(one => idleMsOf(one) < Number.POSITIVE_INFINITY))
+    const haveTimers = groups.map(replicas => replicas.some(hasDelays))
     while (groups.some((replicas, at) => haveTimers[at] && point(replicas) === before[at]))
       await this.#outside.sleep(lookMs)
   }

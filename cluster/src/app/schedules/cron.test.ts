@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest'
+import { Agenda } from './agenda.ts'
+import { advance, nextOccurrence, scheduleOf } from './cron.ts'
+
+const ms = (date: string) => Date.parse(`2027-${date}Z`)
+const at = (wallMs: number) => () => ({ earliestMs: 0, latestMs: 0, wallMs })
+
+test.each([
+  ['a gap', '30 2 * * *', 'Europe/Berlin', '03-27T01:30 03-28T01:00 03-29T00:30'],
+  ['a gap at midnight', '0 0 * * *', 'America/Havana', '03-13T05:00 03-14T05:00 03-15T04:00'],
+  ['an overlap', '30 2 * * *', 'Europe/Berlin', '10-30T00:30 10-31T00:30 11-01T01:30'],
+  ['a start within an overlap', '30 1 * * *', 'America/New_York', '11-07T06:10 11-08T06:30'],
+  ['half an hour of overlap', '45 1 * * *', 'Australia/Lord_Howe', '04-02T14:45 04-03T14:45 04-04T15:15'],
+  ['hourly in an overlap', '0 * * * *', 'Europe/Berlin', '10-31T00:00 10-31T01:00 10-31T02:00'],
+  ['hourly in a gap', '0 * * * *', 'Europe/Berlin', '03-28T00:00 03-28T01:00 03-28T02:00'],
+  ['the 31st', '0 0 31 * *', 'UTC', '01-31T00:00 03-31T00:00 05-31T00:00'],
+  ['the last day', '0 0 L * *', 'UTC', '01-31T00:00 02-28T00:00 03-31T00:00'],
+])('[WT5] %s', (_, cron, timeZone, text) => {
+  const dates = text.split(' ').map(ms)
+  const schedule = scheduleOf('t', { cron, timeZone })
+  expect(dates.slice(0, -1).map(date => nextOccurrence(schedule, date))).toEqual(dates.slice(1))
+})
+
+test.each([
+  ['once', '@monthly', '04-15T00:00', '04-01T00:00', '05-01T00:00'],
+  ['once', '* * * * * *', '12-01T00:00:07.500', '12-01T00:00:07', '12-01T00:00:08'],
+  ['all', '@monthly', '04-15T00:00', '01-01T00:00', '02-01T00:00'],
+  ['skip', '@monthly', '04-01T00:01:00', '04-01T00:00', '05-01T00:00'],
+  ['skip', '@monthly', '04-01T00:01:01', undefined, '05-01T00:00'],
+] as const)('[WT6] %s, %s, at %s', (missed, cron, now, fire, next) => {
+  expect(advance(scheduleOf('t', { cron, missed }), ms('01-01T00:00'), ms(now))).toEqual({
+    fireMs: fire && ms(fire),
+    nextMs: ms(next),
+  })
+})
+
+test('[WT4] setting the same schedule keeps its missed runs, and another schedule starts now', () => {
+  const first = new Agenda(undefined, at(ms('01-15T00:00')))
+  first.set('t', { cron: '@monthly' })
+  const later = new Agenda(first.scheduled, at(ms('06-15T00:00')))
+  later.set('t', { cron: '@monthly', timeZone: 'UTC' })
+  expect(later.scheduled.dates?.t?.atMs).toBe(ms('02-01T00:00'))
+  later.set('t', { cron: '@daily' })
+  expect(later.scheduled.dates?.t?.atMs).toBe(ms('06-16T00:00'))
+})
+
+test.each([
+  [{ at: new Date('soon') }, 'use a Date'],
+  [{ at: '2027-01-01' }, 'use a Date'],
+  [{ at: null }, 'use a Date'],
+  [{ at: 1e16 }, 'use a Date'],
+  [new Date(0), '{ at }'],
+  [{ at: 1, cron: '@daily' }, '{ at }'],
+  [{ cron: '@daily', timezone: 'UTC' }, 'timeZone'],
+  [{ cron: '@daily', timeZone: 'Mars/Olympus' }, 'IANA'],
+  [{ cron: '@daily', timeZone: '' }, 'IANA'],
+  [{ cron: '@daily', missed: 'some' }, "'once'"],
+  [{ cron: '' }, 'use an expression'],
+  [{ cron: '61 * * * *' }, 'use an expression'],
+  [{ cron: '2030-01-01T00:00:00' }, 'use an expression'],
+  [{ cron: '0 0 30 2 *' }, 'no future date'],
+])('[WT7] rejects %o', (due, message) => {
+  const agenda = new Agenda(undefined, at(ms('01-01T00:00')))
+  expect(() => agenda.set('t', due as never)).toThrow(message)
+  expect(agenda.scheduled).toEqual({})
+})
