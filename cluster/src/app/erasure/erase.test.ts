@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import { actor } from '../actors/definition.ts'
 import { play, playGroups } from '../app.fixture.ts'
 import type { App } from '../application.ts'
 import { Impossible } from '../sagas/errors.ts'
 import { append, Ledger, untilAborted, withService } from '../sagas/sagas.fixture.ts'
 import { simulate } from '../simulation/simulate.ts'
 import { ErasureBlocked, ErasureIncomplete, KeyErased } from './errors.ts'
-import { Account, Checkout, definitions, empty, populate } from './tenant.fixture.ts'
+import { Account, Checkout, definitions, empty, populate, Signup } from './tenant.fixture.ts'
 
 const fill = (app: App, count: number) =>
   Promise.all(Array.from({ length: count }, (_, at) => app.get(Ledger, `acme/${at}`).append('x')))
@@ -128,6 +129,22 @@ test('[ER2] a step of a saga outside the tenant can erase it', () =>
     await fill(service.app(), 2)
     expect(await service.run('deletion-1')).toEqual({ erase: { rows: 2 } })
   }))
+
+test('[ER3] a saga that an actor has requested starts before the actor is erased', () => {
+  const Payer = actor({
+    type: 'payers',
+    state: () => ({}),
+    on: { pay: (_state, _, { run }) => run(Signup, 'payout', { note: 'owed' }) },
+  })
+  return play([Payer], async ({ apps }) => {
+    const [app] = apps
+    await app.get(Payer, 'acme').pay()
+    await expect(app.erase('acme/')).rejects.toMatchObject({ sagas: [{ type: 'signups', key: 'payout' }] })
+    for (const one of apps) one.define([], [Signup])
+    await app.erase('acme/')
+    expect(await app.sagas.status(Signup, 'payout')).toBeDefined()
+  })
+})
 
 test('[ER4] busy timers neither prevent the erasure nor bring their actors back', () =>
   play([Account], async ({ apps: [first, second], outside }) => {

@@ -48,6 +48,8 @@ interface TenantRow extends SagaName {
   readonly row: string
   readonly version: number
   readonly journal: Journal | undefined
+  /** The sagas that the actor has requested with `context.run`, and that have not started. */
+  readonly requested: readonly SagaName[]
   readonly expiresAtMs: number | undefined
 }
 
@@ -131,7 +133,7 @@ class Erasure {
   async #awaitSagas(after: string | undefined, caller: Caller): Promise<Page> {
     for (;;) {
       const page = await this.#scan(after, caller)
-      const open = page.rows.filter(isOpenSaga)
+      const open = page.rows.filter(hasOpenSaga)
       if (open.length === 0) return page
       const running = open.filter(({ journal }) => journal?.failure === null)
       if (running.length > 0 && !this.#cancelsSagas) throw this.#blocked(open)
@@ -159,7 +161,7 @@ class Erasure {
     const attempt = async (): Promise<Attempt<Page>> => {
       const page = await this.#scan(after, caller)
       const rows = page.rows.filter(selects)
-      if (page.rows.some(isOpenSaga)) throw this.#blocked(page.rows.filter(isOpenSaga))
+      if (page.rows.some(hasOpenSaga)) throw this.#blocked(page.rows.filter(hasOpenSaga))
       return { result: { ...page, rows }, operations: rows.flatMap(row => this.#deletionOf(row)) }
     }
     const deleted = await untilCommitted(attempt, this.#ports.store.committer(caller))
@@ -196,6 +198,7 @@ class Erasure {
         row,
         version,
         journal: journals.decode(row, stored),
+        requested: stored?.outbox ?? [],
         expiresAtMs: stored?.timers?.[timerNames.expire],
       }
     })
@@ -209,8 +212,10 @@ class Erasure {
     return dueAt - outside.nowMs() > 5 * pollMs
   }
 
-  #blocked(open: readonly SagaName[]): ErasureBlocked {
-    const sagas = open.map(({ type, key }) => ({ type, key }))
+  #blocked(open: readonly TenantRow[]): ErasureBlocked {
+    const sagas = open
+      .flatMap(row => (row.journal === undefined ? row.requested : [row]))
+      .map(({ type, key }) => ({ type, key }))
     const remedy = this.#cancelsSagas
       ? 'Cancellations stay in effect'
       : 'To cancel running sagas, set cancelSagas: true'
@@ -235,6 +240,6 @@ function isAuxiliary({ type }: SagaName): boolean {
   return type.includes('#')
 }
 
-function isOpenSaga({ journal }: TenantRow): boolean {
-  return journal !== undefined && !isFinished(journal)
+function hasOpenSaga({ journal, requested }: TenantRow): boolean {
+  return journal === undefined ? requested.length > 0 : !isFinished(journal)
 }
