@@ -2,7 +2,7 @@
 
 import type { Attributes } from '@opentelemetry/api'
 import { newestLevel } from '@synod/runtime/host'
-import { milliseconds, type Request, usageError } from '@synod/runtime/protocol'
+import { milliseconds, type Request } from '@synod/runtime/protocol'
 import { Bodies } from '../client/bodies.ts'
 import type { ReadOptions } from '../client/read-options.ts'
 import type { StuckSaga } from '../node/admin/admin.ts'
@@ -19,22 +19,18 @@ import {
   type StateOf,
   type ValueOf,
 } from './actors/definition.ts'
-import type { TimerFailure } from './actors/draft.ts'
 import { checkInitialStates } from './actors/initial-state.ts'
 import { actorIn, checkKey, keyspace } from './actors/keys.ts'
 import { refTo } from './actors/ref.ts'
 import { Registry } from './actors/registry.ts'
-import { firstDue, type Row } from './actors/row.ts'
-import { TimerScheduler } from './actors/timer-scheduler.ts'
+import type { Row } from './actors/row.ts'
+import { BackgroundWork } from './background.ts'
 import type { CallLog } from './calls/call-log.ts'
 import { CallRunner } from './calls/call-runner.ts'
 import { withCallSite } from './calls/call-site.ts'
 import { entryAdmission } from './collections/admission.ts'
 import { type EntriesOptions, type EntryPage, readEntries } from './collections/entries.ts'
-import { isMarkerKey } from './collections/format.ts'
-import { GarbageCollector } from './collections/garbage.ts'
 import { AccessDenied, whileAllowed } from './connect/errors.ts'
-import { pollForWork } from './connect/work.ts'
 import type { Caller, Outside, SessionNode } from './environment.ts'
 import { type EraseOptions, type EraseResult, erase } from './erasure/erase.ts'
 import { type Group, Groups } from './groups/groups.ts'
@@ -42,7 +38,7 @@ import type { Replica } from './groups/replicas.ts'
 import { type OnceActor, onceActor, onceType, runOnce } from './idempotency/once.ts'
 import { type IdempotencyOptions, idempotencyLimits } from './idempotency/records.ts'
 import { Retention } from './idempotency/retention.ts'
-import { catchUp, mark, nowhereIn, type Points } from './queries/catch-up.ts'
+import { catchUp, mark, type Points } from './queries/catch-up.ts'
 import { find, type Listing, type ListOptions, list } from './queries/list.ts'
 import type { IndexRange } from './queries/query.ts'
 import { type ReadResult, readState } from './queries/read.ts'
@@ -55,8 +51,6 @@ import type { ResultsOf, RunInput, RunOptions, Saga, Steps } from './sagas/defin
 import { SagaEngine } from './sagas/engine.ts'
 import type { OpenSaga } from './sagas/journal-index.ts'
 import { JournalStore } from './sagas/journal-store.ts'
-import { drainOutbox } from './schedules/outbox.ts'
-import { dueTimers } from './schedules/timers.ts'
 import { transact } from './transactions/execution.ts'
 import { asBody, refuseInBody } from './transactions/nested-calls.ts'
 import { Sequencer } from './transactions/sequencer.ts'
@@ -110,7 +104,6 @@ const bodyGraceMs = 600
 const patienceMs = 1_000
 /** Of one attempt to check the initial states. It is short, because it can delay the exit of a process that has left. */
 const checkTimeoutMs = 2_000
-const offerAfterMs = 1_000
 
 export class Application {
   /** Inspects, cancels and retries the sagas of all processes. */
@@ -132,8 +125,6 @@ export class Application {
   readonly #cluster: object
   readonly #responder: ResponderPorts
   readonly #access: ApplicationPorts['access']
-  readonly #isWorker: boolean
-  readonly #logger: Log
 
   /** @internal */
   constructor({
@@ -172,8 +163,6 @@ export class Application {
       log: logger,
     }
     this.#access = access
-    this.#isWorker = worker
-    this.#logger = logger
     const asking = isPartial ? new RemoteClient(doors, this.#responder) : undefined
     const groups = new Groups(replicas, {
       outside,
@@ -211,10 +200,24 @@ export class Application {
     this.sagas = sagaControl(this.#journals, (name, key, call) =>
       withCallSite(() => this.#calls.run(name, key, call)),
     )
+    const background = new BackgroundWork({
+      store: this.#store,
+      groups,
+      registry: this.#registry,
+      calls: this.#calls,
+      cells: this.#cells,
+      engine: this.#sagas,
+      retention: this.#retention,
+      once: this.#once,
+      log: logger,
+      isWorker: worker,
+      begin: () => this.#begin(),
+      transact: body => this.#transact(body),
+    })
     const startTimers = (): void => {
       for (const group of groups.all) {
-        if (access === undefined) this.#keepTime(group, mayLead, logger)
-        else if (worker) this.#pollForWork(group, logger)
+        if (access === undefined) background.schedule(group, mayLead)
+        else if (worker) background.poll(group)
       }
     }
     if (started === undefined) startTimers()
@@ -258,31 +261,6 @@ export class Application {
     const { type = '', key = '' } = actorIn(row) ?? {}
     if (type === onceType) return this.#internalRef(this.#once, key).expireResult()
     return this.#internalRef(this.#journals.actor(type), key).expireResult()
-  }
-
-  #keepTime(group: Group, mayLead: boolean, log: Log): void {
-    const { feed, replica } = group
-    const noChange = { op: 'check', ...nowhereIn(group, this.#groups), version: 0 } as const
-    const garbage = new GarbageCollector(this.#store, batch =>
-      this.#calls.admit('collect garbage', '', batch),
-    )
-    void new TimerScheduler({
-      feed,
-      outside: this.#store.outside,
-      now: group.now,
-      leads: () => mayLead && replica.leads,
-      log,
-      fire: row =>
-        isMarkerKey(row)
-          ? garbage.collect(row, () => mayLead && replica.leads)
-          : this.#fireOrOffer(group, row),
-      writeTime: async () => this.#store.commit([noChange], { dueAt: await this.#begin() }),
-      look: () => {
-        group.offers.expire()
-        if (this.#groups.asking !== undefined) feed.notice()
-        if (mayLead && replica.leads) void this.#retention.trim(group)
-      },
-    }).run()
   }
 
   /**
@@ -528,58 +506,9 @@ export class Application {
     await this.#groups.all[0].clock.known(dueAt, this.#isReady)
     return dueAt
   }
-
-  #pollForWork(group: Group, log: Log): void {
-    const { actors, sagas } = this.#registry
-    void pollForWork(group, {
-      remote: this.#groups.asking as RemoteClient,
-      outside: this.#store.outside,
-      log,
-      types: () => [...sagas.keys(), ...actors.keys()],
-      activeSagas: () => this.#sagas.activeCount,
-      fire: async ({ row, kept }) => {
-        await group.timeFor(kept, { dueAt: await this.#begin() })
-        return this.#fire(row, kept)
-      },
-    })
-  }
-
-  /** [CN6] A row that stays due is offered too, because a client may have newer code or free capacity. */
-  async #fireOrOffer(group: Group, row: string): Promise<TimerFailure | undefined> {
-    const { type = '' } = actorIn(row) ?? {}
-    const kept = group.feed.kept(row)?.row
-    const { actors, sagas } = this.#registry
-    const runsHere = type === onceType || actors.has(type) || (this.#isWorker && sagas.has(type))
-    const isOverdue = group.now().earliestMs - firstDue(kept, group.now()) > offerAfterMs
-    const hasClient = (!runsHere || isOverdue) && group.offers.offer(type, row)
-    // The deadline and the expiry of a saga need no application code.
-    if (hasClient && !runsHere && !group.journals.isJournal(row, kept)) return undefined
-    return await this.#fire(row)
-  }
-
-  /** `offered`: the row, in a client. */
-  async #fire(row: string, offered?: Row): Promise<TimerFailure | undefined> {
-    const { type = '', key = '' } = actorIn(row) ?? {}
-    if (await this.#sagas.onTimer({ type, key }, offered)) return undefined
-    const actor = type === onceType ? this.#once : this.#registry.actors.get(type)
-    if (actor === undefined)
-      throw usageError(`this process does not define ${type}: add it to \`actors\` of \`join\``)
-    const fire = (caller: Caller) =>
-      this.#cells.call(actor, key, undefined, caller) as Promise<TimerFailure | undefined>
-    // The expiry of an idempotency key runs no application code, and needs no span.
-    if (type === onceType) return await this.#calls.admit(`${type} timer`, key, fire)
-    const { feed, now } = this.#groups.of(row)
-    const kept = offered ?? feed.kept(row)?.row
-    const transaction = <Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result> =>
-      this.#calls.run(`${type} outbox`, key, this.#transact(body))
-    const ports = { sagas: this.#registry.sagas, log: this.#logger, transaction }
-    const failure = kept?.outbox && (await drainOutbox(ports, actor, key, kept.outbox))
-    if (kept?.outbox !== undefined && dueTimers(kept, now).length === 0) return failure
-    return (await this.#calls.runTimer(`${type} timer`, key, fire)) ?? failure
-  }
 }
 
-/** The operations on actors and sagas. `join` and `simulate` both provide this interface. */
+/** The operations on actors and sagas. `join`, `connect` and `simulate` provide this interface. */
 export interface App
   extends Pick<
     Application,

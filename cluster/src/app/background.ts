@@ -1,0 +1,129 @@
+/** The work that no caller asks for: due timers, sagas that resume, and cleanup. */
+import { usageError } from '@synod/runtime/protocol'
+import type { Log } from '../node/log/log.ts'
+import type { ActorCalls } from './actors/actor-calls.ts'
+import type { TimerFailure } from './actors/draft.ts'
+import { actorIn } from './actors/keys.ts'
+import type { Registry } from './actors/registry.ts'
+import { firstDue, type Row } from './actors/row.ts'
+import { TimerScheduler } from './actors/timer-scheduler.ts'
+import type { CallRunner } from './calls/call-runner.ts'
+import { isMarkerKey } from './collections/format.ts'
+import { GarbageCollector } from './collections/garbage.ts'
+import { pollForWork } from './connect/work.ts'
+import type { Caller } from './environment.ts'
+import type { Group, Groups } from './groups/groups.ts'
+import { type OnceActor, onceType } from './idempotency/once.ts'
+import type { Retention } from './idempotency/retention.ts'
+import { nowhereIn } from './queries/catch-up.ts'
+import type { RemoteClient } from './remote/client.ts'
+import type { SagaEngine } from './sagas/engine.ts'
+import { drainOutbox } from './schedules/outbox.ts'
+import { dueTimers } from './schedules/timers.ts'
+import type { Store } from './transactions/store.ts'
+import type { Transaction } from './transactions/transaction.ts'
+
+export interface BackgroundPorts {
+  readonly store: Store
+  readonly groups: Groups
+  readonly registry: Registry
+  readonly calls: CallRunner
+  readonly cells: ActorCalls
+  readonly engine: SagaEngine
+  readonly retention: Retention
+  readonly once: OnceActor
+  readonly log: Log
+  /** Whether this process runs saga steps. */
+  readonly isWorker: boolean
+  /** Resolves to the deadline of a call that begins now. */
+  begin(): Promise<number>
+  transact<Result>(body: (tx: Transaction) => Promise<Result>): (caller: Caller) => Promise<Result>
+}
+
+const offerAfterMs = 1_000
+
+export class BackgroundWork {
+  readonly #ports: BackgroundPorts
+
+  constructor(ports: BackgroundPorts) {
+    this.#ports = ports
+  }
+
+  /** On a member. */
+  schedule(group: Group, mayLead: boolean): void {
+    const { store, groups, calls, retention, log, begin } = this.#ports
+    const { feed, replica } = group
+    const noChange = { op: 'check', ...nowhereIn(group, groups), version: 0 } as const
+    const garbage = new GarbageCollector(store, batch => calls.admit('collect garbage', '', batch))
+    void new TimerScheduler({
+      feed,
+      outside: store.outside,
+      now: group.now,
+      leads: () => mayLead && replica.leads,
+      log,
+      fire: row =>
+        isMarkerKey(row)
+          ? garbage.collect(row, () => mayLead && replica.leads)
+          : this.#fireOrOffer(group, row),
+      writeTime: async () => store.commit([noChange], { dueAt: await begin() }),
+      look: () => {
+        group.offers.expire()
+        if (groups.asking !== undefined) feed.notice()
+        if (mayLead && replica.leads) void retention.trim(group)
+      },
+    }).run()
+  }
+
+  /** In a client. */
+  poll(group: Group): void {
+    const { store, groups, registry, engine, log, begin } = this.#ports
+    const { actors, sagas } = registry
+    void pollForWork(group, {
+      remote: groups.asking as RemoteClient,
+      outside: store.outside,
+      log,
+      types: () => [...sagas.keys(), ...actors.keys()],
+      activeSagas: () => engine.activeCount,
+      fire: async ({ row, kept }) => {
+        await group.timeFor(kept, { dueAt: await begin() })
+        return this.#fire(row, kept)
+      },
+    })
+  }
+
+  /** [CN6] A row that stays due is offered too, because a client may have newer code or free capacity. */
+  async #fireOrOffer(group: Group, row: string): Promise<TimerFailure | undefined> {
+    const { registry, isWorker } = this.#ports
+    const { type = '' } = actorIn(row) ?? {}
+    const kept = group.feed.kept(row)?.row
+    const { actors, sagas } = registry
+    const runsHere = type === onceType || actors.has(type) || (isWorker && sagas.has(type))
+    const isOverdue = group.now().earliestMs - firstDue(kept, group.now()) > offerAfterMs
+    const hasClient = (!runsHere || isOverdue) && group.offers.offer(type, row)
+    // The deadline and the expiry of a saga need no application code.
+    if (hasClient && !runsHere && !group.journals.isJournal(row, kept)) return undefined
+    return await this.#fire(row)
+  }
+
+  /** `offered`: the row, in a client. */
+  async #fire(row: string, offered?: Row): Promise<TimerFailure | undefined> {
+    const { groups, registry, engine, calls, cells, once, log, transact } = this.#ports
+    const { type = '', key = '' } = actorIn(row) ?? {}
+    if (await engine.onTimer({ type, key }, offered)) return undefined
+    const actor = type === onceType ? once : registry.actors.get(type)
+    if (actor === undefined)
+      throw usageError(`this process does not define ${type}: add it to \`actors\` of \`join\``)
+    const fire = (caller: Caller) =>
+      cells.call(actor, key, undefined, caller) as Promise<TimerFailure | undefined>
+    // The expiry of an idempotency key runs no application code, and needs no span.
+    if (type === onceType) return await calls.admit(`${type} timer`, key, fire)
+    const { feed, now } = groups.of(row)
+    const kept = offered ?? feed.kept(row)?.row
+    const transaction = <Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result> =>
+      calls.run(`${type} outbox`, key, transact(body))
+    const ports = { sagas: registry.sagas, log, transaction }
+    const failure = kept?.outbox && (await drainOutbox(ports, actor, key, kept.outbox))
+    if (kept?.outbox !== undefined && dueTimers(kept, now).length === 0) return failure
+    return (await calls.runTimer(`${type} timer`, key, fire)) ?? failure
+  }
+}
