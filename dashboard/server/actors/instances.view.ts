@@ -13,7 +13,7 @@ export interface Instance {
   readonly key: string
   /** JSON. */
   readonly state: string
-  /** Timer → when it is due, by the clock of the group. */
+  /** Timer → when it is due, by the clock of the group; for a date, in Unix milliseconds. */
   readonly timers: Readonly<Record<string, number>>
   readonly version: number
   /** If it is the journal of a saga. */
@@ -58,7 +58,9 @@ function instanceIn({
   const { type, key } = actorIn(row) ?? {}
   // Counters have rows of their own.
   if (type === undefined || key === undefined || type.includes('#')) return undefined
-  const { state, timers = {} } = value
+  const { state, dates = {} } = value
+  const timers = { ...value.timers }
+  for (const [name, { atMs }] of Object.entries(dates)) timers[name] = atMs
   const saga = sagaIn(type, key, state)
   return [[row, { type, key, state: JSON.stringify(state), timers, version, ...(saga && { saga }) }]]
 }
