@@ -19,6 +19,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/groups/groups-joined.test.ts',
   'cluster/src/app/collections/collections-simulated.test.ts',
   'cluster/src/app/queries/take-simulated.test.ts',
+  'cluster/src/app/sagas/waits-simulated.test.ts',
   'cluster/src/app/schedules/dates-simulated.test.ts',
   'cluster/src/app/transactions/serializable-simulated.test.ts',
   'cluster/src/app/simulation/step-faults.test.ts',
