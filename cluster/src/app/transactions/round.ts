@@ -31,12 +31,16 @@ export interface RoundPorts {
   readonly store: Store
   nextVersion(): number
   onContended(key: string): void
+  /** Set if the members may be unrelated. Called if their claim fails, after which they return to the queue. */
+  readonly onStalled: (() => void) | undefined
 }
 
 /** How long the bodies of a batch may wait in total. Bodies that only compute never let this timer fire. */
 export const maxBodyWaitMs = 20
 /** Longer than a stalled process keeps its claims (TX31). */
 const claimTimeoutMs = 1_500
+/** [TB8] How long a transaction waits for the claims of unrelated ones. */
+export const maxSharedWaitMs = 150
 /** Writers without a claim can abort a batch, but must claim within 50 ms (AP12). */
 const maxRetryMs = 500
 
@@ -53,7 +57,8 @@ export class Round {
     this.#members = members
     this.#keys = new Set(members.flatMap(({ keys }) => keys))
     const caller = callerOf(members)
-    const dueAt = Math.min(caller.dueAt, store.outside.nowMs() + claimTimeoutMs)
+    const timeoutMs = ports.onStalled === undefined ? claimTimeoutMs : maxSharedWaitMs
+    const dueAt = Math.min(caller.dueAt, store.outside.nowMs() + timeoutMs)
     this.#committer = store.committer({ ...caller, dueAt })
   }
 
@@ -89,6 +94,11 @@ export class Round {
       return new WriteBatch(claimed, this.#ports.nextVersion)
     } catch (error) {
       if (!(error instanceof DefiniteError)) throw error
+      if (this.#ports.onStalled !== undefined) {
+        this.#ports.onStalled()
+        this.#deferred.unshift(...this.#members)
+        return undefined
+      }
       // The cause, such as an unavailable group, may concern only some members. Their own reads will report it.
       for (const { resolve } of this.#members) resolve({ contended: [] })
       return undefined

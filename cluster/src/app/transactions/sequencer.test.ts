@@ -178,3 +178,17 @@ test('[TB6] a lost response is indefinite for writers, and confirms no error of 
     expect(errors).toEqual([undefined, 'IndefiniteError', 'IndefiniteError', 'Unavailable'])
     expect(await app.get(Cell, 'hot').value()).toBe(3)
   }))
+
+test('[TB8] under contention unrelated rows share a batch, until the claim of one of them stalls', () =>
+  play([Cell], async ({ apps: [app], outside }) => {
+    const { commits } = spyOnRequests()
+    await Promise.all(range(90).map(at => next(app, `${at % 30}`)))
+    expect(commits.mock.calls.length).toBeLessThan(6)
+    const store = commits.mock.contexts[0] as Store
+    await store.committer({ dueAt: outside.nowMs() + 1_000 }).claim([{ keyspace: 'app', key: '0/cells' }])
+    const startedMs = outside.nowMs()
+    const blocked = next(app, '0')
+    for (const count of range(5)) expect(await next(app, '1')).toBe(3 + count)
+    expect(outside.nowMs() - startedMs).toBeLessThan(400)
+    expect(await blocked).toBe(4)
+  }))

@@ -3,7 +3,7 @@ import { AsyncResource } from 'node:async_hooks'
 import { isConflict } from '../../client/attempts.ts'
 import { Refused, Unavailable } from '../../client/errors.ts'
 import type { Caller } from '../environment.ts'
-import { type Member, type Outcome, Round } from './round.ts'
+import { type Member, maxSharedWaitMs, type Outcome, Round } from './round.ts'
 import type { Store } from './store.ts'
 import { type RowOperation, writtenKeys } from './write-batch.ts'
 
@@ -20,8 +20,15 @@ const limits = {
   hotMs: 500,
   /** After this time, a commit or round no longer delays others on its rows. */
   stalledMs: 1_000,
-  pollMs: 100,
+  pollMs: 50,
+  /** [TB8] The share of contended transactions above which unrelated ones share a batch. */
+  contendedShare: 0.3,
+  /** How long they stay apart after such a batch has stalled. */
+  separateMs: 1_000,
 } as const
+
+/** [TB8] Stands for a row that all transactions have in common. No real row has this key. */
+const anyRow = ''
 
 interface Reservation {
   readonly untilMs: number
@@ -34,8 +41,11 @@ export class Sequencer {
   readonly #hotUntilMs = new Map<string, number>()
   readonly #queue: Member[] = []
   #isScheduled = false
-  #cancelPoll: (() => void) | undefined
+  #isPolling = false
   #version = 0
+  /** A moving average over the recent transactions. */
+  #contendedShare = 0
+  #separateUntilMs = 0
 
   constructor(store: Store) {
     this.#store = store
@@ -51,7 +61,9 @@ export class Sequencer {
     const keys = writtenKeys(operations)
     const nowMs = store.outside.nowMs()
     const isContended = keys.some(key => this.#busy.has(key) || (this.#hotUntilMs.get(key) ?? 0) > nowMs)
-    if (!isContended && !store.paces.mustClaim(operations)) {
+    this.#contendedShare += (Number(isContended) - this.#contendedShare) / 64
+    const joinsBatch = isContended || (this.#busy.has(anyRow) && this.#combines(nowMs))
+    if (!joinsBatch && !store.paces.mustClaim(operations)) {
       const release = this.#reserve(keys)
       try {
         return { results: await store.line.run(caller, () => store.commitAnywhere(operations, caller)) }
@@ -80,13 +92,26 @@ export class Sequencer {
     })
   }
 
+  /** [TB8] A long queue fills its batches anyway, and needs them to run in parallel. */
+  #combines(nowMs: number): boolean {
+    return (
+      this.#contendedShare > limits.contendedShare &&
+      nowMs >= this.#separateUntilMs &&
+      this.#queue.length <= limits.members
+    )
+  }
+
+  readonly #separate = (): void => {
+    this.#separateUntilMs = this.#store.outside.nowMs() + limits.separateMs
+  }
+
   readonly #markHot = (key: string): void => {
     if (this.#hotUntilMs.size >= limits.hotRows) this.#hotUntilMs.clear()
     this.#hotUntilMs.set(key, this.#store.outside.nowMs() + limits.hotMs)
   }
 
-  #reserve(keys: readonly string[]): () => void {
-    const reservation = { untilMs: this.#store.outside.nowMs() + limits.stalledMs }
+  #reserve(keys: readonly string[], forMs: number = limits.stalledMs): () => void {
+    const reservation = { untilMs: this.#store.outside.nowMs() + forMs }
     for (const key of keys) this.#busy.set(key, reservation)
     return () => {
       for (const key of keys) if (this.#busy.get(key) === reservation) this.#busy.delete(key)
@@ -106,26 +131,39 @@ export class Sequencer {
   #dispatch(): void {
     const { outside } = this.#store
     const nowMs = outside.nowMs()
+    const combines = this.#combines(nowMs)
     const window = this.#queue.splice(0, limits.window)
     const live = window.filter(({ caller, reject, keys }) => {
       if (caller.dueAt <= nowMs) reject(timedOut(keys))
       return caller.dueAt > nowMs
     })
-    const { batches, waiting } = planBatches(live, key => (this.#busy.get(key)?.untilMs ?? 0) > nowMs)
+    const { batches, waiting } = planBatches(
+      live,
+      combines,
+      key => (this.#busy.get(key)?.untilMs ?? 0) > nowMs,
+    )
     if (waiting.length < window.length) this.#schedule()
     this.#queue.unshift(...waiting)
-    for (const members of batches) void this.#run(members)
-    if (this.#queue.length === 0) return
-    this.#cancelPoll ??= outside.schedule(limits.pollMs, () => {
-      this.#cancelPoll = undefined
+    for (const members of batches) void this.#run(members, combines)
+    if (this.#queue.length === 0 || this.#isPolling) return
+    this.#isPolling = true
+    outside.schedule(limits.pollMs, () => {
+      this.#isPolling = false
       this.#schedule()
     })
   }
 
-  async #run(members: readonly Member[]): Promise<void> {
+  async #run(members: readonly Member[], isCombined: boolean): Promise<void> {
     const release = this.#reserve(members.flatMap(({ keys }) => keys))
-    const ports = { store: this.#store, nextVersion: () => --this.#version, onContended: this.#markHot }
+    const releaseAny = this.#reserve(isCombined ? [anyRow] : [], maxSharedWaitMs)
+    const ports = {
+      store: this.#store,
+      nextVersion: () => --this.#version,
+      onContended: this.#markHot,
+      onStalled: isCombined ? this.#separate : undefined,
+    }
     this.#queue.unshift(...(await new Round(members, ports).run()))
+    releaseAny()
     release()
   }
 }
@@ -133,6 +171,7 @@ export class Sequencer {
 /** Groups the transactions that are connected by common rows. None overtakes an earlier one on the same row. */
 function planBatches(
   queue: readonly Member[],
+  combines: boolean,
   isBusy: (key: string) => boolean,
 ): { batches: Iterable<readonly Member[]>; waiting: readonly Member[] } {
   const waiting: Member[] = []
@@ -140,19 +179,20 @@ function planBatches(
   const batches = new Set<Member[]>()
   const batchOf = new Map<string, Member[]>()
   for (const member of queue) {
-    const { keys } = member
+    const keys = combines ? [anyRow, ...member.keys] : member.keys
     const isBlocked = keys.some(key => blocked.has(key) || isBusy(key))
     const related = isBlocked
       ? []
       : [...new Set(keys.map(key => batchOf.get(key)))].filter(one => one !== undefined)
     if (isBlocked || !fits(member, related)) {
       waiting.push(member)
-      for (const key of keys) blocked.add(key)
+      for (const key of member.keys) blocked.add(key)
       continue
     }
     const [batch = [], ...others] = related
     for (const other of others) batches.delete(other)
     batches.add(batch)
+    batchOf.set(anyRow, batch)
     for (const added of [...others.flat(), member]) {
       batch.push(added)
       for (const key of added.keys) batchOf.set(key, batch)

@@ -248,7 +248,7 @@ export class Store {
     let trouble = 'deadline exceeded'
     for (let left = dueAt - this.outside.nowMs(); left > 0; left = dueAt - this.outside.nowMs()) {
       const door = this.#doors[this.#door % this.#doors.length] as SessionNode
-      const answer = await door.ask(door.session, request(left), left + graceMs, open)
+      const answer = await door.ask(door.session, request(left), left + graceMs, open, caller.spans?.[0])
       if (answer.outcome === 'answered') {
         const result = answer.result as CallAnswer
         if (!mayHaveHappened || isFinal(result)) return result
