@@ -18,6 +18,7 @@ import type { Retention } from './idempotency/retention.ts'
 import { nowhereIn } from './queries/catch-up.ts'
 import type { RemoteClient } from './remote/client.ts'
 import type { SagaEngine } from './sagas/engine.ts'
+import { timerNames } from './sagas/journal-format.ts'
 import { drainOutbox } from './schedules/outbox.ts'
 import { dueTimers } from './schedules/timers.ts'
 import type { Store } from './transactions/store.ts'
@@ -100,9 +101,11 @@ export class BackgroundWork {
     const runsHere = type === onceType || actors.has(type) || (isWorker && sagas.has(type))
     const isOverdue = group.now().earliestMs - firstDue(kept, group.now()) > offerAfterMs
     const hasClient = (!runsHere || isOverdue) && group.offers.offer(type, row)
-    // The deadline and the expiry of a saga need no application code.
-    if (hasClient && !runsHere && !group.journals.isJournal(row, kept)) return undefined
-    return await this.#fire(row)
+    if (runsHere || !hasClient) return await this.#fire(row)
+    // The other timers of a saga need no application code. Its wake timer would park it while the clients are busy.
+    const needsNoCode =
+      group.journals.isJournal(row, kept) && dueTimers(kept, group.now).some(name => name !== timerNames.wake)
+    return needsNoCode ? await this.#fire(row) : undefined
   }
 
   /** `offered`: the row, in a client. */

@@ -6,6 +6,8 @@ import { actor } from '../actors/definition.ts'
 import { NewerState } from '../actors/row.ts'
 import { next } from '../app.fixture.ts'
 import type { Application } from '../application.ts'
+import { saga } from '../sagas/definition.ts'
+import { Ledger, Plan, plans } from '../schedules/plans.fixture.ts'
 import { immortal, nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
 import { simulate } from '../simulation/simulate.ts'
 import type { Mortal } from '../simulation/step-faults.ts'
@@ -109,6 +111,43 @@ test('[CN6] a saga and a timer wait for a worker that connects much later', () =
     await outside.sleep(65_000)
     expect((await worker.list(Wallet, '')).map(({ state }) => state.balance)).toEqual([1, 100])
   }))
+
+test('[CN6] members without the code do not park a saga that waits for a busy worker', () =>
+  play({ actors: [] }, async ({ outside, connect }) => {
+    const call = () => outside.sleep(22_000).then(() => 'sent')
+    const Mail = saga({ type: 'mails', steps: { send: { call, concurrency: 1, irreversible: true } } })
+    const app = connect({ sagas: [Mail] })
+    const results = await Promise.all(['a', 'b', 'c', 'd'].map(key => app.run(Mail, key, {})))
+    expect(results).toEqual(Array(4).fill({ send: 'sent' }))
+  }))
+
+test.each([
+  ['no code', []],
+  ['only the actors', plans.actors],
+])('[CN6] dates, signals and timeouts reach a worker if the members have %s', (_, actors) =>
+  play({ actors }, async ({ outside, connect }) => {
+    const Checkout = saga({
+      type: 'checkouts',
+      steps: {
+        payment: { wait: 'paid', timeoutMs: 2_000, onTimeout: 'continue' },
+        book: {
+          change: (tx, { payment }: { payment?: string }) => tx.get(Ledger, 'a').add(payment ?? 'unpaid'),
+        },
+      },
+    })
+    const code = { ...plans, sagas: [...plans.sagas, Checkout] }
+    connect(code)
+    const web = connect({ ...code, worker: false })
+    await web.get(Plan, 'a').set(['renew', { at: 0 }])
+    await web.transaction(tx => tx.signal(Checkout, 'early', 'paid', 'early'))
+    for (const key of ['early', 'later', 'never'])
+      await web.transaction(tx => tx.run(Checkout, key, {}, { at: 0 }))
+    await outside.sleep(1_000)
+    await web.transaction(tx => tx.signal(Checkout, 'later', 'paid', 'later'))
+    await outside.sleep(4_000)
+    expect(await web.get(Ledger, 'a').dates()).toEqual(['1970-01-01T00', 'early', 'later', 'unpaid'])
+  }),
+)
 
 test.each(['closes', 'crashes'])(
   '[CN6] a member finishes the saga of a client that %s during a step',

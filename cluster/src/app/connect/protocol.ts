@@ -46,6 +46,7 @@ export interface GroupInfo {
 export interface WorkQuestion {
   readonly type: 'work'
   readonly types: readonly string[]
+  /** With 0, no member responds, so each one learns that the types have a worker. */
   readonly limit: number
 }
 

@@ -22,6 +22,7 @@ export const workLimits = {
 
 /** A type has a worker for this long after its latest poll. */
 const presenceMs = 10_000
+const announceMs = 3_000
 /** Before a row that has not changed is sent again. */
 const resendMs = { first: 1_000, max: 16_000 } as const
 const pollPauseMs = 100
@@ -57,6 +58,10 @@ export class WorkOffers {
     // At random, so that a client with outdated code does not receive every repetition.
     polls[Math.floor(this.#outside.random() * polls.length)]?.()
     return true
+  }
+
+  announce(types: readonly string[]): void {
+    for (const type of types) this.#queueOf(type)
   }
 
   async poll({ types, limit }: WorkQuestion): Promise<WorkAnswer> {
@@ -134,12 +139,16 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
       key,
     })
   }
-  while (!hasEnded) {
+  for (let announceAt = outside.nowMs(); !hasEnded; ) {
     const types = ports.types()
     if (types.length === 0) return
+    if (outside.nowMs() >= announceAt) {
+      announceAt = outside.nowMs() + announceMs
+      void remote.round(group, { type: 'work', types, limit: 0 })
+    }
     const limit = Math.max(0, workLimits.activeSagas - ports.activeSagas())
-    const work = await remote.round(group, { type: 'work', types, limit })
+    const work = limit === 0 ? undefined : await remote.round(group, { type: 'work', types, limit })
     if (hasEnded) return
-    await (work === undefined || limit === 0 ? outside.sleep(pollPauseMs) : Promise.all(work.items.map(fire)))
+    await (work === undefined ? outside.sleep(pollPauseMs) : Promise.all(work.items.map(fire)))
   }
 }

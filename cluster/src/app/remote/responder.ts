@@ -38,5 +38,7 @@ async function responseTo(
   // Without `replicas`, `isHere` is true even before the replica has its rows.
   if (feed.point === 0 || !replica.members.includes(replica.node)) return undefined
   if (question.type !== 'work') return await answer(group, question, ports)
-  return replica.leads ? await offers.poll(question) : undefined
+  if (replica.leads && question.limit > 0) return await offers.poll(question)
+  offers.announce(question.types)
+  return undefined
 }

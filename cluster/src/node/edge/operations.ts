@@ -91,7 +91,7 @@ const rowOperationKinds = operationKinds.map(kind =>
   (kind as z.ZodObject).safeExtend({ key: rowKeySchema.min(1) }),
 )
 export const rowOperationsSchema = z
-  .array(z.discriminatedUnion('op', rowOperationKinds as [z.ZodObject, ...z.ZodObject[]]))
+  .array(z.discriminatedUnion('op', rowOperationKinds as unknown as [z.ZodObject, ...z.ZodObject[]]))
   .min(1)
   .max(mostOperations)
 
