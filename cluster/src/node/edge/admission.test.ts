@@ -149,6 +149,21 @@ describe('requests that a node can answer in time are admitted', () => {
     expect(server.refused).toBe(0)
   })
 
+  test.each([0, 250, 500, 750])(
+    '[GW1] a burst that starts %i ms into a second is limited by its actual rate',
+    offsetMs => {
+      const rejectedAt = (answersPerMs: number) => {
+        const server = new Server()
+        server.now = offsetMs
+        for (let at = 0; at < 3_000; at++) server.tick(512 - server.queue.length, answersPerMs)
+        return server.refused
+      }
+      // 512 callers wait 853 ms at the first rate, and 1,280 ms at the second.
+      expect(rejectedAt(0.6)).toBe(0)
+      expect(rejectedAt(0.4)).toBeGreaterThan(0)
+    },
+  )
+
   test('[GW1] a hundred simultaneous requests are no crowd, unless they would wait four times as long', () => {
     for (const answersPerMs of [0.04, 0.1, 1]) {
       const server = new Server()

@@ -81,6 +81,8 @@ export class Admission {
   /** When more than the limit waited last, and when that began after calm. */
   #crowdedAt = Number.NEGATIVE_INFINITY
   #crowdedSince = Number.NEGATIVE_INFINITY
+  /** Responses in the second after `#crowdedSince`, which `#answered` splits in two. Expires with those entries. */
+  #burstResponses = 0
 
   /** `now` returns milliseconds that never go back. */
   constructor(limits: AdmissionLimits, now: () => number) {
@@ -157,6 +159,7 @@ export class Admission {
     if (!answered) return
     this.#tookMs += now - ticket.enteredAt
     this.#answered[lookBack] = (this.#answered[lookBack] ?? 0) + 1
+    if (now - this.#crowdedSince < 1_000) this.#burstResponses++
     this.#servedUpTo = Math.max(this.#servedUpTo, ticket.enteredAt)
     // A crowd that is gone in time shows only its own size, not how many this node can answer.
     if (this.#waiting < fewest && now - this.#crowdedSince < this.#limits.waitMs)
@@ -175,7 +178,7 @@ export class Admission {
 
   /** How many requests may wait now. */
   limit(): number {
-    const inTime = (Math.max(...this.#answered) * this.#mayWaitMs()) / 1_000
+    const inTime = (Math.max(this.#burstResponses, ...this.#answered) * this.#mayWaitMs()) / 1_000
     return Math.ceil(Math.max(inTime, Math.min(this.#limits.few, patience * inTime), fewest))
   }
 
@@ -199,7 +202,10 @@ export class Admission {
     if (this.#waiting < Math.min(this.#limits.few, fewest)) return false
     this.#turnTo(now)
     if (this.#waiting < this.limit()) return false
-    if (now - this.#crowdedAt > lookBack * 1_000) this.#crowdedSince = now
+    if (now - this.#crowdedAt > lookBack * 1_000) {
+      this.#crowdedSince = now
+      this.#burstResponses = 0
+    }
     this.#crowdedAt = now
     return this.#waiting >= this.#grace(now - this.#crowdedSince)
   }
@@ -233,6 +239,7 @@ export class Admission {
     const second = Math.floor(now / 1_000)
     if (second === this.#second) return
     this.#noteMean(second)
+    if (now - this.#crowdedSince > lookBack * 1_000) this.#burstResponses = 0
     for (let passed = Math.min(second - this.#second, lookBack + 1); passed > 0; passed--) {
       for (const seconds of [this.#answered, this.#turnedAway]) {
         seconds.shift()
