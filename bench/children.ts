@@ -14,6 +14,8 @@ export interface RunOptions {
   readonly cwd?: string
   readonly uid?: number
   readonly input?: string
+  /** Runs it in a new session, which Linux schedules as a separate group. */
+  readonly detached?: boolean
 }
 
 /** Runs a program to its end and resolves to its output. */

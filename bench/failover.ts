@@ -1,10 +1,10 @@
 /**
- * `pnpm bench failover`: kills the leader of the written group again and again, and measures how long writes stop.
+ * `pnpm bench failover`: repeatedly kills or freezes the leader of a group, and measures how long writes stop.
  */
 import { startSynodTarget } from './failover-synod.ts'
 import type { BenchReport } from './figures/figure.ts'
 import { percentile, type Value } from './figures/value.ts'
-import { type Kills, type KillTarget, killLeaders } from './kills.ts'
+import { type Fault, type Kills, type KillTarget, killLeaders } from './kills.ts'
 import type { BenchOptions } from './options.ts'
 import { etcdFile, etcdVersion, isEtcdHere } from './peers/etcd.ts'
 import { startEtcdTarget } from './peers/etcd-failover.ts'
@@ -16,30 +16,34 @@ const goalMs = 1_000
 
 export async function benchFailover(options: BenchOptions): Promise<BenchReport> {
   const kills = options.kills ?? defaultKills
-  const ours = await underKills(await startSynodTarget(), kills, options)
-  const peer = isEtcdHere()
-    ? {
-        name: `etcd ${await etcdVersion()}, its defaults`,
-        kills: await underKills(await startEtcdTarget(), Math.min(kills, peerKills), options),
-      }
-    : undefined
-  return {
-    bench: 'failover',
-    title: `kill -9 of the leader, 3 nodes, a put every 10 ms; until the next one is acknowledged`,
-    figures: [],
-    values: failoverValues(ours, peer),
-    notes: [
-      `Synod: ${describe(ours)}`,
-      peer === undefined
-        ? `etcd was not measured: install ${etcdFile} with apt-get install etcd-server`
-        : `etcd: ${describe(peer.kills)}`,
-    ],
+  const values: Value[] = []
+  const notes: string[] = []
+  for (const fault of ['killed', 'frozen'] as const) {
+    const ours = await underFault(await startSynodTarget(), fault, kills, options)
+    const peer = isEtcdHere()
+      ? {
+          name: `etcd ${await etcdVersion()}, its defaults`,
+          kills: await underFault(await startEtcdTarget(), fault, Math.min(kills, peerKills), options),
+        }
+      : undefined
+    values.push(...failoverValues(ours, peer).map(value => ({ ...value, what: `${fault}, ${value.what}` })))
+    notes.push(`Synod, ${fault}: ${describe(ours)}`)
+    if (peer !== undefined) notes.push(`etcd, ${fault}: ${describe(peer.kills)}`)
   }
+  if (!isEtcdHere()) notes.push(`etcd was not measured: install ${etcdFile} with apt-get install etcd-server`)
+  const title =
+    'from SIGKILL or SIGSTOP of the leader to the next acknowledged put; 3 nodes, a put every 10 ms'
+  return { bench: 'failover', title, figures: [], values, notes }
 }
 
-async function underKills(target: KillTarget, kills: number, { progress }: BenchOptions): Promise<Kills> {
+async function underFault(
+  target: KillTarget,
+  fault: Fault,
+  kills: number,
+  { progress }: BenchOptions,
+): Promise<Kills> {
   try {
-    return await killLeaders(target, kills, progress)
+    return await killLeaders(target, fault, kills, progress)
   } finally {
     await target.stop()
   }
@@ -61,5 +65,5 @@ export function failoverValues(
 
 function describe({ ms, done, failed, firstFailure }: Kills): string {
   const why = firstFailure === undefined ? '' : ` (the first: ${firstFailure})`
-  return `${ms.length} kills, ${done} puts acknowledged, ${failed} not${why}`
+  return `${ms.length} leaders, ${done} puts acknowledged, ${failed} not${why}`
 }

@@ -59,6 +59,7 @@ describe('killing leaders', () => {
     const group = new Group()
     const found = await killLeaders(
       group,
+      'killed',
       4,
       () => undefined,
       pid => group.kill(pid),
@@ -66,5 +67,25 @@ describe('killing leaders', () => {
     expect(group.restarted).toEqual(['n1', 'n2', 'n3', 'n1'])
     expect(found.ms).toHaveLength(4)
     expect(found).toMatchObject({ failed: 8, firstFailure: 'Error: nobody leads' })
+  })
+
+  test('a frozen leader is resumed after the next successful put, and is not restarted', async () => {
+    const group = new Group()
+    const signals: string[] = []
+    const found = await killLeaders(
+      group,
+      'frozen',
+      2,
+      () => undefined,
+      (pid, name) => {
+        signals.push(`${name} ${pid}`)
+        if (name === 'SIGSTOP') return group.kill(pid)
+        expect(group.refusals).toBeLessThan(0)
+        group.down.delete(`n${pid}`)
+      },
+    )
+    expect(signals).toEqual(['SIGSTOP 1', 'SIGCONT 1', 'SIGSTOP 2', 'SIGCONT 2'])
+    expect(group.restarted).toEqual([])
+    expect(found.ms).toHaveLength(2)
   })
 })

@@ -1,6 +1,8 @@
 /**
- * Kills leaders one after the other under a light load, and measures how long the group does not acknowledge writes.
+ * Kills or freezes leaders one after the other under a light load, and measures how long the group does not acknowledge writes.
  */
+
+import { atExit } from './leftovers.ts'
 import { Probes } from './probes.ts'
 import { waitFor } from './wait.ts'
 
@@ -38,26 +40,40 @@ export interface Kills {
   readonly firstFailure: string | undefined
 }
 
+/** A killed process closes its connections. A frozen one stays silent, like a machine that lost power. */
+export type Fault = 'killed' | 'frozen'
+
 const wholeWithinMs = 60_000
 const writeWithinMs = 30_000
 
 export async function killLeaders(
   target: KillTarget,
+  fault: Fault,
   kills: number,
   progress: (what: string) => void,
-  kill: (pid: number) => void = pid => process.kill(pid, 'SIGKILL'),
+  signal: (pid: number, name: NodeJS.Signals) => void = process.kill,
 ): Promise<Kills> {
   const probes = new Probes(number => target.put(number))
   const ms: number[] = []
   try {
     while (ms.length < kills) {
-      if (ms.length % 10 === 0) progress(`failover: ${target.name}, ${ms.length} of ${kills} kills`)
+      if (ms.length % 10 === 0)
+        progress(`failover: ${target.name}, ${ms.length} of ${kills} leaders ${fault}`)
       await whole(target)
       const leader = await leaderOf(target)
-      const killedAt = performance.now()
-      kill(leader.pid)
-      ms.push(await probes.nextSuccess(killedAt, writeWithinMs))
-      await target.restart(leader.node)
+      const resume = (): void => {
+        if (fault === 'frozen') signal(leader.pid, 'SIGCONT')
+      }
+      const forget = atExit(resume)
+      const failedAt = performance.now()
+      try {
+        signal(leader.pid, fault === 'frozen' ? 'SIGSTOP' : 'SIGKILL')
+        ms.push(await probes.nextSuccess(failedAt, writeWithinMs))
+      } finally {
+        forget()
+        resume()
+      }
+      if (fault === 'killed') await target.restart(leader.node)
     }
     await whole(target)
   } finally {

@@ -135,7 +135,9 @@ await new Command('bench')
   .addOption(
     new Option('--members <n>', 'app: 5 or 7 processes with three replicas, beside 3').argParser(fiveOrSeven),
   )
-  .addOption(new Option('--kills <n>', 'kills of the failover bench (default 50)').argParser(positive))
+  .addOption(
+    new Option('--kills <n>', 'failover: leaders to kill, and to freeze (default 50)').argParser(positive),
+  )
   .addOption(
     new Option('--rows <n>', 'rows of each kind in size, ready and change (default 100000)').argParser(
       positive,

@@ -3,8 +3,8 @@
  * flight while nobody leads, and the first to succeed shows when writes continue.
  */
 const everyMs = 10
-/** Beyond this number, no more are sent: they would all wait for the same thing. */
-const mostInFlight = 500
+/** More than are sent within a put's timeout, so that puts lost in one failover do not delay the probes of the next. */
+const mostInFlight = 2_000
 
 export class Probes {
   readonly #put: (number: number) => Promise<void>

@@ -28,8 +28,6 @@ const rounds = 4
 export const warmUpSeconds = 30
 /** The sides warm up in turns, because V8 drops the compiled code of a process that has been idle for some time. */
 const warmUpTurnSeconds = 5
-/** In its first second, a node is so slow that it may refuse more callers. */
-const firstCallers = 512
 /** Again, in each turn. */
 const turnWarmUpSeconds = 1
 
@@ -87,10 +85,10 @@ export async function inRounds(
   warmUp = warmUpSeconds,
 ): Promise<Measured[]> {
   const load = { callers, keys: 10_000, valueBytes: 100 }
+  const warmUps: Measured[][] = sides.map(() => [])
   for (let warm = 0; warm < warmUp; warm += warmUpTurnSeconds) {
     const turn = { ...load, warmUpSeconds: 0, seconds: warmUpTurnSeconds }
-    for (const side of sides)
-      await side.measure(warm > 0 ? turn : { ...turn, callers: Math.min(callers, firstCallers) })
+    for (const [at, side] of sides.entries()) warmUps[at]?.push(await side.measure(turn))
   }
   const turns: Measured[][] = sides.map(() => [])
   for (let round = 0; round < rounds; round++) {
@@ -99,7 +97,14 @@ export async function inRounds(
       turns[at]?.push(await side.measure(turn))
     }
   }
-  return turns.map(meanOf)
+  return turns.map((measured, at) => ({
+    ...meanOf(measured),
+    rejectedInWarmUp: rejectedIn(warmUps[at] ?? []),
+  }))
+}
+
+function rejectedIn(turns: readonly Measured[]): number {
+  return turns.reduce((sum, { rejected = 0 }) => sum + rejected, 0)
 }
 
 /**
@@ -116,6 +121,7 @@ export function meanOf(turns: readonly Measured[]): Measured {
     p99Ms: mean(turn => turn.p99Ms),
     serverCpuUs: known(mean(turn => turn.serverCpuUs)),
     loadCpuUs: known(mean(turn => turn.loadCpuUs)),
+    rejected: rejectedIn(turns),
   }
 }
 
@@ -158,7 +164,7 @@ async function etcdSide(program: string): Promise<Side> {
   }
 }
 
-/** Adds the cost of each put. Throws if puts failed, because the rates would then compare different work. */
+/** Adds the cost of each put. Overload rejections are a result; any other failure throws. */
 export async function measuredPuts(
   pids: readonly number[],
   load: () => Promise<PutResult>,

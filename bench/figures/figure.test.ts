@@ -42,6 +42,7 @@ test('turns are combined by their mean, and a value that one of them lacks stays
   const other = { rate: 200, p50Ms: 4, p99Ms: 30, serverCpuUs: undefined, loadCpuUs: 7 }
   expect(meanOf([turn, other])).toEqual({
     rate: 150,
+    rejected: 0,
     p50Ms: 3,
     p99Ms: 20,
     serverCpuUs: undefined,

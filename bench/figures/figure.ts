@@ -13,6 +13,7 @@ export interface Measured {
   readonly loadCpuUs?: number | undefined
   /** Requests that were rejected without effect. They count for neither the rate nor the latency. */
   readonly rejected?: number
+  readonly rejectedInWarmUp?: number
 }
 
 export interface Figure {
@@ -82,8 +83,15 @@ function figureTable(figures: readonly Figure[]): string {
         { title: 'ratio', right: true as const, value: (figure: Figure) => costRatio(figure)?.toFixed(2) },
       ]
     : []
-  const rejections = figures.some(({ ours, peer }) => ours.rejected || peer?.rejected)
-    ? [{ title: 'rejected / peer', right: true as const, value: rejectionsOf }]
+  const rejections = figures.some(({ ours, peer }) => rejectionsOf(ours) ?? rejectionsOf(peer))
+    ? [
+        {
+          title: 'rejected +warm-up',
+          right: true as const,
+          value: (figure: Figure) => rejectionsOf(figure.ours),
+        },
+        { title: 'peer', right: true as const, value: (figure: Figure) => rejectionsOf(figure.peer) },
+      ]
     : []
   return table(figures, [
     { title: '', value: figure => figure.what },
@@ -98,8 +106,10 @@ function figureTable(figures: readonly Figure[]): string {
   ])
 }
 
-function rejectionsOf({ ours, peer }: Figure): string {
-  return `${count(ours.rejected ?? 0)} / ${peer === undefined ? '–' : count(peer.rejected ?? 0)}`
+function rejectionsOf(measured: Measured | undefined): string | undefined {
+  const { rejected = 0, rejectedInWarmUp = 0 } = measured ?? {}
+  if (rejectedInWarmUp > 0) return `${count(rejected)} + ${count(rejectedInWarmUp)}`
+  return rejected > 0 ? count(rejected) : undefined
 }
 
 function costRatio({ ours, peer, cpuRatio }: Figure): number | undefined {

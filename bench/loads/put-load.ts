@@ -2,7 +2,9 @@
  * The load of the put bench, in its own process: callers in a closed loop over one client. It gets its task once as
  * an argument, or repeatedly as messages.
  */
-import { connect } from '../../cluster/src/client/index.ts'
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { connect, Unavailable } from '../../cluster/src/client/index.ts'
 import { scriptArgument } from '../children.ts'
 import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
@@ -27,6 +29,9 @@ export type PutResult = Measured & {
   readonly cpuSeconds: number
 }
 
+/** After a rejection. Immediate retries would keep the node overloaded. */
+const backoffMs = 100
+
 async function load(options: PutLoad): Promise<PutResult> {
   const { urls, callers, keys, keyspace = 'kv' } = options
   const usedBefore = process.cpuUsage()
@@ -34,6 +39,7 @@ async function load(options: PutLoad): Promise<PutResult> {
   const value = 'v'.repeat(options.valueBytes)
   const latencies = new Latencies()
   let failed = 0
+  let rejected = 0
   let done = 0
   let firstFailure = ''
   const from = performance.now() + options.warmUpSeconds * 1_000
@@ -44,8 +50,13 @@ async function load(options: PutLoad): Promise<PutResult> {
       try {
         await client.put(keyspace, `key-${(call * 7_919) % keys}`, value)
       } catch (error) {
-        failed += 1
-        firstFailure ||= String(error)
+        if (error instanceof Unavailable && error.message.startsWith('overloaded:')) {
+          rejected += 1
+          await sleep(backoffMs)
+        } else {
+          failed += 1
+          firstFailure ||= String(error)
+        }
         continue
       }
       const ended = performance.now()
@@ -58,6 +69,7 @@ async function load(options: PutLoad): Promise<PutResult> {
   const { user, system } = process.cpuUsage(usedBefore)
   return {
     ...latencies.measured(options.seconds),
+    rejected,
     failed,
     firstFailure,
     done,

@@ -150,5 +150,6 @@ export async function loadEtcd(
     ...['-warm-up', `${load.warmUpSeconds}s`, '-duration', `${load.seconds}s`],
   ]
   const timeoutMs = (load.warmUpSeconds + load.seconds + 30) * 1_000
-  return JSON.parse(await run(program, args, { timeoutMs })) as PutResult
+  // As for Synod, whose launcher is detached, the three nodes share one scheduling group and the load has another.
+  return JSON.parse(await run(program, args, { timeoutMs, detached: true })) as PutResult
 }

@@ -62,10 +62,11 @@ export class ServiceLoad {
   async round({ callers, next }: Workload, seconds: number, totals = new Totals()): Promise<void> {
     const serverBefore = this.system.cpuSeconds()
     const loadBefore = process.cpuUsage()
-    const until = performance.now() + seconds * 1_000
+    const from = performance.now()
+    const until = from + seconds * 1_000
     let inTime = 0
     await concurrently(callers, async () => {
-      for (let start = performance.now(); start < until; ) {
+      for (let start = from; start < until; ) {
         const outcome = await this.#send(next())
         const end = performance.now()
         totals.outcomes[outcome]++

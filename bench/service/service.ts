@@ -6,9 +6,18 @@ import { checkOut } from '../../test/releases/released.ts'
 import type { BenchReport } from '../figures/figure.ts'
 import { atExit } from '../leftovers.ts'
 import type { BenchOptions } from '../options.ts'
+import { missingPackages } from '../peers/packages.ts'
 import { findPostgres, missingPostgres } from '../peers/postgres.ts'
+import { restatePackages } from '../peers/restate.ts'
 import { ServiceLoad, Totals } from './load.ts'
-import { postgresSystem, type System, synodSystem } from './systems.ts'
+import {
+  dbosPackages,
+  dbosSystem,
+  postgresSystem,
+  restateSystem,
+  type System,
+  synodSystem,
+} from './systems.ts'
 import { type Workload, workloads } from './workloads.ts'
 
 export const serviceSeconds = 10
@@ -26,6 +35,8 @@ interface Baseline {
 const needsPostgres = (): string | undefined => (findPostgres() === undefined ? missingPostgres : undefined)
 const baselines: Readonly<Record<string, Baseline>> = {
   postgres: { missing: needsPostgres, start: postgresSystem },
+  restate: { missing: () => missingPackages('Restate', restatePackages), start: restateSystem },
+  dbos: { missing: () => missingPackages('DBOS', dbosPackages) ?? needsPostgres(), start: dbosSystem },
 }
 export const systemNames = ['synod', ...Object.keys(baselines)]
 

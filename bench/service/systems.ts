@@ -7,10 +7,13 @@ import { removeFolder } from '../../cluster/src/launcher/places.ts'
 import { keepScript } from '../children.ts'
 import { treeCpuSeconds } from '../figures/cpu.ts'
 import { scratchFolder } from '../leftovers.ts'
+import { packageVersion } from '../peers/packages.ts'
 import { type PostgresCluster, startPostgres } from '../peers/postgres.ts'
+import { startRestate } from '../peers/restate.ts'
 import { freePorts } from '../ports.ts'
 import type { Command } from './routes.ts'
 import type { PostgresSettings } from './servers/postgres.ts'
+import type { RestateSettings } from './servers/restate.ts'
 import type { SynodSettings } from './servers/synod.ts'
 
 export interface System {
@@ -88,4 +91,24 @@ function startDatabase(): Promise<PostgresCluster> {
 export async function postgresSystem(): Promise<System> {
   const database = await startDatabase()
   return startWeb<PostgresSettings>('postgres', database, () => ({ url: database.url }))
+}
+
+export const dbosPackages = ['@dbos-inc/dbos-sdk', '@dbos-inc/knex-datasource'] as const
+
+export async function dbosSystem(): Promise<System> {
+  const database = await startDatabase()
+  const name = `DBOS ${packageVersion(dbosPackages[0])}`
+  return startWeb<PostgresSettings>('dbos', { ...database, name }, () => ({ url: database.url }))
+}
+
+export async function restateSystem(): Promise<System> {
+  const cluster = await startRestate()
+  let handlerPort = 0
+  const system = await startWeb<RestateSettings>('restate', cluster, (at, port) => {
+    handlerPort = port
+    return { ingress: cluster.ingress(at), handlerPort }
+  })
+  await cluster.register(`http://127.0.0.1:${handlerPort}`)
+  for (const node of system.urls.keys()) await cluster.waitForHandler(node, '/accounts/0/read')
+  return system
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"log"
 	"os"
 	"sort"
 	"strings"
@@ -14,12 +15,14 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/etcdserver/api/v3rpc/rpctypes"
 )
 
 type result struct {
 	Rate         float64 `json:"rate"`
 	P50Ms        float64 `json:"p50Ms"`
 	P99Ms        float64 `json:"p99Ms"`
+	Rejected     int     `json:"rejected"`
 	Failed       int     `json:"failed"`
 	FirstFailure string  `json:"firstFailure"`
 	Done         int     `json:"done"`
@@ -29,6 +32,7 @@ type result struct {
 type caller struct {
 	done         int
 	latencies    []float64
+	rejected     int
 	failed       int
 	firstFailure string
 }
@@ -42,7 +46,7 @@ func main() {
 	valueBytes := flag.Int("value-bytes", 100, "size of a value")
 	flag.Parse()
 
-	clients := connect(strings.Split(*endpoints, ","))
+	client := connectToLeader(strings.Split(*endpoints, ","))
 	value := strings.Repeat("v", *valueBytes)
 	from := time.Now().Add(*warmUp)
 	until := from.Add(*duration)
@@ -53,12 +57,16 @@ func main() {
 		go func(index int) {
 			defer done.Done()
 			me := &all[index]
-			client := clients[index%len(clients)]
 			for call := index; time.Now().Before(until); call += *callers {
 				key := fmt.Sprintf("key-%d", (call*7919)%*keys)
 				began := time.Now()
 				_, err := client.Put(context.Background(), key, value)
 				ended := time.Now()
+				if err == rpctypes.ErrTooManyRequests {
+					me.rejected++
+					time.Sleep(100 * time.Millisecond)
+					continue
+				}
 				if err != nil {
 					me.failed++
 					me.firstFailure = err.Error()
@@ -75,18 +83,25 @@ func main() {
 	json.NewEncoder(os.Stdout).Encode(summary(all, duration.Seconds()))
 }
 
-// One client for each node, as on the other side.
-func connect(endpoints []string) []*clientv3.Client {
-	clients := []*clientv3.Client{}
-	for _, endpoint := range endpoints {
+// All callers share one connection to the leader, because Synod's client also sends each put to its leader.
+func connectToLeader(endpoints []string) *clientv3.Client {
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	for at := 0; ; at++ {
+		endpoint := endpoints[at%len(endpoints)]
 		client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, DialTimeout: 5 * time.Second})
 		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
+			log.Fatal(err)
 		}
-		clients = append(clients, client)
+		status, err := client.Status(ctx, endpoint)
+		if err != nil {
+			log.Fatal("found no leader: ", err)
+		}
+		if status.Leader == status.Header.MemberId {
+			return client
+		}
+		client.Close()
 	}
-	return clients
 }
 
 func summary(all []caller, seconds float64) result {
@@ -94,6 +109,7 @@ func summary(all []caller, seconds float64) result {
 	latencies := []float64{}
 	for _, one := range all {
 		latencies = append(latencies, one.latencies...)
+		found.Rejected += one.rejected
 		found.Failed += one.failed
 		found.Done += one.done
 		if one.firstFailure != "" {
