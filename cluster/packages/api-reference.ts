@@ -26,7 +26,7 @@ export function apiReference(): string {
   // Users write values of these types without importing them.
   const supporting: Declarations = new Map([
     ['Method', find(`${app}/actors/definition.ts`, 'Method')],
-    ...['Step', 'Change', 'Call', 'Compensation', 'RunInput'].map(
+    ...['Step', 'Change', 'Call', 'Compensation', 'Wait', 'DateOf', 'RunInput'].map(
       name => [name, find(`${app}/sagas/definition.ts`, name)] as const,
     ),
   ])

@@ -75,7 +75,10 @@ export type Step = Work & {
   readonly retired?: boolean | undefined
 }
 
-/** A saga step with `wait`, `at`, or both: it waits for a signal, for a date, or for a signal until a date. */
+/**
+ * A saga step that waits for a signal (`wait`), for a date (`at`), or for a signal until a date. It takes `when` and
+ * `retired` like any `Step`, and `undo` if it has a signal.
+ */
 export type WaitStep = Pick<Step, 'when' | 'undo' | 'retired'> & {
   /** How long to wait for the signal, from when the saga reaches the step. Default: no timeout. */
   readonly timeoutMs?: number | undefined

@@ -268,3 +268,13 @@ test('[SG16] the compiler knows signals, and results that may be missing', () =>
   // @ts-expect-error: the result may be missing
   saga({ type: 'orders', steps: { tax, bill: { call: (args: { tax: number }) => args.tax } } })
 })
+
+test('[SG24] erasure removes waiting sagas and buffered signals, and rejects a late signal', () =>
+  withService(async service => {
+    service.deploy({ paid })
+    await start(service, {}, 'acme/1')
+    await start(service, { at: never }, 'acme/2')
+    await signal(service, 1, { key: 'acme/3' })
+    expect(await service.app().erase('acme/', { cancelSagas: true })).toMatchObject({ rows: 3 })
+    await expect(signal(service, 1, { key: 'acme/1' })).rejects.toThrow('erased')
+  }))
