@@ -18,6 +18,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/examples/delivery/delivery.test.ts',
   'cluster/src/app/groups/groups-joined.test.ts',
   'cluster/src/app/collections/collections-simulated.test.ts',
+  'cluster/src/app/erasure/files.test.ts',
   'cluster/src/app/queries/take-simulated.test.ts',
   'cluster/src/app/sagas/waits-simulated.test.ts',
   'cluster/src/app/schedules/dates-simulated.test.ts',
