@@ -6,6 +6,7 @@ import { CapacityExceeded, type IdempotencyLimits, type RecordSettings } from '.
 
 export interface RetentionPorts {
   readonly groups: Groups
+  /** In a client, they change when the members are deployed. */
   readonly limits: IdempotencyLimits
   readonly log: Log
   /** The cluster level that this process may write. */
@@ -18,20 +19,24 @@ const recordLevel = 3
 const maxConcurrentExpiries = 64
 
 export class Retention implements RecordSettings {
-  readonly retentionMs: number
-  /** Each group's share of the limits. */
-  readonly perGroup: Omit<IdempotencyLimits, 'retentionMs'>
   /** Since this process started. */
   readonly counters = { rejectedKeys: 0, expiredResults: 0 }
   readonly #ports: RetentionPorts
   readonly #trimming = new Set<Group>()
 
   constructor(ports: RetentionPorts) {
-    const { retentionMs, maxKeys, maxResultBytes } = ports.limits
-    const { length } = ports.groups.all
     this.#ports = ports
-    this.retentionMs = retentionMs
-    this.perGroup = { maxKeys: Math.ceil(maxKeys / length), maxResultBytes: maxResultBytes / length }
+  }
+
+  get retentionMs(): number {
+    return this.#ports.limits.retentionMs
+  }
+
+  /** Each group's share of the limits. */
+  get perGroup(): Omit<IdempotencyLimits, 'retentionMs'> {
+    const { maxKeys, maxResultBytes } = this.#ports.limits
+    const { length } = this.#ports.groups.all
+    return { maxKeys: Math.ceil(maxKeys / length), maxResultBytes: maxResultBytes / length }
   }
 
   writesLegacyFormat(): boolean {
