@@ -37,6 +37,14 @@ test('[TX1] behind a prepared transaction nothing is recorded, and the command i
   expect(shard.execute('s:1', [get('a')])).toEqual(committed({ value: 1, version: 2 }))
 })
 
+test('[TX40] a guarded put detects a key that was created and deleted since it was read', () => {
+  const shard = oneShard()
+  const create = { ...put('a/1', 1), version: 0, unlessExists: 'a/deleted' }
+  expect(shard.execute('s:1', [create])).toEqual(committed({ version: 2 }))
+  shard.execute('s:2', [del('a/1'), put('a/deleted', true)])
+  expect(shard.execute('s:3', [create])).toEqual(refused('checkFailed', 0))
+})
+
 test('[TX17] operations take effect in order and see their own writes', () => {
   const shard = oneShard()
   const result = shard.execute('s:1', [

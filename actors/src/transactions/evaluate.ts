@@ -4,11 +4,12 @@
  */
 import type { Json } from '@synod/runtime/protocol'
 import { judge, nothingPending, type Reservation, unbounded } from '../concurrency/escrow.ts'
+import { itemOf } from '../concurrency/lock-modes.ts'
 import type { ReadonlyStore, ReadonlyTable } from '../replicated/state-machine.ts'
 import type { NumberedResult, RefusedOperation } from './commands.ts'
 import { failedCondition } from './conditions.ts'
 import { limits, resultsTooLarge, sizeOf } from './limits.ts'
-import type { OperationResult } from './operations.ts'
+import type { Operation, OperationResult } from './operations.ts'
 import { type Stored, table } from './rows.ts'
 import { scanValues } from './scan-values.ts'
 import {
@@ -89,7 +90,7 @@ function resultOf(view: View, step: PlannedOperation): OperationResult | Refusin
       const { version } = operation
       if (version === undefined) return written(view, item, value)
       // [TX33]
-      const failed = failedCondition({ version }, valueNow(view, step.lock))
+      const failed = failedCondition({ version }, valueNow(view, step.lock)) ?? failedGuard(view, operation)
       return failed === undefined ? written(view, item, value) : checkFailed(item, failed)
     }
     case 'get':
@@ -106,6 +107,13 @@ function resultOf(view: View, step: PlannedOperation): OperationResult | Refusin
     case 'add':
       return mode === 'add' ? escrowed(view, step.lock, operation) : added(view, step.lock, operation)
   }
+}
+
+/** [TX40] */
+function failedGuard({ values }: View, operation: Operation): string | undefined {
+  if (operation.op !== 'put' || operation.unlessExists === undefined) return undefined
+  const guard = itemOf({ keyspace: operation.keyspace, key: operation.unlessExists })
+  return values.has(guard) ? `${guard} exists` : undefined
 }
 
 function checkFailed(item: string, failed: string): Refusing {

@@ -21,7 +21,12 @@ export type Operation =
   | ({ readonly op: 'get' } & OnKey)
   /** Keys with this prefix on the shard of `key`. No new key can slip in before the commit. */
   | ({ readonly op: 'scan'; readonly prefix: string; readonly limit?: number } & OnKey)
-  | ({ readonly op: 'put'; readonly value: Json } & Replacement)
+  | ({
+      readonly op: 'put'
+      readonly value: Json
+      /** [TX40] With `version`: another key with the same placement, which must not exist. @internal */
+      readonly unlessExists?: string
+    } & Replacement)
   | ({ readonly op: 'delete' } & Replacement)
   /**
    * Adds to an integer, within bounds. Concurrent adds do not lock each other out (escrow). A missing key counts as

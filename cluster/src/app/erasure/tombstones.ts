@@ -3,10 +3,11 @@
  * towards `maxKeys` and is restored like any other record.
  */
 import { createHash } from 'node:crypto'
-import { type Operation, placement } from '@synod/actors'
-import { actor } from '../actors/definition.ts'
-import { checkKey, keyspace, rowKey } from '../actors/keys.ts'
+import { defaultSessionLimits, type Operation, placement } from '@synod/actors'
+import { type Actor, actor } from '../actors/definition.ts'
+import { actorIn, checkKey, keyspace, rowKey } from '../actors/keys.ts'
 import { onceType, replaceState } from '../idempotency/records.ts'
+import type { JournalActor } from '../sagas/journal-actor.ts'
 import { timerNames } from '../sagas/journal-format.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import { KeyErased } from './errors.ts'
@@ -20,6 +21,13 @@ const Tombstone = {
   }),
   isInternal: true,
 } as const
+
+const SagaTombstone = { ...Tombstone }
+
+/** [TB3] The body of a repeated `once` must not run. A saga runs only after its start has committed. */
+export function needsLeaderRead(actor: Actor): boolean {
+  return actor.type === onceType && actor !== SagaTombstone
+}
 
 /** It has the placement of the record, so that both are in one group in every layout. */
 function tombstoneKey(type: string, key: string): string | undefined {
@@ -45,8 +53,41 @@ export async function requireNotErased(
 ): Promise<void> {
   checkKey(type, key)
   const tombstone = tombstoneKey(type, key)
-  if (tombstone === undefined || !(await tx.get(Tombstone, tombstone).exists())) return
+  const definition = type === onceType ? Tombstone : SagaTombstone
+  if (tombstone === undefined || !(await tx.get(definition, tombstone).exists())) return
   throw new KeyErased(
     `the key ${key} was used before its tenant was erased, so its work was not run again: use another key for new work`,
   )
+}
+
+/** [ER8] Also reads the journal, so that both reads share a request. */
+export async function requireSagaNotErased(
+  tx: Pick<Transaction, 'get'>,
+  journals: JournalActor,
+  key: string,
+): Promise<void> {
+  checkKey(journals.type, key)
+  if (key.includes('/'))
+    await Promise.all([requireNotErased(tx, journals.type, key), tx.get(journals, key).read()])
+}
+
+/**
+ * [ER8] If there are too many operations, merges each check for an absent tombstone into the operation on its record.
+ * A tombstone is written only when its record is deleted, so the version of an existing record covers it.
+ */
+export function foldTombstoneChecks(operations: readonly Operation[]): readonly Operation[] {
+  if (operations.length <= defaultSessionLimits.operations) return operations
+  const absent = new Set(
+    operations.filter(one => one.op === 'check' && one.version === 0).map(({ key }) => key),
+  )
+  const folded = new Set<string>()
+  const guarded = operations.map((operation): Operation => {
+    const name = actorIn(operation.key)
+    const tombstone = name && tombstoneKey(name.type, name.key)
+    const row = tombstone && rowKey(onceType, tombstone)
+    if (row === undefined || !absent.has(row)) return operation
+    folded.add(row)
+    return operation.op === 'put' && operation.version === 0 ? { ...operation, unlessExists: row } : operation
+  })
+  return guarded.filter(({ key }) => !folded.has(key))
 }

@@ -88,7 +88,10 @@ export const operationsSchema = z
 /** The rows of an application's actors may have keys of any length that the store accepts. */
 export const rowKeySchema = text.max(transactionLimits.keyLength)
 const rowOperationKinds = operationKinds.map(kind =>
-  (kind as z.ZodObject).safeExtend({ key: rowKeySchema.min(1) }),
+  (kind as z.ZodObject).safeExtend({
+    key: rowKeySchema.min(1),
+    ...(kind.shape.op.value === 'put' && { unlessExists: rowKeySchema.optional() }),
+  }),
 )
 export const rowOperationsSchema = z
   .array(z.discriminatedUnion('op', rowOperationKinds as unknown as [z.ZodObject, ...z.ZodObject[]]))
