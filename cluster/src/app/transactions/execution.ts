@@ -8,8 +8,8 @@ import type { Actor } from '../actors/definition.ts'
 import type { Draft } from '../actors/draft.ts'
 import { actorIn } from '../actors/keys.ts'
 import type { Caller } from '../environment.ts'
+import { foldTombstoneChecks, needsLeaderRead } from '../erasure/tombstones.ts'
 import type { Group } from '../groups/groups.ts'
-import { onceType } from '../idempotency/records.ts'
 import type { Points } from '../queries/catch-up.ts'
 import { Taking } from '../queries/take.ts'
 import type { Assignment, SagaEngine } from '../sagas/engine.ts'
@@ -149,7 +149,7 @@ class Execution<Result> {
   /** [TB3] */
   #local(actor: Actor, row: string): Found | undefined {
     const { store, cells } = this.#parts
-    return actor.type !== onceType && store.isResponsive(row) ? cells.local(row) : undefined
+    return !needsLeaderRead(actor) && store.isResponsive(row) ? cells.local(row) : undefined
   }
 
   async #attempt(ahead: Ahead, guess?: DraftPorts['guess']): Promise<Run<Result>> {
@@ -178,7 +178,9 @@ class Execution<Result> {
     const changed = used.filter(draft => draft.isChanged)
     if (changed.length > 0) store.requireRoom(() => used.some(draft => draft.isLarger))
     const operations =
-      changed.length > 0 ? used.flatMap(draft => draft.operations()) : drafts.checks(used.length)
+      changed.length > 0
+        ? foldTombstoneChecks(used.flatMap(draft => draft.operations()))
+        : drafts.checks(used.length)
     // Of several actors, the first stands for all.
     if (caller.open !== undefined)
       caller.open.path = actorIn(used[0]?.rowKey ?? operations[0]?.key ?? '')?.key ?? ''

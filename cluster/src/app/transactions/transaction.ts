@@ -9,6 +9,7 @@ import { actorIn, checkKey, rowKey } from '../actors/keys.ts'
 import { refTo } from '../actors/ref.ts'
 import type { Registry } from '../actors/registry.ts'
 import type { Caller } from '../environment.ts'
+import { foldTombstoneChecks } from '../erasure/tombstones.ts'
 import type { Groups } from '../groups/groups.ts'
 import { type IndexKey, sameValue } from '../queries/encoding.ts'
 import { checkIndex } from '../queries/indexes.ts'
@@ -197,7 +198,9 @@ export class Drafts implements Transaction {
   /** Of the rows that were read. Those of counters are left out, the last ones first, if there is no room for all. */
   checks(least: number): readonly Operation[] {
     const { own, counters } = this.#checks
-    return [...own, ...counters].slice(0, Math.max(least, defaultSessionLimits.operations))
+    const checks = foldTombstoneChecks([...own, ...counters])
+    const folded = own.length + counters.length - checks.length
+    return checks.slice(0, Math.max(least - folded, defaultSessionLimits.operations))
   }
 
   #draftOf(actor: Actor, key: string): Promise<Draft> {
