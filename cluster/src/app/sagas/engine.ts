@@ -9,7 +9,7 @@ import type { Log } from '../../node/log/log.ts'
 import type { Registry } from '../actors/registry.ts'
 import type { Row } from '../actors/row.ts'
 import type { Outside } from '../environment.ts'
-import { requireNotErased } from '../erasure/tombstones.ts'
+import { requireSagaNotErased } from '../erasure/tombstones.ts'
 import { overdueMs as timerOverdueMs } from '../schedules/timers.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import { ConcurrencyLimiter } from './concurrency.ts'
@@ -130,7 +130,7 @@ export class SagaEngine {
       claim,
       trace: span && storedTraceOf(span),
     }
-    await requireNotErased(tx, type, key)
+    await requireSagaNotErased(tx, store.actor(type), key)
     const journal = await tx.get(store.actor(type), key).start(request)
     if (journal.trace !== undefined) span?.link(spanContextOf(journal.trace), 'saga_start')
     return { saga, key, owner, sinceMs, journal, context: journal.id === owner ? span?.context : undefined }

@@ -2,7 +2,7 @@
 import { sizeOf } from '@synod/actors'
 import { type Json, usageError } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
-import { requireNotErased } from '../erasure/tombstones.ts'
+import { requireSagaNotErased } from '../erasure/tombstones.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import type { RescheduleOptions, Saga } from './definition.ts'
 import { SagaCommandRejected } from './errors.ts'
@@ -38,7 +38,7 @@ export async function sendSignal(
   }
   const waits = specs.filter(({ signal }) => signal === name)
   const step = (waits.find(({ retired }) => !retired) ?? waits[0])?.name
-  await requireNotErased(tx, type, key)
+  await requireSagaNotErased(tx, store.actor(type), key)
   return await tx.get(store.actor(type), key).signal({ name, step, value, digest: digestOf(value) })
 }
 
