@@ -13,6 +13,12 @@ test.each([
   ['half an hour of overlap', '45 1 * * *', 'Australia/Lord_Howe', '04-02T14:45 04-03T14:45 04-04T15:15'],
   ['hourly in an overlap', '0 * * * *', 'Europe/Berlin', '10-31T00:00 10-31T01:00 10-31T02:00'],
   ['hourly in a gap', '0 * * * *', 'Europe/Berlin', '03-28T00:00 03-28T01:00 03-28T02:00'],
+  ['twice a day in a gap', '30 2,14 * * *', 'Europe/Berlin', '03-27T13:30 03-28T01:00 03-28T12:30'],
+  ['twice a day in an overlap', '30 2,14 * * *', 'Europe/Berlin', '10-30T12:30 10-31T00:30 10-31T13:30'],
+  ['a list from within an overlap', '0 0,30 1 * * *', 'America/New_York', '11-07T06:10 11-08T06:00'],
+  ['a list in a gap at midnight', '0 0,12 * * SUN', 'America/Havana', '03-07T17:00 03-14T05:00 03-14T16:00'],
+  ['a range across a gap', '0 1-4 * * *', 'Europe/Berlin', '03-28T00:00 03-28T01:00 03-28T02:00'],
+  ['a list far from UTC', '0 0,12 L * *', 'Pacific/Kiritimati', '01-30T10:00 01-30T22:00 02-27T10:00'],
   ['the 31st', '0 0 31 * *', 'UTC', '01-31T00:00 03-31T00:00 05-31T00:00'],
   ['the last day', '0 0 L * *', 'UTC', '01-31T00:00 02-28T00:00 03-31T00:00'],
 ])('[WT5] %s', (_, cron, timeZone, text) => {

@@ -20,6 +20,7 @@ export type Schedule = Required<CronSchedule>
 
 const maxExpressionLength = 256
 const skipAfterMs = 60_000
+const maxZoneOffsetMs = 86_400_000
 const maxCached = 1_000
 /** Many actors share a schedule, and time zone conversions are slow. */
 const cache = new Map<string, number>()
@@ -62,11 +63,37 @@ export function nextOccurrence({ cron, timeZone }: Schedule, afterMs: number): n
   const key = JSON.stringify([cron, timeZone, second])
   const cached = cache.get(key)
   if (cached !== undefined) return cached
-  const next = new Cron(cron, { timezone: timeZone }).nextRun(new Date(second * 1_000))
-  const nextMs = next?.getTime() ?? Number.POSITIVE_INFINITY
+  const nextMs = (listsFixedTimes(cron) ? nextFixedTime : nextMatch)(cron, timeZone, second * 1_000)
   if (cache.size >= maxCached) cache.clear()
   cache.set(key, nextMs)
   return nextMs
+}
+
+function nextMatch(cron: string, timezone: string, afterMs: number): number {
+  return new Cron(cron, { timezone }).nextRun(new Date(afterMs))?.getTime() ?? Number.POSITIVE_INFINITY
+}
+
+/** Whether the time of day has lists or ranges, but no wildcards or steps, like `30 2,14`. */
+function listsFixedTimes(cron: string): boolean {
+  const fields = cron.trim().split(/\s+/)
+  const time = fields.slice(0, fields.length === 5 ? 2 : 3).join(' ')
+  return /^[\d ,-]+$/.test(time) && /[,-]/.test(time)
+}
+
+/**
+ * Croner adjusts for daylight saving time only if an expression has a single time of day. So this finds the next local time
+ * on a calendar without transitions, and then resolves that time alone.
+ */
+function nextFixedTime(cron: string, timeZone: string, afterMs: number): number {
+  let localMs = Date.parse(`${new Date(afterMs).toLocaleString('en-US', { timeZone, hourCycle: 'h23' })} UTC`)
+  for (;;) {
+    localMs = nextMatch(cron, 'UTC', localMs)
+    if (!Number.isFinite(localMs)) return localMs
+    const local = new Date(localMs)
+    const time = `${local.getUTCSeconds()} ${local.getUTCMinutes()} ${local.getUTCHours()}`
+    const atMs = nextMatch(`${time} ${local.getUTCDate()} * *`, timeZone, localMs - maxZoneOffsetMs)
+    if (atMs > afterMs) return atMs
+  }
 }
 
 /** [WT6] For a schedule that has been due since `dueMs`: the occurrence to fire, if any, and the one to store. */
