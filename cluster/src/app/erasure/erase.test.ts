@@ -3,6 +3,7 @@ import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { actor } from '../actors/definition.ts'
 import { play, playGroups } from '../app.fixture.ts'
 import type { App } from '../application.ts'
+import { saga } from '../sagas/definition.ts'
 import { Impossible } from '../sagas/errors.ts'
 import { append, Ledger, untilAborted, withService } from '../sagas/sagas.fixture.ts'
 import { simulate } from '../simulation/simulate.ts'
@@ -144,6 +145,73 @@ test('[ER3] a saga that an actor has requested starts before the actor is erased
     await app.erase('acme/')
     expect(await app.sagas.status(Signup, 'payout')).toBeDefined()
   })
+})
+
+test('[ER3] a requested saga on an earlier page is cancelled before any actor is deleted', () => {
+  const seen: string[][] = []
+  const Order = saga({
+    type: 'orders',
+    steps: {
+      book: {
+        change: async () => 1,
+        undo: { change: async tx => void seen.push(await tx.get(Ledger, 'acme/0').read()) },
+      },
+      paid: { wait: 'paid', timeoutMs: 3_600_000 },
+    },
+  })
+  const User = actor({
+    type: 'users',
+    state: () => ({ isActive: false }),
+    on: {
+      activate: user => {
+        user.isActive = true
+      },
+      order: (_user, _, { run }) => run(Order, 'acme/1', {}),
+    },
+  })
+  return play([Ledger, User], async ({ apps, outside }) => {
+    const [app] = apps
+    await fill(app, 260)
+    await Promise.all(Array.from({ length: 260 }, (_, at) => app.get(User, `acme/${at}`).activate()))
+    await app.get(User, 'acme/last').order()
+    const erased = app.erase('acme/', { cancelSagas: true })
+    await outside.sleep(300)
+    for (const one of apps) one.define([], [Order])
+    expect(await erased).toEqual({ rows: 521 })
+    expect(seen.at(-1)).toEqual(['x'])
+  })
+})
+
+test('[ER3] cancelSagas also cancels a saga that starts during the erasure', () =>
+  withService(async service => {
+    service.deploy({ ship: { call: untilAborted } })
+    await fill(service.app(), 1_100)
+    const erased = service.app(1).erase('acme/', { cancelSagas: true })
+    while ((await service.ledger('acme/0')).length > 0);
+    const run = service.run('acme/1')
+    expect(await erased).toEqual({ rows: 1_101 })
+    expect(await run).toBeInstanceOf(Error)
+  }))
+
+test('[ER4] a cron schedule that starts sagas ends with its tenant', () => {
+  const Plan = actor({
+    type: 'plans',
+    state: () => ({}),
+    timers: { renew: (_plan, { key, scheduledAtMs, run }) => run(Checkout, `${key}/${scheduledAtMs}`, {}) },
+    on: { start: (_plan, _, { timer }) => timer('renew', { cron: '* * * * * *' }) },
+  })
+  return play(
+    [Plan],
+    async ({ apps: [app], outside }) => {
+      await app.get(Plan, 'acme').start()
+      await outside.sleep(3_000)
+      expect((await app.erase('acme/', { cancelSagas: true })).rows).toBeGreaterThan(2)
+      await outside.sleep(3_000)
+      expect(await app.erase('acme/')).toEqual({ rows: 0 })
+    },
+    [Plan],
+    () => [Checkout],
+  )
 })
 
 test('[ER4] busy timers neither prevent the erasure nor bring their actors back', () =>

@@ -85,6 +85,7 @@ class Erasure {
   readonly #cancelsSagas: boolean
   #deletedRows = 0
   #hasCancelled = false
+  #sagaWaits = 0
 
   constructor(ports: ErasurePorts, prefix: string, cancelsSagas: boolean) {
     this.#ports = ports
@@ -112,7 +113,7 @@ class Erasure {
 
   /** [ER4] Resolves to whether the tenant is empty afterwards. */
   async #pass(): Promise<boolean> {
-    await this.#eachPage((after, caller) => this.#awaitSagas(after, caller))
+    await this.#awaitAllSagas()
     await this.#eachPage((after, caller) => this.#deleteBatch(after, caller, row => !isAuxiliary(row)))
     await this.#eachPage((after, caller) => this.#deleteBatch(after, caller, isAuxiliary))
     const { rows } = await this.#ports.call(caller => this.#scan(undefined, caller))
@@ -129,12 +130,22 @@ class Erasure {
     }
   }
 
-  /** [ER3] */
+  /** [ER3] An actor or a saga can start a saga on a page that was already scanned, so several pages are scanned again. */
+  async #awaitAllSagas(): Promise<void> {
+    for (let sweep = 0; sweep < maxPasses; sweep++) {
+      const waits = this.#sagaWaits
+      const pages = await this.#eachPage((after, caller) => this.#awaitSagas(after, caller))
+      if (pages === 1 || (sweep > 0 && waits === this.#sagaWaits)) return
+    }
+  }
+
+  /** Resolves to a page without unfinished sagas. */
   async #awaitSagas(after: string | undefined, caller: Caller): Promise<Page> {
     for (;;) {
       const page = await this.#scan(after, caller)
       const open = page.rows.filter(hasOpenSaga)
       if (open.length === 0) return page
+      this.#sagaWaits += 1
       const running = open.filter(({ journal }) => journal?.failure === null)
       if (running.length > 0 && !this.#cancelsSagas) throw this.#blocked(open)
       await Promise.all(running.map(saga => this.#cancel(saga)))
@@ -159,9 +170,8 @@ class Erasure {
     selects: (row: TenantRow) => boolean,
   ): Promise<Page> {
     const attempt = async (): Promise<Attempt<Page>> => {
-      const page = await this.#scan(after, caller)
+      const page = await this.#awaitSagas(after, caller)
       const rows = page.rows.filter(selects)
-      if (page.rows.some(hasOpenSaga)) throw this.#blocked(page.rows.filter(hasOpenSaga))
       return { result: { ...page, rows }, operations: rows.flatMap(row => this.#deletionOf(row)) }
     }
     const deleted = await untilCommitted(attempt, this.#ports.store.committer(caller))
@@ -179,10 +189,13 @@ class Erasure {
     ]
   }
 
-  async #eachPage(visit: (after: string | undefined, caller: Caller) => Promise<Page>): Promise<void> {
+  /** Resolves to the number of pages. */
+  async #eachPage(visit: (after: string | undefined, caller: Caller) => Promise<Page>): Promise<number> {
     let after: string | undefined
-    do after = (await this.#ports.call(caller => visit(after, caller))).next
-    while (after !== undefined)
+    for (let pages = 1; ; pages++) {
+      after = (await this.#ports.call(caller => visit(after, caller))).next
+      if (after === undefined) return pages
+    }
   }
 
   async #scan(after: string | undefined, caller: Caller): Promise<Page> {

@@ -15,7 +15,7 @@ import { connect } from '../connect/connect.ts'
 import { type Joined, join } from '../join.ts'
 import type { JoinOptions } from '../join-options.ts'
 import { KeyErased } from './errors.ts'
-import { Account, definitions, populate } from './tenant.fixture.ts'
+import { Account, definitions, populate, Signup } from './tenant.fixture.ts'
 
 let folder: string
 const apps: Joined[] = []
@@ -84,7 +84,7 @@ test('[ER7] a later backup, its export and a restored folder have nothing of the
   await expect(regrouped.once('globex/payment', async () => 1)).rejects.toThrow(KeyErased)
 })
 
-test('[ER7] a client without definitions erases a tenant from three members with several groups', async ({
+test('[ER7] a client without actor definitions erases a tenant from three members with several groups', async ({
   onTestFinished,
 }) => {
   const [base, secret] = [await freeBasePort(), 'a secret of the test']
@@ -100,12 +100,18 @@ test('[ER7] a client without definitions erases a tenant from three members with
     urls: [`http://${members.b}`],
     token: adminToken(secret),
     actors: [],
+    sagas: [Signup],
     deadlineMs: 60_000,
   })
   try {
     await populate(app, 'initech')
     const rows = await populate(app, 'globex')
     expect(await client.erase('globex/')).toEqual({ rows })
+    // [ER8] The members must accept the merged checks from a client.
+    const keys = Array.from({ length: 501 }, (_, at) => `tenant${at}/signup`)
+    await client.transaction(tx =>
+      Promise.all(keys.map(key => tx.run(Signup, key, { note: '' }, { delayMs: 3_600_000 }))),
+    )
   } finally {
     await client.close()
   }
