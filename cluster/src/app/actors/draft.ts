@@ -3,7 +3,7 @@ import { type Operation, sizeOf } from '@synod/actors'
 import { type Json, sameJson, synchronous, usageError, withoutUndefined } from '@synod/runtime/protocol'
 import { collectionsOf, withoutCollections } from '../collections/fields.ts'
 import type { Heads } from '../collections/format.ts'
-import { MethodChanges } from '../collections/method-changes.ts'
+import { type AppendTotals, MethodChanges } from '../collections/method-changes.ts'
 import { CollectionWrites } from '../collections/writes.ts'
 import type { ClusterTime } from '../groups/cluster-clock.ts'
 import type { IndexKey } from '../queries/encoding.ts'
@@ -276,6 +276,7 @@ export class Draft {
     const { definition, isInternal } = this.actor
     const failures: TimerFailure[] = []
     const before = this.#row
+    const appended: AppendTotals = { entries: 0, bytes: 0 }
     for (const timer of dueTimers(before, this.#now)) {
       if (timerIn(this.#row, timer) !== timerIn(before, timer) || !(isInternal || this.#defines(timer)))
         continue
@@ -285,7 +286,7 @@ export class Draft {
           const scheduledAtMs = run.agenda.consume(timer)
           if (handler === undefined || scheduledAtMs === undefined) return
           synchronous(handler(run.state, { ...run.context, scheduledAtMs }), 'timer ', timer)
-        })
+        }, appended)
       } catch (error) {
         if (isInternal) throw error
         failures.push({ timer, error })
@@ -304,8 +305,8 @@ export class Draft {
     )
   }
 
-  #atomically<Result>(change: (run: Run) => Result): Result {
-    const run = this.#begin()
+  #atomically<Result>(change: (run: Run) => Result, appended?: AppendTotals): Result {
+    const run = this.#begin(appended)
     try {
       const result = change(run)
       if (run.effects.isDeleted) this.#delete(run)
@@ -370,7 +371,7 @@ export class Draft {
     for (const name of names) valueIn(this.actor, name, { row: this.rowKey, kept: row })
   }
 
-  #begin(): Run {
+  #begin(appended: AppendTotals | undefined): Run {
     const state = withoutUndefined(this.#row?.state ?? this.#first) as object
     const counters = new Map<string, Counter>()
     for (const [name, sum] of this.#sums) {
@@ -393,7 +394,8 @@ export class Draft {
     const deleteActor = (): void => {
       effects.isDeleted = true
     }
-    const collections = this.#collections && new MethodChanges(this.actor, state, this.#row?.collections)
+    const collections =
+      this.#collections && new MethodChanges(this.actor, state, this.#row?.collections, appended)
     return {
       state,
       counters,

@@ -294,6 +294,28 @@ test('[CO9] limits reject single calls, and split batches and pages', () =>
     expect((await app.entries(Chat, 'c', 'log')).length).toBe(2_000)
   }))
 
+test('[CO9] timers that are too large together fire in separate commits', () => {
+  const flush = ({ log }: { log: Collection<number> }) => {
+    for (const entry of numbers(501)) log.append(entry)
+  }
+  const Meter = actor({
+    type: 'meters',
+    state: () => ({ log: collection<number>() }),
+    timers: { daily: flush, monthly: flush },
+    on: {
+      arm(_meter, _, { timer }) {
+        timer('daily', 50)
+        timer('monthly', 50)
+      },
+    },
+  })
+  return play([Meter], async ({ apps: [app], outside }) => {
+    await app.get(Meter, 'a').arm()
+    await outside.sleep(3_000)
+    expect((await app.entries(Meter, 'a', 'log')).length).toBe(1_002)
+  })
+})
+
 test('[CO10] an append waits for level 3, and is rejected alone without it', () =>
   playGroups(
     () => [Chat],

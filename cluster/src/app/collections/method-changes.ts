@@ -21,16 +21,27 @@ export interface FieldChange {
   appended: Json[]
 }
 
+/** [CO9] The appends that count towards one limit. */
+export interface AppendTotals {
+  entries: number
+  bytes: number
+}
+
 export class MethodChanges {
   readonly fields = new Map<string, FieldChange>()
   readonly #actor: Actor
   readonly #collections = new Map<string, Collection>()
-  #entries = 0
-  #bytes = 0
+  readonly #totals: AppendTotals
   #isClosed = false
 
   /** Adds the collection fields to `state`. */
-  constructor(actor: Actor, state: object, heads: Heads | undefined) {
+  constructor(
+    actor: Actor,
+    state: object,
+    heads: Heads | undefined,
+    totals: AppendTotals = { entries: 0, bytes: 0 },
+  ) {
+    this.#totals = totals
     this.#actor = actor
     for (const field of collectionsOf(actor))
       Reflect.set(state, field, this.#open(field, headIn(heads, field)))
@@ -72,13 +83,13 @@ export class MethodChanges {
     const { entryBytes, methodEntries, methodBytes } = collectionLimits
     if (bytes > entryBytes)
       throw rangeError(`${subject} exceeds ${entryBytes} bytes, and was not appended: split it`)
-    if (this.#entries === methodEntries || this.#bytes + bytes > methodBytes) {
+    if (this.#totals.entries === methodEntries || this.#totals.bytes + bytes > methodBytes) {
       throw rangeError(
-        `${subject} was not appended: a method can append ${methodEntries} entries and ${methodBytes} bytes; use several calls`,
+        `${subject} was not appended: a method, or timers that fire together, can append ${methodEntries} entries and ${methodBytes} bytes; use several calls`,
       )
     }
-    this.#entries += 1
-    this.#bytes += bytes
+    this.#totals.entries += 1
+    this.#totals.bytes += bytes
     return copy
   }
 
