@@ -10,10 +10,11 @@ import type { Application } from './application.ts'
 import type { Groups } from './groups/groups.ts'
 import { applicationMetrics } from './metrics.ts'
 import { SagaCommandRejected } from './sagas/errors.ts'
-import type { OpenSaga } from './sagas/journal-index.ts'
+import type { JournalIndex, OpenSaga } from './sagas/journal-index.ts'
 
 interface ReplicaScan extends Pick<ReplicaSagas, 'group' | 'isLeader' | 'position'> {
-  /** The most urgent first. */
+  readonly journals: JournalIndex
+  /** Without the waiting ones. The most urgent first. */
   readonly sagas: readonly OpenSaga[]
 }
 
@@ -25,14 +26,14 @@ const minSagasForReuse = 1_000
 export function attachAdmin(calls: Served['calls'], app: Application): void {
   const { groups } = app.monitored
   const scan = scanner(groups)
-  const unfinished = (): OpenSaga[] => scan().flatMap(({ sagas }) => sagas)
+  const active = (): OpenSaga[] => scan().flatMap(({ sagas }) => sagas)
   calls.attach({
     stuck: () =>
-      unfinished()
+      active()
         .filter(({ isStuck }) => isStuck)
         .sort(byUrgency)
         .map(stuckSaga),
-    metrics: () => applicationMetrics(app.monitored, unfinished()),
+    metrics: () => applicationMetrics(app.monitored, active()),
     sagas: {
       list: query => ({
         groups: groups.all.map(({ name }) => name),
@@ -45,7 +46,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
   })
 }
 
-/** A scan decodes every unfinished journal. Large ones are reused, so that monitoring does not starve the application. */
+/** A scan decodes every active journal. Large ones are reused, so that monitoring does not starve the application. */
 function scanner(groups: Groups): () => readonly ReplicaScan[] {
   let last: readonly ReplicaScan[] = []
   let reuseUntilMs = 0
@@ -58,7 +59,8 @@ function scanner(groups: Groups): () => readonly ReplicaScan[] {
         group: name,
         isLeader: replica.leads,
         position: feed.point,
-        sagas: [...journals.open(now().earliestMs)].sort(byUrgency),
+        journals,
+        sagas: [...journals.active(now().earliestMs)].sort(byUrgency),
       }))
     const endMs = performance.now()
     if (last.reduce((sum, { sagas }) => sum + sagas.length, 0) >= minSagasForReuse) {
@@ -68,14 +70,22 @@ function scanner(groups: Groups): () => readonly ReplicaScan[] {
   }
 }
 
-function matching(replica: ReplicaScan, { type, state, limit }: SagaQuery): ReplicaSagas {
+function matching({ journals, ...replica }: ReplicaScan, { type, state, limit }: SagaQuery): ReplicaSagas {
   const matches = replica.sagas
     .filter(saga => type === undefined || saga.type === type)
     .filter(saga => state === undefined || (state === 'stuck' ? saga.isStuck : saga.state === state))
+  const sagas = matches.slice(0, limit)
+  const includesWaiting = state === undefined || state === 'waiting'
+  // A reused scan may list a saga that has begun to wait since.
+  const listed = new Set(sagas.map(saga => `${saga.type} ${saga.key}`))
+  for (const saga of includesWaiting ? journals.waiting(type) : []) {
+    if (sagas.length === limit) break
+    if (!listed.has(`${saga.type} ${saga.key}`)) sagas.push(saga)
+  }
   return {
     ...replica,
-    sagas: matches.slice(0, limit),
-    total: matches.length,
+    sagas,
+    total: matches.length + (includesWaiting ? journals.waitingCount(type) : 0),
     parked: matches.filter(saga => saga.state === 'parked').length,
     stuck: matches.filter(saga => saga.isStuck).length,
   }

@@ -8,11 +8,22 @@ import type { OpenSaga } from './sagas/journal-index.ts'
 
 export function applicationMetrics(
   { engine, retention, groups }: Application['monitored'],
-  unfinished: readonly OpenSaga[],
+  active: readonly OpenSaga[],
 ): Metric[] {
-  const byType = Map.groupBy(unfinished, ({ type }) => type)
+  const indexes = groups.all.filter(({ isHere }) => isHere).map(({ journals }) => journals)
+  const byType = Map.groupBy(active, ({ type }) => type)
   // A type that was removed from the code may still have sagas.
-  const types = [...new Set([...engine.counters.keys(), ...byType.keys()])]
+  const types = [
+    ...new Set([
+      ...engine.counters.keys(),
+      ...byType.keys(),
+      ...indexes.flatMap(index => index.waitingTypes),
+    ]),
+  ]
+  const waiting = types.map(type => ({
+    labels: { type, state: 'waiting' },
+    value: indexes.reduce((sum, index) => sum + index.waitingCount(type), 0),
+  }))
   const count = (matches: (saga: OpenSaga) => boolean, labels: Sample['labels'] = {}): Sample[] =>
     types.map(type => ({ labels: { type, ...labels }, value: byType.get(type)?.filter(matches).length ?? 0 }))
   const events = (name: keyof SagaCounters): Sample[] =>
@@ -25,7 +36,9 @@ export function applicationMetrics(
     gauge(
       'synod_sagas',
       'Unfinished sagas',
-      unfinishedStates.flatMap(state => count(saga => saga.state === state, { state })),
+      unfinishedStates.flatMap(state =>
+        state === 'waiting' ? waiting : count(saga => saga.state === state, { state }),
+      ),
     ),
     gauge(
       'synod_sagas_stuck',

@@ -3,7 +3,7 @@ import { actorIn } from '../actors/keys.ts'
 import { isRow, type Row } from '../actors/row.ts'
 import { onceType } from '../idempotency/once.ts'
 import type { ChangeFeed } from '../watch/change-feed.ts'
-import { isTerminal, outstanding, type SagaState, sagaState } from './journal.ts'
+import { isTerminal, isWaiting, outstanding, type SagaState, sagaState } from './journal.ts'
 import { decodeJournal, isJournalState, type StoredJournal, timerNames } from './journal-format.ts'
 import { stalledMs, waitingFor } from './status.ts'
 
@@ -26,7 +26,9 @@ const stuckAfterMs = 60_000
 export class JournalIndex {
   readonly #feed: ChangeFeed
   readonly #isActorType: (type: string) => boolean
-  readonly #open = new Set<string>()
+  readonly #active = new Set<string>()
+  /** [SG30] By type. */
+  readonly #waiting = new Map<string, Set<string>>()
   readonly #listeners = new Map<string, Set<JournalListener>>()
 
   constructor(feed: ChangeFeed, isActorType: (type: string) => boolean) {
@@ -72,9 +74,35 @@ export class JournalIndex {
     for (const listener of this.#listeners.get(row) ?? []) listener(journal)
   }
 
-  /** `nowMs`: by the clock of the group. */
+  /** All unfinished sagas. `nowMs`: by the clock of the group. */
   *open(nowMs: number): Generator<OpenSaga> {
-    for (const row of this.#open) {
+    yield* this.active(nowMs)
+    yield* this.waiting()
+  }
+
+  /** The unfinished sagas that wait for neither a signal nor a date. */
+  active(nowMs: number): Generator<OpenSaga> {
+    return this.#summaries(this.#active, nowMs)
+  }
+
+  /** Reads only the journals that the caller consumes. */
+  *waiting(type?: string): Generator<OpenSaga> {
+    for (const [own, rows] of this.#waiting) {
+      if (type === undefined || type === own) yield* this.#summaries(rows, 0)
+    }
+  }
+
+  waitingCount(type?: string): number {
+    if (type !== undefined) return this.#waiting.get(type)?.size ?? 0
+    return this.waitingTypes.reduce((sum, own) => sum + this.waitingCount(own), 0)
+  }
+
+  get waitingTypes(): string[] {
+    return [...this.#waiting.keys()]
+  }
+
+  *#summaries(rows: Iterable<string>, nowMs: number): Generator<OpenSaga> {
+    for (const row of rows) {
       const kept = this.#feed.kept(row)?.row
       const journal = this.decode(row, kept)
       const name = actorIn(row)
@@ -91,15 +119,24 @@ export class JournalIndex {
   }
 
   #rebuild(): void {
-    this.#open.clear()
+    this.#active.clear()
+    this.#waiting.clear()
     for (const { row, kept } of this.#feed.snapshot()) this.#index(row, kept)
     for (const row of this.#listeners.keys()) this.publish(row, this.current(row))
   }
 
   #index(row: string, kept: Row | undefined): StoredJournal | undefined {
     const journal = this.decode(row, kept)
-    if (journal === undefined || isTerminal(journal)) this.#open.delete(row)
-    else this.#open.add(row)
+    const waits = journal !== undefined && isWaiting(journal)
+    if (journal === undefined || waits || isTerminal(journal)) this.#active.delete(row)
+    else this.#active.add(row)
+    if (waits) {
+      const { type = '' } = actorIn(row) ?? {}
+      this.#waiting.set(type, (this.#waiting.get(type) ?? new Set<string>()).add(row))
+    } else {
+      for (const [type, rows] of this.#waiting)
+        if (rows.delete(row) && rows.size === 0) this.#waiting.delete(type)
+    }
     return journal
   }
 }

@@ -1,5 +1,6 @@
 /** Signals, dates and conditions, through the public API. */
 import { expect, expectTypeOf, test, vi } from 'vitest'
+import { attachAdmin } from '../admin.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import { type ArgsOf, type RescheduleOptions, type ResultsOf, type RunOptions, saga } from './definition.ts'
 import { append, Ledger, type Service, withService } from './sagas.fixture.ts'
@@ -277,4 +278,72 @@ test('[SG24] erasure removes waiting sagas and buffered signals, and rejects a l
     await signal(service, 1, { key: 'acme/3' })
     expect(await service.app().erase('acme/', { cancelSagas: true })).toMatchObject({ rows: 3 })
     await expect(signal(service, 1, { key: 'acme/1' })).rejects.toThrow('erased')
+  }))
+
+test('[SG30] monitoring counts waiting sagas without reading them', () =>
+  withService(async service => {
+    service.deploy({ paid, gate: { call: () => Promise.reject(new Error('down')) } })
+    await Promise.all(Array.from({ length: 20 }, (_, at) => start(service, {}, `k${at}`)))
+    await signal(service, 1, { key: 'k7' })
+    await service.command('cancel', 'k8')
+    await service.sleep(500)
+    const attach = vi.fn()
+    attachAdmin({ attach } as never, service.app())
+    const admin = attach.mock.lastCall?.[0]
+    const reads = vi.spyOn(service.app().monitored.groups.all[0].feed, 'kept')
+    expect(admin.stuck()).toEqual([])
+    expect(admin.metrics()[0].samples).toContainEqual({
+      labels: { type: 'orders', state: 'waiting' },
+      value: 18,
+    })
+    const list = (query: object) => admin.sagas.list({ limit: 2, ...query }).replicas[0]
+    expect(list({})).toMatchObject({ total: 19, sagas: [{ key: 'k7' }, { state: 'waiting' }] })
+    expect(reads.mock.calls.length).toBeLessThan(10)
+    const queries = [{ state: 'waiting' }, { state: 'running' }, { type: 'orders' }, { type: 'other' }]
+    expect(queries.map(query => list(query).total)).toEqual([18, 1, 19, 0])
+  }))
+
+test('[SG28] a saga keeps the order of its waits and conditions when a deployment reverses it', () =>
+  withService(async service => {
+    const [gate, gift] = [{ wait: 'gate' }, { ...append('gift'), when: () => true }]
+    service.deploy({ gate, hold, paid, gift, ship })
+    await start(service)
+    service.deploy({ ship: { ...ship, when: () => false }, gift, paid, hold, gate })
+    await signal(service)
+    await service.sleep(500)
+    expect(await service.ledger()).toEqual([])
+    await signal(service, 1, { name: 'gate' })
+    await service.run()
+    expect(await service.ledger()).toEqual(['hold', 'gift', 'ship'])
+  }))
+
+test('[SG28] a condition does not mistake a renamed wait for a timeout', () =>
+  withService(async service => {
+    service.deploy({ paid, ship: { ...ship, when: (args: { paid?: true }) => args.paid === true } })
+    await start(service)
+    service.deploy({
+      payment: paid,
+      ship: { ...ship, when: (args: { payment?: true }) => args.payment === true },
+    })
+    await signal(service)
+    expect((await service.run()).message).toContain('reads the result of payment')
+  }))
+
+test('[SG25] a signal that races a timeout and a cancellation is shipped, refunded or late', () =>
+  withService(async service => {
+    const pack = { call: () => service.sleep(30) }
+    service.deploy({ paid: { ...paid, timeoutMs: 500, undo: append('refund') }, pack, ship })
+    const race = async (_: unknown, at: number) => {
+      const key = `k${at}`
+      await start(service, {}, key)
+      const [outcome] = await Promise.all([
+        service.sleep(380 + 4 * at).then(() => signal(service, 1, { key })),
+        at % 2 === 0 &&
+          Promise.allSettled([service.sleep(400 + 3 * at).then(() => service.command('cancel', key, 2))]),
+      ])
+      await service.run(key)
+      return `${outcome}: ${await service.ledger(key)}`
+    }
+    const seen = new Set(await Promise.all(Array.from({ length: 40 }, race)))
+    expect([...seen].sort()).toEqual(['accepted: refund', 'accepted: ship', 'late: '])
   }))
