@@ -15,6 +15,8 @@ export interface Instance {
   readonly state: string
   /** Timer → when it is due, by the clock of the group; for a date, in Unix milliseconds. */
   readonly timers: Readonly<Record<string, number>>
+  /** Its dates, cron schedules and pending saga requests, one line each. */
+  readonly scheduled: readonly string[]
   readonly version: number
   /** If it is the journal of a saga. */
   readonly saga?: SagaView
@@ -62,5 +64,28 @@ function instanceIn({
   const timers = { ...value.timers }
   for (const [name, { atMs }] of Object.entries(dates)) timers[name] = atMs
   const saga = sagaIn(type, key, state)
-  return [[row, { type, key, state: JSON.stringify(state), timers, version, ...(saga && { saga }) }]]
+  return [
+    [
+      row,
+      {
+        type,
+        key,
+        state: JSON.stringify(state),
+        timers,
+        scheduled: scheduledIn(value),
+        version,
+        ...(saga && { saga }),
+      },
+    ],
+  ]
+}
+
+export function scheduledIn({ dates = {}, outbox = [] }: Row): string[] {
+  return [
+    ...Object.entries(dates).map(([name, { atMs, schedule }]) => {
+      const due = `${name}: due ${new Date(atMs).toJSON()}`
+      return schedule ? `${due} (${schedule.cron}, ${schedule.timeZone}, missed: ${schedule.missed})` : due
+    }),
+    ...new Set(outbox.map(({ type, key }) => `saga ${type} ${key}: waiting to start`)),
+  ]
 }

@@ -103,6 +103,12 @@ function List({ instances, more, chosen, choose }: ListProps): ReactNode {
           {open.type} <span className="font-code font-normal">{open.key}</span>
         </h2>
         <p className="mt-1 text-ink3">Last modified at group version {digits(open.version)}</p>
+        {open.saga === undefined &&
+          open.scheduled.map(line => (
+            <p key={line} className="mt-1 break-words text-ink2">
+              {line}
+            </p>
+          ))}
         {open.saga === undefined ? (
           <pre className="mt-2 overflow-x-auto font-code text-ink2">
             {JSON.stringify(JSON.parse(open.state), null, 2)}
