@@ -20,9 +20,6 @@ importers:
       commander:
         specifier: ^15.1.0
         version: 15.1.0
-      croner:
-        specifier: ^11.2.0
-        version: 11.2.0
       fastest-levenshtein:
         specifier: ^1.0.16
         version: 1.0.16
