@@ -6,11 +6,18 @@
 import type { Operation, OperationResult } from '@synod/actors'
 import { isLongerThan } from '@synod/runtime/protocol'
 import { isConflict, type OnKey } from '../../client/attempts.ts'
-import { Refused } from '../../client/errors.ts'
+import { DefiniteError, Refused } from '../../client/errors.ts'
 import { copyOf } from '../actors/copy.ts'
 import { type Caller, callerOf, dueSecond } from '../environment.ts'
 
-export type Commit = (operations: readonly Operation[], caller: Caller) => Promise<readonly OperationResult[]>
+export type Commit = (
+  operations: readonly Operation[],
+  caller: Caller,
+  isShared?: boolean,
+) => Promise<readonly OperationResult[]>
+
+/** [TB11] A shared request has timed out early, without effect. Its parts must be sent separately. */
+export class Stalled extends DefiniteError {}
 
 /** The same for all rows of one group. */
 export type GroupOf = (row: string) => unknown
@@ -63,14 +70,16 @@ export class CommitBatcher {
     const operations = parts.flatMap(part => part.operations)
     const caller = callerOf(parts)
     try {
-      const results = await this.#commit(operations, caller).finally(() => nameIn(parts, caller))
+      const commit = this.#commit(operations, caller, parts.length > 1)
+      const results = await commit.finally(() => nameIn(parts, caller))
       let from = 0
       for (const { operations: own, resolve } of parts) {
         resolve(results.slice(from, from + own.length))
         from += own.length
       }
     } catch (error) {
-      this.#fail(parts, error)
+      if (error instanceof Stalled) this.#again(...parts.map(part => [part]))
+      else this.#fail(parts, error)
     }
   }
 

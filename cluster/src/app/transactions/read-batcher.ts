@@ -5,7 +5,7 @@ import { copyOf } from '../actors/copy.ts'
 import { type Caller, callerOf } from '../environment.ts'
 import { type Defer, type GroupOf, jointParts } from './commit-batcher.ts'
 
-export type Read = (rows: readonly OnKey[], caller: Caller) => Promise<readonly Found[]>
+export type Read = (rows: readonly OnKey[], caller: Caller, isShared?: boolean) => Promise<readonly Found[]>
 
 interface Part extends PromiseWithResolvers<readonly Found[]> {
   /** Of one actor. */
@@ -21,14 +21,16 @@ export function batchedReads(read: Read, groupOf: GroupOf, defer: Defer): Read {
         ...(await read(
           parts.flatMap(({ rows }) => rows),
           callerOf(parts),
+          parts.length > 1,
         )),
       ]
       for (const { rows, resolve } of parts) resolve(found.splice(0, rows.length))
     } catch (error) {
-      const mayBeTooLarge =
+      // The request was too large, or has stalled.
+      const mayWorkAlone =
         parts.length > 1 && error instanceof DefiniteError && !(error instanceof Unavailable)
       for (const part of parts) {
-        if (mayBeTooLarge) void together([part])
+        if (mayWorkAlone) void together([part])
         else part.reject(copyOf(error))
       }
     }

@@ -31,7 +31,7 @@ export interface RoundPorts {
   readonly store: Store
   nextVersion(): number
   onContended(key: string): void
-  /** Set if the members may be unrelated. Called if their claim fails, after which they return to the queue. */
+  /** Set if the members may be unrelated. Called if their claim fails, or their bodies wait too long. */
   readonly onStalled: (() => void) | undefined
 }
 
@@ -121,11 +121,17 @@ export class Round {
         cancel ??= outside.schedule(maxBodyWaitMs, () => timeout.resolve('timeout'))
         const status = await this.#rerun(member, batch, timeout.promise)
         isClosed = status === 'timeout'
+        // [TB8] Bodies that wait must do so in parallel.
+        if (isClosed) this.#ports.onStalled?.()
         if (status !== 'current') continue
       }
       if (batch.add(member.operations)) included.push(member)
-      else if (included.length > 0) this.#deferred.push(member)
-      else runAlone(member)
+      else if (included.length === 0) runAlone(member)
+      else {
+        // [TB9]
+        isClosed = true
+        this.#deferred.push(member)
+      }
     }
     cancel?.()
     this.#members = included

@@ -95,6 +95,7 @@ export class Sequencer {
   /** [TB8] A long queue fills its batches anyway, and needs them to run in parallel. */
   #combines(nowMs: number): boolean {
     return (
+      this.#store.hasOneGroup &&
       this.#contendedShare > limits.contendedShare &&
       nowMs >= this.#separateUntilMs &&
       this.#queue.length <= limits.members

@@ -14,7 +14,7 @@ import { firstState, type Kept, type Row } from '../actors/row.ts'
 import type { Admission } from '../collections/admission.ts'
 import type { Caller, Outside, SessionNode } from '../environment.ts'
 import { CallQueue } from './call-queue.ts'
-import { CommitBatcher, type Defer, type GroupOf } from './commit-batcher.ts'
+import { CommitBatcher, type Defer, type GroupOf, Stalled } from './commit-batcher.ts'
 import { batchedReads, type Read } from './read-batcher.ts'
 
 /** The pause before a request is sent again. */
@@ -25,7 +25,9 @@ const mostOnPage = 1_000
 /** More at a time would not be faster. */
 const mostWorking = 1_000
 /** [TB3] */
-const responsiveMs = 1_000
+const responsiveMs = 200
+/** [TB11] Longer than a failover. */
+const maxSharedMs = 2_000
 
 type How = Pick<Extract<SessionRequest, { type: 'read' }>, 'claim' | 'fast'>
 type Page = Extract<ScanAnswer, { status: 'ok' }>
@@ -41,6 +43,7 @@ export interface EventLoop {
 export class Store {
   readonly outside: Outside
   readonly defer: Defer
+  readonly hasOneGroup: boolean
   /** For work that may come in thousands. */
   readonly line: CallQueue
   /** Claims wait for other callers, who must go on meanwhile. */
@@ -73,15 +76,23 @@ export class Store {
     admit: Admission = () => undefined,
   ) {
     this.#admit = admit
+    this.hasOneGroup = groupOf === undefined
     this.defer = outside.defer ?? process.nextTick
     this.#groupOf = groupOf ?? (() => undefined)
     this.#joint = new CommitBatcher(
-      (operations, caller) => this.commitAlone(operations, caller, false),
+      (operations, caller, isShared) =>
+        isShared && !this.hasOneGroup
+          ? this.#untilStalled(caller, stallsAt => this.commitAlone(operations, caller, false, stallsAt))
+          : this.commitAlone(operations, caller, false),
       groupOf,
       this.defer,
     )
     const joint = (read: Read) => batchedReads(read, this.#groupOf, this.defer)
-    this.readRows = joint((rows, caller) => this.read(rows, caller))
+    this.readRows = joint((rows, caller, isShared) =>
+      isShared && !this.hasOneGroup
+        ? this.#untilStalled(caller, dueAt => this.read(rows, { ...caller, dueAt }))
+        : this.read(rows, caller),
+    )
     this.#guessRows = joint((rows, caller) => this.read(rows, caller, () => ({ fast: true })))
     this.#noRoom = noRoom
     this.#doors = doors
@@ -118,6 +129,19 @@ export class Store {
 
   #onResponse([first]: readonly OnKey[]): void {
     if (first !== undefined) this.#respondedMs.set(this.#groupOf(first.key), this.outside.nowMs())
+  }
+
+  /** [TB11] Gives a shared request an earlier deadline, and throws `Stalled` if it times out without effect. */
+  async #untilStalled<T>({ dueAt }: Caller, request: (stallsAt: number) => Promise<T>): Promise<T> {
+    const sentMs = this.outside.nowMs()
+    const timeoutMs = Math.min(maxSharedMs, (dueAt - sentMs) / 2)
+    try {
+      return await request(sentMs + timeoutMs)
+    } catch (error) {
+      // A prompt rejection means overload, which more requests would make worse.
+      const hasWaited = this.outside.nowMs() - sentMs >= timeoutMs / 2
+      throw error instanceof Unavailable && hasWaited ? new Stalled(error.message) : error
+    }
   }
 
   /** For the attempts of one transaction. */
@@ -219,6 +243,7 @@ export class Store {
     operations: readonly Operation[],
     caller: Caller,
     hasClaims: boolean,
+    stallsAt?: number,
   ): Promise<readonly OperationResult[]> {
     const admitted = this.#admit(operations, caller)
     if (admitted !== undefined) await admitted
@@ -232,6 +257,7 @@ export class Store {
         await this.#ask(
           deadlineMs => ({ type: 'transact', operations, id, firstIncomplete, deadlineMs }),
           caller,
+          stallsAt,
         ),
       )
       this.#onResponse(operations)
@@ -241,16 +267,32 @@ export class Store {
     }
   }
 
-  /** Asks again until there is a definite answer. The id of a commit stays the same. */
-  async #ask(request: (deadlineMs: number) => SessionRequest, caller: Caller): Promise<CallAnswer> {
+  /**
+   * Asks again until there is a definite answer. The id of a commit stays the same. `stallsAt`: an earlier deadline for a
+   * commit, which does not apply if it would leave the outcome unknown.
+   */
+  async #ask(
+    request: (deadlineMs: number) => SessionRequest,
+    caller: Caller,
+    stallsAt: number = caller.dueAt,
+  ): Promise<CallAnswer> {
     const { dueAt, open } = caller
     let mayHaveHappened = false
     let trouble = 'deadline exceeded'
     for (let left = dueAt - this.outside.nowMs(); left > 0; left = dueAt - this.outside.nowMs()) {
       const door = this.#doors[this.#door % this.#doors.length] as SessionNode
-      const answer = await door.ask(door.session, request(left), left + graceMs, open, caller.spans?.[0])
+      const earlyMs = dueAt - stallsAt
+      const deadlineMs: number = mayHaveHappened || left <= earlyMs ? left : left - earlyMs
+      const answer = await door.ask(
+        door.session,
+        request(deadlineMs),
+        left + graceMs,
+        open,
+        caller.spans?.[0],
+      )
       if (answer.outcome === 'answered') {
         const result = answer.result as CallAnswer
+        mayHaveHappened ||= deadlineMs < left && isUnknown(result)
         if (!mayHaveHappened || isFinal(result)) return result
       } else {
         mayHaveHappened ||= answer.outcome === 'timeout'
@@ -267,6 +309,10 @@ export class Store {
 
 function recordRetry({ spans = [] }: Caller, reason: RetryReason): void {
   for (const span of spans) span.retry(reason)
+}
+
+function isUnknown(answer: CallAnswer): boolean {
+  return answer.type === 'transacted' && answer.outcome.status === 'unknown'
 }
 
 function isFinal(answer: CallAnswer): boolean {
