@@ -31,12 +31,13 @@ import { withCallSite } from './calls/call-site.ts'
 import { entryAdmission } from './collections/admission.ts'
 import { type EntriesOptions, type EntryPage, readEntries } from './collections/entries.ts'
 import { AccessDenied, whileAllowed } from './connect/errors.ts'
+import { markAsClient } from './connect/log-position.ts'
 import type { Caller, Outside, SessionNode } from './environment.ts'
 import { type EraseOptions, type EraseResult, erase } from './erasure/erase.ts'
 import { type Group, Groups } from './groups/groups.ts'
 import type { Replica } from './groups/replicas.ts'
 import { type OnceActor, onceActor, onceType, runOnce } from './idempotency/once.ts'
-import { type IdempotencyOptions, idempotencyLimits } from './idempotency/records.ts'
+import { type IdempotencyLimits, type IdempotencyOptions, idempotencyLimits } from './idempotency/records.ts'
 import { Retention } from './idempotency/retention.ts'
 import { catchUp, mark, type Points } from './queries/catch-up.ts'
 import { find, type Listing, type ListOptions, list } from './queries/list.ts'
@@ -91,6 +92,8 @@ export interface ApplicationPorts {
   /** A reloaded definition has replaced another one on its first use. */
   readonly onReplaced?: (() => void) | undefined
   readonly idempotency?: IdempotencyOptions | undefined
+  /** In a client, in place of `idempotency`. */
+  readonly memberLimits?: (() => IdempotencyLimits) | undefined
   /** The cluster level that this process may write; by default the newest. */
   readonly level?: (() => number) | undefined
   /** The same object for all applications of this cluster that share a process, as in a simulation. */
@@ -146,6 +149,7 @@ export class Application {
     warn = (code, message) => logger('warn', message, { code }),
     onReplaced = () => undefined,
     idempotency,
+    memberLimits,
     level = () => newestLevel,
     noRoom,
     cluster,
@@ -185,7 +189,15 @@ export class Application {
     this.#cluster = cluster ?? this
     this.#calls = new CallRunner({ cluster: this.#cluster, log, spanAttributes, begin: () => this.#begin() })
     const expireResult = (row: string): Promise<void> => this.#expireResult(row)
-    this.#retention = new Retention({ groups, limits, level, expireResult, log: logger })
+    this.#retention = new Retention({
+      groups,
+      get limits(): IdempotencyLimits {
+        return memberLimits?.() ?? limits
+      },
+      level,
+      expireResult,
+      log: logger,
+    })
     this.#once = onceActor(this.#retention)
     this.#journals = this.#journalStore()
     this.#sagas = new SagaEngine(this.#registry, {
@@ -477,8 +489,9 @@ export class Application {
     options: WatchOptions & { readonly lasts?: boolean },
   ): AsyncGenerator<Update<State>, void, undefined> {
     const [store, groups] = [this.#store, this.#groups]
+    const locate = this.#access === undefined ? mark : markAsClient
     const marked = (group: Group) =>
-      this.#calls.run(`${actor.type} watch`, keys, caller => mark(store, groups, group, caller))
+      this.#calls.run(`${actor.type} watch`, keys, caller => locate(store, groups, group, caller))
     const ports: MergePorts = { groups, asking, outside: store.outside, mark: marked }
     if (this.#access === undefined) return watchGroups(ports, actor, keys, options)
     return whileAllowed(this.#access(), options.signal, signal =>

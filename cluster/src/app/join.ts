@@ -193,6 +193,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
     ask,
     idempotency: idempotencyLimits(idempotency),
     clusterId: calls.clusterId,
+    reachablePeers: () => running.links().flatMap(({ peer, reachable }) => (reachable ? [peer] : [])),
     level: () => running.writtenLevel,
   })
   calls.attachClients((request, principal) => clients.handle(request, principal))

@@ -247,7 +247,7 @@ export function serve(
       dashboard,
       attach,
       attachClients,
-      clusterId: () => level.named(),
+      clusterId: () => level.told().identity?.id,
     },
     backups: backups.source,
     part,

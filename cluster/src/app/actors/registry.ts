@@ -46,8 +46,8 @@ export class Registry {
     if (current !== undefined) return current
     throw usageError(
       isActor(given)
-        ? `actor type ${given.type} is not registered: add it to \`actors\` of \`join\`, so that its timers fire`
-        : `saga ${given.type} is not registered: add it to \`sagas\` of \`join\`, so that other processes can resume it`,
+        ? `actor type ${given.type} is not registered: add it to \`actors\` of \`join\` or \`connect\`, so that its timers fire`
+        : `saga ${given.type} is not registered: add it to \`sagas\` of \`join\` or \`connect\`, so that other processes can resume it`,
     )
   }
 

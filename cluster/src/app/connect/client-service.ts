@@ -18,10 +18,13 @@ export interface ClientServicePorts {
   readonly ask: SessionNode['ask']
   clusterId(): string | undefined
   level(): number
+  reachablePeers(): readonly NodeId[]
 }
 
 /** [CN8] Half of the requests that a node may have open. Most are long polls, so admission control does not count them. */
 export const maxPendingQueries = 10_000
+/** Subscriptions cannot use these. */
+const reservedQueries = 1_000
 
 const requestSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('app.hello') }),
@@ -67,14 +70,15 @@ export class ClientService {
       }
     if (request.type === 'app.hello')
       return memberInfo(this.#ports, token === undefined || hasPermission(token, 'write', keyspace))
+    const limit = maxPendingQueries - (question?.type === 'changes' ? reservedQueries : 0)
+    if (this.#pending >= limit)
+      return { type: 'failed', status: 'overloaded', detail: `${limit} queries are pending` }
     return await this.#forward(request.to as NodeId, request.message, request.deadlineMs)
   }
 
   async #forward(to: NodeId, message: object, timeoutMs: number): Promise<MemberResponse> {
     const { replicas, ask } = this.#ports
     if (!replicas.some(({ members }) => members.includes(to))) return { type: 'forwarded', portion: null }
-    if (this.#pending >= maxPendingQueries)
-      return { type: 'failed', status: 'overloaded', detail: `${maxPendingQueries} queries are pending` }
     this.#pending += 1
     try {
       const reply = await ask(deskOf(to), message, timeoutMs)
@@ -96,5 +100,16 @@ export function memberInfo(ports: Omit<ClientServicePorts, 'ask'>, canWrite: boo
     members,
     isLeader: leads,
   }))
-  return { type: 'member', node, clusterId: clusterId(), level: level(), groups, idempotency, canWrite }
+  const all = new Set(groups.flatMap(({ members }) => members))
+  const isIsolated = 2 * [node, ...ports.reachablePeers()].filter(one => all.has(one)).length <= all.size
+  return {
+    type: 'member',
+    node,
+    clusterId: clusterId(),
+    level: level(),
+    groups,
+    idempotency,
+    canWrite,
+    isIsolated,
+  }
 }

@@ -6,8 +6,11 @@ import { createServer, request, type Server } from 'node:https'
 import { tmpdir } from 'node:os'
 import { json } from 'node:stream/consumers'
 import { promisify } from 'node:util'
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { trace } from '@opentelemetry/api'
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { request as inSpan, registerSdk } from '../../client/tracing.fixture.ts'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
+import { Edge } from '../../node/edge/edge.ts'
 import { adminToken } from '../../node/http/access.ts'
 import { next } from '../app.fixture.ts'
 import { AccessDenied, type ConnectOptions, connect, type Joined, join, Unavailable } from '../index.ts'
@@ -112,6 +115,24 @@ test('[CN5] a token needs permission on the keyspace', async () => {
   expect(await link.request(forward({ type: 'work', types: [], limit: 1 }), 60_000)).toMatchObject({
     type: 'denied',
   })
+})
+
+test('[CN5] a read-only client gets a snapshot for a cursor of other data', async () => {
+  const app = await open({ token: await tokens('PUT', 'feed', { read: ['app'] }) })
+  expect((await next(app.watch(Wallet, 'a', { after: 'app.0:999999999999:00000000' }))).isSnapshot).toBe(true)
+})
+
+test('[CN1] a trace continues in the member and in a worker', async () => {
+  const { named } = registerSdk()
+  const begin = vi.spyOn(Edge.prototype, 'begin')
+  onTestFinished(() => begin.mockRestore())
+  const TopUp = topUp(async () => trace.getActiveSpan()?.spanContext().traceId ?? '')
+  await open({ sagas: [TopUp] })
+  const app = await open({ sagas: [TopUp], worker: false })
+  await inSpan('PUT', () => app.get(Wallet, 'traced').add())
+  expect(begin.mock.calls.map(call => call[2]).join()).toContain(named('PUT')[0]?.spanContext().traceId)
+  const { charge } = await inSpan('POST', () => app.run(TopUp, 'traced', {}))
+  expect(charge).toBe(named('POST')[0]?.spanContext().traceId)
 })
 
 test('[CN5] a revocation ends calls and subscriptions', async () => {

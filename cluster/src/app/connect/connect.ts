@@ -20,7 +20,7 @@ export interface ConnectOptions {
   /** The servers of one or more members, or a load balancer in front of them: `http://10.0.0.1:3001`. */
   readonly urls: readonly string[]
   /** A token with permission on the keyspace `app`: `synod token create web --write app`. */
-  readonly token: string
+  readonly token: string | undefined
   /** The actor types that this process calls. */
   // biome-ignore lint/suspicious/noExplicitAny: methods and states are private to each type.
   readonly actors: readonly Actor<any, any>[]
@@ -67,12 +67,13 @@ export function connect(options: ConnectOptions): Promise<Connected> {
 
 async function openClient(options: ConnectOptions): Promise<Connected> {
   checkOptions(options)
-  const { actors, sagas, worker, logger, token } = options
+  const { actors, sagas, worker, logger, token = '' } = options
   const urls = options.urls.map(mountUrl)
   const { deadlineMs } = checkedOptions(urls, { token, deadlineMs: options.deadlineMs ?? 10_000 })
   const ca = checkedCa(urls, { ca: options.ca })
   const { outside, releaseTimers } = releasableTimers()
-  const pool = new MemberPool({ urls, outside, dial: url => new SocketLink(url, token, ca) })
+  const log = withLogger(logger === undefined ? logToStandardError : () => undefined, 'client', () => logger)
+  const pool = new MemberPool({ urls, outside, log, dial: url => new SocketLink(url, token, ca) })
   const release = (): void => {
     pool.close()
     releaseTimers()
@@ -80,11 +81,6 @@ async function openClient(options: ConnectOptions): Promise<Connected> {
   try {
     const info = await pool.ready(deadlineMs)
     if (worker === true && !info.canWrite) throw new AccessDenied(readOnly)
-    const log = withLogger(
-      logger === undefined ? logToStandardError : () => undefined,
-      'client',
-      () => logger,
-    )
     const app = new Application({
       ...clientPorts(pool, info, outside),
       actors,

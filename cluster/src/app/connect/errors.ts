@@ -1,7 +1,7 @@
 /** How a client reports that its token was rejected. */
 import { DefiniteError } from '../../client/errors.ts'
 
-/** The token of a client is invalid, revoked or expired, or lacks a permission. No changes were applied. */
+/** The token of a client is invalid, revoked or expired, lacks a permission, or is for another cluster. No changes were applied. */
 export class AccessDenied extends DefiniteError {
   static override readonly code: string = 'SYNOD_ACCESS_DENIED'
   override readonly name = 'AccessDenied'

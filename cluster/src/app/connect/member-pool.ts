@@ -3,6 +3,7 @@ import { placement } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
+import type { Log } from '../../node/log/log.ts'
 import type { Outside } from '../environment.ts'
 import { AccessDenied } from './errors.ts'
 import { type ClientRequest, clientLevel, type MemberInfo, type MemberResponse } from './protocol.ts'
@@ -18,6 +19,7 @@ export interface Link {
 export interface PoolPorts {
   readonly urls: readonly string[]
   readonly outside: Outside
+  readonly log?: Log
   dial(url: string): Link
 }
 
@@ -25,6 +27,8 @@ export interface PoolPorts {
 export interface Member {
   readonly link: Link
   info: MemberInfo
+  /** The consecutive handshakes in which it was isolated. */
+  isolations: number
   /** The first and the latest failure since its last success. */
   failures?: { readonly firstMs: number; readonly lastMs: number } | undefined
 }
@@ -39,6 +43,8 @@ interface Endpoint {
   link?: Link
   member?: Member | undefined
   problem?: Problem | undefined
+  /** Ends the pause before the next refresh. */
+  wake?: () => void
 }
 
 const refreshMs = 1_000
@@ -48,12 +54,16 @@ const handshakeTimeoutMs = 5_000
 const avoidMs = 5_000
 /** A connection that only fails for this long is replaced, because a load balancer may then choose another member. */
 const redialMs = 5_000
+/** A shorter outage is normal during a deployment, and is not logged. */
+const outageMs = 3_000
 
 export class MemberPool {
   readonly #ports: PoolPorts
   readonly #endpoints: readonly Endpoint[]
   readonly #ready = Promise.withResolvers<void>()
   #first: MemberInfo | undefined
+  #latest: { readonly info: MemberInfo; readonly atMs: number } | undefined
+  #logged: 'connected' | 'disconnected' | 'denied' = 'connected'
   #access = new AbortController()
   #isClosed = false
 
@@ -76,6 +86,11 @@ export class MemberPool {
   /** [CN5] Aborted with `AccessDenied` while no member accepts the token. */
   get access(): AbortSignal {
     return this.#access.signal
+  }
+
+  /** The latest successful handshake. */
+  get latest(): MemberInfo | undefined {
+    return this.#latest?.info
   }
 
   get isClosed(): boolean {
@@ -127,16 +142,18 @@ export class MemberPool {
     for (const { link } of this.#endpoints) link?.close()
   }
 
+  /** Also replaces broken connections. */
   #connected(): Member[] {
+    for (const { member, wake } of this.#endpoints) if (member?.link.isClosed) wake?.()
     return this.#endpoints.flatMap(({ member }) => (member?.link.isClosed === false ? [member] : []))
   }
 
-  /** Those without a recent failure, or else the one whose failure is the oldest. */
+  /** Those that are not isolated and have no recent failure, or else the one whose failure is the oldest. */
   #healthy(): Member[] {
     const sinceMs = this.#ports.outside.nowMs() - avoidMs
     const failedMs = ({ failures }: Member): number => failures?.lastMs ?? sinceMs
     const connected = this.#connected()
-    const healthy = connected.filter(member => failedMs(member) <= sinceMs)
+    const healthy = connected.filter(member => !member.info.isIsolated && failedMs(member) <= sinceMs)
     return healthy.length > 0 ? healthy : connected.sort((a, b) => failedMs(a) - failedMs(b)).slice(0, 1)
   }
 
@@ -147,7 +164,10 @@ export class MemberPool {
       const { link } = endpoint
       this.#onHandshake(endpoint, link, await link.request({ type: 'app.hello' }, handshakeTimeoutMs))
       const isUsable = endpoint.member !== undefined
-      await outside.sleep(isUsable ? refreshMs : retryMs * (0.5 + outside.random()))
+      await new Promise<void>(resolve => {
+        endpoint.wake = resolve
+        void outside.sleep(isUsable ? refreshMs : retryMs * (0.5 + outside.random())).then(resolve)
+      })
       retryMs = isUsable ? firstRetryMs : Math.min(2 * retryMs, refreshMs)
     }
   }
@@ -158,7 +178,10 @@ export class MemberPool {
     endpoint.problem = problemWith(endpoint.url, response, this.#first)
     if (response.type === 'member' && endpoint.problem === undefined) {
       if (endpoint.member?.link === link) endpoint.member.info = response
-      else endpoint.member = { link, info: response }
+      else endpoint.member = { link, info: response, isolations: 0 }
+      endpoint.member.isolations = response.isIsolated ? endpoint.member.isolations + 1 : 0
+      if (endpoint.member.isolations * refreshMs >= redialMs) link.close()
+      this.#latest = { info: response, atMs: this.#ports.outside.nowMs() }
       this.#first ??= response
       this.#ready.resolve()
     } else {
@@ -170,6 +193,23 @@ export class MemberPool {
       this.#access.abort(new AccessDenied(`${this.problems}; no changes were applied`))
       this.#ready.resolve()
     } else if (this.access.aborted) this.#access = new AbortController()
+    this.#logState()
+  }
+
+  /** [CN11] */
+  #logState(): void {
+    const { log, outside } = this.#ports
+    if (log === undefined || this.#latest === undefined || this.#isClosed) return
+    const isDown =
+      this.#endpoints.every(({ problem }) => problem !== undefined) &&
+      outside.nowMs() - this.#latest.atMs > outageMs
+    const connection = isDown ? 'disconnected' : 'connected'
+    const state = this.access.aborted ? 'denied' : connection
+    if (state === this.#logged) return
+    this.#logged = state
+    if (state === 'denied') log('error', `the cluster rejects this client (${this.problems})`)
+    else if (isDown) log('warn', `no member is reachable; reconnecting (${this.problems})`)
+    else log('info', 'reconnected to the cluster')
   }
 }
 
@@ -191,9 +231,12 @@ function problemWith(
     )
   }
   if (first === undefined || identityOf(first) === identityOf(response)) return undefined
-  return problem(
-    'this member belongs to another cluster: check the URLs, or restart this client after a restore',
-  )
+  return {
+    ...problem(
+      'this member belongs to another cluster: check the URLs, or restart this client after a restore',
+    ),
+    isDenied: true,
+  }
 }
 
 function identityOf({ clusterId, groups }: MemberInfo): string {

@@ -32,6 +32,8 @@ export interface MemberInfo {
   readonly idempotency: IdempotencyLimits
   /** Whether the client's token has write permission. */
   readonly canWrite: boolean
+  /** [CN10] Whether the member reaches no majority of the members. */
+  readonly isIsolated: boolean
 }
 
 export interface GroupInfo {

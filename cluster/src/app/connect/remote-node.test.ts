@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { idempotencyLimits } from '../idempotency/records.ts'
 import { outside as system } from '../join.ts'
 import { Store } from '../transactions/store.ts'
+import { ClientService, maxPendingQueries } from './client-service.ts'
 import { MemberPool } from './member-pool.ts'
 import type { ClientRequest, MemberInfo, MemberResponse } from './protocol.ts'
 import { clientPorts } from './remote-node.ts'
@@ -21,16 +22,15 @@ const info: MemberInfo = {
   groups: [],
   idempotency: idempotencyLimits(),
   canWrite: true,
+  isIsolated: false,
 }
 const lost = { type: 'noAnswer', sent: true }
 const committed = { type: 'transacted', outcome: { status: 'committed', results: [] } }
 const failed = (status: string) => ({ type: 'failed', status, detail: status })
 
-/** Returns how a commit ends. `respond` also gets the number of the connection. */
-async function commit(
-  urls: string[],
-  respond: (request: ClientRequest, connection: number, timeoutMs: number) => object,
-) {
+type Respond = (request: ClientRequest, connection: number, timeoutMs: number) => object
+
+function poolOf(urls: string[], respond: Respond, log = vi.fn()) {
   let count = 0
   const dial = () => {
     const connection = count++
@@ -43,7 +43,12 @@ async function commit(
       },
     }
   }
-  const pool = new MemberPool({ urls, outside, dial })
+  return new MemberPool({ urls, outside, dial, log })
+}
+
+/** Returns how a commit ends. */
+async function commit(urls: string[], respond: Respond) {
+  const pool = poolOf(urls, respond)
   const run = async () => {
     const { doors } = clientPorts(pool, await pool.ready(1_000), outside)
     const caller = { dueAt: Date.now() + 10_000 }
@@ -127,4 +132,47 @@ test('[CN6] [CN8] offers are bounded, back off, and are dropped when the clients
   vi.advanceTimersByTime(11_000)
   offers.expire()
   expect(offers.offer('t', 'a')).toBe(false)
+})
+
+test('[CN10] an idle client replaces its connection to an isolated member', async () => {
+  const pool = poolOf(['balancer'], (_, connection) => ({ ...info, isIsolated: connection === 0 }))
+  await vi.advanceTimersByTimeAsync(10_000)
+  expect(pool.forNode(nodeId('n2'))?.info.isIsolated).toBe(false)
+})
+
+test('[CN2] a request replaces a broken connection before the next refresh', async () => {
+  const pool = poolOf(['balancer'], () => info)
+  await vi.advanceTimersByTimeAsync(200)
+  pool.forRow('a')?.link.close()
+  expect(pool.forRow('a')).toBeUndefined()
+  await vi.advanceTimersByTimeAsync(100)
+  expect(pool.forRow('a')).toBeDefined()
+})
+
+test('[CN11] an outage, a rejected token and the recovery are logged once each', async () => {
+  const log = vi.fn()
+  let response: object = info
+  const pool = poolOf(['a', 'b'], () => response, log)
+  for (response of [info, failed('unavailable'), { type: 'denied', detail: 'expired' }, info])
+    await vi.advanceTimersByTimeAsync(10_000)
+  pool.close()
+  expect(log.mock.calls.map(([level]) => level)).toEqual(['warn', 'error', 'info'])
+  expect(log.mock.calls[1]?.[1]).toContain('expired')
+})
+
+test('[CN8] queries are bounded, and subscriptions leave capacity for calls and workers', async () => {
+  const { promise, resolve } = Promise.withResolvers<{ outcome: 'timeout' }>()
+  const service = new ClientService({ replicas: [{ members: ['n1'] }], ask: () => promise } as never)
+  const send = async (question: object) => {
+    const message = { type: 'app.question', group: 'app.0', question }
+    return (await service.handle({ type: 'app.forward', to: 'n1', deadlineMs: 1, message }, undefined)).type
+  }
+  const flood = (question: object) => Array.from({ length: maxPendingQueries }, () => send(question))
+  const polls = flood({ type: 'changes', waitMs: 1_000 })
+  const others = [send({ type: 'work' }), ...flood({ type: 'time' })]
+  resolve({ outcome: 'timeout' })
+  expect(await Promise.all(others.slice(0, 2))).toEqual(['forwarded', 'forwarded'])
+  const all = await Promise.all([...polls, ...others])
+  expect(all.filter(type => type === 'forwarded')).toHaveLength(maxPendingQueries)
+  expect(await send({ type: 'changes', waitMs: 1_000 })).toBe('forwarded')
 })

@@ -22,7 +22,7 @@ const minAttemptMs = 50
 
 type ClientPorts = Pick<
   ApplicationPorts,
-  'doors' | 'outside' | 'replicas' | 'isPartial' | 'idempotency' | 'level' | 'access'
+  'doors' | 'outside' | 'replicas' | 'isPartial' | 'memberLimits' | 'level' | 'access'
 >
 
 /** [CN1] The ports of an application that has no replica of any group. */
@@ -39,7 +39,7 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, outside: Outside
     outside,
     replicas: info.groups.map(({ name, shards }) => new Replica(name, shards, replica)),
     isPartial: true,
-    idempotency: info.idempotency,
+    memberLimits: () => (pool.latest ?? info).idempotency,
     level: () => info.level,
     access: () => pool.access,
   }

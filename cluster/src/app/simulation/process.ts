@@ -134,8 +134,17 @@ export class Process {
   #info(): MemberInfo {
     const { node, replicas } = this
     const { idempotency, level = () => newestLevel } = this.#options
+    // Simulated clients connect to every member, so they need no report of partitions.
+    const reachablePeers = (): NodeId[] => this.#sim.nodes.filter(peer => peer !== node)
     return memberInfo(
-      { node, replicas, idempotency: idempotencyLimits(idempotency), level, clusterId: () => 'simulation' },
+      {
+        node,
+        replicas,
+        idempotency: idempotencyLimits(idempotency),
+        level,
+        clusterId: () => 'simulation',
+        reachablePeers,
+      },
       true,
     )
   }

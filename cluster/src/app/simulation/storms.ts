@@ -100,4 +100,5 @@ function hasLongStep(processes: readonly Process[], idleMs: number): boolean {
   return sagas.some(({ state, stalledMs }) => state !== 'parked' && stalledMs > sagaLimits.leaseMs)
 }
 
-const nothingComes = 'the program is blocked on a subscription, and no pending work can change an actor'
+const nothingComes =
+  'the program is blocked on a subscription or a saga signal, and no pending work can change an actor'
