@@ -43,14 +43,14 @@ async function drive(
     nowMs: number
     wallMs: number
     fired: string[]
-    finish(removes: boolean): void
+    finish(removes: boolean, successor?: (row: string) => Change['kept']): void
   }) => boolean,
 ) {
   let follower: Follower | undefined
   const open: [string, (none: undefined) => void][] = []
-  const finish = (removes: boolean) => {
+  const finish = (removes: boolean, successor?: (row: string) => Change['kept']) => {
     for (const [row, resolve] of open.splice(0)) {
-      if (removes) follower?.changed({ changes: [{ row, kept: undefined }] } as never)
+      if (removes) follower?.changed({ changes: [{ row, kept: successor?.(row) }] } as never)
       resolve(undefined)
     }
   }
@@ -93,6 +93,29 @@ test('[WT10] a backlog of dates fires in bounded portions, and a delay overtakes
   })
   expect(order.toSorted()).toEqual([...rows.keys()].sort())
   expect(order.indexOf('delay')).toBeLessThan(2 * maxFiring)
+})
+
+test('[WT10] dates that each set a delay, as those of sagas do, build no queue in front of other delays', async () => {
+  const rows = new Map<string, Change['kept']>(Array.from({ length: 5_000 }, (_, n) => [`${n}`, dated]))
+  rows.set('delay', { state: {}, timers: { wake: 80 } })
+  let firedBefore = 0
+  const order = await drive(rows, ({ nowMs, fired, finish }) => {
+    if (nowMs <= 80) firedBefore = fired.length
+    finish(true, row => (rows.delete(row) ? { state: {}, timers: { wake: nowMs } } : undefined))
+    return nowMs > 5_000
+  })
+  expect(order).toHaveLength(2 * 5_001)
+  expect(order.indexOf('delay') - firedBefore).toBeLessThan(2 * maxFiring)
+})
+
+test('[WT10] delays that are always due do not starve a date', async () => {
+  const busy = (wake: number) => ({ state: {}, timers: { wake } })
+  const rows = new Map<string, Change['kept']>(Array.from({ length: 1_000 }, (_, n) => [`${n}`, busy(0)]))
+  const order = await drive(rows.set('a', dated).set('b', dated), ({ nowMs, finish }) => {
+    finish(true, () => busy(nowMs))
+    return nowMs > 100
+  })
+  expect(order).toEqual(expect.arrayContaining(['a', 'b']))
 })
 
 test('[WT3] a date is not retried while the clock is behind it again', async () => {

@@ -33,6 +33,8 @@ const maxBackoffMs = 60_000
 /** [WT10] The limit of rows that fire at a time, and the pause when it is reached. */
 export const maxFiring = 256
 const saturatedPauseMs = 5
+/** [WT10] While delays are due, one date is admitted per this many firings. */
+const firingsPerDate = 16
 /** One faulty handler may fail for every actor of its type. */
 const maxLogLinesPerMinute = 100
 
@@ -57,6 +59,7 @@ export class TimerScheduler {
   readonly #dates = new DateQueue()
   /** The rows that are firing, and whether each has come due again since. */
   readonly #firing = new Map<string, boolean>()
+  #turns = 0
   #isOver = false
   /** Ends the pause until the next timer, because another one is due before. */
   #wake: () => void = () => undefined
@@ -93,11 +96,12 @@ export class TimerScheduler {
     }
   }
 
-  /** [WT10] Admits one due date for each row that it fires, so that delays do not queue behind a backlog of dates. */
+  /** [WT10] Prefers delays. A date often causes further firings, so admitting one in every turn would grow the queue. */
   #fireDue(now: ClusterTime): void {
     const admit = (row: string): void => this.#note({ row, kept: this.#ports.feed.kept(row)?.row }, now)
     while (this.#firing.size < maxFiring) {
-      const row = this.#dates.takeDue(now.wallMs)
+      const admits = this.#heap.next > now.earliestMs || ++this.#turns % firingsPerDate === 0
+      const row = admits ? this.#dates.takeDue(now.wallMs) : undefined
       if (row !== undefined) admit(row)
       const next = this.#heap.takeDue(now.earliestMs)
       if (next !== undefined && this.#dates.isEarly(next.row, now.wallMs)) admit(next.row)
