@@ -48,6 +48,22 @@ test('[OT1, OT3] calls that share a commit run in their own spans, and link to o
   ])
 })
 
+test('[OT1, OT3] transactions in a batch run in their own spans, and link to one of them', async () => {
+  const sdk = registerSdk()
+  const names = ['a', 'b', 'c']
+  await withService(async service => {
+    service.deploy(() => undefined)
+    const hold = (by: string) => service.app().transaction(tx => tx.get(Seat, 'x').hold(by))
+    await hold('warm')
+    await Promise.all(names.map(by => request(by, () => hold(by))))
+  }, traced)
+  expect([...new Set(sdk.paths())].filter(path => !path.startsWith('transaction'))).toEqual(
+    names.flatMap(by => [by, `${by} > transaction`, `${by} > transaction > ${by}`]),
+  )
+  const [second, third] = sdk.named('transaction').slice(-2)
+  expect(third?.links.map(({ context }) => context)).toEqual([second?.spanContext()])
+})
+
 test('[OT3] the work of a batch is recorded under a sampled call', () => {
   const opens = ['00', '01', '01'].map(flags =>
     testEdge().begin('', '', `00-${'a'.repeat(32)}-${'b'.repeat(16)}-${flags}`),
