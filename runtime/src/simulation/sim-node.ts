@@ -142,7 +142,7 @@ export class SimNode {
     this.#world.recording?.note(this.id, 'paused', { why: 'by a fault' })
     const { boot } = this
     this.#world.scheduler.at(until, () => {
-      if (boot === this.boot) this.resume()
+      if (boot === this.boot && this.#pausedUntil <= until) this.resume()
     })
     this.#world.changed()
   }

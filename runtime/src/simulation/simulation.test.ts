@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
 import type { ActorType } from '../actor.ts'
+import { address, nodeId } from '../address.ts'
 import { ledgerSimulation } from './ledger.fixture.ts'
 import { type NemesisMix, noFaults } from './nemesis/mix.ts'
 import { SimulationError } from './options.ts'
@@ -152,4 +153,18 @@ describe('the same seed', () => {
     expect(stderr).toBe('')
     expect(stdout).toBe(faulty(12).sim.trace.hash)
   })
+})
+
+it('a pause that ended early does not shorten the next one', () => {
+  const sim = new Simulation({ seed: 1, nodes: ['n1'] })
+  sim.run(() => sim.status('n1') === 'running')
+  sim.pause('n1', 100)
+  sim.heal()
+  sim.pause('n1', 10_000)
+  let hasResponded = false
+  sim.ask('n1', address(nodeId('n1'), 'none', 'main'), {}, 1, () => {
+    hasResponded = true
+  })
+  sim.run(() => hasResponded)
+  expect(sim.now).toBeGreaterThanOrEqual(10_000)
 })
