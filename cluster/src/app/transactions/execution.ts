@@ -218,5 +218,7 @@ class Execution<Result> {
 }
 
 function isRowOperation(operation: Operation): operation is RowOperation {
+  // A later write in a batch would replace the guard (TX40).
+  if ('unlessExists' in operation) return false
   return operation.op === 'check' || operation.op === 'put' || operation.op === 'delete'
 }
