@@ -43,7 +43,11 @@ export class Paces {
     let must = false
     for (const operation of operations) {
       if (operation.op !== 'put' && operation.op !== 'delete') continue
-      if (operation.version !== undefined) must = this.#paceOf(placeOf(operation)).mustClaim(nowMs) || must
+      if (operation.version === undefined) continue
+      const place = placeOf(operation)
+      // Otherwise a short saga would claim its own new journal, which costs a read and a separate commit.
+      if (operation.version === 0 && !this.#keys.has(place)) continue
+      must = this.#paceOf(place).mustClaim(nowMs) || must
     }
     return must
   }

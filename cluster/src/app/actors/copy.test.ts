@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { copyOf } from './copy.ts'
+import { copyOf, copyTree } from './copy.ts'
 
 class Money {
   readonly parts = [1, 2]
@@ -69,4 +69,12 @@ test('[AP4] functions, and objects that only their class could copy, still work'
   expect([copy.round(1.5), copy.secret.add(), copy.url.pathname]).toEqual([1, 2, '/b'])
   expect([copy.bound.add(), copy.bound.count]).toEqual([1, 1])
   return expect(copy.wait).resolves.toBe(1)
+})
+
+test('[AP4] copyTree keeps undefined fields, and shares no object with the original', () => {
+  const create = () => ({ lease: null, trace: undefined, steps: [{ result: [1], at: new Date(1) }] })
+  const original = create()
+  const copy = copyTree(original)
+  for (const { result, at } of original.steps) result.push(at.setTime(2))
+  expect(copy).toStrictEqual(create())
 })

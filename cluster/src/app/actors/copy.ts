@@ -13,6 +13,16 @@ export function copyOf<T>(value: T): T {
   return (isPlainJson(value) ? withoutUndefined(value) : copyWithin(value, new Map())) as T
 }
 
+/** A faster `copyOf` for the library's own values, which have no cycles, but often have undefined fields. */
+export function copyTree<T>(value: T): T {
+  if (typeof value !== 'object' || value === null) return value
+  if (Array.isArray(value)) return value.map(copyTree) as T
+  if (Object.getPrototypeOf(value) !== Object.prototype) return copyOf(value)
+  const copy = { ...value }
+  for (const name in copy) if (typeof copy[name] === 'object') copy[name] = copyTree(copy[name])
+  return copy
+}
+
 /** A copy with numbers for counters and collections. Throws if a part is no data, as `structuredClone` does. */
 export function answerOf(answer: unknown, hasHandles: boolean): unknown {
   // Most methods that change something return nothing.
