@@ -23,30 +23,33 @@ const Checkout = saga({
   },
 })
 
-test.each([{}, { replicas: 3 }])('[SG23] each payment is shipped or refunded once with %j', async layout => {
-  const seen = new Set<string>()
-  const seeds = Number(process.env.SEEDS ?? 2)
-  await simulate({ actors: [Ledger], sagas: [Checkout], seeds, ...layout }, async app => {
-    const keys = Array.from({ length: 10 }, (_, at) => `order-${at}`)
-    const dueMs = Date.now() + 30 * dayMs
-    const pause = () => sleep(Math.random() * 2_000)
-    const order = async (key: string) => {
-      await pause()
-      await app.transaction(tx => tx.run(Checkout, key, { dueMs }))
-      if (Math.random() < 0.3) await pause().then(() => app.sagas.cancel(Checkout, key))
-    }
-    const webhook = async (key: string) => {
-      await pause()
-      const outcome = await app.once(key, async tx => {
-        const outcome = await tx.signal(Checkout, key, 'paid')
-        if (outcome === 'late') await tx.get(Ledger, key).append('refund')
-        return outcome
-      })
-      seen.add(outcome)
-    }
-    await Promise.all([...keys.map(order), ...keys.map(webhook)])
-    await sleep(30 * dayMs + 600_000)
-    for (const key of keys) expect(String(await app.get(Ledger, key).read())).toMatch(/^(ship|refund)$/)
-  })
-  expect([...seen].sort()).toEqual(['accepted', 'buffered', 'late'])
-})
+test.each([{}, { replicas: 3 }, { clients: 2, deadlineMs: 120_000 }])(
+  '[SG23] each payment is shipped or refunded once with %j',
+  async layout => {
+    const seen = new Set<string>()
+    const seeds = Number(process.env.SEEDS ?? 2)
+    await simulate({ actors: [Ledger], sagas: [Checkout], seeds, ...layout }, async app => {
+      const keys = Array.from({ length: 10 }, (_, at) => `order-${at}`)
+      const dueMs = Date.now() + 30 * dayMs
+      const pause = () => sleep(Math.random() * 2_000)
+      const order = async (key: string) => {
+        await pause()
+        await app.transaction(tx => tx.run(Checkout, key, { dueMs }))
+        if (Math.random() < 0.3) await pause().then(() => app.sagas.cancel(Checkout, key))
+      }
+      const webhook = async (key: string) => {
+        await pause()
+        const outcome = await app.once(key, async tx => {
+          const outcome = await tx.signal(Checkout, key, 'paid')
+          if (outcome === 'late') await tx.get(Ledger, key).append('refund')
+          return outcome
+        })
+        seen.add(outcome)
+      }
+      await Promise.all([...keys.map(order), ...keys.map(webhook)])
+      await sleep(30 * dayMs + 600_000)
+      for (const key of keys) expect(String(await app.get(Ledger, key).read())).toMatch(/^(ship|refund)$/)
+    })
+    expect([...seen].sort()).toEqual(['accepted', 'buffered', 'late'])
+  },
+)
