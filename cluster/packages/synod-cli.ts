@@ -23,7 +23,12 @@ import './node-version.js'
 await import('./cluster/src/cli/main.js')
 `
 /** The templates that `new-app` and `lab --init` copy. */
-const examples = ['cluster/examples/new-app', 'cluster/examples/delivery', 'cluster/examples/lab-commit.ts']
+const examples = [
+  'cluster/examples/new-app',
+  'cluster/examples/billing',
+  'cluster/examples/delivery',
+  'cluster/examples/lab-commit.ts',
+]
 
 /**
  * OpenTelemetry is bundled. As a dependency, it would add 19 MB to each installation, and its API version could conflict

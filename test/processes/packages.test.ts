@@ -129,12 +129,15 @@ test('a new application gets the same package as the one that created it', () =>
   expect(contentsOf(join(app, 'node_modules/synod'))).toEqual(contentsOf(join(tools, 'node_modules/synod')))
 })
 
-test('the delivery template passes its own test and type check', async () => {
-  const delivery = join(place, 'delivery')
-  await synod('new-app', delivery, '--example', 'delivery')
-  await install(delivery)
-  expect((await run(delivery, 'npm', 'test')).stdout).toMatch(/Tests +2 passed/)
-  await run(delivery, 'npm', 'run', 'types')
+test.each([
+  ['billing', /Tests +8 passed/],
+  ['delivery', /Tests +2 passed/],
+])('the %s template passes its own test and type check', async (example, summary) => {
+  const project = join(place, example)
+  await synod('new-app', project, '--example', example)
+  await install(project)
+  expect((await run(project, 'npm', 'test')).stdout).toMatch(summary)
+  await run(project, 'npm', 'run', 'types')
 })
 
 test('the command line runs a cluster with its pages', async () => {

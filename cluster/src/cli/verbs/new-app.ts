@@ -16,6 +16,16 @@ const common = ['package.json', 'tsconfig.json']
 /** Folder → its files. */
 const files: Readonly<Record<string, readonly string[]>> = {
   'new-app': ['README.md', 'server.test.ts', 'server.ts'],
+  billing: [
+    'README.md',
+    'actors.ts',
+    'billing.test.ts',
+    'billing.ts',
+    'provider.ts',
+    'routes.ts',
+    'server.ts',
+    'worker.ts',
+  ],
   delivery: [
     'README.md',
     'actors.ts',
@@ -39,9 +49,10 @@ export const newApp: Verb = {
     command
       .argument('<folder>', 'a new or empty folder')
       .addOption(
-        new Option('--example <name>', 'use a larger template: food delivery with a payment saga').choices([
-          'delivery',
-        ]),
+        new Option(
+          '--example <name>',
+          'use a larger template: multi-tenant billing, or food delivery',
+        ).choices(['billing', 'delivery']),
       )
       .action((folder: string, { example = 'new-app' }: { readonly example?: string }) => {
         write(resolve(folder), example)
@@ -60,15 +71,16 @@ function write(folder: string, example: string): void {
   renameSync(isInstalled ? pack(installed, folder) : buildIn(folder), join(folder, 'synod.tgz'))
   for (const file of common) copyFileSync(join(examples, 'new-app', file), join(folder, file))
   for (const file of files[example] ?? []) copyFileSync(join(examples, example, file), join(folder, file))
-  if (example === 'delivery') addVitest(join(folder, 'package.json'))
+  if (example !== 'new-app') extendManifest(join(folder, 'package.json'), example)
 }
 
-/** The delivery template's simulation test uses Vitest. All of its seeds would take several minutes. */
-function addVitest(file: string): void {
+/** The simulation tests of the larger templates use Vitest. All of their seeds would take several minutes. */
+function extendManifest(file: string, example: string): void {
   const manifest = JSON.parse(readFileSync(file, 'utf8'))
   manifest.scripts.test = 'SEEDS=3 vitest run'
   manifest.scripts['test:all'] = 'vitest run'
   manifest.devDependencies.vitest = '5.1.1'
+  if (example === 'billing') manifest.dependencies.zod = '4.6.7'
   writeFileSync(file, `${JSON.stringify(manifest, null, 2)}\n`)
 }
 
