@@ -5,7 +5,7 @@
 export { type BlockReader, type RecordingEntry, type Requested, readBlocks } from '@synod/runtime/host'
 export { restrictFolder, restrictToOwner } from '@synod/runtime/private-files'
 export { actorIn } from './app/actors/keys.ts'
-export type { Row } from './app/actors/row.ts'
+export { isRow, type Row } from './app/actors/row.ts'
 export { decodeOnce, onceType } from './app/idempotency/once.ts'
 export { decodeJournal, type LegacyJournal as JournalState } from './app/sagas/journal-format.ts'
 export { statusOf as sagaStatusOf } from './app/sagas/status.ts'

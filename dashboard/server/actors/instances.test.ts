@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { scheduledIn } from './instances.view.ts'
+import { instanceIn, scheduledIn } from './instances.view.ts'
 
 test('an actor shows its dates, schedules and pending saga requests', () => {
   const atMs = Date.UTC(2030, 2)
@@ -10,4 +10,9 @@ test('an actor shows its dates, schedules and pending saga requests', () => {
     'renew: due 2030-03-01T00:00:00.000Z (@monthly, UTC, missed: all)',
     'saga renewals a: waiting to start',
   ])
+})
+
+test('values that are not actor states are not listed', () => {
+  const isListed = (value: unknown) => instanceIn({ key: 'a/plans', value, version: 1 }) !== undefined
+  expect([{ state: {} }, { level: 3 }, 3, null].map(isListed)).toEqual([true, false, false, false])
 })

@@ -1,5 +1,5 @@
 /** The actors of an application, by their keys, with their states. */
-import { actorIn, type Row } from '@synod/cluster/edge'
+import { actorIn, isRow, type Row } from '@synod/cluster/edge'
 import { z } from 'zod'
 import { getJson } from '../cluster/ask-node.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -22,7 +22,7 @@ export interface Instance {
   readonly saga?: SagaView
 }
 interface Scanned {
-  readonly entries: readonly { readonly key: string; readonly value: Row; readonly version: number }[]
+  readonly entries: readonly { readonly key: string; readonly value: unknown; readonly version: number }[]
   readonly more: boolean
 }
 
@@ -52,7 +52,7 @@ export async function findInstances(cluster: Cluster, find: string) {
   return { instances: Object.fromEntries(fits), more: scans.some(({ more }) => more) }
 }
 
-function instanceIn({
+export function instanceIn({
   key: row,
   value,
   version,
@@ -60,6 +60,7 @@ function instanceIn({
   const { type, key } = actorIn(row) ?? {}
   // Counters have rows of their own.
   if (type === undefined || key === undefined || type.includes('#')) return undefined
+  if (!isRow(value)) return undefined
   const { state, dates = {} } = value
   const timers = { ...value.timers }
   for (const [name, { atMs }] of Object.entries(dates)) timers[name] = atMs
