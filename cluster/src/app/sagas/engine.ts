@@ -223,13 +223,14 @@ export class SagaEngine {
     if (this.#ports.isWorker === false && this.#registry.sagas.has(saga.type)) return
     const { store, outside, log, traced, transaction, spanAttributes } = this.#ports
     const name = { type: saga.type, key }
-    const { row } = store.locate(name)
+    const { row, group } = store.locate(name)
     if (journal.lease?.owner !== owner && (!journal.isDue || this.#workers.has(row))) return
     const client = new JournalClient(
       {
         outside,
         apply: (batch, tx) => store.apply(name, batch, tx),
         transaction: (step, span, body) => inSpan(span, () => transaction(step, key, body, span)),
+        onCommitted: committed => group.journals.publish(row, committed),
         hasStopped: () => this.#hasStopped,
       },
       journal,

@@ -19,6 +19,8 @@ export interface JournalPorts {
     span: CallSpan | undefined,
     body: (tx: Transaction) => Promise<Result>,
   ): Promise<Result>
+  /** Notifies the callers of `run`. A follower's replica may not learn of the commit until the next heartbeat. */
+  onCommitted(journal: StoredJournal): void
   /** Whether the process has left its cluster. */
   hasStopped(): boolean
 }
@@ -140,6 +142,7 @@ export class JournalClient {
     if (journal === undefined) this.#detach()
     // The same revision can differ: a worker may start from a preview, and 0.2.0 does not count revisions.
     else if (journal.revision >= this.#journal.revision) this.#journal = journal
+    if (journal !== undefined) this.#ports.onCommitted(journal)
   }
 
   /** The journal is gone or unreachable, so this worker has nothing more to do. */

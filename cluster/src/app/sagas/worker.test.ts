@@ -229,3 +229,15 @@ test('[SG18] a started saga records its calls while the cluster is full', () => 
     { noRoom },
   )
 })
+
+test('run resolves with the last commit of its own worker, without waiting for the local replica', () =>
+  withService(async service => {
+    service.deploy({ hold, sell: append('sold') })
+    await service.run('first')
+    const at = (service.leader + 1) % 3
+    const [{ feed }] = service.app(at).monitored.groups.all
+    vi.spyOn(feed, 'changed').mockReturnValue()
+    const stalled = service.sleep(2_000).then(() => 'stalled')
+    expect(await Promise.race([service.run('a', { at }), stalled])).toEqual({})
+    expect(await service.ledger('a', at)).toEqual(['held', 'sold'])
+  }))
