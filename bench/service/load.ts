@@ -58,27 +58,28 @@ export class ServiceLoad {
     await this.#sendAll(this.#expected.takeTouched().map(read))
   }
 
-  /** A request that finishes after the round counts for latency and CPU time, but not for the rate. */
+  /** Each caller's time includes its last request. Dropping requests that finish late would penalize slow systems. */
   async round({ callers, next }: Workload, seconds: number, totals = new Totals()): Promise<void> {
     const serverBefore = this.system.cpuSeconds()
     const loadBefore = process.cpuUsage()
     const from = performance.now()
     const until = from + seconds * 1_000
-    let inTime = 0
+    const doneBefore = totals.outcomes.done
+    let callerMs = 0
     await concurrently(callers, async () => {
       for (let start = from; start < until; ) {
         const outcome = await this.#send(next())
         const end = performance.now()
         totals.outcomes[outcome]++
         if (outcome === 'done') totals.latencies.add(end - start)
-        if (outcome === 'done' && end < until) inTime++
+        callerMs += end - start
         start = end
       }
     })
     const { user, system } = process.cpuUsage(loadBefore)
     totals.loadCpuSeconds += (user + system) / 1e6
     totals.serverCpuSeconds += this.system.cpuSeconds() - serverBefore
-    totals.rates.push(inTime / seconds)
+    totals.rates.push(((totals.outcomes.done - doneBefore) * callers * 1_000) / callerMs)
   }
 
   async close(): Promise<void> {

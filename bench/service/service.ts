@@ -13,6 +13,7 @@ import { ServiceLoad, Totals } from './load.ts'
 import {
   dbosPackages,
   dbosSystem,
+  interactivePostgresSystem,
   postgresSystem,
   restateSystem,
   type System,
@@ -21,7 +22,7 @@ import {
 import { type Workload, workloads } from './workloads.ts'
 
 export const serviceSeconds = 10
-export const serviceWarmUpSeconds = 6
+export const serviceWarmUpSeconds = 10
 /** New processes need a longer warm-up than a new workload does. */
 const firstWarmUpFactor = 3
 const maxRoundSeconds = 2
@@ -35,6 +36,7 @@ interface Baseline {
 const needsPostgres = (): string | undefined => (findPostgres() === undefined ? missingPostgres : undefined)
 const baselines: Readonly<Record<string, Baseline>> = {
   postgres: { missing: needsPostgres, start: postgresSystem },
+  'postgres-interactive': { missing: needsPostgres, start: interactivePostgresSystem },
   restate: { missing: () => missingPackages('Restate', restatePackages), start: restateSystem },
   dbos: { missing: () => missingPackages('DBOS', dbosPackages) ?? needsPostgres(), start: dbosSystem },
 }

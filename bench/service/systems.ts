@@ -93,6 +93,14 @@ export async function postgresSystem(): Promise<System> {
   return startWeb<PostgresSettings>('postgres', database, () => ({ url: database.url }))
 }
 
+export async function interactivePostgresSystem(): Promise<System> {
+  const database = await startDatabase()
+  const name = `${database.name}, interactive`
+  return startWeb<PostgresSettings>('postgres-interactive', { ...database, name }, () => ({
+    url: database.url,
+  }))
+}
+
 export const dbosPackages = ['@dbos-inc/dbos-sdk', '@dbos-inc/knex-datasource'] as const
 
 export async function dbosSystem(): Promise<System> {
