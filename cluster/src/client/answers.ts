@@ -84,6 +84,7 @@ function unreached(answer: NoAnswer): Unavailable {
   )
 }
 
+/** `trouble` describes one attempt. Another attempt may have applied the changes. */
 function because({ trouble }: NoAnswer): string {
-  return trouble === undefined ? '' : ` (${trouble})`
+  return trouble === undefined ? '' : ` (${trouble.replace('; no changes were applied', '')})`
 }
