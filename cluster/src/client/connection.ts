@@ -281,6 +281,8 @@ export class Connection {
       if (waiting.sends++ > 0) waiting.request.span?.retry('connection_lost')
       waiting.over = socket
       waiting.place = place++
+      // [CN12] Most of these are long polls.
+      if (waiting.request.fields.type === 'app.forward') this.#inFlight.exempt()
     }
     socket.send(frame, this.#left)
   }

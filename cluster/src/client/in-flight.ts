@@ -52,6 +52,11 @@ export class InFlight {
     this.#passed = Math.max(this.#passed, place)
   }
 
+  /** A call that was sent waits on the node without keeping it busy, so one more may be ahead. */
+  exempt(): void {
+    this.#passed++
+  }
+
   /** Calls wait for room. Those in flight may be stuck, for example behind a lock that one of the others would free. */
   awaitRoom(): void {
     const { answers, ms } = inFlightLimits.stuck

@@ -25,6 +25,7 @@ import { Wallet } from './wallets.fixture.ts'
 const secret = 'a secret of the test'
 const deadlineMs = 60_000
 const cleanups: (() => unknown)[] = []
+const clients: { close(): Promise<void> }[] = []
 let folder: string
 let base: number
 
@@ -33,7 +34,8 @@ beforeEach(async () => {
   base = await freeBasePort()
 })
 afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup()
+  await Promise.all(clients.splice(0).map(client => client.close()))
+  await Promise.all(cleanups.splice(0).map(cleanup => cleanup()))
   rmSync(folder, { recursive: true })
 })
 
@@ -64,7 +66,7 @@ async function balancer(choose: () => number) {
 async function open(options: Partial<ConnectOptions> = {}) {
   const urls = [`http://127.0.0.1:${base}`]
   const app = await connect({ urls, token: adminToken(secret), actors: [Wallet], deadlineMs, ...options })
-  cleanups.push(app.close)
+  clients.push(app)
   return app
 }
 
@@ -121,6 +123,7 @@ test('[CN1] [CN2] [CN6] all features work while five members with replicas: 3 ar
   const richest = await web.find(Account, 'byCents', {}, { reverse: true, limit: 2 })
   expect(richest.map(({ state }) => state.cents)).toEqual([19, 18])
   await expect.poll(() => web.get(Ledger, 'plan').dates()).not.toEqual([])
+  await web.get(Plan, 'plan').cancel('renew')
   await web.erase(keyIn(0, 'tenant/'))
   expect((await web.list(Account, '')).map(({ key }) => key)).toEqual(keys.slice(1))
   expect((await web.entries(Account, keyIn(0, 'tenant/main'), 'ledger')).entries).toEqual([])
