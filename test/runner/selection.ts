@@ -19,6 +19,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/examples/delivery/delivery.test.ts',
   'cluster/src/app/groups/groups-joined.test.ts',
   'cluster/src/app/collections/collections-simulated.test.ts',
+  'cluster/src/app/connect/cluster.test.ts',
   'cluster/src/app/erasure/files.test.ts',
   'cluster/src/app/erasure/large-transactions.test.ts',
   'cluster/src/app/sagas/waits-downtime.test.ts',
