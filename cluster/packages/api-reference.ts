@@ -112,7 +112,7 @@ function members({ source, node }: Declaration): string[] {
     const member = { source, node: child, start: child.start }
     const text = signature(source, child)
     const isHidden = /^(static|constructor|override|(readonly |async |get )?[#[])/.test(text)
-    if (isHidden || docstring(member)?.includes('@internal')) return []
+    if (isHidden || /\?: never;?$/.test(text) || docstring(member)?.includes('@internal')) return []
     const line = text
       .replace(/\b(declare|async) |\breadonly (?=\w+(\??:| =))/g, '')
       .replace(/\(\n\s*/g, '(')
