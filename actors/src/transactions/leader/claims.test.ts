@@ -38,6 +38,15 @@ test('[TX29] claiming reads are answered one after the other, the one that has t
   expect(answered(bench)).toEqual([10])
 })
 
+test('[TX29] a fast claim waits for its turn, but not for a quorum round', () => {
+  const bench = leaderBench()
+  bench.message(client, { ...claiming('first', 'a', 1), fast: true })
+  bench.message(client, { ...claiming('second', 'a', 2), fast: true })
+  expect(bench.takeType('keysRead')).toMatchObject([{ message: { tag: 1 } }])
+  commit(bench, 'a')
+  expect(bench.takeType('keysRead')).toMatchObject([{ message: { tag: 2, values: [{ value: 1 }] } }])
+})
+
 test('[TX29] nobody overtakes a client that waits and has tried for longer', () => {
   const bench = leaderBench()
   bench.message(client, claiming('holder', 'a', 1))

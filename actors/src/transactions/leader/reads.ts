@@ -28,7 +28,8 @@ export function onRead(turn: Turn, asker: Address | Request, message: ReadKeys |
     })
     return
   }
-  if (message.type === 'readKeys' && message.fast) {
+  const isFast = message.type === 'readKeys' && message.fast
+  if (isFast && message.claim === undefined) {
     answerFound(turn, asker, keysRead(turn.seat.store, message))
     return
   }
@@ -39,7 +40,8 @@ export function onRead(turn: Turn, asker: Address | Request, message: ReadKeys |
   if (isClaiming(message) && !isItsTurn(turn, { asker, message })) return
   const token = state.nextToken++
   state.reads.set(token, { message, asker, arrivedAt: state.nowMs, waitsFor: undefined })
-  turn.out.confirm(token)
+  if (isFast) onConfirmed(turn, token)
+  else turn.out.confirm(token)
   armTick(turn)
 }
 

@@ -29,6 +29,8 @@ export interface Member {
 
 export interface RoundPorts {
   readonly store: Store
+  /** [TB12] */
+  readonly hasFastClaims: boolean
   nextVersion(): number
   onContended(key: string): void
   /** Set if the members may be unrelated. Called if their claim fails, or their bodies wait too long. */
@@ -59,7 +61,7 @@ export class Round {
     const caller = callerOf(members)
     const timeoutMs = ports.onStalled === undefined ? claimTimeoutMs : maxSharedWaitMs
     const dueAt = Math.min(caller.dueAt, store.outside.nowMs() + timeoutMs)
-    this.#committer = store.committer({ ...caller, dueAt })
+    this.#committer = store.committer({ ...caller, dueAt }, ports.hasFastClaims)
   }
 
   /** Never rejects. Resolves to the members that need another round, and settles the others. */

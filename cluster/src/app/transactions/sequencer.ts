@@ -36,6 +36,7 @@ interface Reservation {
 
 export class Sequencer {
   readonly #store: Store
+  readonly #level: () => number
   /** The rows of this process's running commits and rounds. */
   readonly #busy = new Map<string, Reservation>()
   readonly #hotUntilMs = new Map<string, number>()
@@ -47,7 +48,8 @@ export class Sequencer {
   #contendedShare = 0
   #separateUntilMs = 0
 
-  constructor(store: Store) {
+  constructor(store: Store, level: () => number = () => 1) {
+    this.#level = level
     this.#store = store
   }
 
@@ -159,6 +161,7 @@ export class Sequencer {
     const releaseAny = this.#reserve(isCombined ? [anyRow] : [], maxSharedWaitMs)
     const ports = {
       store: this.#store,
+      hasFastClaims: this.#level() >= 3,
       nextVersion: () => --this.#version,
       onContended: this.#markHot,
       onStalled: isCombined ? this.#separate : undefined,

@@ -144,8 +144,8 @@ export class Store {
     }
   }
 
-  /** For the attempts of one transaction. */
-  committer(caller: Caller): Committer {
+  /** For the attempts of one transaction. `hasFastClaims`: [TB12] claimed rows may be stale. */
+  committer(caller: Caller, hasFastClaims = false): Committer {
     const { outside } = this
     const beganAt = outside.nowMs()
     const number = ++this.#claims
@@ -153,11 +153,15 @@ export class Store {
       holder: `${this.#turns.name}/${number}`,
       triedMs: outside.nowMs() - beganAt,
     })
+    const how = (keys: readonly OnKey[]): How => {
+      const fast = hasFastClaims && keys.every(({ key }) => this.isResponsive(key))
+      return { claim: claim(), ...(fast && { fast }) }
+    }
     return {
       commit: (operations, hasClaims) =>
         hasClaims ? this.commitAlone(operations, caller, true) : this.commit(operations, caller),
       paces: this.paces,
-      claim: keys => this.#claiming.run(caller, () => this.read(keys, caller, () => ({ claim: claim() }))),
+      claim: keys => this.#claiming.run(caller, () => this.read(keys, caller, () => how(keys))),
       giveUp: keys => {
         // If this is lost, the claims end by themselves.
         this.read(keys, { dueAt: outside.nowMs() + graceMs }, () => ({
