@@ -12,7 +12,7 @@ import { keyIn, next } from '../app.fixture.ts'
 import {
   actor,
   CapacityExceeded,
-  type ConnectOptions,
+  type ConnectionOptions,
   collection,
   connect,
   type JoinOptions,
@@ -63,7 +63,7 @@ async function balancer(choose: () => number) {
   })
 }
 
-async function open(options: Partial<ConnectOptions> = {}) {
+async function open(options: Partial<ConnectionOptions> = {}) {
   const urls = [`http://127.0.0.1:${base}`]
   const app = await connect({ urls, token: adminToken(secret), actors: [Wallet], deadlineMs, ...options })
   clients.push(app)

@@ -13,7 +13,7 @@ import { freeBasePort } from '../../launcher/ports.fixture.ts'
 import { Edge } from '../../node/edge/edge.ts'
 import { adminToken } from '../../node/http/access.ts'
 import { next } from '../app.fixture.ts'
-import { AccessDenied, type ConnectOptions, connect, type Joined, join, Unavailable } from '../index.ts'
+import { AccessDenied, type ConnectionOptions, connect, type Joined, join, Unavailable } from '../index.ts'
 import type { ClientRequest } from './protocol.ts'
 import { SocketLink } from './socket-link.ts'
 import { topUp, Wallet } from './wallets.fixture.ts'
@@ -27,7 +27,7 @@ let options: { urls: string[]; token: string; ca: string; deadlineMs: number }
 
 const start = () => join({ actors: [Wallet], data: `${folder}/data`, server, secret })
 
-async function open(changes: Partial<ConnectOptions> = {}) {
+async function open(changes: Partial<ConnectionOptions> = {}) {
   const app = await connect({ ...options, actors: [Wallet], ...changes })
   opened.push(app)
   return app

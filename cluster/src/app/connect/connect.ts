@@ -16,7 +16,7 @@ import { clientPorts, readOnly } from './remote-node.ts'
 import { SocketLink } from './socket-link.ts'
 
 /** The options of `connect`. */
-export interface ConnectOptions {
+export interface ConnectionOptions {
   /** The servers of one or more members, or a load balancer in front of them: `http://10.0.0.1:3001`. */
   readonly urls: readonly string[]
   /** A token with permission on the keyspace `app`: `synod token create web --write app`. */
@@ -61,11 +61,11 @@ export interface Connected extends App {
  * await app.get(Counter, 'visits').add({ by: 1 })
  * await app.close()
  */
-export function connect(options: ConnectOptions): Promise<Connected> {
+export function connect(options: ConnectionOptions): Promise<Connected> {
   return detached(() => openClient(options))
 }
 
-async function openClient(options: ConnectOptions): Promise<Connected> {
+async function openClient(options: ConnectionOptions): Promise<Connected> {
   checkOptions(options)
   const { actors, sagas, worker, logger, token = '' } = options
   const urls = options.urls.map(mountUrl)
@@ -104,7 +104,7 @@ async function openClient(options: ConnectOptions): Promise<Connected> {
   }
 }
 
-function checkOptions(options: ConnectOptions): void {
+function checkOptions(options: ConnectionOptions): void {
   if (!Array.isArray(options?.urls) || !Array.isArray(options.actors)) {
     throw usageError(
       "use connect({ urls: ['http://127.0.0.1:3001'], token, actors: [] }); the key-value client is in synod/client",
