@@ -208,9 +208,10 @@ export class ActorCalls {
     return known === undefined || (replicated?.version ?? 0) > knownAt ? replicated : known
   }
 
-  async #attempt(batch: Batch, ahead: Ahead, known?: Kept): Promise<Attempt<Ran>> {
+  /** `known`: a row that may be stale. `read`: one from a linearizable read. */
+  async #attempt(batch: Batch, ahead: Ahead, known?: Kept, read?: Kept): Promise<Attempt<Ran>> {
     const { cell, actor, key, calls, caller } = batch
-    const kept = known ?? (await this.#store.readActor(actor, key, caller, ahead))
+    const kept = known ?? read ?? (await this.#store.readActor(actor, key, caller, ahead))
     const time = cell.group.timeFor(kept.row, caller)
     if (time !== undefined) await time
     // Due timers fire here.
@@ -221,10 +222,23 @@ export class ActorCalls {
     const ends = calls.map(call => endOf(draft, call))
     const isChecked = draft.isChanged && !draft.isDoubtful
     // No commit would show that these answers are outdated.
-    if (known !== undefined && !isChecked) return this.#attempt(batch, ahead)
+    if (known !== undefined && !isChecked) {
+      const current = await this.#store.readActor(actor, key, caller, ahead)
+      if (!givesSameResults(known, current)) return this.#attempt(batch, ahead, undefined, current)
+    }
     if (draft.isChanged) this.#store.requireRoom(() => draft.isLarger)
     return { result: { draft, ends }, operations: draft.isChanged ? draft.operations() : [] }
   }
+}
+
+/** Counters change without the row's version, and a timer may have become due during the read. */
+function givesSameResults(known: Kept, { row, version, counters }: Kept): boolean {
+  return (
+    version === known.version &&
+    counters === undefined &&
+    row?.timers === undefined &&
+    row?.dates === undefined
+  )
 }
 
 function newCell(actor: Actor, group: Group): Cell {
