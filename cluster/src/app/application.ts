@@ -183,7 +183,7 @@ export class Application {
       replicas.length > 1 ? row => groups.of(row) : undefined,
       entryAdmission(outside, level),
     )
-    this.#sequencer = new Sequencer(this.#store)
+    this.#sequencer = new Sequencer(this.#store, level)
     this.#cells = new ActorCalls(this.#store, groups)
     this.#bodies = new Bodies(outside, this.#deadlineMs, bodyGraceMs)
     this.#cluster = cluster ?? this

@@ -11,7 +11,7 @@ import { valueIn } from '../queries/indexes.ts'
 import { Agenda, scheduledIn } from '../schedules/agenda.ts'
 import { dueTimers, type SagaRequest, timerIn } from '../schedules/timers.ts'
 import { observeAssignments } from './assignments.ts'
-import { answerOf, copyOf } from './copy.ts'
+import { answerOf, copyOf, copyTree } from './copy.ts'
 import type { Counter } from './counter.ts'
 import type { Actor, Context } from './definition.ts'
 import { keyspace, rowKey } from './keys.ts'
@@ -161,7 +161,7 @@ export class Draft {
     const method = Object.hasOwn(on, name) ? on[name] : undefined
     if (method === undefined) throw usageError(`${this.actor.type} has no method ${name}`)
     const form = schema?.args?.[name]
-    const own = copyOf(args)
+    const own = this.actor.isInternal ? copyTree(args) : copyOf(args)
     // A schema may return what it was given, or something that it returns to others, too.
     const given = form === undefined ? own : copyOf(checked(form, own, `the arguments of ${name}`))
     return this.#atomically(run => {
@@ -170,6 +170,7 @@ export class Draft {
         'method ',
         name,
       )
+      if (this.actor.isInternal) return copyTree(answer)
       return answerOf(answer, run.counters.size > 0 || run.collections !== undefined)
     })
   }

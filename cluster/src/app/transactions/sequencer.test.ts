@@ -192,3 +192,17 @@ test('[TB8] under contention unrelated rows share a batch, until the claim of on
     expect(outside.nowMs() - startedMs).toBeLessThan(400)
     expect(await blocked).toBe(4)
   }))
+
+test('[TB12] batches claim without a quorum round, but calls do not', () =>
+  play([Cell], async ({ apps }) => {
+    const { reads } = spyOnRequests()
+    const hasFastClaim = async (call: (app: App) => Promise<number>) => {
+      reads.mockClear()
+      await Promise.all(apps.flatMap(app => range(4).map(() => call(app))))
+      const claims = reads.mock.calls.map(([, , how]) => how?.()).filter(how => how?.claim)
+      expect(claims).not.toEqual([])
+      return claims.some(how => how?.fast)
+    }
+    expect(await hasFastClaim(app => app.get(Cell, 'other').next())).toBe(false)
+    expect(await hasFastClaim(next)).toBe(true)
+  }))

@@ -48,7 +48,7 @@ export class Sequencer {
   #contendedShare = 0
   #separateUntilMs = 0
 
-  constructor(store: Store, level: () => number = () => 1) {
+  constructor(store: Store, level: () => number) {
     this.#level = level
     this.#store = store
   }
