@@ -231,7 +231,7 @@ test.each([
   [{ wait: '' }, 'use a signal name'],
   [{ wait: 'first' }, 'an earlier step waits for signal first'],
   [{ ...paid, ...ship }, 'cannot have `change`'],
-  [{ ...paid, timeout: 5 }, 'cannot have `timeout`'],
+  [{ ...paid, timeout: 900_000 }, 'cannot have `timeout`'],
   [{ ...paid, timeoutMs: 0 }, 'at least 1'],
   [{ ...paid, timeoutMs: 1, at: () => 1 }, 'either timeoutMs'],
   [{ ...paid, onTimeout: 'continue' }, 'add timeoutMs'],
