@@ -6,6 +6,7 @@
  * The same code runs in a production node, in the simulator, in a bounded search and in a unit test.
  */
 import type { Address, NodeId } from './address.ts'
+import type { StateEffect, StateFiles } from './state/state-files.ts'
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json }
 
@@ -76,6 +77,10 @@ export interface Outbox<Message = unknown> {
    */
   save(key: string, value: unknown): void
   erase(key: string | KeyRange): void
+  /** Reads one of this actor's committed rows. Writes of the running turn may not be visible yet. */
+  read?(key: string): unknown
+  /** Writes or removes one of this actor's state files, after the turn's rows are durable. */
+  state?(effect: StateEffect): void
   /**
    * Arms a timer, or re-arms it. Timers are volatile: `start` must arm them again. A delay of 0 fires in the next
    * turn. In `start`, a delay of 0 or less means that the timer was due that long ago: it fires before any message
@@ -108,6 +113,8 @@ export interface Rows {
   get(key: string): unknown
   /** In key order. Without a range: all rows. */
   entries(range?: KeyRange): Iterable<readonly [key: string, value: unknown]>
+  /** The actor's state files, if the host supports them. The actor may keep them in its state. */
+  readonly files?: StateFiles | undefined
 }
 
 /** The actor that starts and its circumstances, handed to `start` by the host. */

@@ -279,6 +279,7 @@ const cells: Readonly<Record<string, readonly string[]>> = {
     'runtime/src/address.ts',
     'runtime/src/levels.ts',
     'runtime/src/churn-map.ts',
+    'runtime/src/state/state-files.ts',
     'runtime/src/storage/storage.ts',
   ],
 }

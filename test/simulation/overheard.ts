@@ -1,5 +1,6 @@
 /** Passes an outbox on, and keeps the sent messages of some types during one event. */
-import type { Address, Outbox } from '@synod/runtime/protocol'
+import { newestLevel } from '@synod/runtime/host'
+import { type Address, type Outbox, type StateEffect, writeState } from '@synod/runtime/protocol'
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -18,6 +19,10 @@ export class Overheard implements Outbox {
     return this
   }
 
+  get level(): number {
+    return this.#real.level ?? newestLevel
+  }
+
   send(to: Address, message: unknown): void {
     if (this.#types.includes((message as Fields).type)) this.messages.push(message as Fields)
     this.#real.send(to, message)
@@ -25,6 +30,8 @@ export class Overheard implements Outbox {
   reply: Outbox['reply'] = (request, result) => this.#real.reply(request, result)
   save: Outbox['save'] = (key, value) => this.#real.save(key, value)
   erase: Outbox['erase'] = key => this.#real.erase(key)
+  read = (key: string): unknown => this.#real.read?.(key)
+  state = (effect: StateEffect): void => writeState(this.#real, effect)
   setTimer: Outbox['setTimer'] = (name, delayMs) => this.#real.setTimer(name, delayMs)
   cancelTimer: Outbox['cancelTimer'] = name => this.#real.cancelTimer(name)
   random: Outbox['random'] = () => this.#real.random()

@@ -136,6 +136,7 @@ export class Network {
       const incarnation = `${node.life}-x`
       const { address: self } = running
       const start = { config, self, node: node.id, incarnation, amnesiac: node.amnesiac, now: this.#now }
+      out.resetState()
       running.state = type.start(start, rows, out)
     }
     this.#turn(node, [])
@@ -285,6 +286,7 @@ export class Network {
   }
 
   #receive(actor: Running, event: Event<unknown>): void {
+    if (event.kind === 'timer') actor.out.flushState(event.name)
     actor.type.receive(actor.state, event, actor.out)
     actor.type.check?.(actor.state)
   }

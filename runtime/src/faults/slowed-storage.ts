@@ -5,18 +5,21 @@
 import type { Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
 import { newestLevel } from '../levels.ts'
+import type { HostedStateFiles } from '../state/state-files.ts'
 import type { Identity, Sighting, Storage, StoreSpace, Write } from '../storage/storage.ts'
 import type { SlowDisk } from './slow-disk.ts'
 
 const clock = new Int32Array(new SharedArrayBuffer(4))
 
 export class SlowedStorage implements Storage {
+  readonly files?: (actor: ActorId) => HostedStateFiles
   readonly #storage: Storage
   readonly #disk: SlowDisk
   readonly #monotonicMs: () => number
 
   constructor(storage: Storage, disk: SlowDisk, monotonicMs: () => number) {
     this.#storage = storage
+    if (storage.files) this.files = storage.files.bind(storage)
     this.#disk = disk
     this.#monotonicMs = monotonicMs
   }

@@ -2,6 +2,7 @@
 import type { AnyActorType, Placement } from '../actor.ts'
 import { type ActorId, type Address, actorId, address, type NodeId } from '../address.ts'
 import { ChurnMap } from '../churn-map.ts'
+import type { HostedStateFiles } from '../state/state-files.ts'
 import type { Due } from './due-heap.ts'
 import { Mailbox } from './mailbox.ts'
 import type { Envelope } from './ports.ts'
@@ -15,6 +16,8 @@ export interface Timer extends Due {
   delayMs: number
   /** Set by this turn and waiting for its commit. */
   pending: boolean
+  /** For the completion event of a write: the state file. */
+  file: string | undefined
 }
 
 export class Cell {
@@ -35,6 +38,8 @@ export class Cell {
   readonly urgent = new Mailbox()
   readonly timers = new ChurnMap<string, Timer>()
   state: unknown = undefined
+  /** Set while the actor runs, if it uses state files. */
+  files: HostedStateFiles | undefined = undefined
   status: Status = 'backingOff'
   /** Whether the actor is in the queue of actors that have messages. */
   queued = false
@@ -49,6 +54,8 @@ export class Cell {
   restarts = 0
   /** The times of its failures within the supervisor's window. */
   failures: number[] = []
+  /** The times of its restarts for a corrupt state file, within the same window. */
+  corruptions: number[] = []
   lastError: Error | undefined = undefined
   /** The actor's entry in the supervisor's heap while it backs off. */
   readonly restart: Due & { readonly cell: Cell }

@@ -1,7 +1,8 @@
 /** The parts of a kernel as plain state, shared by the functions in `turn.ts`, `life.ts` and `exchange.ts`. */
 import type { Now } from '../actor.ts'
 import type { ActorId, Address } from '../address.ts'
-import type { Write } from '../storage/storage.ts'
+import type { StateEffect } from '../state/state-files.ts'
+import type { StorageError, Write } from '../storage/storage.ts'
 import type { Cell } from './cell.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { Delivery } from './delivery.ts'
@@ -34,6 +35,9 @@ export interface Core {
   /** Rows and notes merged since the last commit. */
   writes: Write[]
   notes: Note[]
+  stateEffects: { readonly cell: Cell; readonly effect: StateEffect }[]
+  /** Errors that state files have reported, until the kernel acts on them. */
+  readonly stateErrors: Map<Cell, StorageError>
   /** The last reading of the clock. */
   now: Now
   /** Of the running turn. */
@@ -60,6 +64,8 @@ export function createCore(
     observers: new Set(),
     writes: [],
     notes: [],
+    stateEffects: [],
+    stateErrors: new Map(),
     now: ports.clock(),
     began: 0,
     events: 0,
@@ -82,6 +88,6 @@ export function hasWork(core: Core): boolean {
     supervisor.startsSoon ||
     requests.hasCompleted ||
     timers.hasPending ||
-    core.writes.length + core.notes.length > 0
+    core.writes.length + core.notes.length + core.stateEffects.length + core.stateErrors.size > 0
   )
 }

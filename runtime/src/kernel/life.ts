@@ -1,10 +1,12 @@
 /** The life of an actor: it starts from its rows, may fail and restart, and is stopped in the end. */
 import { assert, type Placement, Restart } from '../actor.ts'
 import { type ActorId, type Address, actorId, actorOf } from '../address.ts'
+import { StateCorrupt } from '../state/state-files.ts'
 import { StorageError } from '../storage/storage.ts'
 import { Cell } from './cell.ts'
 import { bury, type Core } from './core.ts'
 import { refuse } from './exchange.ts'
+import { detachFiles, withFiles } from './files.ts'
 import { merge } from './merge.ts'
 import { readThrough } from './overlay.ts'
 
@@ -45,10 +47,11 @@ export function start(core: Core, cell: Cell): void {
   try {
     cell.state = cell.type.start(
       { config: cell.config, self: cell.address, node, incarnation, amnesiac, now: core.now },
-      readThrough(storage.rows(cell.id), core.writes, cell.id),
+      withFiles(core, cell, readThrough(storage.rows(cell.id), core.writes, cell.id)),
       out,
     )
     if (freeze) cell.type.check?.(cell.state)
+    if (core.stateErrors.has(cell)) throw core.stateErrors.get(cell)
   } catch (error) {
     out.close()
     failed(core, cell, error)
@@ -72,11 +75,13 @@ export class NodeGivenUp extends Error {
 /** The actor threw: the effects of that event are dropped, and its state is rebuilt, after a pause if it failed. */
 export function failed(core: Core, cell: Cell, thrown: unknown): void {
   core.out.clear()
+  const isRepairable =
+    thrown instanceof StateCorrupt && core.supervisor.toleratesCorruption(cell, core.now.monotonicMs)
   // An unreadable store is the node's failure, not the actor's.
-  if (thrown instanceof StorageError) throw thrown
+  if (thrown instanceof StorageError && !isRepairable) throw thrown
   const error = thrown instanceof Error ? thrown : new Error(String(thrown))
   rest(core, cell)
-  if (error instanceof Restart) {
+  if (error instanceof Restart || isRepairable) {
     restart(core, cell, error.message)
     return
   }
@@ -120,6 +125,7 @@ function escalate(core: Core, cell: Cell, error: Error): void {
 function rest(core: Core, cell: Cell): void {
   cell.status = 'backingOff'
   cell.state = undefined
+  detachFiles(core, cell)
   core.timers.clear(cell)
 }
 
@@ -127,6 +133,7 @@ function rest(core: Core, cell: Cell): void {
 export function stop(core: Core, cell: Cell): void {
   cell.status = 'stopped'
   cell.state = undefined
+  detachFiles(core, cell)
   core.timers.clear(cell)
   core.supervisor.stopped(cell)
   core.observers.delete(cell)

@@ -2,6 +2,7 @@
 import type { Cell } from './cell.ts'
 import type { Core } from './core.ts'
 import { answer } from './exchange.ts'
+import { mergeStateEffect } from './files.ts'
 
 export function merge(core: Core, cell: Cell, trace: string | undefined): void {
   const { out, delivery } = core
@@ -19,7 +20,7 @@ export function merge(core: Core, cell: Cell, trace: string | undefined): void {
 }
 
 function mergeRare(core: Core, cell: Cell, trace: string | undefined): void {
-  const { writes, timers, replies, notes } = core.out
+  const { writes, timers, replies, notes, stateEffects } = core.out
   for (const write of writes) core.writes.push(write)
   for (const { name, delayMs } of timers) {
     if (delayMs === undefined) core.timers.cancel(cell, name)
@@ -28,5 +29,6 @@ function mergeRare(core: Core, cell: Cell, trace: string | undefined): void {
   for (const { request, result } of replies) {
     answer(core, cell.address, request, { outcome: 'answered', result }, trace, cell.basis)
   }
+  for (const effect of stateEffects) mergeStateEffect(core, cell, effect)
   for (const note of notes) core.notes.push(note)
 }

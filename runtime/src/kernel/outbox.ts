@@ -5,6 +5,7 @@
 import { assert, type Json, type KeyRange, type Outbox, type Request } from '../actor.ts'
 import type { Address } from '../address.ts'
 import { newestLevel } from '../levels.ts'
+import type { StateEffect } from '../state/state-files.ts'
 import type { Write } from '../storage/storage.ts'
 import type { Cell } from './cell.ts'
 import { deepFreeze } from './freeze.ts'
@@ -25,7 +26,7 @@ export interface TimerChange {
   readonly delayMs: number | undefined
 }
 
-type OutboxPorts = Pick<KernelPorts, 'random' | 'level' | 'recorder' | 'freeze'>
+type OutboxPorts = Pick<KernelPorts, 'random' | 'level' | 'recorder' | 'freeze' | 'storage'>
 
 const nothing = Object.freeze({})
 
@@ -37,6 +38,7 @@ export class EffectBuffer implements Outbox {
   readonly writes: Write[] = []
   readonly timers: TimerChange[] = []
   readonly notes: Note[] = []
+  readonly stateEffects: StateEffect[] = []
   #cell: Cell | undefined = undefined
   readonly #ports: OutboxPorts
   readonly #freeze: boolean
@@ -62,7 +64,14 @@ export class EffectBuffer implements Outbox {
 
   /** Whether there are effects other than messages. */
   get hasRareEffects(): boolean {
-    return this.writes.length + this.timers.length + this.replies.length + this.notes.length > 0
+    return (
+      this.writes.length +
+        this.timers.length +
+        this.replies.length +
+        this.notes.length +
+        this.stateEffects.length >
+      0
+    )
   }
 
   /** Forgets the effects, after they were merged or the actor threw. */
@@ -73,6 +82,7 @@ export class EffectBuffer implements Outbox {
     empty(this.writes)
     empty(this.timers)
     empty(this.notes)
+    empty(this.stateEffects)
   }
 
   send(to: Address, message: unknown): void {
@@ -97,6 +107,15 @@ export class EffectBuffer implements Outbox {
 
   erase(key: string | KeyRange): void {
     this.writes.push({ actor: this.#owner().id, erase: key })
+  }
+
+  read(key: string): unknown {
+    return this.#ports.storage.rows(this.#owner().id).get(key)
+  }
+
+  state(effect: StateEffect): void {
+    this.#owner()
+    this.stateEffects.push(effect)
   }
 
   setTimer(name: string, delayMs: number): void {

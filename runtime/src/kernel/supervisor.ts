@@ -42,6 +42,12 @@ export class Supervisor {
     return 'backOff'
   }
 
+  /** Counts a corrupt state file. False if restarts evidently do not repair it. */
+  toleratesCorruption(cell: Cell, now: number): boolean {
+    cell.corruptions = [...within(cell.corruptions, windowMs, now), now]
+    return cell.corruptions.length <= tolerated
+  }
+
   /** Decides the consequence when an actor of this group, or of none, has failed too often. */
   escalate(group: string | undefined, now: number, mayStop: number): Escalation {
     if (group === undefined) return 'nodeEnds'

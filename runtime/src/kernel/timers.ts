@@ -22,11 +22,12 @@ export class Timers {
   set(cell: Cell, name: string, delayMs: number): void {
     let timer = cell.timers.get(name)
     if (timer === undefined) {
-      timer = { cell, name, delayMs, pending: false, due: 0, place: -1, order: 0 }
+      timer = { cell, name, delayMs, pending: false, file: undefined, due: 0, place: -1, order: 0 }
       cell.timers.set(name, timer)
     }
     this.#heap.remove(timer)
     timer.delayMs = delayMs
+    timer.file = undefined
     if (!timer.pending) {
       timer.pending = true
       this.#pending.push(timer)
@@ -39,6 +40,18 @@ export class Timers {
     timer.pending = false
     this.#heap.remove(timer)
     cell.timers.delete(name)
+  }
+
+  /** A write to a state file has completed. Its event is due at once, before all timers. */
+  complete(cell: Cell, name: string, file: string): void {
+    this.cancel(cell, name)
+    const timer = { cell, name, delayMs: 0, pending: false, file, due: 0, place: -1, order: 0 }
+    cell.timers.set(name, timer)
+    this.#heap.add(timer, Number.NEGATIVE_INFINITY)
+  }
+
+  cancelCompletions(cell: Cell, file: string): void {
+    for (const timer of cell.timers.values()) if (timer.file === file) this.cancel(cell, timer.name)
   }
 
   clear(cell: Cell): void {

@@ -3,6 +3,7 @@ import { Refusal, type TimerEvent } from '../actor.ts'
 import type { Cell, Timer } from './cell.ts'
 import type { Core } from './core.ts'
 import { answer, refuse } from './exchange.ts'
+import { performStateEffects } from './files.ts'
 import { failed, start } from './life.ts'
 import type { Mailbox, WaitingEvent } from './mailbox.ts'
 import { merge } from './merge.ts'
@@ -24,6 +25,7 @@ export function handle(core: Core): void {
   core.outOfTime = false
   core.events = 0
   core.requests.expire(core.began)
+  if (core.stateErrors.size > 0) for (const [cell, error] of core.stateErrors) failed(core, cell, error)
   startDue(core)
   while (core.events < core.limits.turnEvents && !core.outOfTime) {
     if (!handleNext(core)) break
@@ -109,6 +111,8 @@ function dispatch(core: Core, cell: Cell, event: WaitingEvent | TimerEvent, trac
     thrown = error
   }
   core.out.close()
+  // The actor may have caught the error, and gone on without the row (KN45).
+  if (core.stateErrors.size > 0) thrown = core.stateErrors.get(cell) ?? thrown
   const wrote = core.out.writes.length > 0
   if (thrown === handled) merge(core, cell, trace)
   else if (thrown instanceof Refusal) refusedBy(core, cell, event, thrown, trace)
@@ -174,6 +178,7 @@ export function release(core: Core, report: TurnReport): void {
   }
   observer?.turnEnded?.(report)
   core.delivery.release(ports)
+  if (core.stateEffects.length > 0) performStateEffects(core)
   const { recorder } = ports
   if (recorder?.flushAfter !== undefined) recorder.flushAfter(() => core.requests.release())
   else {

@@ -42,9 +42,9 @@ export function summary(cell: Cell): ActorSummary {
 
 /** `rows`: left out by readers who look again and again, as reading them takes its time. */
 export function view(cell: Cell, rows: Rows | undefined, now: number): ActorView {
-  const timers = [...cell.timers.values()].map(({ name, due, delayMs, pending }) => ({
+  const timers = [...cell.timers.values()].map(({ name, due, delayMs, pending, file }) => ({
     name,
-    dueInMs: pending ? delayMs : due - now,
+    dueInMs: pending || file !== undefined ? delayMs : due - now,
   }))
   const seen = { atMs: now, summary: summary(cell), state: describe(cell), timers }
   return rows === undefined ? seen : { ...seen, rows: look(rows) }

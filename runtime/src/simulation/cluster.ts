@@ -1,6 +1,7 @@
 /** The nodes and links of a simulation, and everything that can happen to them. Each fault is one call. */
 import { type ActorId, type Address, actorOf, type NodeId, nodeId, nodeOf } from '../address.ts'
 import type { FaultPlane } from '../faults/plane.ts'
+import type { StateBudget } from '../state/state-files.ts'
 import type { MemoryStorage } from '../storage/memory.ts'
 import { fairWeather, type Network, type Weather } from './network.ts'
 import type { CrashOptions } from './options.ts'
@@ -8,6 +9,7 @@ import { fnv1a } from './random.ts'
 import type { Reachability } from './reachability.ts'
 import type { Recording } from './recording.ts'
 import type { SimNode } from './sim-node.ts'
+import type { Corruption, StateFailure } from './state-disk.ts'
 import { Tally } from './tally.ts'
 import type { Trace } from './trace.ts'
 
@@ -146,6 +148,35 @@ export abstract class Cluster {
     return this.host(node).damage !== undefined
   }
 
+  /** Sets the memory limits of each actor with state files on this node. */
+  setStateBudget(node: string, budget: StateBudget): void {
+    this.host(node).stateDisk.setBudget(budget)
+  }
+
+  /** Delays each write to a state file, and its completion event, by up to `ms`; 0 ends it. */
+  slowStateFiles(node: string, ms: number): void {
+    this.note(ms > 0 ? 'fault' : 'heal', node, { slowStateFilesMs: ms })
+    this.host(node).stateDisk.slowMs = ms
+  }
+
+  /** Ends the node at one of its next reads or writes of a state file. */
+  failStateFile(node: string, failure: StateFailure): void {
+    this.note('fault', node, { failStateFile: failure })
+    this.host(node).stateDisk.failure = failure
+  }
+
+  /** Corrupts the state files of an actor. The simulation fails if the actor has no source to rebuild them from. */
+  corruptStateFiles(actor: Address, how: Corruption): void {
+    this.note('fault', nodeOf(actor), { corruptStateFiles: actorOf(actor), how })
+    this.host(nodeOf(actor)).stateDisk.corrupt(actorOf(actor), how)
+  }
+
+  /** Closes the snapshots of the node's state files, as a host does to reclaim disk space. */
+  closeSnapshots(node: string): void {
+    this.note('fault', node, { closeSnapshots: true })
+    this.host(node).stateDisk.closeSnapshots()
+  }
+
   /** Cuts one direction only. */
   cut(from: string, to: string): void {
     this.note('fault', from, { cut: to })
@@ -211,6 +242,7 @@ export abstract class Cluster {
       host.slowTurnMs = 0
       host.diskFull = false
       host.plannedEnd = undefined
+      host.stateDisk.heal()
       // An operator does the same with a refused file: the file is moved away, and the replicas restore its data.
       if (host.damage !== undefined) this.#replaceDisk(host, host.storage.wipe())
       if (host.status === 'down') host.start()

@@ -21,6 +21,15 @@ const orders: Readonly<Record<string, (node: string, value: unknown) => Order>> 
   failCommit: node => ({ id: `fail-commit-${node}`, text: `the next commit of ${node} fails` }),
   fillDisk: fullDisk,
   freeDisk: fullDisk,
+  slowStateFilesMs: node => ({ id: `slow-state-${node}`, text: `the checkpoints of ${node} are slow` }),
+  failStateFile: (node, failure) => ({
+    id: `fail-state-${node}`,
+    text: `a state file of ${node} fails: ${failure}`,
+  }),
+  corruptStateFiles: (node, actor) => ({
+    id: `corrupt-state-${node}`,
+    text: `the state file of ${actor} on ${node} is corrupt`,
+  }),
   flipBit: node => ({ id: `flip-bit-${node}`, text: `a bit on the disk of ${node} flips` }),
 }
 

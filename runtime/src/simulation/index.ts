@@ -14,6 +14,12 @@ export {
   weatherKinds,
   without,
 } from './nemesis/mix.ts'
+export {
+  drawStateBudgets,
+  drawStateFaults,
+  type StateFaultKind,
+  stateFaultKinds,
+} from './nemesis/state-faults.ts'
 export { fairWeather, type Weather } from './network.ts'
 export {
   type CrashOptions,
@@ -27,4 +33,5 @@ export { Recording, type RecordingOptions } from './recording.ts'
 export * from './search/index.ts'
 export type { Describe } from './sim-recorder.ts'
 export { Simulation } from './simulation.ts'
+export type { Corruption, StateFailure } from './state-disk.ts'
 export type { TraceLine, TraceSink } from './trace.ts'

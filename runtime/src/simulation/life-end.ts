@@ -1,7 +1,8 @@
 /** The ways in which a simulated node ends: at a point of a turn, by its disk, or between two turns. */
 import { NodeGivenUp } from '../kernel/life.ts'
 import { DamagedRow } from '../storage/damage.ts'
-import { StorageError } from '../storage/storage.ts'
+import { CommitFailed } from '../storage/memory.ts'
+import { SimulatedIoError } from './state-disk.ts'
 
 /**
  * Points of a turn that writes: nothing is durable yet; everything is durable but nothing sent; some of its messages
@@ -34,7 +35,8 @@ export class SimulatedCrash extends Error {
 export function endNamed(error: unknown, diskFull: boolean): string | undefined {
   if (error instanceof SimulatedCrash) return `crash ${error.at}`
   if (error instanceof DamagedRow) return 'damage found'
-  if (error instanceof StorageError) return diskFull ? 'disk full' : 'commit failed'
+  if (error instanceof SimulatedIoError) return 'I/O error'
+  if (error instanceof CommitFailed) return diskFull ? 'disk full' : 'commit failed'
   if (error instanceof NodeGivenUp) return 'given up'
   return undefined
 }

@@ -19,6 +19,7 @@ import type { SimulatedFrame, TurnFrame } from './network.ts'
 import { PausedInbox } from './paused-inbox.ts'
 import { type PendingAsk, PendingAsks } from './pending-asks.ts'
 import { SimMembership } from './sim-membership.ts'
+import { StateDisk } from './state-disk.ts'
 import { watched, watchedStorage } from './watched.ts'
 import type { World } from './world.ts'
 
@@ -30,6 +31,7 @@ export class SimNode {
   readonly id: NodeId
   readonly index: number
   storage: MemoryStorage
+  readonly stateDisk: StateDisk
   kernel: Kernel | undefined
   status: 'down' | 'settling' | 'running' = 'down'
   /** Counts the lives of the process. */
@@ -72,12 +74,18 @@ export class SimNode {
     this.#random = world.random.fork(`node ${id}`)
     this.storage = new MemoryStorage(id)
     this.#membership = new SimMembership(world, this, this.#random.fork('membership'))
+    this.stateDisk = new StateDisk(world, this, this.#random.fork('state files'))
     this.#asks = new PendingAsks()
     this.#inbox = new PausedInbox(world.scheduler, this.#random, this)
   }
 
   get paused(): boolean {
     return this.#pausedUntil > this.#world.scheduler.now
+  }
+
+  /** Whether the kernel is running a turn or starting its actors. */
+  get isHandling(): boolean {
+    return this.#inTurn
   }
 
   /** Up, settled and not paused, so that others hear it. */
@@ -125,6 +133,7 @@ export class SimNode {
     this.#world.recording?.of(this.id)?.died()
     this.boot += 1
     this.kernel = undefined
+    this.stateDisk.detach()
     this.plannedEnd = undefined
     this.#turnDue = Number.POSITIVE_INFINITY
     this.#outgoing = []
@@ -238,12 +247,15 @@ export class SimNode {
     this.status = 'running'
     this.#turnDue = Number.POSITIVE_INFINITY
     this.kernel = new Kernel(this.#ports(identity))
+    this.#inTurn = true
     try {
       for (const actor of this.placed) this.spawn(actor)
       this.kernel.startStored()
     } catch (error) {
       this.#died(error)
       return
+    } finally {
+      this.#inTurn = false
     }
     for (const peer of this.#membership.links()) this.linked(peer)
     this.#schedule()
@@ -276,7 +288,7 @@ export class SimNode {
       node: this.id,
       incarnation: identity.incarnation,
       amnesiac: identity.amnesiac,
-      storage: trace.written ? watchedStorage(this.storage, this.id, trace, scheduler) : this.storage,
+      storage: watchedStorage(this, trace, scheduler),
       clock: () => this.now(),
       random: () => random.next(),
       level: () => this.level,

@@ -3,6 +3,7 @@ import type { AnyActorType, Placement } from '../actor.ts'
 import { address, type NodeId } from '../address.ts'
 import type { Storage } from '../storage/storage.ts'
 import type { Scheduler } from './scheduler.ts'
+import type { SimNode } from './sim-node.ts'
 import type { Trace } from './trace.ts'
 
 export function watched(placement: Placement, node: NodeId, trace: Trace, clock: Scheduler): Placement {
@@ -24,8 +25,14 @@ export function watched(placement: Placement, node: NodeId, trace: Trace, clock:
   return { ...placement, type: watchedType }
 }
 
-export function watchedStorage(storage: Storage, node: NodeId, trace: Trace, clock: Scheduler): Storage {
+/** The storage as the kernel sees it, with its state files on the simulated disk. */
+export function watchedStorage(
+  { storage, stateDisk, id: node }: SimNode,
+  trace: Trace,
+  clock: Scheduler,
+): Storage {
   return {
+    files: actor => stateDisk.files(actor),
     identity: () => storage.identity(),
     setIdentity: (identity, sightings) => storage.setIdentity(identity, sightings),
     turn: () => storage.turn(),
@@ -33,7 +40,7 @@ export function watchedStorage(storage: Storage, node: NodeId, trace: Trace, clo
     actors: () => storage.actors(),
     commit(turn, writes, sightings) {
       storage.commit(turn, writes, sightings)
-      trace.line({ at: clock.now, kind: 'commit', node, turn, writes })
+      if (trace.written) trace.line({ at: clock.now, kind: 'commit', node, turn, writes })
     },
     sightings: () => storage.sightings(),
     close: () => storage.close(),

@@ -6,11 +6,16 @@
 import { assert, type KeyRange, type Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
 import { decode, encode } from '../codec.ts'
+import { lowerBound } from '../state/memory-contents.ts'
+import { MemoryStateFiles } from '../state/memory-files.ts'
 import { DamagedRow } from './damage.ts'
 import { type Identity, type Sighting, type Storage, StorageError, type Write } from './storage.ts'
 import { type ActorWrites, mergeWrites } from './turn-writes.ts'
 
 export type CommitFailure = 'full' | 'error'
+
+/** The result of `failNextCommit`. */
+export class CommitFailed extends StorageError {}
 
 /** One actor's rows. `sorted` is built when a range is requested, and dropped when the set of keys changes. */
 interface Shelf {
@@ -31,6 +36,7 @@ export class MemoryStorage implements Storage {
   #identity: Identity | undefined
   #turn = 0
   #shelves = new Map<ActorId, Shelf>()
+  readonly #files = new Map<ActorId, MemoryStateFiles>()
   #sightings = new Map<NodeId, Sighting>()
   #nextFailure: CommitFailure | undefined
   #gone: string | undefined
@@ -61,6 +67,21 @@ export class MemoryStorage implements Storage {
       get: key => this.#read(actor, key),
       entries: range => this.#entries(actor, range),
     }
+  }
+
+  files(actor: ActorId): MemoryStateFiles {
+    this.#use()
+    let files = this.#files.get(actor)
+    if (files === undefined) {
+      files = new MemoryStateFiles()
+      this.#files.set(actor, files)
+    }
+    return files
+  }
+
+  /** The state files of the actors that have used some. */
+  get allFiles(): ReadonlyMap<ActorId, MemoryStateFiles> {
+    return this.#files
   }
 
   actors(): ActorId[] {
@@ -114,6 +135,7 @@ export class MemoryStorage implements Storage {
     for (const [actor, { bytes, damaged }] of this.#shelves) {
       copied.#shelves.set(actor, { bytes: new Map(bytes), damaged: new Set(damaged), sorted: undefined })
     }
+    for (const [actor, files] of this.#files) copied.#files.set(actor, files.copy())
     return copied
   }
 
@@ -146,7 +168,7 @@ export class MemoryStorage implements Storage {
   #fail(failure: CommitFailure): never {
     const reason = failure === 'full' ? 'the disk is full' : 'the disk does not write'
     this.#gone = `unusable since a commit failed: ${reason}`
-    throw new StorageError(`${this.#name}: turn ${this.#turn + 1} was not committed: ${reason}`)
+    throw new CommitFailed(`${this.#name}: turn ${this.#turn + 1} was not committed: ${reason}`)
   }
 
   #apply({ actor, ranges, keys }: Changes): void {
@@ -218,16 +240,4 @@ function keysOf(shelf: Shelf, range: KeyRange | undefined): string[] {
   const { sorted } = shelf
   if (!range) return sorted.slice()
   return sorted.slice(lowerBound(sorted, range.from), lowerBound(sorted, range.to))
-}
-
-/** The index of the first key that is not below `key`. */
-function lowerBound(sorted: readonly string[], key: string): number {
-  let low = 0
-  let high = sorted.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((sorted[middle] as string) < key) low = middle + 1
-    else high = middle
-  }
-  return low
 }

@@ -3,6 +3,7 @@
  */
 import type { KeyRange, Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
+import type { HostedStateFiles } from '../state/state-files.ts'
 
 /** One change to an actor's rows. `erase` with a range removes every key in it. */
 export type Write =
@@ -40,6 +41,8 @@ export interface Storage {
   /** The number of the last committed turn; 0 before the first. */
   turn(): number
   rows(actor: ActorId): Rows
+  /** The actor's state files; the same object at every call. Without this method, they are kept in rows (DF9). */
+  files?(actor: ActorId): HostedStateFiles
   /** Every actor that has rows. */
   actors(): ActorId[]
   /**

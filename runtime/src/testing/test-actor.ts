@@ -68,6 +68,7 @@ export class TestActor<State, Message, Config> {
 
   /** Handles one event and returns its effects. Throws the errors of `receive` and `check`. */
   receive(event: EventWithoutNow<Message>): Effects {
+    if (event.kind === 'timer') this.out.flushState(event.name)
     this.type.receive(this.state, { ...event, now: this.now }, this.out)
     this.type.check?.(this.state)
     return this.out.take()
@@ -132,6 +133,7 @@ export class TestActor<State, Message, Config> {
       amnesiac: this.amnesiac,
       now: this.now,
     }
+    this.out.resetState()
     const state = this.type.start(start, this.rows, this.out)
     this.type.check?.(state)
     return state

@@ -14,6 +14,8 @@ import type { Address } from '../address.ts'
 import { decode, encode } from '../codec.ts'
 import { deepFreeze } from '../kernel/freeze.ts'
 import { type Random, seededRandom } from '../simulation/random.ts'
+import { MemoryStateFiles } from '../state/memory-files.ts'
+import type { StateEffect } from '../state/state-files.ts'
 
 /** The effects of one or several events. */
 export interface Effects<Message = unknown> {
@@ -22,6 +24,8 @@ export interface Effects<Message = unknown> {
   readonly writes: readonly RecordedWrite[]
   readonly timers: readonly { readonly name: string; readonly delayMs: number }[]
   readonly cancelled: readonly string[]
+  /** Absent if there are none. */
+  readonly state?: readonly StateEffect[]
   readonly notes: readonly { readonly name: string; readonly attributes: Readonly<Record<string, Json>> }[]
 }
 export type RecordedWrite =
@@ -34,6 +38,7 @@ interface Recording<Message> {
   writes: RecordedWrite[]
   timers: { name: string; delayMs: number }[]
   cancelled: string[]
+  state?: StateEffect[]
   notes: { name: string; attributes: Readonly<Record<string, Json>> }[]
 }
 
@@ -43,6 +48,7 @@ function blank<Message>(): Recording<Message> {
 
 /** Rows that hold encoded values, as disks do. Changing a value after saving it changes nothing here. */
 export class TestRows implements Rows {
+  readonly files = new MemoryStateFiles()
   readonly #values: Map<string, Uint8Array>
 
   constructor(rows: Readonly<Record<string, unknown>> = {}) {
@@ -87,6 +93,10 @@ export class TestOutbox<Message = unknown> implements Outbox<Message> {
   readonly rows: TestRows
   /** The armed timers: name → delay as last set. */
   readonly armed = new Map<string, number>()
+  /** Writes to state files that are not performed yet, in order. */
+  #stateWrites: Extract<StateEffect, { write: string }>[] = []
+  /** Completion event → its state file. */
+  readonly #completions = new Map<string, string>()
   #random: Random
   #now: Recording<Message> = blank()
 
@@ -127,7 +137,42 @@ export class TestOutbox<Message = unknown> implements Outbox<Message> {
     this.rows.erase(key)
   }
 
+  read(key: string): unknown {
+    return this.rows.get(key)
+  }
+
+  /** A removal happens at once. A write arms its completion event as a timer, and waits for `flushState`. */
+  state(effect: StateEffect): void {
+    this.#now.state = [...(this.#now.state ?? []), effect]
+    if ('write' in effect) {
+      this.#stateWrites.push(effect)
+      this.setTimer(effect.done, 0)
+      this.#completions.set(effect.done, effect.write)
+      return
+    }
+    this.#stateWrites = this.#stateWrites.filter(({ write }) => write !== effect.remove)
+    for (const [done, file] of this.#completions) {
+      if (file === effect.remove && this.armed.has(done)) this.cancelTimer(done)
+    }
+    this.rows.files.remove(effect.remove)
+  }
+
+  /** Performs the pending writes to state files: all, or those up to the one with this completion event. */
+  flushState(done?: string): void {
+    const writes = this.#stateWrites
+    const count = done === undefined ? writes.length : writes.findLastIndex(one => one.done === done) + 1
+    for (const { write, batch } of writes.splice(0, count)) this.rows.files.writeSync(write, batch)
+  }
+
+  /** Called before a start: discards pending writes and uncommitted batches, and closes snapshots. */
+  resetState(): void {
+    this.#stateWrites = []
+    this.#completions.clear()
+    this.rows.files.reset()
+  }
+
   setTimer(name: string, delayMs: number): void {
+    this.#completions.delete(name)
     this.#now.timers.push({ name, delayMs })
     this.armed.set(name, delayMs)
   }

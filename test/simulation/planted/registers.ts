@@ -1,9 +1,10 @@
 /** Planted bugs of registers on quorums. */
 import type { AnyActorType, Outbox } from '@synod/runtime/protocol'
+import { forwardingOutbox } from '@synod/runtime/protocol'
 import { type Entry, everybody } from '../../../actors/src/registers/stamp.ts'
 import type { ReplicaSet } from '../../../actors/src/sharding/shard-map.ts'
 import type { ActorBugs } from './logs.ts'
-import { mishears, misled, passing } from './wrappers.ts'
+import { mishears, misled } from './wrappers.ts'
 
 const on = (name: string, change: (type: AnyActorType) => AnyActorType) => (type: AnyActorType) =>
   type.type === name ? change(type) : type
@@ -49,7 +50,7 @@ function known([key, value, counter]: Entry): Entry {
 function stampingAnew(out: Outbox): Outbox {
   const anew = ([key, value, counter, by]: Entry): Entry => [key, value, counter + 1_000, by]
   return {
-    ...passing(out),
+    ...forwardingOutbox(out),
     send: (to, message) => {
       const { entries } = message as { readonly entries: readonly Entry[] }
       out.send(to, { ...(message as object), entries: entries.map(anew) })

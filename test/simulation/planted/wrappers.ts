@@ -3,28 +3,15 @@
  * switch for this. A suite runs with each planted bug, and must find it.
  */
 import type { ActorType, AnyActorType, Event, Now, Outbox, Start } from '@synod/runtime/protocol'
+import { forwardingOutbox } from '@synod/runtime/protocol'
 
 type Part = AnyActorType
 type AnyEvent = Event<Record<string, unknown>>
 
-/** Passes everything on, so that a bug can replace one part. */
-export function passing(out: Outbox): Outbox {
-  return {
-    send: (to, message) => out.send(to, message),
-    reply: (request, result) => out.reply(request, result),
-    save: (key, value) => out.save(key, value),
-    erase: key => out.erase(key),
-    setTimer: (name, delayMs) => out.setTimer(name, delayMs),
-    cancelTimer: name => out.cancelTimer(name),
-    random: () => out.random(),
-    note: (name, attributes) => out.note(name, attributes),
-  }
-}
-
 /** Saves of these keys never reach the disk. */
 export function forgets(type: Part, lost: (key: string) => boolean): Part {
   const forgetful = (out: Outbox): Outbox => ({
-    ...passing(out),
+    ...forwardingOutbox(out),
     save: (key, value) => {
       if (!lost(key)) out.save(key, value)
     },

@@ -1,6 +1,7 @@
 /** The faults of a run: drawn from its seed, or removed one by one to make a failure smaller. */
 import { fairWeather } from '../network.ts'
 import type { Random } from '../random.ts'
+import type { StateFaultKind } from './state-faults.ts'
 
 /** The faults that the nemesis causes, each for a while, on nodes and links of its choice. */
 export const faultKinds = [
@@ -34,6 +35,8 @@ export interface NemesisMix {
   readonly reorder: number
   readonly maxDelayMs: number
   readonly faults: readonly FaultKind[]
+  /** They occur in addition to `faults`. */
+  readonly stateFaults?: readonly StateFaultKind[]
   /** Whether a majority, or all nodes, may be down at once. */
   readonly all: boolean
 }
@@ -72,6 +75,7 @@ export function without(mix: NemesisMix, kinds: ReadonlySet<string>): NemesisMix
     reorder: kinds.has('reorder') ? 0 : mix.reorder,
     maxDelayMs: kinds.has('delay') ? fairWeather.maxDelayMs : mix.maxDelayMs,
     faults: mix.faults.filter(kind => !kinds.has(kind)),
+    ...(mix.stateFaults && { stateFaults: mix.stateFaults.filter(kind => !kinds.has(kind)) }),
   }
 }
 
@@ -80,5 +84,5 @@ export function kindsOf(mix: NemesisMix): string[] {
   const weather = weatherKinds.filter(kind =>
     kind === 'delay' ? mix.maxDelayMs > fairWeather.maxDelayMs : mix[kind] > 0,
   )
-  return [...weather, ...mix.faults]
+  return [...weather, ...mix.faults, ...(mix.stateFaults ?? [])]
 }

@@ -10,8 +10,11 @@ import { type Fault, Field, type Victim } from './field.ts'
 import { linkFaults } from './link-faults.ts'
 import { type FaultKind, kindsOf, type NemesisMix, weatherKinds } from './mix.ts'
 import { nodeFaults } from './node-faults.ts'
+import { stateFaults } from './state-faults.ts'
 
 const played: Readonly<Record<FaultKind, Fault>> = { ...linkFaults, ...nodeFaults, ...diskFaults }
+
+const stateFaultEveryMs = 800
 
 export class Nemesis {
   readonly #mix: NemesisMix
@@ -27,7 +30,11 @@ export class Nemesis {
 
   start(): void {
     this.#changeWeather()
-    this.#next()
+    this.#next(this.#faults, this.#mix.everyMs)
+    this.#next(
+      (this.#mix.stateFaults ?? []).map(kind => stateFaults[kind]),
+      stateFaultEveryMs,
+    )
   }
 
   /** Broken things stay broken; `heal` repairs them. */
@@ -35,14 +42,14 @@ export class Nemesis {
     this.#field.close()
   }
 
-  #next(): void {
-    if (this.#faults.length === 0) return
+  #next(faults: readonly Fault[], everyMs: number): void {
+    if (faults.length === 0) return
     const { random } = this.#field
     // Exponentially distributed gaps, so that faults also come in quick succession.
-    const gapMs = -Math.log(1 - random.next()) * this.#mix.everyMs
+    const gapMs = -Math.log(1 - random.next()) * everyMs
     this.#field.later(gapMs, () => {
-      random.pick(this.#faults)(this.#field)
-      this.#next()
+      random.pick(faults)(this.#field)
+      this.#next(faults, everyMs)
     })
   }
 

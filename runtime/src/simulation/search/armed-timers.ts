@@ -4,6 +4,7 @@
  */
 import type { AnyActorType, Outbox } from '../../actor.ts'
 import type { ActorId } from '../../address.ts'
+import { forwardingOutbox } from '../../forwarding-outbox.ts'
 
 export class ArmedTimers {
   /** In order of their names. */
@@ -24,10 +25,7 @@ export class ArmedTimers {
 
   #heard(out: Outbox, id: ActorId): Outbox {
     return {
-      send: (to, message) => out.send(to, message),
-      reply: (request, result) => out.reply(request, result),
-      save: (key, value) => out.save(key, value),
-      erase: key => out.erase(key),
+      ...forwardingOutbox(out),
       setTimer: (name, delayMs) => {
         out.setTimer(name, delayMs)
         this.#disarm(id, name)
@@ -37,8 +35,6 @@ export class ArmedTimers {
         out.cancelTimer(name)
         this.#disarm(id, name)
       },
-      random: () => out.random(),
-      note: (name, attributes) => out.note(name, attributes),
     }
   }
 

@@ -3,6 +3,12 @@
  * that equal states have equal texts. Frozen objects are messages, rows or parts of them. They never change, so they
  * are shared, and written out once.
  */
+import { MemoryStateFiles } from '../../state/memory-files.ts'
+
+/** A copy of an actor's state, whose handles refer to `files`. */
+export function copyWithFiles<State>(state: State, files: MemoryStateFiles | undefined): State {
+  return copyOf(state, new Map([[MemoryStateFiles, files]]))
+}
 
 /** A deep copy. An object that occurs in two places is also a single object in the copy. */
 export function copyOf<Value>(value: Value, copies: Map<object, unknown> = new Map()): Value {
@@ -33,6 +39,8 @@ function copied(value: unknown, copies: Map<object, unknown>): unknown {
     for (const item of value) set.add(copied(item, copies))
     return set
   }
+  // Files belong to the disk, which is copied and hashed separately.
+  if (value instanceof MemoryStateFiles) return copies.get(MemoryStateFiles) ?? value
   // Views over plain state, such as a reader of a store, keep their methods.
   const object: Record<string, unknown> = Object.create(Object.getPrototypeOf(value))
   copies.set(value, object)
@@ -81,6 +89,7 @@ function textOfObject(value: object, met: Map<object, number>): string {
 
 function spelled(value: object, met: Map<object, number>): string {
   if (Array.isArray(value)) return `[${value.map(item => textOf(item, met)).join()}]`
+  if (value instanceof MemoryStateFiles) return 'files'
   if (value instanceof Map) return `{${pairs(keyed(value), met)}}`
   if (value instanceof Set)
     return `(${[...value]

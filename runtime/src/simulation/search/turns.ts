@@ -11,7 +11,7 @@ import { deepFreeze } from '../../kernel/freeze.ts'
 import type { Kernel } from '../../kernel/kernel.ts'
 import { MemoryStorage } from '../../storage/memory.ts'
 import type { End, Flight, SearchModel } from './model.ts'
-import { copyOf, hashOf, textOf } from './plain.ts'
+import { copyWithFiles, hashOf, textOf } from './plain.ts'
 import { type Note, TurnHost } from './turn-host.ts'
 
 /** A node between two turns. */
@@ -121,7 +121,10 @@ export class Turns {
     host.run(() => {
       for (const actor of this.#placedOn(node.id)) {
         const id = actorId(actor.type.type, actor.name)
-        host.kernel.spawn({ ...actor, type: host.timers.watched(resumed(actor.type, node, id, due), id) })
+        host.kernel.spawn({
+          ...actor,
+          type: host.timers.watched(resumed(actor.type, node, host.rows, id, due), id),
+        })
       }
       // This turn arms the timers. Nothing has been written or sent yet.
       host.kernel.turn()
@@ -162,7 +165,12 @@ export class Turns {
     const { states, stateHashes } = statesOf(host.kernel, before)
     const rowsHash = wrote || before === undefined ? hashOfRows(rows, states.keys()) : before.rowsHash
     const timers = host.timers.armed
-    const text = `${id} ${passedMs} ${textOf(timers)} ${rowsHash} ${[...stateHashes.values()].join()}`
+    const files = textOf(
+      new Map(
+        [...rows.allFiles].map(([actor, { data }]) => [actor, [...data].map(file => textOf(file)).sort()]),
+      ),
+    )
+    const text = `${id} ${passedMs} ${textOf(timers)} ${rowsHash} ${files} ${[...stateHashes.values()].join()}`
     const hash = hashOf(text)
     const known = this.#nodes.get(hash)
     const node = known ?? { id, hash, states, stateHashes, rows, rowsHash, timers, passedMs }
@@ -192,6 +200,7 @@ function hashOfRows(rows: MemoryStorage, actors: Iterable<ActorId>): number {
 function resumed(
   type: AnyActorType,
   node: SearchNode,
+  disk: MemoryStorage,
   id: ActorId,
   due: { readonly actor: Address; readonly name: string } | undefined,
 ): AnyActorType {
@@ -202,7 +211,7 @@ function resumed(
         const isDue = due?.name === name && actorOf(due.actor) === id
         out.setTimer(name, isDue ? 0 : neverMs)
       }
-      return copyOf(node.states.get(id))
+      return copyWithFiles(node.states.get(id), disk.allFiles.get(id))
     },
   }
 }

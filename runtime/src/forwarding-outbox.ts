@@ -1,0 +1,20 @@
+import type { Outbox } from './actor.ts'
+
+/** A plain object that forwards every call to `out`, for one event. A wrapper spreads it and replaces some methods. */
+export function forwardingOutbox(out: Outbox): Outbox {
+  return {
+    ...(out.level !== undefined && { level: out.level }),
+    ...(out.read && { read: out.read.bind(out) }),
+    ...(out.state && { state: out.state.bind(out) }),
+    send: (to, message) => out.send(to, message),
+    reply: (request, result) => out.reply(request, result),
+    save: (key, value) => out.save(key, value),
+    erase: key => out.erase(key),
+    setTimer: (name, delayMs) => out.setTimer(name, delayMs),
+    cancelTimer: name => out.cancelTimer(name),
+    random: () => out.random(),
+    note: (name, attributes) => out.note(name, attributes),
+    concerns: (transaction, slot, step) => out.concerns?.(transaction, slot, step),
+    changed: (transaction, key, before, after) => out.changed?.(transaction, key, before, after),
+  }
+}

@@ -1,0 +1,182 @@
+import { describe, expect, it } from 'vitest'
+import { type AnyActorType, type Outbox, Restart } from '../actor.ts'
+import { actorId } from '../address.ts'
+import { forwardingOutbox } from '../forwarding-outbox.ts'
+import { batchOf, contentsOf } from '../state/state-files.contract.ts'
+import { StateCorrupt, type StateFile } from '../state/state-files.ts'
+import { filesOf, withStateFiles, writeState } from '../state/with-state-files.ts'
+import { MemoryStorage } from '../storage/memory.ts'
+import { at, n2, testNode } from './kernel.fixture.ts'
+
+type Action = (out: Outbox, file: StateFile) => unknown
+interface State {
+  file: StateFile
+  events: string[]
+}
+
+const id = actorId('writer', 'x')
+
+const writer = withStateFiles<State, Action, unknown>({
+  type: 'writer',
+  start(_start, rows) {
+    const files = filesOf(rows)
+    try {
+      const file = files.open('1')
+      file.get('')
+      return { file, events: ['opened'] }
+    } catch {
+      return { file: files.create('1'), events: ['created'] }
+    }
+  },
+  receive({ file, events }, event, out) {
+    if (event.kind === 'timer') events.push(event.name)
+    else if (event.kind === 'message') event.message(out, file)
+  },
+  describe: ({ events }) => events,
+})
+
+function start(storage = new MemoryStorage(), type: AnyActorType = writer) {
+  const node = testNode({ storage })
+  node.spawn(type)
+  const run = (...actions: Action[]) => {
+    for (const action of actions) node.kernel.tell(at('writer'), action)
+    node.settle()
+  }
+  return { ...node, storage, run, state: () => node.kernel.state(id) as State }
+}
+
+function write(changes: Record<string, string | undefined>, commit = true): Action {
+  return out => writeState(out, { write: '1', batch: batchOf(changes, commit), done: 'written' })
+}
+
+const remove: Action = out => writeState(out, { remove: '1' })
+
+const swallow: Action = (out, file) => {
+  try {
+    file.get('a')
+  } catch {
+    out.save('found', false)
+    out.send(at('far', n2), 'not found')
+  }
+}
+
+it('[KN43] a write completes with an event, and wakes the host', () => {
+  const { storage, run, state, wakes } = start()
+  const steps: (() => void)[] = []
+  storage.files(id).disk = { schedule: step => steps.push(step) }
+  run(write({ a: '1' }))
+  expect(state().events).toEqual(['created'])
+  const before = wakes.count
+  for (const step of steps) step()
+  expect(wakes.count).toBe(before + 1)
+  run()
+  expect([state().events, contentsOf(state().file)]).toEqual([['created', 'written'], { a: '1' }])
+})
+
+it.each([write({ a: '1' }), remove])(
+  '[KN43] a file is unchanged if the commit of the rows fails (%#)',
+  action => {
+    const { storage, run } = start()
+    const files = storage.files(id)
+    storage.failNextCommit('error')
+    expect(() => run(action, out => out.save('row', 1))).toThrow('not committed')
+    expect(contentsOf(files.open('1'))).toEqual({})
+  },
+)
+
+it('[KN44] a restart does not commit the rest of a discarded transaction', () => {
+  const { run, state } = start()
+  run(write({ a: '1' }, false))
+  run(write({ b: '1' }), () => {
+    throw new Restart('test')
+  })
+  expect([state().events, contentsOf(state().file)]).toEqual([['opened'], {}])
+})
+
+it('[KN45] a read error ends the node, even if the actor catches it', () => {
+  const { storage, run, log } = start()
+  storage.files(id).failRead()
+  expect(() => run(swallow)).toThrow('I/O error')
+  expect(log).toEqual([])
+  storage.files(id).failRead()
+  expect(() => start(storage)).toThrow('I/O error')
+})
+
+it('[KN45] a read error outside the actor ends the node', () => {
+  const { storage, run, state } = start()
+  storage.files(id).failRead()
+  expect(() => state().file.get('a')).toThrow('I/O error')
+  expect(() => run()).toThrow('I/O error')
+})
+
+it.each(['read', 'write', 'scrub'])('[KN46] corruption that a %s detects restarts the actor', how => {
+  const { storage, run, state, log } = start()
+  run(write({ a: '1' }))
+  storage.files(id).corrupt('1')
+  if (how === 'scrub') {
+    storage.files(id).scrub()
+    run()
+  } else run(how === 'read' ? swallow : write({ b: '1' }))
+  expect([state().events, log]).toEqual([['created'], []])
+})
+
+it('[KN46] an actor may handle corruption in start', () => {
+  const { storage } = start()
+  storage.files(id).corrupt('1')
+  const { run, state } = start(storage)
+  run()
+  expect(state().events).toEqual(['created'])
+})
+
+it('[KN46] corruption that restarts do not repair ends the node', () => {
+  const { run } = start(undefined, { ...writer, start: (_start, rows) => filesOf(rows).open('1') })
+  expect(() => run()).toThrow(StateCorrupt)
+})
+
+it('[KN47] an actor reads its committed rows during an event', () => {
+  const { run } = start()
+  const read: unknown[] = []
+  run(out => out.save('row', 1))
+  run(out => read.push(out.read?.('row'), out.read?.('other')))
+  expect(read).toEqual([1, undefined])
+})
+
+function withoutState(out: Outbox): Outbox {
+  const { state: _, ...rest } = forwardingOutbox(out)
+  return rest
+}
+
+const receive: AnyActorType['receive'] = (state, event, out) =>
+  writer.receive(state, event, withoutState(out))
+
+describe.each<[string, (storage: MemoryStorage) => ReturnType<typeof start>]>([
+  ['the kernel', storage => start(storage)],
+  ['a custom Storage', storage => start(Object.assign(storage, { files: undefined }))],
+  ['a custom Outbox in receive', storage => start(storage, { ...writer, receive })],
+  [
+    'a custom Outbox',
+    storage =>
+      start(storage, {
+        ...writer,
+        receive,
+        start: (given, rows, out) => writer.start(given, rows, withoutState(out)),
+      }),
+  ],
+])('under %s', (_name, host) => {
+  it('[DF9] exactly the committed batches survive a crash', () => {
+    const { storage, run, state } = host(new MemoryStorage())
+    run(write({ '': '', a: '1', 'b/c': '1' }))
+    run(write({ a: undefined }))
+    run(write({ d: 'lost' }, false))
+    expect(state().events).toEqual(['created', 'written', 'written', 'written'])
+    for (const next of [host, start])
+      expect(contentsOf(next(storage.copy()).state().file)).toEqual({ '': '', 'b/c': '1' })
+  })
+
+  it('[DF9] [KN44] a removal cancels completion events, and is durable', () => {
+    const { storage, run, state } = host(new MemoryStorage())
+    run(write({ a: '1' }), remove)
+    expect(state().events).toEqual(['created'])
+    expect(host(storage.crash()).state().events).toEqual(['created'])
+  })
+})

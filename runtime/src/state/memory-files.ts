@@ -1,0 +1,288 @@
+/**
+ * State files in memory, for the simulator, the model checker and tests. Handles are plain data apart from their
+ * reference to the files, so the model checker can copy and hash an actor's state that holds them.
+ */
+import { assert } from '../actor.ts'
+import { StorageError } from '../storage/storage.ts'
+import { type Contents, emptyContents, readPage, readValue, withBatches } from './memory-contents.ts'
+import {
+  type HostedStateFiles,
+  type PageRequest,
+  type StateBatch,
+  type StateBudget,
+  StateCorrupt,
+  type StateFile,
+  type StatePage,
+  type StateSnapshot,
+} from './state-files.ts'
+
+/** The timing and the faults of the disk. Without one, writes complete at once. */
+export interface MemoryDisk {
+  /** Runs the next step of the background writer later. */
+  schedule?(step: () => void): void
+  /** The error with which this read fails, if any. */
+  readError?(name: string): StorageError | undefined
+  /** The error with which this write fails, if any. */
+  writeError?(name: string, batch: StateBatch): StorageError | undefined
+  committed?(name: string, batches: readonly StateBatch[]): void
+  removed?(name: string): void
+}
+
+export interface MemoryFileData {
+  contents: Contents
+  uncommitted: readonly StateBatch[]
+  corruption: 'latent' | 'detected' | undefined
+}
+
+interface QueuedWrite {
+  readonly name: string
+  readonly batch: StateBatch
+  readonly done: () => void
+  isWritten: boolean
+}
+
+export const defaultMemoryBudget: StateBudget = Object.freeze({ cacheBytes: 32 << 20, dirtyBytes: 16 << 20 })
+
+export class MemoryStateFiles implements HostedStateFiles {
+  disk: MemoryDisk = {}
+  readonly #budget = { ...defaultMemoryBudget }
+  readonly #files = new Map<string, MemoryFileData>()
+  readonly #snapshots = new Set<MemorySnapshot>()
+  #queue: QueuedWrite[] = []
+  #isScheduled = false
+  #readsUntilError = Number.POSITIVE_INFINITY
+  #onError: ((error: StorageError) => void) | undefined
+
+  get budget(): StateBudget {
+    return this.#budget
+  }
+
+  set budget(budget: StateBudget) {
+    Object.assign(this.#budget, budget)
+  }
+
+  /** For hashing and for assertions. */
+  get data(): ReadonlyMap<string, Readonly<MemoryFileData>> {
+    return this.#files
+  }
+
+  get openSnapshots(): number {
+    return this.#snapshots.size
+  }
+
+  names(): readonly string[] {
+    return [...this.#files.keys()].sort()
+  }
+
+  open(name: string): StateFile {
+    const file = this.#files.get(name)
+    if (file === undefined) throw new StateCorrupt(`state file ${name} is missing`)
+    if (file.corruption === 'detected') throw checksumError(name)
+    return new MemoryFile(this, name)
+  }
+
+  create(name: string): StateFile {
+    assert(/^[0-9a-z]+$/.test(name), `invalid name of a state file: ${name}`)
+    this.remove(name)
+    this.#files.set(name, { contents: emptyContents, uncommitted: [], corruption: undefined })
+    this.disk.committed?.(name, [])
+    return new MemoryFile(this, name)
+  }
+
+  remove(name: string): void {
+    this.#queue = this.#queue.filter(write => write.name !== name)
+    for (const snapshot of this.#snapshots) if (snapshot.name === name) snapshot.release()
+    if (this.#files.delete(name)) this.disk.removed?.(name)
+  }
+
+  reset(onError?: (error: StorageError) => void): void {
+    this.#onError = onError
+    this.#queue = []
+    this.closeSnapshots()
+    for (const file of this.#files.values()) file.uncommitted = []
+  }
+
+  write(name: string, batch: StateBatch, done: () => void): void {
+    this.#queue.push({ name, batch, done, isWritten: false })
+    this.#schedule()
+  }
+
+  /** Includes uncommitted batches, which `reset` discards. */
+  copy(): MemoryStateFiles {
+    const copied = new MemoryStateFiles()
+    copied.budget = this.budget
+    for (const [name, file] of this.#files) copied.#files.set(name, { ...file })
+    return copied
+  }
+
+  /** The next read, write or scrub of this file detects a checksum mismatch. */
+  corrupt(name: string): void {
+    this.#file(name).corruption ??= 'latent'
+  }
+
+  /** Reports corrupt files that nobody has read yet. */
+  scrub(): void {
+    for (const [name, { corruption }] of this.#files) {
+      if (corruption === 'latent') this.#report(name, checksumError(name))
+    }
+  }
+
+  /** Makes one read fail with an I/O error, after `afterReads` successful ones. */
+  failRead(afterReads = 0): void {
+    this.#readsUntilError = afterReads
+  }
+
+  /** As a host does to reclaim disk space. */
+  closeSnapshots(): void {
+    for (const snapshot of this.#snapshots) snapshot.release()
+  }
+
+  /** For handles: the committed contents, unless this read fails. */
+  read(name: string): Contents {
+    const file = this.#file(name)
+    if (file.corruption !== undefined) throw this.#report(name, checksumError(name))
+    const error =
+      this.#readsUntilError-- === 0
+        ? new StorageError(`state file ${name}: I/O error`)
+        : this.disk.readError?.(name)
+    if (error !== undefined) throw this.#report(name, error)
+    return file.contents
+  }
+
+  /** For handles: writes after the batches that are queued. */
+  writeSync(name: string, batch: StateBatch): void {
+    const queued = this.#queue.filter(write => write.name === name && !write.isWritten)
+    for (const write of [...queued, { batch, isWritten: false }]) {
+      const error = this.#perform(name, write.batch)
+      if (error !== undefined) throw error
+      write.isWritten = true
+    }
+  }
+
+  /** For handles. */
+  pin(name: string): StateSnapshot {
+    const snapshot = new MemorySnapshot(this, name, this.#file(name).contents)
+    this.#snapshots.add(snapshot)
+    return snapshot
+  }
+
+  /** For handles. */
+  unpin(snapshot: StateSnapshot): void {
+    this.#snapshots.delete(snapshot as MemorySnapshot)
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#queue.length === 0) return
+    this.#isScheduled = true
+    if (this.disk.schedule === undefined) this.#step()
+    else this.disk.schedule(() => this.#step())
+  }
+
+  /** A write and its completion are separate steps, so that events and crashes can come between them. */
+  #step(): void {
+    this.#isScheduled = false
+    const [write] = this.#queue
+    if (write === undefined) return
+    if (write.isWritten) {
+      this.#queue.shift()
+      write.done()
+    } else write.isWritten = this.#perform(write.name, write.batch) === undefined
+    this.#schedule()
+  }
+
+  #perform(name: string, batch: StateBatch): StorageError | undefined {
+    assert(batch.keys.length === batch.values.length, 'a batch has a value for each key')
+    const file = this.#file(name)
+    const error = file.corruption === undefined ? this.disk.writeError?.(name, batch) : checksumError(name)
+    if (error !== undefined) {
+      this.#queue = this.#queue.filter(write => write.name !== name)
+      return this.#report(name, error)
+    }
+    // A value may be a view of a much larger buffer.
+    const values = batch.values.map(value => value && new Uint8Array(value))
+    const batches = [...file.uncommitted, { keys: [...batch.keys], values, commit: batch.commit }]
+    file.uncommitted = batch.commit ? [] : batches
+    if (batch.commit) {
+      file.contents = withBatches(file.contents, batches)
+      this.disk.committed?.(name, batches)
+    }
+    return undefined
+  }
+
+  #report(name: string, error: StorageError): StorageError {
+    if (error instanceof StateCorrupt) this.#file(name).corruption = 'detected'
+    this.#onError?.(error)
+    return error
+  }
+
+  #file(name: string): MemoryFileData {
+    const file = this.#files.get(name)
+    if (file === undefined) throw new Error(`state file ${name} was removed`)
+    return file
+  }
+}
+
+export function checksumError(name: string): StateCorrupt {
+  return new StateCorrupt(`state file ${name}: checksum mismatch`)
+}
+
+class MemoryFile implements StateFile {
+  readonly files: MemoryStateFiles
+  readonly name: string
+
+  constructor(files: MemoryStateFiles, name: string) {
+    this.files = files
+    this.name = name
+  }
+
+  get(key: string): Uint8Array | undefined {
+    return readValue(this.files.read(this.name), key)
+  }
+
+  page(request: PageRequest): StatePage {
+    return readPage(this.files.read(this.name), request)
+  }
+
+  snapshot(): StateSnapshot {
+    return this.files.pin(this.name)
+  }
+
+  writeSync(batch: StateBatch): void {
+    this.files.writeSync(this.name, batch)
+  }
+}
+
+class MemorySnapshot implements StateSnapshot {
+  readonly files: MemoryStateFiles
+  readonly name: string
+  contents: Contents | undefined
+
+  constructor(files: MemoryStateFiles, name: string, contents: Contents) {
+    this.files = files
+    this.name = name
+    this.contents = contents
+  }
+
+  get isClosed(): boolean {
+    return this.contents === undefined
+  }
+
+  get(key: string): Uint8Array | undefined {
+    return readValue(this.read(), key)
+  }
+
+  page(request: PageRequest): StatePage {
+    return readPage(this.read(), request)
+  }
+
+  release(): void {
+    this.contents = undefined
+    this.files.unpin(this)
+  }
+
+  read(): Contents {
+    if (this.contents === undefined) throw new Error(`a snapshot of state file ${this.name} is closed`)
+    this.files.read(this.name)
+    return this.contents
+  }
+}
