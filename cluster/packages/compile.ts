@@ -2,6 +2,7 @@
 import { isBuiltin } from 'node:module'
 import { join } from 'node:path'
 import { type InputOption, type OutputChunk, type OutputOptions, type Plugin, rolldown } from 'rolldown'
+import { embeddedWorker } from './embedded-worker.ts'
 
 export const root: string = join(import.meta.dirname, '..', '..')
 
@@ -32,7 +33,7 @@ export async function compile({
     transform: { target: 'es2023', define: { ...define } },
     // Of a package that is imported for a part that was left out, nothing is loaded.
     treeshake: { moduleSideEffects: false },
-    plugins: [...plugins],
+    plugins: [embeddedWorker, ...plugins],
   })
   const written = await bundle.write({ entryFileNames: '[name].js', chunkFileNames: '[name].js', ...output })
   await bundle.close()

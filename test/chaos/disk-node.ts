@@ -10,7 +10,7 @@ import { fileName, openFile } from '../../runtime/src/storage/sqlite-file.ts'
 export interface Disk {
   /** The additional time of each commit, as on a disk with slow syncs. */
   readonly slowMs?: number
-  /** The most bytes that the database may have. */
+  /** The most bytes that each database may have. */
   readonly maxBytes?: number
   /** Commits do not wait for the disk, which is SQLite's default in WAL mode. */
   readonly forgetful?: boolean
@@ -24,7 +24,10 @@ export function disk(how: Disk): Readonly<Record<string, string>> {
 
 function open(folder: string, { slowMs, maxBytes, forgetful }: Disk): Storage {
   if (forgetful === true) return openForgetful(folder)
-  const store = openSqlite(folder, maxBytes === undefined ? {} : { maxBytes })
+  const store = openSqlite(
+    folder,
+    maxBytes === undefined ? {} : { maxBytes, state: { maxFileBytes: maxBytes } },
+  )
   return slowMs === undefined ? store : slowed(store, slowMs)
 }
 
@@ -37,13 +40,14 @@ function openForgetful(folder: string): Storage {
 }
 
 /** The whole thread waits, as it does for the disk. */
-function slowed(store: Storage, slowMs: number): Storage {
+function slowed(store: SqliteStorage, slowMs: number): Storage {
   const nothing = new Int32Array(new SharedArrayBuffer(4))
   return {
     identity: () => store.identity(),
     setIdentity: (identity, sightings) => store.setIdentity(identity, sightings),
     turn: () => store.turn(),
     rows: actor => store.rows(actor),
+    files: actor => store.files(actor),
     actors: () => store.actors(),
     commit(turn, writes, sightings) {
       Atomics.wait(nothing, 0, 0, slowMs)

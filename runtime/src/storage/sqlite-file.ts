@@ -17,7 +17,7 @@ import { reserveWal } from './wal-space.ts'
 
 export const fileName = 'node.db'
 /** The store, and what a node keeps beside it. */
-const dataFiles = /^(node\.(db|log|yaml)|(map|tokens)\.json)|\.rec$/
+const dataFiles = /^(node\.(db|log|yaml)|(map|tokens)\.json|state$)|\.rec$/
 /** 'SYND', at a fixed place in the file's header. */
 const applicationId = 0x53594e44
 /**

@@ -4,10 +4,14 @@
  * checksum that is verified at the open and at each read.
  */
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type Database from 'better-sqlite3'
 import { assert, type Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
+import { stateFolder } from '../state/sqlite-lifecycle.ts'
+import type { StateLimits } from '../state/sqlite-limits.ts'
+import { StateDirectory } from '../state/sqlite-state-files.ts'
+import type { HostedStateFiles } from '../state/state-files.ts'
 import { Journal } from './journal.ts'
 import { holeOf } from './left-log.ts'
 import { throughJournal } from './overlay-rows.ts'
@@ -47,8 +51,12 @@ export function openSqlite(folder: string, options: SqliteOptions = {}): SqliteS
   return new SqliteStorage(join(folder, fileName), openFile(folder, options), options)
 }
 
+/** Below this level, `node.db` also holds a copy of the data in the state files. */
+const stateFilesLevel = 3
+
 export interface SqliteOptions extends OpenOptions {
   readonly limits?: Partial<StoreLimits>
+  readonly state?: Partial<StateLimits>
 }
 
 export class SqliteStorage implements Storage {
@@ -62,16 +70,18 @@ export class SqliteStorage implements Storage {
   readonly #journal: Journal
   readonly #limits: StoreLimits
   readonly #sightings: Map<NodeId, Sighting>
+  readonly #state: StateDirectory
   #identity: Identity | undefined
   #turn: number
   #level: number
 
   /** `database` as `openFile` returns it. */
-  constructor(file: string, database: Database.Database, { readOnly, limits }: SqliteOptions = {}) {
+  constructor(file: string, database: Database.Database, { readOnly, limits, state }: SqliteOptions = {}) {
     this.file = file
     this.#database = database
     this.#guard = new Guard(file)
     this.#limits = { ...storeLimits, ...limits }
+    this.#state = new StateDirectory(dirname(file), state, readOnly)
     const digest = new TableDigest()
     try {
       this.#statements = prepareStatements(database, crc => digest.take(crc))
@@ -130,6 +140,10 @@ export class SqliteStorage implements Storage {
     return throughJournal(actor, table, this.#journal)
   }
 
+  files(actor: ActorId): HostedStateFiles {
+    return this.#state.files(actor)
+  }
+
   actors(): ActorId[] {
     const inTable = this.#guard.read('listing the actors', () => this.#statements.actors.all()) as ActorId[]
     const changed = new Set(this.#journal.actors())
@@ -179,9 +193,14 @@ export class SqliteStorage implements Storage {
 
   /**
    * Makes a consistent copy of the store while it is in use. `path` is a file. An existing file is replaced only when
-   * the copy is complete.
+   * the copy is complete. Rejects once state files hold data that this file lacks.
    */
   async backup(path: string): Promise<void> {
+    if (this.#level >= stateFilesLevel && existsSync(stateFolder(this.#state.dataFolder))) {
+      throw new StorageError(
+        `${path}: no backup was written, because a copy of ${this.file} would lack the node's state files; use \`synod backup\` or \`app.backup()\``,
+      )
+    }
     const partial = `${path}.partial`
     try {
       writeFileSync(partial, '', { mode: 0o600 })
@@ -203,12 +222,23 @@ export class SqliteStorage implements Storage {
     limitPages(this.#database, bytes)
   }
 
+  /** Of `node.db`. */
   space(): StoreSpace {
     return spaceOf(this.#database)
   }
 
+  /** Of the open state files, without their write-ahead logs. */
+  stateSpace(): StoreSpace {
+    return this.#state.space()
+  }
+
+  /** Waits for running commits of state files before it releases the folder's lock. */
   close(): void {
-    this.#database.close()
+    try {
+      this.#state.close()
+    } finally {
+      this.#database.close()
+    }
   }
 
   /** Writes a turn directly into the table, after everything in the journal. */

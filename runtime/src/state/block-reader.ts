@@ -1,0 +1,118 @@
+/**
+ * Reads a state file through one SQLite connection. SQLite only locates blocks: every result is proved by their
+ * checksums and fence keys (DF20). Each read is one statement, so it sees one commit.
+ */
+import type { Database, Statement } from 'better-sqlite3'
+import {
+  covers,
+  decodeBlock,
+  EntryCursor,
+  InvalidData,
+  keyBytes,
+  maxKey,
+  noBytes,
+  type StoredBlock,
+} from './block.ts'
+import { type Head, readHead } from './sqlite-schema.ts'
+import type { PageRequest, StatePage, StateReader } from './state-files.ts'
+
+export class BlockReader implements StateReader {
+  readonly database: Database
+  readonly #covering: Statement<[Buffer]>
+  readonly #ascending: Statement<[Buffer]>
+  readonly #descending: Statement<[Buffer]>
+
+  constructor(database: Database) {
+    this.database = database
+    const select = (where: string): Statement<[Buffer]> =>
+      database.prepare<[Buffer]>(`SELECT data FROM blocks WHERE ${where}`).pluck()
+    this.#covering = select('low <= ? ORDER BY low DESC LIMIT 1')
+    this.#ascending = select('low >= (SELECT max(low) FROM blocks WHERE low <= ?) ORDER BY low')
+    this.#descending = select('low < ? ORDER BY low DESC')
+  }
+
+  get(key: string): Uint8Array | undefined {
+    const wanted = keyBytes(key)
+    const block = decodeBlock(this.#covering.get(wanted))
+    if (!covers(block, wanted)) throw missingBlock()
+    for (const entry = new EntryCursor(block.entries); entry.next(); ) {
+      const order = entry.compare(wanted)
+      if (order >= 0) return order === 0 ? entry.value() : undefined
+    }
+    return undefined
+  }
+
+  page({ from, to, reverse, maxRows, maxBytes }: PageRequest): StatePage {
+    const low = keyBytes(from)
+    const high = to === undefined ? maxKey : keyBytes(to)
+    const keys: string[] = []
+    const values: Uint8Array[] = []
+    if (low.compare(high) >= 0) return { keys, values, more: false }
+    let bytes = 0
+    for (const block of reverse ? this.#blocksDown(low, high) : this.#blocksUp(low, high)) {
+      const entry = new EntryCursor(block.entries)
+      const offsets: number[] = []
+      while (entry.next() && entry.compare(high) < 0) {
+        if (offsets.length > 0 || entry.compare(low) >= 0) offsets.push(entry.start)
+      }
+      for (const offset of reverse ? offsets.reverse() : offsets) {
+        const isFull = keys.length >= maxRows || bytes >= maxBytes
+        if (isFull && keys.length > 0) return { keys, values, more: true }
+        entry.seek(offset)
+        keys.push(entry.keyText())
+        values.push(entry.value())
+        bytes += entry.end - entry.valueStart
+      }
+    }
+    return { keys, values, more: false }
+  }
+
+  /** [DF21] Checks about `maxBytes` of blocks and advances `head`. Returns true when a pass is complete. */
+  scrub(head: Head, maxBytes: number): boolean {
+    let bytes = 0
+    for (const block of this.#blocksUp(head.scrubKey, maxKey)) {
+      if (bytes >= maxBytes) return false
+      // After a merge, the first block can start in the part that is already counted.
+      if (block.low.equals(head.scrubKey)) head.scrubDigest = (head.scrubDigest + block.checksum) >>> 0
+      head.scrubKey = block.high
+      bytes += block.entries.length + block.high.length
+    }
+    if (head.scrubDigest !== head.digest) throw new InvalidData('its blocks belong to different commits')
+    head.scrubKey = noBytes
+    head.scrubDigest = 0
+    return true
+  }
+
+  /** Checks the whole file. */
+  verify(): void {
+    this.scrub({ ...readHead(this.database), scrubKey: noBytes, scrubDigest: 0 }, Number.POSITIVE_INFINITY)
+  }
+
+  *#blocksUp(low: Buffer, high: Buffer): Generator<StoredBlock> {
+    let fence: Buffer | undefined
+    for (const data of this.#ascending.iterate(low)) {
+      const block = decodeBlock(data)
+      if (!(fence ? block.low.equals(fence) : covers(block, low))) break
+      yield block
+      fence = block.high
+      if (fence.compare(high) >= 0) return
+    }
+    throw missingBlock()
+  }
+
+  *#blocksDown(low: Buffer, high: Buffer): Generator<StoredBlock> {
+    let fence: Buffer | undefined
+    for (const data of this.#descending.iterate(high)) {
+      const block = decodeBlock(data)
+      if (!(fence ? block.high.equals(fence) : block.high.compare(high) >= 0)) break
+      yield block
+      fence = block.low
+      if (fence.compare(low) <= 0) return
+    }
+    throw missingBlock()
+  }
+}
+
+export function missingBlock(): InvalidData {
+  return new InvalidData('a block is missing')
+}

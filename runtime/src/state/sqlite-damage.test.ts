@@ -1,0 +1,139 @@
+import { readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { seededRandom } from '../simulation/random.ts'
+import { batchOf, newFolder, numbered, type Row, rowsOf, start, textOf } from './sqlite.fixture.ts'
+import { pageBytes } from './sqlite-schema.ts'
+import { openStateFile } from './sqlite-standalone.ts'
+import { writeMarker } from './sqlite-sync-marker.ts'
+import { StateCorrupt, type StateReader } from './state-files.ts'
+
+const flipsPerPage = Number(process.env.SYNOD_PROPERTY_RUNS ?? 100) / 25
+const random = seededRandom(process.env.SYNOD_TEST_SEED ?? 1)
+const below = (limit: number) => Math.floor(random.next() * limit)
+const [older, newer] = [numbered(100, 'old'.repeat(150)), numbered(100, 'new'.repeat(150))]
+
+/** Returns whether `work` found corruption. */
+function detects(work: () => void): boolean {
+  try {
+    work()
+    return false
+  } catch (error) {
+    if (error instanceof StateCorrupt) return true
+    throw error
+  }
+}
+
+/** Each read on its own must be right or throw. */
+function checkReads(file: StateReader, rows: Row[]): boolean {
+  const present = rows.filter(([, value]) => value !== undefined)
+  const same = (found: unknown, wanted: unknown) => {
+    if (String(found) !== String(wanted)) expect(found).toEqual(wanted)
+  }
+  return [
+    ...rows.map(([key, value]) => detects(() => same(textOf(file.get(key)), value))),
+    detects(() => same(rowsOf(file), present)),
+    detects(() => same(rowsOf(file, true), present.toReversed())),
+  ].includes(true)
+}
+
+test('[DF20, DF24] damage to any page never yields a wrong or missing row, also after further writes', () => {
+  const { files, directory, path, folder } = start()
+  // Long keys give the index two levels. The second commit leaves overflow pages and free pages.
+  const first = numbered(60, 'old'.repeat(250), 'k'.repeat(300))
+  const rows = first.map(
+    ([key], at): Row => [key, at % 20 < 7 ? undefined : `${at} `.repeat(at === 9 ? 8_500 : 250)],
+  )
+  const changed = rows.map(([key, value], at): Row => [key, at % 20 === 3 ? 'new'.repeat(900) : value])
+  const created = files.create('a')
+  for (const each of [first, rows]) created.writeSync(batchOf(each))
+  directory.close()
+  const intact = readFileSync(path)
+  const check = (expected: Row[]) => {
+    const file = openStateFile(path, 'read')
+    try {
+      if (checkReads(file, expected)) throw new StateCorrupt()
+    } finally {
+      file.close()
+    }
+  }
+  let detected = 0
+  const tryImage = (image: Buffer) => {
+    for (const suffix of ['-wal', '-shm', '-sync']) rmSync(path + suffix, { force: true })
+    writeFileSync(path, image)
+    if (detects(() => check(rows))) detected += 1
+    const node = start(folder)
+    const isRejected = detects(() =>
+      node.files.open('a').writeSync(batchOf(changed.filter((_, at) => at % 20 === 3))),
+    )
+    node.directory.close()
+    if (!isRejected) detects(() => check(changed))
+  }
+  const pages = intact.length / pageBytes
+  for (let offset = 0; offset < intact.length; offset += pageBytes) {
+    for (let flip = 0; flip < flipsPerPage; flip++) {
+      // Half of the flips hit the page's header and cell pointers.
+      const at = offset + below(flip % 2 ? pageBytes : offset === 0 ? 116 : 24)
+      tryImage(Buffer.from(intact).fill(intact.readUInt8(at) ^ (1 << below(8)), at, at + 1))
+    }
+    const otherPage = intact.subarray(below(pages) * pageBytes)
+    tryImage(Buffer.from(intact).fill(below(2) ? otherPage : 0, offset, offset + pageBytes))
+  }
+  for (const length of [0, 50, pageBytes, intact.length / 2]) tryImage(intact.subarray(0, length))
+  expect(detected).toBeGreaterThan(pages)
+})
+
+/** A closed file with `newer`, except for one page. */
+function withLostWrite() {
+  const folder = newFolder()
+  const [before, after] = [older, newer].map(rows => {
+    const { files, directory, path } = start(folder)
+    const file = rows === older ? files.create('a') : files.open('a')
+    file.writeSync(batchOf(rows))
+    directory.close()
+    return readFileSync(path)
+  }) as [Buffer, Buffer]
+  const node = start(folder, { scrubStepMs: 1, scrubStepBytes: 8_000 })
+  writeFileSync(node.path, Buffer.concat([after.subarray(0, -pageBytes), before.subarray(-pageBytes)]))
+  return node
+}
+
+test.for([false, true])(
+  '[DF21] the scrub finds a stale block (overwritten since: %s)',
+  async isOverwritten => {
+    const { files, failed } = withLostWrite()
+    const file = files.open('a')
+    if (isOverwritten) file.writeSync(batchOf(numbered(100, 'x')))
+    expect((await failed).message).toContain('its blocks belong to different commits')
+    expect(() => files.open('a')).toThrow(StateCorrupt)
+    expect(rowsOf(files.create('a'))).toEqual([])
+  },
+)
+
+test('[DF23] the open checks all blocks if the write-ahead log was lost during its copy', () => {
+  const { files, path } = withLostWrite()
+  writeMarker(path, { commits: 2, isComplete: false })
+  expect(() => files.open('a')).toThrow('different commits')
+})
+
+test('[DF23] the start of a write-ahead log is not replayed over newer pages', () => {
+  const { files, directory, folder, path } = start()
+  files.create('a').writeSync(batchOf(older))
+  directory.close()
+  const file = start(folder, { walCheckpointBytes: 30_000 }).files.open('a')
+  file.writeSync(batchOf(newer.slice(0, 1)))
+  const { size } = statSync(`${path}-wal`)
+  file.writeSync(batchOf(newer))
+  const crashed = start(newFolder(folder))
+  truncateSync(`${crashed.path}-wal`, size)
+  expect(() => crashed.files.open('a')).toThrow('its last commits are missing')
+})
+
+test('[DF23] damage before acknowledged commits in the write-ahead log is corruption, at every open', () => {
+  const { files, folder } = start()
+  const file = files.create('a')
+  for (const rows of [older, newer, older]) file.writeSync(batchOf(rows))
+  const crashed = start(newFolder(folder))
+  writeFileSync(`${crashed.path}-wal`, readFileSync(`${crashed.path}-wal`).fill(7, 1_000, 1_010))
+  for (const _ of [1, 2]) expect(() => crashed.files.open('a')).toThrow('its write-ahead log is damaged')
+  expect(rowsOf(crashed.files.create('a'))).toEqual([])
+})

@@ -1,0 +1,167 @@
+/** Names, creates, recovers and deletes state files on disk. */
+import {
+  accessSync,
+  close,
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import Sqlite from 'better-sqlite3'
+import type { ActorId } from '../address.ts'
+import { holeOf, renewLog } from '../storage/left-log.ts'
+import { restrictToOwner } from '../storage/private-files.ts'
+import { syncFolder, syncFolders } from '../storage/sync-folders.ts'
+import { InvalidData } from './block.ts'
+import { BlockReader } from './block-reader.ts'
+import { applicationId, createSchema, pageBytes, prepareConnection, readHead } from './sqlite-schema.ts'
+import { markerPath, readMarker } from './sqlite-sync-marker.ts'
+
+/** What can follow `.db` in the files that belong to one state file. */
+const suffixes = ['', '-wal', '-shm', '-sync', '-journal', '-new', '-wal.copy', '.hole']
+export const minPageCacheBytes: number = 128 << 10
+
+export const stateFolder = (dataFolder: string): string => join(dataFolder, 'state')
+
+/** `DATA/state/<group>.<name>.db` for a replica. Files of other actors also carry their type. */
+export function stateFilePath(dataFolder: string, actor: ActorId, name: string): string {
+  if (!/^[0-9a-z]+$/.test(name)) {
+    throw new Error(`invalid state file name ${JSON.stringify(name)}: use digits and lowercase letters`)
+  }
+  return join(stateFolder(dataFolder), `${filePrefix(actor)}.${name}.db`)
+}
+
+/** Distinct for all actors, also on file systems that ignore case. */
+function filePrefix(actor: ActorId): string {
+  return actor
+    .replace(/^learner\/(?=[^/]+$)/, '')
+    .replace(/[^0-9a-z._-]/g, unit =>
+      /[A-Z]/.test(unit) ? `+${unit.toLowerCase()}` : `%${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    )
+}
+
+/** Includes the remains of an interrupted creation or removal, so that the actor can remove them. */
+export function stateFileNames(dataFolder: string, actor: ActorId): string[] {
+  const folder = stateFolder(dataFolder)
+  const names = new Set<string>()
+  const wanted = filePrefix(actor)
+  for (const entry of existsSync(folder) ? readdirSync(folder) : []) {
+    const [, prefix, name = '', suffix = ''] = /^(.*)\.([0-9a-z]+)\.db(.*)$/.exec(entry) ?? []
+    if (prefix === wanted && suffixes.includes(suffix)) names.add(name)
+  }
+  return [...names].sort()
+}
+
+/** Atomically and durably creates an empty file in WAL mode, after deleting any previous one. */
+export function createFile(path: string): void {
+  const folder = resolve(dirname(path))
+  const firstCreated = mkdirSync(folder, { recursive: true, mode: 0o700 })
+  deleteFile(path)
+  // A previous write-ahead log must not reappear beside the new file.
+  syncFolders(folder, dirname(firstCreated ?? folder))
+  const image = emptyImage().fill(walVersion, versionOffset, versionOffset + 2)
+  writeFileSync(`${path}-new`, image, { mode: 0o600, flush: true })
+  renameSync(`${path}-new`, path)
+  syncFolder(folder)
+}
+
+export function emptyImage(): Buffer {
+  const database = new Sqlite(':memory:')
+  createSchema(database)
+  const image = database.serialize()
+  database.close()
+  return image
+}
+
+/**
+ * [DF28] No connection may be open. A file system frees a file's space when its last descriptor closes, which can take
+ * seconds, so that happens in the thread pool unless `waitsForSpace`.
+ */
+export function deleteFile(path: string, { waitsForSpace = true } = {}): void {
+  for (const file of suffixes.map(suffix => path + suffix).filter(existsSync)) {
+    const descriptor = waitsForSpace ? undefined : openSync(file, 'r')
+    try {
+      rmSync(file)
+    } finally {
+      // A read-only descriptor of a deleted file has no data to lose.
+      if (descriptor !== undefined) close(descriptor, () => {})
+    }
+  }
+}
+
+export function openReader(path: string): BlockReader {
+  // For a missing folder, better-sqlite3 throws an error without a code.
+  accessSync(path)
+  const database = new Sqlite(path, { readonly: true })
+  try {
+    prepareConnection(database, minPageCacheBytes)
+    return new BlockReader(database)
+  } catch (error) {
+    database.close()
+    throw error
+  }
+}
+
+/**
+ * [DF22, DF23] Opens the first connection to a file that will be written. No other may exist in this process: closing
+ * a descriptor of the file would release its locks.
+ */
+export function recoverFile(path: string): BlockReader {
+  const isWal = readVersion(path) === walVersion
+  for (const suffix of suffixes) restrictToOwner(path + suffix)
+  const hasCommitsInWal = renewLog(path)
+  if (existsSync(holeOf(path))) throw new InvalidData('its write-ahead log is damaged')
+  if (!isWal || existsSync(`${path}-journal`)) switchToWal(path)
+  const reader = openReader(path)
+  try {
+    const { commits } = readHead(reader.database)
+    const marker = readMarker(path)
+    if (marker && commits < marker.commits) throw new InvalidData('its last commits are missing')
+    if (marker?.isComplete === false && !hasCommitsInWal) {
+      reader.verify()
+      rmSync(markerPath(path))
+    }
+    return reader
+  } catch (error) {
+    reader.database.close()
+    throw error
+  }
+}
+
+/** See https://www.sqlite.org/fileformat2.html#the_database_header. */
+const versionOffset = 18
+const walVersion = 2
+
+/** SQLite would report some damage to the header as a read-only file. */
+function readVersion(path: string): number {
+  const header = Buffer.alloc(100)
+  const descriptor = openSync(path, 'r')
+  try {
+    readSync(descriptor, header)
+  } finally {
+    closeSync(descriptor)
+  }
+  const version = header.readUInt8(versionOffset)
+  const isValid =
+    header.readUInt16BE(16) === pageBytes &&
+    version <= walVersion &&
+    header[versionOffset + 1] === version &&
+    header.readUInt32BE(68) === applicationId
+  if (!isValid) throw new InvalidData('its header is invalid')
+  return version
+}
+
+function switchToWal(path: string): void {
+  const database = new Sqlite(path, { fileMustExist: true })
+  try {
+    database.exec('PRAGMA synchronous = EXTRA; PRAGMA journal_mode = WAL')
+  } finally {
+    database.close()
+  }
+}

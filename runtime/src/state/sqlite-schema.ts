@@ -1,0 +1,94 @@
+/** The tables of a state file, and the meaning of SQLite's errors for it. */
+import { existsSync } from 'node:fs'
+import type { Database } from 'better-sqlite3'
+import { StorageError } from '../storage/storage.ts'
+import { encodeBlock, InvalidData, isSealed, maxKey, noBytes, seal } from './block.ts'
+import { StateCorrupt } from './state-files.ts'
+
+export const pageBytes = 4_096
+/** 'SYNS', in the file's header. */
+export const applicationId = 0x53594e53
+
+/** Blocks have rowids, because a WITHOUT ROWID table would store them in its interior pages, too. */
+const schema = [
+  'CREATE TABLE head (data BLOB NOT NULL)',
+  'CREATE TABLE blocks (id INTEGER PRIMARY KEY, low BLOB NOT NULL, data BLOB NOT NULL)',
+  'CREATE UNIQUE INDEX blocks_by_key ON blocks (low)',
+].join(';')
+
+/** The row that every commit writes. */
+export interface Head {
+  commits: number
+  /** The sum of the checksums of all blocks, modulo 2^32. */
+  digest: number
+  /** Where the scrub continues. */
+  scrubKey: Buffer
+  /** The same sum over the blocks that start below `scrubKey`. */
+  scrubDigest: number
+}
+
+export function createSchema(database: Database): void {
+  database.exec(`PRAGMA page_size = ${pageBytes}; PRAGMA application_id = ${applicationId}; ${schema}`)
+  const block = encodeBlock({ low: noBytes, high: maxKey, entries: noBytes })
+  database.prepare('INSERT INTO blocks (low, data) VALUES (?, ?)').run(noBytes, block)
+  const head = { commits: 0, digest: block.readUInt32LE(0), scrubKey: noBytes, scrubDigest: 0 }
+  database.prepare('INSERT INTO head VALUES (?)').run(encodeHead(head))
+}
+
+/** Checks the schema and applies the settings of every connection. */
+export function prepareConnection(database: Database, cacheBytes: number): void {
+  database.pragma('cell_size_check = ON')
+  const found = database.prepare('SELECT sql FROM sqlite_schema').pluck().all()
+  if (found.join(';') !== schema) throw new InvalidData('its schema is invalid')
+  limitPageCache(database, cacheBytes)
+}
+
+export function limitPageCache(database: Database, bytes: number): void {
+  database.pragma(`cache_size = ${Math.ceil(bytes / pageBytes)}`)
+}
+
+export function encodeHead({ commits, digest, scrubKey, scrubDigest }: Head): Buffer {
+  const data = Buffer.concat([Buffer.alloc(20), scrubKey])
+  data.writeDoubleLE(commits, 4)
+  data.writeUInt32LE(digest, 12)
+  data.writeUInt32LE(scrubDigest, 16)
+  return seal(data)
+}
+
+export function readHead(database: Database): Head {
+  const data = database.prepare('SELECT data FROM head').pluck().get()
+  if (!isSealed(data)) throw new InvalidData('the checksum of its head row does not match')
+  return {
+    commits: data.readDoubleLE(4),
+    digest: data.readUInt32LE(12),
+    scrubDigest: data.readUInt32LE(16),
+    scrubKey: data.subarray(20),
+  }
+}
+
+/** On an intact file, our statements cause none of these. */
+const corruptionCodes = /^SQLITE_(CORRUPT|NOTADB|CONSTRAINT|MISMATCH|ERROR$)/
+
+/** [DF24] Only invalid or missing data is corruption, because corruption makes a replica discard its file. */
+export function stateError(cause: unknown, path: string): StorageError {
+  if (cause instanceof StorageError) return cause
+  const { code = '', message } = cause as NodeJS.ErrnoException
+  if (cause instanceof InvalidData || corruptionCodes.test(code)) {
+    return new StateCorrupt(`${path}: the state file is corrupt (${message})`, { cause })
+  }
+  if (/^(ENOENT|SQLITE_CANTOPEN)/.test(code) && !existsSync(path)) {
+    return new StateCorrupt(`${path}: the state file is missing`, { cause })
+  }
+  const problem = /^(SQLITE_FULL|SQLITE_IOERR_SHMSIZE|ENOSPC|EDQUOT)$/.test(code)
+    ? 'the disk is full; free some space and start again'
+    : `${message}; check the disk, the file's permissions and the limit on open files, and start again`
+  return new StorageError(`${path}: ${problem}${code && ` (${code})`}`, { cause })
+}
+
+export function withStateErrors<T>(path: string, work: () => T): T {
+  try {
+    return work()
+  } catch (error) {
+    throw stateError(error, path)
+  }
+}

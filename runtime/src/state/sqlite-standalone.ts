@@ -1,0 +1,85 @@
+/** [DF29] State files for tools that run without a node: one connection, no worker, no snapshots. */
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, dirname } from 'node:path'
+import Sqlite from 'better-sqlite3'
+import { StorageError } from '../storage/storage.ts'
+import { BlockReader } from './block-reader.ts'
+import { BlockWriter } from './block-writer.ts'
+import { deleteFile, emptyImage, openReader, recoverFile } from './sqlite-lifecycle.ts'
+import { prepareConnection, stateError, withStateErrors } from './sqlite-schema.ts'
+import { markerPath } from './sqlite-sync-marker.ts'
+import type { StateFile } from './state-files.ts'
+
+/** Reads also see uncommitted batches. */
+export interface StandaloneStateFile extends StateFile {
+  /** Checks all blocks against the digest of the last commit. Throws `StateCorrupt`. */
+  verify(): void
+  close(): void
+}
+
+/**
+ * - `read`: changes no data, and sees the commits in the write-ahead log of a crashed node.
+ * - `create`, `write`: a new or existing staging file, without a journal or fsync. It is valid only if it is closed
+ *   after a commit. The caller then syncs it, and may rename it to any state file of any node.
+ * - `scratch`: like `create`, but the file disappears when it is closed or the process ends.
+ */
+export type StateFileMode = 'read' | 'create' | 'write' | 'scratch'
+
+const pageCacheBytes = 1 << 20
+
+export function openStateFile(path: string, mode: StateFileMode): StandaloneStateFile {
+  const reader = withStateErrors(path, () => (mode === 'read' ? openReader(path) : openStaging(path, mode)))
+  let writer: BlockWriter | undefined
+  let writeError: StorageError | undefined
+  const read = <T>(work: () => T): T => {
+    if (writeError) throw writeError
+    return withStateErrors(path, work)
+  }
+  return {
+    name: basename(path, '.db').replace(/^.*\./, ''),
+    get: key => read(() => reader.get(key)),
+    page: request => read(() => reader.page(request)),
+    verify: () => read(() => reader.verify()),
+    snapshot(): never {
+      throw new Error(`${path}: a standalone state file has no snapshots`)
+    },
+    writeSync(batch): void {
+      if (mode === 'read') throw new StorageError(`${path}: the state file was opened read-only`)
+      if (writeError) throw writeError
+      try {
+        writer ??= new BlockWriter(reader.database)
+        writer.write(batch)
+      } catch (error) {
+        writeError = stateError(error, path)
+        throw writeError
+      }
+    },
+    close(): void {
+      reader.database.close()
+      if (mode === 'scratch' && process.platform === 'win32') deleteFile(path)
+    },
+  }
+}
+
+function openStaging(path: string, mode: StateFileMode): BlockReader {
+  if (mode === 'write') recoverFile(path).database.close()
+  else {
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+    deleteFile(path)
+    writeFileSync(path, emptyImage(), { mode: 0o600, flag: 'wx' })
+  }
+  const database = new Sqlite(path, { fileMustExist: true })
+  try {
+    // SQLite's defensive mode ignores `journal_mode = OFF`.
+    database.unsafeMode(true)
+    database.exec('PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA locking_mode = EXCLUSIVE')
+    database.unsafeMode(false)
+    prepareConnection(database, pageCacheBytes)
+    rmSync(markerPath(path), { force: true })
+    if (mode === 'scratch' && process.platform !== 'win32') rmSync(path)
+    return new BlockReader(database)
+  } catch (error) {
+    database.close()
+    throw error
+  }
+}

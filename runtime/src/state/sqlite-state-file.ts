@@ -1,0 +1,247 @@
+/** An open state file of a node: reads on the event loop, snapshots on their own connections, and one writer. */
+import { statfsSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { StorageError, type StoreSpace } from '../storage/storage.ts'
+import type { BlockReader } from './block-reader.ts'
+import { openReader, recoverFile } from './sqlite-lifecycle.ts'
+import type { StateLimits } from './sqlite-limits.ts'
+import { limitPageCache, readHead, stateError } from './sqlite-schema.ts'
+import {
+  fileSpace,
+  packBatch,
+  type WriterOptions,
+  type WriterRequest,
+  type WriterResponse,
+} from './sqlite-writer.ts'
+import {
+  type PageRequest,
+  type StateBatch,
+  StateCorrupt,
+  type StateFile,
+  type StatePage,
+  type StateSnapshot,
+} from './state-files.ts'
+import { backgroundWriter, localWriter, type WriterClient } from './worker-client.ts'
+
+export interface FileSettings {
+  readonly limits: StateLimits
+  readonly readOnly: boolean
+}
+
+/** A smaller write-ahead log never closes snapshots for lack of disk space. */
+const smallWalBytes = 64 << 20
+
+export class SqliteStateFile implements StateFile {
+  readonly name: string
+  readonly path: string
+  /** As of the last commit. */
+  space: StoreSpace
+  /** Corruption or a failed write. The file then rejects every use. */
+  failure: StorageError | undefined
+  /** On the clock of `performance.now()`. */
+  scrubDueMs = 0
+  readonly #settings: FileSettings
+  readonly #report: (error: StorageError) => void
+  readonly #reader: BlockReader
+  readonly #snapshots = new Set<BlockReader>()
+  readonly #writerOptions: WriterOptions
+  #writer: WriterClient
+  /** The callbacks of unfinished writes. */
+  readonly #completions = new Set<() => void>()
+  #isInTransaction = false
+  #isClosed = false
+  #pageCacheBytes = 0
+
+  constructor(name: string, path: string, settings: FileSettings, report: (error: StorageError) => void) {
+    this.name = name
+    this.path = path
+    this.#settings = settings
+    this.#report = report
+    this.#reader = settings.readOnly ? openReader(path) : recoverFile(path)
+    this.space = fileSpace(this.#reader.database)
+    this.#writerOptions = { path, maxFileBytes: settings.limits.maxFileBytes }
+    this.#writer = localWriter(this.#writerOptions)
+  }
+
+  get(key: string): Uint8Array | undefined {
+    return this.#use(() => this.#reader.get(key))
+  }
+
+  page(request: PageRequest): StatePage {
+    return this.#use(() => this.#reader.page(request))
+  }
+
+  snapshot(): StateSnapshot {
+    const reader = this.#use(() => openReader(this.path))
+    this.#snapshots.add(reader)
+    // The first read pins the commit.
+    this.#use(() => readHead(reader.database.exec('BEGIN')))
+    const read = <T>(work: () => T): T => {
+      if (!reader.database.open) throw new Error(`${this.path}: the snapshot is closed`)
+      return this.#use(work)
+    }
+    return {
+      get isClosed(): boolean {
+        return !reader.database.open
+      },
+      get: key => read(() => reader.get(key)),
+      page: request => read(() => reader.page(request)),
+      release: () => {
+        this.#snapshots.delete(reader)
+        reader.database.close()
+      },
+    }
+  }
+
+  writeSync(batch: StateBatch): void {
+    this.#checkWritable()
+    this.#isInTransaction = !batch.commit
+    this.#call({ type: 'write', batch: packBatch(batch), mayBuffer: false })
+    if (batch.commit) this.#call(this.#checkpointRequest())
+  }
+
+  write(batch: StateBatch, done: () => void): void {
+    this.#checkWritable()
+    if (this.failure) {
+      this.#report(this.failure)
+      return
+    }
+    this.#moveWriterToBackground()
+    // A snapshot may have blocked the last checkpoint.
+    if (!this.#isInTransaction) this.#send(this.#checkpointRequest())
+    this.#isInTransaction = !batch.commit
+    const completion = (): void => done()
+    this.#completions.add(completion)
+    this.#send({ type: 'write', batch: packBatch(batch), mayBuffer: !this.#writer.isLocal }, () => {
+      if (this.#completions.delete(completion)) completion()
+    })
+    if (batch.commit) this.#send(this.#checkpointRequest(), ({ walBytes = 0 }) => this.#limitWal(walBytes))
+  }
+
+  scrubStep(): void {
+    const { scrubStepBytes, scrubPauseMs } = this.#settings.limits
+    this.scrubDueMs = Number.POSITIVE_INFINITY
+    this.#moveWriterToBackground()
+    this.#send({ type: 'scrub', maxBytes: scrubStepBytes }, ({ isScrubbed }) => {
+      this.scrubDueMs = performance.now() + (isScrubbed ? scrubPauseMs : 0)
+    })
+  }
+
+  limitPageCache(bytes: number): void {
+    if (bytes !== this.#pageCacheBytes && !this.failure) limitPageCache(this.#reader.database, bytes)
+    this.#pageCacheBytes = bytes
+  }
+
+  /** Waits for submitted commits, and discards other batches, callbacks and snapshots. */
+  reset(): void {
+    this.#closeSnapshots()
+    if (this.#isInTransaction || this.#completions.size > 0)
+      this.#record(this.#writer.call({ type: 'rollBack' }))
+    this.#completions.clear()
+    this.#isInTransaction = false
+  }
+
+  /**
+   * Waits for submitted commits. Only a writer that closes last merges the write-ahead log into the file. If that
+   * fails, the log stays, and the next open recovers it.
+   */
+  close({ mergesWal }: { readonly mergesWal: boolean }): void {
+    const isLast = mergesWal && !this.failure && !this.#settings.readOnly
+    this.#isClosed = true
+    this.#closeSnapshots()
+    if (isLast) this.#reader.database.close()
+    this.#writer.call({ type: 'close', isLast })
+    this.#reader.database.close()
+  }
+
+  /** Closes a file that will be deleted, without waiting for the worker. */
+  abandon(closed: () => void): void {
+    this.#isClosed = true
+    this.#closeSnapshots()
+    const finish = (): void => {
+      this.#reader.database.close()
+      closed()
+    }
+    if (this.#writer.isLocal) {
+      this.#writer.call({ type: 'close', isLast: false })
+      finish()
+    } else this.#writer.send({ type: 'close', isLast: false }, finish)
+  }
+
+  #use<T>(work: () => T): T {
+    this.#checkOpen()
+    try {
+      if (this.failure) throw this.failure
+      return work()
+    } catch (cause) {
+      const error = stateError(cause, this.path)
+      if (error instanceof StateCorrupt) this.failure ??= error
+      this.#report(error)
+      throw error
+    }
+  }
+
+  #checkOpen(): void {
+    if (this.#isClosed) throw new Error(`${this.path}: the state file is closed or removed`)
+  }
+
+  #checkWritable(): void {
+    this.#checkOpen()
+    if (this.#settings.readOnly) throw new StorageError(`${this.path}: the state file was opened read-only`)
+  }
+
+  /** A node that is starting writes on its own thread. A transaction ends on the connection that began it. */
+  #moveWriterToBackground(): void {
+    if (!this.#writer.isLocal || this.#isInTransaction || this.#completions.size > 0) return
+    const writer = backgroundWriter(this.#writerOptions)
+    if (writer === undefined) return
+    this.#writer.call({ type: 'close', isLast: false })
+    this.#writer = writer
+  }
+
+  #call(request: WriterRequest): void {
+    if (!this.failure) this.#record(this.#writer.call(request))
+    if (this.failure instanceof StateCorrupt) this.#report(this.failure)
+    if (this.failure) throw this.failure
+  }
+
+  #send(request: WriterRequest, succeeded?: (response: WriterResponse) => void): void {
+    this.#writer.send(request, response => {
+      if (this.#isClosed || this.failure) return
+      this.#record(response)
+      if (this.failure) this.#report(this.failure)
+      else succeeded?.(response)
+    })
+  }
+
+  #record({ error, space }: WriterResponse): void {
+    if (space) this.space = space
+    if (error) this.failure ??= new (error.isCorrupt ? StateCorrupt : StorageError)(error.message)
+  }
+
+  #checkpointRequest(): WriterRequest {
+    const minBytes = this.#settings.limits.walCheckpointBytes
+    return { type: 'checkpoint', minBytes, hasSnapshots: this.#snapshots.size > 0 }
+  }
+
+  /** [DF26] While a snapshot is open, SQLite can only append to the write-ahead log. */
+  #limitWal(walBytes: number): void {
+    if (this.#snapshots.size === 0) return
+    try {
+      const isTooLong = walBytes > Math.max(this.#settings.limits.maxWalBytes, 2 * this.space.usedBytes)
+      if (isTooLong || (walBytes > smallWalBytes && walBytes > freeBytes(this.path))) this.#closeSnapshots()
+    } catch (error) {
+      this.#report(stateError(error, this.path))
+    }
+  }
+
+  #closeSnapshots(): void {
+    for (const { database } of this.#snapshots) database.close()
+    this.#snapshots.clear()
+  }
+}
+
+function freeBytes(path: string): number {
+  const { bavail, bsize } = statfsSync(dirname(path))
+  return bavail * bsize
+}

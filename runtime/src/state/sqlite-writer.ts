@@ -1,0 +1,218 @@
+/**
+ * The write connection of a node's state file. It executes plain requests, so that it can run in the worker thread or
+ * on the event loop.
+ */
+import { existsSync, rmSync } from 'node:fs'
+import type Sqlite from 'better-sqlite3'
+import { StorageError, type StoreSpace } from '../storage/storage.ts'
+import { BlockReader } from './block-reader.ts'
+import { BlockWriter } from './block-writer.ts'
+import { pageBytes, prepareConnection, stateError } from './sqlite-schema.ts'
+import { markerPath, writeMarker } from './sqlite-sync-marker.ts'
+import { type StateBatch, StateCorrupt } from './state-files.ts'
+
+export type WriterRequest =
+  | { readonly type: 'write'; readonly batch: PackedBatch; readonly mayBuffer: boolean }
+  | { readonly type: 'rollBack' }
+  /** Copies the write-ahead log into the file, if it has at least `minBytes`. */
+  | { readonly type: 'checkpoint'; readonly minBytes: number; readonly hasSnapshots: boolean }
+  | { readonly type: 'scrub'; readonly maxBytes: number }
+  /** If `isLast`, no other connection is open, and SQLite merges and deletes the write-ahead log. */
+  | { readonly type: 'close'; readonly isLast: boolean }
+
+export interface WriterResponse {
+  readonly error?: { readonly message: string; readonly isCorrupt: boolean }
+  /** After a commit. */
+  readonly space?: StoreSpace
+  /** After a checkpoint. */
+  readonly walBytes?: number
+  /** After the last step of a scrub. */
+  readonly isScrubbed?: boolean
+}
+
+/** A batch whose values are in one transferable buffer. A length of -1 deletes the key. */
+export interface PackedBatch {
+  readonly keys: readonly string[]
+  readonly lengths: readonly number[]
+  readonly data: ArrayBuffer
+  readonly commit: boolean
+}
+
+export function packBatch({ keys, values, commit }: StateBatch): PackedBatch {
+  const data = new Uint8Array(values.reduce((sum, value) => sum + (value?.length ?? 0), 0))
+  let at = 0
+  for (const value of values) {
+    if (value) data.set(value, at)
+    at += value?.length ?? 0
+  }
+  return { keys, lengths: values.map(value => value?.length ?? -1), data: data.buffer, commit }
+}
+
+function unpackBatches(batches: readonly PackedBatch[], commit: boolean): StateBatch {
+  const values: (Uint8Array | undefined)[] = []
+  for (const { lengths, data } of batches) {
+    let at = 0
+    for (const length of lengths) {
+      values.push(length < 0 ? undefined : new Uint8Array(data, at, length))
+      at += Math.max(length, 0)
+    }
+  }
+  return { keys: batches.flatMap(({ keys }) => keys), values, commit }
+}
+
+export interface WriterOptions {
+  readonly path: string
+  /** A commit that needs a larger file fails as on a full disk. */
+  readonly maxFileBytes: number | undefined
+}
+
+/** Batches are sorted together up to this size, so that a transaction rewrites a block only once. */
+const maxBufferedBytes = 8 << 20
+const bufferedKeyBytes = 128
+const pageCacheBytes = 1 << 20
+const settings = {
+  journal_mode: 'wal',
+  // better-sqlite3 defaults to NORMAL, which loses commits in a power failure.
+  synchronous: 2,
+  fullfsync: 1,
+  checkpoint_fullfsync: 1,
+  wal_autocheckpoint: 0,
+  journal_size_limit: 16 << 20,
+}
+
+interface Connection {
+  readonly database: Sqlite.Database
+  readonly writer: BlockWriter
+  readonly reader: BlockReader
+}
+
+export class FileWriter {
+  readonly #sqlite: typeof Sqlite
+  readonly #options: WriterOptions
+  #connection: Connection | undefined
+  #buffered: PackedBatch[] = []
+  #bufferedBytes = 0
+  /** Answers all later requests. Otherwise a queued batch could commit half of a transaction. */
+  #failure: WriterResponse | undefined
+
+  constructor(sqlite: typeof Sqlite, options: WriterOptions) {
+    this.#sqlite = sqlite
+    this.#options = options
+  }
+
+  execute(request: WriterRequest): WriterResponse {
+    try {
+      return this.#failure ?? this.#execute(request)
+    } catch (cause) {
+      const error = stateError(cause, this.#options.path)
+      this.#failure = { error: { message: error.message, isCorrupt: error instanceof StateCorrupt } }
+      this.#connection?.database.close()
+      return this.#failure
+    }
+  }
+
+  #execute(request: WriterRequest): WriterResponse {
+    switch (request.type) {
+      case 'write':
+        return this.#write(request.batch, request.mayBuffer)
+      case 'rollBack':
+        this.#takeBuffered()
+        this.#connection?.writer.rollBack()
+        return {}
+      case 'checkpoint':
+        return this.#checkpoint(request.minBytes, request.hasSnapshots)
+      case 'scrub':
+        return this.#scrub(request.maxBytes)
+      case 'close':
+        return this.#close(request.isLast)
+    }
+  }
+
+  #write(batch: PackedBatch, mayBuffer: boolean): WriterResponse {
+    this.#buffered.push(batch)
+    this.#bufferedBytes += batch.data.byteLength + bufferedKeyBytes * batch.keys.length
+    if (mayBuffer && !batch.commit && this.#bufferedBytes < maxBufferedBytes) return {}
+    const { database, writer } = this.#connect()
+    writer.write(unpackBatches(this.#takeBuffered(), batch.commit))
+    if (!batch.commit) return {}
+    database.pragma('shrink_memory')
+    return { space: fileSpace(database) }
+  }
+
+  #takeBuffered(): PackedBatch[] {
+    this.#bufferedBytes = 0
+    return this.#buffered.splice(0)
+  }
+
+  #checkpoint(minBytes: number, hasSnapshots: boolean): WriterResponse {
+    const { database, writer } = this.#connect()
+    const { log, checkpointed } = walCheckpoint(database, 'NOOP')
+    if (log === checkpointed) return { walBytes: 0 }
+    if (log * pageBytes >= minBytes) {
+      const { commits } = writer.head
+      writeMarker(this.#options.path, { commits, isComplete: false })
+      // RESTART waits briefly for running reads. Without that, steady reads could keep the log from being reused.
+      const isComplete = walCheckpoint(database, hasSnapshots ? 'PASSIVE' : 'RESTART').checkpointed === log
+      writeMarker(this.#options.path, { commits, isComplete })
+    }
+    return { walBytes: log * pageBytes }
+  }
+
+  #scrub(maxBytes: number): WriterResponse {
+    const { database, writer, reader } = this.#connect()
+    const isScrubbed = reader.scrub(writer.head, maxBytes)
+    database.pragma('shrink_memory')
+    return { isScrubbed }
+  }
+
+  #close(isLast: boolean): WriterResponse {
+    const { path } = this.#options
+    if (isLast) {
+      this.#connect().writer.rollBack()
+      this.#checkpoint(0, false)
+    }
+    this.#connection?.database.close()
+    if (isLast && !existsSync(`${path}-wal`)) rmSync(markerPath(path), { force: true })
+    return {}
+  }
+
+  #connect(): Connection {
+    if (this.#connection) return this.#connection
+    const { path, maxFileBytes } = this.#options
+    const database = new this.#sqlite(path, { fileMustExist: true })
+    try {
+      prepareConnection(database, pageCacheBytes)
+      for (const [name, value] of Object.entries(settings)) {
+        database.pragma(`${name} = ${value}`)
+        if (database.pragma(name, { simple: true }) === value) continue
+        throw new StorageError(`${path}: SQLite rejected ${name} = ${value}; use a local file system`)
+      }
+      if (maxFileBytes !== undefined)
+        database.pragma(`max_page_count = ${Math.ceil(maxFileBytes / pageBytes)}`)
+      this.#connection = { database, writer: new BlockWriter(database), reader: new BlockReader(database) }
+      return this.#connection
+    } catch (error) {
+      database.close()
+      throw error
+    }
+  }
+}
+
+/** Numbers of pages in the write-ahead log. */
+interface WalProgress {
+  readonly log: number
+  readonly checkpointed: number
+}
+
+function walCheckpoint(database: Sqlite.Database, mode: 'NOOP' | 'PASSIVE' | 'RESTART'): WalProgress {
+  database.pragma('busy_timeout = 50')
+  const [progress] = database.pragma(`wal_checkpoint(${mode})`) as [WalProgress]
+  database.pragma('busy_timeout = 5000')
+  return progress
+}
+
+export function fileSpace(database: Sqlite.Database): StoreSpace {
+  const bytes = (pragma: string): number => pageBytes * Number(database.pragma(pragma, { simple: true }))
+  const spareBytes = bytes('freelist_count')
+  return { usedBytes: bytes('page_count') - spareBytes, spareBytes }
+}
