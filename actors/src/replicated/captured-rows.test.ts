@@ -1,7 +1,6 @@
-import { getHeapStatistics, setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
-import { capturedRow, captureRows } from './captured-rows.ts'
+import { captureRows } from './captured-rows.ts'
+import { checkpoint, diskStore } from './store.fixture.ts'
 import { StoreWriter } from './store.ts'
 import { storeData } from './store-data.ts'
 
@@ -21,29 +20,22 @@ test('[RP6] captured rows stay the same, whatever is put and deleted afterwards'
   writer.delete('b')
   writer.put('d/4', 'new')
   writer.commit()
-  expect(captured.names.map((_, at) => capturedRow(captured, at))).toEqual([
+  expect([...captured.rows()]).toEqual([
     ['a/', '1', 'x'],
     ['a/', '2', 'y'],
-    ['c/', '3', 'w'],
     ['', 'b', 'z'],
+    ['c/', '3', 'w'],
   ])
 })
 
-test('[RP6] a captured row takes two words', () => {
-  setFlagsFromString('--expose-gc')
-  const collect = runInNewContext('gc') as () => void
-  const usedBytes = () => {
-    collect()
-    return getHeapStatistics().used_heap_size
-  }
-  const rows = 100_000
-  const data = storeData(
-    Array.from({ length: rows }, (_, at) => [`value/key number ${at}`, at]),
-    ['value'],
-  )
-  const before = usedBytes()
+test('[RM22] a capture whose snapshot has ended throws instead of omitting rows', () => {
+  const { data, writer, files } = diskStore(1e6)
+  writer.put('v/a', 1)
+  writer.commit()
+  checkpoint(data)
   const captured = captureRows(data)
-  const bytesEach = (usedBytes() - before) / rows
-  expect(captured.names).toHaveLength(rows)
-  expect(bytesEach).toBeLessThan(24)
+  expect(captured.isClosed).toBe(false)
+  files.closeSnapshots()
+  expect(captured.isClosed).toBe(true)
+  expect(() => [...captured.rows()]).toThrow('cannot read')
 })

@@ -1,37 +1,80 @@
 /**
- * The rows of a store at one moment. Values are never changed, so keeping references to them is enough. Names and
- * values stand in two lists. A pair for each row, with its whole key, would take as much memory as the store itself,
- * and would end a node that is well filled.
+ * The rows of a store at one slot (RM22): a snapshot of its file, under references to the dirty and frozen rows. These
+ * hide whether the snapshot includes the running checkpoint.
  */
-import { type StoreData, tablesOf, valueIn } from './store-data.ts'
-
-export interface CapturedRows {
-  readonly names: readonly string[]
-  readonly values: readonly unknown[]
-  /** For each table, its prefix and the position after its last row. */
-  readonly tables: readonly { readonly prefix: string; readonly to: number }[]
-}
+import type { StateSnapshot } from '@synod/runtime/protocol'
+import { copyKeys } from './sorted-keys.ts'
+import type { ReadonlyStore } from './state-machine.ts'
+import { placedRows, StoreReader } from './store.ts'
+import {
+  Entry,
+  newStore,
+  replicatedTables,
+  type StoreData,
+  sortNames,
+  type TableData,
+  tableOf,
+  valueIn,
+} from './store-data.ts'
 
 export type PlacedRow = readonly [prefix: string, name: string, value: unknown]
 
-export function captureRows(data: StoreData): CapturedRows {
-  const names = new Array<string>(data.size)
-  const values = new Array<unknown>(data.size)
-  const tables: { prefix: string; to: number }[] = []
-  let to = 0
-  for (const { prefix, rows } of tablesOf(data)) {
-    for (const [name, row] of rows) {
-      const value = valueIn(row)
-      if (value === undefined) continue
-      names[to] = name
-      values[to++] = value
-    }
-    tables.push({ prefix, to })
+/** Its iterators may be held across events. Check `isClosed` before each use. */
+export class CapturedRows {
+  private readonly data: StoreData
+  private readonly snapshot: StateSnapshot | undefined
+  private isReleased = false
+
+  constructor(data: StoreData, snapshot: StateSnapshot | undefined) {
+    this.data = data
+    this.snapshot = snapshot
   }
-  return { names, values, tables }
+  get size(): number {
+    return this.data.size
+  }
+  get store(): ReadonlyStore {
+    return new StoreReader(this.data)
+  }
+  /** True after `release`, or once the host has ended the snapshot. */
+  get isClosed(): boolean {
+    return this.isReleased || this.snapshot?.isClosed === true
+  }
+  /** In key order. `after` is a key: the prefix and the name of a row. */
+  rows(after?: string): Iterable<PlacedRow> {
+    return placedRows(this.data, after)
+  }
+  release(): void {
+    if (!this.isReleased) this.snapshot?.release()
+    this.isReleased = true
+  }
 }
 
-export function capturedRow({ names, values, tables }: CapturedRows, at: number): PlacedRow {
-  const prefix = tables.find(table => at < table.to)?.prefix ?? ''
-  return [prefix, names[at] as string, values[at]]
+export function captureRows(data: StoreData): CapturedRows {
+  const snapshot = data.file?.snapshot()
+  const copy = newStore({ tables: [...data.tables.keys()] })
+  copy.reader = snapshot
+  copy.size = data.size
+  const copies = new Map<TableData, TableData>()
+  for (const table of replicatedTables(data)) {
+    sortNames(data, table)
+    const target = tableOf(copy, table.prefix)
+    copies.set(table, target)
+    target.size = table.size
+    target.names = copyKeys(table.names)
+    target.frozenNames = table.frozenNames
+    if (snapshot === undefined) for (const [name, row] of table.rows) keep(target, name, valueIn(row))
+    else if (table.size > 0) {
+      target.evicted = Number.POSITIVE_INFINITY
+      target.hasFileRows = true
+    }
+  }
+  for (const { table, name, value } of data.changed.concat(data.frozen?.entries ?? [])) {
+    const target = copies.get(table)
+    if (target !== undefined) keep(target, name, value)
+  }
+  return new CapturedRows(copy, snapshot)
+}
+
+function keep(table: TableData, name: string, value: unknown): void {
+  table.rows.set(name, value === undefined ? new Entry(table, name, undefined) : value)
 }

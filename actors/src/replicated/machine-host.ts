@@ -5,9 +5,11 @@
  */
 import { decode, encode, newestLevel, type Outbox } from '@synod/runtime/protocol'
 import { chain } from './digest.ts'
+import { openIndexes } from './index-backfill.ts'
 import type { Applied, ApplyContext, StateMachine, TellChange } from './state-machine.ts'
 import { StoreWriter } from './store.ts'
-import { type StoreData, storeData } from './store-data.ts'
+import { newStore, type StoreData } from './store-data.ts'
+import type { Schema } from './store-file.ts'
 
 /**
  * The newest rules for applying batches; each batch names its own. To change the answers or writes of `apply`, or the
@@ -48,8 +50,11 @@ export interface Host {
   digest: number
 }
 
-export function newHost({ tables }: Pick<StateMachine, 'tables'>): Host {
-  return { store: storeData([], tables), applied: 0, index: 0, timeMs: 0, digest: 0 }
+/** Its store has no file until `attachFile`. */
+export function newHost(machine: Schema): Host {
+  const store = newStore(machine)
+  openIndexes(store, machine)
+  return { store, applied: 0, index: 0, timeMs: 0, digest: 0 }
 }
 
 export function encodeBatch({ timeMs, wallMs, commands, rules = currentRules }: NewBatch): Uint8Array {
@@ -63,7 +68,8 @@ export function decodeBatch(value: Uint8Array): Batch {
 
 /**
  * Applies the value of slot `applied + 1`. Throws an error if its rules are unknown (RM10). `after` is called with each
- * command and its result, and `changed` while the command is applied.
+ * command and its result, and `changed` while the command is applied. After a `StorageError` (RM17), the slot is
+ * partly applied, so the host must be discarded.
  */
 export function applyBatch(
   host: Host,
@@ -84,7 +90,7 @@ export function applyBatch(
   for (const command of commands) {
     host.index++
     const context = { index: host.index, timeMs: host.timeMs, wallMs, rules, history, changed }
-    const applied = applyOne(machine, writer, command, context)
+    const applied = applyOne(machine, host.store, writer, command, context)
     if (machine.countFrom !== undefined) host.index = Math.max(host.index, machine.countFrom(command))
     after?.(command, applied)
   }
@@ -94,16 +100,24 @@ export function applyBatch(
 
 function applyOne(
   machine: StateMachine,
+  store: StoreData,
   writer: StoreWriter,
   command: unknown,
   context: ApplyContext,
 ): Applied<unknown> {
+  let applied: Applied<unknown>
+  store.readError = undefined
   try {
-    const result = machine.apply(writer, command, context)
-    writer.commit()
-    return { ok: true, result }
+    applied = { ok: true, result: machine.apply(writer, command, context) }
   } catch (error) {
-    writer.undo()
-    return { ok: false, failed: error instanceof Error ? `${error.name}: ${error.message}` : String(error) }
+    applied = {
+      ok: false,
+      failed: error instanceof Error ? `${error.name}: ${error.message}` : String(error),
+    }
   }
+  // [RM17] The exception is no evidence: `apply` may have caught or wrapped it.
+  if (store.readError !== undefined) throw store.readError
+  if (applied.ok) writer.commit()
+  else writer.undo()
+  return applied
 }

@@ -2,9 +2,10 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { captureRows } from './captured-rows.ts'
 import { ringSize } from './series.ts'
-import { getNumbered, namesIn, StoreReader, StoreWriter, setNumbered } from './store.ts'
+import { checkpoint } from './store.fixture.ts'
+import { getNumbered, liveEntries, namesIn, StoreReader, StoreWriter, setNumbered } from './store.ts'
 import { checkStore } from './store-check.ts'
-import { liveEntries, storeData, writeChanges } from './store-data.ts'
+import { storeData } from './store-data.ts'
 import { leastNumber, mostSeries } from './store-series.ts'
 
 const owners = ['a', 'a:1', 'b']
@@ -52,9 +53,8 @@ test('[RM15] after any steps, rows by owner and number are the same as in a plai
           committed = new Map(twin)
         }
         if (step === 'flush') {
-          writeChanges(data, (prefix, name, value) =>
-            value === undefined ? disk.delete(prefix + name) : disk.set(prefix + name, value),
-          )
+          for (const [key, value] of checkpoint(data))
+            value === undefined ? disk.delete(key) : disk.set(key, value)
           expect(disk).toEqual(twin)
           expect(data.dirty).toBe(0)
         }
@@ -64,11 +64,7 @@ test('[RM15] after any steps, rows by owner and number are the same as in a plai
           expect([...namesIn(rows, '')].map(name => `r/${name}`)).toEqual(expect.arrayContaining(keys))
         if (step === 'entries') expect(new Map(liveEntries(data))).toEqual(twin)
         if (step === 'capture')
-          expect(
-            captureRows(data)
-              .names.map(name => `r/${name}`)
-              .sort(),
-          ).toEqual(keys)
+          expect(Array.from(captureRows(data).rows(), ([, name]) => `r/${name}`)).toEqual(keys)
         const wrong = owners.flatMap(owner =>
           numbers.filter(number => {
             const name = `${owner}:${number}`
@@ -126,11 +122,11 @@ test('[RM15] a table has few series, and those that are idle between two flushes
   expect(table?.series.size).toBe(0)
   for (let owner = 0; owner < 2 * mostSeries; owner++) setNumbered(rows, `s${owner}`, leastNumber, 1)
   writer.commit()
-  writeChanges(data, () => undefined)
+  checkpoint(data)
   expect(table?.series.size).toBe(mostSeries)
   setNumbered(rows, 's3', leastNumber + 1, 1)
   writer.commit()
-  writeChanges(data, () => undefined)
+  checkpoint(data)
   expect([...(table?.series.keys() ?? [])]).toEqual(['s3'])
   expect(rows.size).toBe(2 * mostSeries + 2)
 })

@@ -16,7 +16,7 @@ export interface Series {
   /** The table has no row from the first number on, and the ring has none from the second on. */
   from: number
   to: number
-  /** Whether a row was set since the last flush. */
+  /** Whether a row was set since the last checkpoint. */
   isUsed: boolean
 }
 

@@ -19,7 +19,7 @@ export function sortedKeys(keys: Iterable<string> = []): SortedKeys {
   return { blocks, version: 0 }
 }
 
-/** Inserts a key that is not there yet. */
+/** Inserts a key, unless it is already there. */
 export function insertKey(keys: SortedKeys, key: string): void {
   keys.version++
   const at = Math.max(0, blockOf(keys.blocks, key))
@@ -28,7 +28,8 @@ export function insertKey(keys: SortedKeys, key: string): void {
     keys.blocks.push([key])
     return
   }
-  block.splice(positionIn(block, key), 0, key)
+  const position = positionIn(block, key)
+  if (block[position] !== key) block.splice(position, 0, key)
   if (block.length > blockLimit) keys.blocks.splice(at + 1, 0, block.splice(blockLimit / 2))
 }
 
@@ -92,6 +93,25 @@ export function sliceKeys({ blocks, version }: SortedKeys, from: string, to: str
       : block,
   )
   return { blocks: trimmed.filter(block => block.length > 0), version }
+}
+
+export function copyKeys({ blocks, version }: SortedKeys): SortedKeys {
+  return { blocks: blocks.map(block => [...block]), version }
+}
+
+/** The lowest key above `key`, or `key` itself if `isIncluded`. */
+export function keyAfter({ blocks }: SortedKeys, key: string, isIncluded: boolean): string | undefined {
+  const at = Math.max(0, blockOf(blocks, key))
+  const block = blocks[at] ?? []
+  return block[isIncluded ? positionIn(block, key) : positionAfter(block, key)] ?? blocks[at + 1]?.[0]
+}
+
+/** The highest key below `key`, or the highest of all. */
+export function keyBefore({ blocks }: SortedKeys, key: string | undefined): string | undefined {
+  if (key === undefined) return blocks.at(-1)?.at(-1)
+  const at = blockOf(blocks, key)
+  const block = blocks[at] ?? []
+  return block[positionIn(block, key) - 1] ?? blocks[at - 1]?.at(-1)
 }
 
 /** The last block whose first key is not above `key`, or -1 if there is none. */

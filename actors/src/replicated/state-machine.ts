@@ -8,6 +8,7 @@
  */
 import type { Event, Figures, Json, NodeId, Outbox } from '@synod/runtime/protocol'
 import type { GroupConfig } from './group.ts'
+import type { IndexDefinition } from './indexes.ts'
 import type { Walk } from './walk.ts'
 
 /** Rows by name. Values are frozen: to change one, put a new one. */
@@ -87,6 +88,10 @@ export interface StateMachine<Command = unknown, Result = unknown, State = unkno
    * many commands.
    */
   readonly tables?: readonly string[]
+  /** The tables that may exceed memory. Their rows are read from disk through a cache; all others stay in memory. */
+  readonly diskTables?: readonly string[]
+  /** Indexes that each replica maintains locally. `apply` must not read them. */
+  indexes?(store: ReadonlyStore): readonly IndexDefinition[]
   apply(store: Store, command: Command, context: ApplyContext): Result
   /** All commands after this one get positions above that. 0: the next ones. */
   countFrom?(command: Command): number

@@ -1,86 +1,89 @@
-/** The invariants of a store, whichever way its rows came about. */
+/** The invariants of a store. A check changes nothing, and never reads the file. */
 import { assert } from '@synod/runtime/protocol'
-import type { Entry, StoreData } from './store-data.ts'
+import { Entry, replicatedTables, type StoreData, type TableData, valueIn } from './store-data.ts'
 
+/** Visits every row in memory. */
 export function checkStore(data: StoreData): void {
   checkCounts(data)
-  for (const entry of data.changed) checkEntry(entry)
-  for (const entry of data.waiting) if (entry.value !== undefined) checkEntry(entry)
-}
-
-function checkCounts(data: StoreData): void {
-  const { waiting, changed, erased } = data
-  let { size, dirty } = data
-  let [sorted, kept, live] = [0, 0, 0]
-  // Not by `tablesOf`, because a check changes nothing.
-  for (const { rows, names, size: all, inSeries } of [...data.tables.values(), data.rest]) {
-    const withValue = all - inSeries
-    size -= inSeries
-    dirty -= inSeries
-    let ordered = 0
-    for (const block of names.blocks) ordered += block.length
-    assert(ordered <= rows.size && withValue <= rows.size, 'each name is sorted once')
-    sorted += ordered
-    kept += rows.size
-    live += withValue
+  const { changed, cache, frozen } = data
+  for (const entry of [...changed, ...cache.entries, ...(frozen?.entries ?? [])]) checkEntry(data, entry)
+  let dirty = changed.filter(entry => entry.isNeeded).length
+  for (const table of replicatedTables(data)) {
+    dirty += table.inSeries
+    assert(checkRows(data, table) + table.inSeries + table.evicted === table.size, 'sizes are exact')
   }
-  assert(live === size && size <= sorted + waiting.length, 'every row is sorted')
-  assert(kept - size <= changed.length, 'deleted rows are listed as changed')
-  assert(erased >= 0 && erased <= dirty && dirty <= changed.length, 'rows to write are listed as changed')
-}
-
-interface Looked {
-  readonly slot: number
-  readonly size: number
-  readonly waiting: number
-  readonly changed: number
-  readonly dirty: number
-  /** The last slot at which every value was checked. */
-  readonly wholeSlot: number
-}
-/** The counts of each store at its last check. */
-const looks = new WeakMap<StoreData, Looked>()
-/**
- * Up to `alwaysChecked` changes are all checked every time. With more, only the newest are, and all of them once every
- * `wholeEvery` slots or more, so that each slot pays for at most `changesPerSlot`.
- */
-const alwaysChecked = 32
-const wholeEvery = 16
-const changesPerSlot = 16
-
-/**
- * A check after every event of an actor, whose cost depends only on what has happened since the last one. A store
- * changes when a slot is applied, when its rows are written, and when a scan sorts names. Each of these shows in `slot`
- * or in the counts.
- */
-export function checkStoreAfter(data: StoreData, slot: number): void {
-  const { waiting, changed } = data
-  const last = looks.get(data)
-  if (last !== undefined && isUnchanged(data, slot, last)) return
-  const many = waiting.length + changed.length
-  const wholeAfter = Math.max(wholeEvery, Math.ceil(many / changesPerSlot))
-  const isWhole = last === undefined || many <= alwaysChecked || slot >= last.wholeSlot + wholeAfter
-  if (isWhole) checkStore(data)
-  else {
-    checkCounts(data)
-    for (let at = Math.max(0, changed.length - alwaysChecked); at < changed.length; at++)
-      checkEntry(changed[at])
-  }
-  const wholeSlot = isWhole ? slot : last.wholeSlot
-  const { size, dirty } = data
-  looks.set(data, { slot, size, waiting: waiting.length, changed: changed.length, dirty, wholeSlot })
-}
-
-function isUnchanged({ size, waiting, changed, dirty }: StoreData, slot: number, last: Looked): boolean {
-  return (
-    last.slot === slot &&
-    last.size === size &&
-    last.waiting === waiting.length &&
-    last.changed === changed.length &&
-    last.dirty === dirty
+  checkRows(data, data.local)
+  assert(dirty === data.dirty, 'dirty rows are counted')
+  assert(
+    bytesOf(changed) === data.changedBytes && bytesOf(cache.entries) === cache.bytes,
+    'bytes are counted',
   )
 }
 
-function checkEntry(entry: Entry | undefined): void {
-  assert(entry === undefined || entry.table.rows.get(entry.name) === entry, 'a row has one entry')
+function bytesOf(entries: readonly Entry[]): number {
+  return entries.reduce((sum, entry) => sum + entry.bytes, 0)
+}
+
+/** Returns the number of rows that have a value. */
+function checkRows(data: StoreData, { rows }: TableData): number {
+  let count = 0
+  for (const row of rows.values()) {
+    if (row instanceof Entry) checkEntry(data, row)
+    if (valueIn(row) !== undefined) count++
+  }
+  return count
+}
+
+function checkCounts(data: StoreData): void {
+  let { size, dirty } = data
+  for (const table of replicatedTables(data)) {
+    size -= table.size
+    dirty -= table.inSeries
+    const inMap = table.size - table.inSeries - table.evicted
+    assert(table.evicted >= 0 && inMap >= 0 && inMap <= table.rows.size, 'a row is in memory, or evicted')
+  }
+  assert(size === 0, 'the sizes of the tables add up')
+  assert(dirty >= 0 && dirty <= data.changed.length, 'rows to write are listed as changed')
+}
+
+function checkEntry({ changed, cache }: StoreData, entry: Entry): void {
+  const { table, name, changedAt, cachedAt, isChanged, isFrozen } = entry
+  assert(table.rows.get(name) === entry, 'a row has one entry')
+  assert(!isChanged || changed[changedAt] === entry, 'a changed row is listed')
+  assert(
+    isChanged || isFrozen ? cachedAt < 0 : cache.entries[cachedAt] === entry,
+    'exactly clean rows are cached',
+  )
+  assert(entry.value === undefined || entry.order !== 'none', 'a scan finds every row')
+}
+
+interface LastCheck {
+  readonly slot: number
+  readonly changed: number
+  readonly cachedBytes: number
+  readonly nextFullSlot: number
+}
+const lastChecks = new WeakMap<StoreData, LastCheck>()
+const newestChanges = 32
+const minSlotsPerFullCheck = 16
+const maxRowsPerSlot = 16
+
+/**
+ * A check after every event of an actor, at constant amortized cost: the counts and the newest changes if the store
+ * has changed, and all rows every 16 slots or more.
+ */
+export function checkStoreAfter(data: StoreData, slot: number): void {
+  const { changed, cache } = data
+  const last = lastChecks.get(data)
+  if (last?.slot === slot && last.changed === changed.length && last.cachedBytes === cache.bytes) return
+  let nextFullSlot = last?.nextFullSlot ?? slot
+  if (slot >= nextFullSlot) {
+    checkStore(data)
+    const rows = replicatedTables(data).reduce((sum, table) => sum + table.rows.size, data.local.rows.size)
+    nextFullSlot = slot + Math.max(minSlotsPerFullCheck, rows / maxRowsPerSlot)
+  } else {
+    checkCounts(data)
+    for (const entry of changed.slice(-newestChanges)) checkEntry(data, entry)
+  }
+  lastChecks.set(data, { slot, changed: changed.length, cachedBytes: cache.bytes, nextFullSlot })
 }

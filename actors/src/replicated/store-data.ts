@@ -1,35 +1,54 @@
 /**
- * The applied state of a state machine: rows by key, the keys in order for scans, and the changes since the last flush.
+ * The applied state of a state machine. A resident table has all its rows in memory. A disk table has only its dirty
+ * rows, the frozen rows of the running checkpoint, and cached rows; the others are in the state file. One map per table
+ * holds all three, so a hit costs a single lookup.
  *
- * If the machine has a table for a kind, the key of a row is `<kind>/<name>`. The key is concatenated only when the row
- * is written; commands find rows by the name, which they have at hand. Finding rows takes most of the time of `apply`.
+ * If the machine has a table for a kind, the key of a row is `<kind>/<name>`. Commands find rows by name, and the key
+ * is concatenated only for the file.
  */
-import { ChurnMap } from '@synod/runtime/protocol'
+import {
+  assert,
+  ChurnMap,
+  type StateFile,
+  type StateReader,
+  type StorageError,
+} from '@synod/runtime/protocol'
+import type { Indexes } from './indexes.ts'
 import { covers, numberedName, partsOfName, replaceAt, type Series, valueAt } from './series.ts'
-import { insertKey, keysBetween, removeKey, type SortedKeys, sortedKeys } from './sorted-keys.ts'
+import { insertKey, removeKey, type SortedKeys, sortedKeys } from './sorted-keys.ts'
+import { addToCache, emptyCache, type RowCache, removeFromCache } from './store-cache.ts'
+import { localPrefix, readRow, rowPrefix } from './store-format.ts'
+import { detached, detachedName } from './stored-value.ts'
 
-/**
- * A row that is not settled: it has changed recently, or is not sorted yet. Code that changes the row again can keep
- * its entry instead of searching for it.
- */
+/** The heap that an entry uses, with its slots in a map and a list, and the header of its name. */
+const entryBytes = 200
+
+/** A row in memory. */
 export class Entry {
   readonly table: TableData
   readonly name: string
-  /** Undefined if the row is deleted. */
+  /** Undefined if the row is deleted, or known to be absent. */
   value: unknown
-  /** Whether the rows on disk contain this row. */
+  /** The estimated heap size of the value. Not measured in resident tables, where a checkpoint frees nothing. */
+  valueBytes = 0
+  /** Whether the file may contain this row once the running checkpoint has committed. */
   hasRow: boolean
   /** Its position in `changed`, or -1. */
   changedAt = -1
-  /** Whether its table still finds this entry under its name. False once the entry is settled or dropped. */
-  isFound = true
+  /** Its position in the cache, or -1. A cached entry is neither changed nor frozen. */
+  cachedAt = -1
+  /** It is part of the running checkpoint, so the file may return either version of the row. */
+  isFrozen = false
+  /** It was read since the cache last considered evicting it. */
+  isUsed = false
+  isUnreported = false
   /**
-   * Most records and locks come and go before the next scan. So names are sorted late, and only if their rows still
-   * exist.
+   * `sorted`: a scan finds the name, in memory or in the file. Most records and locks are deleted before the next scan,
+   * so names are sorted late, and only if their rows still exist.
    */
   order: 'none' | 'waiting' | 'sorted'
 
-  /** `value` is the one on disk, or undefined if the disk has none. */
+  /** `value` is the one in the file, or undefined if the file has none. */
   constructor(table: TableData, name: string, value: unknown) {
     this.table = table
     this.name = name
@@ -41,25 +60,65 @@ export class Entry {
   get isChanged(): boolean {
     return this.changedAt >= 0
   }
+  get bytes(): number {
+    return entryBytes + 2 * this.name.length + this.valueBytes
+  }
+  /** False for a row that neither exists nor is in the file. [RM4] It needs no write. */
+  get isNeeded(): boolean {
+    return this.value !== undefined || this.hasRow
+  }
 }
 
+/** It gets the store as an argument, because the model checker copies stores and shares functions. */
+export type RowListener = (
+  name: string,
+  before: unknown,
+  after: unknown,
+  data: StoreData,
+  kind: string,
+) => void
+
 export interface TableData {
-  /** The beginning of its rows' keys: `<kind>/`, or nothing. */
+  /** The prefix of its rows' keys: `<kind>/`, or nothing. */
   readonly prefix: string
+  /** The prefix of its rows' keys in the file. */
+  readonly filePrefix: string
+  readonly isResident: boolean
   /**
-   * Rows by name. A settled row, as most rows of a large state are, has only its value here; any other has an entry.
+   * Entries by name. A clean row of a resident table has only its value here.
+   *
    * In a large table, the entry of a deleted row stays until the next pass over the changes. The reason is V8's `Map`:
-   * every delete leaves a dead place in the key's hash chain until the map is rebuilt. So a key of a large map that
+   * every delete leaves a dead slot in the key's hash chain until the map is rebuilt. So a key of a large map that
    * comes and goes (a lock, say) would become slower and slower: 100 µs after some thousand times.
    */
   readonly rows: Map<string, unknown>
-  /** The number of rows that have a value. */
+  /** The exact number of rows. Not maintained for the local table. */
   size: number
-  /** The names of all rows, even without a value, except those whose entry is not `sorted`. */
-  readonly names: SortedKeys
+  /** The number of rows that are only in the file, or infinity if unknown. At 0, a lookup never reads the file. */
+  evicted: number
+  /** Whether scans must read the file. */
+  hasFileRows: boolean
+  /** The sorted names that a scan would not find in the file. Some may be those of deleted rows. */
+  names: SortedKeys
+  /** The names that the running checkpoint adds to the file. Each checkpoint replaces this object when it ends. */
+  frozenNames: SortedKeys
   /** By owner. Their rows count in all sizes and as dirty, but are neither in `rows` nor in `names`. */
   readonly series: Map<string, Series>
   inSeries: number
+  listener: RowListener | undefined
+}
+
+/** The running checkpoint. */
+export interface Frozen {
+  readonly entries: readonly Entry[]
+  /** The values of the entries when they were frozen. */
+  readonly values: readonly unknown[]
+  readonly bytes: number
+  /** The number of rows, by kind. */
+  readonly counts: ReadonlyMap<string, number>
+  readonly meta: unknown
+  /** The number of entries that are already in batches. */
+  written: number
 }
 
 export interface StoreData {
@@ -67,71 +126,103 @@ export interface StoreData {
   readonly tables: Map<string, TableData>
   /** The rows that belong to no table. */
   readonly rest: TableData
-  /** The number of rows that have a value. */
+  /** [RM21] Derived rows of this replica. */
+  readonly local: TableData
+  file: StateFile | undefined
+  /** The file, or a snapshot of it. */
+  reader: StateReader | undefined
+  readonly cache: RowCache
+  frozen: Frozen | undefined
+  indexes: Indexes | undefined
+  /** The number of replicated rows. */
   size: number
+  /** Entries whose names are not sorted yet. */
   waiting: Entry[]
-  /** Rows that were put or deleted since the last flush. */
+  /** Rows that were put or deleted since the last checkpoint began. */
   changed: Entry[]
-  /** Rows that the last flush wrote. The next flush settles them, unless they have changed again. */
-  written: Entry[]
-  /** The number of changed rows that a flush must write. Rows that came and went in between do not count. */
+  changedBytes: number
+  /** The number of rows that the next checkpoint must write. */
   dirty: number
-  /** The number of these that the flush erases. */
-  erased: number
+  /** Changes that the listeners have yet to see. */
+  unreported: { readonly entry: Entry; readonly before: unknown }[]
+  /** A command has changed rows, and may still be undone. */
+  isInCommand: boolean
+  fileReads: number
+  /** [RM17] The last failed read. */
+  readError: StorageError | undefined
 }
 
-/** `rows` are the rows on disk; `kinds` are the kinds that have a table. */
+/** A store without a file. `kinds` are the kinds that have a table. */
 export function storeData(
   rows: Iterable<readonly [key: string, value: unknown]> = [],
   kinds: readonly string[] = [],
 ): StoreData {
-  const data = emptyStore(kinds)
-  for (const [key, value] of rows) loadRow(data, key, value)
-  settleLoaded(data)
+  const data = newStore({ tables: kinds })
+  loadResident(data, rows)
   return data
 }
 
-/** An empty store, to be filled by `loadRow` and finished by `settleLoaded`. */
-export function emptyStore(kinds: readonly string[] = []): StoreData {
-  const tables = new Map(inOrder(kinds).map(kind => [kind, emptyTable(`${kind}/`)]))
-  return { tables, rest: emptyTable(''), size: 0, waiting: [], changed: [], written: [], dirty: 0, erased: 0 }
+export interface TableLayout {
+  readonly tables?: readonly string[] | undefined
+  readonly diskTables?: readonly string[] | undefined
 }
 
-/**
- * The table with this prefix. Undefined if the machine has no such table now, or had none when the rows were written;
- * they then lie elsewhere.
- */
-export function tableWith(data: StoreData, prefix: string): TableData | undefined {
-  return prefix === '' ? undefined : data.tables.get(prefix.slice(0, -1))
+export function newStore({ tables = [], diskTables = [] }: TableLayout): StoreData {
+  // By the keys of their rows: `a.b/` precedes `a/`, although `a` precedes `a.b`.
+  const kinds = [...tables].sort((a, b) => (`${a}/` < `${b}/` ? -1 : 1))
+  return {
+    tables: new Map(kinds.map(kind => [kind, newTable(`${kind}/`, !diskTables.includes(kind))])),
+    rest: newTable('', true),
+    local: newTable('', false, localPrefix),
+    file: undefined,
+    reader: undefined,
+    cache: emptyCache(),
+    frozen: undefined,
+    indexes: undefined,
+    size: 0,
+    waiting: [],
+    changed: [],
+    changedBytes: 0,
+    dirty: 0,
+    unreported: [],
+    isInCommand: false,
+    fileReads: 0,
+    readError: undefined,
+  }
 }
 
-/** Loads a row from disk, where the key determines the table. Undefined: the row has been deleted. */
-export function loadRow(data: StoreData, key: string, value: unknown): void {
-  const table = tableOf(data, key)
-  loadInto(table, nameIn(table, key), value)
+function newTable(prefix: string, isResident: boolean, filePrefix: string = rowPrefix + prefix): TableData {
+  return {
+    prefix,
+    filePrefix,
+    isResident,
+    rows: new ChurnMap(),
+    size: 0,
+    evicted: 0,
+    hasFileRows: false,
+    names: sortedKeys(),
+    frozenNames: sortedKeys(),
+    series: new Map(),
+    inSeries: 0,
+    listener: undefined,
+  }
 }
 
-export function loadInto({ rows }: TableData, name: string, value: unknown): void {
-  if (value === undefined) rows.delete(name)
-  else rows.set(name, value)
-}
-
-/** Finishes a store whose rows have only been loaded. */
-export function settleLoaded(data: StoreData): void {
-  for (const table of tablesOf(data)) {
-    table.names.blocks.push(...sortedKeys(table.rows.keys()).blocks)
+/** Fills the resident tables of a new store with clean rows. */
+export function loadResident(data: StoreData, rows: Iterable<readonly [key: string, value: unknown]>): void {
+  for (const [key, value] of rows) {
+    const table = tableOf(data, key)
+    if (value !== undefined) table.rows.set(nameIn(table, key), value)
+  }
+  for (const table of replicatedTables(data)) {
+    table.names = sortedKeys(table.rows.keys())
     table.size = table.rows.size
     data.size += table.size
   }
 }
 
-function emptyTable(prefix: string): TableData {
-  return { prefix, rows: new ChurnMap(), size: 0, names: sortedKeys(), series: new Map(), inSeries: 0 }
-}
-
-/** Sorts kinds by the keys of their rows: `a.b/` stands before `a/`, although `a` stands before `a.b`. */
-function inOrder(kinds: readonly string[]): string[] {
-  return [...kinds].sort((a, b) => (`${a}/` < `${b}/` ? -1 : 1))
+export function replicatedTables({ tables, rest }: StoreData): TableData[] {
+  return [...tables.values(), rest]
 }
 
 /** The table that a row with this key belongs to. */
@@ -141,17 +232,14 @@ export function tableOf({ tables, rest }: StoreData, key: string): TableData {
   return slash < 0 ? rest : (tables.get(key.slice(0, slash)) ?? rest)
 }
 
-export function nameIn({ prefix }: TableData, key: string): string {
-  return prefix === '' ? key : key.slice(prefix.length)
+export function tableNamed({ tables }: StoreData, kind: string): TableData {
+  const table = tables.get(kind)
+  assert(table !== undefined, 'a machine declares the tables that it uses')
+  return table
 }
 
-/** Each table with all its rows in `rows`. */
-export function* tablesOf({ tables, rest }: StoreData): Iterable<TableData> {
-  for (const table of tables.values()) {
-    emptySeries(table)
-    yield table
-  }
-  yield rest
+export function nameIn({ prefix }: TableData, key: string): string {
+  return prefix === '' ? key : key.slice(prefix.length)
 }
 
 function emptySeries({ series, inSeries }: TableData): void {
@@ -165,210 +253,197 @@ export function moveBelow(series: Series, end: number): void {
   series.from = end
   for (let number = from; number < end && number < to; number++) {
     const value = replaceAt(series, number, undefined)
-    if (value !== undefined) setValue(data, entryOf(table, numberedName(owner, number)), value)
+    if (value === undefined) continue
+    const name = numberedName(owner, number)
+    putValue(data, asEntry(table, name, table.rows.get(name)), value)
   }
 }
 
-/** Afterwards, `names` has all rows of the table. */
+/** Afterwards, a scan finds every row of the table. */
 export function sortNames(data: StoreData, table: TableData): void {
   emptySeries(table)
   if (data.waiting.length > 0) sortWaiting(data)
 }
 
+export function sortWaiting(data: StoreData): void {
+  for (const entry of data.waiting) {
+    entry.order = entry.value === undefined ? 'none' : 'sorted'
+    if (entry.value !== undefined) insertKey(entry.table.names, entry.name)
+  }
+  data.waiting = []
+}
+
 /** The series that covers the row with this name, if there is one. */
 function placeInSeries(table: TableData, name: string): readonly [Series, number] | undefined {
+  if (table.series.size === 0) return undefined
   const parts = partsOfName(name)
   const series = parts && table.series.get(parts.owner)
   return parts && series && covers(series, parts.number) ? [series, parts.number] : undefined
 }
 
-/** The row as `rows` has it, for a change. No series covers it afterwards. */
-function rowToChange(table: TableData, name: string): unknown {
-  const place = table.series.size > 0 ? placeInSeries(table, name) : undefined
-  if (place !== undefined) moveBelow(place[0], place[1] + 1)
+/** The row as `rows` has it, after reading it into the cache if necessary. */
+function lookUp(data: StoreData, table: TableData, name: string): unknown {
+  const row = table.rows.get(name)
+  if (row === undefined) return table.evicted === 0 ? undefined : fetchEntry(data, table, name)
+  if (!table.isResident && row instanceof Entry) {
+    row.isUsed = true
+    data.cache.hits++
+  }
+  return row
+}
+
+/** Absence is cached too: a command usually reads a new row before it puts it. */
+function fetchEntry(data: StoreData, table: TableData, name: string): Entry {
+  const { value, bytes } = detached(readRow(data, table.filePrefix + name))
+  const entry = asEntry(table, name, value)
+  entry.valueBytes = bytes
+  if (value !== undefined) table.evicted--
+  data.cache.misses++
+  addToCache(data, entry)
+  return entry
+}
+
+/** As `lookUp`. No series covers the row afterwards. */
+function rowToChange(data: StoreData, table: TableData, name: string): unknown {
+  const place = placeInSeries(table, name)
+  if (place === undefined) return lookUp(data, table, name)
+  moveBelow(place[0], place[1] + 1)
   return table.rows.get(name)
 }
 
-/** `prefix` is the prefix of the row's table. */
-export type WriteRow = (prefix: string, name: string, value: unknown) => void
-
-/** How many names may wait to be sorted, and how many changes without effect may be kept. */
-const unsettled = 4_096
-
-export function* liveEntries(data: StoreData): Iterable<readonly [key: string, value: unknown]> {
-  for (const { prefix, rows } of tablesOf(data)) {
-    for (const [name, row] of rows) {
-      const value = valueIn(row)
-      if (value !== undefined) yield [prefix + name, value]
-    }
-  }
-}
-
-export function valueNamed(table: TableData, name: string): unknown {
-  const place = table.inSeries > 0 ? placeInSeries(table, name) : undefined
-  return place === undefined ? valueIn(table.rows.get(name)) : valueAt(...place)
+export function valueNamed(data: StoreData, table: TableData, name: string): unknown {
+  const place = placeInSeries(table, name)
+  return place === undefined ? valueIn(lookUp(data, table, name)) : valueAt(...place)
 }
 
 export function valueIn(row: unknown): unknown {
   return row instanceof Entry ? row.value : row
 }
 
-/** The row's entry, created if there is none. */
-export function entryOf(table: TableData, name: string): Entry {
-  const row = rowToChange(table, name)
-  return row instanceof Entry ? row : newEntry(table, name, row)
+/** The row's entry, created if there is none. Change it at once: the next read may evict it. */
+export function entryOf(data: StoreData, table: TableData, name: string): Entry {
+  return asEntry(table, name, rowToChange(data, table, name))
 }
 
-/** The row's entry, or undefined if the row has no value. */
-export function liveEntryOf(table: TableData, name: string): Entry | undefined {
-  const row = rowToChange(table, name)
-  if (row instanceof Entry) return row.value === undefined ? undefined : row
-  return row === undefined ? undefined : newEntry(table, name, row)
+/** As `entryOf`, but undefined if the row does not exist. */
+export function liveEntryOf(data: StoreData, table: TableData, name: string): Entry | undefined {
+  const row = rowToChange(data, table, name)
+  return valueIn(row) === undefined ? undefined : asEntry(table, name, row)
 }
 
-function newEntry(table: TableData, name: string, value: unknown): Entry {
-  const entry = new Entry(table, name, value)
-  table.rows.set(name, entry)
+/** `row`: an entry, or the row's value in the file. */
+export function asEntry(table: TableData, name: string, row: unknown): Entry {
+  if (row instanceof Entry) return row
+  const entry = new Entry(table, table.isResident ? name : detachedName(name), row)
+  table.rows.set(entry.name, entry)
   return entry
 }
 
-export function setValue(data: StoreData, entry: Entry, value: unknown): void {
-  const was = entry.value !== undefined
-  const is = value !== undefined
+/** Undefined deletes the row. [RM18] A disk table keeps a copy of the value. */
+export function putValue(data: StoreData, entry: Entry, value: unknown): void {
+  if (entry.table.isResident || value === undefined) setValue(data, entry, value, 0)
+  else {
+    const copy = detached(value)
+    setValue(data, entry, copy.value, copy.bytes)
+  }
+}
+
+export function setValue(data: StoreData, entry: Entry, value: unknown, valueBytes: number): void {
+  const { table, value: before } = entry
+  if (table.listener !== undefined && !entry.isUnreported) {
+    entry.isUnreported = true
+    data.unreported.push({ entry, before })
+  }
+  markChanged(data, entry)
+  data.changedBytes += valueBytes - entry.valueBytes
   entry.value = value
-  if (was !== is) {
-    data.size += is ? 1 : -1
-    entry.table.size += is ? 1 : -1
-    if (entry.hasRow) data.erased += is ? -1 : 1
+  entry.valueBytes = valueBytes
+  if ((before === undefined) === (value === undefined)) return
+  const added = value === undefined ? -1 : 1
+  if (!entry.hasRow) data.dirty += added
+  if (table !== data.local) {
+    data.size += added
+    table.size += added
   }
-  if (is && entry.order === 'none') {
-    entry.order = 'waiting'
-    data.waiting.push(entry)
-  }
-  if (!entry.isChanged) {
-    entry.changedAt = data.changed.push(entry) - 1
-    data.dirty++
-  } else if (was !== is && !entry.hasRow) data.dirty += is ? 1 : -1
+  if (value !== undefined && entry.order === 'none') sortLater(data, entry)
 }
 
-export function sortWaiting(data: StoreData): void {
-  for (const entry of data.waiting) {
-    entry.order = entry.value === undefined ? 'none' : 'sorted'
-    if (entry.value === undefined) continue
-    insertKey(entry.table.names, entry.name)
-    if (!entry.isChanged) settle(entry)
+export function markChanged(data: StoreData, entry: Entry): void {
+  if (entry.isChanged) return
+  if (entry.cachedAt >= 0) removeFromCache(data.cache, entry)
+  entry.changedAt = data.changed.push(entry) - 1
+  data.changedBytes += entry.bytes
+  if (entry.isNeeded) data.dirty++
+}
+
+export function sortLater(data: StoreData, entry: Entry): void {
+  entry.order = 'waiting'
+  data.waiting.push(entry)
+}
+
+/** [RM21] `listener` gets each committed change of the table. Rows of a series count once they move into the table. */
+export function observe(data: StoreData, kind: string, listener: RowListener | undefined): void {
+  reportChanges(data)
+  tableNamed(data, kind).listener = listener
+}
+
+/** Calls the listeners, unless a command is running. With `kind`, it includes the series of that table. */
+export function reportChanges(data: StoreData, kind?: string): void {
+  if (data.isInCommand) return
+  if (kind !== undefined) emptySeries(tableNamed(data, kind))
+  const { unreported } = data
+  if (unreported.length === 0) return
+  data.unreported = []
+  for (const { entry, before } of unreported) {
+    entry.isUnreported = false
+    const { table, name, value } = entry
+    if (value !== before) table.listener?.(name, before, value, data, table.prefix.slice(0, -1))
   }
-  data.waiting = []
 }
 
-/** Keeps only the row's value. The name must already be sorted. */
-function settle(entry: Entry): void {
-  entry.isFound = false
-  entry.table.rows.set(entry.name, entry.value)
-}
-
-function drop(entry: Entry): void {
-  const { table, name, order } = entry
-  entry.isFound = false
+/** Forgets a row that does not exist. */
+export function dropEntry({ table, name, order }: Entry): void {
   table.rows.delete(name)
   if (order === 'sorted') removeKey(table.names, name)
 }
 
-/**
- * Passes on each row that differs from the disk; `undefined` stands for a deleted row. The rows on disk are then
- * complete.
- */
-export function writeChanges(data: StoreData, write: WriteRow): void {
-  for (const table of tablesOf(data)) endIdleSeries(table)
-  for (const entry of data.written) {
-    if (entry.isFound && !entry.isChanged && entry.order === 'sorted') settle(entry)
-  }
-  data.written = []
-  for (const entry of data.changed) {
-    const { table, name, value, hasRow } = entry
-    entry.changedAt = -1
-    entry.hasRow = value !== undefined
-    if (value !== undefined || hasRow) write(table.prefix, name, value)
-    if (value === undefined) drop(entry)
-    else data.written.push(entry)
-  }
-  data.changed = []
-  data.dirty = 0
-  data.erased = 0
-  data.waiting = data.waiting.filter(entry => entry.value !== undefined)
-}
-
-function endIdleSeries({ series }: TableData): void {
-  for (const [owner, one] of series) {
-    if (!one.isUsed) series.delete(owner)
-    one.isUsed = false
-  }
+/** The caller removes the entry from `changed`. A frozen entry stays, because it still hides the row in the file. */
+function discardChange(data: StoreData, entry: Entry): void {
+  entry.changedAt = -1
+  data.changedBytes -= entry.bytes
+  if (!entry.isFrozen) dropEntry(entry)
 }
 
 /** A map of up to so many rows is rebuilt often enough (see `TableData.rows`). */
 const fewRows = 2_048
+/** How many names may wait to be sorted, and how many changes without effect may be kept. */
+const maxUnsettled = 4_096
 
 /**
- * Drops the entry at once if its row came and went since the last flush, as most locks do. The table
- * then stays small enough for the processor's cache. Runs only between commands.
+ * Drops the entry at once if its row came and went since the last checkpoint, as most locks do. The table then stays
+ * small enough for the CPU cache. Runs only between commands.
  */
-export function dropIfGone({ changed }: StoreData, entry: Entry): void {
-  if (entry.value !== undefined || entry.hasRow || !entry.isChanged || entry.table.rows.size > fewRows) return
-  const last = changed.pop() as Entry
+export function dropIfGone(data: StoreData, entry: Entry): void {
+  if (entry.isNeeded || !entry.isChanged || entry.table.rows.size > fewRows) return
+  const last = data.changed.pop() as Entry
   if (last !== entry) {
     last.changedAt = entry.changedAt
-    changed[last.changedAt] = last
+    data.changed[last.changedAt] = last
   }
-  entry.changedAt = -1
-  drop(entry)
+  discardChange(data, entry)
 }
 
 /** Sorts names, and drops rows that came and went. Runs only between commands, because `undo` needs the entries. */
 export function tidy(data: StoreData): void {
-  if (data.waiting.length > unsettled) sortWaiting(data)
-  if (data.changed.length > 2 * data.dirty + unsettled) dropGone(data)
+  if (data.waiting.length > maxUnsettled) sortWaiting(data)
+  if (data.changed.length > 2 * data.dirty + maxUnsettled) dropGone(data)
 }
 
-function dropGone(data: StoreData): void {
+export function dropGone(data: StoreData): void {
   const kept: Entry[] = []
   for (const entry of data.changed) {
-    if (entry.value !== undefined || entry.hasRow) entry.changedAt = kept.push(entry) - 1
-    else {
-      entry.changedAt = -1
-      drop(entry)
-    }
+    if (entry.isNeeded) entry.changedAt = kept.push(entry) - 1
+    else discardChange(data, entry)
   }
   data.changed = kept
-}
-
-/** The position of a row: the index of its table, and its name. */
-export interface Cursor {
-  readonly table: number
-  readonly name: string
-}
-
-/**
- * Passes on up to `most` rows after `cursor`, and returns the new position, or undefined after the last row. Keys that
- * change between flushes may be met or missed.
- */
-export function rowsAfter(
-  data: StoreData,
-  cursor: Cursor | undefined,
-  most: number,
-  give: WriteRow,
-): Cursor | undefined {
-  const tables = [...tablesOf(data)]
-  sortWaiting(data)
-  let left = most
-  for (let at = cursor?.table ?? 0; at < tables.length; at++) {
-    const table = tables[at] as TableData
-    const { prefix, names } = table
-    const from = at === cursor?.table ? `${cursor.name}\0` : ''
-    for (const name of keysBetween(names, from)) {
-      const value = valueNamed(table, name)
-      if (value !== undefined) give(prefix, name, value)
-      if (--left === 0) return { table: at, name }
-    }
-  }
-  return undefined
 }

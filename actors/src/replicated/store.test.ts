@@ -1,18 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { insertKey, keysBetween, removeKey, sortedKeys } from './sorted-keys.ts'
-import { StoreReader, StoreWriter } from './store.ts'
+import { insertKey, keyAfter, keyBefore, keysBetween, removeKey, sortedKeys } from './sorted-keys.ts'
+import { checkpoint } from './store.fixture.ts'
+import { liveEntries, StoreReader, StoreWriter } from './store.ts'
 import { checkStore, checkStoreAfter } from './store-check.ts'
-import {
-  type Cursor,
-  Entry,
-  liveEntries,
-  rowsAfter,
-  type StoreData,
-  storeData,
-  type TableData,
-  writeChanges,
-} from './store-data.ts'
+import { Entry, storeData, type TableData } from './store-data.ts'
 
 const keys = fc.string({ maxLength: 3, unit: fc.constantFrom('a', 'b', '/', '\u{1f600}', '￿') })
 /** The kinds that have a table. `keys` generates keys of all of them, and keys of none. */
@@ -41,6 +33,9 @@ describe('ordered keys', () => {
     const ordered = sortedKeys(names.slice(0, 100))
     for (const name of names.slice(100)) insertKey(ordered, name)
     expect([...keysBetween(ordered, '', '~')]).toEqual([...names].sort())
+    const sorted = names.toSorted()
+    expect(sorted.map(name => keyAfter(ordered, name, false))).toEqual([...sorted.slice(1), undefined])
+    expect(sorted.map(name => keyBefore(ordered, name))).toEqual([undefined, ...sorted.slice(0, -1)])
     for (const name of names) if (Number(name) % 10 > 0) removeKey(ordered, name)
     expect([...keysBetween(ordered, '0100', '0150')]).toEqual(['0100', '0110', '0120', '0130', '0140'])
     expect(ordered.blocks.every(block => block.length > 0)).toBe(true)
@@ -106,15 +101,14 @@ describe('the store', () => {
     const writer = new StoreWriter(data)
     writer.put('b', 1)
     writer.delete('a')
-    const written: unknown[] = []
-    writeChanges(data, (prefix, name, value) => written.push([prefix + name, value]))
-    expect(written).toEqual([
+    writer.commit()
+    expect(checkpoint(data)).toEqual([
       ['b', 1],
       ['a', undefined],
     ])
   })
 
-  test('[RM4] a written and sorted row keeps only its value', () => {
+  test('[RM4] a written row of a resident table keeps only its value', () => {
     const data = storeData([['a', 1]], ['t'])
     const writer = new StoreWriter(data)
     const kept = () => [unsettledIn(data.rest), unsettledIn(data.tables.get('t'))]
@@ -123,16 +117,7 @@ describe('the store', () => {
     writer.table('t').put('c', 1)
     writer.commit()
     expect(kept()).toEqual([2, 1])
-    writeChanges(data, () => undefined)
-    writer.put('a', 3)
-    writeChanges(data, () => undefined)
-    expect(kept(), 'b and c are not in order yet, and a has changed again').toEqual([2, 1])
-    expect([...writer.scan()]).toEqual([
-      ['a', 3],
-      ['b', 1],
-      ['t/c', 1],
-    ])
-    writeChanges(data, () => undefined)
+    checkpoint(data)
     expect(kept()).toEqual([0, 0])
     writer.delete('b')
     writer.undo()
@@ -163,8 +148,7 @@ describe('the store', () => {
       expect(data.rest.rows.size - data.size).toBeLessThanOrEqual(most)
     }
     checkStore(data)
-    const written: string[] = []
-    writeChanges(data, (_, name) => written.push(name))
+    const written = checkpoint(data).map(([key]) => key)
     const rest = Array.from({ length: 10 }, (_, at) => `row${at}`)
     expect(written.toSorted()).toEqual(['record9997', 'record9998', 'record9999', ...rest])
   })
@@ -185,16 +169,10 @@ describe('the store', () => {
         const rows = new Map<string, unknown>()
         const flush = () => {
           writer.commit()
-          const { dirty, erased } = data
-          let written = 0
-          let gone = 0
-          writeChanges(data, (prefix, name, value) => {
-            const key = prefix + name
-            written++
-            if (value !== undefined) rows.set(key, value)
-            else if (rows.delete(key)) gone++
-          })
-          expect([written, gone]).toEqual([dirty, erased])
+          const { dirty } = data
+          const written = checkpoint(data)
+          for (const [key, value] of written) value === undefined ? rows.delete(key) : rows.set(key, value)
+          expect(written).toHaveLength(dirty)
           expect([...rows].sort()).toEqual([...liveEntries(data)].sort())
         }
         for (const [at, one] of steps.entries()) {
@@ -226,23 +204,15 @@ describe('the store', () => {
     }
   })
 
-  test('[RM9] every change of a store triggers a check, even without a slot', () => {
-    const changes: readonly ((writer: StoreWriter, data: StoreData) => unknown)[] = [
-      writer => writer.put('c', 1),
-      writer => writer.delete('a'),
-      writer => [...writer.scan('', '~')],
-      (_writer, data) => writeChanges(data, () => {}),
-    ]
-    for (const change of changes) {
-      const data = storeData([['a', 1]])
-      const writer = new StoreWriter(data)
-      writer.put('b', 1)
-      checkStoreAfter(data, 1)
-      for (const name of ['x', 'y', 'z']) data.rest.rows.set(name, 'nobody put it')
-      checkStoreAfter(data, 1)
-      change(writer, data)
-      expect(() => checkStoreAfter(data, 1)).toThrow('deleted rows')
-    }
+  test('[RM9] a checkpoint triggers a check, even without a slot', () => {
+    const data = storeData()
+    const writer = new StoreWriter(data)
+    writer.put('a', 1)
+    writer.commit()
+    checkStoreAfter(data, 1)
+    data.size++
+    checkpoint(data)
+    expect(() => checkStoreAfter(data, 1)).toThrow('sizes')
   })
 
   test('[RM1] a deleted key is gone for all readers, and its place is freed in time', () => {
@@ -300,9 +270,8 @@ describe('tables', () => {
     expect([...liveEntries(data)]).toEqual([['lock/a', 1]])
     writer.table('lock').delete('a')
     writer.put('plain', 5)
-    const written: unknown[] = []
-    writeChanges(data, (prefix, name, value) => written.push([prefix + name, value]))
-    expect(written).toEqual([
+    writer.commit()
+    expect(checkpoint(data)).toEqual([
       ['lock/a', undefined],
       ['plain', 5],
     ])
@@ -327,34 +296,6 @@ describe('tables', () => {
         },
       ),
       { numRuns: 1_000 },
-    )
-  })
-
-  test('[RM9, RP4] a walk in steps returns each row once, whatever other rows come and go', () => {
-    fc.assert(
-      fc.property(fc.uniqueArray(keys), fc.uniqueArray(keys), kinds, (all, others, tables) => {
-        const data = storeData(
-          all.map(key => [key, 1] as const),
-          tables,
-        )
-        const writer = new StoreWriter(data)
-        const met: string[] = []
-        let cursor: Cursor | undefined
-        let most = 1
-        do {
-          const before = met.length
-          cursor = rowsAfter(data, cursor, most, (prefix, name) => met.push(prefix + name))
-          expect(met.length - before).toBeLessThanOrEqual(most)
-          most = 1 + (most % 3)
-          const other = others.pop()
-          if (other === undefined) continue
-          if (all.includes(other)) writer.put(other, 2)
-          else writer.put(other, 1)
-          writer.commit()
-        } while (cursor !== undefined)
-        expect(new Set(met).size).toBe(met.length)
-        for (const key of all) expect(met).toContain(key)
-      }),
     )
   })
 })

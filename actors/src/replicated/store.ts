@@ -3,8 +3,8 @@
  * the current command, so that a command that throws changes nothing.
  */
 import { assert } from '@synod/runtime/protocol'
+import type { PlacedRow } from './captured-rows.ts'
 import { covers, numberedName, type Series, valueAt } from './series.ts'
-import { keysBetween } from './sorted-keys.ts'
 import type { ReadonlyStore, ReadonlyTable, Store, Table } from './state-machine.ts'
 import {
   dropIfGone,
@@ -12,19 +12,22 @@ import {
   entryOf,
   liveEntryOf,
   nameIn,
+  putValue,
+  reportChanges,
   type StoreData,
   setValue,
-  sortNames,
   type TableData,
+  tableNamed,
   tableOf,
   tidy,
   valueNamed,
 } from './store-data.ts'
+import { scanNames, scanTable, tableRanges } from './store-scan.ts'
 import { newSeries, setAt } from './store-series.ts'
 
 /** A live view: it follows the data. */
 export class StoreReader implements ReadonlyStore {
-  protected readonly data: StoreData
+  readonly data: StoreData
   constructor(data: StoreData) {
     this.data = data
   }
@@ -32,34 +35,36 @@ export class StoreReader implements ReadonlyStore {
     return this.data.size
   }
   table(kind: string): ReadonlyTable {
-    return new TableView(this.data, named(this.data, kind), undefined)
+    return new TableView(this.data, tableNamed(this.data, kind), undefined)
   }
   get(key: string): unknown {
     const table = tableOf(this.data, key)
-    return valueNamed(table, nameIn(table, key))
+    return valueNamed(this.data, table, nameIn(table, key))
   }
   has(key: string): boolean {
     return this.get(key) !== undefined
   }
-  /**
-   * The keys of a table lie together. So the scan visits each table as a whole, at the place of its prefix among the
-   * rows without a table.
-   */
   *scan(from = '', to?: string): Iterable<readonly [key: string, value: unknown]> {
-    let at = from
-    for (const table of this.data.tables.values()) {
-      const { prefix } = table
-      if (to !== undefined && to <= prefix) break
-      yield* scanTable(this.data, this.data.rest, at, prefix)
-      if (at > prefix && !at.startsWith(prefix)) continue
-      for (const [name, value] of scanTable(this.data, table, at > prefix ? at.slice(prefix.length) : '')) {
-        const key = prefix + name
-        if (to !== undefined && key >= to) return
-        yield [key, value]
-      }
-      if (at < prefix) at = prefix
+    for (const [table, range] of tableRanges(this.data, from, to)) {
+      for (const [name, value] of scanTable(this.data, table, range)) yield [table.prefix + name, value]
     }
-    yield* scanTable(this.data, this.data.rest, at, to)
+  }
+}
+
+/** Undefined for other implementations of the interface. */
+export function dataOf(store: ReadonlyStore): StoreData | undefined {
+  return store instanceof StoreReader ? store.data : undefined
+}
+
+/** All replicated rows, in key order. */
+export function liveEntries(data: StoreData): Iterable<readonly [key: string, value: unknown]> {
+  return new StoreReader(data).scan()
+}
+
+/** The replicated rows whose keys follow `after`, in key order. */
+export function* placedRows(data: StoreData, after?: string): Iterable<PlacedRow> {
+  for (const [table, range] of tableRanges(data, after === undefined ? '' : `${after}\0`, undefined)) {
+    for (const [name, value] of scanTable(data, table, range)) yield [table.prefix, name, value]
   }
 }
 
@@ -68,11 +73,11 @@ export class StoreWriter extends StoreReader implements Store {
   readonly #journal = new Journal()
 
   override table(kind: string): Table {
-    return new TableView(this.data, named(this.data, kind), this.#journal)
+    return new TableView(this.data, tableNamed(this.data, kind), this.#journal)
   }
   put(key: string, value: unknown): void {
     const table = tableOf(this.data, key)
-    this.#journal.change(this.data, entryOf(table, nameIn(table, key)), value)
+    this.#journal.change(this.data, entryOf(this.data, table, nameIn(table, key)), value)
   }
   delete(key: string): void {
     const table = tableOf(this.data, key)
@@ -80,6 +85,7 @@ export class StoreWriter extends StoreReader implements Store {
   }
   commit(): void {
     this.#journal.commit(this.data)
+    reportChanges(this.data)
     tidy(this.data)
   }
   /** Goes back to the last commit. Rows stay marked as changed: writing an unchanged row again is harmless. */
@@ -105,21 +111,20 @@ class TableView implements Table {
   }
   /** Locks, reservations and tombstones are few or none, so an empty table is not searched. */
   get(name: string): unknown {
-    return this.rows.size === 0 ? undefined : valueNamed(this.rows, name)
+    return this.rows.size === 0 ? undefined : valueNamed(this.data, this.rows, name)
   }
   has(name: string): boolean {
     return this.get(name) !== undefined
   }
   scan(from?: string, to?: string): Iterable<readonly [name: string, value: unknown]> {
-    return scanTable(this.data, this.rows, from, to)
+    return scanTable(this.data, this.rows, { from, to })
   }
   names(from: string, to?: string): Iterable<string> {
-    sortNames(this.data, this.rows)
-    return keysBetween(this.rows.names, from, to)
+    return scanNames(this.data, this.rows, { from, to })
   }
   put(name: string, value: unknown): void {
     assert(this.journal !== undefined, 'only `apply` writes')
-    this.journal.change(this.data, entryOf(this.rows, name), value)
+    this.journal.change(this.data, entryOf(this.data, this.rows, name), value)
   }
   delete(name: string): void {
     assert(this.journal !== undefined, 'only `apply` writes')
@@ -162,10 +167,7 @@ export function setNumbered<Row>(
   else table.put(numberedName(owner, number), row)
 }
 
-/**
- * The names of a scan, several times as fast, because no row is looked up. Some may be those of deleted rows, and other
- * ones on each member. Nothing may be put meanwhile.
- */
+/** The names of a scan. It is faster, because no row is decoded. */
 export function namesIn(table: ReadonlyTable, from: string, to?: string): Iterable<string> {
   return table instanceof TableView
     ? table.names(from, to)
@@ -181,15 +183,20 @@ interface InSeries {
 class Journal {
   readonly #rows: (Entry | InSeries)[] = []
   readonly #before: unknown[] = []
+  readonly #beforeBytes: number[] = []
   #changes = 0
 
   change(data: StoreData, entry: Entry, value: unknown): void {
+    data.isInCommand = true
     this.#rows[this.#changes] = entry
+    this.#beforeBytes[this.#changes] = entry.valueBytes
     this.#before[this.#changes++] = entry.value
-    setValue(data, entry, value)
+    putValue(data, entry, value)
   }
   changeInSeries(series: Series, number: number, value: unknown): void {
+    series.data.isInCommand = true
     this.#rows[this.#changes] = { series, number }
+    this.#beforeBytes[this.#changes] = 0
     this.#before[this.#changes++] = valueAt(series, number)
     setAt(series, number, value)
   }
@@ -199,41 +206,23 @@ class Journal {
       if (row instanceof Entry) dropIfGone(data, row)
     }
     this.#changes = 0
+    data.isInCommand = false
   }
   undo(data: StoreData): void {
     while (this.#changes > 0) {
       const row = this.#rows[--this.#changes] as Entry | InSeries
+      const before = this.#before[this.#changes]
       // By its name, because a series may have begun to cover the row, or ceased to.
-      const entry =
-        row instanceof Entry
-          ? entryOf(row.table, row.name)
-          : entryOf(row.series.table, numberedName(row.series.owner, row.number))
-      setValue(data, entry, this.#before[this.#changes])
+      if (row instanceof Entry) {
+        setValue(data, entryOf(data, row.table, row.name), before, this.#beforeBytes[this.#changes] as number)
+      } else
+        putValue(data, entryOf(data, row.series.table, numberedName(row.series.owner, row.number)), before)
     }
+    data.isInCommand = false
   }
-}
-
-function named({ tables }: StoreData, kind: string): TableData {
-  const table = tables.get(kind)
-  assert(table !== undefined, 'a machine declares the tables that it uses')
-  return table
 }
 
 function deleteFrom(data: StoreData, table: TableData, name: string, journal: Journal): void {
-  const entry = table.size === 0 ? undefined : liveEntryOf(table, name)
+  const entry = table.size === 0 ? undefined : liveEntryOf(data, table, name)
   if (entry !== undefined) journal.change(data, entry, undefined)
-}
-
-function* scanTable(
-  data: StoreData,
-  table: TableData,
-  from = '',
-  to?: string,
-): Iterable<readonly [name: string, value: unknown]> {
-  sortNames(data, table)
-  for (const name of keysBetween(table.names, from, to)) {
-    const value = valueNamed(table, name)
-    if (value !== undefined) yield [name, value]
-    sortNames(data, table)
-  }
 }

@@ -1,0 +1,102 @@
+/**
+ * Copies and measures the values of disk tables. The copy has two purposes:
+ *
+ * 1. It equals what the file will return, so no command can tell whether a row was evicted (RM18).
+ * 2. It shares no memory. A decoded string is a slice of up to 6 kB of its batch, and decoded bytes are a view of all
+ *    of it, so a small row could otherwise retain many times its size (RM19).
+ */
+import { decode } from '@synod/runtime/protocol'
+import { tryEncode } from './store-format.ts'
+
+export interface Detached {
+  value: unknown
+  /** The estimated heap size, for V8 without pointer compression. */
+  bytes: number
+}
+
+/** V8 copies shorter strings instead of slicing them. */
+const minSliceLength = 13
+/** A longer string is not a slice of a much larger one. */
+const maxSliceLength = 6_000
+const maxDepth = 100
+/** Objects with more fields are usually hash tables. */
+const maxFastFields = 16
+const twoByteUnit = /[\u0100-\uffff]/
+/** Returned for a value that the codec may change. */
+const notPlain = Symbol('not plain')
+
+export function detached(value: unknown): Detached {
+  const result: Detached = { value: undefined, bytes: 0 }
+  result.value = copyOf(value, result, maxDepth)
+  if (result.value !== notPlain) return result
+  const encoded = tryEncode(value)
+  // [RP5] It is never written, and so never evicted.
+  if (encoded === undefined) return { value, bytes: result.bytes }
+  return { value: decode(Uint8Array.prototype.slice.call(encoded)), bytes: 400 + 4 * encoded.length }
+}
+
+/** A flat string, which V8 compares faster than a slice. */
+export function detachedName(name: string): string {
+  return name.length < minSliceLength ? name : [name.slice(0, 1), name.slice(1)].join('')
+}
+
+function copyOf(value: unknown, size: Detached, depth: number): unknown {
+  switch (typeof value) {
+    case 'string':
+      return copyOfString(value, size)
+    case 'number':
+      // The codec writes -0 as 0.
+      if ((value | 0) === value) return value | 0
+      size.bytes += 16
+      return value
+    case 'boolean':
+    case 'undefined':
+      return value
+    case 'object':
+      if (value === null) return null
+      if (depth === 0) return notPlain
+      return Array.isArray(value) ? copyOfArray(value, size, depth - 1) : copyOfObject(value, size, depth - 1)
+    default:
+      return notPlain
+  }
+}
+
+function copyOfString(text: string, size: Detached): string | typeof notPlain {
+  if (!text.isWellFormed()) return notPlain
+  const { length } = text
+  if (length < minSliceLength) {
+    size.bytes += 32
+    return text
+  }
+  size.bytes += 56 + (twoByteUnit.test(text) ? 2 * length : length)
+  // Slicing flattens the concatenation into new memory.
+  return length > maxSliceLength ? text : ` ${text}`.slice(1)
+}
+
+function copyOfArray(items: readonly unknown[], size: Detached, depth: number): unknown {
+  const copy = [...items]
+  size.bytes += 48 + 8 * copy.length
+  for (let at = 0; at < copy.length; at++) {
+    const item = copyOf(copy[at], size, depth)
+    if (item === notPlain) return notPlain
+    copy[at] = item
+  }
+  return copy
+}
+
+function copyOfObject(fields: object, size: Detached, depth: number): unknown {
+  if (Object.getPrototypeOf(fields) !== Object.prototype) return notPlain
+  const copy: Record<string, unknown> = { ...fields }
+  let count = 0
+  for (const name in copy) {
+    if (name === '__proto__' || !name.isWellFormed()) return notPlain
+    const field = copyOf(copy[name], size, depth)
+    if (field === notPlain) return notPlain
+    copy[name] = field
+    // A long name is probably an ID, whose string and hidden class no other row shares.
+    if (name.length > 15) size.bytes += 120 + name.length
+    count++
+  }
+  size.bytes += 48 + count * (count > maxFastFields ? 72 : 16)
+  return copy
+}
