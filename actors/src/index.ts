@@ -1,6 +1,7 @@
 export { type ActorToSpawn, learner, paxosGroupActors } from './deprecated.ts'
 export { type Exact, exact, plus } from './exact.ts'
 export {
+  pendingIndex,
   quorumReplicaNow,
   quorumVersions,
   type ReplicaData,
@@ -43,10 +44,13 @@ export {
 export { coordinatorType, isStrict, replicaType as quorumReplicaType } from './registers/quorum.ts'
 export { counterFloorRow, type QuorumReplicaNow, restoredRow } from './registers/replica-state.ts'
 export { storedReplica } from './registers/stored-replica.ts'
-export { GroupCopy } from './replica/group-copy.ts'
+export { type CopyDisk, GroupCopy } from './replica/group-copy.ts'
+export { bytesToImport, importSegments } from './replica/legacy/import.ts'
 export type { SnapshotChunk } from './replica/messages.ts'
 export { replica } from './replica/replica.ts'
 export * from './replicated/group.ts'
+export { type IndexReader, type IndexScan, indexOf } from './replicated/index-reader.ts'
+export { endOfPrefix, type IndexDefinition, type Tally } from './replicated/indexes.ts'
 export type * from './replicated/log.ts'
 export { decodeBatch } from './replicated/machine-host.ts'
 export type * from './replicated/not-leader.ts'
@@ -96,14 +100,14 @@ export { shopKeyspaces } from './shop/order.ts'
 export { mostIdLength, mostPrefixLength, mostRows } from './shop/parameters.ts'
 export { orders, payment, stock } from './shop/shop.ts'
 export type { Audit } from './transactions/audit.ts'
-export { addTallies, regroup, type ShardPlaces } from './transactions/carry.ts'
+export { addTallies, regroup, regroupInSteps, type ShardPlaces } from './transactions/carry.ts'
 export type { TransactionsStatus } from './transactions/leader/status.ts'
 export { limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'
 export { shardMachine } from './transactions/machine.ts'
 export type * from './transactions/messages.ts'
 export type * from './transactions/operations.ts'
 export { talliesIn } from './transactions/rows.ts'
-export { settle } from './transactions/settle.ts'
+export { settle, settleInSteps } from './transactions/settle.ts'
 export {
   type ChangeListener,
   telling,
@@ -112,4 +116,3 @@ export {
   valueCount,
   valuesIn,
 } from './transactions/told.ts'
-export { copyUnsettled, settledValues } from './transactions/unsettled.ts'

@@ -41,7 +41,11 @@ export const houses: Readonly<Record<string, House>> = {
       concurrency: { holds: 'locks and escrow', imports: [] },
       paxos: { holds: 'a log', imports: ['replicated'] },
       vr: { holds: 'a second log', imports: ['replicated'] },
-      replica: { holds: 'the applied state, the same for every log', imports: ['replicated'] },
+      replica: {
+        holds: 'the applied state, the same for every log',
+        imports: ['replicated'],
+        includesSubfolders: true,
+      },
       detours: { holds: 'relaying around a broken link', imports: ['replicated'] },
       objects: { holds: 'replicated objects of programs', imports: ['replicated', 'replications.ts'] },
       sharding: { holds: 'which group has which keys', imports: ['replicated', 'exact.ts'] },

@@ -2,8 +2,10 @@
  * Removes replaced entries from the segments (RP4). Each flush appends some of all keys again. When all keys have been
  * appended, the older segments are erased, oldest first, so that the segments left by a crash contradict nothing.
  */
-import { rowsAfter, type StoreData, type WriteRow } from '../replicated/store-data.ts'
-import type { Segments, SegmentTuning, Sweep } from './segments.ts'
+import { assert, mostRowBytes, type Outbox } from '@synod/runtime/protocol'
+import type { StoreData } from '../../replicated/store-data.ts'
+import { checkpointedRows } from '../../replicated/store-file.ts'
+import { appendAll, type Segments, type SegmentTuning } from './segments.ts'
 
 /** A sweep advances `times` as fast as the state changes, and with each flush by at least this part of `flushKeys`. */
 const sweepPace = { times: 2, least: 1 / 16 } as const
@@ -11,35 +13,43 @@ const sweepPace = { times: 2, least: 1 / 16 } as const
 const sweepFlushes = 4
 const sweepTurns = 32
 
-/**
- * Called for a flush with this many changes. Passes on the rows to append again after the changes, and returns the
- * segments as they must be before anything is appended.
- */
-export function swept(
+/** Starts a sweep if one is due. `size`: the number of keys after a checkpoint with this many changes. */
+export function beginSweep(
   segments: Segments,
-  store: StoreData,
+  size: number,
   changes: number,
   tuning: SegmentTuning,
-  take: WriteRow,
-  mayBegin = true,
 ): Segments {
-  const { next, entries, bytes } = segments
-  let { sweep } = segments
-  if (sweep === undefined) {
-    if (!mayBegin || !mustSweep(segments, store, changes, tuning)) return segments
-    const bytesEach = Math.max(1, bytes / Math.max(1, entries))
-    sweep = { from: next, entries, bytes, cursor: undefined, changedBytes: 0, bytesEach }
-  }
-  const most = sweepStep(sweep, changes, tuning)
-  const cursor = rowsAfter(store, sweep.cursor, most, take)
-  if (cursor !== undefined) return { ...segments, sweep: { ...sweep, cursor } }
-  const [leftEntries, leftBytes] = [entries - sweep.entries, bytes - sweep.bytes]
-  return { ...segments, first: sweep.from, entries: leftEntries, bytes: leftBytes, sweep: undefined }
+  const { next, entries, bytes, sweep } = segments
+  if (sweep !== undefined || entries === 0 || !mustSweep(segments, size, changes, tuning)) return segments
+  const bytesEach = Math.max(1, bytes / entries)
+  return { ...segments, sweep: { from: next, entries, bytes, cursor: undefined, changedBytes: 0, bytesEach } }
+}
+
+/** Appends the next rows of the state file, at most `quota`, and ends the sweep after the last one. */
+export function sweepSlice(
+  before: Segments,
+  generation: number,
+  store: StoreData,
+  quota: number,
+  tuning: SegmentTuning,
+  out: Outbox,
+): { readonly segments: Segments; readonly rows: number } {
+  const { sweep } = before
+  assert(sweep !== undefined, 'a sweep is running')
+  const limits = { maxRows: Math.min(quota, tuning.flushSlice), maxBytes: tuning.flushBytes }
+  const { rows, next } = checkpointedRows(store, sweep.cursor, limits)
+  const after = appendAll(before, generation, rows, { ...tuning, rowBytes: mostRowBytes }, out)
+  assert(after.entries === before.entries + rows.length, 'a stored row fits into a segment')
+  if (next !== undefined)
+    return { segments: { ...after, sweep: { ...sweep, cursor: next } }, rows: rows.length }
+  const left = { first: sweep.from, entries: after.entries - sweep.entries, bytes: after.bytes - sweep.bytes }
+  return { segments: { ...after, ...left, sweep: undefined }, rows: rows.length }
 }
 
 function mustSweep(
   { entries, bytes, sweptBytes, largestBytes }: Segments,
-  { size }: StoreData,
+  size: number,
   changes: number,
   { flushKeys, flushBytes }: SegmentTuning,
 ): boolean {
@@ -52,12 +62,14 @@ function mustSweep(
   return bytes > 2 * live + spare && replaced * largestBytes > spare
 }
 
-/** Fewer rows if they are large, more rows if the changes are large. */
-function sweepStep(
-  { changedBytes, bytesEach }: Sweep,
+/** The rows to sweep in one checkpoint: fewer if they are large, more if the changes are large. */
+export function sweepQuota(
+  { sweep }: Segments,
   changes: number,
   { flushKeys, flushBytes }: SegmentTuning,
 ): number {
+  if (sweep === undefined) return 0
+  const { changedBytes, bytesEach } = sweep
   const { times, least } = sweepPace
   const some = Math.min(Math.max(least * flushKeys, times * changes), (sweepFlushes * flushBytes) / bytesEach)
   return Math.ceil(Math.max(1, some, (times * changedBytes) / bytesEach))

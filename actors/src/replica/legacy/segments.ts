@@ -1,19 +1,22 @@
 /**
- * The applied state on disk: a log of segments (Rosenblum and Ousterhout, The Design and Implementation of a
+ * The applied state before format 9: a log of segments (Rosenblum and Ousterhout, The Design and Implementation of a
  * Log-Structured File System, SOSP 1991). A flush appends the changed entries, hundreds to a row, so that an entry
  * costs a tenth of a row of its own. Read in order, the last entry of a key holds its value. A sweep (`sweep.ts`)
  * removes replaced entries.
  */
-import { decode, encode, isLongerThan, type KeyRange, type Outbox, type Rows } from '@synod/runtime/protocol'
-import {
-  type Cursor,
-  emptyStore,
-  loadInto,
-  loadRow,
-  type StoreData,
-  settleLoaded,
-  tableWith,
-} from '../replicated/store-data.ts'
+import { decode, encode, isLongerThan, type KeyRange, type Outbox } from '@synod/runtime/protocol'
+import type { PlacedRow } from '../../replicated/captured-rows.ts'
+import type { Position } from '../state-pointer.ts'
+
+/** The row that commits segments. */
+export interface StateRow extends Position {
+  readonly generation: number
+  /** The number after the last committed segment. Missing up to format 4, which has no segments. */
+  readonly segments?: number
+  /** See `Segments`. Missing in older formats. */
+  readonly sweptBytes?: number
+}
+export const stateRow = 'state'
 
 /** Plain data, which survives `structuredClone`. */
 export interface Segments {
@@ -38,7 +41,7 @@ export interface Sweep {
   readonly entries: number
   readonly bytes: number
   /** The last row that the sweep has appended again. */
-  readonly cursor: Cursor | undefined
+  readonly cursor: string | undefined
   /** From the last flush: the bytes of changed entries, and the average bytes of a row that was appended again. */
   readonly changedBytes: number
   readonly bytesEach: number
@@ -54,12 +57,6 @@ export const noSegments: Segments = {
   sweep: undefined,
 }
 
-/** One entry. If it has no value, the key is deleted. `prefix` is the prefix of its table. */
-export interface Change {
-  readonly prefix: string
-  readonly name: string
-  readonly value: unknown
-}
 /** The entries of one table: names and values in turn, and the names of deleted keys. */
 type Part = readonly [prefix: string, puts: unknown[], gone: string[]]
 
@@ -67,6 +64,7 @@ type Part = readonly [prefix: string, puts: unknown[], gone: string[]]
 const entriesPerSegment = 256
 export interface SegmentTuning {
   readonly flushKeys: number
+  readonly flushSlice: number
   /** A segment with more bytes is split, unless it is a single entry. */
   readonly chunkBytes: number
   /** A single entry with more bytes fits into no row. */
@@ -86,47 +84,14 @@ export function segmentKey(generation: number, number: number): string {
   return `seg${generation}/${String(number).padStart(12, '0')}`
 }
 
-/** Reads the segments of a generation below number `next`. */
-export function readSegments(
-  rows: Rows,
-  generation: number,
-  next: number,
-  sweptBytes: number,
-  kinds: readonly string[] | undefined,
-): { readonly store: StoreData; readonly segments: Segments } {
-  const store = emptyStore(kinds)
-  const { from } = segmentRange(generation)
-  let first = next
-  let entries = 0
-  let bytes = 0
-  let largestBytes = 1
-  for (const [key, value] of rows.entries({ from, to: segmentKey(generation, next) })) {
-    const row = value as Uint8Array
-    const count = load(store, decode(row) as Part[])
-    if (entries === 0) first = Number(key.slice(from.length))
-    entries += count
-    bytes += row.byteLength
-    largestBytes = Math.max(largestBytes, row.byteLength / Math.max(1, count))
+/** The entries of a segment. An undefined value is a deletion. */
+export function decodeSegment(bytes: Uint8Array): PlacedRow[] {
+  const rows: PlacedRow[] = []
+  for (const [prefix, puts, gone] of decode(bytes) as Part[]) {
+    for (let at = 0; at < puts.length; at += 2) rows.push([prefix, puts[at] as string, puts[at + 1]])
+    for (const name of gone) rows.push([prefix, name, undefined])
   }
-  settleLoaded(store)
-  const found = { first, next, entries, bytes, sweptBytes }
-  return { store, segments: { ...found, bytesEach: largestBytes, largestBytes, sweep: undefined } }
-}
-
-/** Loads entries into a store, which `settleLoaded` then finishes. */
-export function load(store: StoreData, parts: readonly Part[]): number {
-  let entries = 0
-  for (const [prefix, puts, gone] of parts) {
-    const table = tableWith(store, prefix)
-    const put = (name: string, value: unknown) => {
-      if (table !== undefined) loadInto(table, name, value)
-      else loadRow(store, prefix + name, value)
-    }
-    for (let at = 0; at < puts.length; at += 2) put(puts[at] as string, puts[at + 1])
-    for (const name of gone) put(name, undefined)
-    entries += puts.length / 2 + gone.length
-  }
-  return entries
+  return rows
 }
 
 /**
@@ -136,9 +101,9 @@ export function load(store: StoreData, parts: readonly Part[]): number {
 export function appendSome(
   segments: Segments,
   generation: number,
-  changes: readonly Change[],
+  changes: readonly PlacedRow[],
   { chunkBytes, rowBytes }: SegmentTuning,
-  out: Outbox,
+  out: Pick<Outbox, 'save'>,
 ): Segments | undefined {
   const { next } = segments
   const likely = Math.min(entriesPerSegment, Math.floor(chunkBytes / segments.bytesEach))
@@ -156,30 +121,30 @@ export function appendSome(
   }
 }
 
-function grown(segments: Segments, count: number, bytes: number): Segments {
+export function grown(segments: Segments, count: number, bytes: number): Segments {
   const { next, entries, bytesEach, largestBytes } = segments
   return {
     ...segments,
     next: next + 1,
     entries: entries + count,
     bytes: segments.bytes + bytes,
-    bytesEach: Math.max(1, bytes / count, bytesEach / 2),
-    largestBytes: Math.max(largestBytes, bytes / count),
+    bytesEach: Math.max(1, bytes / Math.max(1, count), bytesEach / 2),
+    largestBytes: Math.max(largestBytes, bytes / Math.max(1, count)),
   }
 }
 
-/** Appends all entries; undefined if one of them does not fit. */
+/** Appends the entries, up to the first one that does not fit. */
 export function appendAll(
   segments: Segments,
   generation: number,
-  changes: readonly Change[],
+  changes: readonly PlacedRow[],
   tuning: SegmentTuning,
-  out: Outbox,
-): Segments | undefined {
+  out: Pick<Outbox, 'save'>,
+): Segments {
   let appended = segments
   for (let at = 0; at < changes.length; at = appended.entries - segments.entries) {
     const more = appendSome(appended, generation, changes.slice(at, at + entriesPerSegment), tuning, out)
-    if (more === undefined) return undefined
+    if (more === undefined) break
     appended = more
   }
   return appended
@@ -194,9 +159,9 @@ export function encodedOrNot(value: unknown): Uint8Array | undefined {
   }
 }
 
-export function partsOf(changes: readonly Change[]): Part[] {
+function partsOf(changes: readonly PlacedRow[]): Part[] {
   const parts = new Map<string, Part>()
-  for (const { prefix, name, value } of changes) {
+  for (const [prefix, name, value] of changes) {
     let part = parts.get(prefix)
     if (part === undefined) {
       part = [prefix, [], []]
