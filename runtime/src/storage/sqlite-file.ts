@@ -7,8 +7,10 @@ import { dirname, join, resolve } from 'node:path'
 import Database from 'better-sqlite3'
 import { fileOfLevel, levelOfFile, newestLevel, oldestLevel } from '../levels.ts'
 import { rowChecksum } from './checksum.ts'
+import { compactIfSparse } from './compaction.ts'
 import { largeSchema, setApart } from './large-rows.ts'
 import { renewLog } from './left-log.ts'
+import { setAsideOrphanedState } from './orphaned-state.ts'
 import { restrictFolder, restrictToOwner } from './private-files.ts'
 import { findDamagedRows } from './sqlite-damage.ts'
 import { StorageError, type StoreSpace } from './storage.ts'
@@ -17,7 +19,7 @@ import { reserveWal } from './wal-space.ts'
 
 export const fileName = 'node.db'
 /** The store, and what a node keeps beside it. */
-const dataFiles = /^(node\.(db|log|yaml)|(map|tokens)\.json|state$)|\.rec$/
+const dataFiles = /^(node\.(db|log|yaml)|(map|tokens)\.json|state($|\.orphaned-)|restoring$)|\.rec$/
 /** 'SYND', at a fixed place in the file's header. */
 const applicationId = 0x53594e44
 /**
@@ -130,6 +132,13 @@ function settle(database: Database.Database, file: string): void {
   reserveWal(file, walBytes)
 }
 
+/** [ST40] Before level 3, segments reuse the free pages. */
+export function compact(database: Database.Database, file: string): void {
+  if (levelOf(database) < 3) return
+  compactIfSparse(database, spaceOf(database))
+  reserveWal(file, walBytes)
+}
+
 /** The level whose format an opened store has. */
 export function levelOf(database: Database.Database): number {
   return levelOfFile(version(database)) ?? oldestLevel
@@ -228,6 +237,7 @@ function prepareFolder(folder: string, file: string, options: OpenOptions): void
   }
   try {
     const firstMade = mkdirSync(folder, { recursive: true, mode: 0o700 })
+    setAsideOrphanedState(folder)
     restrictFolder(folder, name => dataFiles.test(name))
     // SQLite syncs the files in the folder, but not the entry of a new folder in the one above it.
     if (firstMade !== undefined) syncFolders(resolve(folder), dirname(resolve(firstMade)))

@@ -17,6 +17,7 @@ import { holeOf } from './left-log.ts'
 import { throughJournal } from './overlay-rows.ts'
 import { refuseDamagedStructure } from './sqlite-damage.ts'
 import {
+  compact,
   explained,
   fileName,
   levelOf,
@@ -104,6 +105,7 @@ export class SqliteStorage implements Storage {
       this.#table.check(this.#turn)
       if (readOnly !== true) this.#moveAll()
       if (!this.#table.damage.isNone) this.#table.findDamage()
+      else if (readOnly !== true) compact(database, file)
     } catch (error) {
       database.close()
       throw explained(error, file, "reading the node's own data")

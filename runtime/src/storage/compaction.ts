@@ -1,0 +1,21 @@
+/** [ST40] Returns the free pages of `node.db` to the file system, such as those of the state that an upgrade has moved out. */
+import Database from 'better-sqlite3'
+import type { StoreSpace } from './storage.ts'
+
+const minSpareBytes = 64 << 20
+/** The live pages are copied through memory, and delay the start. */
+const maxUsedBytes = 256 << 20
+
+/** One transaction, so a crash leaves either the old or the new layout. */
+export function compactIfSparse(database: Database.Database, { usedBytes, spareBytes }: StoreSpace): void {
+  if (spareBytes < Math.max(minSpareBytes, usedBytes) || usedBytes > maxUsedBytes) return
+  // A temporary file would put the data outside the data folder.
+  database.pragma('temp_store = MEMORY')
+  try {
+    database.exec('VACUUM')
+  } catch (error) {
+    // The store is unchanged and usable, and the next open tries again.
+    if (!(error instanceof Database.SqliteError && error.code === 'SQLITE_FULL')) throw error
+  }
+  database.pragma('wal_checkpoint(TRUNCATE)')
+}
