@@ -1,4 +1,4 @@
-/** Writes more data than nodes have memory for. They accept as much as they can load again, and no more. */
+/** Writes more data than nodes have memory for. Replicated data goes to disk; other data is limited to what they can load again. */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -21,10 +21,13 @@ const heap = { NODE_OPTIONS: '--max-old-space-size=80' }
 const value = 'x'.repeat(1_000_000)
 const body = JSON.stringify(value)
 
-test('[FU1, FU2, FU4] nodes accept as much as they can load again together; deleting makes room', async () => {
-  const running = new Nodes({ members: localMembers(await freeBasePort()) })
+test('[FU1, FU2, FU4] nodes accept as much quorum data as they can load again together; deleting makes room', async () => {
+  const running = new Nodes({
+    members: localMembers(await freeBasePort()),
+    config: { keyspaces: { memory: { replication: 'registers', read: 1, write: 3 } } },
+  })
   nodes = running
-  const key = (number: number) => `${running.url(number)}/kv/kv/${number}`
+  const key = (number: number) => `${running.url(number)}/kv/memory/${number}`
   const put = (number: number) => fetch(key(number), { method: 'PUT', body })
   await running.startAll(heap)
   let taken = 0
@@ -43,27 +46,25 @@ test('[FU1, FU2, FU4] nodes accept as much as they can load again together; dele
     expect(await (await fetch(key(number))).json()).toMatchObject({ value })
   }
   const client = connect(running.ids.map(id => running.url(id)))
-  const more = () => client.put('kv', 'more', value)
+  const more = () => client.put('memory', 'more', value)
   const isForRoom = (error: unknown) =>
     error instanceof DefiniteError && error.message.startsWith('insufficientStorage')
   await until('a write is refused', () => more().then(() => false, isForRoom))
-  for (let number = 0; number < taken; number += 2) await client.delete('kv', String(number))
+  for (let number = 0; number < taken; number += 2) await client.delete('memory', String(number))
   await until('there is room again', () => more().then(() => true))
   client.close()
 })
 
-test('[AP16] the process of an application refuses what would not fit, and goes on with the rest', async () => {
+test('[AP16, FU8] an application stores more than its heap, but rejects growth while its own objects fill the heap', async () => {
   const data = mkdtempSync(join(tmpdir(), 'synod-full-'))
   const program = join(import.meta.dirname, 'application', 'full.ts')
   try {
     const args = ['--max-old-space-size=120', program, data]
     const { stdout } = await promisify(execFile)(process.execPath, args)
-    const { taken, refusal, inTransaction, left } = JSON.parse(stdout)
-    // Of 72 MB, at most one text in five is there twice.
-    expect(taken).toBeGreaterThan(45)
+    const { refusal, inTransaction, left } = JSON.parse(stdout)
     expect(refusal).toMatch(/^insufficient storage: n1 uses \d+ of 120 MB of its heap/)
     expect(inTransaction).toBe(refusal)
-    expect(left).toBe(Math.ceil(taken / 4) + 1)
+    expect(left).toEqual(['shorter'.length, 1_000_000, 'accepted again'.length])
   } finally {
     rmSync(data, { recursive: true })
   }

@@ -162,7 +162,7 @@ function testFinalization(releaseName: string): void {
     await runs('n1', 'today')
     await runs(old, 'today')
     await goesOn(load)
-    const wayBack = /All nodes run 0\.3\.0\.\nYou can roll back for 24\.0 h/
+    const wayBack = /All nodes run 0\.3\.0\.\nYou can roll back until you finalize/
     await expect.poll(async () => (await upgrade()).stdout).toMatch(wayBack)
     await load.end()
     await nodes.verified()

@@ -2,6 +2,8 @@
  * Restarts the nodes of a cluster on this machine, one after the other, while the others serve, and then the dashboard.
  * Each starts with the program that is installed now.
  */
+
+import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ClusterView } from '../launcher/http.ts'
 import { type RunningCluster, type RunningNodeEntry, readRunning } from '../launcher/running.ts'
@@ -9,6 +11,7 @@ import type { LeadOrder } from '../node/admin/leads.ts'
 import type { NodeNow } from '../node/state/node-now.ts'
 import type { Judged, Overview } from '../overview/overview.ts'
 import { verdictOf } from '../overview/verdict.ts'
+import { isConverting } from '../process/conversion-marker.ts'
 import { Failure } from '../process/failure.ts'
 import { isAlive, type ProcessId, signal } from '../process/process-id.ts'
 import { askOne } from './ask-nodes.ts'
@@ -81,7 +84,7 @@ export async function restartNode(found: FoundCluster, data: string, id: string)
   const led = Object.entries(groups).flatMap(([group, { leader }]) => (leader === id ? [group] : []))
   for (const group of led) await handOver(found, group, heir(groups, group, id))
   await restartProcess(data, id)
-  await untilFine(found, `after the restart of ${id}`, id)
+  await untilFine(found, `after the restart of ${id}`, id, join(data, id))
   // [ND21] The status reports a lagging replica only after two seconds.
   const readyz = `${found.nodes.find(node => node.id === id)?.url}/readyz`
   await until(`${id} has caught up`, async () => (await request(readyz, { token: found.token })).ok)
@@ -141,16 +144,25 @@ function handOver({ nodes, token }: FoundCluster, group: string, to: string): Pr
 }
 
 /** Ignores read replicas other than `restarted`, because no quorum depends on them. */
-export async function untilFine(found: FoundCluster, when: string, restarted?: string): Promise<Overview> {
+export async function untilFine(
+  found: FoundCluster,
+  when: string,
+  restarted?: string,
+  folder?: string,
+): Promise<Overview> {
   let overview = await overviewOf(found)
-  await until(`the cluster is healthy ${when}`, async () => {
-    overview = await overviewOf(found)
-    // Failing backups and alerts do not make a restart unsafe, and a restart may be their remedy.
-    const { backup: _backup, alerts: _alerts, verdict, ...availability } = overview
-    return (
-      verdict.level === 'fine' || verdictOf(withoutReadReplicas(availability, restarted)).level === 'fine'
-    )
-  })
+  await until(
+    `the cluster is healthy ${when}`,
+    async () => {
+      overview = await overviewOf(found)
+      // Failing backups and alerts do not make a restart unsafe, and a restart may be their remedy.
+      const { backup: _backup, alerts: _alerts, verdict, ...availability } = overview
+      return (
+        verdict.level === 'fine' || verdictOf(withoutReadReplicas(availability, restarted)).level === 'fine'
+      )
+    },
+    folder,
+  )
   return overview
 }
 
@@ -159,9 +171,11 @@ function withoutReadReplicas(overview: Judged, except: string | undefined): Judg
   return { ...overview, nodes: Object.fromEntries(nodes) }
 }
 
-async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + readyWithinMs
+/** [LV11] The timeout restarts while a node converts the data in `folder`. */
+async function until(what: string, isSo: () => boolean | Promise<boolean>, folder?: string): Promise<void> {
+  let deadline = performance.now() + readyWithinMs
   while (!(await isSo())) {
+    if (folder !== undefined && isConverting(folder)) deadline = performance.now() + readyWithinMs
     if (performance.now() > deadline) {
       throw new Failure(
         `timed out after ${readyWithinMs / 1_000} s waiting until ${what}; check the cluster status`,

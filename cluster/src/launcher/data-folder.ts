@@ -9,7 +9,7 @@
  *   secret         proves to nodes that they belong together (mode 0600)
  *   launcher.rec   the launcher's part of the cluster's story
  *   tls/           the local CA and its certificate (local-ca.ts)
- *   n1/ n2/ …      a node's store, configuration and log
+ *   n1/ n2/ …      a node's store, state files, configuration and log
  *   dashboard/     the same for the dashboard
  */
 
@@ -129,7 +129,8 @@ export function releaseFolder(data: string): void {
 
 /** Whether a folder with one of our names holds a store that no launcher has created. */
 function belongsToApplication(data: string, name: string): boolean {
-  if (!existsSync(join(data, name, 'node.db')) || existsSync(join(data, name, 'node.yaml'))) return false
+  const hasData = ['node.db', 'state'].some(entry => existsSync(join(data, name, entry)))
+  if (!hasData || existsSync(join(data, name, 'node.yaml'))) return false
   // A restored node has no configuration before its first start.
   const { nodes = [], later = [] } = readLayout(data) ?? {}
   return ![...nodes, ...later].includes(name)

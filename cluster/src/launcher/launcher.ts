@@ -12,6 +12,7 @@ import { Access } from '../node/http/access.ts'
 import { door, guardedServer } from '../node/http/guarded-server.ts'
 import { listen } from '../node/http/listen.ts'
 import { RemoteTokens } from '../node/http/remote-tokens.ts'
+import { isConverting } from '../process/conversion-marker.ts'
 import { writeDurably } from '../process/durable-file.ts'
 import { Failure } from '../process/failure.ts'
 import { heapFlags, nodeFlags } from '../process/node-flags.ts'
@@ -38,6 +39,7 @@ import { refuseEnded } from './signals.ts'
 
 /** Nodes first read their logs: after a million orders were prepared at once, this took them half a minute. */
 const readyWithinMs = 120_000
+const conversionPollMs = 5000
 const stopWithinMs = 5000
 
 export interface StartOptions extends DataOptions {
@@ -85,7 +87,7 @@ export class Launcher {
       refuseEnded(end)
       // Unusable files must not replace the settings of the last start.
       let hosts = await prepareTls(config)
-      const settled = await prepareData(config, options, replacement)
+      const settled = await prepareData(config, options, replacement, end)
       if (settled.tls !== config.tls) hosts = await prepareTls(settled)
       refuseEnded(end)
       launcher = new Launcher(settled, options)
@@ -279,7 +281,7 @@ export class Launcher {
     end.addEventListener('abort', () => this.#wake(), { once: true })
     for (const node of this.nodes) node.start()
     this.dashboard.start()
-    const deadline = performance.now() + readyWithinMs
+    let deadline = performance.now() + readyWithinMs
     while (this.#unnoted !== undefined || this.nodes.some(node => node.state !== 'ready')) {
       refuseEnded(end)
       if (this.#unnoted !== undefined) throw this.#unnoted
@@ -289,9 +291,11 @@ export class Launcher {
       if (begin === true && away.length < this.nodes.length / 2) {
         if (this.nodes.every(node => node.state === 'ready' || away.includes(node))) return
       } else if (broken !== undefined) throw noSpaceOn(this.config.data) ?? new Failure(whyNot(broken))
+      if (this.nodes.some(({ spec }) => isConverting(join(this.config.data, spec.id))))
+        deadline = performance.now() + readyWithinMs
       const left = deadline - performance.now()
       if (left <= 0) throw new Failure(this.#lateNodes())
-      await this.#change(left)
+      await this.#change(Math.min(left, conversionPollMs))
     }
   }
 

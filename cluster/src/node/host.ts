@@ -5,10 +5,12 @@ import type { Restore } from '../backup/restore.ts'
 import type { Member, NodeConfig } from '../config/config.ts'
 import { urlOfMember } from '../config/endpoint.ts'
 import { groupStatuses } from './admin/admin.ts'
+import { convertData } from './convert-data.ts'
 import type { FullnessWatch } from './fullness/watch.ts'
 import { meshPath, type NodeServer } from './http/server.ts'
 import { announce, type Membership } from './members/announce.ts'
 import { openData } from './open-data.ts'
+import { checkOrphanedState } from './orphaned-state.ts'
 import { type Logs, type Served, serve } from './serve.ts'
 import { clientPath } from './socket/client-socket.ts'
 import { type ActorParts, type StartedActors, startActors } from './start-actors.ts'
@@ -50,7 +52,9 @@ export async function startHost(
   await createBackupFolder(config, logs.log)
   const { log } = logs
   const { server } = door
+  checkOrphanedState(config, restore !== undefined, log)
   const data = await openData(config, log, restore, mayHaveUnlistedPeers)
+  if (parts.openStorage === undefined) await convertData(data, log)
   door.upgrades.add(meshPath).add(clientPath)
   const records = startRecording(config, data, server)
   const tlsAgent = door.tls?.agent
@@ -64,6 +68,7 @@ export async function startHost(
   ).catch((error: unknown) => {
     // Without a flush, because the folder may belong to a running node.
     records.recording.recordings.close()
+    data.discardRestore()
     throw error
   })
   tokens.start(actors)
@@ -85,7 +90,7 @@ export async function startHost(
   const { running, fullness } = actors
   records.tape.recordResources(
     resourceSampler(() => ({
-      dataBytes: running.space().usedBytes,
+      dataBytes: running.space().usedBytes + (fullness.told().disk.state?.usedBytes ?? 0),
       freeBytes: fullness.told().disk.freeBytes,
     })),
   )
@@ -107,6 +112,7 @@ export async function startHost(
       stop()
       await actors.stop()
       records.stop()
+      data.discardRestore()
     },
   }
 }

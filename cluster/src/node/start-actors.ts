@@ -8,7 +8,15 @@ import {
   type ShardMap,
   tellingMachines,
 } from '@synod/actors'
-import { monotonicMs, type NodeOptions, oldestLevel, type RunningNode, startNode } from '@synod/runtime/host'
+import {
+  monotonicMs,
+  type NodeOptions,
+  oldestLevel,
+  openSqlite,
+  type RunningNode,
+  type SqliteStorage,
+  startNode,
+} from '@synod/runtime/host'
 import { nodeId, type Placement } from '@synod/runtime/protocol'
 import type { Timeline } from '../backup/format.ts'
 import { agreementOf, type NodeAgreement } from '../config/agreement.ts'
@@ -19,6 +27,7 @@ import { exitCode, Failure } from '../process/failure.ts'
 import { parent } from '../process/parent.ts'
 import { firstFaults } from './admin/faults.ts'
 import { Bootstrap } from './bootstrap.ts'
+import { oldLimitBytes } from './fullness/heap-limit.ts'
 import { FullnessWatch } from './fullness/watch.ts'
 import { ClusterLevel } from './level/level.ts'
 import type { Log } from './log/log.ts'
@@ -26,6 +35,7 @@ import { Discovery, discoveryIntervalMs } from './members/discovery.ts'
 import { recordAddress } from './members/nodes.ts'
 import { PresentMap } from './members/present-map.ts'
 import { awaitedReadReplicas, firstWitnesses } from './members/witnesses.ts'
+import { awaitedPeerWithData } from './orphaned-state.ts'
 import type { Records } from './start-recording.ts'
 import { watchLinks } from './state/link-watch.ts'
 import { type WatchOptions, watch } from './state/observer.ts'
@@ -61,6 +71,9 @@ export interface StartedActors {
   stop(): Promise<void>
 }
 
+const finalizeReminder =
+  'the upgrade is not finalized, so new features are disabled and the data must fit in memory; to finalize it (this disables rollback): synod upgrade --confirm'
+
 /** Throws `Failure` if the store is damaged or belongs to another node. */
 export async function startActors(
   config: NodeConfig,
@@ -87,14 +100,17 @@ export async function startActors(
     identity: map.id === undefined ? undefined : { id: map.id, ...(map.isNamed && { isNamed: true }) },
     map: () => present.now.epoch,
     keep: facts => learn(folder, facts),
+    remind: () => log('warn', finalizeReminder, {}),
     nowMs: monotonicMs,
   })
   const onThisMachine = nodesBeside(self, present)
   const groups = () => Object.values(present.now.groups)
+  let storage: SqliteStorage | undefined
   const fullness = new FullnessWatch({
     node,
     folder,
     onThisMachine,
+    stateSpace: () => storage?.stateSpace(),
     members,
     groups,
     isReadReplica: () => present.isReadReplica,
@@ -137,7 +153,13 @@ export async function startActors(
     agreement,
     members: firstWitnesses(config, present.nodes(), present.now),
     initialize: store =>
-      awaitedReadReplicas(config, present.now, store.counted) ?? bootstrap.initialize(store),
+      awaitedReadReplicas(config, present.now, store.counted) ??
+      bootstrap.initialize(store) ??
+      awaitedPeerWithData(folder, store),
+    openStorage: () => {
+      storage = openSqlite(folder, { state: { heapBytes: oldLimitBytes() } })
+      return storage
+    },
     asked: () => present.asked,
     // [ME12] A node with an empty disk learns the current map only after it has started.
     get groups() {

@@ -1,4 +1,4 @@
-/** Stores texts of a megabyte until there is no room, and then makes some. Prints its findings. */
+/** Stores more text than fits in the heap, then fills the heap with its own objects, and frees them. Prints its findings. */
 import { actor, join, Refused } from '@synod/cluster/app'
 
 const length = 1_000_000
@@ -23,16 +23,21 @@ const refusalOf = (call: Promise<unknown>) =>
     (error: unknown) => (error instanceof Refused ? error.message : Promise.reject(error)),
   )
 
-let taken = 0
-let refusal = await refusalOf(fill(taken))
-for (; refusal === undefined; refusal = await refusalOf(fill(taken))) taken++
+const pause = () => new Promise(done => setTimeout(done, 100))
+
+const stored = 150
+for (let key = 0; key < stored; key++) await fill(key)
+const ballast: number[][] = []
+let refusal: string | undefined
+while (refusal === undefined) {
+  ballast.push(new Array<number>(100_000).fill(0))
+  await pause()
+  refusal = await refusalOf(write(stored + ballast.length, 'new'))
+}
 const inTransaction = await refusalOf(app.transaction(tx => tx.get(Text, 'more').write({ text: 'more' })))
 await write(0, 'shorter')
-// Subscriptions may hold the last texts for longer. So more go than must.
-for (let key = 1; key < taken; key++) if (key % 4 !== 0) await write(key, '')
-while ((await refusalOf(write(taken, 'there is room again'))) !== undefined) {
-  await new Promise(done => setTimeout(done, 100))
-}
-const left = await app.list(Text, 'all/')
-console.log(JSON.stringify({ taken, refusal, inTransaction, left: left.length }))
+ballast.length = 0
+while ((await refusalOf(write(stored, 'accepted again'))) !== undefined) await pause()
+const left = await Promise.all([0, 1, stored].map(key => app.get(Text, `all/${key}`).length()))
+console.log(JSON.stringify({ refusal, inTransaction, left }))
 await app.leave()

@@ -140,6 +140,12 @@ export const status = look<LookOptions & { readonly check?: true }, Seen>({
       { title: 'restarts', right: true, value: node => node.restarts },
       { title: 'heap', right: true, value: node => orNone(fullness[node.id], ({ heap }) => ofLimit(heap)) },
       {
+        title: 'data',
+        right: true,
+        value: node =>
+          orNone(fullness[node.id], ({ disk, heap }) => `${inMb((disk.state ?? heap).usedBytes)} MB`),
+      },
+      {
         title: 'disk free',
         right: true,
         value: node => orNone(fullness[node.id], ({ disk }) => `${inMb(disk.freeBytes)} MB`),

@@ -32,7 +32,7 @@ export const upgrade: Verb = {
     whereOptions(command)
       .option('--restart', 'perform a rolling restart of the local nodes with the installed release')
       .option('--confirm', 'finalize the upgrade: enable the new features and disable rollback')
-      .option('--hold', 'keep the rollback window open until --confirm, instead of for 24 hours')
+      .option('--hold', 'keep nodes of release 0.2.0 from finalizing their upgrade after 24 hours')
       .option('--json', 'print JSON')
       .action((options: Options) => act(options))
   },

@@ -2,19 +2,27 @@ import { mkdtempSync, rmdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { DiskGauge } from './disk-gauge.ts'
+import { DiskGauge, noData, type StoredData } from './disk-gauge.ts'
 
 const mb = 1 << 20
-const heap = { usedBytes: 100 * mb, limitBytes: 1_000 * mb }
+const space = (usedMb: number, spareMb = 0) => ({ usedBytes: usedMb * mb, spareBytes: spareMb * mb })
+const use = (data: Partial<StoredData>, nodes = 1) =>
+  new DiskGauge(tmpdir(), nodes).use({ ...noData, ...data })
 
-test('[FU6] the space to keep free grows with the number of nodes on the disk, and shrinks by the spare space in the store', () => {
-  const use = (nodes: number, usedMb: number, spareMb: number) =>
-    new DiskGauge(tmpdir(), nodes).use({ usedBytes: usedMb * mb, spareBytes: spareMb * mb }, heap)
-  expect(use(1, 10, 0)).toMatchObject({ lowBytes: 128 * mb, untouchedBytes: 64 * mb, sweepBytes: 79 * mb })
-  expect(use(3, 10, 0)).toMatchObject({ lowBytes: 384 * mb, untouchedBytes: 192 * mb, sweepBytes: 237 * mb })
-  expect(use(1, 10, 500)).toMatchObject({ lowBytes: 64 * mb, untouchedBytes: 64 * mb, sweepBytes: 64 * mb })
-  // Three quarters of the file are replaced values, which a sweep does not write again.
-  expect(use(1, 400, 0)).toMatchObject({ sweepBytes: 214 * mb })
+test('[FU6] the reserve covers a start and a checkpoint of each node on the disk', () => {
+  expect(use({})).toMatchObject({ lowBytes: 128 * mb, untouchedBytes: 64 * mb })
+  expect(use({}, 3)).toMatchObject({ lowBytes: 384 * mb, untouchedBytes: 192 * mb })
+  expect(use({ state: space(10), dirtyBytes: 6 * mb })).toMatchObject({
+    lowBytes: 144 * mb,
+    untouchedBytes: 80 * mb,
+  })
+  expect(use({ state: space(5_000) })).toMatchObject({ lowBytes: 256 * mb, untouchedBytes: 192 * mb })
+})
+
+test('[FU6] rows reuse the free pages of state files, and sweeps those of node.db', () => {
+  expect(use({ state: space(0, 500) }).lowBytes).toBe(64 * mb)
+  expect(use({ store: space(0, 500) }).lowBytes).toBe(128 * mb)
+  expect(use({ state: space(100), store: space(400, 50), segmentBytes: 400 * mb }).sweepBytes).toBe(264 * mb)
 })
 
 test('a folder that disappears changes nothing', async () => {
@@ -22,5 +30,5 @@ test('a folder that disappears changes nothing', async () => {
   const gauge = new DiskGauge(folder, 1)
   rmdirSync(folder)
   await gauge.look()
-  expect(gauge.use({ usedBytes: 0, spareBytes: 0 }, heap).freeBytes).toBeGreaterThan(0)
+  expect(gauge.use(noData).freeBytes).toBeGreaterThan(0)
 })

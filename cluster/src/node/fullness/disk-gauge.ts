@@ -2,16 +2,18 @@
 import { type StatsFs, statfsSync } from 'node:fs'
 import { statfs } from 'node:fs/promises'
 import type { StoreSpace } from '@synod/runtime/host'
-import type { DiskUse, HeapUse } from './judgement.ts'
+import type { DiskUse } from './judgement.ts'
 
 /**
  * The space that a start needs: it moves the journal into the table of rows, and both may have 32 MB, as may the
  * write-ahead log.
  */
-const startBytes = 64 << 20
+export const startBytes = 64 << 20
+/** A checkpoint first writes every page that it changes to a write-ahead log: at worst one for each row. */
+const maxCheckpointBytes = 128 << 20
 /**
  * The space that a sweep of the data writes before it erases anything, as a multiple of the data; it includes changes
- * in the meantime (actors/src/replica/sweep.ts).
+ * in the meantime (actors/src/replica/legacy/sweep.ts).
  */
 const sweepTimes = 1.5
 /**
@@ -19,6 +21,18 @@ const sweepTimes = 1.5
  * moved.
  */
 const looksBack = 10
+
+export interface StoredData {
+  /** `node.db`. */
+  readonly store: StoreSpace
+  readonly state: StoreSpace
+  readonly dirtyBytes: number
+  /** 0 once an upgrade is finalized. */
+  readonly segmentBytes: number
+}
+
+const noSpace: StoreSpace = { usedBytes: 0, spareBytes: 0 }
+export const noData: StoredData = { store: noSpace, state: noSpace, dirtyBytes: 0, segmentBytes: 0 }
 
 export class DiskGauge {
   readonly #folder: string
@@ -40,17 +54,18 @@ export class DiskGauge {
     if (this.#free.length > looksBack) this.#free.shift()
   }
 
-  use({ usedBytes, spareBytes }: StoreSpace, heap: HeapUse): DiskUse {
+  use({ store, state, dirtyBytes, segmentBytes }: StoredData): DiskUse {
     const freeBytes = freeOf(this.#found)
     const taken = Math.max(freeBytes, ...this.#free) - freeBytes
-    // Replaced values are in the file, but not in the heap. Small rows take more of the heap than of the file.
-    const dataBytes = Math.min(usedBytes, heap.usedBytes)
-    const beside = (bytes: number) => this.#nodes * (startBytes + Math.max(0, bytes - spareBytes))
+    const reserved = startBytes + dirtyBytes + Math.min(state.usedBytes, maxCheckpointBytes)
+    const withReserve = (bytes: number): number => this.#nodes * (reserved + Math.max(0, bytes))
     return {
       freeBytes,
-      lowBytes: beside(startBytes) + taken,
-      untouchedBytes: beside(0),
-      sweepBytes: beside(sweepTimes * dataBytes),
+      lowBytes: withReserve(startBytes - state.spareBytes) + taken,
+      untouchedBytes: withReserve(0),
+      // The segments also contain replaced values, which a sweep does not write again.
+      sweepBytes: withReserve(sweepTimes * Math.min(segmentBytes, state.usedBytes) - store.spareBytes),
+      state,
     }
   }
 }

@@ -22,18 +22,21 @@ export class HeapGauge {
   readonly limitBytes = oldLimitBytes()
   readonly #observer: PerformanceObserver
   #collect: Collect | undefined
+  readonly #readBufferBytes: () => number
   #usedBytes = oldBytes()
+  #bufferBytes = 0
   #restUntil = Number.NEGATIVE_INFINITY
 
-  constructor() {
+  constructor(readBufferBytes: () => number = () => 0) {
+    this.#readBufferBytes = readBufferBytes
     this.#observer = new PerformanceObserver(list => {
-      if (list.getEntries().some(isMajor)) this.#usedBytes = oldBytes()
+      if (list.getEntries().some(isMajor)) this.#measure()
     })
     this.#observer.observe({ entryTypes: ['gc'] })
   }
 
   use(): HeapUse {
-    return { usedBytes: this.#usedBytes, limitBytes: this.limitBytes }
+    return { usedBytes: this.#usedBytes, limitBytes: this.limitBytes, bufferBytes: this.#bufferBytes }
   }
 
   /**
@@ -46,13 +49,18 @@ export class HeapGauge {
     this.#collect ??= collector()
     this.#collect({ type: 'major' })
     const now = performance.now()
-    this.#usedBytes = oldBytes()
+    this.#measure()
     this.#restUntil = now + (now - begun) / collectingShare
     return true
   }
 
   stop(): void {
     this.#observer.disconnect()
+  }
+
+  #measure(): void {
+    this.#usedBytes = oldBytes()
+    this.#bufferBytes = this.#readBufferBytes()
   }
 }
 

@@ -1,7 +1,7 @@
 import { type NodeId, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { leaves } from './growth.ts'
-import { type Fullness, refusedByAll, refusesNone, verdictOn } from './judgement.ts'
+import { capacityOf, type Fullness, refusedByAll, refusesNone, verdictOn } from './judgement.ts'
 import { noRoomForBatch, refusal } from './words.ts'
 
 const mb = 1 << 20
@@ -94,7 +94,7 @@ test('[FU1, FU6] a refusal names the full node, what it lacks, and the remedy', 
   })
   expect(refusal(told)).toBe(
     'n1 uses 70 of 100 MB of its heap, and the limit for data is 60 %. ' +
-      'Delete data, or restart the nodes with a larger heap: NODE_OPTIONS=--max-old-space-size=200. ' +
+      'Delete data of quorum keyspaces, if any, or restart the nodes with a larger heap: NODE_OPTIONS=--max-old-space-size=200. ' +
       'the disk of n3 has 300 MB left, and 400 MB are reserved. Free some space on the disks of the data folders',
   )
 })
@@ -112,4 +112,31 @@ test('[FU5] a batch must fit the heap and the disk; other requests are let throu
   )
   expect(noRoomForBatch(50_000, node(50, 410))).toMatch(/^not enough capacity/)
   expect(noRoomForBatch(0, node(90, 300))).toBeUndefined()
+})
+
+const withState = { ...disk(10_400), state: { usedBytes: 5_000 * mb, spareBytes: 0 } }
+
+test('[FU8] full buffers reject nothing, but resident data cannot take their space', () => {
+  const steps = [70, 75, 77, 86].map(percent => ({
+    heap: { ...heap(percent), bufferBytes: 40 * mb },
+    disk: withState,
+  }))
+  expect(refusedAlong(steps)).toEqual([refusesNone, refusesNone, rows, answer])
+})
+
+test('[FU5, FU9] the heap limits replicated rows only while rollback is possible', () => {
+  const finalized: Fullness = { heap: heap(20), disk: withState, refuses: refusesNone, lacks: null }
+  const upgrading = (usedMb: number) => ({ ...finalized, heap: { ...heap(20), rollbackBytes: usedMb * mb } })
+  expect(refusedAlong([upgrading(59), upgrading(61), upgrading(76), finalized])).toEqual([
+    refusesNone,
+    rows,
+    answer,
+    refusesNone,
+  ])
+  expect([finalized, upgrading(50)].map(node => capacityOf(node) / mb)).toEqual([10_000, 10])
+  expect(noRoomForBatch(1_000_000, finalized)).toBeUndefined()
+  expect(noRoomForBatch(1_000_000, upgrading(50))).toContain('synod upgrade --confirm')
+  expect(refusal(new Map([[n1, { ...upgrading(61), lacks: 'heap' }]]))).toMatch(
+    /^after a rollback .* n1 would use about 61 of 100 MB .*synod upgrade --confirm/,
+  )
 })

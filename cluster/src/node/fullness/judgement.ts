@@ -1,4 +1,6 @@
 /** Decides when there is no room for more data (SPEC.md). Pure: the measurements are inputs. */
+
+import type { StoreSpace } from '@synod/runtime/host'
 import type { NodeId } from '@synod/runtime/protocol'
 import { leaves } from './growth.ts'
 
@@ -6,6 +8,10 @@ import { leaves } from './growth.ts'
 export interface HeapUse {
   readonly usedBytes: number
   readonly limitBytes: number
+  /** The part of `usedBytes` that is cached and dirty rows. Missing before 0.3.0. */
+  readonly bufferBytes?: number
+  /** The heap that the earlier release would need for the data. Present until an upgrade is finalized. */
+  readonly rollbackBytes?: number
 }
 
 export interface DiskUse {
@@ -17,6 +23,8 @@ export interface DiskUse {
   readonly untouchedBytes: number
   /** With less free space than this, no sweep rewrites the data, because it needs space before it frees any. */
   readonly sweepBytes: number
+  /** The size of the state files. Missing before 0.3.0, where the state is in the heap. */
+  readonly state?: StoreSpace
 }
 
 export interface FullnessJudgement {
@@ -44,8 +52,35 @@ const mostWithAnswers = 0.75
 /** How far a node must recover before it accepts again what it refused, so that requests do not fail by turns. */
 const back = { heap: 0.05, disk: 1.25 } as const
 
+/** [FU8] The heap without the buffers, which have their own limits. */
+export function residentHeap({ usedBytes, limitBytes, bufferBytes = 0 }: HeapUse): HeapUse {
+  // The size of the buffers is an estimate.
+  const excluded = Math.min(bufferBytes, usedBytes, limitBytes / 2)
+  return { usedBytes: usedBytes - excluded, limitBytes: limitBytes - excluded }
+}
+
+/** [FU9] Whether the limit of the earlier release is closer than that of this one. */
+export function isLimitedByRollback(heap: HeapUse): boolean {
+  const { usedBytes, limitBytes } = residentHeap(heap)
+  return (heap.rollbackBytes ?? 0) / heap.limitBytes > usedBytes / limitBytes
+}
+
+/** The heap that the node's rows take, now or after a rollback. Undefined if only the disk limits them. */
+export function heapOfRows({ heap, disk }: Pick<Fullness, 'heap' | 'disk'>): number | undefined {
+  return disk.state === undefined ? heap.usedBytes : heap.rollbackBytes
+}
+
+/** The bytes of further rows that a node can store, if they may fill this share of a heap that limits them. */
+export function capacityOf({ heap, disk }: Pick<Fullness, 'heap' | 'disk'>, share = mostShare): number {
+  const onDisk = disk.freeBytes - disk.lowBytes
+  const inHeap = heapOfRows({ heap, disk })
+  return inHeap === undefined ? onDisk : Math.min(onDisk, share * heap.limitBytes - inHeap)
+}
+
 export function verdictOn(heap: HeapUse, disk: DiskUse, before: number): FullnessJudgement {
-  const { usedBytes, limitBytes } = heap
+  const { usedBytes, limitBytes } = isLimitedByRollback(heap)
+    ? { ...heap, usedBytes: heap.rollbackBytes ?? 0 }
+    : residentHeap(heap)
   const { freeBytes, lowBytes, untouchedBytes } = disk
   const isFilled = (share: number, left: number) =>
     usedBytes >= (share - (before <= left ? back.heap : 0)) * limitBytes

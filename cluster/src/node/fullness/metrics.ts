@@ -7,11 +7,23 @@ export function fullnessMetrics(
   refuses: boolean,
   refused: number,
 ): readonly Metric[] {
+  const { usedBytes = 0, spareBytes = 0 } = disk.state ?? {}
   return [
     gauge('synod_heap_live_bytes', 'Live data in the heap after the last major collection', heap.usedBytes),
     gauge('synod_heap_limit_bytes', 'Heap size limit', heap.limitBytes),
     gauge('synod_disk_free_bytes', 'Free space on the file system of the data folder', disk.freeBytes),
     gauge('synod_disk_low_bytes', 'Free space below which new data is rejected', disk.lowBytes),
+    gauge(
+      'synod_state_file_bytes',
+      'Size of the state files, without write-ahead logs',
+      usedBytes + spareBytes,
+    ),
+    gauge('synod_state_file_free_bytes', 'Reusable space within the state files', spareBytes),
+    gauge(
+      'synod_rollback_heap_bytes',
+      'Estimated heap usage after a rollback; 0 once the upgrade is finalized',
+      heap.rollbackBytes ?? 0,
+    ),
     gauge('synod_full', '1 while requests that would store more data are rejected, else 0', refuses ? 1 : 0),
     counter('synod_full_refused_total', 'Requests rejected for lack of memory or disk space', refused),
   ]

@@ -1,17 +1,25 @@
 /**
  * Watches how full this node and the others are, and refuses requests that would store more data if there is no room.
  */
-import { frontDoor, type GroupConfig } from '@synod/actors'
-import type { RunningNode } from '@synod/runtime/host'
+import { frontDoor, type GroupConfig, type GroupFigures } from '@synod/actors'
+import type { RunningNode, StoreSpace } from '@synod/runtime/host'
 import { address, type NodeId } from '@synod/runtime/protocol'
 import type { ClusterLevel } from '../level/level.ts'
 import type { EventRing } from '../log/event-ring.ts'
 import type { Log } from '../log/log.ts'
 import type { Metric } from '../metrics/metric.ts'
-import { DiskGauge } from './disk-gauge.ts'
+import { DiskGauge, noData } from './disk-gauge.ts'
 import { type ClientRequest, leaves, leftBy, rowsOfBatch } from './growth.ts'
 import { HeapGauge } from './heap-gauge.ts'
-import { type Fullness, mostShare, refusedByAll, refusesNone, verdictOn } from './judgement.ts'
+import {
+  capacityOf,
+  type Fullness,
+  type HeapUse,
+  refusedByAll,
+  refusesNone,
+  residentHeap,
+  verdictOn,
+} from './judgement.ts'
 import { fullnessMetrics } from './metrics.ts'
 import { type Answered, question, teller } from './teller.ts'
 import { noRoomForBatch, refusal } from './words.ts'
@@ -19,13 +27,13 @@ import { noRoomForBatch, refusal } from './words.ts'
 const everyMs = 1_000
 /** Looks between two collections of a full node in which nothing changes. Each may stop it for a second. */
 const longestPause = 64
-const noSpace = { usedBytes: 0, spareBytes: 0 }
 
 export interface WatchedNode {
   readonly node: NodeId
   readonly folder: string
   /** How many nodes share this machine, and so its disk. */
   readonly onThisMachine: number
+  readonly stateSpace: () => StoreSpace | undefined
   readonly members: () => readonly NodeId[]
   /** With their present members. */
   readonly groups: () => readonly Pick<GroupConfig, 'group' | 'members'>[]
@@ -36,7 +44,7 @@ export interface WatchedNode {
   readonly level: Pick<ClusterLevel, 'told' | 'heard' | 'look'>
 }
 
-type Running = Pick<RunningNode, 'request' | 'tell' | 'turn' | 'space'>
+type Running = Pick<RunningNode, 'request' | 'tell' | 'turn' | 'space' | 'kernel'>
 
 /** A node's status for people. */
 export interface FullnessStatus extends Fullness {
@@ -52,14 +60,15 @@ export class FullnessWatch {
     config: () => ({ ...this.#own, level: this.#watched.level.told() }),
   }
   readonly #watched: WatchedNode
-  readonly #heap = new HeapGauge()
+  readonly #heap = new HeapGauge(() => this.#total('cacheBytes') + this.#total('dirtyBytes'))
   readonly #disk: DiskGauge
   readonly #heard = new Map<NodeId, Fullness>()
+  #running: Running | undefined
   #own: Fullness
   #refuses: number = refusesNone
   #refusal: string | undefined
   #refused = 0
-  /** The last turn whose live data was measured. Undefined before the first look. */
+  /** The last turn whose live data was measured. Undefined before the first collection. */
   #countedTurn: number | undefined
   /** How many looks pass before the same turn is counted again, and how many of them are left. */
   #pause = 1
@@ -72,7 +81,7 @@ export class FullnessWatch {
     this.#disk = new DiskGauge(watched.folder, watched.onThisMachine)
     this.#own = {
       heap: this.#heap.use(),
-      disk: this.#disk.use(noSpace, this.#heap.use()),
+      disk: this.#disk.use(noData),
       refuses: refusesNone,
       lacks: null,
     }
@@ -80,6 +89,7 @@ export class FullnessWatch {
 
   /** Call it once the data is loaded. */
   begin(running: Running): void {
+    this.#running = running
     this.#look(running)
     this.#timer = setInterval(() => this.#look(running), everyMs).unref()
   }
@@ -103,10 +113,8 @@ export class FullnessWatch {
 
   /** How many more bytes of rows a node takes. Undefined if it is not heard. */
   roomOn(node: NodeId): number | undefined {
-    const { heap, disk } = this.#heard.get(node) ?? {}
-    return (
-      heap && disk && Math.min(mostShare * heap.limitBytes - heap.usedBytes, disk.freeBytes - disk.lowBytes)
-    )
+    const fullness = this.#heard.get(node)
+    return fullness && (fullness.lacks === 'heap' ? 0 : capacityOf(fullness))
   }
 
   told(): FullnessStatus {
@@ -119,19 +127,36 @@ export class FullnessWatch {
 
   #look(running: Running): void {
     const before = this.#own.refuses
-    const disk = this.#disk.use(running.space(), this.#heap.use())
-    const judge = () => verdictOn(this.#heap.use(), disk, before)
-    // Deleted data shows only after a collection. At the first look, garbage of the start may be included.
-    const mayCount = before < refusesNone || this.#countedTurn === undefined
-    if (mayCount && judge().lacks !== null) this.#count(running.turn())
-    this.#countedTurn ??= running.turn()
-    this.#own = { heap: this.#heap.use(), disk, ...judge() }
+    const disk = this.#disk.use({
+      store: running.space(),
+      state: this.#watched.stateSpace() ?? noData.state,
+      dirtyBytes: this.#total('dirtyBytes'),
+      segmentBytes: this.#total('segmentBytes'),
+    })
+    // The last measurement may include garbage, such as deleted data and evicted rows.
+    if (verdictOn(this.#heapUse(), disk, before).lacks === 'heap') this.#count(running.turn())
+    const heap = this.#heapUse()
+    this.#own = { heap, disk, ...verdictOn(heap, disk, before) }
     this.#heard.set(this.#watched.node, this.#own)
     if (disk.freeBytes < disk.sweepBytes) this.#holdSweeps(running)
     this.#watched.level.look()
     this.#askOthers(running)
     this.#judge()
     void this.#disk.look()
+  }
+
+  /** [FU9] An earlier release would hold the rows, and all that is resident now. */
+  #heapUse(): HeapUse {
+    const heap = this.#heap.use()
+    const rowBytes = this.#total('rollbackHeapBytes')
+    if (rowBytes === 0) return heap
+    return { ...heap, rollbackBytes: residentHeap(heap).usedBytes + rowBytes + this.#total('dirtyBytes') }
+  }
+
+  /** Sums a figure over the node's replicas. */
+  #total(figure: keyof GroupFigures): number {
+    const actors = [...(this.#running?.kernel?.figures().values() ?? [])]
+    return actors.reduce((sum, figures) => sum + (figures[figure] ?? 0), 0)
   }
 
   /** What was deleted may still be held for a while. So the same turn is counted again, ever less often. */

@@ -1,12 +1,38 @@
 /** The messages for people when there is no room: which node lacks what, and the remedy. */
 import type { NodeId } from '@synod/runtime/protocol'
-import { type Fullness, type HeapUse, mostShare } from './judgement.ts'
+import {
+  capacityOf,
+  type Fullness,
+  type HeapUse,
+  heapOfRows,
+  isLimitedByRollback,
+  mostShare,
+} from './judgement.ts'
 
 type Told = readonly [node: NodeId, fullness: Fullness]
 
 export function refusal(heard: ReadonlyMap<NodeId, Fullness>): string {
   const lacking = (what: Fullness['lacks']) => [...heard].filter(([, { lacks }]) => lacks === what).sort()
-  return [...heapText(lacking('heap')), ...diskText(lacking('disk'))].join('. ')
+  return [
+    ...rollbackText(lacking('heap').filter(([, { heap }]) => isLimitedByRollback(heap))),
+    ...heapText(lacking('heap').filter(([, { heap }]) => !isLimitedByRollback(heap))),
+    ...diskText(lacking('disk')),
+  ].join('. ')
+}
+
+const finalize = 'finalize the upgrade, which disables rollback (synod upgrade --confirm)'
+
+function rollbackText(full: readonly Told[]): string[] {
+  if (full.length === 0) return []
+  const usage = full.map(
+    ([node, { heap }]) =>
+      `${node} would use about ${ofLimit({ ...heap, usedBytes: heap.rollbackBytes ?? 0 })} of its heap`,
+  )
+  const smallest = Math.min(...full.map(([, { heap }]) => heap.limitBytes))
+  return [
+    `after a rollback to the earlier release, ${usage.join(', ')}, and the limit for data is ${Math.round(100 * mostShare)} %`,
+    `Delete data, ${finalize}, or restart the nodes with a larger heap: ${withHeap(2 * smallest)}`,
+  ]
 }
 
 function heapText(full: readonly Told[]): string[] {
@@ -15,7 +41,7 @@ function heapText(full: readonly Told[]): string[] {
   const least = Math.min(...full.map(([, { heap }]) => heap.limitBytes))
   return [
     `${said.join(', ')}, and the limit for data is ${Math.round(100 * mostShare)} %`,
-    `Delete data, or restart the nodes with a larger heap: ${withHeap(2 * least)}`,
+    `Delete data of quorum keyspaces, if any, or restart the nodes with a larger heap: ${withHeap(2 * least)}`,
   ]
 }
 
@@ -37,12 +63,13 @@ const mostWithBatch = 0.8
 /** A batch is one request of up to a million rows, so its size is checked beforehand. */
 export function noRoomForBatch(rows: number, { heap, disk }: Fullness): string | undefined {
   const bytes = rows * rowBytes
-  const left = Math.min(mostWithBatch * heap.limitBytes - heap.usedBytes, disk.freeBytes - disk.lowBytes)
-  if (rows === 0 || bytes <= left) return undefined
-  return (
-    `not enough capacity for ${rows} rows, which need up to ${inMb(bytes)} MB: ${ofLimit(heap)} of the heap are in use, and the disk has ${inMb(disk.freeBytes)} MB left. Use fewer rows, or restart the nodes with a larger heap: ` +
-    withHeap(2 * (heap.usedBytes + bytes))
-  )
+  if (rows === 0 || bytes <= capacityOf({ heap, disk }, mostWithBatch)) return undefined
+  const problem = `not enough capacity for ${rows} rows, which need up to ${inMb(bytes)} MB`
+  const usedBytes = heapOfRows({ heap, disk })
+  if (usedBytes === undefined || bytes > disk.freeBytes - disk.lowBytes) {
+    return `${problem}: the disk has ${inMb(disk.freeBytes)} MB left, and ${inMb(disk.lowBytes)} MB are reserved. Use fewer rows, or free some space`
+  }
+  return `${problem}: ${ofLimit({ ...heap, usedBytes })} of the heap would be in use after a rollback. Use fewer rows, or ${finalize}`
 }
 
 function withHeap(bytes: number): string {

@@ -5,13 +5,13 @@ import { type ClusterId, ClusterLevel, type LevelPorts } from './level.ts'
 
 const ids = ['n1', 'n2', 'n3'].map(nodeId)
 const secondMs = 1_000
-const daySeconds = 24 * 60 * 60
 
 /** Nodes that tell each other their level once a second, as their hosts do. */
 class Nodes {
   nowMs = 0
   members = ids
   areConfirmed = true
+  reminders = 0
   readonly running = ids.map(() => this.#run())
   readonly levels: ClusterLevel[]
   readonly notes: string[] = []
@@ -52,6 +52,7 @@ class Nodes {
       written: this.keptWritten.get(at) ?? 1,
       identity: this.ids.get(at),
       map: () => 1,
+      remind: () => void this.reminders++,
       nowMs: () => this.nowMs,
     }
     const keep: LevelPorts['keep'] = facts => {
@@ -133,41 +134,22 @@ describe('the level of a cluster', () => {
     expect([nodes.written, nodes.notes]).toEqual([all(newestLevel), ['confirmed']])
   })
 
-  test.each([
-    [1, true],
-    [2, undefined],
-  ])('[LV2] a hold placed by 0.2.0 applies until that upgrade is finalized: level %i', (level, held) => {
+  test('[LV2] an upgrade waits for its confirmation, with a daily reminder', () => {
     const nodes = new Nodes(false)
-    nodes.kept.push(2)
-    nodes.restart(0, false, level)
-    expect(nodes.levels[0]?.now().next?.held).toBe(held)
-  })
-
-  test('[LV2] it rises after a day in which all nodes ran a release that knows the next one', () => {
-    const nodes = new Nodes(false)
-    nodes.seconds(daySeconds / 2)
-    nodes.old.add(1)
-    nodes.seconds(5)
-    nodes.old.clear()
-    nodes.restart(1, false)
-    nodes.seconds(daySeconds - 10)
-    expect(nodes.stored).toEqual(all(1))
-    nodes.seconds(20)
-    expect([nodes.stored, nodes.notes]).toEqual([all(newestLevel), ['confirmed']])
-  })
-
-  test('[LV2] held back, it waits for somebody, also after a restart', () => {
-    const nodes = new Nodes(false)
-    nodes.seconds(2)
-    nodes.levels[0]?.hold()
-    nodes.seconds(2)
-    expect(nodes.levels.map(level => level.now().next?.held)).toEqual([true, true, true])
-    for (const at of [0, 1, 2]) nodes.restart(at, false)
-    nodes.seconds(daySeconds + 10)
-    expect(nodes.stored).toEqual(all(1))
+    nodes.seconds(48, 3_600 * secondMs)
+    expect([nodes.stored, nodes.reminders]).toEqual([all(1), 2 * ids.length])
+    expect(nodes.levels[0]?.now().next).toEqual({ release: '0.3.0', missing: [], held: true })
     nodes.levels[2]?.confirm()
     nodes.seconds(3)
-    expect(nodes.written).toEqual(all(newestLevel))
+    expect([nodes.written, nodes.notes]).toEqual([all(newestLevel), ['confirmed']])
+  })
+
+  test('[LV2] a hold is passed on for nodes of 0.2.0, also after a restart', () => {
+    const nodes = new Nodes(false)
+    nodes.levels[0]?.hold()
+    nodes.seconds(2)
+    nodes.restart(0, false)
+    expect(nodes.levels.map(level => level.told().held)).toEqual(all(newestLevel))
   })
 
   test('[LV2] it needs the word of every node', () => {
@@ -191,7 +173,8 @@ describe('the level of a cluster', () => {
     nodes.members = ids.slice(0, 2)
     nodes.old.clear()
     nodes.silent.add(2)
-    nodes.seconds(daySeconds + 5)
+    nodes.levels[0]?.confirm()
+    nodes.seconds(5)
     expect(nodes.stored).toEqual([newestLevel, newestLevel, 1])
   })
 

@@ -16,7 +16,7 @@ export interface OwnLevel {
   readonly knows: number
   readonly stored: number
   readonly written: number
-  /** The highest level to which the cluster must not rise by itself; 0 if there is none. */
+  /** The highest level to which nodes of 0.2.0 must not raise the cluster automatically; 0 if there is none. */
   readonly held: number
   /** It began without data, and has had no other release. */
   readonly isNew: boolean
@@ -46,6 +46,8 @@ export interface LevelPorts {
   readonly map: () => number
   /** Durable when it returns. */
   keep(facts: { readonly held: number } | { readonly written: number } | ClusterId): void
+  /** Called daily while an upgrade only awaits the operator's confirmation. */
+  remind(): void
   nowMs(): number
 }
 
@@ -72,15 +74,12 @@ export class ClusterLevel {
   #node: Running | undefined
   #held: number
   #identity: ClusterId | undefined
-  /** For how long all nodes have known the next level. */
-  #readyMs = 0
-  #lookedMs: number
+  #remindedMs = Number.NEGATIVE_INFINITY
 
   constructor(ports: LevelPorts) {
     this.#ports = ports
     this.#held = ports.held
     this.#identity = ports.identity
-    this.#lookedMs = ports.nowMs()
   }
 
   get #others(): readonly NodeId[] {
@@ -96,11 +95,6 @@ export class ClusterLevel {
   /** [LV6] An empty disk is not enough: the node may have lost its data, or joined a cluster of an earlier release. */
   get #isBootstrapping(): boolean {
     return this.#ports.isNew && this.#node?.identity?.amnesiac !== true && this.told().stored === oldestLevel
-  }
-
-  /** [LV2] An earlier release may have placed the hold, for a level that this release skips. */
-  get #isHeld(): boolean {
-    return this.#held > this.told().stored
   }
 
   /** Call it as soon as the node has its store. */
@@ -240,7 +234,7 @@ export class ClusterLevel {
     if (this.#node !== undefined && next !== undefined) this.#rise(this.#node, next)
   }
 
-  /** Keeps the way back open until somebody confirms. */
+  /** Keeps nodes of 0.2.0 from finalizing their own upgrade after a day. */
   hold(): void {
     this.#hold(this.#next()?.level ?? 0)
   }
@@ -251,8 +245,7 @@ export class ClusterLevel {
     const since = levels.find(({ level }) => level === stored)?.release ?? release
     if (next === undefined || this.#isBootstrapping) return { level: stored, since }
     const missing = this.missing()
-    const until = this.#isHeld ? { held: true as const } : { inMs: dayMs - this.#readyMs }
-    return { level: stored, since, next: { release: next.release, missing, ...until } }
+    return { level: stored, since, next: { release: next.release, missing, held: true } }
   }
 
   /** [LV2] An upgrade goes directly to the newest level. */
@@ -274,23 +267,20 @@ export class ClusterLevel {
 
   /** [LV2, LV6] */
   #riseWhenDue(node: Running): void {
-    const { nowMs } = this.#ports
-    const passedMs = nowMs() - this.#lookedMs
-    this.#lookedMs += passedMs
+    const { nowMs, remind } = this.#ports
     const next = this.#next()
-    if (next === undefined || this.missing().length > 0) {
-      if ([...this.#heard.values()].some(({ told }) => told.knows < newestLevel)) this.#readyMs = 0
-      return
-    }
-    this.#readyMs += passedMs
+    if (next === undefined || this.missing().length > 0) return
     const areNew = this.#isBootstrapping && [...this.#heard.values()].every(({ told }) => told.isNew)
-    if (areNew || (this.#readyMs >= dayMs && !this.#isHeld)) this.#rise(node, next)
+    if (areNew) this.#rise(node, next)
+    else if (nowMs() - this.#remindedMs >= dayMs) {
+      this.#remindedMs = nowMs()
+      remind()
+    }
   }
 
   #rise(node: Running, { level, release: since }: Level): void {
     const isUpgrade = !this.#isBootstrapping
     node.raiseStore(level)
-    this.#readyMs = 0
     if (isUpgrade) node.note('confirmed', { release: since })
   }
 }

@@ -16,6 +16,8 @@ class Cluster {
 
   /** Node → the megabytes in use of a heap of 1,000. Others do not answer. */
   heaps: Readonly<Record<string, number>> = {}
+  /** Whether `heaps` describes state files on a disk with space for 600 MB instead. */
+  isOnDisk = false
 
   order(order: NodeOrder) {
     return orderNode(order, this.ports())
@@ -34,10 +36,13 @@ class Cluster {
           if (message !== question) return { outcome: 'answered', result: this.#answer(message as never) }
           const used = this.heaps[to.slice(0, to.indexOf('/'))]
           if (used === undefined) return { outcome: 'refused', reason: 'unreachable' }
-          return {
-            outcome: 'answered',
-            result: { heap: { usedBytes: used * 2 ** 20, limitBytes: 1_000 * 2 ** 20 } },
+          const usedBytes = used * 2 ** 20
+          const disk = {
+            freeBytes: 600 * 2 ** 20 - usedBytes,
+            lowBytes: 0,
+            ...(this.isOnDisk && { state: { usedBytes } }),
           }
+          return { outcome: 'answered', result: { heap: { usedBytes, limitBytes: 1_000 * 2 ** 20 }, disk } }
         },
       },
       map: () => this.map,
@@ -136,16 +141,18 @@ test('[ME9] a node of another cluster is not taken in, although it has the secre
 })
 
 test.each([
-  ['a living', { n2: 500 }],
-  ['a dead', {}],
-])('[ME10] %s node stays if the others lack the memory for its groups', async (_, own) => {
+  ['a living', 'heap', { n2: 500 }],
+  ['a dead', 'heap', {}],
+  ['a living', 'disk space', { n2: 500 }],
+])('[ME10] %s node stays if the others lack the %s for its groups', async (_, resource, own) => {
   const cluster = new Cluster()
+  cluster.isOnDisk = resource !== 'heap'
   await cluster.joins('n4')
   cluster.heaps = { n1: 500, n3: 500, n4: 150, ...own }
   await expect(cluster.order({ node: 'n2', leaves: true })).rejects.toMatchObject({
     status: 507,
     message: expect.stringMatching(
-      /^the groups of n2 need about 500 MB, and n4 lacks 50 MB of heap for them: /,
+      `^the groups of n2 need about 500 MB, and n4 lacks 50 MB of ${resource} for them: `,
     ),
   })
   expect(cluster.map.nodes).not.toHaveProperty('n2')

@@ -1,11 +1,11 @@
 /** Takes the data of a node that is down, as if its disk were lost (SPEC.md, FS8). */
-import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { nodeFolder } from '../../launcher/data-folder.ts'
 import { Failure } from '../../process/failure.ts'
 
-/** SQLite's three files. Logs and recordings stay, so that people can see what happened. */
-const names = ['node.db', 'node.db-wal', 'node.db-shm']
+/** The store and the state files. Logs and recordings stay, so that people can see what happened. */
+const names = ['node.db', 'node.db-wal', 'node.db-shm', 'state']
 const lost = (path: string) => `${path}.lost`
 
 export class LostDisk {
@@ -19,12 +19,21 @@ export class LostDisk {
     if (this.#paths.length === 0) {
       throw new Failure(`the data of ${node} is not on this machine, so this scenario cannot delete it`)
     }
-    this.bytes = this.#paths.reduce((sum, path) => sum + statSync(path).size, 0)
+    this.bytes = this.#paths.reduce((sum, path) => sum + sizeOf(path), 0)
+    // An interrupted run may have left a folder, which a rename cannot replace.
+    this.forget()
     for (const path of this.#paths) renameSync(path, lost(path))
   }
 
   /** The others have given everything back. */
   forget(): void {
-    for (const path of this.#paths) rmSync(lost(path), { force: true })
+    for (const path of this.#paths) rmSync(lost(path), { force: true, recursive: true })
   }
+}
+
+function sizeOf(path: string): number {
+  const stats = statSync(path)
+  return stats.isDirectory()
+    ? readdirSync(path).reduce((sum, name) => sum + sizeOf(join(path, name)), 0)
+    : stats.size
 }

@@ -1,0 +1,95 @@
+/**
+ * [LV10] Imports the segments of an earlier release into state files before the node starts. A replica would do this
+ * itself, but would block health checks for the duration.
+ */
+import { existsSync, statfsSync } from 'node:fs'
+import { join } from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { bytesToImport, importSegments, machineOf, replicaType } from '@synod/actors'
+import { monotonicMs, newestLevel, openSqlite, type SqliteStorage, StorageError } from '@synod/runtime/host'
+import { actorId } from '@synod/runtime/protocol'
+import { markConversion, unmarkConversion } from '../process/conversion-marker.ts'
+import { Failure } from '../process/failure.ts'
+import { startBytes } from './fullness/disk-gauge.ts'
+import { inMb } from './fullness/words.ts'
+import type { Log } from './log/log.ts'
+import type { OpenData } from './open-data.ts'
+
+type Folder = Pick<OpenData, 'folder' | 'isNew' | 'map'>
+
+/** State files have partly filled pages, and a write-ahead log. */
+const sizeFactor = 1.5
+const reportIntervalMs = 10_000
+
+/** Throws `Failure` if the store cannot be read, or the disk is too small. It commits no turn, so peers notice nothing. */
+export async function convertData(data: Folder, log: Log, freeBytes = freeBytesOf): Promise<void> {
+  const { folder, isNew, map } = data
+  if (isNew || (map.written === newestLevel && existsSync(join(folder, 'state')))) return
+  try {
+    const storage = openSqlite(folder)
+    try {
+      await importGroups(storage, data, log, freeBytes)
+    } finally {
+      storage.close()
+      unmarkConversion(folder)
+    }
+  } catch (error) {
+    throw error instanceof StorageError ? new Failure(error.message) : error
+  }
+}
+
+async function importGroups(
+  storage: SqliteStorage,
+  { folder, map }: Folder,
+  log: Log,
+  freeBytes: (folder: string) => number,
+): Promise<void> {
+  const prefix = actorId(replicaType, '')
+  const pending = storage
+    .actors()
+    .filter(actor => actor.startsWith(prefix))
+    .map(actor => ({ actor, bytes: bytesToImport(storage.rows(actor), storage.files(actor)) }))
+    .filter(({ bytes }) => bytes > 0)
+  if (pending.length === 0) return
+  // Empty the stale files, so that their space counts as free.
+  for (const files of pending.map(({ actor }) => storage.files(actor))) {
+    for (const name of files.names()) files.create(name)
+  }
+  const totalBytes = pending.reduce((sum, { bytes }) => sum + bytes, 0)
+  requireSpace(folder, sizeFactor * totalBytes + Math.min(startBytes, totalBytes), freeBytes(folder))
+  log('info', 'converting the data to state files', { groups: pending.length, bytes: totalBytes })
+  let doneBytes = 0
+  let reportedMs = monotonicMs()
+  for (const { actor, bytes } of pending) {
+    const machine = machineOf(map, { group: actor.slice(prefix.length), members: [] })
+    for (const readBytes of importSegments(
+      storage.rows(actor),
+      storage.files(actor),
+      machine,
+      crypto.randomUUID(),
+    )) {
+      markConversion(folder)
+      await nextTurn()
+      if (monotonicMs() - reportedMs < reportIntervalMs) continue
+      reportedMs = monotonicMs()
+      log('info', 'conversion in progress', {
+        percent: Math.floor((100 * (doneBytes + readBytes)) / totalBytes),
+      })
+    }
+    doneBytes += bytes
+  }
+  log('info', 'conversion complete', {})
+}
+
+function requireSpace(folder: string, neededBytes: number, freeBytes: number): void {
+  if (freeBytes >= neededBytes) return
+  throw new Failure(
+    `${folder}: converting the data to state files needs about ${Math.max(1, inMb(neededBytes))} MB, but the disk has ${inMb(freeBytes)} MB left; ` +
+      'no data was lost: free some space and start the node again, or start the earlier release',
+  )
+}
+
+function freeBytesOf(folder: string): number {
+  const { bavail, bsize } = statfsSync(folder)
+  return bavail * bsize
+}
