@@ -5,22 +5,23 @@ import type { Replication } from '../replicated/log.ts'
 
 /** Durations in milliseconds; sizes in bytes. */
 export interface ReplicaTuning {
-  /**
-   * A flush begins when one of these limits is reached, so that a key that changes often is written only once. A flush
-   * that would erase many rows of an earlier one waits for up to four times `flushKeys`.
-   */
+  /** A checkpoint begins after this many slots, dirty rows or bytes of log (RP20). */
   readonly flushSlots: number
   readonly flushKeys: number
-  /** The number of entries written in one turn, or a thirty-second part of the flush if that is more. */
+  readonly flushLogBytes: number
+  /** The rows and bytes that a checkpoint encodes in one turn. The last row may exceed the bytes. */
   readonly flushSlice: number
-  /** The number of bytes written in one turn; a single row may exceed it. */
   readonly flushBytes: number
   /** The most bytes for a value of the applied state. A longer value does not fit into a row. */
   readonly rowBytes: number
   /** The time between two ticks. */
   readonly flushMs: number
-  /** A tick flushes, unless the replica is busy and has applied less log than this (RP20). */
-  readonly flushLogBytes: number
+  /** After more reads from the state file than this, the next slot waits for the next turn (RP25). */
+  readonly applyReads: number
+  /** While applying is paused, chosen values beyond this size are left to the log. */
+  readonly maxPendingBytes: number
+  /** A snapshot is committed to its staging file in parts of this size, which bounds the write-ahead log. */
+  readonly stagingCommitBytes: number
   /** The size of one message of a snapshot. */
   readonly chunkBytes: number
   /** How long a replica waits for an answer before it asks again, or asks another member. */
@@ -35,13 +36,16 @@ export interface ReplicaTuning {
 }
 
 export const defaultReplicaTuning: ReplicaTuning = {
-  flushSlots: 2_000,
+  flushSlots: 10_000,
   flushKeys: 16_000,
   flushSlice: 1_024,
   flushBytes: 4 << 20,
   rowBytes: mostRowBytes - (1 << 20),
   flushMs: 2_000,
-  flushLogBytes: 8 << 20,
+  flushLogBytes: 16 << 20,
+  applyReads: 256,
+  maxPendingBytes: 4 << 20,
+  stagingCommitBytes: 16 << 20,
   chunkBytes: 1 << 20,
   retryMs: 200,
   snapshotIdleMs: 30_000,

@@ -5,7 +5,7 @@ import { at, groupOf, sent } from '../replicated/group.fixture.ts'
 import { encodeBatch } from '../replicated/machine-host.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { StoreReader } from '../replicated/store.ts'
-import { aReplica, decided, proposer, type Replica, tell } from './replica.fixture.ts'
+import { aReplica, decidedSettled as decided, proposer, type Replica, tell } from './replica.fixture.ts'
 
 const hourMs = 3_600_000
 

@@ -2,7 +2,7 @@
 
 import { batch, groupOf } from '../replicated/group.fixture.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { liveEntries } from '../replicated/store-data.ts'
+import { liveEntries } from '../replicated/store.ts'
 import type { ReplicaTuning } from './config.ts'
 import { aReplica, decided, type Replica } from './replica.fixture.ts'
 
@@ -12,6 +12,7 @@ export type Command = { readonly key: string; readonly value?: unknown }
 export const mapMachine: StateMachine<Command, null, never, never> = {
   name: 'map',
   tables: ['t'],
+  diskTables: ['t'],
   apply(store, { key, value }) {
     if (value === undefined) store.delete(key)
     else store.put(key, value === 'no data' ? Symbol('no data') : value)

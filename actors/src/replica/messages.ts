@@ -74,6 +74,8 @@ export type ReplicaMessage =
       readonly slot: number
       readonly position: number
     }
+  /** A member that gave up the leadership to rebuild its state → the leader. Rebuilds need cluster version 3. */
+  | { readonly type: 'replica.rebuilt' }
   | GroupBegins
   | GroupEnds
   /** Host → replica (local), again and again while it is so: the disk has no room to write the state once more. */
@@ -120,5 +122,6 @@ export const replicaMessages: Messages[string] = {
   'replica.read': { reach: 'local', about: 'read' },
   'replica.readIndexAsked': { reach: 'between nodes', about: 'read' },
   'replica.readIndex': { reach: 'between nodes', about: 'read' },
+  'replica.rebuilt': { reach: 'between nodes', about: 'election' },
   'replica.noSweep': { reach: 'local', about: 'log' },
 }

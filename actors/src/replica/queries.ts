@@ -1,12 +1,15 @@
 /** Answers the gateway, `verify` and the command line when they look into a group. Any member answers. */
-import type { Outbox, Request } from '@synod/runtime/protocol'
+import type { Json, Outbox, Request } from '@synod/runtime/protocol'
 import { unreachable } from '@synod/runtime/protocol'
 import { decodeBatch } from '../replicated/machine-host.ts'
-import type { GroupLog, GroupQuery, GroupStatus } from '../replicated/queries.ts'
+import type { GroupFigures, GroupLog, GroupQuery, GroupStatus } from '../replicated/queries.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
+import { dirtyBytes, frozenBytes } from '../replicated/store-file.ts'
 import { onAudit } from './audit.ts'
 import { onCutAsked } from './cuts.ts'
+import { mirrorFigures } from './legacy/mirror.ts'
 import type { Of } from './messages.ts'
+import { lagMs } from './read-replica.ts'
 import { chunkFor } from './snapshot-serving.ts'
 import { type ReplicaState, toLead, toLog } from './state.ts'
 
@@ -53,7 +56,7 @@ export function statusOf(state: ReplicaState): GroupStatus {
     node: place.node,
     role: lead === undefined ? 'follower' : state.side === undefined ? 'candidate' : 'leader',
     leader: leader ?? null,
-    votes: state.votes,
+    votes: isHealthyVoter(state),
     ballot: state.term,
     chosen,
     applied: host.applied,
@@ -64,6 +67,50 @@ export function statusOf(state: ReplicaState): GroupStatus {
     keys: host.store.size,
     ...(place.config.succession !== undefined && { succession: place.config.succession }),
     ...(state.succession?.isOver === false && { changes: true as const }),
+  }
+}
+
+/** [RP27] A member that rebuilds its state adds no redundancy, so it reports itself as recovering. */
+function isHealthyVoter({ votes, rebuild }: ReplicaState): boolean {
+  return votes && rebuild === undefined
+}
+
+export function describeReplica(state: ReplicaState, machine: StateMachine): Json {
+  const { host, incoming, side } = state
+  return {
+    applied: host.applied,
+    commands: host.index,
+    timeMs: host.timeMs,
+    digest: host.digest,
+    keys: host.store.size,
+    flushed: state.flushed,
+    generation: Number(state.file?.name ?? 0),
+    chosen: state.chosen,
+    leader: state.leader ?? null,
+    ballot: state.term,
+    votes: isHealthyVoter(state),
+    leading: side !== undefined,
+    snapshot: incoming === undefined ? null : { slot: incoming.slot, offset: incoming.offset },
+    machine: side === undefined ? null : (machine.leader?.describe(side.state) ?? null),
+  }
+}
+
+export function figuresOf(state: ReplicaState, machine: StateMachine, nowMs: number): GroupFigures {
+  const { host, side, upstream } = state
+  return {
+    leads: side === undefined ? 0 : 1,
+    ...(upstream && { lagMs: lagMs(state, upstream, nowMs) }),
+    ...(state.place.isMember && { votes: isHealthyVoter(state) ? 1 : 0 }),
+    chosen: state.chosen,
+    applied: host.applied,
+    keys: host.store.size,
+    cacheBytes: host.store.cache.bytes,
+    dirtyBytes: dirtyBytes(host.store) + frozenBytes(host.store),
+    dirtyLimitBytes: state.files.budget.dirtyBytes,
+    checkpoints: state.checkpoints,
+    checkpointed: state.flushed,
+    ...mirrorFigures(state.mirror),
+    ...(side && machine.leader?.figures?.(side.state, nowMs, side.seat)),
   }
 }
 

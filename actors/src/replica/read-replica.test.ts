@@ -4,7 +4,15 @@ import { at, groupOf } from '../replicated/group.fixture.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import type { ReplicaTuning } from './config.ts'
 import { itemsOf, listMachine } from './list-machine.fixture.ts'
-import { aReplica, decided, items, type Replica, slot, tell } from './replica.fixture.ts'
+import {
+  aReplica,
+  decidedSettled as decided,
+  items,
+  type Replica,
+  settle,
+  slot,
+  tellSettled as tell,
+} from './replica.fixture.ts'
 
 const { group } = groupOf(3)
 const reconfigured = (succession: number, ...members: string[]) => ({
@@ -100,7 +108,7 @@ test.each([{ maxBacklogSlots: 2 }, { maxBacklogBytes: 2 * slot('b').length }])(
 test('[RR3] the backlog is freed when the read replica has flushed, or its subscription has expired', () => {
   const { n1, n4, commit, renew } = setUp()
   commit('b')
-  n4.timer('tick')
+  settle(n4, n4.timer('tick'))
   renew()
   expect(n1.state.feed).toMatchObject({ first: 3, bytes: 0 })
   n1.advance(30_000)
@@ -123,7 +131,7 @@ test('[RR4] after its own restart and the loss of the leader, it continues from 
 test('[RR5] it ignores a reconfiguration, and becomes a member with its state at the slot that names it', () => {
   const { n4 } = setUp()
   entries(n4, 2, 'move')
-  n4.timer('tick')
+  settle(n4, n4.timer('tick'))
   n4.restart()
   expect(n4.state.succession).toBeUndefined()
   const after = { slot: 3, term: '1.n1', heir: nodeId('n1') }

@@ -6,7 +6,8 @@ import type { NodeId, Outbox } from '@synod/runtime/protocol'
 import { successionOf } from '../replicated/group.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import type { Of } from './messages.ts'
-import { discardState, onNeedSnapshot } from './snapshot-fetching.ts'
+import { fetchSnapshot } from './snapshot-fetching.ts'
+import { discardState } from './snapshot-installing.ts'
 import { type ReplicaState, toOtherReplica, type Upstream, upstreamRow } from './state.ts'
 
 const renewalMs = ({ place }: ReplicaState): number => 2 * place.tuning.retryMs
@@ -59,13 +60,13 @@ export function onPosition(
   state.chosen = Math.max(state.chosen, applied)
   if (leader === node) upstream.target ??= { applied, sentMs }
   advanceCurrent(upstream, host.applied)
-  if (state.incoming !== undefined || applied < host.applied) return
+  if (state.incoming !== undefined || state.pending !== undefined || applied < host.applied) return
   if (first > host.applied + 1) {
     upstream.gapSinceMs ??= state.clock.now.monotonicMs
     // Another voter may still have the missing slots.
     if (host.applied > 0 && sentMs - upstream.gapSinceMs < 2 * renewalMs(state)) return
     upstream.gapSinceMs = undefined
-    onNeedSnapshot(state, { type: 'log.needSnapshot', node, slot: first - 1 }, out)
+    fetchSnapshot(state, node, first - 1, out)
     return
   }
   const isAhead = applied > host.applied

@@ -55,3 +55,29 @@ export function decided(replica: Replica, from: number, values: Uint8Array[], pa
 export function items(replica: Replica): string[] {
   return itemsOf(new StoreReader(replica.state.host.store))
 }
+
+type Effects = Replica['started']
+
+/** The armed timers that continue a write to a state file, or a paused apply. */
+export function workTimers(replica: Replica): string[] {
+  return [...replica.out.armed.keys()].filter(name => /^(flush$|apply$|written\/)/.test(name))
+}
+
+/** Completes all writes to state files. Returns `before` with their messages, rows and notes appended. */
+export function settle(replica: Replica, before: Effects = replica.out.take()): Effects {
+  let all = before
+  for (let [name] = workTimers(replica); name !== undefined; [name] = workTimers(replica)) {
+    const { sent, writes, notes } = replica.timer(name)
+    all = {
+      ...all,
+      sent: [...all.sent, ...sent],
+      writes: [...all.writes, ...writes],
+      notes: [...all.notes, ...notes],
+    }
+  }
+  return all
+}
+
+/** `tell`, with a disk that completes at once. */
+export const tellSettled: typeof tell = (replica, ...rest) => settle(replica, tell(replica, ...rest))
+export const decidedSettled: typeof decided = (replica, ...rest) => settle(replica, decided(replica, ...rest))

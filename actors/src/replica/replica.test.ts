@@ -3,7 +3,17 @@ import { describe, expect, test } from 'vitest'
 import { anAcceptor, ballot } from '../paxos/actors.fixture.ts'
 import { at, sent } from '../replicated/group.fixture.ts'
 import { StoreReader } from '../replicated/store.ts'
-import { decided, items, list, own, proposer, type Replica, slot, tell } from './replica.fixture.ts'
+import {
+  decidedSettled as decided,
+  items,
+  list,
+  own,
+  proposer,
+  type Replica,
+  settle,
+  slot,
+  tellSettled as tell,
+} from './replica.fixture.ts'
 import { durableReplica } from './replica.ts'
 
 describe('applying', () => {
@@ -32,15 +42,14 @@ describe('applying', () => {
 })
 
 describe('rows', () => {
-  test('[RP1] nothing is written before a flush is due; then all of it in one turn', () => {
+  test('[RP1] nothing is written before a checkpoint is due', () => {
     const replica = list({ flushSlots: 3 })
     expect(decided(replica, 1, [slot('a'), slot('b')]).writes).toEqual([])
     const effects = decided(replica, 3, [slot('c')])
     expect(effects.writes).toContainEqual({
-      save: 'state',
-      value: expect.objectContaining({ applied: 3, generation: 0 }),
+      save: 'file',
+      value: expect.objectContaining({ applied: 3 }),
     })
-    expect(effects.writes).toHaveLength(2)
     expect(sent(effects, 'flushed')).toEqual([{ to: own, message: { type: 'flushed', slot: 3 } }])
   })
 
@@ -60,8 +69,8 @@ describe('rows', () => {
   test('[RP1] the remaining changes are written after a while', () => {
     const replica = list()
     decided(replica, 1, [slot('a')])
-    expect(replica.timer('tick').writes.length).toBeGreaterThan(0)
-    expect(replica.timer('tick').writes).toEqual([])
+    expect(settle(replica, replica.timer('tick')).writes.length).toBeGreaterThan(0)
+    expect(settle(replica, replica.timer('tick')).writes).toEqual([])
   })
 
   test('[PX10, RP1] an acceptor that restarts behind the replica is told the flushed slot, and may hand over again', () => {
@@ -155,17 +164,13 @@ describe('leader side', () => {
 test('[RM9] a corrupt store is detected with the next slot, and when rows are written', () => {
   const breaking: readonly ((replica: Replica) => unknown)[] = [
     replica => decided(replica, 2, [slot('b')]),
-    replica => replica.timer('tick'),
+    replica => settle(replica, replica.timer('tick')),
   ]
   for (const next of breaking) {
     const replica = list()
     decided(replica, 1, [slot('a')])
-    const { rows } = replica.state.host.store.rest
-    const [name] = rows.keys()
-    rows.set(name ?? '', 'another value')
-    // Written rows no longer have an entry, so only the counts reveal this one.
-    if (next === breaking[1]) rows.set('a row that nobody put', 1)
-    expect(() => next(replica)).toThrow(/one entry|deleted rows/)
+    replica.state.host.store.size++
+    expect(() => next(replica)).toThrow(/sizes/)
   }
 })
 

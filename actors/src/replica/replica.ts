@@ -6,55 +6,49 @@ import {
   type ActorType,
   assert,
   type Event,
-  type NodeId,
   nodeOf,
   type Outbox,
   unreachable,
+  withStateFiles,
 } from '@synod/runtime/protocol'
 import { arriving, relayOn, type UsesDetours } from '../replicated/detour.ts'
 import { replicaType } from '../replicated/group.ts'
-import { follow } from '../replicated/group-clock.ts'
+import { backfillStep } from '../replicated/index-backfill.ts'
 import { leaderTimer } from '../replicated/leader-box.ts'
-import { applyBatch } from '../replicated/machine-host.ts'
-import type { GroupFigures, GroupQuery } from '../replicated/queries.ts'
-import type { Applied, StateMachine, TellChange, TellStep } from '../replicated/state-machine.ts'
+import type { GroupQuery } from '../replicated/queries.ts'
+import type { StateMachine } from '../replicated/state-machine.ts'
+import { liveEntries } from '../replicated/store.ts'
+import { trimCache } from '../replicated/store-cache.ts'
 import { checkStoreAfter } from '../replicated/store-check.ts'
-import { liveEntries } from '../replicated/store-data.ts'
-import { captureForAudit } from './audit.ts'
+import { applyPending, onDecided, onEntries } from './apply.ts'
+import { expireAudit } from './audit.ts'
+import {
+  checkpointOnTick,
+  checkpointWhenDue,
+  exceedsDirtyBudget,
+  onBatchWritten,
+  writeSlice,
+} from './checkpoint.ts'
 import type { ReplicaConfig } from './config.ts'
-import { appendToFeed, expireSubscribers, onPull, onSubscribe, servePulls } from './feed.ts'
-import { flushOnTick, flushWhenDue, writeSlice } from './flush.ts'
-import {
-  onFollowerRead,
-  onReadIndex,
-  onReadIndexAsked,
-  onReadIndexTimer,
-  serveFollowerReads,
-} from './follower-reads.ts'
-import { askAgain, onPeer, onTime, onTimeAsked, settleTime } from './group-time.ts'
-import {
-  answerReads,
-  onConfirmed,
-  onFollow,
-  onLead,
-  onMachineEvent,
-  onRefused,
-  startSideWhenCurrent,
-  tellApplied,
-  withSide,
-} from './leader-side.ts'
-import type { Of, OwnMessage } from './messages.ts'
-import { onLogRead, onQuery } from './queries.ts'
-import { lagMs, onPosition, onTrack, pullNext, renewSubscriptions } from './read-replica.ts'
-import { onChunk, onNeedSnapshot, onSnapshotTimer } from './snapshot-fetching.ts'
-import { onSnapshotAsked } from './snapshot-serving.ts'
-import { cleanStale } from './stale.ts'
+import { expireSubscribers, onPull, onSubscribe } from './feed.ts'
+import { isCompletion } from './file-writer.ts'
+import { onFollowerRead, onReadIndex, onReadIndexAsked, onReadIndexTimer } from './follower-reads.ts'
+import { askAgain, onPeer, onTime, onTimeAsked } from './group-time.ts'
+import { onConfirmed, onFollow, onLead, onMachineEvent, onRefused } from './leader-side.ts'
+import { holdSweeps, onMirrorTimer, tickMirror } from './legacy/mirror.ts'
+import type { OwnMessage } from './messages.ts'
+import { describeReplica, figuresOf, onLogRead, onQuery } from './queries.ts'
+import { onPosition, onTrack, pullNext, renewSubscriptions } from './read-replica.ts'
+import { onRebuildTimer, reclaimLead } from './rebuild.ts'
+import { onChunk, onChunkWritten, onNeedSnapshot, onSnapshotTimer } from './snapshot-fetching.ts'
+import { expireCaptures, onSnapshotAsked } from './snapshot-serving.ts'
 import { startReplica } from './start.ts'
 import { askForReplay, type ReplicaState, toLead } from './state.ts'
 import {
   askWhetherEnded,
   endWhenDone,
   onBegins,
+  onCheckpointed,
   onEnds,
   onInstalled,
   onOtherLog,
@@ -62,22 +56,19 @@ import {
   onSucceeded,
   onSucceeds,
   restartSuccession,
-  succeedWhenDue,
   tellAgain,
   tellOthers,
 } from './succession.ts'
 
-/** Longer than the host takes to say it again. */
-const holdMs = 5_000
-
 type Received = OwnMessage | GroupQuery
 
-/** The number of past digests that are kept, so that replicas at different slots can be compared. */
-const digestsKept = 1_024
+const backfillDelayMs = { building: 1, background: 20 }
+/** The rest of the dirty budget is reserved for commands. */
+const backfillDirtyShare = 0.6
 
 /** The actor type for replicas of this state machine. */
 export function replica(machine: StateMachine): ActorType<ReplicaState, Received, ReplicaConfig> {
-  return {
+  return withStateFiles<ReplicaState, Received, ReplicaConfig>({
     type: replicaType,
     observesPeers: true,
     mailboxLimit: 50_000,
@@ -92,6 +83,7 @@ export function replica(machine: StateMachine): ActorType<ReplicaState, Received
       if (config.group.members.length === 0)
         out.send(relayOn(node), { type: 'usesDetours' } satisfies UsesDetours)
       out.setTimer('tick', state.place.tuning.flushMs)
+      backfill(state, machine, out)
       return state
     },
 
@@ -108,36 +100,9 @@ export function replica(machine: StateMachine): ActorType<ReplicaState, Received
       checkStoreAfter(host.store, host.applied)
     },
 
-    describe(state) {
-      const { host } = state
-      return {
-        applied: host.applied,
-        commands: host.index,
-        timeMs: host.timeMs,
-        digest: host.digest,
-        keys: host.store.size,
-        flushed: state.flushed,
-        generation: state.generation,
-        chosen: state.chosen,
-        leader: state.leader ?? null,
-        ballot: state.term,
-        votes: state.votes,
-        leading: state.side !== undefined,
-        snapshot: state.incoming === undefined ? null : { ...counts(state.incoming) },
-        machine: state.side === undefined ? null : (machine.leader?.describe(state.side.state) ?? null),
-      }
-    },
-
-    figures: (state, now): GroupFigures => ({
-      leads: state.side === undefined ? 0 : 1,
-      ...(state.upstream && { lagMs: lagMs(state, state.upstream, now.monotonicMs) }),
-      ...(state.place.isMember && { votes: state.votes ? 1 : 0 }),
-      chosen: state.chosen,
-      applied: state.host.applied,
-      keys: state.host.store.size,
-      ...(state.side && machine.leader?.figures?.(state.side.state, now.monotonicMs, state.side.seat)),
-    }),
-  }
+    describe: state => describeReplica(state, machine),
+    figures: (state, now) => figuresOf(state, machine, now.monotonicMs),
+  })
 }
 
 function onEvent(state: ReplicaState, machine: StateMachine, event: Event<Received>, out: Outbox) {
@@ -160,10 +125,6 @@ function onEvent(state: ReplicaState, machine: StateMachine, event: Event<Receiv
     default:
       return unreachable(event)
   }
-}
-
-function counts(incoming: { slot: number; offset: number }) {
-  return { slot: incoming.slot, offset: incoming.offset }
 }
 
 function isOwn(message: Received): message is OwnMessage {
@@ -195,7 +156,6 @@ function receiveOwn(
   switch (message.type) {
     case 'log.decided':
       onDecided(state, machine, message, out)
-      servePulls(state, out)
       return
     case 'log.confirmed':
       onConfirmed(state, machine, message, out)
@@ -216,15 +176,13 @@ function receiveOwn(
       state.base = message.base
       return
     case 'log.needSnapshot':
-      onNeedSnapshot(state, message, out)
+      onNeedSnapshot(state, machine, message, out)
       return
     case 'replica.snapshotAsked':
       onSnapshotAsked(state, event.from, message, out)
       return
     case 'replica.snapshotChunk':
-      if (!onChunk(state, machine, event.from, message, out)) return
-      onInstalled(state, machine, out)
-      pullNext(state, nodeOf(event.from), out)
+      onChunk(state, machine, event.from, message, out)
       return
     case 'replica.succeeds':
       onSucceeds(state, machine, event.from, message, out)
@@ -268,9 +226,11 @@ function receiveOwn(
     case 'replica.readIndex':
       onReadIndex(state, machine, message, out)
       return
+    case 'replica.rebuilt':
+      toLead(state, { type: 'handOver', to: nodeOf(event.from) }, out)
+      return
     case 'replica.noSweep':
-      state.holdsSweeps = true
-      out.setTimer('sweep', holdMs)
+      holdSweeps(state.mirror, out)
       return
     case 'log.read':
       onLogRead(message, out)
@@ -293,13 +253,7 @@ function onTimer(
   }
   switch (event.name) {
     case 'tick':
-      flushOnTick(state, out)
-      if (state.chosen > state.host.applied && state.incoming === undefined) askForReplay(state, out)
-      askAgain(state, out)
-      tellAgain(state, out)
-      askWhetherEnded(state, out)
-      expireSubscribers(state)
-      out.setTimer('tick', state.place.tuning.flushMs)
+      onTick(state, machine, out)
       return
     case 'succession':
       tellOthers(state, out)
@@ -317,97 +271,67 @@ function onTimer(
     case 'readIndex':
       onReadIndexTimer(state, out)
       return
-    case 'sweep':
-      state.holdsSweeps = false
+    case 'apply':
+      applyPending(state, machine, out)
       return
-    case 'capture':
-      state.capture = undefined
-      state.earlierCaptures = []
+    case 'backfill':
+      backfill(state, machine, out)
+      return
+    case 'rebuild':
+      onRebuildTimer(state, out)
       return
     default:
-      cleanStale(state, out)
+      if (isCompletion(event.name)) onWritten(state, machine, event.name, out)
+      else onMirrorTimer(state.mirror, event.name, out)
       return
   }
 }
 
-/** PMMC Fig. 1, `perform`: applies chosen values in slot order, each once. */
-function onDecided(
-  state: ReplicaState,
-  machine: StateMachine,
-  message: Of<'log.decided'>,
-  out: Outbox,
-): void {
-  state.chosen = Math.max(state.chosen, message.chosen)
-  if (message.from > state.host.applied + 1) {
-    askForReplay(state, out)
-    return
-  }
-  for (const value of message.values.slice(state.host.applied + 1 - message.from)) {
-    perform(state, machine, value, out)
-    if (succeedWhenDue(state, machine, out)) return
-    flushWhenDue(state, out)
-  }
-  answerReads(state, machine, out)
-  serveFollowerReads(state, machine, out)
-  if (message.more) askForReplay(state, out)
+function onTick(state: ReplicaState, machine: StateMachine, out: Outbox): void {
+  const { host, incoming, pending } = state
+  tickMirror(state.mirror, out)
+  trimCache(host.store)
+  backfill(state, machine, out)
+  checkpointOnTick(state, machine, out)
+  if (state.chosen > host.applied && incoming === undefined && pending === undefined) askForReplay(state, out)
+  askAgain(state, out)
+  tellAgain(state, out)
+  askWhetherEnded(state, out)
+  expireSubscribers(state)
+  expireCaptures(state)
+  expireAudit(state)
+  reclaimLead(state, out)
+  out.setTimer('tick', state.place.tuning.flushMs)
 }
 
-/** [RR1] A voter has applied these values, so they are chosen. */
-function onEntries(
-  state: ReplicaState,
-  machine: StateMachine,
-  sender: NodeId,
-  { from, values, applied }: Of<'replica.entries'>,
-  out: Outbox,
-): void {
-  if (state.upstream === undefined || state.incoming !== undefined) return
-  const before = state.host.applied
-  onDecided(state, machine, { type: 'log.decided', from, values, more: false, chosen: applied }, out)
-  if (state.host.applied > before) pullNext(state, sender, out)
+/** A completion for a removed file matches neither writer. */
+function onWritten(state: ReplicaState, machine: StateMachine, timer: string, out: Outbox): void {
+  const { file, incoming, flushed, rebuild } = state
+  if (file?.inFlight.delete(timer)) {
+    if (!onBatchWritten(state, file, out)) return
+    if (state.rebuild !== rebuild) onInstalled(state, machine, out)
+    onCheckpointed(state, machine, flushed, out)
+    checkpointWhenDue(state, machine, out)
+  } else if (incoming?.staging?.file.inFlight.delete(timer)) {
+    if (!onChunkWritten(state, machine, incoming, out)) return
+    onInstalled(state, machine, out)
+    pullNext(state, incoming.node, out)
+    backfill(state, machine, out)
+  }
 }
 
-function perform(state: ReplicaState, machine: StateMachine, value: Uint8Array, out: Outbox): void {
-  const { host, side } = state
-  const { leader } = machine
-  const slot = host.applied + 1
-  if (leader === undefined || (side === undefined && state.lead === undefined))
-    applyBatch(host, machine, value)
-  else if (side === undefined) {
-    // A new leader records the slots that it recovers, because its predecessor may have died before applying them.
-    const tell: TellStep = (transaction, step) => out.concerns?.(transaction, slot, `recovered ${step}`)
-    applyBatch(
-      host,
-      machine,
-      value,
-      (command, applied) => machine.steps?.(command, applied, tell),
-      out.changed?.bind(out),
-    )
-  } else {
-    const tell: TellStep = (transaction, step) => out.concerns?.(transaction, slot, step)
-    const changed: TellChange = (transaction, key, before, after) =>
-      out.changed?.(transaction, key, before, after)
-    withSide(state, side, out, box => {
-      const after = tellApplied(leader, side, box)
-      const onApplied = (command: unknown, applied: Applied<unknown>) => {
-        machine.steps?.(command, applied, tell)
-        after(command, applied)
-      }
-      applyBatch(host, machine, value, onApplied, changed)
-    })
-  }
-  state.unflushed.bytes += value.length
-  follow(state.clock, host.timeMs)
-  state.digests.set(host.applied, host.digest)
-  state.digests.delete(host.applied - digestsKept)
-  captureForAudit(state)
-  appendToFeed(state, value)
-  startSideWhenCurrent(state, machine, out)
-  settleTime(state, out)
+/** [RP24] One step of building indexes. */
+function backfill(state: ReplicaState, machine: StateMachine, out: Outbox): void {
+  const mustWait = exceedsDirtyBudget(state, backfillDirtyShare) || state.unwritable !== undefined
+  const work = mustWait ? 'background' : backfillStep(state.host.store)
+  if (work === 'idle') return
+  checkpointWhenDue(state, machine, out)
+  out.setTimer('backfill', backfillDelayMs[work])
 }
 
 /** The part of the state that a crash must not change: it is the same after a flush and after the restart. */
 export function durableReplica(state: ReplicaState) {
-  const { generation, flushed, host } = state
+  const { flushed, host } = state
   const { store, ...rest } = host
-  return { generation, flushed, ...rest, entries: new Map(liveEntries(store)) }
+  return { flushed, ...rest, entries: new Map(liveEntries(store)) }
 }

@@ -1,158 +1,225 @@
-/**
- * Pulls a snapshot, chunk by chunk, into rows of the next generation. Nothing reads them until all have arrived (RP3).
- */
+/** Pulls a snapshot, chunk by chunk, into a staging file. Nothing reads that file until it is complete (RP3). */
 import { type Address, decode, type NodeId, nodeOf, type Outbox, Restart } from '@synod/runtime/protocol'
 import type { PlacedRow } from '../replicated/captured-rows.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { emptyStore } from '../replicated/store-data.ts'
-import { flush, tellInstalled } from './flush.ts'
-import type { Of, ReplicaMessage } from './messages.ts'
-import { appendAll, load, noSegments, partsOf, segmentRange } from './segments.ts'
-import { install, letGo } from './snapshot-installing.ts'
-import { abandon } from './stale.ts'
-import { type Incoming, type ReplicaState, sourcesOf, stateRow, toOtherReplica } from './state.ts'
+import { finishLoad, type Loader, loadBatch, newLoader } from '../replicated/store-load.ts'
+import { checkpointWhenDue, reportGapCovered } from './checkpoint.ts'
+import { canWrite, createFile, type FileWriter, writeBatch } from './file-writer.ts'
+import { stageMirror } from './legacy/mirror.ts'
+import type { Of, ReplicaMessage, SnapshotChunk } from './messages.ts'
+import { noSourceError } from './rebuild.ts'
+import { abortTransfer, install } from './snapshot-installing.ts'
+import { type ReplicaState, sourcesOf, toOtherReplica } from './state.ts'
+import type { CheckpointMeta } from './state-pointer.ts'
+
+/** A snapshot that is being received. */
+export interface Incoming {
+  node: NodeId
+  /** The snapshot must be at this slot or later. */
+  slot: number
+  /** The number of rows received. */
+  offset: number
+  /** Set from the first chunk on. */
+  staging: Staging | undefined
+  /** Unanswered requests to `node`. */
+  tries: number
+  /** How many members in turn have timed out since the last chunk. Undefined before the first. */
+  silent: number | undefined
+}
+
+interface Staging {
+  readonly capture: string
+  readonly slot: number
+  readonly file: FileWriter
+  readonly loader: Loader
+  /** `throttled`: the next request waits for the disk. */
+  phase: 'receiving' | 'throttled' | 'committing'
+  bytes: number
+  committedBytes: number
+  /** A row that is longer than a chunk, and the number of its bytes that have arrived. */
+  long: { readonly bytes: Uint8Array; had: number } | undefined
+}
 
 /**
- * [RP3] After so many unanswered requests, the replica asks another member, and begins again. So it waits longer the more
- * it has: one request more for each `bytes`. The sender keeps its capture for longer than the `most`.
+ * [RP3] The unanswered requests after which the transfer starts again from another member: one more for each `bytes`
+ * received. The sender keeps its capture for longer than `max` requests take.
  */
-const patience = { least: 3, bytes: 8 << 20, most: 75 }
+const retries = { min: 3, bytes: 8 << 20, max: 75 }
 
-export function onNeedSnapshot(state: ReplicaState, message: Of<'log.needSnapshot'>, out: Outbox): void {
-  const { host, incoming, place } = state
-  if (message.slot <= host.applied) {
-    state.lacking = message.slot
-    flush(state, out)
-    tellInstalled(state, out)
+export function onNeedSnapshot(
+  state: ReplicaState,
+  machine: StateMachine,
+  message: Of<'log.needSnapshot'>,
+  out: Outbox,
+): void {
+  if (message.slot > state.host.applied) {
+    fetchSnapshot(state, message.node, message.slot, out)
     return
   }
+  state.lacking = message.slot
+  checkpointWhenDue(state, machine, out)
+  reportGapCovered(state, out)
+}
+
+export function fetchSnapshot(
+  state: ReplicaState,
+  source: NodeId | undefined,
+  minSlot: number,
+  out: Outbox,
+): void {
+  const { incoming, place, rebuild } = state
+  const slot = Math.max(minSlot, rebuild?.slot ?? 0)
   if (incoming !== undefined) {
-    incoming.slot = Math.max(incoming.slot, message.slot)
+    incoming.slot = Math.max(incoming.slot, slot)
     return
   }
-  // The one that has it may have left the group.
-  const node = message.node === place.node ? undefined : message.node
-  const from = node ?? place.others[0]?.node
-  if (from === undefined) return
-  out.note('needs a snapshot', { group: place.group, slot: message.slot, from })
-  state.incoming = begin(state, from, message.slot)
-  ask(state, state.incoming, out)
+  // The source may have left the group.
+  const from = source === undefined || source === place.node ? place.others[0]?.node : source
+  if (from === undefined) {
+    if (rebuild !== undefined) throw noSourceError(place.group, rebuild)
+    return
+  }
+  out.note('needs a snapshot', { group: place.group, slot, from })
+  requestChunk(state, beginTransfer(state, { node: from, slot, silent: undefined }, out), out)
 }
 
-function begin(state: ReplicaState, node: NodeId, slot: number, silent = 0): Incoming {
-  const generation = ++state.lastGeneration
-  const store = emptyStore([...state.host.store.tables.keys()])
-  const none = { capture: undefined, offset: 0, long: undefined, segments: noSegments, tries: 0 }
-  return { node, slot, generation, store, silent, ...none }
+function beginTransfer(
+  state: ReplicaState,
+  { node, slot, silent }: Pick<Incoming, 'node' | 'slot' | 'silent'>,
+  out: Outbox,
+): Incoming {
+  if (state.incoming !== undefined) abortTransfer(state, out)
+  state.incoming = { node, slot, silent, offset: 0, staging: undefined, tries: 0 }
+  return state.incoming
 }
 
-function ask(state: ReplicaState, incoming: Incoming, out: Outbox): void {
-  const { capture, offset, slot, long } = incoming
+function requestChunk(state: ReplicaState, { node, slot, offset, staging }: Incoming, out: Outbox): void {
   const message: ReplicaMessage = {
     type: 'replica.snapshotAsked',
     slot,
     offset,
-    ...(capture === undefined ? {} : { capture }),
-    ...(long === undefined ? {} : { from: long.had }),
+    ...(staging && { capture: staging.capture }),
+    ...(staging?.long && { from: staging.long.had }),
   }
-  toOtherReplica(state, incoming.node, message, out)
+  toOtherReplica(state, node, message, out)
   out.setTimer('snapshot', state.place.tuning.retryMs)
 }
 
 export function onSnapshotTimer(state: ReplicaState, out: Outbox): void {
   const { incoming } = state
   if (incoming === undefined) return
-  incoming.tries++
-  if (incoming.tries > Math.min(patience.least + incoming.segments.bytes / patience.bytes, patience.most)) {
-    const sources = sourcesOf(state)
-    const next = sources[(sources.indexOf(incoming.node) + 1) % sources.length]
-    const silent = incoming.silent + 1
-    if (state.outdated !== undefined && silent > sources.length) {
-      // The restart brings back the state that the snapshot was to replace (RP7).
-      throw new Restart(`no other member sends the state of slot ${incoming.slot}`)
-    }
-    drop(state, incoming, out)
-    state.incoming = begin(state, next ?? incoming.node, incoming.slot, silent)
+  const { staging, slot } = incoming
+  if (staging !== undefined && staging.phase !== 'receiving') return
+  if (++incoming.tries <= Math.min(retries.min + (staging?.bytes ?? 0) / retries.bytes, retries.max)) {
+    requestChunk(state, incoming, out)
+    return
   }
-  ask(state, state.incoming ?? incoming, out)
+  const sources = sourcesOf(state)
+  const node = sources[(sources.indexOf(incoming.node) + 1) % sources.length] ?? incoming.node
+  const silent = incoming.silent === undefined ? undefined : incoming.silent + 1
+  // [RP7]
+  if (state.host.applied > 0 && (silent ?? 0) > sources.length)
+    throw new Restart(`no other member sends the state of slot ${slot}`)
+  requestChunk(state, beginTransfer(state, { node, slot, silent }, out), out)
 }
 
-/** Erases the staged rows. The next snapshot will be written under another generation. */
-function drop(state: ReplicaState, incoming: Incoming, out: Outbox): void {
-  if (incoming.offset > 0) out.erase(segmentRange(incoming.generation))
-  state.incoming = undefined
-}
-
-/** Erases the applied state, and any snapshot that is arriving. */
-export function discardState(state: ReplicaState, machine: StateMachine, out: Outbox): void {
-  out.erase(stateRow)
-  if (state.incoming !== undefined) drop(state, state.incoming, out)
-  out.cancelTimer('snapshot')
-  letGo(state, machine, out)
-  const { outdated } = state
-  state.outdated = undefined
-  state.chosen = 0
-  if (outdated !== undefined) abandon(state, outdated, out)
-}
-
-/** Returns true once a snapshot is complete, and counts. */
 export function onChunk(
   state: ReplicaState,
   machine: StateMachine,
   from: Address,
-  chunk: Of<'replica.snapshotChunk'>,
+  chunk: SnapshotChunk,
   out: Outbox,
-): boolean {
+): void {
   let { incoming } = state
-  if (incoming === undefined || nodeOf(from) !== incoming.node) return false
-  if (incoming.capture !== chunk.capture) {
-    if (chunk.offset !== 0 || chunk.slot < incoming.slot) return false
-    drop(state, incoming, out)
-    incoming = { ...begin(state, incoming.node, incoming.slot), capture: chunk.capture }
-    state.incoming = incoming
-    if (chunk.slot > state.host.applied) letGo(state, machine, out)
+  if (incoming === undefined || nodeOf(from) !== incoming.node) return
+  let { staging } = incoming
+  if (staging !== undefined && staging.phase !== 'receiving') return
+  if (staging?.capture !== chunk.capture) {
+    if (chunk.offset !== 0 || (chunk.from ?? 0) !== 0 || chunk.slot < incoming.slot) return
+    incoming = beginTransfer(state, incoming, out)
+    staging = incoming.staging = newStaging(state, machine, chunk, out)
   }
-  if (chunk.offset !== incoming.offset || (chunk.from ?? 0) !== (incoming.long?.had ?? 0)) return false
+  if (chunk.offset !== incoming.offset || (chunk.from ?? 0) !== (staging.long?.had ?? 0)) return
   incoming.tries = 0
   incoming.silent = 0
-  const bytes = joined(incoming, chunk)
-  if (bytes !== undefined && !stage(state, incoming, bytes, out)) {
+  const bytes = reassemble(staging, chunk)
+  if (bytes !== undefined && !stage(state, incoming, staging, bytes, out)) {
     // The log will ask again. By then, the value may have been deleted.
     out.note('cannot write a snapshot', { group: state.place.group, from: incoming.node })
+    abortTransfer(state, out)
+  } else if (incoming.offset >= chunk.total) {
+    const { slot: applied, index, timeMs, digest } = chunk
+    const meta: CheckpointMeta = { id: staging.file.id, applied, index, timeMs, digest }
+    writeBatch(staging.file, finishLoad(staging.loader, meta), out)
+    staging.phase = 'committing'
     out.cancelTimer('snapshot')
-    drop(state, incoming, out)
-    return false
-  }
-  if (incoming.offset < chunk.total) {
-    ask(state, incoming, out)
-    return false
-  }
-  out.cancelTimer('snapshot')
-  state.incoming = undefined
-  install(state, machine, incoming, chunk, out)
-  return true
+  } else if (canWrite(staging.file)) requestChunk(state, incoming, out)
+  else staging.phase = 'throttled'
 }
 
-/** The bytes of whole entries; undefined while a part of a long entry is missing. */
-function joined(
-  incoming: Incoming,
-  { from, of, entries }: Of<'replica.snapshotChunk'>,
-): Uint8Array | undefined {
+function newStaging(
+  state: ReplicaState,
+  machine: StateMachine,
+  { capture, slot }: SnapshotChunk,
+  out: Outbox,
+): Staging {
+  const file = createFile(state, out).writer
+  return {
+    capture,
+    slot,
+    file,
+    loader: newLoader(machine),
+    phase: 'receiving',
+    bytes: 0,
+    committedBytes: 0,
+    long: undefined,
+  }
+}
+
+/** The bytes of whole rows; undefined while a part of a long row is missing. */
+function reassemble(staging: Staging, { from, of, entries }: SnapshotChunk): Uint8Array | undefined {
   if (from === undefined || of === undefined) return entries
-  const long = incoming.long ?? { bytes: new Uint8Array(of), had: 0 }
+  const long = staging.long ?? { bytes: new Uint8Array(of), had: 0 }
   long.bytes.set(entries, from)
   long.had += entries.length
-  incoming.long = long.had < of ? long : undefined
+  staging.long = long.had < of ? long : undefined
   return long.had < of ? undefined : long.bytes
 }
 
-/** False if an entry does not fit into a row. */
-function stage(state: ReplicaState, incoming: Incoming, bytes: Uint8Array, out: Outbox): boolean {
-  const changes = (decode(bytes) as PlacedRow[]).map(([prefix, name, value]) => ({ prefix, name, value }))
-  const staged = appendAll(incoming.segments, incoming.generation, changes, state.place.tuning, out)
-  if (staged === undefined) return false
-  load(incoming.store, partsOf(changes))
-  incoming.segments = staged
-  incoming.offset += changes.length
+/** False if a row is too long to store. */
+function stage(
+  state: ReplicaState,
+  incoming: Incoming,
+  staging: Staging,
+  bytes: Uint8Array,
+  out: Outbox,
+): boolean {
+  const { tuning } = state.place
+  const rows = decode(bytes) as PlacedRow[]
+  if (!stageMirror(state.mirror, rows, tuning, out)) return false
+  incoming.offset += rows.length
+  staging.bytes += bytes.length
+  const commit = staging.bytes - staging.committedBytes >= tuning.stagingCommitBytes
+  if (commit) staging.committedBytes = staging.bytes
+  writeBatch(staging.file, { ...loadBatch(staging.loader, rows), commit }, out)
+  return true
+}
+
+/** A batch of the staging file was written. Returns true if that ends the transfer. */
+export function onChunkWritten(
+  state: ReplicaState,
+  machine: StateMachine,
+  incoming: Incoming,
+  out: Outbox,
+): boolean {
+  const { staging } = incoming
+  if (staging?.phase === 'throttled') {
+    staging.phase = 'receiving'
+    requestChunk(state, incoming, out)
+  }
+  if (staging?.phase !== 'committing' || staging.file.inFlight.size > 0) return false
+  // The log may have overtaken the snapshot.
+  if (staging.slot <= state.host.applied) abortTransfer(state, out)
+  else install(state, machine, staging.file, staging.slot, out)
   return true
 }

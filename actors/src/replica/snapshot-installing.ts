@@ -1,69 +1,73 @@
-/** Switches to a complete snapshot by writing a single row. The replaced state is erased later (RP3). */
-import type { Outbox } from '@synod/runtime/protocol'
+/** Replaces the applied state with a complete snapshot (RP3), or with nothing (RP15). */
+import { type Outbox, writeState } from '@synod/runtime/protocol'
 import { follow } from '../replicated/group-clock.ts'
-import { newHost } from '../replicated/machine-host.ts'
+import { type Host, newHost } from '../replicated/machine-host.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { settleLoaded } from '../replicated/store-data.ts'
-import { saveState } from './flush.ts'
+import { releaseAudit } from './audit.ts'
+import { pointerTo, savePointer } from './checkpoint.ts'
+import type { FileWriter } from './file-writer.ts'
 import { startSideWhenCurrent, stopSide } from './leader-side.ts'
-import type { SnapshotChunk } from './messages.ts'
-import { noSegments, segmentRange } from './segments.ts'
-import { abandon } from './stale.ts'
-import { askForReplay, type Incoming, type ReplicaState } from './state.ts'
+import { discardMirror, dropStagedMirror, installMirror } from './legacy/mirror.ts'
+import { endRebuild } from './rebuild.ts'
+import { releaseCaptures } from './snapshot-serving.ts'
+import { askForReplay, type ReplicaState } from './state.ts'
+import { openState, pointerRow, positionOf } from './state-pointer.ts'
 
-/**
- * A well filled node may not have memory for two states, so the old state is dropped when the first chunk arrives. The
- * replica then continues like an empty one, in a new generation. The rows of the old state count until those of the
- * snapshot do, so a crash before that brings the old state back (RP7).
- */
-export function letGo(state: ReplicaState, machine: StateMachine, out: Outbox): void {
-  if (state.host.applied === 0) return
-  stopSide(state, machine, out)
-  const { generation, segments, flushing } = state
-  state.outdated ??= { generation, from: segments.first, to: flushing?.segments.next ?? segments.next }
-  state.host = newHost(machine)
-  state.generation = ++state.lastGeneration
-  state.segments = noSegments
-  state.flushed = 0
-  state.digests.clear()
-  state.digests.set(0, state.host.digest)
-  state.flushing = undefined
-  state.putOff = undefined
-  state.lacking = undefined
-  state.capture = undefined
-  state.earlierCaptures = []
-}
-
+/** `file` durably holds the state of `slot`. */
 export function install(
   state: ReplicaState,
   machine: StateMachine,
-  incoming: Incoming,
-  meta: SnapshotChunk,
+  file: FileWriter,
+  slot: number,
   out: Outbox,
 ): void {
-  if (meta.slot <= state.host.applied) {
-    // The log has brought this replica further in the meantime.
-    out.erase(segmentRange(incoming.generation))
-    return
-  }
-  stopSide(state, machine, out)
-  const { generation, segments, flushing } = state
-  abandon(state, { generation, from: segments.first, to: flushing?.segments.next ?? segments.next }, out)
-  state.flushing = undefined
-  state.putOff = undefined
-  state.lacking = undefined
-  const { slot, index, timeMs, digest } = meta
-  settleLoaded(incoming.store)
-  state.host = { store: incoming.store, applied: slot, index, timeMs, digest }
-  follow(state.clock, timeMs)
-  state.generation = incoming.generation
-  state.segments = { ...incoming.segments, sweptBytes: incoming.segments.bytes }
+  const { host } = openState(state.files, { name: file.name, id: file.id, applied: slot }, machine)
+  replaceHost(state, machine, host, out)
+  state.file = file
+  state.incoming = undefined
   state.chosen = Math.max(state.chosen, slot)
-  state.digests.clear()
-  state.digests.set(slot, digest)
-  saveState(state, { generation: incoming.generation, applied: slot, index, timeMs, digest }, out)
-  out.note('installed a snapshot', { group: state.place.group, slot, keys: incoming.store.size })
+  follow(state.clock, host.timeMs)
+  installMirror(state.mirror, positionOf(host), out)
+  out.note('installed a snapshot', { group: state.place.group, slot, keys: host.store.size })
+  savePointer(state, pointerTo(state, machine, file), out)
   askForReplay(state, out)
   // The snapshot may already contain our own first slot, and then no later slot need come.
   startSideWhenCurrent(state, machine, out)
+}
+
+/** Erases the applied state, and any snapshot that is arriving. */
+export function discardState(state: ReplicaState, machine: StateMachine, out: Outbox): void {
+  abortTransfer(state, out)
+  replaceHost(state, machine, newHost(machine), out)
+  endRebuild(state, out)
+  discardMirror(state.mirror, out)
+  out.erase(pointerRow)
+  state.flushed = 0
+  state.chosen = 0
+}
+
+export function abortTransfer(state: ReplicaState, out: Outbox): void {
+  const staging = state.incoming?.staging
+  state.incoming = undefined
+  out.cancelTimer('snapshot')
+  if (staging === undefined) return
+  writeState(out, { remove: staging.file.name })
+  dropStagedMirror(state.mirror, out)
+}
+
+/** The caller changes the pointer in the same turn, so that is durable before the old file is removed. */
+function replaceHost(state: ReplicaState, machine: StateMachine, host: Host, out: Outbox): void {
+  stopSide(state, machine, out)
+  releaseCaptures(state)
+  releaseAudit(state)
+  if (state.file !== undefined) writeState(out, { remove: state.file.name })
+  state.file = undefined
+  state.host = host
+  state.digests.clear()
+  state.digests.set(host.applied, host.digest)
+  state.pending = undefined
+  state.checkpoint = undefined
+  state.unflushed = { slots: 0, bytes: 0, bytesAtTick: 0 }
+  state.unwritable = undefined
+  state.lacking = undefined
 }

@@ -1,13 +1,24 @@
 /** A snapshot travels in chunks and is staged; then a single row switches to it (RP3). */
 import { encode, Restart } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import { capturedRow } from '../replicated/captured-rows.ts'
 import { at, groupOf, sent } from '../replicated/group.fixture.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { listMachine } from './list-machine.fixture.ts'
 import { aMap, entries, run } from './map-machine.fixture.ts'
-import { aReplica, decided, items, list, own, proposer, type Replica, slot, tell } from './replica.fixture.ts'
-import type { Capture } from './state.ts'
+import {
+  aReplica,
+  decidedSettled as decided,
+  items,
+  list,
+  own,
+  proposer,
+  type Replica,
+  settle,
+  slot,
+  tellSettled as tell,
+  workTimers,
+} from './replica.fixture.ts'
+import type { Capture } from './snapshot-serving.ts'
 
 const tuning = { chunkBytes: 20 }
 
@@ -51,8 +62,8 @@ test('[RP3] chunks are staged, and one row switches to them', () => {
   expect(items(replica)).toEqual(['a', 'b', 'c', 'd'])
   expect(replica.state.host.digest).toBe(other.state.host.digest)
   expect(last?.writes).toContainEqual({
-    save: 'state',
-    value: expect.objectContaining({ generation: 2, applied: 2 }),
+    save: 'file',
+    value: expect.objectContaining({ applied: 2 }),
   })
   expect(last && sent(last, 'replay')).toEqual([
     { to: own, message: { type: 'replay', from: 3, flushed: 2 } },
@@ -89,17 +100,17 @@ test('[RP3] a chunk has as many rows as fit', () => {
       { self: at('n2', 'learner'), config: groupOf(3, { chunkBytes }) },
     ) as unknown as Replica
     decided(other, 1, [slot(...Array.from({ length: 40 }, (_, id) => `${id}`.repeat(1 + (id % 5))))])
-    const { rows } = captureOf(other)
-    const lengthOf = (from: number, to: number) =>
-      encode(Array.from({ length: to - from }, (_, at) => capturedRow(rows, from + at))).length
-    for (let offset = 0; offset < rows.names.length; ) {
-      const asked = { type: 'replica.snapshotAsked', slot: 1, offset, capture: other.state.capture?.id }
+    const capture = captureOf(other)
+    const rows = [...capture.rows.rows()]
+    const lengthOf = (from: number, to: number) => encode(rows.slice(from, to)).length
+    for (let offset = 0; offset < rows.length; ) {
+      const asked = { type: 'replica.snapshotAsked', slot: 1, offset, capture: capture.id }
       const { count, of } = chunkFrom(other, asked) as { count: number; of?: number }
       expect([count, of]).toEqual([
         count,
         lengthOf(offset, offset + count) > chunkBytes ? expect.any(Number) : undefined,
       ])
-      if (offset + count < rows.names.length)
+      if (offset + count < rows.length)
         expect(lengthOf(offset, offset + count + 1)).toBeGreaterThan(chunkBytes)
       offset += count
     }
@@ -108,34 +119,21 @@ test('[RP3] a chunk has as many rows as fit', () => {
 
 function captureOf(from: Replica): Capture {
   chunkFrom(from, { type: 'replica.snapshotAsked', slot: 1, offset: 0 })
-  if (from.state.capture === undefined) throw new Error('no capture')
-  return from.state.capture
+  if (from.state.captures[0] === undefined) throw new Error('no capture')
+  return from.state.captures[0]
 }
 
 test('[RP3] a crash in the middle leaves the old state and no rows of the new one', () => {
   const replica = list({ flushSlots: 1 })
   decided(replica, 1, [slot('x')])
   pull(replica, server(), chunks => chunks === 2)
-  expect(replica.rows.keys().some(key => key.startsWith('seg2/'))).toBe(true)
+  expect(replica.rows.files.names()).toEqual(['1', '2'])
   replica.restart()
   expect(items(replica)).toEqual(['x'])
-  expect(replica.rows.keys().filter(key => key.startsWith('seg') && !key.startsWith('seg0/'))).toEqual([])
+  expect(replica.rows.files.names()).toEqual(['1'])
 })
 
-test('[RP7] the state that a snapshot replaces is dropped first, and comes back after a crash', () => {
-  const replica = list({ flushSlots: 1 })
-  decided(replica, 1, [slot('x')])
-  pull(replica, server(), chunks => chunks === 1)
-  expect([replica.state.host.applied, items(replica)]).toEqual([0, []])
-  replica.restart()
-  expect([replica.state.host.applied, items(replica)]).toEqual([1, ['x']])
-  pull(replica, server())
-  expect(items(replica)).toEqual(['a', 'b', 'c', 'd'])
-  while (replica.out.armed.has('clean')) replica.timer('clean')
-  expect(replica.rows.keys().some(key => key.startsWith('seg0/'))).toBe(false)
-})
-
-test('[RP7] if the snapshot never arrives, the log may start again from its first slot', () => {
+test('[RP7] if the snapshot never arrives, the log continues the old state', () => {
   const replica = list({ flushSlots: 1 })
   decided(replica, 1, [slot('x')])
   pull(replica, server(), chunks => chunks === 1)
@@ -180,7 +178,7 @@ test('[RP3] a snapshot that the log has overtaken is discarded', () => {
     return false
   })
   expect(items(replica)).toEqual(['a', 'b', 'c', 'd', 'e'])
-  expect(replica.rows.keys()).toEqual([])
+  expect(replica.rows.files.names()).toEqual([])
 })
 
 test('[RP3] a chunk that arrives twice counts once', () => {
@@ -194,7 +192,7 @@ test('[RP3] a chunk that arrives twice counts once', () => {
   for (; asked !== undefined; chunks++) {
     const chunk = chunkFrom(other, asked.message)
     asked = sent(tell(replica, chunk, other.self), 'replica.snapshotAsked')[0]
-    expect(tell(replica, chunk, other.self).writes).toEqual([])
+    expect(tell(replica, chunk, other.self).state).toBeUndefined()
   }
   expect(chunks).toBeGreaterThan(2)
   expect(items(replica)).toEqual(['a', 'b', 'c', 'd'])
@@ -205,7 +203,7 @@ test('[RP3] a chunk from a member that was not asked is ignored', () => {
   tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 2 })
   const chunk = chunkFrom(server(), { type: 'replica.snapshotAsked', slot: 2, offset: 0 })
   expect(tell(replica, chunk, at('n3', 'learner'))).toMatchObject({ writes: [], sent: [] })
-  expect(tell(replica, chunk, at('n2', 'learner')).writes).not.toEqual([])
+  expect(tell(replica, chunk, at('n2', 'learner')).state).toHaveLength(1)
 })
 
 test('[RP3] a snapshot of a slot below the needed one is ignored', () => {
@@ -214,7 +212,7 @@ test('[RP3] a snapshot of a slot below the needed one is ignored', () => {
   const other = server()
   const chunk = chunkFrom(other, { type: 'replica.snapshotAsked', slot: 2, offset: 0 })
   expect(tell(replica, chunk, other.self)).toMatchObject({ writes: [], sent: [] })
-  expect(replica.state.incoming).toMatchObject({ capture: undefined, offset: 0 })
+  expect(replica.state.incoming).toMatchObject({ staging: undefined, offset: 0 })
 })
 
 test('[RP3, RM6] a leader side does not outlive the state that it was started on', () => {
@@ -254,12 +252,11 @@ test('[PX13] a snapshot with a slot of our own ballot starts the leader side', (
   expect(replica.state.side).toBeDefined()
 })
 
-test('[RP3] the replaced state is erased, slice by slice', () => {
+test('[RP3] the replaced state is removed', () => {
   const replica = list({ flushSlots: 1 })
   decided(replica, 1, [slot('x')])
   pull(replica, server())
-  while (replica.out.armed.has('clean')) replica.timer('clean')
-  expect(replica.rows.keys().filter(key => key.startsWith('seg0/'))).toEqual([])
+  expect(replica.rows.files.names()).toEqual(['2'])
   expect(items(replica)).toEqual(['a', 'b', 'c', 'd'])
 })
 
@@ -288,16 +285,15 @@ test('[RP3] the more of a snapshot has arrived, the longer its sender may be sil
   const long = Array.from({ length: 50 }, (_, number) => `${number}`.padEnd(500_000))
   decided(other, 1, [slot('a'), slot(...long)])
   const replica = list()
-  pull(replica, other, () => (replica.state.incoming?.segments.bytes ?? 0) > 16 << 20)
+  pull(replica, other, () => (replica.state.incoming?.staging?.bytes ?? 0) > 16 << 20)
   const asked = () => sent(replica.timer('snapshot'), 'replica.snapshotAsked')[0]?.to
   expect(Array.from({ length: 6 }, asked)).toEqual([...Array(5).fill(other.self), at('n3', 'learner')])
 })
 
-test('[RP7] the replaced state comes back if nobody sends the rest of the snapshot', () => {
+test('[RP7] the replica restarts if nobody sends the rest of the snapshot', () => {
   const replica = list({ flushSlots: 1 })
   decided(replica, 1, [slot('x')])
   pull(replica, server(), chunks => chunks === 1)
-  expect(items(replica)).toEqual([])
   const silence = () => {
     for (let asked = 0; asked < 100; asked++) replica.timer('snapshot')
   }
@@ -307,4 +303,59 @@ test('[RP7] the replaced state comes back if nobody sends the rest of the snapsh
   tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 2 })
   silence()
   expect(items(replica)).toEqual(['x'])
+})
+
+const rowChunk = (offset: number, total: number) =>
+  ({
+    ...{ type: 'replica.snapshotChunk', capture: 'c', slot: 5, index: 5, timeMs: 5, digest: 5 },
+    ...{ offset, total, count: 1, entries: encode([['t/', `${total - offset}`, offset]]) },
+  }) as never
+
+test('[RP3] a slow disk delays the next request without a timeout, and rows may arrive unsorted', () => {
+  const replica = aMap({ stagingCommitBytes: 10 })
+  tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 2 })
+  const asked = [0, 1, 2, 3].map(
+    offset => replica.message(at('n2', 'learner'), rowChunk(offset, 5)).sent.length,
+  )
+  expect(asked).toEqual([1, 1, 1, 0])
+  expect(replica.timer('snapshot').sent).toEqual([])
+  expect(settle(replica).sent).toMatchObject([{ message: { offset: 4 } }])
+  tell(replica, rowChunk(4, 5), at('n2', 'learner'))
+  expect(entries(replica).map(([, value]) => value)).toEqual([4, 3, 2, 1, 0])
+  expect(replica.state.host.store.size).toBe(5)
+})
+
+test('[RP3] a snapshot replaces a state whose checkpoint is running', () => {
+  const replica = aMap({ flushSlice: 1 })
+  tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 2 })
+  replica.message(at('n2', 'learner'), rowChunk(0, 1))
+  const staged = workTimers(replica)
+  run(replica, { key: 't/a', value: 1 }, { key: 't/b', value: 1 })
+  for (const name of staged) replica.timer(name)
+  expect(sent(settle(replica), 'flushed')).toEqual([])
+  replica.restart()
+  expect([replica.state.flushed, entries(replica)]).toEqual([5, [['t/1', 0]]])
+})
+
+test('[RP6] a capture is released soon after its last reader has finished, or when its readers are silent', () => {
+  const other = server()
+  const abandoned = captureOf(other).rows
+  other.timer('tick')
+  expect(abandoned.isClosed).toBe(false)
+  other.advance(30_000)
+  other.timer('tick')
+  expect(abandoned.isClosed).toBe(true)
+  const finished = captureOf(other).rows
+  pull(list(), other)
+  other.timer('tick')
+  expect(finished.isClosed).toBe(true)
+})
+
+test('[RP6] a reader starts again if the host has closed the capture', () => {
+  const other = aMap({ chunkBytes: 10 })
+  settle(other, run(other, { key: 't/a', value: 1 }, { key: 't/b', value: 1 }))
+  const asked = { type: 'replica.snapshotAsked', slot: 1, offset: 1, capture: captureOf(other).id }
+  expect(chunkFrom(other, asked)).toMatchObject({ offset: 1 })
+  other.rows.files.closeSnapshots()
+  expect(chunkFrom(other, asked)).toMatchObject({ offset: 0 })
 })

@@ -1,22 +1,24 @@
-/** Starts a replica from its rows, including those of older versions, and erases rows that no longer count. */
-import { assert, type KeyRange, type Outbox, type Rows, type Start } from '@synod/runtime/protocol'
+/** Starts a replica from its state file, and removes the files of interrupted transfers. */
+import {
+  filesOf,
+  type Outbox,
+  type Rows,
+  type Start,
+  StateCorrupt,
+  writeState,
+} from '@synod/runtime/protocol'
+import { successionOf } from '../replicated/group.ts'
 import { follow, newGroupClock } from '../replicated/group-clock.ts'
 import { newHost } from '../replicated/machine-host.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { loadRow, settleLoaded } from '../replicated/store-data.ts'
+import { pointerTo } from './checkpoint.ts'
 import { placeIn, placeOf, type ReplicaConfig, type ReplicaMembership } from './config.ts'
 import { newFollowerReads } from './follower-reads.ts'
-import {
-  allSegments,
-  appendAll,
-  type Change,
-  noSegments,
-  readSegments,
-  type Segments,
-  segmentKey,
-  segmentRange,
-} from './segments.ts'
-import { type ReplicaState, type StateRow, stateRow, type Upstream, upstreamRow } from './state.ts'
+import type { Mirror } from './legacy/mirror.ts'
+import { startMirror } from './legacy/start.ts'
+import { beginRebuild, type Rebuild } from './rebuild.ts'
+import { type ReplicaState, type Upstream, upstreamRow } from './state.ts'
+import { type OpenState, openState, pointerRow, type StatePointer } from './state-pointer.ts'
 import { type Left, latest, leftRow } from './succession.ts'
 
 export function startReplica(
@@ -25,36 +27,35 @@ export function startReplica(
   rows: Rows,
   out: Outbox,
 ): ReplicaState {
-  const row = rows.get(stateRow) as StateRow | undefined
-  const generation = row?.generation ?? 0
-  const host = newHost(machine)
-  let segments = noSegments
   const first = placeOf(start)
-  let place = first
-  if (row !== undefined) {
-    const { applied, index, timeMs, digest } = row
-    const found = readState(rows, row, machine, place, out)
-    segments = found.segments
-    Object.assign(host, { store: found.store, applied, index, timeMs, digest })
-  }
-  eraseOthers(rows, generation, segments, out)
-  const left = rows.get(leftRow) as Left | undefined
-  const group = latest(machine, { host }, left?.group ?? place.config)
+  const files = filesOf(rows)
+  const pointer = rows.get(pointerRow) as StatePointer | undefined
+  const { mirror, opened, rebuild } = findState(rows, pointer, machine, first, out)
+  const host = opened?.host ?? newHost(machine)
+
+  let known = (rows.get(leftRow) as Left | undefined)?.group ?? first.config
+  // [RP26]
+  if (rebuild && pointer?.group && successionOf(pointer.group) > successionOf(known)) known = pointer.group
+  const group = latest(machine, { host }, known)
   const voters = rows.get(upstreamRow) as Upstream['voters'] | undefined
-  if (group !== place.config && voters === undefined) place = placeIn(group, place)
+  const place = group !== first.config && voters === undefined ? placeIn(group, first) : first
+
   const clock = newGroupClock(start.now)
   follow(clock, host.timeMs)
   clock.isRight = place.isMember && place.others.length === 0
-  return {
+  const state: ReplicaState = {
     place,
     clock,
     detours: { self: start.self, over: new Map() },
     host,
-    generation,
-    segments,
+    files,
+    file: opened && { name: opened.name, id: opened.id, inFlight: new Set() },
+    lastFile: Math.max(0, ...[...files.names(), pointer?.name].map(Number).filter(Number.isSafeInteger)),
+    mirror,
+    rebuild,
     flushed: host.applied,
     digests: new Map([[host.applied, host.digest]]),
-    chosen: host.applied,
+    chosen: rebuild?.slot ?? host.applied,
     base: 0,
     leader: undefined,
     term: '0',
@@ -63,16 +64,13 @@ export function startReplica(
     side: undefined,
     followerReads: newFollowerReads(),
     away: new Set(),
-    lastGeneration: generation,
+    pending: undefined,
     incoming: undefined,
-    capture: undefined,
-    earlierCaptures: [],
-    stale: [],
-    outdated: undefined,
-    flushing: undefined,
-    unflushed: { bytes: 0, bytesAtTick: 0 },
-    holdsSweeps: false,
-    putOff: undefined,
+    captures: [],
+    checkpoint: undefined,
+    checkpoints: 0,
+    unflushed: { slots: 0, bytes: 0, bytesAtTick: 0 },
+    unwritable: undefined,
     succession: undefined,
     calls: 0,
     // The host starts the first log each time. What it says before this replica runs is lost.
@@ -81,49 +79,39 @@ export function startReplica(
     upstream: voters && { voters, pulledMs: 0, advancedMs: 0, currentMs: start.now.monotonicMs },
     feed: undefined,
   }
+  reconcileFiles(state, machine, pointer, out)
+  return state
 }
 
-function readState(
+function findState(
   rows: Rows,
-  row: StateRow,
-  { tables }: StateMachine,
-  place: ReplicaMembership,
+  pointer: StatePointer | undefined,
+  machine: StateMachine,
+  { group, tuning }: ReplicaMembership,
   out: Outbox,
-) {
-  const { generation, segments: next = 0, sweptBytes = 0 } = row
-  const found = readSegments(rows, generation, next, sweptBytes, tables)
-  if (row.segments !== undefined) return found
-  // Before there were segments, each key had its own row.
-  const range = keyRows(generation)
-  const changes: Change[] = []
-  for (const [key, value] of rows.entries(range)) {
-    const name = key.slice(range.from.length)
-    changes.push({ prefix: '', name, value })
-    loadRow(found.store, name, value)
-  }
-  settleLoaded(found.store)
-  const segments = appendAll(noSegments, generation, changes, place.tuning, out)
-  assert(segments !== undefined, 'an old row fits into a segment')
-  out.save(stateRow, { ...row, segments: segments.next } satisfies StateRow)
-  return { store: found.store, segments }
-}
-
-function keyRows(generation: number): KeyRange {
-  return { from: `g${generation}/`, to: `g${generation}0` }
-}
-
-/** Erases unfinished flushes and snapshots, a state that a snapshot has replaced, and rows of single keys. */
-function eraseOthers(rows: Rows, generation: number, { next }: Segments, out: Outbox): void {
-  for (const range of [
-    { from: allSegments.from, to: segmentRange(generation).from },
-    { from: segmentKey(generation, next), to: allSegments.to },
-    allKeyRows,
-  ]) {
-    for (const _ of rows.entries(range)) {
-      out.erase(range)
-      break
-    }
+): { mirror: Mirror; opened?: OpenState; rebuild?: Rebuild } {
+  const files = filesOf(rows)
+  const { mirror, state } = startMirror({ rows, files, machine, tuning, pointer }, out)
+  if (typeof state === 'object') return { mirror, opened: state }
+  if (state === 'empty' || pointer === undefined) return { mirror }
+  try {
+    return { mirror, opened: openState(files, pointer, machine) }
+  } catch (error) {
+    if (!(error instanceof StateCorrupt)) throw error
+    return { mirror, rebuild: beginRebuild(files, group, pointer, error.message, out) }
   }
 }
 
-const allKeyRows: KeyRange = { from: 'g', to: 'h' }
+/** [RP23] The file may be ahead of the pointer, and the log is about to be told the file's slot. */
+function reconcileFiles(
+  state: ReplicaState,
+  machine: StateMachine,
+  pointer: StatePointer | undefined,
+  out: Outbox,
+): void {
+  const { file, files, rebuild } = state
+  if (file !== undefined) out.save(pointerRow, pointerTo(state, machine, file))
+  else if (pointer !== undefined && rebuild === undefined) out.erase(pointerRow)
+  for (const name of files.names())
+    if (name !== file?.name && !rebuild?.retained.includes(name)) writeState(out, { remove: name })
+}

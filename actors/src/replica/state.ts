@@ -1,23 +1,29 @@
 /**
- * The state of a replica: the applied state of the group's state machine. The rows on disk hold this state at the last
- * flushed slot; the log beside the replica replays later slots.
+ * The state of a replica: the applied state of the group's state machine. The state file holds it as of the last
+ * checkpoint; the log beside the replica replays later slots.
  */
-import type { Address, NodeId, Outbox, Request } from '@synod/runtime/protocol'
-import type { CapturedRows } from '../replicated/captured-rows.ts'
+import type { Address, NodeId, Outbox, Request, StateFiles } from '@synod/runtime/protocol'
+import type { PlacedRow } from '../replicated/captured-rows.ts'
 import type { Detours } from '../replicated/detour.ts'
 import { frontDoor } from '../replicated/group.ts'
 import type { GroupClock } from '../replicated/group-clock.ts'
 import type { Term, ToLead, ToLog } from '../replicated/log.ts'
 import type { Host } from '../replicated/machine-host.ts'
-import type { GroupAudit } from '../replicated/queries.ts'
 import type { Seat } from '../replicated/state-machine.ts'
-import type { StoreData } from '../replicated/store-data.ts'
+import { StoreReader } from '../replicated/store.ts'
+import type { Pending } from './apply.ts'
+import type { AuditPoint } from './audit.ts'
+import type { Checkpoint } from './checkpoint.ts'
 import type { ReplicaMembership } from './config.ts'
 import type { Cut } from './cuts.ts'
 import type { Feed } from './feed.ts'
+import type { FileWriter } from './file-writer.ts'
 import type { FollowerReads } from './follower-reads.ts'
+import type { Mirror } from './legacy/mirror.ts'
 import type { ReplicaMessage } from './messages.ts'
-import type { Change, Segments } from './segments.ts'
+import type { Rebuild } from './rebuild.ts'
+import type { Incoming } from './snapshot-fetching.ts'
+import type { Capture } from './snapshot-serving.ts'
 import type { Succession } from './succession.ts'
 
 export interface ReplicaState {
@@ -25,13 +31,12 @@ export interface ReplicaState {
 
   // Durable, as of `flushed`.
   host: Host
-  /**
-   * Identifies the rows of the applied state. A snapshot is written under the next generation, and a single row
-   * switches to it.
-   */
-  generation: number
-  segments: Segments
-  /** The slot whose state the rows on disk hold. */
+  readonly files: StateFiles
+  /** The file of `host.store`. The first checkpoint creates it. */
+  file: FileWriter | undefined
+  /** The copy of the state that earlier releases read. */
+  readonly mirror: Mirror
+  /** The slot of the last durable checkpoint. */
   flushed: number
 
   // Volatile.
@@ -54,32 +59,33 @@ export interface ReplicaState {
   readonly followerReads: FollowerReads
   /** The nodes that seem to be away, for the next leader side. */
   readonly away: Set<NodeId>
-  /** The last generation that was ever started. */
-  lastGeneration: number
+  /** The highest file name in use since the start. */
+  lastFile: number
+  /** Set until a lost state file is replaced. `host` starts from slot 0 meanwhile. */
+  rebuild: Rebuild | undefined
+  /** It has transferred the leadership because of a rebuild. */
+  yieldedLead?: boolean
+  /** Set while applying is paused. */
+  pending: Pending | undefined
   incoming: Incoming | undefined
-  capture: Capture | undefined
-  /** Older captures that a backup or a replica may still be reading, oldest first. */
-  earlierCaptures: Capture[]
+  /** The snapshots that replicas and backups read, oldest first. */
+  captures: Capture[]
   /** The slot at which a consistency check compares the replicas, and the state of that slot once it is applied. */
-  auditPoint?:
-    | { readonly slot: number; readonly audit?: GroupAudit; readonly rows?: CapturedRows }
-    | undefined
-  readonly stale: Stale[]
-  /** The rows of the state that a snapshot is about to replace. That state is no longer in memory (RP7). */
-  outdated: Stale | undefined
-  flushing: Flushing | undefined
-  /** The bytes of the slots that were applied since the last flush began: now, and at the last tick. */
-  unflushed: { bytes: number; bytesAtTick: number }
-  /** No sweep begins: the disk has no room for it. */
-  holdsSweeps: boolean
-  putOff: PutOff | undefined
+  auditPoint?: AuditPoint | undefined
+  checkpoint: Checkpoint | undefined
+  /** Completed since the start. */
+  checkpoints: number
+  /** The log that was applied since the last checkpoint began. */
+  unflushed: { slots: number; bytes: number; bytesAtTick: number }
+  /** The row that postponed the last checkpoint. */
+  unwritable: PlacedRow | undefined
   /** Undefined as long as the group has its first members. */
   succession: Succession | undefined
   /** How often it was called to a later log, and went on with the former one. */
   calls: number
   /** The actors of other logs of the group on this node. Those of former logs end with the succession. */
   readonly otherLogs: Set<Address>
-  /** The rows must reach this slot, because the log beside us can no longer get the values up to it. */
+  /** A checkpoint must reach this slot, because the log beside us can no longer get the values up to it. */
   lacking: number | undefined
   /** Set on a read replica. */
   upstream?: Upstream | undefined
@@ -110,34 +116,11 @@ export function sourcesOf({ upstream, place }: ReplicaState): readonly NodeId[] 
   return upstream?.voters ?? place.others.map(({ node }) => node)
 }
 
-/** A running flush. */
-export interface Flushing {
-  readonly row: AppliedState
-  /**
-   * The entries that changed up to its slot (the first `changes` of them), then the entries that are appended again.
-   */
-  readonly entries: readonly Change[]
-  readonly changes: number
-  changedBytes: number
-  /** The number of entries to write in a turn, and the number already written. */
-  readonly slice: number
-  written: number
-  /** The segments as they will be after the flush. */
-  segments: Segments
-}
-
-/** A flush that was not possible. The next flush writes its changes as well. */
-export interface PutOff {
-  readonly changes: readonly Change[]
-  /** No flush is possible as long as the state holds this value. */
-  readonly by: Change
-}
-
-/** Segments that are still to be erased. */
-export interface Stale {
-  readonly generation: number
-  readonly from: number
-  readonly to: number
+/** [RP5] */
+export function hasUnwritableRow({ host, unwritable }: ReplicaState): boolean {
+  if (unwritable === undefined) return false
+  const [prefix, name, value] = unwritable
+  return new StoreReader(host.store).get(prefix + name) === value
 }
 
 /** The machine's leader side, while we lead. */
@@ -155,57 +138,6 @@ export interface Side {
   /** Belongs to the state machine. */
   state: unknown
 }
-
-/** A snapshot that is being received. */
-export interface Incoming {
-  node: NodeId
-  /** The snapshot must be at this slot or later. */
-  slot: number
-  generation: number
-  capture: string | undefined
-  offset: number
-  /** An entry that is longer than a chunk, and the number of its bytes that have arrived. */
-  long: { readonly bytes: Uint8Array; had: number } | undefined
-  /** The entries received so far. The store is settled when all are there; `segments` is where they are staged. */
-  readonly store: StoreData
-  segments: Segments
-  tries: number
-  /** How many members in turn have sent nothing. */
-  silent: number
-}
-
-/** A snapshot that other replicas pull. */
-export interface Capture {
-  readonly id: string
-  readonly slot: number
-  readonly index: number
-  readonly timeMs: number
-  readonly digest: number
-  readonly rows: CapturedRows
-  /** The encoded bytes of the last entry that turned out to be longer than a chunk. */
-  long: { readonly at: number; readonly bytes: Uint8Array } | undefined
-  /** An estimate of the readers that have not reached the last chunk. */
-  readers: number
-  /** When a chunk was last read, by the monotonic clock. */
-  readMs: number
-}
-
-export interface AppliedState {
-  readonly generation: number
-  readonly applied: number
-  readonly index: number
-  readonly timeMs: number
-  readonly digest: number
-}
-
-/** The single row that says which rows hold the state, and of which slot. */
-export interface StateRow extends AppliedState {
-  /** The number after the last segment that counts. Undefined in rows from before there were segments. */
-  readonly segments?: number
-  /** See `Segments`. Older versions did not write it. */
-  readonly sweptBytes?: number
-}
-export const stateRow = 'state'
 
 export function toLog({ place }: ReplicaState, message: ToLog, out: Outbox): void {
   if (place.isMember) out.send(place.log, message)

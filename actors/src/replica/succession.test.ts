@@ -7,13 +7,13 @@ import type { FormerLog } from '../replicated/log.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { listMachine } from './list-machine.fixture.ts'
 import {
-  decided,
+  decidedSettled as decided,
   items,
   list,
   type Replica,
   slot,
   aReplica as startReplica,
-  tell,
+  tellSettled as tell,
 } from './replica.fixture.ts'
 
 type Effects = ReturnType<Replica['restart']>
@@ -87,7 +87,7 @@ test('[RP14, RP15] a replica that leaves keeps the former log and its state unti
   const last = tell(replica, done, at('n4', 'learner'))
   expect(sent(last, 'end').map(({ to }) => to)).toEqual(['n1/acceptor/g', 'n1/proposer/g'])
   expect(items(replica)).toEqual([])
-  while (replica.out.armed.has('clean')) replica.timer('clean')
+  expect(replica.rows.files.names()).toEqual([])
   expect(replica.rows.keys()).toEqual(['left'])
 })
 
@@ -211,7 +211,7 @@ test('[RP18] a group that has ended erases its state and its log, and never begi
   ])
   const effects = tell(replica, { type: 'replica.ends' })
   expect(sent(effects, 'end').map(({ to }) => to)).toEqual(['n1/acceptor/g~1', 'n1/proposer/g~1'])
-  while (replica.out.armed.has('clean')) replica.timer('clean')
+  expect(replica.rows.files.names()).toEqual([])
   expect([items(replica), replica.rows.keys()]).toEqual([[], ['left']])
   replica.restart()
   expect(sent(tell(replica, { type: 'replica.begins', group: born }), 'begin')).toEqual([])
@@ -230,4 +230,38 @@ test('[RP19] the leader of the former log hears of the next one', () => {
   tell(replica, { type: 'log.lead', term: '1.n1', slot: 1 }, at('n1', 'proposer'))
   const effects = decided(replica, 1, [changes(next('n2 n3 n4'))])
   expect(sent(effects, 'begin').map(({ to }) => to)).toEqual(['n1/proposer/g'])
+})
+
+test('[RP26, RP21] a replica with a corrupt file still knows its members, and where their log began', () => {
+  const replica = aReplica()
+  decided(replica, 1, [slot('a'), changes(next('n1 n2 n4'))])
+  replica.rows.files.corrupt('1')
+  for (const effects of [replica.restart(), replica.restart()])
+    expect(sent(effects, 'begin')).toMatchObject([{ to: 'n1/acceptor/g~1', message: { after: { slot: 2 } } }])
+  const after = { slot: 9, term: '1', heir: undefined }
+  tell(
+    replica,
+    { type: 'replica.succeeds', group: next('n2 n3 n4', 2), after, isOver: true },
+    at('n2', 'learner'),
+  )
+  expect([replica.rows.files.names(), replica.state.rebuild]).toEqual([[], undefined])
+})
+
+test('[RP11, RP24] a paused replica reaches the change without a snapshot, and drops the later values', () => {
+  const replica = aReplica()
+  replica.rows.files.budget = { cacheBytes: 0, dirtyBytes: 1 }
+  const group = next('n1 n2 n4')
+  const values = [slot('a'), changes(group), slot('b')]
+  replica.message(at('n1', 'acceptor'), {
+    type: 'log.decided',
+    from: 1,
+    values,
+    more: false,
+    chosen: 3,
+  } as never)
+  expect(replica.state.host.applied).toBe(1)
+  const after = { slot: 2, term: '1', heir: n1 }
+  const effects = tell(replica, { type: 'replica.succeeds', group, after, isOver: true }, at('n2', 'learner'))
+  expect(sent(effects, 'replica.snapshotAsked')).toEqual([])
+  expect([replica.state.flushed, replica.state.host.applied]).toEqual([2, 2])
 })

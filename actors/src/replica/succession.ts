@@ -9,12 +9,13 @@ import type { HasGroupEnded } from '../replicated/group-life.ts'
 import type { FormerLog } from '../replicated/log.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { StoreReader } from '../replicated/store.ts'
+import { checkpointWhenDue } from './checkpoint.ts'
 import { placeIn } from './config.ts'
-import { flush } from './flush.ts'
 import { askAgain } from './group-time.ts'
 import { stopSide } from './leader-side.ts'
 import type { Of } from './messages.ts'
-import { discardState, onNeedSnapshot } from './snapshot-fetching.ts'
+import { onNeedSnapshot } from './snapshot-fetching.ts'
+import { discardState } from './snapshot-installing.ts'
 import { askForReplay, type ReplicaState, toLead, toLog, toOtherReplica, upstreamRow } from './state.ts'
 
 /** The last succession of the group. */
@@ -62,7 +63,7 @@ export function succeedWhenDue(state: ReplicaState, machine: StateMachine, out: 
   const staying = next.members.filter(member => place.config.members.includes(member))
   const heir = staying.find(member => member === leader) ?? staying[0]
   goOn(state, machine, next, { slot: host.applied, term, heir }, out)
-  flush(state, out)
+  checkpointWhenDue(state, machine, out)
   return true
 }
 
@@ -87,6 +88,8 @@ function goOn(
   // The new log says whether this member votes in it.
   state.votes = false
   state.chosen = state.host.applied
+  // [RP11] These values came from the former log.
+  state.pending = undefined
   state.calls = 0
   for (const node of clock.others.keys()) if (!group.members.includes(node)) clock.others.delete(node)
   // One member tells it for all.
@@ -99,13 +102,17 @@ function goOn(
 
 /** A crash may have come before the new log began here, or before all others heard of it. */
 export function restartSuccession(state: ReplicaState, rows: Rows, out: Outbox): void {
-  const { place, flushed } = state
+  const { place, flushed, rebuild } = state
   if (successionOf(place.config) === 0) return
   const left = rows.get(leftRow) as Left | undefined
   // [RP21] The row may be of an earlier succession than the state names.
   const hasLeft =
     !place.isMember && left !== undefined && successionOf(left.group) === successionOf(place.config)
-  beginSuccession(state, hasLeft ? left.after : { slot: flushed, term: '0', heir: undefined }, out)
+  beginSuccession(
+    state,
+    hasLeft ? left.after : { slot: rebuild?.slot ?? flushed, term: '0', heir: undefined },
+    out,
+  )
   // [RP18] Nobody is left who could say so.
   if (place.members.length === 0 && state.succession !== undefined) state.succession.isOver = true
 }
@@ -126,7 +133,9 @@ function beginLog(state: ReplicaState, out: Outbox): void {
   const { after } = succession
   const begin = { type: 'begin', group: place.config, after } as const
   toLog(state, begin, out)
-  if (host.applied < after.slot) return
+  // [RP26] A log replays only what a leader has declared chosen, and a sole member has no other leader.
+  const rebuildsAlone = state.rebuild !== undefined && place.others.length === 0
+  if (host.applied < after.slot && !rebuildsAlone) return
   toLead(state, begin, out)
   askForReplay(state, out)
   toLead(state, { type: 'replicaStarted' }, out)
@@ -137,6 +146,19 @@ export function onInstalled(state: ReplicaState, machine: StateMachine, out: Out
   if (succeedWhenDue(state, machine, out)) return
   beginLog(state, out)
   tellOthers(state, out)
+}
+
+/** [RP14] `before`: the slot of the previous checkpoint. */
+export function onCheckpointed(
+  state: ReplicaState,
+  machine: StateMachine,
+  before: number,
+  out: Outbox,
+): void {
+  const slot = state.succession?.after.slot
+  if (slot === undefined || before >= slot || state.flushed < slot) return
+  tellOthers(state, out)
+  endWhenDone(state, machine, out)
 }
 
 /** [RP16] Again and again, to all who have not answered. Only a replica that has the state tells. */
@@ -224,15 +246,16 @@ export function onSucceeds(
     const mayWait = state.place.isMember && (isNear || !isOnDisk)
     // [RR5] A promoted read replica pulls the rest, which saves a snapshot.
     const isPulling = state.upstream !== undefined && next.isMember && state.calls < patience
-    if (!isPulling && (isOver || !mayWait)) {
+    // [RP24] The missing slots may already be waiting here.
+    if (!isPulling && state.pending === undefined && (isOver || !mayWait)) {
       goOn(state, machine, group, after, out)
       if (next.isMember)
-        onNeedSnapshot(state, { type: 'log.needSnapshot', node: sender, slot: after.slot }, out)
+        onNeedSnapshot(state, machine, { type: 'log.needSnapshot', node: sender, slot: after.slot }, out)
     }
   }
   const { succession, place, incoming } = state
   // The one that was asked for a snapshot may have none, and may be the only other one that this replica knows.
-  if (incoming !== undefined && incoming.capture === undefined && incoming.tries > 0) incoming.node = sender
+  if (incoming !== undefined && incoming.staging === undefined && incoming.tries > 0) incoming.node = sender
   const known = successionOf(place.config)
   if (told < known && succession !== undefined) tell(state, succession, sender, out)
   if (told !== known) return

@@ -37,6 +37,7 @@ const errors: ReadonlySet<string> = new Set([
   'groupStopped',
   'nodeEnds',
   'cannot write a value',
+  'state file corrupt',
 ])
 
 interface Symptoms {

@@ -49,6 +49,11 @@ const known: Readonly<Record<string, (about: Attributes, who: string) => Words>>
     text: `${who} cannot write the snapshot of ${group} from ${from}`,
     why: 'a value in the snapshot cannot be stored',
   }),
+  'state file corrupt': ({ group, file, problem }, who) => ({
+    text: `${who} is rebuilding ${group}, because ${file} is corrupt or missing`,
+    ...because(problem),
+  }),
+  'state rebuilt': ({ group, slot }, who) => ({ text: `${who} rebuilt ${group}, up to slot ${slot}` }),
   'restarts from its rows': ({ group, reason }, who) => ({
     text: `${who} reloaded the stored state of ${group}`,
     ...because(reason),

@@ -1,22 +1,66 @@
-/** How the applied state is written: in slices that are also small in bytes, and with values that cannot be written. */
 import { expect, test } from 'vitest'
-import { at, sent } from '../replicated/group.fixture.ts'
-import { aMap, bytesOf, entries, mapMachine, run } from './map-machine.fixture.ts'
-import { decided, list, own, slot, tell } from './replica.fixture.ts'
+import { at, batch, sent } from '../replicated/group.fixture.ts'
+import { aMap, run as apply, entries } from './map-machine.fixture.ts'
+import { decided, list, own, settle, slot, tell, workTimers } from './replica.fixture.ts'
 
 const large = (count: number, length = 300) =>
   Array.from({ length: count }, (_, at) => ({ key: `t/${at}`, value: `${at}`.padEnd(length) }))
 
-test('[RP1] a turn writes few bytes, however many values are due', () => {
-  const replica = aMap({ flushKeys: 1, chunkBytes: 500, flushBytes: 1_000 })
-  run(replica, ...large(100))
-  for (let before = 0; replica.state.flushing !== undefined; replica.timer('flush')) {
-    const bytes = bytesOf(replica)
-    expect(bytes - before).toBeLessThan(1_000 + 500)
-    before = bytes
-  }
+const run: typeof apply = (replica, ...commands) => settle(replica, apply(replica, ...commands))
+
+test('[RP1] batches are small, and few are in flight', () => {
+  const replica = aMap({ flushBytes: 1_000 })
+  const effects = [...(apply(replica, ...large(100)).state ?? [])]
+  while (replica.out.armed.has('flush')) effects.push(...(replica.timer('flush').state ?? []))
+  expect(effects.map(effect => 'batch' in effect && effect.batch.keys.length)).toEqual([4, 4, 4, 4])
+  settle(replica)
   replica.restart()
   expect(entries(replica)).toHaveLength(100)
+})
+
+test('[RP1, RP23] a crash at any step leaves the state of one slot, at least the one reported to the log', () => {
+  const outcomes = new Set<string>()
+  for (let steps = 0; steps < 12; steps++) {
+    const replica = aMap({ flushSlice: 1 })
+    const putAll = (value: number) => large(3).map(({ key }) => ({ key, value }))
+    run(replica, ...putAll(1))
+    const effects = [apply(replica, ...putAll(2)), apply(replica, ...putAll(3))]
+    for (let step = 0; step < steps; step++)
+      for (const name of workTimers(replica).slice(0, 1)) effects.push(replica.timer(name))
+    const reported = Number(effects.flatMap(one => sent(one, 'flushed')).at(-1)?.message.slot ?? 1)
+    replica.out.flushState()
+    replica.restart()
+    const { applied } = replica.state.host
+    expect(applied).toBeGreaterThanOrEqual(reported)
+    expect(entries(replica).map(([, value]) => value)).toEqual([applied, applied, applied])
+    expect(replica.rows.get('file')).toMatchObject({ applied })
+    outcomes.add(`${reported} ${applied}`)
+  }
+  expect([...outcomes]).toEqual(expect.arrayContaining(['1 1', '1 2', '2 2']))
+})
+
+test('[RP24] applying waits for a slow disk, and requests the values that it could not hold', () => {
+  const replica = aMap({ flushSlots: 100, maxPendingBytes: 1_500 })
+  replica.rows.files.budget = { cacheBytes: 0, dirtyBytes: 1_000 }
+  for (const [at, put] of large(9, 1_000).entries())
+    expect(decided(replica, at + 1, [batch(put)]).sent).toEqual([])
+  expect([replica.state.host.applied, replica.state.pending?.values.length]).toEqual([1, 2])
+  expect(sent(settle(replica), 'replay')).toMatchObject([{ message: { from: 4 } }])
+  expect(entries(replica)).toHaveLength(3)
+})
+
+test('[RP25] slots that miss the cache are spread over turns', () => {
+  const replica = aMap({ flushSlots: 100, flushKeys: 9, applyReads: 1 })
+  run(replica, ...large(9))
+  replica.restart()
+  decided(
+    replica,
+    2,
+    large(6).map(put => batch(put)),
+  )
+  expect(replica.state.host.applied).toBe(3)
+  settle(replica)
+  expect(replica.state.host.applied).toBe(7)
 })
 
 test('[RP20] a busy replica puts a large flush off until its log is long, or it is idle', () => {
@@ -25,7 +69,7 @@ test('[RP20] a busy replica puts a large flush off until its log is long, or it 
     for (let tick = 1; tick <= busyTicks + idleTicks; tick++) {
       if (tick <= busyTicks) decided(replica, tick, [slot(...[...'abcdef'].map(id => id + tick))])
       replica.timer('tick')
-      while (replica.state.flushing !== undefined) replica.timer('flush')
+      settle(replica)
     }
     return replica.state.flushed
   }
@@ -34,30 +78,6 @@ test('[RP20] a busy replica puts a large flush off until its log is long, or it 
   expect(flushed({}, 5, 1)).toBe(5)
   expect(flushed({ flushLogBytes: 3 * bytes }, 5, 0)).toBe(3)
   expect(flushed({ flushSlice: 100 }, 5, 0)).toBe(5)
-})
-
-test('[RP4] large values are not encoded together, once they are known to be large', () => {
-  let read = 0
-  const machine: typeof mapMachine = {
-    ...mapMachine,
-    apply(store, { key }) {
-      const value = {
-        get text() {
-          read++
-          return 'x'.repeat(300)
-        },
-      }
-      store.put(key, value)
-      return null
-    },
-  }
-  const replica = aMap({ flushKeys: 1, chunkBytes: 500 }, {}, machine)
-  run(replica, ...large(200))
-  // The values are encoded together once. Then each is measured and encoded separately.
-  expect(read).toBeLessThanOrEqual(3 * 200)
-  read = 0
-  run(replica, ...large(200))
-  expect(read).toBe(2 * 200)
 })
 
 test.each([
@@ -115,7 +135,6 @@ test('[RP1] an acceptor that lacks compacted slots is told once the rows replace
   run(replica, { key: 'a', value: 1 })
   const asked = tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 2 })
   expect(sent(asked, 'replay')).toEqual([])
-  let told: ReturnType<typeof sent<'replay'>> = []
-  while (replica.out.armed.has('flush')) told = sent(replica.timer('flush'), 'replay')
+  const told = sent(settle(replica), 'replay')
   expect(told).toEqual([{ to: own, message: { type: 'replay', from: 3, flushed: 2 } }])
 })

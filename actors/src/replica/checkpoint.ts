@@ -1,0 +1,174 @@
+/**
+ * Checkpoints (RP1). The dirty rows are frozen at one slot, encoded in slices, and committed to the state file in one
+ * transaction. Only then may the log be truncated.
+ */
+import { isLongerThan, type Outbox } from '@synod/runtime/protocol'
+import type { PlacedRow } from '../replicated/captured-rows.ts'
+import type { StateMachine } from '../replicated/state-machine.ts'
+import { StoreReader } from '../replicated/store.ts'
+import {
+  attachFile,
+  dirtyBytes,
+  freeze,
+  frozenBytes,
+  nextBatch,
+  thaw,
+  unfreeze,
+} from '../replicated/store-file.ts'
+import { canWrite, createFile, type FileWriter, writeBatch } from './file-writer.ts'
+import { abortMirror, beginMirror, commitMirror, mirrorSlice } from './legacy/mirror.ts'
+import { finishRebuild } from './rebuild.ts'
+import { releaseCaptures } from './snapshot-serving.ts'
+import { askForReplay, hasUnwritableRow, type ReplicaState, toLog } from './state.ts'
+import {
+  type CheckpointMeta,
+  type Position,
+  pointerRow,
+  positionOf,
+  type StatePointer,
+} from './state-pointer.ts'
+
+export interface Checkpoint {
+  readonly position: Position
+  readonly pointer: StatePointer
+  phase: 'segments' | 'batches' | 'committing'
+}
+
+/** [RP20] Called after each slot, index step and checkpoint. */
+export function checkpointWhenDue(state: ReplicaState, machine: StateMachine, out: Outbox): void {
+  if (state.checkpoint !== undefined) return
+  const { flushKeys, flushSlots, flushLogBytes } = state.place.tuning
+  const { host, unflushed, files } = state
+  if (
+    host.store.dirty >= flushKeys ||
+    unflushed.slots >= flushSlots ||
+    unflushed.bytes >= flushLogBytes ||
+    dirtyBytes(host.store) >= files.budget.dirtyBytes / 2 ||
+    isAwaited(state, state.lacking) ||
+    isAwaited(state, state.rebuild?.slot) ||
+    isAwaited(state, state.succession?.after.slot)
+  )
+    beginCheckpoint(state, machine, out)
+}
+
+function isAwaited({ flushed, host }: ReplicaState, slot: number | undefined): boolean {
+  return slot !== undefined && flushed < slot && slot <= host.applied
+}
+
+/** [RP20] Under load, many rows change again within seconds, so a large checkpoint waits until it is due. */
+export function checkpointOnTick(state: ReplicaState, machine: StateMachine, out: Outbox): void {
+  const { unflushed, host, place } = state
+  const isBusy = unflushed.bytes > unflushed.bytesAtTick && host.store.dirty > place.tuning.flushSlice
+  unflushed.bytesAtTick = unflushed.bytes
+  if (!isBusy) beginCheckpoint(state, machine, out)
+}
+
+/** [RP24] True only while a checkpoint runs, whose end frees memory. */
+export function exceedsDirtyBudget({ checkpoint, host, files }: ReplicaState, share = 1): boolean {
+  return (
+    checkpoint !== undefined &&
+    dirtyBytes(host.store) + frozenBytes(host.store) >= share * files.budget.dirtyBytes
+  )
+}
+
+function beginCheckpoint(state: ReplicaState, machine: StateMachine, out: Outbox): void {
+  const { host, unflushed } = state
+  const hasChanges = host.applied > 0 && (unflushed.slots > 0 || host.store.dirty > 0)
+  if (state.checkpoint !== undefined || !hasChanges || hasUnwritableRow(state)) return
+  if (state.file === undefined) {
+    const { file, writer } = createFile(state, out)
+    attachFile(host.store, file, state.files.budget)
+    state.file = writer
+  }
+  const position = positionOf(host)
+  freeze(host.store, { id: state.file.id, ...position } satisfies CheckpointMeta)
+  beginMirror(state.mirror, host.store, state.place.tuning, out)
+  state.checkpoint = { position, pointer: pointerTo(state, machine, state.file), phase: 'segments' }
+  state.unwritable = undefined
+  state.unflushed = { slots: 0, bytes: 0, bytesAtTick: 0 }
+  writeSlice(state, out)
+}
+
+/** The pointer for the currently applied slot. */
+export function pointerTo(
+  { host, place }: ReplicaState,
+  machine: StateMachine,
+  { name, id }: FileWriter,
+): StatePointer {
+  const group = machine.groupIn?.(new StoreReader(host.store), place.group)
+  return { name, id, applied: host.applied, ...(group && { group }) }
+}
+
+export function writeSlice(state: ReplicaState, out: Outbox): void {
+  const { checkpoint, file, host, mirror } = state
+  const { tuning } = state.place
+  if (checkpoint === undefined || file === undefined) return
+  if (checkpoint.phase === 'segments') {
+    const result = mirrorSlice(mirror, host.store, tuning, out)
+    if (result === 'done') checkpoint.phase = 'batches'
+    else if (result === 'more') out.setTimer('flush', 0)
+    else postpone(state, result.unwritable, out)
+  }
+  if (checkpoint.phase !== 'batches' || !canWrite(file)) return
+  const { flushSlice: maxRows, flushBytes: maxBytes, rowBytes: maxValueBytes } = tuning
+  const batch = nextBatch(host.store, { maxRows, maxBytes, maxValueBytes })
+  if ('unwritable' in batch) {
+    postpone(state, batch.unwritable, out)
+    return
+  }
+  writeBatch(file, batch, out)
+  if (batch.commit) checkpoint.phase = 'committing'
+  else out.setTimer('flush', 0)
+}
+
+/** [RP5] */
+function postpone(state: ReplicaState, row: PlacedRow, out: Outbox): void {
+  const [prefix, name, value] = row
+  const { group, tuning } = state.place
+  abortMirror(state.mirror, out)
+  unfreeze(state.host.store)
+  endCheckpoint(state, out)
+  state.unwritable = row
+  releaseCaptures(state)
+  // A character takes up to three bytes.
+  const isLong = isLongerThan(tuning.rowBytes / 4, value)
+  const problem = isLong ? `longer than ${tuning.rowBytes} bytes` : 'cannot be encoded'
+  out.note('cannot write a value', { group, key: prefix + name, problem })
+}
+
+/** A batch of the current file was written. Returns true if that completes a checkpoint. */
+export function onBatchWritten(state: ReplicaState, file: FileWriter, out: Outbox): boolean {
+  const { checkpoint, rebuild } = state
+  if (checkpoint?.phase === 'batches') out.setTimer('flush', 0)
+  if (checkpoint?.phase !== 'committing' || file.inFlight.size > 0) return false
+  const { position, pointer } = checkpoint
+  thaw(state.host.store)
+  endCheckpoint(state, out)
+  state.checkpoints++
+  // [RP26] The pointer never moves back.
+  if (rebuild !== undefined && position.applied < rebuild.slot) return true
+  commitMirror(state.mirror, position, out)
+  savePointer(state, pointer, out)
+  toLog(state, { type: 'flushed', slot: position.applied }, out)
+  reportGapCovered(state, out)
+  return true
+}
+
+/** The file that `pointer` names must be durable. */
+export function savePointer(state: ReplicaState, pointer: StatePointer, out: Outbox): void {
+  out.save(pointerRow, pointer)
+  state.flushed = pointer.applied
+  finishRebuild(state, out)
+}
+
+/** Tells a log that lacks slots once the state file contains their effects. */
+export function reportGapCovered(state: ReplicaState, out: Outbox): void {
+  if (state.lacking === undefined || state.lacking > state.flushed) return
+  state.lacking = undefined
+  askForReplay(state, out)
+}
+
+function endCheckpoint(state: ReplicaState, out: Outbox): void {
+  state.checkpoint = undefined
+  if (state.pending !== undefined) out.setTimer('apply', 0)
+}

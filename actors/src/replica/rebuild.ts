@@ -1,0 +1,86 @@
+/**
+ * A replica whose state file is corrupt or missing (RP26, RP27). It catches up like an empty one, from its log or from
+ * a snapshot. Its log has lost nothing, and keeps voting.
+ */
+import { type Outbox, StateCorrupt, type StateFiles, StorageError, writeState } from '@synod/runtime/protocol'
+import { readMeta } from '../replicated/store-file.ts'
+import { type ReplicaState, toLead, toOtherReplica } from './state.ts'
+import type { CheckpointMeta, StatePointer } from './state-pointer.ts'
+
+export interface Rebuild {
+  /** The replacement must reach this slot of the lost file. */
+  readonly slot: number
+  /** The lost file, relative to the data folder. */
+  readonly path: string
+  readonly problem: string
+  /** The files that stay until the replacement is durable. */
+  readonly retained: readonly string[]
+}
+
+export function beginRebuild(
+  files: StateFiles,
+  group: string,
+  pointer: StatePointer,
+  problem: string,
+  out: Outbox,
+): Rebuild {
+  const path = `state/${group}.${pointer.name}.db`
+  // After the rows were restored from an older copy, a file that they do not name may be the only complete one.
+  const retained = files
+    .names()
+    .filter(name => name === pointer.name || slotIn(files, name) >= pointer.applied)
+  out.note('state file corrupt', { group, file: path, problem })
+  out.setTimer('rebuild', 0)
+  return { slot: pointer.applied, path, problem, retained }
+}
+
+function slotIn(files: StateFiles, name: string): number {
+  try {
+    return readMeta<CheckpointMeta>(files.open(name))?.applied ?? 0
+  } catch (error) {
+    if (error instanceof StateCorrupt) return 0
+    throw error
+  }
+}
+
+/** [RP27] The log may win any election meanwhile, so this is repeated. */
+export function onRebuildTimer(state: ReplicaState, out: Outbox): void {
+  const { rebuild, lead, incoming, place } = state
+  if (rebuild === undefined) return
+  out.setTimer('rebuild', place.tuning.retryMs)
+  if (lead === undefined || incoming === undefined) return
+  // The source of the snapshot changes until one has the state.
+  const target =
+    place.others.find(({ node }) => node === incoming.node) ??
+    place.others[Math.floor(out.random() * place.others.length)]
+  if (target === undefined) return
+  toLead(state, { type: 'handOver', to: target.node }, out)
+  state.yieldedLead = true
+}
+
+/** [RP27] Called at each tick. A leader that was asked to lead does not return the leadership by itself. */
+export function reclaimLead(state: ReplicaState, out: Outbox): void {
+  const { yieldedLead, rebuild, leader, chosen, host } = state
+  if (!yieldedLead || rebuild !== undefined || leader === undefined || chosen > host.applied) return
+  state.yieldedLead = false
+  if (state.lead === undefined) toOtherReplica(state, leader, { type: 'replica.rebuilt' }, out)
+}
+
+/** Ends the node. */
+export function noSourceError(group: string, { path, problem }: Rebuild): StorageError {
+  return new StorageError(
+    `cannot use ${path} (${problem}), and group ${group} has no other replica to rebuild it from. ` +
+      'No data was deleted. Put the file back if it was moved, or restore a backup with `synod restore`',
+  )
+}
+
+export function finishRebuild(state: ReplicaState, out: Outbox): void {
+  if (state.rebuild === undefined) return
+  out.note('state rebuilt', { group: state.place.group, slot: state.flushed })
+  endRebuild(state, out)
+}
+
+export function endRebuild(state: ReplicaState, out: Outbox): void {
+  for (const name of state.rebuild?.retained ?? []) writeState(out, { remove: name })
+  state.rebuild = undefined
+}
