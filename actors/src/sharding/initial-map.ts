@@ -5,7 +5,7 @@
 import type { NodeId } from '@synod/runtime/protocol'
 import { defaultReplication, type GroupConfig, majority } from '../replicated/group.ts'
 import { directoryGroup } from './messages.ts'
-import { movingShard } from './moves.ts'
+import { movingShard, outgoingShard } from './moves.ts'
 import type { Assignment, ReplicaSet, Shard, ShardMap } from './shard-map.ts'
 
 export interface KeyspaceLayout {
@@ -84,7 +84,15 @@ export function assignments(map: ShardMap): Map<string, Assignment> {
     [...shards].map(([group, own]) => {
       const { epoch, groups, keyspaces } = map
       const ends = map.phases?.[group] === 'ends'
-      const assignment = { epoch, shards: own, groups, keyspaces, ...(ends && { ends }) }
+      const outgoing = outgoingShard(map, group)
+      const assignment = {
+        epoch,
+        shards: own,
+        groups,
+        keyspaces,
+        ...(ends && { ends }),
+        ...(outgoing && { outgoing }),
+      }
       const takesPart = moving?.group === group || moving?.source.group === group
       return [group, takesPart ? { ...assignment, moving } : assignment]
     }),

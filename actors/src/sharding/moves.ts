@@ -3,7 +3,14 @@
  * several entries with its name: what has arrived, the piece on its way, and the rest.
  */
 import type { Piece } from './messages.ts'
-import { type Move, type MovingShard, type Shard, type ShardMap, takesShards } from './shard-map.ts'
+import {
+  type Move,
+  type MovingShard,
+  type OutgoingShard,
+  type Shard,
+  type ShardMap,
+  takesShards,
+} from './shard-map.ts'
 
 export interface NamedShard extends Shard {
   readonly keyspace: string
@@ -23,6 +30,18 @@ export function partsOf(map: ShardMap, name: string): readonly NamedShard[] {
 /** The piece that is on its way, if there is one. */
 export function movingShard(map: ShardMap): MovingShard | undefined {
   return allShards(map).find((shard): shard is MovingShard => shard.source !== undefined)
+}
+
+/** The shard of the first queued move, if this group has rows of it to hand over. */
+export function outgoingShard(map: ShardMap, group: string): OutgoingShard | undefined {
+  const [move] = map.moves ?? []
+  if (move === undefined || move.group === group) return undefined
+  const parts = partsOf(map, move.shard)
+  const own = parts.find(part => part.group === group || part.source?.group === group)
+  const bounds = parts.flatMap(({ from, to }) => [from, to])
+  return (
+    own && { shard: own.shard, keyspace: own.keyspace, from: Math.min(...bounds), to: Math.max(...bounds) }
+  )
 }
 
 /** The part of the shard that is next to go. Undefined if none is left, or if another piece has to arrive first. */

@@ -23,6 +23,8 @@ export interface MovingShard extends Shard {
   readonly keyspace: string
   readonly source: ShardSource
 }
+/** The whole range of the shard that is next to leave a group, including the pieces that have left. */
+export type OutgoingShard = Pick<MovingShard, 'shard' | 'keyspace' | 'from' | 'to'>
 export interface MapKeyspace {
   readonly partition: 'hash'
   readonly shards: readonly Shard[]
@@ -144,6 +146,8 @@ export interface Assignment {
   readonly keyspaces?: ShardMap['keyspaces']
   /** [SH11] A shard that comes or goes. It is none of `shards`. */
   readonly moving?: MovingShard
+  /** [TX41] A hint, which `apply` and earlier releases ignore. */
+  readonly outgoing?: OutgoingShard
   /** [SH16] The group is to end. */
   readonly ends?: true
 }

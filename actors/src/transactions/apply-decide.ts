@@ -44,7 +44,7 @@ export function applyDecide(
   }
   if (command.type === 'decide' && command.probe === true) return { status: 'possible' }
   const outcome = { status: 'committed', results: inOrder(own.results, votes) } as const
-  if (context.rules > 0 && !hasRoom(store, outcome, command.retainMs !== undefined)) {
+  if (context.rules > 0 && !hasRoom(store, outcome, command.retainMs !== undefined, context.rules)) {
     return { status: 'overloaded' }
   }
   const { tx } = before

@@ -20,6 +20,8 @@ export function applyForget(store: Store, command: Forget, context: ApplyContext
     const unfinished = table.unfinished(store).get(tx)
     if (unfinished?.attempt === attempt) paid(store, tx, unfinished, group)
   }
+  if (command.cursor === '') store.delete(rowKey.sweep)
+  else if (command.cursor !== undefined) store.put(rowKey.sweep, command.cursor)
   let forgotten = 0
   for (const tx of command.records) {
     const record = table.records(store).get(tx)

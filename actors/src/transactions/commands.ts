@@ -91,6 +91,8 @@ export interface Forget {
   readonly results?: readonly TxKey[]
   readonly tombstones: readonly TxKey[]
   readonly sessions: readonly string[]
+  /** [EO11] Where the next leader resumes the sweep of the records. From level 3 on. */
+  readonly cursor?: string
 }
 export interface AssignShards {
   readonly type: 'assign'
@@ -103,6 +105,8 @@ export interface ReleaseRows {
   readonly since: number
   readonly after: RowPlace | null
   readonly last: RowPlace | null
+  /** [TX41] The values of that portion, if it was itemized. */
+  readonly items?: readonly string[]
   /** Who gets the next rows. */
   readonly to: Address
 }

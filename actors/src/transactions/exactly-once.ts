@@ -137,6 +137,7 @@ export function record(
           ...(retainMs === undefined ? {} : { retainUntilMs: timeMs + retainMs }),
           ...(bytes === 0 ? {} : { bytes }),
         },
+    bytes,
   )
   if (firstIncomplete - floor >= floorStep) raiseFloor(store, session, floor, firstIncomplete, timeMs)
   return { status: 'decided', outcome }
@@ -180,7 +181,7 @@ export function mayExpire(
   if (table.unfinished(store).has(tx)) return false
   // [RM10] Earlier releases shortened the retention under pressure, and their commands must replay as they ran.
   const mayShorten = rules > 0 && rules < fullRetentionLevel && record.retainUntilMs !== undefined
-  if (mayShorten && isUnderPressure(store) && record.timeMs + tightRetentionMs <= timeMs) return true
+  if (mayShorten && isUnderPressure(store, rules) && record.timeMs + tightRetentionMs <= timeMs) return true
   return expiresAt(store, record, rules) <= timeMs || (rules > 0 && isOversized(record))
 }
 

@@ -10,11 +10,16 @@ import type { TxKey } from './messages.ts'
 import type { Outcome, TxId } from './operations.ts'
 import { ownText, type RecordRow, rowKey, table } from './rows.ts'
 
-/** The memory that a record takes in addition to the values in it, in bytes. */
+/** The capacity that a record uses in addition to the values in it, in bytes. */
 export const recordBytes = 1_024
 
 /** The first level with EO9 and EO10. */
 export const fullRetentionLevel = 3
+
+/** [EO6, RM10] Earlier releases hold all records in memory. */
+export function answerCapacity(rules: number): number {
+  return rules < fullRetentionLevel ? 2 ** 30 : limits.answerBytes
+}
 
 /** [EO9] How long a large result is kept while the group is under pressure. */
 export const tightRetentionMs = 60 * 60 * 1_000
@@ -41,28 +46,28 @@ function sizeRead(outcome: Outcome): number {
  * Answers that their session will soon confirm may use the same amount of room again. So a client that fills the room
  * with answers for a day does not stop the others.
  */
-export function hasRoom(store: ReadonlyStore, outcome: Outcome, isKept: boolean): boolean {
-  const left = limits.answerBytes - bytesKept(store)
+export function hasRoom(store: ReadonlyStore, outcome: Outcome, isKept: boolean, rules: number): boolean {
+  const left = answerCapacity(rules) - bytesKept(store)
   // Far from the limit, nothing needs to be measured.
   if (left > 2 * limits.resultBytes) return true
   const size = sizeOfAnswer(outcome, isKept)
-  return size === 0 || size <= (isKept ? left : left + limits.answerBytes)
+  return size === 0 || size <= (isKept ? left : left + answerCapacity(rules))
 }
 
 /** Checked before anything is done, when the size of the answer is not known yet. */
-export function isFull(store: ReadonlyStore): boolean {
-  return bytesKept(store) + recordBytes > limits.answerBytes
+export function isFull(store: ReadonlyStore, rules: number): boolean {
+  return bytesKept(store) + recordBytes > answerCapacity(rules)
 }
 
-export function noRoom(group: string): string {
+export function noRoom(group: string, rules: number): string {
   return (
-    `${group} has reached its capacity for idempotency keys (${mebibytes(limits.answerBytes)}); no changes were applied. ` +
+    `${group} has reached its capacity for idempotency keys (${mebibytes(answerCapacity(rules))}); no changes were applied. ` +
     'Retry with the same key after older keys expire. To prevent this, lower idempotency.retentionMs or add groups'
   )
 }
 
-export function isUnderPressure(store: ReadonlyStore): boolean {
-  return bytesKept(store) > limits.answerBytes / 2
+export function isUnderPressure(store: ReadonlyStore, rules: number): boolean {
+  return bytesKept(store) > answerCapacity(rules) / 2
 }
 
 /** [EO9] */
@@ -73,7 +78,7 @@ export function mayExpireResult(
 ): boolean {
   if (rules < fullRetentionLevel || record.retainUntilMs === undefined) return false
   const isLarge = (record.bytes ?? 0) >= 2 * recordBytes
-  return isLarge && record.timeMs + tightRetentionMs <= timeMs && isUnderPressure(store)
+  return isLarge && record.timeMs + tightRetentionMs <= timeMs && isUnderPressure(store, rules)
 }
 
 /** [EO9] Only committed transactions have results, so the record still states the outcome. */

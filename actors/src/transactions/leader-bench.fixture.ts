@@ -101,6 +101,8 @@ export function leaderBench({ measures = {}, planner, level = currentRules, ...o
   const now = () => ({ monotonicMs: nowMs, wallMs: nowMs })
 
   const bench = {
+    machine,
+    data,
     store: seat.store,
     get state() {
       return state

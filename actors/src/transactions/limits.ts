@@ -14,8 +14,8 @@ export const limits = {
   resultBytes: 4 << 20,
   /** A page of a scan ends when it has this many bytes. */
   pageBytes: 1 << 20,
-  /** The answers that a group keeps for retries: about a million with an `Idempotency-Key`. */
-  answerBytes: 1 << 30,
+  /** The responses that a group stores for retries: about 20 million with an `Idempotency-Key`. */
+  answerBytes: 20 * 2 ** 30,
   /** The transactions that a leader runs at once, and those that may wait for locks in addition. */
   running: 10_000,
   waiting: 5_000,

@@ -3,7 +3,9 @@
  * (leader/) exchanges the messages.
  */
 import { unreachable } from '@synod/runtime/protocol'
-import type { ApplyContext, StateMachine, Store } from '../replicated/state-machine.ts'
+import type { IndexDefinition } from '../replicated/indexes.ts'
+import type { ApplyContext, ReadonlyStore, StateMachine, Store } from '../replicated/state-machine.ts'
+import type { OutgoingShard } from '../sharding/shard-map.ts'
 import { applyAbort, applyDecide, applyRefuse } from './apply-decide.ts'
 import { applyAssign, applyForget } from './apply-forget.ts'
 import { applyFinish, applyPrepare } from './apply-prepare.ts'
@@ -13,8 +15,10 @@ import type { Command, Result } from './commands.ts'
 import { followerSide } from './follower-side.ts'
 import { leaderSide } from './leader/leader-side.ts'
 import type { LeaderOptions, LeaderState } from './leader/state.ts'
+import { needsSizeIndex, sizeIndex } from './marks.ts'
 import type { TransactionMessage } from './messages.ts'
 import { applyAdopt, applyRelease } from './moved-rows.ts'
+import { placementIndexes } from './placement-index.ts'
 import { assignmentOf, tables } from './rows.ts'
 import { steps } from './steps.ts'
 
@@ -29,6 +33,8 @@ export function shardMachine({ measures, ...options }: ShardOptions): ShardMachi
   return {
     name: 'shard',
     tables,
+    diskTables: ['v', 'r', 's'],
+    indexes,
     apply: (store, command, context) => apply(store, command, context, measures),
     // [TX35]
     countFrom: command => (command.type === 'adopt' ? command.position : 0),
@@ -38,6 +44,25 @@ export function shardMachine({ measures, ...options }: ShardOptions): ShardMachi
     leader: leaderSide(options),
     follower: followerSide,
   }
+}
+
+type IndexLists = Readonly<Record<'small' | 'large', readonly IndexDefinition[]>>
+
+const atRest: IndexLists = { small: [], large: [sizeIndex] }
+const duringMove = new WeakMap<OutgoingShard, IndexLists>()
+
+/** [TX41, TX42] Returns the same definitions while nothing has changed. */
+function indexes(store: ReadonlyStore): readonly IndexDefinition[] {
+  const size = needsSizeIndex(store) ? 'large' : 'small'
+  const outgoing = assignmentOf(store)?.outgoing
+  if (outgoing === undefined) return atRest[size]
+  let lists = duringMove.get(outgoing)
+  if (lists === undefined) {
+    const small = placementIndexes(outgoing)
+    lists = { small, large: [...small, sizeIndex] }
+    duringMove.set(outgoing, lists)
+  }
+  return lists[size]
 }
 
 function apply(store: Store, command: Command, context: ApplyContext, measures: Measures): Result {

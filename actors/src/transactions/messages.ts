@@ -213,6 +213,8 @@ export interface TakeRows {
   readonly since: number
   readonly after: RowPlace | null
   readonly last: RowPlace | null
+  /** [TX41] The values of that portion, if it was itemized. */
+  readonly items?: readonly string[]
 }
 export interface MovedRows extends Portion {
   readonly type: 'movedRows'
@@ -247,6 +249,17 @@ export interface Heated {
   readonly leader: NodeId
   /** In changes a second. */
   readonly marks: readonly Mark[]
+  /** From level 3 on. */
+  readonly outgoing?: OutgoingStatus
+}
+/** [TX41] */
+export interface OutgoingStatus {
+  /** Of the group's assignment. */
+  readonly epoch: number
+  /** The shard that is next to leave the group. */
+  readonly shard?: string
+  /** The numbers of its values and records, once they are indexed. */
+  readonly rows?: readonly Mark[]
 }
 
 /** Lists the current transactions, for operators. Answered by `TransactionsStatus` (status.ts). */

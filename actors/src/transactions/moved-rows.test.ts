@@ -4,6 +4,7 @@ import { frontDoor } from '../replicated/group.ts'
 import type { ShardMap } from '../sharding/shard-map.ts'
 import { regroup } from './carry.ts'
 import type { AdoptRows } from './commands.ts'
+import { limits } from './limits.ts'
 import { isInUse, rowsAfter } from './moved-rows.ts'
 import {
   add,
@@ -73,7 +74,7 @@ test('[TX36] answers are kept for as long as before, whatever the clock of the n
 })
 
 test('[TX36, EO9, EO10] a key whose result expired moves with its shard, and counts once', () => {
-  const [from, to] = [oneShard({}, [['answers', 0.6 * 2 ** 30]]), oneShard()]
+  const [from, to] = [oneShard({}, [['answers', limits.answerBytes / 2]]), oneShard()]
   const retainMs = 86_400_000
   to.apply({ type: 'abort', attempts: [{ tx: 't:1', attempt: 1, retainMs }] })
   from.execute('t:1', [put('a', 'x'.repeat(8_000)), get('a')], { retainMs })

@@ -11,6 +11,7 @@ import { keepAnswer } from './kept-answers.ts'
 import { mergeBucket } from './ledger.ts'
 import { sizeOf } from './limits.ts'
 import type { Operation } from './operations.ts'
+import { indexedNames } from './placement-index.ts'
 import {
   type ArrivalRow,
   afterPrefix,
@@ -39,7 +40,11 @@ export interface Portion {
   /** The old group's position and clock after all its commands for these rows. */
   readonly position: number
   readonly timeMs: number
+  /** [TX41] The new group confirms these values by name, so that the old one deletes them without a scan. */
+  readonly isItemized?: true
 }
+
+export const itemizedLevel = 3
 
 /** A command must hold it. */
 export const mostRowBytes = 8 << 20
@@ -49,25 +54,31 @@ export interface PortionLimits {
   readonly rows: number
   readonly bytes: number
 }
-/** Keeps turns short: looking at a row takes about a microsecond, and at a name a fifth of that. */
-export const usualPortion: PortionLimits = { rows: 50_000, bytes: 1 << 20 }
+/** Keeps turns short when rows come from disk. */
+export const usualPortion: PortionLimits = { rows: 10_000, bytes: 1 << 20 }
 const rowCost = 5
+/** Each costs both groups a lookup and a write. */
+export const maxPortionRows = 500
 
 type Range = Pick<MovingShard, 'keyspace' | 'from' | 'to'>
 
-/** Only the last row may exceed the bytes. */
+/** Only the last row may exceed the bytes. Only an itemized portion uses the index, because any other is released by a scan. */
 export function rowsAfter(
   store: ReadonlyStore,
   shard: Range,
   after: RowPlace | null,
   most = usualPortion,
+  isItemized = false,
 ): Pick<Portion, 'after' | 'rows' | 'last'> {
   const rows: Portion['rows'][number][] = []
   let last: RowPlace | null = null
   let [seen, bytes] = [0, 0]
   for (const kind of kinds.slice(after === null ? 0 : kinds.indexOf(after.kind))) {
     const all = store.table(kind)
-    for (const name of namesAfter(store, shard, kind, after)) {
+    const from = after?.kind === kind ? `${after.name}\u0000` : ''
+    const indexed =
+      isItemized && (kind === 'r' || kind === 'v') ? indexedNames(store, shard, kind, from) : undefined
+    for (const name of indexed ?? namesAfter(store, shard, kind, after)) {
       last = { kind, name }
       const row = kind === 'v' && !hasItem(shard, name) ? undefined : all.get(name)
       if (row !== undefined && (kind !== 'r' || hasRecord(shard, row as RecordRow))) {
@@ -75,7 +86,8 @@ export function rowsAfter(
         bytes += name.length + sizeOf(row as Json, mostRowBytes)
       }
       seen += kind === 'v' ? 1 : rowCost
-      if (seen >= most.rows || bytes >= most.bytes) return { after, rows, last }
+      if (seen >= most.rows || bytes >= most.bytes || rows.length >= maxPortionRows)
+        return { after, rows, last }
     }
   }
   return { after, rows, last }
@@ -120,7 +132,7 @@ export function isInUse(store: ReadonlyStore, shard: MovingShard): boolean {
 /** [SH11] Only values leave: answers may also belong to other shards. */
 export function applyRelease(
   store: Store,
-  { since, after, last }: ReleaseRows,
+  { since, after, last, items }: ReleaseRows,
   { index }: ApplyContext,
 ): MoveResult | null {
   const moving = assignmentOf(store)?.moving
@@ -128,7 +140,7 @@ export function applyRelease(
   const gone: string[] = []
   if (last?.kind === 'v') {
     const values = table.values(store)
-    for (const name of namesAfter(store, moving, 'v', after)) {
+    for (const name of items ?? namesAfter(store, moving, 'v', after)) {
       if (name > last.name) break
       if (hasItem(moving, name) && values.has(name)) gone.push(name)
     }
@@ -155,7 +167,8 @@ export function applyAdopt(store: Store, command: AdoptRows, context: ApplyConte
     else if (kind === 's') adoptSession(store, name, row as SessionRow, laterMs)
     else mergeBucket(store, name, row as readonly number[])
   }
-  const next: ArrivalRow = { since, last, after, isOver: last === null }
+  const items = command.isItemized && rows.filter(([kind]) => kind === 'v').map(([, name]) => name)
+  const next: ArrivalRow = { since, last, after, isOver: last === null, ...(items && { items }) }
   store.put(rowKey.arrival, next)
   return { forgotten: 0, position: context.index }
 }

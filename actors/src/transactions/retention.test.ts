@@ -1,6 +1,6 @@
 /** Retention of idempotency keys in a group that is short of capacity. */
 import { expect, test } from 'vitest'
-import { tightRetentionMs as hourMs, recordBytes } from './kept-answers.ts'
+import { answerCapacity, tightRetentionMs as hourMs, recordBytes } from './kept-answers.ts'
 import { idempotencyFigures } from './leader/status.ts'
 import { type Bench, client, leaderBench, submit } from './leader-bench.fixture.ts'
 import { limits } from './limits.ts'
@@ -31,8 +31,8 @@ function pass(bench: Bench, ms: number) {
 }
 
 test.each([
-  { level: 1, usedBytes: half, request: large },
-  { level: 2, usedBytes: half, request: large },
+  { level: 1, usedBytes: 2 ** 29, request: large },
+  { level: 2, usedBytes: 2 ** 29, request: large },
   { level: 3, usedBytes: half, request: small },
   { level: 3, usedBytes: 0, request: large },
 ])(
@@ -50,7 +50,7 @@ test.each([
   [2, []],
   [3, ['r/key:1']],
 ])('[EO6, RM10] an early removal applies only below level 3: level %i', (rules, remaining) => {
-  const shard = oneShard({}, rowsWith(half))
+  const shard = oneShard({}, rowsWith(answerCapacity(rules) / 2))
   shard.execute('key:1', [put('a', 1)], keyed)
   shard.clock.timeMs += hourMs
   shard.apply({ ...forget, records: ['key:1'] }, rules)
@@ -58,14 +58,17 @@ test.each([
 })
 
 test.each([2, 3])('[EO6] at capacity, level %i rejects new keys and answers retries', level => {
-  const bench = leaderBench({ level, rows: rowsWith(limits.answerBytes - recordBytes) })
+  const bench = leaderBench({ level, rows: rowsWith(answerCapacity(level) - recordBytes) })
   const first = send(bench, small)
   expect(send(bench, large)).toMatchObject({
     type: 'overloaded',
     detail: expect.stringContaining('no changes'),
   })
   expect(send(bench, small)).toEqual(first)
-  expect(figuresOf(bench)).toMatchObject({ idempotencyRejections: 1, idempotencyBytes: limits.answerBytes })
+  expect(figuresOf(bench)).toMatchObject({
+    idempotencyRejections: 1,
+    idempotencyBytes: answerCapacity(level),
+  })
 })
 
 test('[EO9] a large result expires early, and its key still reports the outcome', () => {

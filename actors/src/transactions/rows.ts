@@ -81,6 +81,8 @@ export interface ArrivalRow {
   readonly last: RowPlace | null
   readonly after: RowPlace | null
   readonly isOver: boolean
+  /** [TX41] The values of the latest portion, if it was itemized. */
+  readonly items?: readonly string[]
 }
 
 /** The kinds of rows. For example, the record of `tx` has the key `r/<tx>`. Most tables are empty most of the time. */
@@ -124,6 +126,8 @@ export const rowKey = {
   ledger: 'ledger',
   /** The bytes of the answers that are kept. */
   answers: 'answers',
+  /** [EO11] The saved cursor of the sweep. */
+  sweep: 'sweep',
 } as const
 
 export function assignmentOf(store: ReadonlyStore): Assignment | undefined {

@@ -257,7 +257,11 @@ function end(turn: Turn, running: Running, how: Exclude<AfterClosing, 'retry'>):
   }
   if (how === 'atCapacity') {
     turn.state.idempotency.rejections += 1
-    refuseAll(turn, running, { type: 'overloaded', closed, detail: noRoom(turn.seat.group) })
+    refuseAll(turn, running, {
+      type: 'overloaded',
+      closed,
+      detail: noRoom(turn.seat.group, rulesFor(turn.out)),
+    })
     return
   }
   const epoch = assignmentOf(turn.seat.store)?.epoch ?? 0

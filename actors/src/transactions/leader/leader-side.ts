@@ -3,6 +3,7 @@
  * event ends by serving the lock queue, so that transactions continue as soon as their locks are free.
  */
 import { type Address, type Event, type NodeId, type Request, unreachable } from '@synod/runtime/protocol'
+import { rulesFor } from '../../replicated/machine-host.ts'
 import type { Applied, LeaderOutbox, LeaderSide, Seat } from '../../replicated/state-machine.ts'
 import type {
   AbortResult,
@@ -15,6 +16,8 @@ import type {
 } from '../commands.ts'
 import { measure } from '../marks.ts'
 import type { Heated, TransactionMessage } from '../messages.ts'
+import { itemizedLevel } from '../moved-rows.ts'
+import { outgoingStatus } from '../placement-index.ts'
 import { table } from '../rows.ts'
 import { answer } from './askers.ts'
 import { onAssign, onAssigned } from './assignment.ts'
@@ -40,7 +43,7 @@ import { onConfirmed, onLookup, onRead } from './reads.ts'
 import { armTick, emptyState, type LeaderOptions, type LeaderState, type Turn } from './state.ts'
 import { describe, figures, idempotencyFigures, statusOf } from './status.ts'
 import { onSubmit } from './submit.ts'
-import { armSweep, onSweep } from './sweep.ts'
+import { onForgotten, onSweep, startSweep } from './sweep.ts'
 import { onAborted, onInquire, onWound } from './termination.ts'
 import { onFlush, onTick } from './tick.ts'
 
@@ -59,7 +62,7 @@ function start(turn: Turn): LeaderState {
   for (const [tx] of table.unfinished(store).scan()) oweCommit(turn, tx)
   askForRows(turn)
   armTick(turn)
-  armSweep(turn)
+  startSweep(turn)
   return turn.state
 }
 
@@ -146,6 +149,7 @@ function onMessage(turn: Turn, from: Address | Request, message: TransactionMess
         group: seat.group,
         leader: seat.node,
         marks,
+        ...(rulesFor(turn.out) >= itemizedLevel && { outgoing: outgoingStatus(turn.seat.store) }),
       } satisfies Heated)
     }
     default:
@@ -232,7 +236,7 @@ function onApplied(turn: Turn, command: Command, applied: Applied<Result>) {
       if (applied.result !== null) onAssigned(turn)
       return
     case 'forget':
-      turn.state.idempotency.expiredResults += (applied.result as ForgetResult).expiredResults ?? 0
+      onForgotten(turn, applied.result as ForgetResult)
       return
     default:
       return unreachable(command)

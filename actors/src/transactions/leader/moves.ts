@@ -3,10 +3,11 @@
  * by portion. The leader of the old one waits until nobody uses them.
  */
 import type { Address } from '@synod/runtime/protocol'
+import { rulesFor } from '../../replicated/machine-host.ts'
 import type { MovingShard } from '../../sharding/shard-map.ts'
 import type { MoveResult, ReleaseRows } from '../commands.ts'
 import type { MovedRows, TakeRows } from '../messages.ts'
-import { arrivalOf, isInUse, isNext, rowsAfter } from '../moved-rows.ts'
+import { arrivalOf, isInUse, isNext, itemizedLevel, rowsAfter } from '../moved-rows.ts'
 import { assignmentOf } from '../rows.ts'
 import { heardFrom, isSilentSince, toLeader, turnTo } from './routes.ts'
 import { armTick, type Turn, tuning } from './state.ts'
@@ -23,19 +24,19 @@ export function askForRows(turn: Turn): void {
   const moving = comingShard(turn)
   if (moving === undefined) return
   const { group, since } = moving.source
-  const { after = null, last = null } = arrivalOf(seat.store, since) ?? {}
+  const { after = null, last = null, items } = arrivalOf(seat.store, since) ?? {}
   state.rowsAskedAt = state.nowMs
-  toLeader(turn, group, { type: 'takeRows', since, after, last } satisfies TakeRows)
+  toLeader(turn, group, { type: 'takeRows', since, after, last, ...(items && { items }) } satisfies TakeRows)
   armTick(turn)
 }
 
 export function onTakeRows(turn: Turn, from: Address, message: TakeRows): void {
   const { state, seat, out } = turn
-  const { since, after, last } = message
+  const { since, after, last, items } = message
   const { epoch = 0, moving } = assignmentOf(seat.store) ?? {}
   state.taker = undefined
   if (moving?.source.since === since && !isInUse(seat.store, moving)) {
-    out.propose({ type: 'release', since, after, last, to: from })
+    out.propose({ type: 'release', since, after, last, ...(items && { items }), to: from })
   } else if (moving?.source.since === since || epoch < since) {
     state.taker = { from, message }
     armTick(turn)
@@ -46,7 +47,11 @@ export function onReleased(turn: Turn, { since, last, to }: ReleaseRows, result:
   const { state, seat, out } = turn
   const moving = assignmentOf(seat.store)?.moving
   if (result === null || moving?.source.since !== since) return
-  const portion = rowsAfter(seat.store, moving, last, state.portion)
+  const isItemized = rulesFor(out) >= itemizedLevel
+  const portion = {
+    ...rowsAfter(seat.store, moving, last, state.portion, isItemized),
+    ...(isItemized && { isItemized }),
+  }
   const { group } = seat
   const { position } = result
   const message: MovedRows = { type: 'movedRows', since, group, ...portion, position, timeMs: out.timeMs }

@@ -164,11 +164,13 @@ export interface LeaderState {
   readonly heat: Heat
   armed: { tick: boolean; flush: boolean }
   forgetAt: number
-  readonly sweep: { records: string; tombstones: string; sessions: string }
+  readonly sweep: { records: string; tombstones: string; sessions: string; pages: number }
   /** For metrics. `keys`: as of the last complete sweep of the records; `keysSeen`: in the current one. */
   readonly idempotency: {
     keys: number | undefined
-    keysSeen: number
+    /** Undefined if the current sweep began under another leader. */
+    keysSeen: number | undefined
+    capacity: number
     expiredResults: number
     rejections: number
   }
@@ -220,8 +222,8 @@ export function emptyState(random: number, { planner, portion }: LeaderOptions =
     heat: noHeat(),
     armed: { tick: false, flush: false },
     forgetAt: 0,
-    sweep: { records: '', tombstones: '', sessions: '' },
-    idempotency: { keys: undefined, keysSeen: 0, expiredResults: 0, rejections: 0 },
+    sweep: { records: '', tombstones: '', sessions: '', pages: 0 },
+    idempotency: { keys: undefined, keysSeen: 0, capacity: 0, expiredResults: 0, rejections: 0 },
   }
 }
 
@@ -253,11 +255,6 @@ export const tuning = {
   claimBeforeOlderMs: 500,
   backoffMs: 20,
   puzzledMs: 20,
-  sweepEveryMs: 2_000,
-  /** A sweep checks this many rows of a kind; if there are many more rows, a fixed part of them. */
-  sweepRows: 1_000,
-  sweepRounds: 64,
-  sweepFound: 5_000,
 } as const
 
 export function armTick({ state, out }: Turn): void {

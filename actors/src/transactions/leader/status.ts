@@ -5,7 +5,6 @@ import { conflicting } from '../../concurrency/lock-table.ts'
 import type { Age } from '../../concurrency/waiting.ts'
 import type { ReadonlyStore } from '../../replicated/state-machine.ts'
 import { bytesKept } from '../kept-answers.ts'
-import { limits } from '../limits.ts'
 import type { TxKey } from '../messages.ts'
 import { firstKeys } from '../operations.ts'
 import { table } from '../rows.ts'
@@ -179,7 +178,7 @@ export function idempotencyFigures({ idempotency }: LeaderState, store: Readonly
   return {
     ...(idempotency.keys !== undefined && { idempotencyKeys: idempotency.keys }),
     idempotencyBytes: bytesKept(store),
-    idempotencyCapacity: limits.answerBytes,
+    idempotencyCapacity: idempotency.capacity,
     idempotencyExpiredResults: idempotency.expiredResults,
     idempotencyRejections: idempotency.rejections,
   }

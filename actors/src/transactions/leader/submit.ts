@@ -2,6 +2,7 @@
  * Handles a submit of a session: the answer is already recorded, the transaction is already running, or it starts now.
  */
 import type { Address, Request } from '@synod/runtime/protocol'
+import { rulesFor } from '../../replicated/machine-host.ts'
 import { known, recordOf } from '../exactly-once.ts'
 import { isFull, noRoom } from '../kept-answers.ts'
 import { firstUnfit, limits } from '../limits.ts'
@@ -78,9 +79,15 @@ function start(
     answer(turn, from, { type: 'overloaded', group, tx, ...echo(message) })
     return
   }
-  if (message.retainMs !== undefined && isFull(seat.store)) {
+  if (message.retainMs !== undefined && isFull(seat.store, rulesFor(turn.out))) {
     state.idempotency.rejections += 1
-    answer(turn, from, { type: 'overloaded', group, tx, detail: noRoom(group), ...echo(message) })
+    answer(turn, from, {
+      type: 'overloaded',
+      group,
+      tx,
+      detail: noRoom(group, rulesFor(turn.out)),
+      ...echo(message),
+    })
     return
   }
   begin(turn, from, tx, withAddsInOrder(message), record)

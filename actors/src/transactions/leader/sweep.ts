@@ -1,32 +1,48 @@
 /**
- * Looks through records, tombstones and sessions, some at a time, for rows that the log may forget. The leader only
- * names candidates. The group's clock decides when the command is applied.
+ * [EO11] Cycles through records, tombstones and sessions, one page at a time, to find rows that have expired. The leader
+ * only names candidates. The group's clock decides when the command is applied.
+ *
+ * An index by expiry would cost each keyed request further writes, and would delete in random key order.
  */
 import { rulesFor } from '../../replicated/machine-host.ts'
 import type { ReadonlyTable } from '../../replicated/state-machine.ts'
 import { tombstoneMs } from '../apply-forget.ts'
+import type { ForgetResult } from '../commands.ts'
 import { defaultRetentionMs, expiresAt, sessionsKept } from '../exactly-once.ts'
-import { isOversized, mayExpireResult } from '../kept-answers.ts'
-import { table } from '../rows.ts'
-import { type Turn, tuning } from './state.ts'
+import {
+  answerCapacity,
+  bytesKept,
+  fullRetentionLevel,
+  isOversized,
+  mayExpireResult,
+} from '../kept-answers.ts'
+import { rowKey, table } from '../rows.ts'
+import type { Turn } from './state.ts'
+
+export const sweepLimits = { rows: 1_000, bytes: 4 << 20, candidates: 500 } as const
+/** Between pages: in a small table, in a large one, and while pages are full of expired rows. */
+const pauseMs = { small: 2_000, large: 200, backlog: 20 } as const
+/** The pause shrinks so that a cycle takes this long, until it reaches `pauseMs.large`. */
+const cycleMs = 128_000
+const pagesPerSavedCursor = 256
+
+export function startSweep(turn: Turn): void {
+  const { sweep, idempotency } = turn.state
+  sweep.records = (turn.seat.store.get(rowKey.sweep) as string | undefined) ?? ''
+  if (sweep.records !== '') idempotency.keysSeen = undefined
+  armSweep(turn, false)
+}
 
 export function onSweep(turn: Turn): void {
   const { out } = turn
   const { store } = turn.seat
   const { records, results } = sweepRecords(turn)
-  const tombstones = due(turn, 'tombstones', table.tombstones(store), ({ timeMs }) => {
-    return timeMs + tombstoneMs <= out.timeMs
-  })
+  const tombstones = olderThan(turn, 'tombstones', tombstoneMs)
   const sessions =
-    table.sessions(store).size > sessionsKept
-      ? due(
-          turn,
-          'sessions',
-          table.sessions(store),
-          ({ timeMs }) => timeMs + defaultRetentionMs <= out.timeMs,
-        )
-      : []
-  if (records.length + results.length + tombstones.length + sessions.length > 0) {
+    table.sessions(store).size > sessionsKept ? olderThan(turn, 'sessions', defaultRetentionMs) : []
+  const candidates = records.length + results.length + tombstones.length + sessions.length
+  const cursor = cursorToSave(turn)
+  if (candidates > 0 || cursor !== undefined) {
     out.propose({
       type: 'forget',
       finished: [],
@@ -34,12 +50,34 @@ export function onSweep(turn: Turn): void {
       tombstones,
       sessions,
       ...(results.length > 0 && { results }),
+      ...(cursor !== undefined && { cursor }),
     })
     if (records.length + sessions.length > 0) {
       out.note('expired', { group: turn.seat.group, records: records.length, sessions: sessions.length })
     }
   }
-  armSweep(turn)
+  armSweep(turn, false)
+}
+
+/** Only applied removals speed up the sweep, so a leader without a quorum does not pile up commands. */
+export function onForgotten(turn: Turn, { forgotten, expiredResults = 0 }: ForgetResult): void {
+  turn.state.idempotency.expiredResults += expiredResults
+  if (forgotten + expiredResults >= sweepLimits.candidates / 4) armSweep(turn, true)
+}
+
+function armSweep({ state, seat: { store }, out }: Turn, hasBacklog: boolean): void {
+  state.idempotency.capacity = answerCapacity(rulesFor(out))
+  const rows = Math.max(table.records(store).size, table.tombstones(store).size)
+  const pages = Math.max(rows / sweepLimits.rows, Math.min(rows, bytesKept(store) / sweepLimits.bytes))
+  const usualMs = Math.min(pauseMs.small, Math.max(pauseMs.large, cycleMs / pages))
+  out.setTimer('sweep', (hasBacklog ? pauseMs.backlog : usualMs) * (0.75 + out.random() / 2))
+}
+
+/** A long cycle saves its position, so that frequent elections do not keep it from reaching the last rows. */
+function cursorToSave({ state: { sweep }, seat, out }: Turn): string | undefined {
+  sweep.pages = sweep.records === '' ? 0 : sweep.pages + 1
+  if (rulesFor(out) < fullRetentionLevel || sweep.pages % pagesPerSavedCursor !== 0) return undefined
+  return sweep.records === (seat.store.get(rowKey.sweep) ?? '') ? undefined : sweep.records
 }
 
 /** [EO5, EO9] Finds expired records and results, and counts the idempotency keys that remain. */
@@ -47,13 +85,17 @@ function sweepRecords(turn: Turn): { records: string[]; results: string[] } {
   const { idempotency, sweep } = turn.state
   const { store } = turn.seat
   const context = { timeMs: turn.out.timeMs, rules: rulesFor(turn.out) }
-  const results: string[] = []
-  const records = due(turn, 'records', table.records(store), (record, tx) => {
-    if (expiresAt(store, record, context.rules) <= context.timeMs || isOversized(record)) return true
-    if (record.retainUntilMs !== undefined) idempotency.keysSeen += 1
-    if (results.length < tuning.sweepFound && mayExpireResult(store, record, context)) results.push(tx)
-    return false
-  })
+  const [records, results]: [string[], string[]] = [[], []]
+  let bytes = 0
+  for (const [tx, record] of nextPage(turn, 'records', table.records(store))) {
+    if (expiresAt(store, record, context.rules) <= context.timeMs || isOversized(record)) records.push(tx)
+    else {
+      if (record.retainUntilMs !== undefined && idempotency.keysSeen !== undefined) idempotency.keysSeen += 1
+      if (mayExpireResult(store, record, context)) results.push(tx)
+    }
+    bytes += record.bytes ?? 0
+    if (bytes >= sweepLimits.bytes || records.length + results.length >= sweepLimits.candidates) break
+  }
   if (sweep.records === '') {
     idempotency.keys = idempotency.keysSeen
     idempotency.keysSeen = 0
@@ -61,30 +103,29 @@ function sweepRecords(turn: Turn): { records: string[]; results: string[] } {
   return { records, results }
 }
 
-export function armSweep({ out }: Turn): void {
-  out.setTimer('sweep', tuning.sweepEveryMs * (0.75 + out.random() / 2))
+function olderThan(turn: Turn, what: 'tombstones' | 'sessions', ageMs: number): string[] {
+  const names: string[] = []
+  for (const [name, { timeMs }] of nextPage<{ readonly timeMs: number }>(
+    turn,
+    what,
+    table[what](turn.seat.store),
+  )) {
+    if (timeMs + ageMs <= turn.out.timeMs && names.push(name) >= sweepLimits.candidates) break
+  }
+  return names
 }
 
-/**
- * The next rows of a kind, starting where the last sweep ended. The sweeps go round and round, and cover all rows
- * within minutes.
- */
-function due<Row>(
-  { state }: Turn,
+/** Continues after the last row that was consumed. At the end of the table, the cursor returns to its start. */
+function* nextPage<Row>(
+  { state: { sweep } }: Turn,
   what: 'records' | 'tombstones' | 'sessions',
   rows: ReadonlyTable<Row>,
-  isDue: (row: Row, name: string) => boolean,
-): string[] {
-  const found: string[] = []
-  const most = Math.max(tuning.sweepRows, Math.ceil(rows.size / tuning.sweepRounds))
+): Generator<readonly [name: string, row: Row]> {
   let seen = 0
-  let last = ''
-  for (const [name, row] of rows.scan(state.sweep[what])) {
-    seen += 1
-    last = name
-    if (isDue(row, name)) found.push(name)
-    if (seen >= most || found.length >= tuning.sweepFound) break
+  for (const entry of rows.scan(sweep[what])) {
+    sweep[what] = `${entry[0]}\u0000`
+    yield entry
+    if (++seen >= sweepLimits.rows) return
   }
-  state.sweep[what] = seen >= most || found.length >= tuning.sweepFound ? `${last}\u0000` : ''
-  return found
+  sweep[what] = ''
 }

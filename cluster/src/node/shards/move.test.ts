@@ -132,3 +132,16 @@ test.each([
   await cluster.order(moveShard, move)
   expect(await cluster.order(route, order)).toMatchObject([409, { detail }])
 })
+
+test('[MV4] pieces wait for the index of their source, and are limited in rows', async () => {
+  const cluster = twoGroups()
+  await cluster.order(moveShard, move)
+  const { epoch } = cluster.map
+  for (const outgoing of [{ epoch: epoch - 1 }, { epoch, shard: move.shard }]) {
+    cluster.outgoing = outgoing
+    expect(await steps(cluster, 2)).toEqual([])
+  }
+  cluster.outgoing = { epoch, shard: move.shard, rows: spread('kv', 3 * 100_000) }
+  expect(await steps(cluster, 9)).toHaveLength(4)
+  expect(cluster.map.moves).toBeUndefined()
+})

@@ -15,7 +15,7 @@ import { mayChange } from '../members/place.ts'
 import { lookEveryMs } from '../members/planner.ts'
 import { Balancer, type BalancerPorts } from './balancer.ts'
 import { obstacleTo } from './obstacle.ts'
-import { type Sizes, sizesIn } from './survey.ts'
+import { outgoingRows, type Sizes, sizesIn } from './survey.ts'
 
 export interface MoverPorts extends BalancerPorts {
   /** Whether this node leads the directory. */
@@ -23,10 +23,13 @@ export interface MoverPorts extends BalancerPorts {
   readonly log: Log
 }
 
-/** The keys of a piece wait while it moves. Smaller ones would wait little less: each looks through all keys of its group. */
+/** The keys of a piece wait while it moves. */
 const pieceBytes = 8e6
+const pieceRows = 30_000
 /** A shard grows while it moves. */
 const sizesLastMs = 60_000
+/** A slow measurement is reused for this multiple of its duration. */
+const sizesReuseFactor = 10
 
 export class Mover {
   readonly #ports: MoverPorts
@@ -85,10 +88,12 @@ export class Mover {
   }
 
   async #nextPiece(map: ShardMap, move: Move, part: NamedShard): Promise<void> {
+    const rows = await outgoingRows(this.#ports.node, map, part)
+    if (rows === undefined) return
     const isFirst = this.#known?.shard !== part.shard
     const sizes = await this.#sizesOf(map, part)
     const { members } = map.groups[move.group] as GroupConfig
-    const upTo = sizes.bytes.cut(part, pieceBytes) ?? part.to
+    const upTo = Math.min(sizes.bytes.cut(part, pieceBytes) ?? part.to, rows.cut(part, pieceRows) ?? part.to)
     const { why } = obstacleTo(members, [{ ...part, to: upTo }], { ...sizes, map }, this.#ports.room) ?? {}
     if (why !== undefined)
       return this.#change(map, { moves: map.moves?.slice(1) ?? [] }, 'shard stays', { ...move, why })
@@ -99,8 +104,11 @@ export class Mover {
     const known = this.#known
     if (known?.shard === shard && known.group === group && performance.now() < known.untilMs)
       return known.sizes
+    const startMs = performance.now()
     const sizes = await sizesIn(this.#ports.node, [groups[group] as GroupConfig])
-    this.#known = { group, shard, sizes, untilMs: performance.now() + sizesLastMs }
+    const endMs = performance.now()
+    const untilMs = endMs + Math.max(sizesLastMs, sizesReuseFactor * (endMs - startMs))
+    this.#known = { group, shard, sizes, untilMs }
     return sizes
   }
 

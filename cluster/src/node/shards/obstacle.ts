@@ -12,8 +12,8 @@ export interface Obstacle {
 
 /** The keys of a piece wait while it moves. With more, that would take longer than callers are patient. */
 const mostAtOnce = 64e6
-/** In memory, a value takes more than its JSON. */
-const inMemory = 2
+/** A stored value takes more space than its JSON. */
+const storageOverhead = 2
 
 /** Undefined if these parts can go to a group with these members. */
 export function obstacleTo(
@@ -31,7 +31,7 @@ export function obstacleTo(
   }
   for (const node of members) {
     const coming = parts.filter(({ group }) => map.groups[group]?.members.includes(node) !== true)
-    const lacks = inMemory * bytes.sum(...coming) - Math.max(0, room(node) ?? Number.POSITIVE_INFINITY)
+    const lacks = storageOverhead * bytes.sum(...coming) - Math.max(0, room(node) ?? Number.POSITIVE_INFINITY)
     if (lacks > 0)
       return {
         why: `${node} needs ${size(lacks)} more capacity for shard ${parts[0]?.shard}`,

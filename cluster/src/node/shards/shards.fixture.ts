@@ -4,6 +4,7 @@ import {
   directoryMachine,
   frontDoor,
   type GroupConfig,
+  type Heated,
   initialMap,
   type Layout,
   locate,
@@ -40,6 +41,7 @@ export class FakeCluster {
   heat: readonly Mark[] = []
   room = Number.POSITIVE_INFINITY
   written = 2
+  outgoing: Heated['outgoing']
   readonly leaders = new Map<string, NodeId>()
   readonly notes: string[] = []
   /** How often a group was measured. */
@@ -111,7 +113,13 @@ export class FakeCluster {
         this.measured++
         return { type: 'measured', marks: own(this.bytes), tooLarge: own(this.tooLarge), last: null }
       default:
-        return { type: 'heated', group, leader: this.leaders.get(group) ?? preferred, marks: own(this.heat) }
+        return {
+          type: 'heated',
+          group,
+          leader: this.leaders.get(group) ?? preferred,
+          marks: own(this.heat),
+          outgoing: this.outgoing,
+        }
     }
   }
 

@@ -7,6 +7,7 @@ import {
   type Mark,
   type Measured,
   type MeasureValues,
+  type Move,
   type ShardMap,
 } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
@@ -74,7 +75,19 @@ export class Surveyor {
   }
 }
 
-/** Looks at each value, one group after the other. */
+/** [MV4] The numbers of rows in a shard that is about to leave this group. Undefined while its leader still indexes them. */
+export async function outgoingRows(
+  node: Asking,
+  map: ShardMap,
+  { shard, group }: Move,
+): Promise<Amounts | undefined> {
+  const { outgoing } = await ask<Heated>(node, map.groups[group] as GroupConfig, { type: 'heat' })
+  if (outgoing?.shard === shard) return outgoing.rows && new Amounts(outgoing.rows)
+  // Below level 3, and with an assignment from an earlier release, there is no index to wait for.
+  return outgoing === undefined || outgoing.epoch >= map.epoch ? new Amounts([]) : undefined
+}
+
+/** Measures one group after the other. */
 export async function sizesIn(node: Asking, groups: readonly GroupConfig[]): Promise<Sizes> {
   const [marks, tooLarge]: [Mark[], Mark[]] = [[], []]
   for (const config of groups) {
