@@ -1,43 +1,46 @@
 /** Connects an application to the admin routes and the metrics of its node. */
 import { DefiniteError, IndefiniteError } from '../client/errors.ts'
 import type { StuckSaga } from '../node/admin/admin.ts'
-import { byUrgency, type ReplicaSagas, type SagaId, type SagaQuery } from '../node/admin/saga-messages.ts'
+import {
+  byUrgency,
+  type ReplicaSagas,
+  type SagaId,
+  type SagaQuery,
+  type SagaSummary,
+} from '../node/admin/saga-messages.ts'
 import { BadInput } from '../node/edge/problem.ts'
 import type { Served } from '../node/serve.ts'
 import { checkType } from './actors/definition.ts'
 import { checkKey } from './actors/keys.ts'
 import type { Application } from './application.ts'
-import type { Groups } from './groups/groups.ts'
+import type { Group } from './groups/groups.ts'
 import { applicationMetrics } from './metrics.ts'
 import { SagaCommandRejected } from './sagas/errors.ts'
-import type { JournalIndex, OpenSaga } from './sagas/journal-index.ts'
-
-interface ReplicaScan extends Pick<ReplicaSagas, 'group' | 'isLeader' | 'position'> {
-  readonly journals: JournalIndex
-  /** Without the waiting ones. The most urgent first. */
-  readonly sagas: readonly OpenSaga[]
-}
-
-const maxScanReuseMs = 10_000
-/** A large scan is reused for this multiple of its duration. */
-const scanReuseFactor = 20
-const minSagasForReuse = 1_000
+import type { OpenSaga } from './sagas/journal-index.ts'
 
 export function attachAdmin(calls: Served['calls'], app: Application): void {
   const { groups } = app.monitored
-  const scan = scanner(groups)
-  const active = (): OpenSaga[] => scan().flatMap(({ sagas }) => sagas)
+  const replicas = (query: SagaQuery): ReplicaSagas[] =>
+    groups.all
+      .filter(({ isHere, journals }) => isHere && journals.isReady)
+      .map(group => matching(group, query))
   calls.attach({
-    stuck: () =>
-      active()
-        .filter(({ isStuck }) => isStuck)
-        .sort(byUrgency)
-        .map(stuckSaga),
-    metrics: () => applicationMetrics(app.monitored, active()),
+    stuck(limit) {
+      const found = replicas({ state: 'stuck', limit })
+      return {
+        sagas: found
+          .flatMap(({ sagas }) => sagas)
+          .sort(byUrgency)
+          .slice(0, limit)
+          .map(stuckSaga),
+        count: sum(found.map(({ stuck }) => stuck)),
+      }
+    },
+    metrics: () => applicationMetrics(app.monitored),
     sagas: {
       list: query => ({
         groups: groups.all.map(({ name }) => name),
-        replicas: scan().map(replica => matching(replica, query)),
+        replicas: replicas(query),
       }),
       status: id => withHttpErrors(id, 'read', () => app.sagas.status(id, id.key)),
       execute: (command, body) =>
@@ -46,52 +49,49 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
   })
 }
 
-/** A scan decodes every active journal. Large ones are reused, so that monitoring does not starve the application. */
-function scanner(groups: Groups): () => readonly ReplicaScan[] {
-  let last: readonly ReplicaScan[] = []
-  let reuseUntilMs = 0
-  return () => {
-    const startMs = performance.now()
-    if (startMs < reuseUntilMs) return last
-    last = groups.all
-      .filter(({ isHere }) => isHere)
-      .map(({ name, replica, feed, journals, now }) => ({
-        group: name,
-        isLeader: replica.leads,
-        position: feed.point,
-        journals,
-        sagas: [...journals.active(now().earliestMs)].sort(byUrgency),
-      }))
-    const endMs = performance.now()
-    if (last.reduce((sum, { sagas }) => sum + sagas.length, 0) >= minSagasForReuse) {
-      reuseUntilMs = endMs + Math.min(maxScanReuseMs, (endMs - startMs) * scanReuseFactor)
-    }
-    return last
+/** [SG30] Merges the classes that match, each of which is ordered by urgency. */
+function matching(
+  { name, replica, feed, journals, now }: Group,
+  { type, state, limit }: SagaQuery,
+): ReplicaSagas {
+  const nowMs = now().earliestMs
+  const classes = journals
+    .classes()
+    .filter(
+      one => (type ?? one.type) === one.type && (state === 'stuck' || (state ?? one.state) === one.state),
+    )
+    .map(one => ({ ...one, stuck: journals.stuckCount(one, nowMs) }))
+  const heads: { readonly saga: OpenSaga; readonly rest: Iterator<OpenSaga> }[] = []
+  const pull = (rest: Iterator<OpenSaga>): void => {
+    const { done, value: saga } = rest.next()
+    if (done !== true && (state !== 'stuck' || saga.isStuck)) heads.unshift({ saga, rest })
   }
-}
-
-function matching({ journals, ...replica }: ReplicaScan, { type, state, limit }: SagaQuery): ReplicaSagas {
-  const matches = replica.sagas
-    .filter(saga => type === undefined || saga.type === type)
-    .filter(saga => state === undefined || (state === 'stuck' ? saga.isStuck : saga.state === state))
-  const sagas = matches.slice(0, limit)
-  const includesWaiting = state === undefined || state === 'waiting'
-  // A reused scan may list a saga that has begun to wait since.
-  const listed = new Set(sagas.map(saga => `${saga.type} ${saga.key}`))
-  for (const saga of includesWaiting ? journals.waiting(type) : []) {
-    if (sagas.length === limit) break
-    if (!listed.has(`${saga.type} ${saga.key}`)) sagas.push(saga)
+  for (const one of classes.toReversed())
+    if (state !== 'stuck' || one.stuck > 0) pull(journals.sagasOf(one, nowMs))
+  const sagas: OpenSaga[] = []
+  while (sagas.length < limit) {
+    const next = heads.sort((one, other) => byUrgency(one.saga, other.saga)).shift()
+    if (next === undefined) break
+    sagas.push(next.saga)
+    pull(next.rest)
   }
+  const stuck = sum(classes.map(one => one.stuck))
   return {
-    ...replica,
+    group: name,
+    isLeader: replica.leads,
+    position: feed.point,
     sagas,
-    total: matches.length + (includesWaiting ? journals.waitingCount(type) : 0),
-    parked: matches.filter(saga => saga.state === 'parked').length,
-    stuck: matches.filter(saga => saga.isStuck).length,
+    total: state === 'stuck' ? stuck : sum(classes.map(({ count }) => count)),
+    parked: sum(classes.map(one => (one.state === 'parked' ? one.count : 0))),
+    stuck,
   }
 }
 
-function stuckSaga({ type, key, state, waitingFor, stalledMs }: OpenSaga): StuckSaga {
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0)
+}
+
+function stuckSaga({ type, key, state, waitingFor, stalledMs }: SagaSummary): StuckSaga {
   return { saga: `${type} ${key}`, why: waitingFor, forMs: stalledMs, isParked: state === 'parked' }
 }
 

@@ -69,6 +69,7 @@ export class BackgroundWork {
       writeTime: async () => store.commit([noChange], { dueAt: await begin() }),
       look: () => {
         group.offers.expire()
+        group.records.sample()
         if (groups.asking !== undefined) feed.notice()
         if (mayLead && replica.leads) void retention.trim(group)
       },

@@ -4,46 +4,41 @@ import { counter, gauge, type Metric, type Sample } from '../node/metrics/metric
 import type { Application } from './application.ts'
 import type { Group } from './groups/groups.ts'
 import type { SagaCounters } from './sagas/engine.ts'
-import type { OpenSaga } from './sagas/journal-index.ts'
 
-export function applicationMetrics(
-  { engine, retention, groups }: Application['monitored'],
-  active: readonly OpenSaga[],
-): Metric[] {
-  const indexes = groups.all.filter(({ isHere }) => isHere).map(({ journals }) => journals)
-  const byType = Map.groupBy(active, ({ type }) => type)
+export function applicationMetrics({ engine, retention, groups }: Application['monitored']): Metric[] {
+  const local = groups.all.filter(({ isHere }) => isHere)
+  const classes = local.flatMap(({ journals, now }) =>
+    journals.classes().map(one => ({ ...one, stuck: journals.stuckCount(one, now().earliestMs) })),
+  )
+  const byType = Map.groupBy(classes, ({ type }) => type)
   // A type that was removed from the code may still have sagas.
-  const types = [
-    ...new Set([
-      ...engine.counters.keys(),
-      ...byType.keys(),
-      ...indexes.flatMap(index => index.waitingTypes),
-    ]),
-  ]
-  const waiting = types.map(type => ({
-    labels: { type, state: 'waiting' },
-    value: indexes.reduce((sum, index) => sum + index.waitingCount(type), 0),
-  }))
-  const count = (matches: (saga: OpenSaga) => boolean, labels: Sample['labels'] = {}): Sample[] =>
-    types.map(type => ({ labels: { type, ...labels }, value: byType.get(type)?.filter(matches).length ?? 0 }))
+  const types = local.every(({ journals }) => journals.isReady)
+    ? [...new Set([...engine.counters.keys(), ...byType.keys()])]
+    : []
+  const count = (
+    amount: (one: (typeof classes)[number]) => number,
+    labels: Sample['labels'] = {},
+  ): Sample[] =>
+    types.map(type => ({
+      labels: { type, ...labels },
+      value: byType.get(type)?.reduce((sum, one) => sum + amount(one), 0) ?? 0,
+    }))
   const events = (name: keyof SagaCounters): Sample[] =>
     Array.from(engine.counters, ([type, counters]) => ({ labels: { type }, value: counters[name] }))
   const perGroup = (read: (group: Group) => number): Sample[] =>
-    groups.all
-      .filter(({ isHere }) => isHere)
+    local
+      .filter(({ records }) => records.isReady)
       .map(group => ({ labels: { group: group.name }, value: read(group) }))
   return [
     gauge(
       'synod_sagas',
       'Unfinished sagas',
-      unfinishedStates.flatMap(state =>
-        state === 'waiting' ? waiting : count(saga => saga.state === state, { state }),
-      ),
+      unfinishedStates.flatMap(state => count(one => (one.state === state ? one.count : 0), { state })),
     ),
     gauge(
       'synod_sagas_stuck',
       'Sagas with a parked step, or without progress for a minute',
-      count(saga => saga.isStuck),
+      count(({ stuck }) => stuck),
     ),
     counter('synod_sagas_completed_total', 'Sagas that completed', events('completed')),
     counter('synod_sagas_failed_total', 'Sagas that failed or were cancelled', events('failed')),

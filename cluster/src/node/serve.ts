@@ -224,7 +224,7 @@ export function serve(
     logLines: async () => recentLines(await output.tail(), [...secrets, config.token]),
     events,
     fullness: () => fullness.told(),
-    stuck: () => application?.stuck() ?? [],
+    stuck: limit => application?.stuck(limit) ?? { sagas: [], count: 0 },
     sagas: () => application?.sagas,
     log,
     backups: backups.source,

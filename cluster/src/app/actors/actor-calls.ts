@@ -4,6 +4,7 @@
  * they wait for each other at the leader (../../client/attempts.ts).
  */
 import type { Operation } from '@synod/actors'
+import { sizeOf } from '@synod/actors'
 import { type Ahead, type Attempt, type Found, placeOf, untilCommitted } from '../../client/attempts.ts'
 import { Refused } from '../../client/errors.ts'
 import { Pace } from '../../client/pace.ts'
@@ -57,11 +58,18 @@ interface Ran {
 
 /** How many rows are remembered, how many are then forgotten, and how many calls share a commit. */
 const cellLimits = { known: 10_000, forgotten: 1_000, together: 100 }
+/** The replica does not replace a known state that has counters, so large ones share a budget. */
+const largeStates = { minBytes: 1_024, totalBytes: 8 << 20 } as const
 
 export class ActorCalls {
   readonly #store: Store
   readonly #groups: Groups
   readonly #cells = new Map<string, Cell>()
+  /** Higher while that many cells are busy. */
+  #maxCells = cellLimits.known
+  /** Their sizes, the least recently used first. */
+  readonly #large = new Map<Cell, number>()
+  #largeBytes = 0
   /** The methods that changed their actor in their last call to a group elsewhere, like `seats.hold`. */
   readonly #changing = new Set<string>()
 
@@ -109,6 +117,21 @@ export class ActorCalls {
     cell.known = draft.keptAs(version)
     cell.knownAt = Math.max(version, cell.known.version)
     this.#replicated(draft.rowKey, cell.group.feed.kept(draft.rowKey)?.version ?? 0)
+    if (countersOf(cell.actor).length > 0) this.#limitLargeStates(cell)
+  }
+
+  #limitLargeStates(latest: Cell): void {
+    const size = sizeOf(latest.known?.row?.state ?? null)
+    if (size < largeStates.minBytes) return
+    this.#largeBytes += size - (this.#large.get(latest) ?? 0)
+    this.#large.delete(latest)
+    this.#large.set(latest, size)
+    for (const [cell, bytes] of this.#large) {
+      if (this.#largeBytes <= largeStates.totalBytes) return
+      this.#large.delete(cell)
+      this.#largeBytes -= bytes
+      cell.known = undefined
+    }
   }
 
   /** The replica in this process has the row as it was at this point. A second copy would only take memory. */
@@ -122,17 +145,18 @@ export class ActorCalls {
   #cellOf(actor: Actor, row: string): Cell {
     const cell = this.#cells.get(row) ?? newCell(actor, this.#groups.of(row))
     this.#cells.delete(row)
+    if (this.#cells.size >= this.#maxCells) this.#forgetSome()
     this.#cells.set(row, cell)
-    if (this.#cells.size > cellLimits.known) this.#forgetSome()
     return cell
   }
 
   /** Many at a time, because each pass over a `Map` first steps over all that were deleted from its beginning. */
   #forgetSome(): void {
     for (const [row, { isBusy }] of this.#cells) {
-      if (this.#cells.size <= cellLimits.known - cellLimits.forgotten || isBusy) return
-      this.#cells.delete(row)
+      if (this.#cells.size <= cellLimits.known - cellLimits.forgotten) break
+      if (!isBusy) this.#cells.delete(row)
     }
+    this.#maxCells = this.#cells.size + cellLimits.forgotten
   }
 
   async #work(cell: Cell, key: string): Promise<void> {

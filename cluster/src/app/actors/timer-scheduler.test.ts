@@ -1,85 +1,175 @@
+import { insertKey, keysBetween, removeKey, sortedKeys } from '@synod/actors'
+import { StorageError } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import type { Change, ChangeFeed, Follower } from '../watch/change-feed.ts'
+import { timerIndexes } from './timer-index.ts'
 import { maxFiring, TimerScheduler } from './timer-scheduler.ts'
+import { windowLimits } from './timer-window.ts'
 
-test('[AP20, AP37] timers that ended while changes were skipped are forgotten, and no raw value has one', async () => {
-  const armed = (row: string): Change => ({ row, kept: { state: {}, timers: { free: 5 } } })
-  const raw = { row: 'a/seats/0', kept: { state: {}, timers: { free: 'soon' } } } as unknown as Change
-  let rows = [raw, armed('a/seats/1'), armed('a/seats/2')]
-  let follower: Follower | undefined
-  const feed = {
-    snapshot: () => rows,
-    follow(one: Follower) {
-      follower = one
-      return () => {}
-    },
-  }
-  const fired: string[] = []
-  let nowMs = 10
-  const sleep = async (ms: number) => {
-    nowMs += ms
-    rows = [armed('a/seats/2')]
-    if (nowMs < 2_000) follower?.skipped(7)
-    else follower?.ended()
-  }
-  await new TimerScheduler({
-    feed: feed as unknown as ChangeFeed,
-    outside: { nowMs: () => nowMs, sleep, schedule: () => () => {}, random: () => 0, unique: () => '' },
-    now: () => ({ earliestMs: nowMs, latestMs: nowMs, wallMs: nowMs }),
-    leads: () => true,
-    fire: async row => void fired.push(row),
-    log: () => {},
-    writeTime: async () => {},
-  }).run()
-  expect(fired).not.toContain('a/seats/0')
-  expect(fired.filter(row => row === 'a/seats/1')).toHaveLength(1)
-  expect(fired.filter(row => row === 'a/seats/2').length).toBeGreaterThan(1)
-})
+/** A replica with timer indexes. Each firing stays open until `finish` is called. */
+class World {
+  nowMs = 0
+  wallMs = 100
+  isReady = true
+  isReadable = true
+  contents = {}
+  reads = 0
+  follower: Follower | undefined
+  readonly fired: string[] = []
+  readonly open: [string, (none: undefined) => void][] = []
+  readonly rows = new Map<string, Change['kept']>()
+  readonly #indexes = timerIndexes.map(index => ({ ...index, keys: sortedKeys([]) }))
 
-/** Runs a scheduler until `step` returns true. Each firing stays open until `step` calls `finish`. */
-async function drive(
-  rows: Map<string, Change['kept']>,
-  step: (world: {
-    nowMs: number
-    wallMs: number
-    fired: string[]
-    finish(removes: boolean, successor?: (row: string) => Change['kept']): void
-  }) => boolean,
-) {
-  let follower: Follower | undefined
-  const open: [string, (none: undefined) => void][] = []
-  const finish = (removes: boolean, successor?: (row: string) => Change['kept']) => {
-    for (const [row, resolve] of open.splice(0)) {
-      if (removes) follower?.changed({ changes: [{ row, kept: successor?.(row) }] } as never)
+  put(row: string, kept: Change['kept'], notifies = true) {
+    for (const { position, keys } of this.#indexes) {
+      const [before, after] = [this.rows.get(row), kept].map(value => position?.(`app/${row}`, { value }))
+      if (before !== undefined) removeKey(keys, before)
+      if (after !== undefined) insertKey(keys, after)
+    }
+    if (kept === undefined) this.rows.delete(row)
+    else this.rows.set(row, kept)
+    if (notifies) this.follower?.changed({ changes: [{ row, kept }] } as never)
+  }
+
+  readonly finish = (succeeds: boolean | RegExp, successor?: (row: string) => Change['kept']) => {
+    for (const [row, resolve] of this.open.splice(0)) {
+      if (succeeds instanceof RegExp ? succeeds.test(row) : succeeds) this.put(row, successor?.(row))
       resolve(undefined)
     }
   }
-  const world = { nowMs: 0, wallMs: 100, fired: [] as string[], finish }
-  const feed = {
-    snapshot: () => Array.from(rows, ([row, kept]) => ({ row, kept })),
-    kept: (row: string) => ({ row: rows.get(row) }),
-    follow(one: Follower) {
-      follower = one
-    },
+
+  index(name: string) {
+    const keys = this.isReady ? this.#indexes.find(index => index.name === name)?.keys : undefined
+    return keys && { count: () => 1, scan: ({ from = '', to = '~' }) => keysBetween(keys, from, to) }
   }
+
+  kept(row: string) {
+    if (!this.isReadable) throw new StorageError('read failed')
+    this.reads += 1
+    return { row: this.rows.get(row) }
+  }
+
+  follow(follower: Follower) {
+    this.follower = follower
+  }
+}
+
+/** Runs a scheduler until `step` returns true. */
+async function drive(
+  rows: Iterable<readonly [string, Change['kept']]>,
+  step: (world: World) => boolean,
+  world = new World(),
+) {
+  for (const [row, kept] of rows) world.put(row, kept)
   const sleep = async (ms: number) => {
     world.nowMs += ms
-    if (step(world)) follower?.ended()
+    if (step(world)) world.follower?.ended()
   }
   await new TimerScheduler({
-    feed: feed as unknown as ChangeFeed,
+    feed: world as unknown as ChangeFeed,
     outside: { nowMs: () => world.nowMs, sleep, schedule: () => () => {}, random: () => 0, unique: () => '' },
     now: () => ({ earliestMs: world.nowMs, latestMs: world.nowMs, wallMs: world.wallMs }),
     leads: () => true,
     fire(row) {
       world.fired.push(row)
-      return new Promise(resolve => open.push([row, resolve]))
+      return new Promise(resolve => world.open.push([row, resolve]))
     },
     log: () => {},
     writeTime: async () => {},
   }).run()
   return world.fired
 }
+
+const delayed = (wake: number) => ({ state: {}, timers: { wake } })
+const many = (length: number, kept: (n: number) => Change['kept']) =>
+  Array.from({ length }, (_, n) => [`${n}`, kept(n)] as const)
+
+test.each(['skipped', 'replaced'])(
+  '[AP20, AP37] timers follow a replica that was %s, and no raw value has one',
+  async how => {
+    const rows = { raw: delayed('soon' as never), ended: delayed(0) }
+    const fired = await drive(Object.entries(rows), world => {
+      if (world.rows.has('ended')) {
+        world.put('ended', undefined, false)
+        world.put('new', delayed(0), false)
+        if (how === 'skipped') world.follower?.skipped(7)
+        else world.contents = {}
+      }
+      world.finish(/new/)
+      return world.nowMs > 3_000
+    })
+    expect(fired).toEqual(['ended', 'new'])
+  },
+)
+
+test('[WT12] only rows that are due soon are read, and each fires on time', async () => {
+  const world = new World()
+  await drive(
+    many(5_000, n => delayed(700 * n)),
+    ({ nowMs, fired, finish }) => {
+      expect(fired).toHaveLength(Math.ceil(nowMs / 700))
+      finish(true)
+      return nowMs > 70_000
+    },
+    world,
+  )
+  expect(world.reads).toBeLessThan(110)
+})
+
+test.each(['isReady', 'isReadable'])('[WT12] no timer is lost while %s is false', async flag => {
+  const world = Object.assign(new World(), { [flag]: false })
+  const fired = await drive(
+    Object.entries({ delay: delayed(5), date: dated }),
+    ({ nowMs, finish }) => {
+      if (nowMs === 1_000) world.put('far', delayed(90_000))
+      Object.assign(world, { wallMs: nowMs, [flag]: nowMs > 200_000 })
+      finish(true)
+      return nowMs > 203_000
+    },
+    world,
+  )
+  expect(fired.toSorted()).toEqual(['date', 'delay', 'far'])
+})
+
+test('[WT12] a new timer does not wait for the index', async () => {
+  const world = Object.assign(new World(), { isReady: false })
+  const fired = await drive(
+    [],
+    ({ nowMs }) => {
+      if (nowMs === 1_000) world.put('new', delayed(5_000))
+      return nowMs > 5_000
+    },
+    world,
+  )
+  expect(fired).toEqual(['new'])
+})
+
+test('[WT12] a burst of changes beyond the window fires once each', async () => {
+  const burst = many(windowLimits.changed + 1_000, () => delayed(1_000))
+  const fired = await drive([], world => {
+    if (world.nowMs === 1_000) for (const [row, kept] of burst) world.put(row, kept)
+    world.finish(true)
+    return world.nowMs > 5_000
+  })
+  expect([fired.length, new Set(fired).size]).toEqual([burst.length, burst.length])
+})
+
+test('[WT13] more failing rows than the window holds delay no other timer, and all fire once they can', async () => {
+  const world = Object.assign(new World(), { nowMs: 100_000, wallMs: 100_000 })
+  const failing = many(windowLimits.retrying + 1_000, n => (n % 2 === 0 ? dated : delayed(1)))
+  await drive(
+    [...failing, ['good old', delayed(2)], ['good new', delayed(100_500)]],
+    ({ nowMs, rows, finish }) => {
+      if (nowMs > 100_800) expect(rows.has('good new')).toBe(false)
+      finish(nowMs < 101_000 || rows.has('good old') ? /good/ : true)
+      return nowMs > 106_000
+    },
+    world,
+  )
+  expect(world.rows.size).toBe(0)
+  // Evicted rows were read again.
+  expect(world.reads).toBeGreaterThan(failing.length + 900)
+})
 
 const dated = { state: {}, dates: { renew: { atMs: 100 } } }
 

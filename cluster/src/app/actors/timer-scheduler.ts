@@ -1,8 +1,9 @@
 /**
- * Fires the timers of a group's actors that nobody calls. Each member knows them all, and the one whose replica leads
- * fires them. A timer is part of its actor's row, so it fires once, whoever tries.
+ * Fires the timers of a group's actors that nobody calls. Each member loads those that are due soon (timer-window.ts),
+ * and the one whose replica leads fires them. A timer is part of its actor's row, so it fires once, whoever tries.
  */
 import { type Due, DueHeap } from '@synod/runtime/host'
+import { StorageError } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Log } from '../../node/log/log.ts'
 import type { Outside } from '../environment.ts'
@@ -13,6 +14,8 @@ import type { Change, ChangeFeed } from '../watch/change-feed.ts'
 import type { TimerFailure } from './draft.ts'
 import { actorIn } from './keys.ts'
 import { isRow } from './row.ts'
+import { hasDelays } from './timer-index.ts'
+import { TimerWindow } from './timer-window.ts'
 
 interface Waiting extends Due {
   readonly row: string
@@ -33,6 +36,7 @@ const maxBackoffMs = 60_000
 /** [WT10] The limit of rows that fire at a time, and the pause when it is reached. */
 export const maxFiring = 256
 const saturatedPauseMs = 5
+const unknownTimePauseMs = 100
 /** [WT10] While delays are due, one date is admitted per this many firings. */
 const firingsPerDate = 16
 /** One faulty handler may fail for every actor of its type. */
@@ -59,6 +63,9 @@ export class TimerScheduler {
   readonly #dates = new DateQueue()
   /** The rows that are firing, and whether each has come due again since. */
   readonly #firing = new Map<string, boolean>()
+  #window: TimerWindow
+  /** The contents of the replica, and the time, when the window last advanced. */
+  #previous: { readonly contents: object | undefined; readonly now: ClusterTime } | undefined
   #turns = 0
   #isOver = false
   /** Ends the pause until the next timer, because another one is due before. */
@@ -69,11 +76,18 @@ export class TimerScheduler {
 
   constructor(ports: TimerSchedulerPorts) {
     this.#ports = ports
+    this.#window = this.#newWindow()
     ports.feed.follow({
       changed: ({ changes }) => {
-        for (const change of changes) this.#note(change)
+        for (const change of changes) {
+          if (this.#window.admits(change)) this.#note(change)
+          else this.#forget(change.row)
+        }
       },
-      skipped: () => this.#noteAll(),
+      skipped: () => {
+        this.#previous = undefined
+        this.#wake()
+      },
       ended: () => {
         this.#isOver = true
       },
@@ -82,18 +96,31 @@ export class TimerScheduler {
 
   /** Runs until the application leaves. */
   async run(): Promise<void> {
-    this.#noteAll()
-    let previousMs = Number.NEGATIVE_INFINITY
     while (!this.#isOver) {
-      this.#ports.look?.()
-      const now = this.#ports.now()
-      // The group's clock can go back after a restart, which must not postpone dates that were already due.
-      if (now.earliestMs < previousMs - longestSleepMs) this.#noteAll()
-      previousMs = now.earliestMs
-      this.#fireDue(now)
-      this.#writeTime(now.earliestMs)
-      await this.#pause()
+      try {
+        await this.#pause(this.#step())
+      } catch (error) {
+        if (!(error instanceof StorageError)) throw error
+        this.#ports.log('error', 'timers could not be read, and will be retried', { err: error })
+        this.#previous = undefined
+        await this.#ports.outside.sleep(longestSleepMs)
+      }
     }
+  }
+
+  /** Returns whether more rows wait to be loaded. */
+  #step(): boolean {
+    this.#ports.look?.()
+    const now = this.#ports.now()
+    const { contents } = this.#ports.feed
+    const previous = this.#previous
+    if (previous === undefined || previous.contents !== contents || hasGoneBack(previous.now, now))
+      this.#reset()
+    this.#previous = { contents, now }
+    const hasMore = this.#window.advance(now)
+    this.#fireDue(now)
+    this.#writeTime(now.earliestMs)
+    return hasMore
   }
 
   /** [WT10] Prefers delays. A date often causes further firings, so admitting one in every turn would grow the queue. */
@@ -110,16 +137,16 @@ export class TimerScheduler {
     }
   }
 
-  async #pause(): Promise<void> {
+  async #pause(hasMore: boolean): Promise<void> {
     const { outside, now } = this.#ports
     const { earliestMs: nowMs, wallMs } = now()
-    if (this.#firing.size >= maxFiring) return await outside.sleep(saturatedPauseMs)
+    if (hasMore || this.#firing.size >= maxFiring) return await outside.sleep(saturatedPauseMs)
+    if (!Number.isFinite(nowMs)) return await outside.sleep(unknownTimePauseMs)
     const sleepMs = Math.max(
       Math.min(this.#heap.next - nowMs, this.#dates.nextMs - wallMs, longestSleepMs),
       1,
     )
-    // As long as the time is unknown, each timer wakes it.
-    this.#wakeMs = Number.isFinite(nowMs) ? nowMs + sleepMs : Number.POSITIVE_INFINITY
+    this.#wakeMs = nowMs + sleepMs
     const woken = new Promise<void>(wake => {
       this.#wake = wake
     })
@@ -141,6 +168,7 @@ export class TimerScheduler {
       this.#log('warn', row, { timer, error })
       return undefined
     })
+    this.#window.attempted(row)
     const current = this.#firing.get(row) ? this.#waiting.get(row) : undefined
     this.#firing.delete(row)
     if (current !== undefined) this.#schedule(current, timers)
@@ -176,18 +204,46 @@ export class TimerScheduler {
   }
 
   #writeTime(nowMs: number): void {
-    if (this.#waiting.size === 0 || nowMs < this.#writtenMs + writtenMs || !this.#ports.leads()) return
+    if (nowMs < this.#writtenMs + writtenMs || !this.#ports.leads()) return
+    if (this.#waiting.size === 0 && !hasDelays(this.#ports.feed)) return
     this.#writtenMs = nowMs
     // The next one comes soon.
     this.#ports.writeTime().catch(() => undefined)
   }
 
-  /** Timers that ended while changes were skipped would be tried forever. */
-  #noteAll(): void {
+  #reset(): void {
     for (const waiting of this.#waiting.values()) this.#heap.remove(waiting)
     this.#waiting.clear()
     this.#dates.clear()
-    for (const change of this.#ports.feed.snapshot()) this.#note(change)
+    this.#window = this.#newWindow()
+  }
+
+  #newWindow(): TimerWindow {
+    return new TimerWindow({
+      feed: this.#ports.feed,
+      load: (row, passStartMs) => this.#load(row, passStartMs),
+      evict: row => this.#forget(row),
+    })
+  }
+
+  /** [WT13] A row of a catch-up pass queues behind those that are already due. */
+  #load(row: string, passStartMs: number | undefined): void {
+    const change = { row, kept: this.#ports.feed.kept(row)?.row }
+    if (passStartMs === undefined) {
+      this.#note(change)
+      return
+    }
+    const now = this.#ports.now()
+    this.#note(change, { ...now, earliestMs: passStartMs })
+    const waiting = this.#waiting.get(row)
+    if (waiting !== undefined) this.#heap.add(waiting, Math.max(waiting.dueMs, now.earliestMs))
+  }
+
+  #forget(row: string): void {
+    const waiting = this.#waiting.get(row)
+    if (waiting !== undefined) this.#heap.remove(waiting)
+    this.#waiting.delete(row)
+    this.#dates.update(row, undefined)
   }
 
   /** `admitted`: the time, if the row's due dates join its delays now. */
@@ -211,4 +267,9 @@ export class TimerScheduler {
     this.#waiting.set(row, waiting)
     this.#schedule(waiting, before)
   }
+}
+
+/** The group's clock can go back after a restart, and the wall clock at any time. */
+function hasGoneBack(before: ClusterTime, now: ClusterTime): boolean {
+  return Math.max(before.earliestMs - now.earliestMs || 0, before.wallMs - now.wallMs || 0) > longestSleepMs
 }

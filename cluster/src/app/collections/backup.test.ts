@@ -1,19 +1,18 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { resolve } from 'node:path'
 import { Readable } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
-import { type BackupFrame, readFrames } from '../../backup/format.ts'
+import { readBackup } from '../../backup/file.ts'
 import { exportLines } from '../../export/ndjson.ts'
 import { type Joined, join } from '../join.ts'
 import { Chat, fill, readAll } from './chat.fixture.ts'
 
 async function backupAndExport(app: Joined, file: string) {
   await app.backup(file)
-  async function* frames(isWanted: (frame: BackupFrame) => boolean) {
-    for await (const frame of readFrames(file, [readFileSync(file)])) if (isWanted(frame)) yield frame
-  }
-  return (await Readable.from(exportLines({ frames })).toArray()).filter(({ type }) => type === 'row')
+  return (await Readable.from(exportLines(await readBackup(file))).toArray()).filter(
+    ({ type }) => type === 'row',
+  )
 }
 
 test('[CO11] a restore into another layout keeps entries and collects garbage; erasure removes them', async () => {

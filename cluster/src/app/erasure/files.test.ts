@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { resolve } from 'node:path'
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { readBackup } from '../../backup/file.ts'
 import { type BackupFrame, readFrames } from '../../backup/format.ts'
 import { exportLines } from '../../export/ndjson.ts'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
@@ -40,13 +41,10 @@ const filesWith = (data: string, text: string) =>
 
 async function backupAndExport(file: string) {
   const all: BackupFrame[] = await Readable.from(readFrames(file, [readFileSync(file)])).toArray()
-  async function* frames(isWanted: (frame: BackupFrame) => boolean) {
-    yield* all.filter(isWanted)
-  }
   const decoded = all
     .flatMap(frame => Object.values(frame).flat())
     .map(part => (part instanceof Uint8Array ? Buffer.from(part).toString('latin1') : JSON.stringify(part)))
-  return [decoded.join(), JSON.stringify(await Readable.from(exportLines({ frames })).toArray())]
+  return [decoded.join(), JSON.stringify(await Readable.from(exportLines(await readBackup(file))).toArray())]
 }
 
 test('[ER7] a later backup, its export and a restored folder have nothing of the tenant', async () => {
@@ -78,7 +76,7 @@ test('[ER7] a later backup, its export and a restored folder have nothing of the
   expect(filesWith('first', 'globex-value')).toContain('node.db')
 
   await (await start('restored', { restore: file })).leave()
-  expect(filesWith('restored', 'initech-value')).toContain('node.db')
+  expect(filesWith('restored', 'initech-value')).toContainEqual(expect.stringMatching(/app\.0.*\.db$/))
   expect(filesWith('restored', 'globex')).toEqual([])
   const regrouped = await start('regrouped', { restore: file, replicas: 3 })
   await expect(regrouped.once('globex/payment', async () => 1)).rejects.toThrow(KeyErased)

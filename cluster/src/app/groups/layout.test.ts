@@ -20,6 +20,6 @@ test('[AP75] a timer that gets into a group with another clock has as long to go
   other.apply({ type: 'assign', assignment: { epoch: 1, shards: [], groups: {}, moving } })
   other.apply({ type: 'adopt', since: 1, after: null, last: null, rows, position: 1, timeMs: 10_000 })
   const groups = new Map([home, other].map(copy => [copy.group, copy]))
-  regrouped({ begin: { map }, groups, places: [moving] } as unknown as Copies, map, carried)
+  Array.from(regrouped({ begin: { map }, groups, places: [moving] } as unknown as Copies, map, carried))
   expect(valueAt(home.store, { keyspace, key })?.value).toEqual({ state: {}, timers: { ring: 95_000 } })
 })

@@ -1,88 +1,105 @@
-/** [IK3, IK4] Counts the records in this process's replica of a group, and knows which large results are the oldest. */
-import { sizeOf } from '@synod/actors'
+/** [IK3, IK4] Counts the records in this process's replica of a group, and finds the oldest large results. */
+import { type IndexDefinition, sizeOf } from '@synod/actors'
 import { actorIn } from '../actors/keys.ts'
 import { isRow, type Row } from '../actors/row.ts'
+import { sortable, sortableLength } from '../actors/timer-index.ts'
+import { rowIndex } from '../queries/row-index.ts'
 import { isFinished } from '../sagas/journal.ts'
-import { timerNames } from '../sagas/journal-format.ts'
+import { decodeJournal, isJournalState, timerNames } from '../sagas/journal-format.ts'
 import type { JournalIndex } from '../sagas/journal-index.ts'
 import { payloadBytes } from '../sagas/results.ts'
-import type { Change, ChangeFeed } from '../watch/change-feed.ts'
+import type { ChangeFeed } from '../watch/change-feed.ts'
 import { decodeOnce, onceType } from './once.ts'
 
 const maxSmallResultBytes = 1_024
 const minResultAgeMs = 60_000
+const samplePeriodMs = 500
+const oneKey = [['keys', 1]] as const
+
+/** Only large results have an entry. They are ordered by the expiry of their keys. */
+export const recordIndex: IndexDefinition = rowIndex({
+  name: 'records',
+  version: 1,
+  position: (row, kept) =>
+    (bytesOf(row, kept) ?? 0) > maxSmallResultBytes
+      ? sortable(kept.timers?.[timerNames.expire] ?? 0) + row
+      : undefined,
+  tally(row, kept) {
+    const bytes = bytesOf(row, kept)
+    if (bytes === undefined) return undefined
+    return bytes > maxSmallResultBytes ? [...oneKey, ['bytes', bytes]] : oneKey
+  },
+})
 
 export class RecordIndex {
   readonly #feed: ChangeFeed
   readonly #journals: JournalIndex
   readonly #nowMs: () => number
-  readonly #rows = new Set<string>()
-  /** By row, the oldest first. `seenMs`: by the clock of this process. */
-  readonly #large = new Map<string, { readonly bytes: number; readonly seenMs: number }>()
-  #resultBytes = 0
+  /** The positions of the replica during the last minute, by the clock of this process. */
+  readonly #samples: { readonly point: number; readonly atMs: number }[] = []
+  /** Rows up to this version are at least a minute old. */
+  #agedVersion = 0
 
   constructor(feed: ChangeFeed, journals: JournalIndex, nowMs: () => number) {
     this.#feed = feed
     this.#journals = journals
     this.#nowMs = nowMs
-    feed.follow({
-      changed: ({ changes }) => {
-        for (const change of changes) this.#index(change)
-      },
-      skipped: () => this.#rebuild(),
-      ended: () => undefined,
-    })
-    this.#rebuild()
+  }
+
+  /** Until then, both counts are 0. */
+  get isReady(): boolean {
+    return this.#feed.index(recordIndex.name) !== undefined
   }
 
   get keyCount(): number {
-    return this.#rows.size
+    return this.#feed.index(recordIndex.name)?.count('keys') ?? 0
   }
 
   /** Of the results that may expire early. */
   get resultBytes(): number {
-    return this.#resultBytes
+    return this.#feed.index(recordIndex.name)?.count('bytes') ?? 0
   }
 
-  /** The rows whose results must expire to get below `maxBytes`, as far as they are old enough. */
-  *excess(maxBytes: number): Generator<string> {
-    let total = this.#resultBytes
-    for (const [row, { bytes, seenMs }] of this.#large) {
-      if (total <= maxBytes || this.#nowMs() - seenMs < minResultAgeMs) return
-      total -= bytes
-      yield row
+  /** Call it regularly: records store no creation time, so their age follows from their version. */
+  sample(): void {
+    const [samples, atMs] = [this.#samples, this.#nowMs()]
+    const last = samples.at(-1)
+    if (last === undefined || atMs - last.atMs >= samplePeriodMs)
+      samples.push({ point: this.#feed.point, atMs })
+    while (samples[0] !== undefined && atMs - samples[0].atMs >= minResultAgeMs) {
+      this.#agedVersion = samples[0].point
+      samples.shift()
     }
   }
 
-  #rebuild(): void {
-    this.#rows.clear()
-    this.#large.clear()
-    this.#resultBytes = 0
-    for (const change of this.#feed.snapshot()) this.#index(change)
-    const expiryMs = (row: string): number => this.#feed.kept(row)?.row?.timers?.[timerNames.expire] ?? 0
-    const byAge = [...this.#large].sort(([one], [other]) => expiryMs(one) - expiryMs(other))
-    this.#large.clear()
-    for (const [row, result] of byAge) this.#large.set(row, result)
+  /** The next rows whose results must expire to get below `maxBytes`, as far as they are old enough. */
+  excess(maxBytes: number, maxRows: number): string[] {
+    const rows: string[] = []
+    let total = this.resultBytes
+    if (total <= maxBytes) return rows
+    for (const position of this.#feed.index(recordIndex.name)?.scan({}) ?? []) {
+      const row = position.slice(sortableLength)
+      const { row: kept, version = 0 } = this.#feed.kept(row) ?? {}
+      if (version > this.#agedVersion) break
+      total -= bytesOf(row, kept) ?? 0
+      if (isOnceKey(row) || this.#journals.isJournal(row, kept)) rows.push(row)
+      if (total <= maxBytes || rows.length >= maxRows) break
+    }
+    return rows
   }
+}
 
-  #index({ row, kept }: Change): void {
-    this.#resultBytes -= this.#large.get(row)?.bytes ?? 0
-    this.#large.delete(row)
-    const bytes = this.#bytesOf(row, kept)
-    if (bytes === undefined) this.#rows.delete(row)
-    else this.#rows.add(row)
-    if (bytes === undefined || bytes <= maxSmallResultBytes) return
-    this.#large.set(row, { bytes, seenMs: this.#nowMs() })
-    this.#resultBytes += bytes
-  }
+function isOnceKey(row: string): boolean {
+  return row.includes(onceType) && actorIn(row)?.type === onceType
+}
 
-  /** The size of the result; 0 while a saga runs. Undefined if the row is not a record. */
-  #bytesOf(row: string, kept: Row | undefined): number | undefined {
-    const journal = this.#journals.decode(row, kept)
-    if (journal !== undefined) return isFinished(journal) ? payloadBytes(journal) : 0
-    // A journal row without a saga holds early signals.
-    if (actorIn(row)?.type !== onceType) return this.#journals.isJournal(row, kept) ? 0 : undefined
-    if (kept?.timers === undefined || !isRow(kept)) return undefined
-    return sizeOf(decodeOnce(kept.state as object)?.result ?? null)
-  }
+/** The size of the result; 0 while a saga runs. Undefined if the row is not a record. */
+function bytesOf(row: string, kept: Row | undefined): number | undefined {
+  if (!isRow(kept)) return undefined
+  const state = kept.state as object
+  if (isOnceKey(row)) return kept.timers && sizeOf(decodeOnce(state)?.result ?? null)
+  if (!isJournalState(state)) return undefined
+  // A journal row without a saga holds early signals.
+  const journal = decodeJournal(state)
+  return journal !== undefined && isFinished(journal) ? payloadBytes(journal) : 0
 }

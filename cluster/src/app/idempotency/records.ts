@@ -10,7 +10,7 @@ export const onceType = 'synod.once'
 export interface IdempotencyOptions {
   /** How long a key is honoured after its work has finished; default 24 hours. A change affects only later work. */
   readonly retentionMs?: number | undefined
-  /** With this many keys, new ones are rejected with `CapacityExceeded`; default 1,000,000. */
+  /** With this many keys, new ones are rejected with `CapacityExceeded`; default 20,000,000. */
   readonly maxKeys?: number | undefined
   /** Above this total, the oldest results over 1 KiB expire before their keys; default 32 MiB. */
   readonly maxResultBytes?: number | undefined
@@ -18,7 +18,7 @@ export interface IdempotencyOptions {
 
 export type IdempotencyLimits = Readonly<Record<keyof IdempotencyOptions, number>>
 
-const defaults: IdempotencyLimits = { retentionMs: 86_400_000, maxKeys: 1_000_000, maxResultBytes: 32 << 20 }
+const defaults: IdempotencyLimits = { retentionMs: 86_400_000, maxKeys: 20_000_000, maxResultBytes: 32 << 20 }
 const minimums: IdempotencyLimits = { retentionMs: 1_000, maxKeys: 1, maxResultBytes: 0 }
 
 /** Throws a `TypeError` that names the invalid option. */

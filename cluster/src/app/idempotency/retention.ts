@@ -62,10 +62,14 @@ export class Retention implements RecordSettings {
     if (this.#trimming.has(group) || this.writesLegacyFormat()) return
     this.#trimming.add(group)
     try {
-      const rows = [...group.records.excess(this.perGroup.maxResultBytes)]
-      while (rows.length > 0) {
-        const expired = await Promise.all(rows.splice(0, maxConcurrentExpiries).map(this.#ports.expireResult))
-        this.counters.expiredResults += expired.length
+      let previous: readonly string[] = []
+      for (;;) {
+        const rows = group.records.excess(this.perGroup.maxResultBytes, maxConcurrentExpiries)
+        // The same rows again: this replica has not applied their expiry yet.
+        if (rows.every(row => previous.includes(row))) return
+        await Promise.all(rows.map(this.#ports.expireResult))
+        this.counters.expiredResults += rows.length
+        previous = rows
       }
     } catch (error) {
       this.#ports.log('warn', 'stored results could not be expired, and will be retried', { err: error })

@@ -15,11 +15,20 @@ interface Slots {
   readonly queue: Set<SlotHolder>
 }
 
+/** [SG31] */
+export const queueLimits = { sagas: 5_000 }
+
 export class ConcurrencyLimiter {
   readonly #pools = new Map<string, Slots>()
 
   hasFreeSlot({ name, size }: Pool): boolean {
     return (this.#pools.get(name)?.holders.size ?? 0) < size
+  }
+
+  /** Whether the holder is queued, and the queue exceeds its limit. */
+  isOverflow(name: string, holder: SlotHolder): boolean {
+    const queue = this.#pools.get(name)?.queue
+    return queue !== undefined && queue.size > queueLimits.sagas && queue.has(holder)
   }
 
   /** Returns whether the holder has a slot. If not, it is queued until it is woken or calls `release`. Idempotent. */

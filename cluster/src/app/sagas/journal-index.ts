@@ -1,11 +1,15 @@
 /** The unfinished sagas in this process's replica of a group, and notifications of their changes. */
+
+import type { IndexDefinition, IndexReader } from '@synod/actors'
 import { actorIn } from '../actors/keys.ts'
 import { isRow, type Row } from '../actors/row.ts'
-import { onceType } from '../idempotency/once.ts'
+import { sortable, sortableLength } from '../actors/timer-index.ts'
+import { onceType } from '../idempotency/records.ts'
+import { rowIndex } from '../queries/row-index.ts'
 import type { ChangeFeed } from '../watch/change-feed.ts'
-import { isTerminal, isWaiting, outstanding, type SagaState, sagaState } from './journal.ts'
+import { isTerminal, outstanding, type SagaState, sagaState } from './journal.ts'
 import { decodeJournal, isJournalState, type StoredJournal, timerNames } from './journal-format.ts'
-import { stalledMs, waitingFor } from './status.ts'
+import { stalledMs, stalledSinceMs, waitingFor } from './status.ts'
 
 export interface OpenSaga {
   readonly type: string
@@ -21,14 +25,38 @@ export interface OpenSaga {
 /** Undefined: the replica has no journal with this key. */
 export type JournalListener = (journal: StoredJournal | undefined) => void
 
+/** The unfinished sagas of one type in one state. */
+export interface SagaClass {
+  readonly type: string
+  readonly state: SagaState
+  readonly count: number
+}
+
 const stuckAfterMs = 60_000
+/** Counting stuck sagas reads at most twice this many index entries of a class. */
+const maxCountedEntries = 5_000
+
+/** [SG30] Positions are `type/state/`, the time of the last progress, and the row. */
+export const journalIndex: IndexDefinition = rowIndex({
+  name: 'sagas',
+  version: 1,
+  position(row, kept) {
+    const journal = unfinishedIn(row, kept)
+    if (journal === undefined) return undefined
+    const state = sagaState(journal)
+    const isPartlyParked = state !== 'parked' && hasParkedStep(journal)
+    const sinceMs = isPartlyParked ? 0 : 1 + stalledSinceMs(journal, kept.timers?.[timerNames.wake])
+    return `${actorIn(row)?.type}/${state}/${sortable(sinceMs)}${row}`
+  },
+  tally(row, kept) {
+    const journal = unfinishedIn(row, kept)
+    return journal && [[`${actorIn(row)?.type}/${sagaState(journal)}`, 1]]
+  },
+})
 
 export class JournalIndex {
   readonly #feed: ChangeFeed
   readonly #isActorType: (type: string) => boolean
-  readonly #active = new Set<string>()
-  /** [SG30] By type. */
-  readonly #waiting = new Map<string, Set<string>>()
   readonly #listeners = new Map<string, Set<JournalListener>>()
 
   constructor(feed: ChangeFeed, isActorType: (type: string) => boolean) {
@@ -36,12 +64,14 @@ export class JournalIndex {
     this.#isActorType = isActorType
     feed.follow({
       changed: ({ changes }) => {
-        for (const { row, kept } of changes) this.publish(row, this.#index(row, kept))
+        for (const { row, kept } of changes)
+          if (this.#listeners.has(row)) this.publish(row, this.decode(row, kept))
       },
-      skipped: () => this.#rebuild(),
+      skipped: () => {
+        for (const row of this.#listeners.keys()) this.publish(row, this.current(row))
+      },
       ended: () => undefined,
     })
-    this.#rebuild()
   }
 
   /** Journals are recognized by their shape, so that those of a type that was removed from the code stay visible. */
@@ -74,35 +104,28 @@ export class JournalIndex {
     for (const listener of this.#listeners.get(row) ?? []) listener(journal)
   }
 
+  /** Until then, it has no classes. */
+  get isReady(): boolean {
+    return this.#index !== undefined
+  }
+
+  classes(): SagaClass[] {
+    return Array.from(this.#index?.counters() ?? [], ([counter, count]) => {
+      const [type, state] = counter.split('/') as [string, SagaState]
+      return { type, state, count }
+    }).filter(({ type }) => !this.#isActorType(type))
+  }
+
   /** All unfinished sagas. `nowMs`: by the clock of the group. */
   *open(nowMs: number): Generator<OpenSaga> {
-    yield* this.active(nowMs)
-    yield* this.waiting()
+    for (const sagaClass of this.classes()) yield* this.sagasOf(sagaClass, nowMs)
   }
 
-  /** The unfinished sagas that wait for neither a signal nor a date. */
-  active(nowMs: number): Generator<OpenSaga> {
-    return this.#summaries(this.#active, nowMs)
-  }
-
-  /** Reads only the journals that the caller consumes. */
-  *waiting(type?: string): Generator<OpenSaga> {
-    for (const [own, rows] of this.#waiting) {
-      if (type === undefined || type === own) yield* this.#summaries(rows, 0)
-    }
-  }
-
-  waitingCount(type?: string): number {
-    if (type !== undefined) return this.#waiting.get(type)?.size ?? 0
-    return this.waitingTypes.reduce((sum, own) => sum + this.waitingCount(own), 0)
-  }
-
-  get waitingTypes(): string[] {
-    return [...this.#waiting.keys()]
-  }
-
-  *#summaries(rows: Iterable<string>, nowMs: number): Generator<OpenSaga> {
-    for (const row of rows) {
+  /** The stuck ones first. Reads only the journals that the caller consumes. */
+  *sagasOf({ type, state }: SagaClass, nowMs: number): Generator<OpenSaga> {
+    const from = `${type}/${state}/`
+    for (const position of this.#index?.scan({ from, to: `${from}~` }) ?? []) {
+      const row = position.slice(from.length + sortableLength)
       const kept = this.#feed.kept(row)?.row
       const journal = this.decode(row, kept)
       const name = actorIn(row)
@@ -110,33 +133,43 @@ export class JournalIndex {
       const stalled = stalledMs(journal, kept?.timers?.[timerNames.wake], nowMs)
       yield {
         ...name,
-        state: sagaState(journal),
+        state,
         waitingFor: waitingFor(journal) ?? '',
         stalledMs: stalled,
-        isStuck: stalled > stuckAfterMs || outstanding(journal).some(({ parked }) => parked !== undefined),
+        isStuck: stalled > stuckAfterMs || hasParkedStep(journal),
       }
     }
   }
 
-  #rebuild(): void {
-    this.#active.clear()
-    this.#waiting.clear()
-    for (const { row, kept } of this.#feed.snapshot()) this.#index(row, kept)
-    for (const row of this.#listeners.keys()) this.publish(row, this.current(row))
+  /** A lower bound if both the stuck sagas and the others exceed `maxCountedEntries`. */
+  stuckCount({ type, state, count }: SagaClass, nowMs: number): number {
+    if (state === 'parked') return count
+    const prefix = `${type}/${state}/`
+    const boundary = prefix + sortable(1 + Math.max(0, Math.ceil(nowMs - stuckAfterMs)))
+    const stuck = this.#countEntries(prefix, boundary)
+    if (stuck < maxCountedEntries) return stuck
+    const others = this.#countEntries(boundary, `${prefix}~`)
+    return others < maxCountedEntries ? count - others : stuck
   }
 
-  #index(row: string, kept: Row | undefined): StoredJournal | undefined {
-    const journal = this.decode(row, kept)
-    const waits = journal !== undefined && isWaiting(journal)
-    if (journal === undefined || waits || isTerminal(journal)) this.#active.delete(row)
-    else this.#active.add(row)
-    if (waits) {
-      const { type = '' } = actorIn(row) ?? {}
-      this.#waiting.set(type, (this.#waiting.get(type) ?? new Set<string>()).add(row))
-    } else {
-      for (const [type, rows] of this.#waiting)
-        if (rows.delete(row) && rows.size === 0) this.#waiting.delete(type)
-    }
-    return journal
+  #countEntries(from: string, to: string): number {
+    let count = 0
+    for (const _ of this.#index?.scan({ from, to }) ?? []) if (++count === maxCountedEntries) break
+    return count
   }
+
+  get #index(): IndexReader | undefined {
+    return this.#feed.index(journalIndex.name)
+  }
+}
+
+function unfinishedIn(row: string, kept: Row): StoredJournal | undefined {
+  if (!isRow(kept) || !isJournalState(kept.state as object) || (actorIn(row)?.type ?? onceType) === onceType)
+    return undefined
+  const journal = decodeJournal(kept.state as object)
+  return journal === undefined || isTerminal(journal) ? undefined : journal
+}
+
+function hasParkedStep(journal: StoredJournal): boolean {
+  return outstanding(journal).some(({ parked }) => parked !== undefined)
 }

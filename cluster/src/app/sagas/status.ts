@@ -106,8 +106,12 @@ function dateText(unixMs: number): string {
 
 /** The time without progress. Waits and an initial delay do not count. Both times are by the clock of the group. */
 export function stalledMs(journal: StoredJournal, wakeAtMs: number | undefined, nowMs: number): number {
-  if (isTerminal(journal) || isWaiting(journal)) return 0
+  return Math.max(0, nowMs - stalledSinceMs(journal, wakeAtMs))
+}
+
+/** Infinity if the saga is not expected to make progress. */
+export function stalledSinceMs(journal: StoredJournal, wakeAtMs: number | undefined): number {
+  if (isTerminal(journal) || isWaiting(journal)) return Number.POSITIVE_INFINITY
   const isDelayed = journal.attempt === 0 && !journal.isDue
-  const sinceMs = isDelayed ? wakeAtMs : (journal.progressMs ?? wakeAtMs)
-  return Math.max(0, nowMs - (sinceMs ?? nowMs)) || 0
+  return (isDelayed ? wakeAtMs : (journal.progressMs ?? wakeAtMs)) ?? Number.POSITIVE_INFINITY
 }

@@ -291,7 +291,7 @@ test('[SG30] monitoring counts waiting sagas without reading them', () =>
     attachAdmin({ attach } as never, service.app())
     const admin = attach.mock.lastCall?.[0]
     const reads = vi.spyOn(service.app().monitored.groups.all[0].feed, 'kept')
-    expect(admin.stuck()).toEqual([])
+    expect(admin.stuck(10)).toEqual({ sagas: [], count: 0 })
     expect(admin.metrics()[0].samples).toContainEqual({
       labels: { type: 'orders', state: 'waiting' },
       value: 18,

@@ -85,7 +85,7 @@ export class Worker {
     }
   }
 
-  /** Returns false if there is nothing to claim. */
+  /** Returns false if there is nothing to claim, or no room to wait (SG31). */
   async #claim(isLastResort: boolean): Promise<boolean> {
     const claim = claimFor(this.#saga, this.client.owner, isLastResort)
     const claimed = this.#isLeaving ? undefined : preview(this.client.journal, claim)
@@ -93,6 +93,7 @@ export class Worker {
     const pools = this.#poolsFor(claimed)
     this.#releaseExcept(pools)
     if (this.#acquire(pools)) await this.client.commit([{ ...claim, only: claimed.lease?.task ?? null }])
+    else if (pools.some(({ name }) => this.#ports.limiter.isOverflow(name, this.client))) return false
     else await this.client.wait()
     return true
   }

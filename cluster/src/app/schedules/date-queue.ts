@@ -60,7 +60,7 @@ export class DateQueue {
 }
 
 /** A saga request is due at once, whatever the clock shows. */
-function datesIn({ dates = {}, outbox = [] }: Scheduled): (readonly [name: string, atMs: number])[] {
+export function datesIn({ dates = {}, outbox = [] }: Scheduled): (readonly [name: string, atMs: number])[] {
   return [
     ...Object.entries(dates).map(([name, { atMs }]) => [name, atMs] as const),
     ...outbox.map(({ type, key }) => [`run(${type} ${key})`, 0] as const),

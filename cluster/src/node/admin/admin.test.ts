@@ -103,7 +103,7 @@ function appWith({ answers = {}, faults = true }: Given = {}) {
       hold: () => {},
     },
     backups: { begin: () => Promise.reject(new Failure('no leader')) },
-    stuck: () => [],
+    stuck: () => ({ sagas: [], count: 0 }),
     sagas: () => undefined,
     log: () => undefined,
     fullness: () => ({

@@ -9,6 +9,7 @@ import {
   hostsReplica,
   quorumReplicaType,
   quorumVersions,
+  replicaAudit,
   replicaType,
   type ShardMap,
 } from '@synod/actors'
@@ -36,7 +37,7 @@ import { moveShard } from '../shards/move.ts'
 import type { ShardsPorts } from '../shards/ports.ts'
 import type { NodeNow } from '../state/node-now.ts'
 import { type TokenPorts, tokenRoutes } from '../tokens/routes.ts'
-import { audited, auditedAt } from './audit.ts'
+import { Audits, auditAtSlot } from './audit.ts'
 import { auditActions } from './audit-log.ts'
 import { askedEvents, type EventSource, wholeOr } from './event-query.ts'
 import { faultRoutes } from './faults.ts'
@@ -95,7 +96,7 @@ export interface AdminOptions
   readonly logLines: () => Promise<readonly LogLine[]>
   readonly fullness: () => FullnessStatus
   /** The most urgent first. */
-  readonly stuck: () => readonly StuckSaga[]
+  readonly stuck: (limit: number) => { readonly sagas: readonly StuckSaga[]; readonly count: number }
   readonly level: Pick<ClusterLevel, 'now' | 'told' | 'incarnations' | 'mapsKept' | 'confirm' | 'hold'>
   readonly backups: Pick<BackupSource, 'begin'>
   readonly recordings: RecordingSource
@@ -138,7 +139,8 @@ export function adminApp(options: AdminOptions): Hono {
   app.get('/backup', c => sendBackup(c, options))
   app.get('/groups', async c => json(c, await groupStatuses(options)))
   app.get('/versions/:set', c => versions(c, options))
-  app.get('/audit/:group', c => auditGroup(c, options))
+  const audits = new Audits()
+  app.get('/audit/:group', c => auditGroup(c, options, audits))
   app.get('/log/:group', c => log(c, options))
   // Only a leader knows the transactions in flight. Another member answers `notLeader` with the leader it knows.
   app.get('/txns/:group', c => askGroup(c, options, { type: 'transactions' }))
@@ -175,7 +177,7 @@ function json(c: Context, value: unknown): Response {
 }
 
 function statusOf({ now, node, cluster, members, fullness, stuck, secret }: AdminOptions) {
-  const stuckSagas = stuck()
+  const stuckSagas = stuck(maxStuckSagas)
   return {
     cluster,
     release,
@@ -188,8 +190,8 @@ function statusOf({ now, node, cluster, members, fullness, stuck, secret }: Admi
     memoryBytes: process.memoryUsage.rss(),
     fullness: fullness(),
     tls: now().tls,
-    stuck: stuckSagas.slice(0, maxStuckSagas),
-    stuckCount: stuckSagas.length,
+    stuck: stuckSagas.sagas,
+    stuckCount: stuckSagas.count,
     kernel: node.kernel?.stats() ?? null,
     turn: node.turn(),
     faults: node.faults === undefined ? null : node.faults.rules().length,
@@ -250,17 +252,23 @@ function versions(c: Context, { node }: AdminOptions): Response {
     : json(c, quorumVersions(state, shownVersions))
 }
 
-async function auditGroup(c: Context, options: AdminOptions): Promise<Response> {
+async function auditGroup(c: Context, options: AdminOptions, audits: Audits): Promise<Response> {
   const group = c.req.param('group') ?? ''
   const missing = missingGroup(c, options, group)
   if (missing !== undefined) return missing
   const { kernel } = options.node
   const state = (): unknown => kernel?.state(actorId(replicaType, group))
-  const slot = c.req.query('slot')
-  const found = await (slot === undefined
-    ? audited(state, options.map())
-    : auditedAt(wholeOr(slot, 0), state, query => askLearner(options.node, group, query)))
-  return found === undefined ? problem(c, 503, 'unavailable', 'the group is starting') : json(c, found)
+  if (state() === undefined) return problem(c, 503, 'unavailable', 'the group is starting')
+  const { slot, cursor, waitMs } = c.req.query()
+  const maxMs = wholeOr(waitMs, Number.POSITIVE_INFINITY)
+  const walk =
+    cursor !== undefined
+      ? audits.resume(cursor)
+      : slot === undefined
+        ? replicaAudit(state(), options.map())
+        : await auditAtSlot(wholeOr(slot, 0), state, query => askLearner(options.node, group, query))
+  const found = walk && (await audits.run(walk, maxMs, c.req.raw.signal))
+  return found === undefined ? problem(c, 503, 'unavailable', 'the audit was interrupted') : json(c, found)
 }
 
 async function askGroup(

@@ -1,43 +1,24 @@
-/** Counts all rows of a group's member in short steps, so that the node serves everybody else meanwhile. */
+/** Audits a snapshot of a replica in short steps, over one request or many (../../verify/SPEC.md, VF8 and VF12). */
+import { randomUUID } from 'node:crypto'
 import { setImmediate as nextRound, setTimeout as sleep } from 'node:timers/promises'
-import {
-  type GroupAudit,
-  type GroupQuery,
-  replicaAudit,
-  replicaAuditAt,
-  type ShardMap,
-  type Walk,
-} from '@synod/actors'
+import { type GroupAudit, type GroupQuery, replicaAuditAt, type Walk } from '@synod/actors'
+
+type AuditWalk = Walk<GroupAudit | undefined>
 
 /** How long a step may hold up others. */
 const stepMs = 2
-/** Rows that change all the time cannot be counted in steps, … */
-const mostTries = 3
-/** … but as few as these in one. */
-const fewRows = 20_000
-
-/** `state`: reads the live state of the replica. The audit is undefined while it has none. */
-export async function audited(state: () => unknown, map: ShardMap): Promise<GroupAudit | undefined> {
-  for (let tries = 1; ; tries++) {
-    const replica = state()
-    const walk = replica === undefined ? undefined : replicaAudit(replica, map)
-    const audit = walk && (await inSteps(walk, stepMs))
-    if (audit?.stateHash !== null) return audit
-    if (tries < mostTries) continue
-    const last = replicaAudit(replica, map)
-    return last !== undefined && audit.size <= fewRows ? inSteps(last, Number.POSITIVE_INFINITY) : audit
-  }
-}
-
 const slotTimeoutMs = 2_000
 const pollMs = 10
+/** A paused audit pins a snapshot. */
+const maxPaused = 32
+const maxPauseMs = 15_000
 
 /** [VF11] Hashes the state as of `slot`. The hash is null if the replica is past the slot, or does not reach it in time. */
-export async function auditedAt(
+export async function auditAtSlot(
   slot: number,
   state: () => unknown,
   ask: (query: GroupQuery) => Promise<unknown>,
-): Promise<GroupAudit | undefined> {
+): Promise<AuditWalk | undefined> {
   await ask({ type: 'group.audit', captureAt: slot })
   const deadlineMs = performance.now() + slotTimeoutMs
   let audit = replicaAuditAt(state(), slot)
@@ -45,17 +26,46 @@ export async function auditedAt(
     await sleep(pollMs)
     audit = replicaAuditAt(state(), slot)
   }
-  await ask({ type: 'group.audit', release: slot })
-  return audit && inSteps(audit.walk, stepMs)
+  if (audit?.isPending === true) await ask({ type: 'group.audit', release: slot })
+  return audit?.walk
 }
 
-async function inSteps<Result>(walk: Walk<Result>, stepMs: number): Promise<Result> {
-  let beganAt = performance.now()
-  for (;;) {
-    const step = walk.next()
-    if (step.done === true) return step.value
-    if (performance.now() - beganAt < stepMs) continue
-    await nextRound()
-    beganAt = performance.now()
+export class Audits {
+  readonly #paused = new Map<string, { readonly walk: AuditWalk; readonly timer: NodeJS.Timeout }>()
+
+  /** Returns a cursor for `resume` if the audit takes longer than `maxMs`, and undefined after an abort. */
+  async run(
+    walk: AuditWalk,
+    maxMs: number,
+    signal: AbortSignal,
+  ): Promise<GroupAudit | { readonly cursor: string } | undefined> {
+    const deadlineMs = performance.now() + maxMs
+    for (let beganMs = performance.now(); ; ) {
+      const step = walk.next()
+      if (step.done === true) return step.value
+      const nowMs = performance.now()
+      if (nowMs >= deadlineMs) return { cursor: this.#pause(walk) }
+      if (nowMs - beganMs < stepMs) continue
+      await nextRound()
+      if (signal.aborted) return walk.return(undefined).value
+      beganMs = performance.now()
+    }
+  }
+
+  /** Undefined if the cursor has expired or was used before. */
+  resume(cursor: string): AuditWalk | undefined {
+    const paused = this.#paused.get(cursor)
+    this.#paused.delete(cursor)
+    clearTimeout(paused?.timer)
+    return paused?.walk
+  }
+
+  #pause(walk: AuditWalk): string {
+    const cancel = (cursor: string): unknown => this.resume(cursor)?.return(undefined)
+    const [oldest = ''] = this.#paused.keys()
+    if (this.#paused.size >= maxPaused) cancel(oldest)
+    const cursor = randomUUID()
+    this.#paused.set(cursor, { walk, timer: setTimeout(cancel, maxPauseMs, cursor).unref() })
+    return cursor
   }
 }
