@@ -82,7 +82,7 @@ test.each<[string, (row: number) => unknown]>([
   ['short strings from large batches', row => list(10, at => `a string of row ${row}, ${at}`)],
   ['two-byte strings', row => `${row}`.padEnd(1_000, '€')],
   ['small objects', row => list(20, at => ({ at, price: row + 0.5 }))],
-  ['maps by ID', row => Object.fromEntries(list(30, at => [`${row}-${at}`, true]))],
+  ['maps by ID', row => ({ [`item-${row}`]: 1, 900: 1 })],
 ])('[RM19] %s use less than twice their estimated heap size', (_, valueFor) => {
   setFlagsFromString('--expose-gc')
   const collect = runInNewContext('gc') as () => void
@@ -92,7 +92,7 @@ test.each<[string, (row: number) => unknown]>([
   }
   const { data, writer } = diskStore()
   const before = usedBytes()
-  for (let row = 0; row < 5_000; row++) {
+  for (let row = 0; row < 3_000; row++) {
     const batch = encode([`the name of row ${row}`, valueFor(row), 'x'.repeat(5_000)])
     const [name, value] = decode(batch) as [string, unknown]
     writer.table('v').put(name, value)

@@ -115,6 +115,12 @@ test('[RM15] the records of a busy session never read the file, across checkpoin
   expect(getNumbered(records, 's', 99)).toBe(1)
 })
 
+test('[RM19] a large numbered row counts with its size', () => {
+  const { data, writer } = stored([])
+  setNumbered(writer.table('r'), 's', 100, 'x'.repeat(1e6), 1e6)
+  expect(dirtyBytes(data)).toBeGreaterThan(1e6)
+})
+
 test('[RM15] an owner with too many rows to scan keeps them all', () => {
   const { writer } = stored(many('r/s:', 2 * ringSize))
   const records = writer.table('r')

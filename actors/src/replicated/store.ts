@@ -155,14 +155,19 @@ export function getNumbered<Row>(table: ReadonlyTable<Row>, owner: string, numbe
     : table.get(numberedName(owner, number))
 }
 
-/** [RM15] Puts the row `<owner>:<number>`, or deletes it if `row` is undefined. */
+/** [RM19] Rows in a series are not measured, so larger ones go to their table. */
+const maxSeriesRowBytes = 3_072
+
+/** [RM15] Puts the row `<owner>:<number>`, or deletes it if `row` is undefined. `bytes`: its size, unless it is small. */
 export function setNumbered<Row>(
   table: Table<Row>,
   owner: string,
   number: number,
   row: Row | undefined,
+  bytes = 0,
 ): void {
-  if (table instanceof TableView && table.setInSeries(owner, number, row)) return
+  if (bytes <= maxSeriesRowBytes && table instanceof TableView && table.setInSeries(owner, number, row))
+    return
   if (row === undefined) table.delete(numberedName(owner, number))
   else table.put(numberedName(owner, number), row)
 }

@@ -88,15 +88,31 @@ function copyOfObject(fields: object, size: Detached, depth: number): unknown {
   if (Object.getPrototypeOf(fields) !== Object.prototype) return notPlain
   const copy: Record<string, unknown> = { ...fields }
   let count = 0
+  let hasIndexes = false
   for (const name in copy) {
     if (name === '__proto__' || !name.isWellFormed()) return notPlain
     const field = copyOf(copy[name], size, depth)
     if (field === notPlain) return notPlain
     copy[name] = field
-    // A long name is probably an ID, whose string and hidden class no other row shares.
-    if (name.length > 15) size.bytes += 120 + name.length
-    count++
+    // Probably an ID, whose string and hidden class no other row shares.
+    if (name.length > 15 || isDigit(name, name.length - 1)) size.bytes += 80 + name.length
+    // Integer names come first.
+    if (count++ === 0) hasIndexes = isDigit(name, 0)
   }
+  if (hasIndexes) makeSparse(copy)
   size.bytes += 48 + count * (count > maxFastFields ? 72 : 16)
   return copy
+}
+
+function isDigit(text: string, at: number): boolean {
+  const unit = text.charCodeAt(at)
+  return unit >= 0x30 && unit <= 0x39
+}
+
+/** V8 keeps integer names in an array, so `{ 900: 1 }` uses 11 kB. A huge index switches it to a hash table. */
+function makeSparse(fields: Record<number, unknown>): void {
+  const index = 2 ** 30 - 1
+  if (index in fields) return
+  fields[index] = 0
+  delete fields[index]
 }
