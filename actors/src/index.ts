@@ -58,10 +58,8 @@ export type * from './replicated/queries.ts'
 export {
   insertKey,
   keysBetween,
-  keysDescending,
   removeKey,
   type SortedKeys,
-  sliceKeys,
   sortedKeys,
 } from './replicated/sorted-keys.ts'
 export type * from './replicated/state-machine.ts'

@@ -15,6 +15,7 @@ import { auditAt, auditInSteps, landmarksOf, type SlotAudit } from './replica/au
 import { statusOf } from './replica/queries.ts'
 import type { ReplicaState } from './replica/state.ts'
 import { isKnown, mostAheadMs } from './replicated/group-clock.ts'
+import { type IndexReader, indexesOf } from './replicated/index-reader.ts'
 import type { GroupAudit, GroupStatus } from './replicated/queries.ts'
 import { keysBetween } from './replicated/sorted-keys.ts'
 import type { ReadonlyStore } from './replicated/state-machine.ts'
@@ -40,11 +41,13 @@ export interface ReplicaData {
   readonly mostAheadMs: number
   /** Whether this member leads. */
   readonly leads: boolean
+  /** Its state file was corrupt, and the store is empty or far behind until the rebuild ends. */
+  readonly isRebuilding?: boolean
 }
 
 /** `state`: of the actor `replicaType` of a group. */
 export function replicaData(state: unknown): ReplicaData {
-  const { host, clock, side } = state as ReplicaState
+  const { host, clock, side, rebuild } = state as ReplicaState
   return {
     store: new StoreReader(host.store),
     contents: host.store,
@@ -52,7 +55,14 @@ export function replicaData(state: unknown): ReplicaData {
     aheadMs: isKnown(clock) ? clock.aheadMs : undefined,
     mostAheadMs: mostAheadMs(clock),
     leads: side !== undefined,
+    isRebuilding: rebuild !== undefined,
   }
+}
+
+/** `state`: of the actor `replicaType` of a group. The first of its indexes that is not ready. */
+export function pendingIndex(state: unknown): Pick<IndexReader, 'name' | 'progress'> | undefined {
+  if (state === undefined) return undefined
+  return indexesOf(new StoreReader((state as ReplicaState).host.store)).find(({ isReady }) => !isReady)
 }
 
 export interface ReplicaNow extends GroupStatus {

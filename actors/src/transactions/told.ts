@@ -1,5 +1,6 @@
 /** For the host of a replica: the values that the replica's commands change, in order. */
 import type { Json } from '@synod/runtime/protocol'
+import type { IndexDefinition } from '../replicated/indexes.ts'
 import type { ReadonlyStore, StateMachine } from '../replicated/state-machine.ts'
 import { table } from './rows.ts'
 
@@ -20,6 +21,8 @@ export interface ChangeListener {
   changed(changes: readonly ValueChange[], history?: number): void
   /** The replica has installed a snapshot, or has just started: it did not apply the commands before this one now. */
   skipped(index: number, history?: number): void
+  /** The indexes that the replica maintains, in place of those of its machine. */
+  indexes?(): readonly IndexDefinition[]
 }
 
 /** The same machine, which tells a listener what each command changes. */
@@ -27,6 +30,7 @@ export function telling(machine: StateMachine, listener: ChangeListener): StateM
   let last = Number.NaN
   return {
     ...machine,
+    indexes: store => listener.indexes?.() ?? machine.indexes?.(store) ?? [],
     apply(store, command, context) {
       const { index, history } = context
       if (index !== last + 1) listener.skipped(index, history)
@@ -67,9 +71,11 @@ export function* valuesIn(
   store: ReadonlyStore,
   keyspace: string,
   prefix = '',
+  after?: string,
 ): Iterable<readonly [string, Json]> {
   const start = `${keyspace}/${prefix}`
-  for (const [item, { value }] of table.values(store).scan(start)) {
+  const from = after === undefined || after < prefix ? start : `${keyspace}/${after}\0`
+  for (const [item, { value }] of table.values(store).scan(from)) {
     if (!item.startsWith(start)) return
     yield [item.slice(keyspace.length + 1), value]
   }

@@ -421,7 +421,8 @@ export class Application {
   /**
    * Lists the actors that match a value or a range of a secondary index, ordered by value and then by key:
    * `find(Courier, 'free', 'north')`, `find(Invoice, 'due', { lt: now })`. It has the options and limits of `list`. Once
-   * the index is built, the cost depends on the size of the result.
+   * the index is built, the cost depends on the size of the result. Until then it waits, and throws `Unavailable` at
+   * its deadline.
    */
   find<Type extends Actor, Name extends IndexOf<Type>>(
     actor: Type,
@@ -467,7 +468,7 @@ export class Application {
    * slash, or `''` for the whole type.
    *
    * Throws `NewerState` if `keys` names one actor and newer code has written it, and `Unavailable` if this process
-   * cannot catch up to `after` in time.
+   * cannot catch up to `after` in time. Throws a `RangeError` if a snapshot would not fit in memory.
    */
   watch<On extends Methods, State extends object>(
     given: Actor<On, State>,
@@ -479,7 +480,7 @@ export class Application {
     const { all, asking } = this.#groups
     if (asking !== undefined) return this.#watchGroups(asking, actor, keys, options)
     const caughtUp = () => this.#calls.run(`${actor.type} watch`, keys, caller => this.#catchUp(caller))
-    return watch(all[0].feed, actor, keys, options, caughtUp)
+    return watch({ group: all[0], outside: this.#store.outside, catchUp: caughtUp }, actor, keys, options)
   }
 
   #watchGroups<On extends Methods, State extends object>(

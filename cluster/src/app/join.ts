@@ -27,7 +27,7 @@ import { CallLog } from './calls/call-log.ts'
 import { ClientService } from './connect/client-service.ts'
 import type { Outside, SessionNode } from './environment.ts'
 import { refuseOtherLayout } from './groups/layout.ts'
-import { listenerFor, replicasOf } from './groups/replicas.ts'
+import { defineIndexes, listenerFor, replicasOf } from './groups/replicas.ts'
 import { idempotencyLimits } from './idempotency/records.ts'
 import { configOf, type JoinOptions, path, restoreOf } from './join-options.ts'
 import { type Warn, warningsTo, withLogger } from './logger.ts'
@@ -140,6 +140,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
     monotonicMs,
     wallMs: () => wallClock.now(),
   })
+  defineIndexes(replicas, options.actors)
   const isPartial = options.replicas !== undefined
   let application: Application | undefined
   hosted = await startHost(config, door, { log, output }, error => onFatal(error), {
@@ -235,6 +236,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
     requireSameSettings(settings, next)
     logger = next.logger ?? logger
     app.define(next.actors, next.sagas)
+    defineIndexes(replicas, next.actors)
     onFatal = next.onFatal ?? onFatal
     if (next.server !== undefined && next.server !== server) {
       detach()

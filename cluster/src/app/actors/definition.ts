@@ -99,10 +99,12 @@ export interface Definition<
     Record<Timers, (state: State, context: TimerContext<NoInfer<Timers>>) => Nothing>
   >
   /**
-   * Secondary indexes for `find` and `take`. Each function must depend only on the state and key. Indexes are built in
-   * memory, so they can change between deployments.
+   * Secondary indexes for `find` and `take`. Each function must depend only on the state and key. Each member stores
+   * its own indexes, and rebuilds one when the source text of its function changes.
    */
   readonly index?: Index & IndexFunctions<State>
+  /** By index; default 1. Raise it to rebuild an index after changing a constant or helper that its function uses. */
+  readonly indexVersions?: Readonly<Record<string, number>>
   /**
    * The schema version of the state. Calls to an actor that was stored with a higher version throw `NewerState`.
    * Default: 1.
@@ -251,7 +253,21 @@ export function actor<
   if (!Number.isSafeInteger(initialStateRevision) || initialStateRevision < 1) {
     throw usageError(`actor type ${type}: initialStateRevision must be an integer of at least 1`)
   }
+  checkIndexVersions(type, Object.keys(index), definition.indexVersions)
   return { type, definition: definition as unknown as Actor['definition'], file: definingFile() }
+}
+
+function checkIndexVersions(type: string, names: readonly string[], versions: unknown = {}): void {
+  if (typeof versions !== 'object' || versions === null) {
+    throw usageError(`actor type ${type}: indexVersions must be an object, like { ${names[0] ?? 'name'}: 2 }`)
+  }
+  for (const [name, version] of Object.entries(versions)) {
+    if (!names.includes(name))
+      throw usageError(`actor type ${type}: indexVersions names ${name}, which is not an index`)
+    if (!Number.isSafeInteger(version) || version < 1) {
+      throw usageError(`actor type ${type}: indexVersions.${name} must be an integer of at least 1`)
+    }
+  }
 }
 
 /** The caller of `actor`, without the position, and without the query that loaders append for a reload. */

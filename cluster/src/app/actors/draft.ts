@@ -7,7 +7,7 @@ import { type AppendTotals, MethodChanges } from '../collections/method-changes.
 import { CollectionWrites } from '../collections/writes.ts'
 import type { ClusterTime } from '../groups/cluster-clock.ts'
 import type { IndexKey } from '../queries/encoding.ts'
-import { valueIn } from '../queries/indexes.ts'
+import { valueIn } from '../queries/index-values.ts'
 import { Agenda, scheduledIn } from '../schedules/agenda.ts'
 import { dueTimers, type SagaRequest, timerIn } from '../schedules/timers.ts'
 import { observeAssignments } from './assignments.ts'

@@ -297,7 +297,7 @@ test('[AP77] a process whose replica is gone does not fire its timers any more',
     const feed = processes[1]?.replicas[0]?.feed as ChangeFeed
     vi.spyOn(feed, 'changed').mockReturnValue()
     vi.spyOn(feed, 'contents', 'get').mockReturnValue({})
-    vi.spyOn(feed, 'snapshot').mockReturnValue([])
+    vi.spyOn(feed, 'storedIndex').mockReturnValue(undefined)
     const calls = vi.spyOn(ActorCalls.prototype, 'call')
     await outside.sleep(15_000)
     expect(calls).toHaveBeenCalledTimes(1)

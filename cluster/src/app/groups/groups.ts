@@ -47,7 +47,7 @@ export class Group {
     this.name = replica.group
     this.replica = replica
     this.feed = replica.feed
-    this.indexes = new Indexes(this.feed)
+    this.indexes = new Indexes(this.feed, ports.outside)
     this.choices = new Choices(this.feed, () => shareOf(replica), ports.outside)
     this.journals = new JournalIndex(this.feed, ports.isActorType)
     this.records = new RecordIndex(this.feed, this.journals, () => ports.outside.nowMs())

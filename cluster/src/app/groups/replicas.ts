@@ -8,6 +8,7 @@ import {
   shardsOf,
 } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
+import type { Actor } from '../actors/definition.ts'
 import { keyspace } from '../actors/keys.ts'
 import { ChangeFeed } from '../watch/change-feed.ts'
 import { type ClusterTime, clusterTime } from './cluster-clock.ts'
@@ -62,6 +63,11 @@ export class Replica {
 export function replicasOf(map: ShardMap, ports: ReplicaPorts): readonly Replica[] {
   const groups = Map.groupBy(shardsOf(map, keyspace) ?? [], ({ group }) => group)
   return Array.from(groups, ([group, shards]) => new Replica(group, shards, ports))
+}
+
+/** [AP54] A replica drops the stored indexes that are not defined when it starts. */
+export function defineIndexes(replicas: readonly Replica[], actors: readonly Actor[]): void {
+  for (const { feed } of replicas) for (const actor of actors) feed.definitions.define(actor)
 }
 
 export function listenerFor(replicas: readonly Replica[], group: string): ChangeListener | undefined {

@@ -3,7 +3,8 @@
  * that a transaction has read. So the choices only have to differ. Within a process, each transaction leaves out what the
  * others have chosen. Between processes, each begins with its own share.
  */
-import type { SortedKeys } from '@synod/actors'
+import { hash32, type IndexScan } from '@synod/actors'
+import { rowKey } from '../actors/keys.ts'
 import type { Outside } from '../environment.ts'
 import type { ChangeFeed } from '../watch/change-feed.ts'
 
@@ -15,23 +16,28 @@ export interface Share {
 }
 
 export interface Candidates {
-  readonly entries: SortedKeys
-  rowOf(entry: string): string
+  readonly type: string
+  keys(range: IndexScan): Iterable<string>
 }
 
 export interface Choice {
-  /** Those to choose from. */
-  readonly rows: Candidates
+  /** Those to choose from: part of an index, or a list of rows. */
+  readonly rows: Candidates | readonly string[]
   /** Whether the transaction knows this one already. */
   isKnown(row: string): boolean
   /** Also what others may have chosen. The commit decides. */
   readonly isBold: boolean
 }
 
+/** The rows of this process's share, and all rows. Both start at random, so that no actor is always the first. */
+type Division = Readonly<Record<'own' | 'all', () => Iterable<string>>>
+
 type Fits = (row: string) => boolean
 
 /** How long a row is left to a transaction whose end this process does not see. */
 const lentMs = 1_000
+/** Up to so many candidates are divided evenly by rank. More are divided by hash, which needs no count. */
+const maxRanked = 128
 
 export class Choices {
   readonly #feed: ChangeFeed
@@ -53,14 +59,11 @@ export class Choices {
   /** Undefined if none is left, or only for the bold. */
   choose({ rows, isKnown, isBold }: Choice): string | undefined {
     this.#forget()
-    const count = rows.entries.blocks.reduce((sum, { length }) => sum + length, 0)
-    const { at, of } = this.#share()
-    const [from, to] = [at, at + 1].map(part => Math.floor((part * count) / of)) as [number, number]
+    const { own, all } = 'type' in rows ? this.#divide(rows) : this.#byRank(rows)
     const isLeft: Fits = row =>
       !isKnown(row) && !this.#chosen.has(row) && !this.#taken.has(row) && !this.#isLent(row)
-    let row = this.#anyOf(rows, from, to, isLeft)
-    if (isBold || from === to) row ??= this.#anyOf(rows, 0, count, isLeft)
-    if (isBold) row ??= this.#anyOf(rows, 0, count, one => !isKnown(one))
+    let row = first(own(), isLeft)
+    if (isBold) row ??= first(all(), isLeft) ?? first(all(), one => !isKnown(one))
     if (row !== undefined) this.#chosen.add(row)
     return row
   }
@@ -102,23 +105,43 @@ export class Choices {
     }
   }
 
-  /** The search begins at random, so that no actor is always the first. */
-  #anyOf(rows: Candidates, from: number, to: number, fits: Fits): string | undefined {
-    const start = from + Math.floor(this.#outside.random() * (to - from))
-    return first(rows, start, to, fits) ?? first(rows, from, start, fits)
+  #divide({ type, keys }: Candidates): Division {
+    const head: string[] = []
+    for (const key of keys({})) if (head.push(key) > maxRanked) break
+    if (head.length <= maxRanked) return this.#byRank(head.map(key => rowKey(type, key)))
+    const [last = ''] = keys({ reverse: true })
+    const start = randomKey(head, last, () => this.#outside.random())
+    function* rowsIn({ at, of }: Share): Iterable<string> {
+      for (const range of [{ from: start }, { to: start }]) {
+        for (const key of keys(range)) if (hash32(`${key} share`) % of === at) yield rowKey(type, key)
+      }
+    }
+    return { own: () => rowsIn(this.#share()), all: () => rowsIn({ at: 0, of: 1 }) }
+  }
+
+  #byRank(rows: readonly string[]): Division {
+    const { at, of } = this.#share()
+    const own = rows.slice(Math.floor((at * rows.length) / of), Math.floor(((at + 1) * rows.length) / of))
+    const rotated = (some: readonly string[]): readonly string[] => {
+      const start = Math.floor(this.#outside.random() * some.length)
+      return [...some.slice(start), ...some.slice(0, start)]
+    }
+    return { own: () => rotated(own.length > 0 ? own : rows), all: () => rotated(rows) }
   }
 }
 
-/** The first one that fits, from one position up to another. */
-function first({ entries, rowOf }: Candidates, from: number, to: number, fits: Fits): string | undefined {
-  let start = 0
-  for (const block of entries.blocks) {
-    const end = Math.min(block.length, to - start)
-    for (let at = Math.max(0, from - start); at < end; at++) {
-      const row = rowOf(block[at] as string)
-      if (fits(row)) return row
-    }
-    start += block.length
-  }
+/** A string roughly between the first keys and the last one, made of the characters in which they differ. */
+function randomKey(head: readonly string[], last: string, random: () => number): string {
+  const [lowest = ''] = head
+  let common = 0
+  while (common < lowest.length && lowest[common] === last[common]) common++
+  const alphabet = [...new Set([...head, last].map(key => key.slice(common, common + 8)).join(''))]
+  const pick = (from: readonly string[]): string => from[Math.floor(random() * from.length)] ?? ''
+  const leading = alphabet.filter(one => one >= lowest.charAt(common) && one <= last.slice(common))
+  return last.slice(0, common) + pick(leading) + Array.from({ length: 7 }, () => pick(alphabet)).join('')
+}
+
+function first(rows: Iterable<string>, fits: Fits): string | undefined {
+  for (const row of rows) if (fits(row)) return row
   return undefined
 }

@@ -3,6 +3,7 @@ import type { NodeId } from '@synod/runtime/protocol'
 import { describe, expect, test } from 'vitest'
 import { actor } from '../actors/definition.ts'
 import { play } from '../app.fixture.ts'
+import { outside } from '../join.ts'
 import { ChangeFeed } from '../watch/change-feed.ts'
 import { Courier } from './courier.fixture.ts'
 import { Indexes } from './indexes.ts'
@@ -54,7 +55,7 @@ describe('an index', () => {
       await expect(app.find(Courier, 'free', 'north', { limit: 0 })).rejects.toThrow('use 1 to 10000')
     }))
 
-  test('[AP38] [AP50] is made anew once the replica has other contents, before any change tells it', async () => {
+  test('[AP38] [AP50] follows the replica to other contents, before any change is reported', async () => {
     const replicas: ReplicaData[] = []
     for (const key of ['ann', 'bob']) {
       await play([Courier], async ({ apps, sim }) => {
@@ -64,9 +65,9 @@ describe('an index', () => {
     }
     let at = 0
     const feed = new ChangeFeed(() => replicas[at])
-    const indexes = new Indexes(feed)
+    const indexes = new Indexes(feed, outside)
     const found = () =>
-      [indexes.find(Courier, 'free', 'north'), feed.ofType('couriers')].map(changes => [...changes])
+      [indexes.find(Courier, 'free', 'north'), indexes.ofType('couriers')].map(changes => [...changes])
     expect(found()).toMatchObject([[{ row: 'ann/couriers' }], [{ row: 'ann/couriers' }]])
     at = 1
     expect(found()).toMatchObject([[{ row: 'bob/couriers' }], [{ row: 'bob/couriers' }]])

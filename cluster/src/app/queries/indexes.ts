@@ -1,207 +1,184 @@
-/**
- * Finds actors by values that follow from their states. Each process keeps the indexes that it was asked for in memory, and
- * follows the changes that its replica applies.
- */
-
-import {
-  insertKey,
-  keysBetween,
-  keysDescending,
-  removeKey,
-  type SortedKeys,
-  sliceKeys,
-  sortedKeys,
-} from '@synod/actors'
-import { usageError } from '@synod/runtime/protocol'
+/** Reads the stored indexes of this process's replica of a group, and waits until they are usable. */
+import { endOfPrefix, type IndexReader, type IndexScan } from '@synod/actors'
+import { assert, StorageError } from '@synod/runtime/protocol'
+import { Unavailable } from '../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
-import { actorIn, rowKey } from '../actors/keys.ts'
-import { stateOf } from '../actors/row.ts'
-import type { Change, ChangeFeed, Commit, Follower } from '../watch/change-feed.ts'
+import { rowKey } from '../actors/keys.ts'
+import type { Outside } from '../environment.ts'
+import type { Change, ChangeFeed } from '../watch/change-feed.ts'
 import type { Candidates } from './choices.ts'
-import { encode, encodeElements, exceededLimit, type IndexKey, invalidValue, keyAt } from './encoding.ts'
-import {
-  type Entry,
-  firstRows,
-  type Interval,
-  maxUnknown,
-  mergePages,
-  type Seek,
-  type SeekPage,
-} from './seek.ts'
+import { keyIndex, storedName, unknownPrefix } from './definitions.ts'
+import { encode, type IndexKey, keyAt } from './encoding.ts'
+import { namePrefix } from './row-index.ts'
+import { inRowOrder } from './row-order.ts'
+import { type Entry, firstRows, maxUnknown, type Seek, type SeekPage } from './seek.ts'
+import { Validation } from './validation.ts'
 
-/**
- * The value by which an index finds an actor. Undefined if it does not, as in the first state. Throws an error that names
- * the index and the actor if nobody can tell.
- */
-export function valueIn(actor: Actor, name: string, { row, kept }: Change): IndexKey | undefined {
-  if (kept === undefined) return undefined
-  const state = stateOf(actor, row, kept)
-  const fail = (reason: string, cause?: unknown) =>
-    usageError(`the index ${name} of ${actor.type} fails for ${actorIn(row)?.key}: ${reason}`, { cause })
-  let value: unknown
-  try {
-    const { index } = actor.definition
-    // [OQ8]
-    const key = index?.[name]?.length === 1 ? undefined : keyOf(row)
-    value = index?.[name]?.(state as never, key as string)
-  } catch (error) {
-    throw fail(error instanceof Error ? error.message : String(error), error)
-  }
-  if (value === undefined) return undefined
-  const invalid = invalidValue(value)
-  if (invalid !== undefined) {
-    const allowed = Array.isArray(value) ? 'true or false' : 'true, false or undefined'
-    throw fail(`it returns ${invalid} instead of a string, a finite number, ${allowed}`)
-  }
-  const exceeded = exceededLimit(value as IndexKey)
-  if (exceeded !== undefined) throw fail(`it returns ${exceeded}`)
-  return value as IndexKey
+/** An index of the application. Where it is undefined, the index of keys is meant. */
+export interface NamedIndex {
+  readonly actor: Actor
+  readonly index: string
 }
 
-/** Undefined if the index omits the actor. Null if `valueIn` throws; queries call that again to report the reason. */
-export function positionIn(actor: Actor, name: string, change: Change): string | null | undefined {
-  try {
-    const value = valueIn(actor, name, change)
-    return value === undefined ? undefined : encode(value) + keyOf(change.row)
-  } catch {
-    return null
-  }
+/** Why an index cannot be read yet. */
+interface Delay {
+  readonly reason: string
+  readonly retryMs: number
 }
 
-function keyOf(row: string): string {
-  return actorIn(row)?.key ?? ''
-}
+const pollMs = 20
+/** Between two steps of a validation, however many queries wait for it. */
+const stepPauseMs = 1
 
-export function checkIndexName({ type, definition }: Actor, name: string): void {
-  const names = Object.keys(definition.index ?? {})
-  if (!names.includes(name)) {
-    throw usageError(`${type} has no index ${name} (defined indexes: ${names.join(', ') || 'none'})`)
-  }
-}
+/** By `IndexReader.identity`. In a simulation, several applications share a replica. */
+const validations = new WeakMap<object, { readonly validation: Validation; nextStepMs: number }>()
 
-/** Throws a `TypeError` if the actor has no such index, or if none can have this value. */
-export function checkIndex(actor: Actor, name: string, value: unknown): void {
-  checkIndexName(actor, name)
-  const invalid = invalidValue(value)
-  if (invalid === undefined) return
-  throw usageError(
-    `${actor.type}, index ${name}: the value must be a string, a finite number, true or false, not ${invalid}`,
-  )
-}
-
-class Index {
-  readonly positions = sortedKeys()
-  /** The keys of the actors whose values cannot be computed. */
-  readonly unknown = sortedKeys()
-  /** Row → position, so that removing an entry needs no earlier state. */
-  readonly byRow = new Map<string, string | null>()
-  readonly #actor: Actor
-  readonly #name: string
-
-  constructor(actor: Actor, name: string, changes: Iterable<Change>) {
-    this.#actor = actor
-    this.#name = name
-    for (const change of changes) this.update(change)
-  }
-
-  update(change: Change): void {
-    const { row } = change
-    const position = positionIn(this.#actor, this.#name, change)
-    const before = this.byRow.get(row)
-    if (before === position) return
-    if (before !== undefined) removeKey(before === null ? this.unknown : this.positions, before ?? keyOf(row))
-    if (position === undefined) this.byRow.delete(row)
-    else {
-      insertKey(position === null ? this.unknown : this.positions, position ?? keyOf(row))
-      this.byRow.set(row, position)
-    }
-  }
-}
-
-export class Indexes implements Follower {
+export class Indexes {
   readonly #feed: ChangeFeed
-  /** Type → name → index. Each is built on first use. */
-  readonly #types = new Map<string, Map<string, Index>>()
-  /** Type → the keys of its actors. Built on first use, and independent of any definition. */
-  readonly #keys = new Map<string, SortedKeys>()
-  /** By type: the definition from which they were made. A hot reload replaces it. */
-  readonly #definitions = new Map<string, Actor>()
-  /** The contents of the replica from which they were made. */
-  #contents: object | undefined
+  readonly #outside: Outside
 
-  constructor(feed: ChangeFeed) {
+  constructor(feed: ChangeFeed, outside: Outside) {
     this.#feed = feed
-    feed.follow(this)
+    this.#outside = outside
   }
 
-  changed({ changes }: Commit): void {
-    if (this.#types.size === 0 && this.#keys.size === 0) return
-    for (const change of changes) {
-      const { type = '', key = '' } = actorIn(change.row) ?? {}
-      for (const index of this.#types.get(type)?.values() ?? []) index.update(change)
-      const keys = this.#keys.get(type)
-      if (keys === undefined) continue
-      if (change.kept === undefined) removeKey(keys, key)
-      else if (keysBetween(keys, key).next().value !== key) insertKey(keys, key)
+  /**
+   * [OQ11] Calls `read` once the index is usable, synchronously if possible. Rejects with `Unavailable` after `dueAt`.
+   * The other methods may only be called within `read`.
+   */
+  whenReady<Result>(
+    wanted: NamedIndex | undefined,
+    dueAt: number,
+    read: () => Result,
+  ): Result | Promise<Result> {
+    const { point } = this.#feed
+    const attempt = (): Delay | { readonly result: Result } => {
+      try {
+        return this.#delay(wanted, point) ?? { result: read() }
+      } catch (error) {
+        // The host has seen it too, and restarts the replica or ends the node.
+        if (!(error instanceof StorageError)) throw error
+        return { reason: `the replica cannot be read (${error.message})`, retryMs: pollMs }
+      }
     }
+    let outcome = attempt()
+    const retry = async (): Promise<Result> => {
+      for (; !('result' in outcome); outcome = attempt()) {
+        if (this.#outside.nowMs() >= dueAt) {
+          throw new Unavailable(
+            `${outcome.reason}; no changes were applied: retry later, or on another process`,
+          )
+        }
+        await this.#outside.sleep(outcome.retryMs)
+      }
+      return outcome.result
+    }
+    return 'result' in outcome ? outcome.result : retry()
   }
 
-  skipped(): void {
-    this.#clear()
-  }
-
-  ended(): void {
-    this.#clear()
-  }
-
-  /** The actors with this value, as this process knows them. Valid until the next change. */
-  rows(actor: Actor, name: string, value: IndexKey): Candidates {
+  #delay(wanted: NamedIndex | undefined, point: number): Delay | undefined {
+    const feed = this.#feed
+    if (wanted !== undefined) feed.definitions.define(wanted.actor)
+    const keys = feed.storedIndex(keyIndex.name)
+    // A replica that has restarted or left its group must not respond with an older state.
+    if (keys === undefined || feed.isRebuilding || feed.point < point)
+      return { reason: 'the replica is catching up', retryMs: pollMs }
+    if (!keys.isReady) return building('the index of actor keys', keys)
+    if (wanted === undefined) return undefined
+    const { actor, index: name } = wanted
+    const index = this.#index(actor, name)
+    const subject = `the index ${name} of ${actor.type}`
+    const state = validations.get(index.identity) ?? {
+      validation: new Validation(feed, actor.type),
+      nextStepMs: Number.NEGATIVE_INFINITY,
+    }
+    const { validation } = state
+    if (!validation.isDone && this.#outside.nowMs() >= state.nextStepMs) {
+      validations.set(index.identity, state)
+      if (!validation.step(index, keys)) {
+        return index.isReady
+          ? { reason: `${subject} is waiting for a checkpoint`, retryMs: pollMs }
+          : building(subject, index)
+      }
+      state.nextStepMs = this.#outside.nowMs() + stepPauseMs / 2
+    }
+    if (validation.isDone) return index.isReady ? undefined : building(subject, index)
     return {
-      entries: sliceKeys(this.#index(actor, name).positions, encode(value), `${encodeElements(value)}\x01`),
-      rowOf: position => rowKey(actor.type, keyAt(position)),
+      reason: `${subject} is being checked (${validation.checked} actors so far)`,
+      retryMs: stepPauseMs,
     }
   }
 
-  has(actor: Actor, name: string, value: IndexKey, row: string): boolean {
-    return this.#index(actor, name).byRow.get(row)?.startsWith(encode(value)) === true
+  /** Unlike the methods below, it may be called at any time. */
+  isBuilding({ type }: Actor, name: string): boolean {
+    return this.#feed.storedIndex(storedName(type, name))?.isReady === false
   }
 
-  /** The actors whose values cannot be computed, for example because newer code has changed them. */
-  *unknown(actor: Actor, name: string): Iterable<Change> {
-    for (const key of keysBetween(this.#index(actor, name).unknown, ''))
-      yield this.#read(rowKey(actor.type, key))
+  /** The actors with this value. */
+  candidates(actor: Actor, name: string, value: IndexKey): Candidates {
+    const index = this.#index(actor, name)
+    return { type: actor.type, keys: range => keysUnder(index, encode(value), range) }
+  }
+
+  /** Corrects the entry of an actor that turned out to have another value. */
+  refresh(actor: Actor, name: string, row: string): void {
+    this.#index(actor, name).repair.refresh(namePrefix + row)
+  }
+
+  /** The first actors whose values cannot be computed, for example because newer code has changed them. */
+  unknown(actor: Actor, name: string): readonly Change[] {
+    const keys = keysUnder(this.#index(actor, name), unknownPrefix, {})
+    return firstRows(
+      mapped(keys, key => this.#read(rowKey(actor.type, key))),
+      maxUnknown,
+    ).entries
+  }
+
+  count(type: string): number {
+    return this.#stored(keyIndex.name).count(type)
   }
 
   /** A page of the actors of a type, in key order. */
   seekKeys(type: string, seek: Seek): SeekPage {
-    this.#dropStale()
-    const keys =
-      this.#keys.get(type) ?? sortedKeys(Array.from(this.#feed.ofType(type), ({ row }) => keyOf(row)))
-    this.#keys.set(type, keys)
-    const entries = scan(keys, seek, key => this.#entry(type, key, key))
+    const entries = mapped(this.#keys(type, seek), key => this.#entry(type, key, key))
     return { ...firstRows(entries, seek.limit), unknown: [] }
   }
 
   /** A page of an index. */
-  seek(actor: Actor, name: string, seek: Seek): SeekPage {
-    const { positions, unknown } = this.#index(actor, name)
-    const { exact, from, to, reverse, limit } = seek
-    const entries = scan(positions, seek, position => this.#entry(actor.type, keyAt(position), position))
-    const page = { ...firstRows(entries, limit), unknown: [] }
-    if (unknown.blocks.length === 0) return page
-    if (exact === undefined)
-      return { ...page, unknown: firstRows(this.unknown(actor, name), maxUnknown).entries }
-    const keys = { from: keyAt(from), to: to?.startsWith(exact) ? keyAt(to) : undefined, reverse }
-    const others = scan(unknown, keys, key => this.#entry(actor.type, key, exact + key))
-    return mergePages([page, { ...firstRows(others, limit), unknown: [] }], seek)
+  seek(actor: Actor, name: string, { exact, from, to, reverse, limit }: Seek): SeekPage {
+    const index = this.#index(actor, name)
+    const end = to === undefined || to > unknownPrefix ? unknownPrefix : to
+    const positions =
+      exact === undefined
+        ? index.scan({ from, to: end, reverse })
+        : mapped(
+            matchesOf(index, exact, {
+              from: keyAt(from),
+              to: end.startsWith(exact) ? keyAt(end) : undefined,
+              reverse,
+            }),
+            key => exact + key,
+          )
+    const entries = mapped(positions, position => this.#entry(actor.type, keyAt(position), position))
+    return { ...firstRows(entries, limit), unknown: exact === undefined ? this.unknown(actor, name) : [] }
   }
 
-  /** For callers of 0.2.0: the actors with this value and those of `unknown`, in row order. */
-  *find(actor: Actor, name: string, value: IndexKey, after?: string): Iterable<Change> {
-    const { entries, rowOf } = this.rows(actor, name, value)
-    const unknown = this.#index(actor, name).unknown.blocks.flat()
-    const rows = [...entries.blocks.flat().map(rowOf), ...unknown.map(key => rowKey(actor.type, key))]
-    for (const row of rows.sort()) if (row > (after ?? '')) yield this.#read(row)
+  /** The actors of a type, in row order. */
+  ofType(type: string, after?: string): Iterable<Change> {
+    return mapped(
+      inRowOrder(type, from => this.#keys(type, { from }), after),
+      row => this.#read(row),
+    )
+  }
+
+  /** For callers of 0.2.0: the actors with this value or an unknown one, in row order. */
+  find(actor: Actor, name: string, value: IndexKey, after?: string): Iterable<Change> {
+    const keysFrom = (from: string): Keys => matchesOf(this.#index(actor, name), encode(value), { from })
+    return mapped(inRowOrder(actor.type, keysFrom, after), row => this.#read(row))
+  }
+
+  #keys(type: string, range: IndexScan): Keys {
+    return keysUnder(this.#stored(keyIndex.name), `${type}/`, range)
   }
 
   #entry(type: string, key: string, position: string): Entry {
@@ -212,33 +189,42 @@ export class Indexes implements Follower {
     return { row, kept: this.#feed.kept(row)?.row }
   }
 
-  #clear(): void {
-    this.#types.clear()
-    this.#keys.clear()
+  #index({ type }: Actor, name: string): IndexReader {
+    return this.#stored(storedName(type, name))
   }
 
-  #dropStale(): void {
-    const { contents } = this.#feed
-    if (contents !== this.#contents) this.#clear()
-    this.#contents = contents
-  }
-
-  #index(actor: Actor, name: string): Index {
-    this.#dropStale()
-    if (this.#definitions.get(actor.type) !== actor) this.#types.delete(actor.type)
-    this.#definitions.set(actor.type, actor)
-    const names = this.#types.get(actor.type) ?? new Map<string, Index>()
-    this.#types.set(actor.type, names)
-    const index = names.get(name) ?? new Index(actor, name, this.#feed.ofType(actor.type))
-    names.set(name, index)
+  #stored(name: string): IndexReader {
+    const index = this.#feed.storedIndex(name)
+    assert(index !== undefined, 'indexes are read within `whenReady`')
     return index
   }
 }
 
-function* scan(
-  keys: SortedKeys,
-  { from, to, reverse }: Interval,
-  read: (key: string) => Entry,
-): Iterable<Entry> {
-  for (const key of (reverse ? keysDescending : keysBetween)(keys, from, to)) yield read(key)
+function building(subject: string, { progress }: IndexReader): Delay {
+  return { reason: `${subject} is being built (${Math.floor(100 * progress)}%)`, retryMs: pollMs }
+}
+
+type Keys = Generator<string, undefined>
+
+function* mapped<To>(items: Iterable<string>, map: (item: string) => To): Generator<To, undefined> {
+  for (const item of items) yield map(item)
+}
+
+/** The keys that follow a prefix in the positions. */
+function keysUnder(index: IndexReader, prefix: string, { from = '', to, reverse }: IndexScan): Keys {
+  const range = { from: prefix + from, to: to === undefined ? endOfPrefix(prefix) : prefix + to, reverse }
+  return mapped(index.scan(range), position => position.slice(prefix.length))
+}
+
+/** The keys with an encoded value, merged with those whose values are unknown. */
+function* matchesOf(index: IndexReader, value: string, range: IndexScan): Keys {
+  const unknown = keysUnder(index, unknownPrefix, range)
+  let other = unknown.next().value
+  for (const key of keysUnder(index, value, range)) {
+    for (; other !== undefined && (range.reverse ? other > key : other < key); other = unknown.next().value)
+      yield other
+    yield key
+  }
+  if (other !== undefined) yield other
+  yield* unknown
 }

@@ -4,7 +4,7 @@ import type { Actor, IndexValue } from '../actors/definition.ts'
 import { actorIn, checkKey } from '../actors/keys.ts'
 import type { Change } from '../watch/change-feed.ts'
 import { afterElements, encode, encodeElements, type IndexKey, invalidValue, keyAt } from './encoding.ts'
-import { checkIndex, checkIndexName, positionIn } from './indexes.ts'
+import { checkIndex, checkIndexName, positionIn } from './index-values.ts'
 import { beyond, type Interval, intersect } from './seek.ts'
 
 type Leading<Value> = Value extends readonly [...infer Rest, unknown]

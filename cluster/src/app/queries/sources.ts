@@ -8,7 +8,7 @@ import type { RemoteClient } from '../remote/client.ts'
 import { type Answers, indexId, indexName, type Of } from '../remote/protocol.ts'
 import type { Store } from '../transactions/store.ts'
 import type { Change } from '../watch/change-feed.ts'
-import type { Points } from './catch-up.ts'
+import { catchUp as catchUpUntilDeadline, type Points } from './catch-up.ts'
 import { pagesIn } from './pages.ts'
 import { positionOf, type Query } from './query.ts'
 import { contains, type Entry, firstRows, maxUnknown, mergePages, type Seek, type SeekPage } from './seek.ts'
@@ -21,7 +21,7 @@ export interface ListPorts {
 }
 
 export interface Source {
-  /** Synchronous for the local replica, so that consecutive pages are of one moment. */
+  /** Synchronous for a local index that is ready, so that consecutive pages are of one moment. */
   seek(seek: Seek): SeekPage | Promise<SeekPage>
   /** Of the oldest page so far. */
   readonly ageMs: number
@@ -29,14 +29,17 @@ export interface Source {
 
 /** The rows of one request of a scan. */
 const scanRows = 1_000
+/** [OQ6] A scan of a larger store would only add load to a cluster that is already lagging. */
+const maxFallbackRows = 100_000
 
 export async function sourceFor(
-  { store, groups: { all, asking }, catchUp }: ListPorts,
+  { store, groups, catchUp }: ListPorts,
   query: Query,
   { bound, hasLimit }: { readonly bound: AgeBound | undefined; readonly hasLimit: boolean },
   caller: Caller,
 ): Promise<Source> {
   const { actor, prefix, index } = query
+  const { all, asking } = groups
   const scan = new StoreScan(store, query, bound, caller)
   // A process without replicas does not know the size of the store.
   const rows = all.reduce((sum, group) => sum + group.feed.size, 0)
@@ -44,8 +47,10 @@ export async function sourceFor(
   if (scan.isOrdered || (isSmall && (!hasLimit || bound !== undefined))) return scan
 
   const [{ feed, indexes }] = all
-  const local = (seek: Seek): SeekPage =>
-    index === undefined ? indexes.seekKeys(actor.type, seek) : indexes.seek(actor, index, seek)
+  const local: Source['seek'] = seek =>
+    index === undefined
+      ? indexes.whenReady(undefined, caller.dueAt, () => indexes.seekKeys(actor.type, seek))
+      : indexes.whenReady({ actor, index }, caller.dueAt, () => indexes.seek(actor, index, seek))
   if (bound !== undefined && asking === undefined) {
     const { contents } = feed
     const ageMs = await store.localAge(bound, caller)
@@ -54,7 +59,10 @@ export async function sourceFor(
       return { seek: local, ageMs }
   }
   // A lagging replica is of no use. If the leaders are unavailable too, the scan reports that.
-  const points = await catchUp(scan.prefix).catch(() => undefined)
+  const points =
+    prefix === '' && rows > maxFallbackRows
+      ? await catchUpUntilDeadline(store, groups, caller)
+      : await catchUp(scan.prefix).catch(() => undefined)
   if (points === undefined) return scan
   if (asking === undefined) return { seek: local, ageMs: 0 }
   const remote = async (seek: Seek): Promise<SeekPage> => {

@@ -66,11 +66,12 @@ describe('couriers who are taken under faults', () => {
       () => vi.spyOn(ChangeFeed.prototype, 'point', 'get').mockReturnValue(Number.MAX_SAFE_INTEGER),
     ],
     [
-      'an index misses a change',
+      'an index lacks an actor',
       () => {
-        const { changed } = Indexes.prototype
-        vi.spyOn(Indexes.prototype, 'changed').mockImplementation(function (this: Indexes, commit) {
-          if (commit.point % 50 !== 0) changed.call(this, commit)
+        const { candidates } = Indexes.prototype
+        vi.spyOn(Indexes.prototype, 'candidates').mockImplementation(function (this: Indexes, ...args) {
+          const { type, keys } = candidates.apply(this, args)
+          return { type, keys: range => [...keys(range)].filter(key => key !== 'dee') }
         })
       },
     ],

@@ -1,8 +1,8 @@
 /** Looks for any one of the actors that an index has with a value, for one transaction. */
-import { keysBetween, sortedKeys } from '@synod/actors'
 import type { Ahead, Found } from '../../client/attempts.ts'
+import { Unavailable } from '../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
-import { actorIn, keyspace } from '../actors/keys.ts'
+import { actorIn, keyspace, rowKey } from '../actors/keys.ts'
 import type { Caller, Outside } from '../environment.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { RemoteClient } from '../remote/client.ts'
@@ -11,8 +11,8 @@ import { keptOf, rowsOf } from '../transactions/store.ts'
 import type { Change } from '../watch/change-feed.ts'
 import type { Points } from './catch-up.ts'
 import type { Candidates } from './choices.ts'
-import { type IndexKey, sameValue } from './encoding.ts'
-import { valueIn } from './indexes.ts'
+import { encode, type IndexKey, sameValue } from './encoding.ts'
+import { positionIn, valueIn } from './index-values.ts'
 import { pagesIn } from './pages.ts'
 
 export interface TakingPorts {
@@ -47,15 +47,20 @@ interface Search extends Wanted {
   /** What members have told of actors whose values they cannot tell. */
   readonly unknown: Map<Group, Change | undefined>
   points: Points
+  /** How many attempts had ended before it. */
+  readonly ends: number
 }
 
 /** From this round on, actors are tried that others may have chosen. */
 const boldRound = 2
 const rowsOnPage = 1_000
+/** Candidates fail if their timers are due, or if the index function is not deterministic. */
+const maxTriesPerTurn = 32
 
 export class Taking {
   readonly #ports: TakingPorts
   readonly #chosen = new Set<string>()
+  #ends = 0
 
   constructor(ports: TakingPorts) {
     this.#ports = ports
@@ -70,26 +75,27 @@ export class Taking {
       tried: new Set(),
       unknown: new Map(),
       points: new Map(),
+      ends: this.#ends,
     }
     const groups = this.#order()
     for (let round = 0; round <= boldRound; round++) {
       const isBold = round === boldRound
       for (const group of groups) {
-        const row = isNear(group, search)
-          ? this.#here(group, search, isBold)
+        const row = this.#isNear(group, search)
+          ? await this.#here(group, search, isBold)
           : await this.#there(group, search, isBold)
         if (row !== undefined) return row
       }
       search.tried.clear()
-      // The last round has tried all of a group in one turn, so this is a moment at which none was left.
+      // The last round ends at a moment at which it has tried all that a group has left.
       if (isBold || !(await this.#settles(search))) break
     }
     const row = await own()
     if (row !== undefined) return row
     for (const error of search.failures.values()) throw error
     for (const group of groups) {
-      const unknown = isNear(group, search)
-        ? group.indexes.unknown(actor, index)
+      const unknown = this.#isNear(group, search)
+        ? await this.#read(group, search, () => group.indexes.unknown(actor, index))
         : [search.unknown.get(group)]
       for (const change of unknown) if (change !== undefined) valueIn(actor, index, change)
     }
@@ -106,21 +112,51 @@ export class Taking {
     return turned.sort((one, other) => Number(other.isHere) - Number(one.isHere))
   }
 
-  #here({ feed, indexes, choices }: Group, search: Search, isBold: boolean): string | undefined {
-    const { actor, index, value, ahead, tried } = search
-    const claimed = Array.from(ahead.keys(), place => place.slice(keyspace.length + 1))
-    const isKnown = (row: string) => tried.has(row) || isOver(search, row)
+  /** While the local index is being built, another member may have it. */
+  #isNear(group: Group, { actor, index, points }: Search): boolean {
+    const isBuilding = this.#ports.groups.asking !== undefined && group.indexes.isBuilding(actor, index)
+    return group.has(points.get(group) ?? 0) && !isBuilding
+  }
+
+  #read<Result>({ indexes }: Group, search: Search, read: () => Result): Result | Promise<Result> {
+    return indexes.whenReady(search, this.#ports.caller.dueAt, read)
+  }
+
+  async #here(group: Group, search: Search, isBold: boolean): Promise<string | undefined> {
+    const { outside, caller } = this.#ports
     for (;;) {
-      const entries = sortedKeys(claimed.filter(row => indexes.has(actor, index, value, row)))
-      const ours: Candidates = { entries, rowOf: row => row }
-      const rows = indexes.rows(actor, index, value)
+      const row = await this.#read(group, search, () => this.#trySome(group, search, isBold))
+      if (row !== null) return row
+      if (outside.nowMs() >= caller.dueAt) {
+        throw new Unavailable(
+          `take timed out after ${search.tried.size} ${search.actor.type} that no longer have their value in the index ${search.index}; no changes were applied`,
+        )
+      }
+      await outside.sleep(1)
+    }
+  }
+
+  /** Undefined if none is left, and null if further candidates remain. */
+  #trySome({ feed, indexes, choices }: Group, search: Search, isBold: boolean): string | null | undefined {
+    // The attempt has ended while the index was not ready, so nothing would release a choice.
+    if (search.ends !== this.#ends) return undefined
+    const { actor, index, value, ahead, tried } = search
+    const isKnown = (row: string): boolean => tried.has(row) || isOver(search, row)
+    const hasValue = (row: string): boolean =>
+      actorIn(row)?.type === actor.type &&
+      positionIn(actor, index, { row, kept: feed.kept(row)?.row })?.startsWith(encode(value)) === true
+    const claimed = Array.from(ahead.keys(), place => place.slice(keyspace.length + 1)).filter(hasValue)
+    const rows = indexes.candidates(actor, index, value)
+    for (let tries = 0; tries < maxTriesPerTurn; tries++) {
       const row =
-        choices.choose({ isKnown, rows: ours, isBold: true }) ?? choices.choose({ isKnown, rows, isBold })
+        choices.choose({ isKnown, rows: claimed, isBold: true }) ?? choices.choose({ isKnown, rows, isBold })
       if (row === undefined) return undefined
       this.#chosen.add(row)
       const found = rowsOf(actor, actorIn(row)?.key ?? '').map(({ key }) => feed.found(key))
       if (opens(search, row, found)) return row
+      indexes.refresh(actor, index, row)
     }
+    return null
   }
 
   /** [AP74] A member chooses, as for the transactions of its own process. */
@@ -162,8 +198,10 @@ export class Taking {
   async #settles(search: Search): Promise<boolean> {
     const { actor, index, value } = search
     const otherOf = (group: Group) =>
-      isNear(group, search)
-        ? otherIn(group.indexes.rows(actor, index, value), row => isOver(search, row))
+      this.#isNear(group, search)
+        ? this.#read(group, search, () =>
+            otherIn(group.indexes.candidates(actor, index, value), row => isOver(search, row)),
+          )
         : this.#choice(group, search, 'look')
     for (let time = 0; time < 2; time++) {
       search.points = await this.#ports.catchUp()
@@ -181,11 +219,8 @@ export class Taking {
       group.choices.release(row, points?.get(group) ?? 0, (points?.size ?? 0) > 1)
     }
     this.#chosen.clear()
+    this.#ends++
   }
-}
-
-function isNear(group: Group, { points }: Search): boolean {
-  return group.has(points.get(group) ?? 0)
 }
 
 /** Whether no round need try it. */
@@ -212,10 +247,7 @@ function fits({ actor, index, value, failures }: Search, change: Change): boolea
   }
 }
 
-export function otherIn(
-  { entries, rowOf }: Candidates,
-  isKnown: (row: string) => boolean,
-): string | undefined {
-  for (const entry of keysBetween(entries, '')) if (!isKnown(rowOf(entry))) return rowOf(entry)
+export function otherIn({ type, keys }: Candidates, isKnown: (row: string) => boolean): string | undefined {
+  for (const key of keys({})) if (!isKnown(rowKey(type, key))) return rowKey(type, key)
   return undefined
 }

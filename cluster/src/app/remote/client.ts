@@ -6,7 +6,7 @@ import type { Caller, SessionNode } from '../environment.ts'
 import type { Group } from '../groups/groups.ts'
 import { CallQueue } from '../transactions/call-queue.ts'
 import { type AnswerPorts, answer } from './handlers.ts'
-import { type Answers, mostWaitMs } from './protocol.ts'
+import { type Answers, mostWaitMs, type NotReady } from './protocol.ts'
 import { type AnyQuestion, type Asked, deskOf, type Portion } from './server.ts'
 
 /** `askedAt`: by the clock of this process. */
@@ -19,6 +19,7 @@ export interface RoundOptions<Asks extends AnyQuestion> {
   readonly isGood?: (told: Told<Asks>) => boolean
   /** Begins so many members after the one that has answered last. */
   readonly turn?: number
+  /** If it passes while the members' indexes are not ready, the round throws `Unavailable` with their progress. */
   readonly dueAt?: number
 }
 
@@ -26,6 +27,8 @@ export interface RoundOptions<Asks extends AnyQuestion> {
 const travelMs = 1_000
 /** Before the members are asked again. */
 const pauseMs = 20
+/** With less time left, the next round might not start before the deadline. */
+const lastRoundMs = 100
 /** Each takes one of the 20,000 requests that a node may have open. Further subscriptions wait for their turn. */
 const mostWaiting = 5_000
 
@@ -71,21 +74,31 @@ export class RemoteClient {
     question: Asks,
     { isGood = () => true, turn = 0, dueAt = Number.POSITIVE_INFINITY }: RoundOptions<Asks> = {},
   ): Promise<Told<Asks> | undefined> {
+    const { outside } = this.#ports
+    const sent = { ...(question as AnyQuestion), acceptsNotReady: true } as const
     let last: Told<Asks> | undefined
+    let notReady: string | undefined
     for (const member of this.#order(group, turn)) {
-      const askedAt = this.#ports.outside.nowMs()
+      const askedAt = outside.nowMs()
       if (askedAt > dueAt) break
-      const got = await (member === group.replica.node && question.type !== 'work'
-        ? answer(group, question, this.#ports)
-        : this.#askOther(member, group, question))
+      const got = await (member === group.replica.node && sent.type !== 'work'
+        ? answer(group, sent, this.#ports)
+        : this.#askOther(member, group, sent))
       if (got === undefined) continue
+      if ('notReady' in got) {
+        notReady = `${member}: ${(got as NotReady).notReady}`
+        continue
+      }
       last = { ...got, askedAt } as Told<Asks>
       if (!isGood(last)) continue
       this.#last.set(group, member)
       return last
     }
     this.#door += 1
-    return last
+    if (notReady === undefined) return last
+    if (outside.nowMs() + lastRoundMs >= dueAt) throw new Unavailable(notReady)
+    // The alternative to waiting for that index is a scan, which is slower than building it.
+    return undefined
   }
 
   #order(group: Group, turn: number): readonly NodeId[] {

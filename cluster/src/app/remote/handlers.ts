@@ -1,16 +1,18 @@
 /** Answers questions about a group from the replica in this process: those of other processes, and its own. */
 import { sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
+import { Unavailable } from '../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
 import { actorIn } from '../actors/keys.ts'
 import type { Outside } from '../environment.ts'
 import type { Group } from '../groups/groups.ts'
 import { catchUpMs } from '../queries/catch-up.ts'
+import type { NamedIndex } from '../queries/indexes.ts'
 import { otherIn } from '../queries/take.ts'
 import { rowsOf } from '../transactions/store.ts'
 import { type Change, type ChangeFeed, mostKept } from '../watch/change-feed.ts'
 import type { LogPosition } from '../watch/cursor.ts'
-import { type Range, rangeOf } from '../watch/range.ts'
+import { maxSnapshotBytes, type Range, rangeOf, snapshotRows } from '../watch/range.ts'
 import {
   type Answers,
   type AnyAnswer,
@@ -29,6 +31,9 @@ export interface AnswerPorts {
   readonly actors: ReadonlyMap<string, Actor>
 }
 
+/** How long a member waits for its index before the caller tries the next member. */
+const indexWaitMs = 50
+
 /** Undefined if another member must answer, also to a question of a later release. */
 export async function answer(
   group: Group,
@@ -39,11 +44,35 @@ export async function answer(
   if (question.type === 'changes') return changes(group, question, ports.outside)
   if (question.type === 'time') return time(group, ports)
   await reach(group, question.point, mostWaitMs, ports.outside)
-  if (!group.isHere || feed.point < question.point) return undefined
-  feed.notice()
+  if (!group.isHere || feed.isRebuilding || feed.point < question.point) return undefined
+  const respond = (): AnyAnswer | undefined => read(group, question, ports)
+  if (question.type === 'snapshot' && (question.range.keys !== '' || question.maxBytes === 0))
+    return respond()
+  const dueAt = ports.outside.nowMs() + indexWaitMs
+  try {
+    // A reload may replace the definition meanwhile.
+    const wanted = indexFor(question, ports)
+    return await group.indexes.whenReady(wanted, dueAt, () =>
+      indexFor(question, ports)?.actor === wanted?.actor ? respond() : undefined,
+    )
+  } catch (error) {
+    if (!(error instanceof Unavailable)) throw error
+    return question.acceptsNotReady && { notReady: error.message }
+  }
+}
+
+function indexFor(question: Question, ports: AnswerPorts): NamedIndex | undefined {
+  if (question.type !== 'page' && question.type !== 'choice') return undefined
+  const id = question.type === 'page' ? (question.seek?.index ?? question.index) : question.index
+  const actor = id && actorWith(id, ports)
+  return id && actor && { actor, index: id.name }
+}
+
+function read(group: Group, question: Question, ports: AnswerPorts): AnyAnswer | undefined {
+  group.feed.notice()
   switch (question.type) {
     case 'snapshot':
-      return { items: [...rangeOf(question.range).now(feed)], place: placeIn(feed), point: feed.point }
+      return snapshot(group, question)
     case 'page':
       return orderedPage(group, question, ports) ?? page(group, question, ports)
     case 'choice':
@@ -51,6 +80,14 @@ export async function answer(
     default:
       return undefined
   }
+}
+
+function snapshot(group: Group, { range, maxBytes }: Of<'snapshot'>): Answers['snapshot'] {
+  // 0.2.0 would take a rejection for an empty snapshot. While it runs, the data of a group fits in memory.
+  const limit = maxBytes === undefined ? Number.POSITIVE_INFINITY : Math.min(maxBytes, maxSnapshotBytes())
+  const items = snapshotRows(group, range, limit)
+  const position = { place: placeIn(group.feed), point: group.feed.point }
+  return items === undefined ? { ...position, items: [], exceededBytes: limit } : { ...position, items }
 }
 
 function time(group: Group, { retentionMs }: AnswerPorts): Answers['time'] | undefined {
@@ -134,7 +171,9 @@ function orderedPage(
 function page(group: Group, { of, index, after, limit }: Of<'page'>, ports: AnswerPorts): Answers['page'] {
   const actor = index && actorWith(index, ports)
   const rows =
-    index && actor ? group.indexes.find(actor, index.name, index.value, after) : group.feed.ofType(of, after)
+    index && actor
+      ? group.indexes.find(actor, index.name, index.value, after)
+      : group.indexes.ofType(of, after)
   const items: Change[] = []
   let bytes = 0
   for (const change of rows) {
@@ -149,7 +188,7 @@ function choice(group: Group, { index, known, how }: Of<'choice'>, ports: Answer
   const { feed, indexes, choices } = group
   const actor = actorWith(index, ports)
   if (actor === undefined) return { status: 'otherCode' }
-  const rows = indexes.rows(actor, index.name, index.value)
+  const rows = indexes.candidates(actor, index.name, index.value)
   const left = new Set(known)
   const isKnown = (row: string) => left.has(row)
   const row =
@@ -158,6 +197,7 @@ function choice(group: Group, { index, known, how }: Of<'choice'>, ports: Answer
     const [unknown] = indexes.unknown(actor, index.name)
     return { status: 'none', unknown }
   }
+  indexes.refresh(actor, index.name, row)
   return {
     status: 'chosen',
     row,

@@ -23,10 +23,16 @@ export interface IndexName extends IndexId {
 }
 
 export function indexId(actor: Actor, name: string): IndexId {
-  const { version = 1, index } = actor.definition
+  const { version = 1, index, indexVersions } = actor.definition
   // 0.2.0 passes no key, so the same function is a different index there.
   const keyed = index?.[name]?.length === 1 ? '' : ' keyed'
-  return { type: actor.type, name, code: hash32(`${version} ${countersOf(actor)} ${index?.[name]}${keyed}`) }
+  const own = indexVersions?.[name] ?? 1
+  const versioned = own === 1 ? '' : ` ${own}`
+  return {
+    type: actor.type,
+    name,
+    code: hash32(`${version} ${countersOf(actor)} ${index?.[name]}${keyed}${versioned}`),
+  }
 }
 
 export function indexName(actor: Actor, name: string, value: IndexKey): IndexName {
@@ -34,10 +40,26 @@ export function indexName(actor: Actor, name: string, value: IndexKey): IndexNam
 }
 
 /** `point`: a member that is not there yet waits a little, and then does not answer. */
-export type Question =
+export type Question = Query & {
+  /** The sender understands `NotReady`. 0.2.0 does not, and gets no response instead. */
+  readonly acceptsNotReady?: true
+}
+
+/** [OQ11] The response of a member whose index cannot be read yet. */
+export interface NotReady {
+  readonly notReady: string
+}
+
+type Query =
   | { readonly type: 'time' }
   /** All rows of a subscription, at one moment. */
-  | { readonly type: 'snapshot'; readonly range: RangeName; readonly point: number }
+  | {
+      readonly type: 'snapshot'
+      readonly range: RangeName
+      readonly point: number
+      /** 0 requests no rows. 0.2.0 neither sends nor observes it. */
+      readonly maxBytes?: number
+    }
   /** What has happened to them since. The member waits so long for the first change. */
   | {
       readonly type: 'changes'
@@ -71,6 +93,8 @@ export interface Answers {
   readonly time: ClusterTime & { readonly rememberMs: number; readonly keyCount?: number }
   readonly snapshot: {
     readonly items: readonly Change[]
+    /** The limit that the rows exceed. There are no items then. */
+    readonly exceededBytes?: number
     readonly place: LogPosition
     readonly point: number
   }
@@ -91,7 +115,7 @@ export interface Answers {
 }
 
 export type Of<Type extends Question['type']> = Extract<Question, { readonly type: Type }>
-export type AnyAnswer = Answers[Question['type']]
+export type AnyAnswer = Answers[Question['type']] | NotReady
 
 /** How long a member waits for a point, or for a change. */
 export const mostWaitMs = 1_000

@@ -21,7 +21,7 @@ import type { MemberInfo } from '../connect/protocol.ts'
 import { clientPorts } from '../connect/remote-node.ts'
 import type { SessionNode } from '../environment.ts'
 import { fewestThatShare, layoutFor } from '../groups/layout.ts'
-import { listenerFor, type Replica, replicasOf } from '../groups/replicas.ts'
+import { defineIndexes, listenerFor, type Replica, replicasOf } from '../groups/replicas.ts'
 import { idempotencyLimits } from '../idempotency/records.ts'
 import { remoteServer } from '../remote/server.ts'
 import type { Saga } from '../sagas/definition.ts'
@@ -88,6 +88,7 @@ export class Process {
     this.groups = Object.values(map.groups)
       .filter(({ members }) => members.includes(node))
       .map(({ group }) => group)
+    defineIndexes(this.replicas, options.actors)
     this.#place(map, outside)
     if (startsApplication) this.startApplication(immortal)
   }
@@ -228,6 +229,7 @@ function idleMs({ node, members, feed, time }: Replica): number {
 
 function stirring(feed: ChangeListener, outside: Outside): ChangeListener {
   return {
+    indexes: () => feed.indexes?.() ?? [],
     changed(changes, history) {
       feed.changed(changes, history)
       outside.stir()

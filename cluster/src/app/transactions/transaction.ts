@@ -12,7 +12,7 @@ import type { Caller } from '../environment.ts'
 import { foldTombstoneChecks } from '../erasure/tombstones.ts'
 import type { Groups } from '../groups/groups.ts'
 import { type IndexKey, sameValue } from '../queries/encoding.ts'
-import { checkIndex } from '../queries/indexes.ts'
+import { checkIndex } from '../queries/index-values.ts'
 import type { Taking } from '../queries/take.ts'
 import type {
   RescheduleOptions,

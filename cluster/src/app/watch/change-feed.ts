@@ -1,6 +1,9 @@
 /** The changes of the actors of a group, as the replica in this process applies them: for subscriptions, and for timers. */
 import {
   type ChangeListener,
+  type IndexDefinition,
+  type IndexReader,
+  indexOf,
   type ReplicaData,
   sizeOf,
   type ValueChange,
@@ -11,7 +14,7 @@ import {
 import type { Found } from '../../client/attempts.ts'
 import { keyspace } from '../actors/keys.ts'
 import type { Kept, Row } from '../actors/row.ts'
-import { RowsByType } from '../queries/rows-by-type.ts'
+import { IndexDefinitions } from '../queries/definitions.ts'
 import type { LogPosition } from './cursor.ts'
 
 export interface Change {
@@ -40,6 +43,7 @@ export interface Follower {
 export const mostKept = { changes: 10_000, bytes: 32 << 20 } as const
 
 export class ChangeFeed implements ChangeListener {
+  readonly definitions = new IndexDefinitions()
   readonly #replica: () => ReplicaData | undefined
   readonly #followers = new Set<Follower>()
   readonly #recent: Commit[] = []
@@ -48,10 +52,6 @@ export class ChangeFeed implements ChangeListener {
   #bytes = 0
   /** Every commit after this place is among the recent ones. Undefined: none was seen yet. */
   #since: LogPosition | undefined
-  /** Made when somebody first asks for it. */
-  #types: RowsByType | undefined
-  /** The contents of the replica from which they were made. */
-  #typesOf: object | undefined
   /** The contents of the replica when changes were last skipped. */
   #toldOf: object | undefined
   #hasEnded = false
@@ -65,7 +65,6 @@ export class ChangeFeed implements ChangeListener {
     const ours = values.filter(value => value.keyspace === keyspace)
     const point = ours[0]?.index
     if (point === undefined) return
-    if (this.#types !== undefined) for (const value of ours) note(this.#types, value)
     const changes = ours.map(({ key, value }) => ({ row: key, kept: value as unknown as Row | undefined }))
     const size = ours.reduce((sum, { value }) => sum + (value === undefined ? 0 : sizeOf(value)), 0)
     this.#add({ changes, point, history, size })
@@ -89,7 +88,6 @@ export class ChangeFeed implements ChangeListener {
     this.#changes = 0
     this.#bytes = 0
     this.#since = { point: index - 1, history }
-    this.#types = undefined
     this.#toldOf = this.contents
     for (const follower of this.#followers) follower.skipped(index - 1)
   }
@@ -127,6 +125,10 @@ export class ChangeFeed implements ChangeListener {
     return this.#recent.at(-1) ?? this.#since ?? { point: this.point, history: undefined }
   }
 
+  get isRebuilding(): boolean {
+    return this.#replica()?.isRebuilding === true
+  }
+
   /** How far the replica is. */
   get point(): number {
     return this.#replica()?.index ?? 0
@@ -155,23 +157,33 @@ export class ChangeFeed implements ChangeListener {
     return (replica && valueAt(replica.store, { keyspace, key: row })) ?? none
   }
 
-  /** All rows with this prefix now. */
-  snapshot(prefix = ''): readonly Change[] {
-    const replica = this.#replica()
-    if (replica === undefined) return []
-    return Array.from(valuesIn(replica.store, keyspace, prefix), ([row, value]) => {
-      return { row, kept: value as unknown as Row }
-    })
-  }
-
-  /** The rows of a type now, in the order of the store: those after a row, or all. */
-  *ofType(type: string, after?: string): Iterable<Change> {
+  /** The rows with a prefix, read lazily in row order. */
+  *rows(prefix = '', after?: string): Iterable<Change> {
     const replica = this.#replica()
     if (replica === undefined) return
-    if (replica.contents !== this.#typesOf) this.#types = undefined
-    this.#typesOf = replica.contents
-    this.#types ??= new RowsByType(Array.from(valuesIn(replica.store, keyspace), ([row]) => row))
-    for (const row of this.#types.after(type, after)) yield { row, kept: this.kept(row)?.row }
+    for (const [row, value] of valuesIn(replica.store, keyspace, prefix, after))
+      yield { row, kept: value as unknown as Row }
+  }
+
+  /** The same in memory, so only for simulations. */
+  snapshot(prefix = ''): readonly Change[] {
+    return [...this.rows(prefix)]
+  }
+
+  indexes(): readonly IndexDefinition[] {
+    return this.definitions.all
+  }
+
+  /** Undefined unless the index is ready. It reflects a command only after the followers have been notified. */
+  index(name: string): IndexReader | undefined {
+    const index = this.storedIndex(name)
+    return index?.isReady ? index : undefined
+  }
+
+  /** It may still be building. */
+  storedIndex(name: string): IndexReader | undefined {
+    const replica = this.#replica()
+    return replica && indexOf(replica.store, name)
   }
 
   /** How many rows there are, of all types. */
@@ -179,9 +191,4 @@ export class ChangeFeed implements ChangeListener {
     const replica = this.#replica()
     return replica === undefined ? 0 : valueCount(replica.store)
   }
-}
-
-function note(types: RowsByType, { key, value, isNew }: ValueChange): void {
-  if (value === undefined) types.remove(key)
-  else if (isNew) types.add(key)
 }

@@ -11,7 +11,7 @@ import { type Answers, mostWaitMs } from '../remote/protocol.ts'
 import type { Backlog } from './backlog.ts'
 import type { Change, Commit } from './change-feed.ts'
 import { cursorOf, type LogPosition, placesOf } from './cursor.ts'
-import type { RangeName } from './range.ts'
+import { type RangeName, snapshotTooLarge } from './range.ts'
 
 export interface MergePorts {
   readonly groups: Groups
@@ -84,15 +84,17 @@ export class Merge {
   }
 
   /** The present rows, after which the backlog goes on. Undefined if the subscription ends first. */
-  async snapshot(): Promise<Step | undefined> {
+  async snapshot(maxBytes: number): Promise<Step | undefined> {
     const ask = async (group: Group, at: number) => {
       const question = {
         type: 'snapshot',
         range: this.#range,
+        maxBytes: maxBytes / this.#groups.length,
         point: this.#positions[at]?.point ?? 0,
       } as const
       const told = await this.#until(turn => this.#ports.asking.round(group, question, { turn }))
-      return told && { ...told, group }
+      if (told?.exceededBytes !== undefined) throw snapshotTooLarge(this.#range, told.exceededBytes)
+      return told && { ...told, group, items: maxBytes === 0 ? [] : told.items }
     }
     const all = (await Promise.all(this.#groups.map(ask))).filter(told => told !== undefined)
     if (all.length < this.#groups.length) return undefined

@@ -1,7 +1,11 @@
 /** The rows that a subscription follows. */
 
+import { getHeapStatistics } from 'node:v8'
+import { sizeOf } from '@synod/actors'
+import { type Json, rangeError } from '@synod/runtime/protocol'
 import { actorIn, rowKey } from '../actors/keys.ts'
-import type { Change, ChangeFeed } from './change-feed.ts'
+import type { Group } from '../groups/groups.ts'
+import type { Change } from './change-feed.ts'
 
 export interface RangeName {
   readonly type: string
@@ -12,20 +16,56 @@ export interface RangeName {
 export interface Range {
   readonly isOne: boolean
   has(change: Change): boolean
-  now(feed: ChangeFeed): Iterable<Change>
+  now(group: Group): Iterable<Change>
 }
 
 export function rangeOf({ type, keys }: RangeName): Range {
   if (keys === '') {
-    return { isOne: false, has: ({ row }) => actorIn(row)?.type === type, now: feed => feed.ofType(type) }
+    return {
+      isOne: false,
+      has: ({ row }) => actorIn(row)?.type === type,
+      now: ({ indexes }) => indexes.ofType(type),
+    }
   }
   const own = rowKey(type, keys)
   if (keys.endsWith('/')) {
-    return { isOne: false, has: ({ row }) => row.startsWith(own), now: feed => feed.snapshot(own) }
+    return { isOne: false, has: ({ row }) => row.startsWith(own), now: ({ feed }) => feed.rows(own) }
   }
   return {
     isOne: true,
     has: ({ row }) => row === own,
-    now: feed => [{ row: own, kept: feed.kept(own)?.row }],
+    now: ({ feed }) => [{ row: own, kept: feed.kept(own)?.row }],
   }
+}
+
+/** [OQ12] A snapshot is in memory twice, as rows and as states, and objects are larger than their JSON. */
+export const snapshotLimits = { heapShare: 1 / 16, overheadBytes: 200 }
+
+let heapBytes: number | undefined
+
+export function maxSnapshotBytes(): number {
+  heapBytes ??= getHeapStatistics().heap_size_limit
+  return heapBytes * snapshotLimits.heapShare
+}
+
+/** Undefined if the rows exceed `maxBytes`; 0 requests none. A whole type needs the index of keys. */
+export function snapshotRows(group: Group, name: RangeName, maxBytes: number): Change[] | undefined {
+  const { overheadBytes } = snapshotLimits
+  if (maxBytes === 0) return []
+  if (name.keys === '' && group.indexes.count(name.type) * overheadBytes > maxBytes) return undefined
+  const rows: Change[] = []
+  let bytes = 0
+  for (const change of rangeOf(name).now(group)) {
+    bytes += overheadBytes + change.row.length + sizeOf(change.kept as unknown as Json)
+    if (bytes > maxBytes) return undefined
+    rows.push(change)
+  }
+  return rows
+}
+
+export function snapshotTooLarge({ type, keys }: RangeName, maxBytes: number): RangeError {
+  return rangeError(
+    `the snapshot of ${type}${keys && ` with the prefix ${keys}`} exceeds ${Math.ceil(maxBytes / 2 ** 20)} MB in one ` +
+      'replication group: watch a longer prefix, or pass { snapshot: false } and read the actors with list',
+  )
 }

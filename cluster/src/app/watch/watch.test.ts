@@ -134,7 +134,7 @@ describe('a subscription that is dropped leaves nothing behind', () => {
   }
   const begin = (signal?: AbortSignal) => {
     const feed = new Counted()
-    return { feed, updates: watch(feed, Shelf, '', { signal }, async () => {}) }
+    return { feed, updates: watch({ group: { feed } } as never, Shelf, '', { signal }) }
   }
   const ended = { done: true, value: undefined }
 

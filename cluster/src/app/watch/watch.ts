@@ -1,12 +1,16 @@
 /** Subscriptions: the present state of some actors, and then every change, in order and without gaps. */
 
+import { StorageError } from '@synod/runtime/protocol'
 import type { Actor, Methods } from '../actors/definition.ts'
+import type { Outside } from '../environment.ts'
+import type { Group } from '../groups/groups.ts'
+import { keyIndex } from '../queries/definitions.ts'
 import { type Listed, Readable, type Unreadable } from '../queries/readable.ts'
 import { Backlog } from './backlog.ts'
-import type { Change, ChangeFeed, Commit } from './change-feed.ts'
+import type { Change, Commit } from './change-feed.ts'
 import { cursorOf, type LogPosition, placeOf } from './cursor.ts'
 import { Merge, type MergePorts, type Step } from './merge.ts'
-import { type RangeName, rangeOf } from './range.ts'
+import { maxSnapshotBytes, type RangeName, rangeOf, snapshotRows, snapshotTooLarge } from './range.ts'
 
 /** The options of `watch`. */
 export interface WatchOptions {
@@ -15,6 +19,11 @@ export interface WatchOptions {
    * with a snapshot.
    */
   readonly after?: string | number | undefined
+  /**
+   * With false, an update with `isSnapshot` has no actors: read them with `list` then. Use it if the actors do not fit in
+   * memory. Default: true.
+   */
+  readonly snapshot?: boolean | undefined
   /** Ends the subscription, even while it waits for a change. */
   readonly signal?: AbortSignal | undefined
 }
@@ -45,15 +54,24 @@ export interface Update<State> {
 /** Ends those that a program has dropped without a word. */
 const dropped = new FinalizationRegistry<Pick<Backlog, 'ended'>>(backlog => backlog.ended())
 
-/** `catchUp` resolves when the replica in this process has every change that was confirmed before. */
+export interface WatchPorts {
+  readonly group: Group
+  readonly outside: Outside
+  /** Resolves when the replica in this process has every change that was acknowledged before. */
+  catchUp(): Promise<unknown>
+}
+
+const snapshotRetryMs = 50
+
 export function watch<State extends object, On extends Methods>(
-  feed: ChangeFeed,
+  { group, outside, catchUp }: WatchPorts,
   actor: Actor<On, State>,
   keys: string,
-  { after, signal }: WatchOptions,
-  catchUp: () => Promise<unknown>,
+  { after, signal, snapshot = true }: WatchOptions,
 ): AsyncGenerator<Update<State>, void, undefined> {
-  const range = rangeOf({ type: actor.type, keys })
+  const { feed } = group
+  const name: RangeName = { type: actor.type, keys }
+  const range = rangeOf(name)
   const backlog = new Backlog(range.has)
   const told = (changes: Iterable<Change>, isSnapshot: boolean, place: LogPosition, point = place.point) => {
     return {
@@ -79,8 +97,13 @@ export function watch<State extends object, On extends Methods>(
         if (commit !== undefined) yield told(commit.changes.filter(range.has), false, commit)
         else if (backlog.needsSnapshot) {
           const { point, place } = feed
-          backlog.goOn(point)
-          yield told(range.now(feed), true, place, point)
+          const rows = snapshot ? localSnapshot(group, name) : []
+          if (rows !== undefined) {
+            backlog.goOn(point)
+            // The generator must not retain the rows.
+            yield told(rows.splice(0), true, place, point)
+          } else if (backlog.isClosed) return
+          else await Promise.race([outside.sleep(snapshotRetryMs), backlog.more()])
         } else if (backlog.isClosed) return
         else await backlog.more()
       }
@@ -91,12 +114,29 @@ export function watch<State extends object, On extends Methods>(
   return ending(tell(), backlog)
 }
 
+/** Undefined if the replica cannot provide it yet. */
+function localSnapshot(group: Group, name: RangeName): Change[] | undefined {
+  const { feed } = group
+  // The node is waiting for its peers. This is the state at point 0, and another snapshot follows.
+  if (name.keys === '' && feed.contents === undefined) return []
+  if (feed.isRebuilding || (name.keys === '' && feed.index(keyIndex.name) === undefined)) return undefined
+  try {
+    const rows = snapshotRows(group, name, maxSnapshotBytes())
+    if (rows === undefined) throw snapshotTooLarge(name, maxSnapshotBytes())
+    return rows
+  } catch (error) {
+    // The host has seen it too, and restarts the replica or ends the node.
+    if (error instanceof StorageError) return undefined
+    throw error
+  }
+}
+
 /** The same where the members of the groups are asked. `lasts`: it goes on while the application leaves. */
 export function watchGroups<State extends object, On extends Methods>(
   ports: MergePorts,
   actor: Actor<On, State>,
   keys: string,
-  { after, signal, lasts = false }: WatchOptions & { readonly lasts?: boolean },
+  { after, signal, snapshot = true, lasts = false }: WatchOptions & { readonly lasts?: boolean },
 ): AsyncGenerator<Update<State>, void, undefined> {
   const name: RangeName = { type: actor.type, keys }
   const { has, isOne } = rangeOf(name)
@@ -116,7 +156,7 @@ export function watchGroups<State extends object, On extends Methods>(
         if (step !== undefined) yield told(step, false)
         else if (backlog.isClosed) return
         else if (backlog.needsSnapshot) {
-          const all = await Promise.race([merge.snapshot(), backlog.more()])
+          const all = await Promise.race([merge.snapshot(snapshot ? maxSnapshotBytes() : 0), backlog.more()])
           if (all !== undefined) yield told(all, true)
         } else await backlog.more()
       }

@@ -146,3 +146,14 @@ test.each<[Partial<Wait>, string]>([
 ])('[ND7] %j: %s', (wait, text) => {
   expect(waitText(n1, { to: 'answers', missing: 1, absent: [], forgetful: [], ...wait })).toContain(text)
 })
+
+test('[OQ11] a node is not ready until it has built the indexes of its application once', () => {
+  const definition = { name: 'seats/free', table: 'v' }
+  const index = { definition, backfill: { rows: 25 } as object | undefined }
+  const indexes = { machine: { indexes: () => [definition] }, all: [index] }
+  const store = { indexes, tables: new Map([['v', { size: 100 }]]) }
+  const { readiness } = readinessOf(false, { 'app.0': { host: { store } } })
+  const groups = [{ ...group(), group: 'app.0' }]
+  expect(readiness.whyNot(groups)).toBe('this node is building the index seats/free of app.0 (25%)')
+  for (index.backfill of [undefined, { rows: 0 }]) expect(readiness.whyNot(groups)).toBeUndefined()
+})

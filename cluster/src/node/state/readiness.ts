@@ -1,6 +1,14 @@
 /** Whether this node can serve, and if not, why, with the way out. For `/readyz`, the log and `cluster status`. */
 
-import { type GroupConfig, replicaNow, replicaType, type ShardMap, successionOf } from '@synod/actors'
+import {
+  familyOf,
+  type GroupConfig,
+  pendingIndex,
+  replicaNow,
+  replicaType,
+  type ShardMap,
+  successionOf,
+} from '@synod/actors'
 import type { RunningNode, Wait } from '@synod/runtime/host'
 import { actorId, type NodeId } from '@synod/runtime/protocol'
 import { have, inWords, listed, putBack } from '../../recording/words.ts'
@@ -26,6 +34,7 @@ export class Readiness {
   /** The incarnation that was seen to vote in all groups. It keeps doing so. */
   #votes: string | undefined
   #hasHeardLeader = false
+  #hasIndexes = false
   readonly #catchUp: CatchUp
 
   constructor(node: RunningNode, present: Present) {
@@ -48,8 +57,22 @@ export class Readiness {
   whyNot(groups: readonly GroupNow[]): string | undefined {
     const why = this.waits()?.why
     if (why !== undefined) return why
-    if (this.hasHeardLeader(groups)) return this.#catchUp.pending(groups, performance.now())
+    if (this.hasHeardLeader(groups))
+      return this.#catchUp.pending(groups, performance.now()) ?? this.#indexing(groups)
     return 'this node cannot reach a leader: too many other nodes are unreachable, or have lost their data'
+  }
+
+  /** [OQ11] A rolling deployment must leave a process that can serve queries. Later rebuilds do not revoke readiness. */
+  #indexing(groups: readonly GroupNow[]): string | undefined {
+    if (this.#hasIndexes) return undefined
+    // Only the requests of an application wait for indexes.
+    for (const { group } of groups.filter(one => familyOf(one.group) === 'app')) {
+      const index = pendingIndex(this.#node.kernel?.state(actorId(replicaType, group)))
+      if (index !== undefined)
+        return `this node is building the index ${index.name} of ${group} (${Math.floor(100 * index.progress)}%)`
+    }
+    this.#hasIndexes = true
+    return undefined
   }
 
   /** Whether a group of this node has had a leader since this process started. */

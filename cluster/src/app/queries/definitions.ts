@@ -1,0 +1,87 @@
+/** The stored indexes of an application's replica: the keys of each type, and the application's own (AP38, AP54). */
+import { createHash } from 'node:crypto'
+import type { IndexDefinition } from '@synod/actors'
+import type { Actor } from '../actors/definition.ts'
+import { actorIn } from '../actors/keys.ts'
+import { onceType } from '../idempotency/records.ts'
+import { systemIndexes } from '../system-indexes.ts'
+import { afterElements } from './encoding.ts'
+import { keyOf, positionIn } from './index-values.ts'
+import { namePrefix, rowIndex } from './row-index.ts'
+
+/** Its positions are `<type>/<key>`, and it has a counter for each type. */
+export const keyIndex = rowIndex({
+  name: 'keys',
+  version: 1,
+  byName: true,
+  position(row) {
+    const actor = listedActor(row)
+    return actor && `${actor.type}/${actor.key}`
+  },
+  tally(row) {
+    const actor = listedActor(row)
+    return actor && [[actor.type, 1]]
+  },
+})
+
+/** Counters, collection entries and idempotency records are never listed by type. */
+function listedActor(row: string): ReturnType<typeof actorIn> {
+  const actor = actorIn(row)
+  return actor?.type === onceType || actor?.type.includes('#') ? undefined : actor
+}
+
+/** [OQ7] Precedes the key of an actor whose value cannot be computed. It sorts after all values. */
+export const unknownPrefix = afterElements
+
+export function storedName(type: string, index: string): string {
+  return `${type}/${index}`
+}
+
+export class IndexDefinitions {
+  readonly #types = new Map<string, { readonly actor: Actor; readonly own: readonly IndexDefinition[] }>()
+  #all: readonly IndexDefinition[] | undefined
+
+  /** The same array until a definition changes. */
+  get all(): readonly IndexDefinition[] {
+    this.#all ??= [keyIndex, ...systemIndexes, ...[...this.#types.values()].flatMap(({ own }) => own)]
+    return this.#all
+  }
+
+  /** Adds or replaces the indexes of a type. It runs no application code. */
+  define(actor: Actor): void {
+    if (this.#types.get(actor.type)?.actor === actor) return
+    const own = Object.keys(actor.definition.index ?? {}).map(name => applicationIndex(actor, name))
+    this.#types.set(actor.type, { actor, own })
+    this.#all = undefined
+  }
+}
+
+function applicationIndex(actor: Actor, name: string): IndexDefinition {
+  const { type } = actor
+  return {
+    ...rowIndex({
+      name: storedName(type, name),
+      version: fingerprintOf(actor, name),
+      position(row, kept) {
+        const position = positionIn(actor, name, { row, kept })
+        return position === null ? unknownPrefix + keyOf(row) : position
+      },
+    }),
+    pure: false,
+    // It runs for every write of every type, so it allocates nothing.
+    covers(item) {
+      const start = item.indexOf('/', namePrefix.length) + 1
+      const isType = start > 0 && item.startsWith(type, start) && (item[start + type.length] ?? '/') === '/'
+      return isType && item.startsWith(namePrefix)
+    },
+  }
+}
+
+/** [OQ9] The source of `state` stands for the initial state, whose value may differ in each evaluation. */
+function fingerprintOf({ definition }: Actor, name: string): string {
+  const { index, indexVersions, version = 1, migrate, state, initialStateRevision = 1 } = definition
+  const parts = [index?.[name], indexVersions?.[name] ?? 1, version, migrate, state, initialStateRevision]
+  return createHash('sha256')
+    .update(JSON.stringify(parts.map(String)))
+    .digest('base64url')
+}

@@ -1,0 +1,32 @@
+/** Built-in indexes over the rows of the library's keyspace. */
+import type { IndexDefinition, Tally } from '@synod/actors'
+import { keyspace } from '../actors/keys.ts'
+import type { Row } from '../actors/row.ts'
+
+/** The functions must be pure. `kept` may be any JSON value (AP37). */
+export interface RowIndex {
+  readonly name: string
+  /** Change it whenever a result changes. */
+  readonly version: number | string
+  /** The results depend only on the key of the row. */
+  readonly byName?: boolean
+  position?(row: string, kept: Row): string | undefined
+  tally?(row: string, kept: Row): Tally | undefined
+}
+
+/** Of the library's rows in the shard's table of values. */
+export const namePrefix = `${keyspace}/`
+
+export function rowIndex({ name, version, byName = false, position, tally }: RowIndex): IndexDefinition {
+  const definition: IndexDefinition<{ readonly value: Row }> = {
+    name,
+    table: 'v',
+    fingerprint: String(version),
+    pure: true,
+    byName,
+    covers: item => item.startsWith(namePrefix),
+    position: (item, { value }) => position?.(item.slice(namePrefix.length), value),
+    tally: (item, { value }) => tally?.(item.slice(namePrefix.length), value),
+  }
+  return definition
+}

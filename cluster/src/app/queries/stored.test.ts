@@ -1,0 +1,233 @@
+import fc from 'fast-check'
+import { afterEach, expect, test, vi } from 'vitest'
+import { Unavailable } from '../../client/errors.ts'
+import { type Actor, actor } from '../actors/definition.ts'
+import { rowKey } from '../actors/keys.ts'
+import { keyIn, next, play, playGroups } from '../app.fixture.ts'
+import type { Application } from '../application.ts'
+import { answer } from '../remote/handlers.ts'
+import { indexId, indexName } from '../remote/protocol.ts'
+import { ChangeFeed } from '../watch/change-feed.ts'
+import { maxSnapshotBytes, snapshotLimits } from '../watch/range.ts'
+import { IndexDefinitions } from './definitions.ts'
+import { inRowOrder } from './row-order.ts'
+import { validationLimits } from './validation.ts'
+
+const above = (limit: number, changes: object = {}) =>
+  actor({
+    type: 'items',
+    state: () => ({ n: -1, tags: [] as string[] }),
+    index: { above: item => item.n > limit },
+    on: {
+      set(item, n: number) {
+        item.n = n
+      },
+    },
+    ...changes,
+  })
+
+const Item = above(0)
+const fill = (app: Application, count: number, prefix = '') =>
+  Promise.all(Array.from({ length: count }, (_, n) => app.get(Item, `${prefix}${1_000 + n}`).set(n)))
+const take = (app: Application, onAttempt = () => {}) =>
+  app.transaction(async tx => {
+    onAttempt()
+    const item = await tx.take(Item, 'above', true)
+    await item?.set(0)
+    return item?.key
+  })
+
+/** Lets the query indexes of these processes appear half built. */
+function stall(apps: readonly Application[]) {
+  for (const { feed } of apps.flatMap(app => app.monitored.groups.all)) {
+    vi.spyOn(feed, 'storedIndex').mockImplementation(name =>
+      /^(keys|items)/.test(name)
+        ? ({ isReady: false, progress: 0.5 } as never)
+        : ChangeFeed.prototype.storedIndex.call(feed, name),
+    )
+  }
+}
+
+const defaults = [{ ...validationLimits }, { ...snapshotLimits }]
+afterEach(() => {
+  vi.restoreAllMocks()
+  Object.assign(validationLimits, defaults[0])
+  Object.assign(snapshotLimits, defaults[1])
+})
+
+test('[OQ6] keys are converted to row order from any cursor', () => {
+  const key = fc.string({ unit: fc.constantFrom(...'a-./0\0'), maxLength: 3 }).map(rest => `a${rest}`)
+  fc.assert(
+    fc.property(fc.uniqueArray(key, { minLength: 30 }), fc.option(key), (keys, last) => {
+      const after = last === null ? '' : rowKey('t', last)
+      const rows = inRowOrder('t', from => keys.filter(one => one >= from).sort(), after)
+      expect([...rows]).toEqual(
+        keys
+          .map(one => rowKey('t', one))
+          .filter(row => row > after)
+          .sort(),
+      )
+    }),
+  )
+})
+
+test('[OQ9] the fingerprint covers all that determines a value, but not the methods', () => {
+  const fingerprintOf = (changes: object) => {
+    const definitions = new IndexDefinitions()
+    definitions.define(above(0, changes))
+    return definitions.all.at(-1)?.fingerprint
+  }
+  const versioned = { indexVersions: { above: 2 } }
+  const changes = [
+    {},
+    versioned,
+    { version: 2 },
+    { initialStateRevision: 2 },
+    { migrate: Object },
+    { state: Object },
+    { index: { above: String } },
+  ]
+  expect(new Set(changes.map(fingerprintOf)).size).toBe(changes.length)
+  expect(fingerprintOf({ on: {}, indexVersions: { above: 1 } })).toBe(fingerprintOf({}))
+  expect(indexId(above(0, versioned), 'above')).not.toEqual(indexId(Item, 'above'))
+  expect(() => above(0, { indexVersions: { below: 2 } })).toThrow('below, which is not an index')
+  expect(() => above(0, { indexVersions: { above: 0 } })).toThrow('at least 1')
+  expect(() => above(0, { indexVersions: 2 })).toThrow('like { above: 2 }')
+})
+
+test('[OQ9] a function that mutates the state or rejects affects neither the row nor another index', () => {
+  const count = ({ tags }: { tags: string[] }) => tags.push('x')
+  const Faulty = above(0, {
+    index: { first: count, above: count, late: () => Promise.reject(new Error('late')) },
+  })
+  return play(
+    [Item],
+    async ({ apps: [app, faulty] }) => {
+      await fill(app, 1)
+      expect(await faulty.find(Faulty, 'above', 1 as never)).toEqual([
+        { key: '1000', state: { n: 0, tags: [] } },
+      ])
+    },
+    [Faulty],
+  )
+})
+
+test.each([
+  ['a small type', 20_000, 290],
+  ['the sample of a large type', 100, 50],
+])('[OQ10] a changed constant takes effect at once in %s', (_, actors, limit) =>
+  play([above(299)], async ({ apps: [app] }) => {
+    validationLimits.actors = actors
+    app.define([Item])
+    await fill(app, 300)
+    app.define([above(limit)])
+    expect(await app.find(Item, 'above', true)).toHaveLength(299 - limit)
+  }),
+)
+
+test('[OQ10] beyond the sample, the background pass finds a changed constant', () =>
+  play([Item], async ({ apps: [app], outside }) => {
+    validationLimits.actors = 100
+    await fill(app, 300)
+    app.define([above(280)])
+    expect(await app.find(Item, 'above', true)).toHaveLength(19)
+    app.define([above(270)])
+    await app.find(Item, 'above', true)
+    await outside.sleep(3_000)
+    expect(await app.find(Item, 'above', true)).toHaveLength(29)
+  }))
+
+test('[OQ11] queries wait for a local index, and report its progress at the deadline', () =>
+  play([Item], async ({ apps: [app], outside }) => {
+    await fill(app, 2)
+    stall([app])
+    const first = next(app.watch(Item, ''))
+    const queries = [app.find(Item, 'above', true), app.list(Item, '', { limit: 1 }), take(app)]
+    for (const error of await Promise.all(queries.map(query => query.catch(error => error)))) {
+      expect(error).toBeInstanceOf(Unavailable)
+      expect(error.message).toContain('is being built (50%)')
+    }
+    const found = app.find(Item, 'above', true)
+    await outside.sleep(1_000)
+    vi.restoreAllMocks()
+    expect(await found).toHaveLength(1)
+    expect((await first).actors).toHaveLength(2)
+  }))
+
+test('[OQ11] a replica that is being rebuilt gives no snapshot', () =>
+  play([Item], async ({ apps: [app], outside }) => {
+    vi.spyOn(ChangeFeed.prototype, 'isRebuilding', 'get').mockReturnValue(true)
+    const first = next(app.watch(Item, 'a/'))
+    await fill(app, 2, 'a/')
+    await outside.sleep(500)
+    vi.restoreAllMocks()
+    expect((await first).actors).toHaveLength(2)
+  }))
+
+test('[OQ11] with partitioned data, queries use a member whose index is ready', () =>
+  playGroups(
+    () => [Item],
+    async ({ apps, outside }) => {
+      const [app] = apps
+      await fill(app, 2, keyIn(0))
+      stall(apps.slice(0, 2))
+      expect(await app.find(Item, 'above', true)).toHaveLength(1)
+      expect((await next(app.watch(Item, ''))).actors).toHaveLength(2)
+      expect(await take(app)).toBe(keyIn(0, '1001'))
+      stall(apps)
+      await expect(app.find(Item, 'above', true)).rejects.toThrow(/^n\d: .* is being built \(50%\)/)
+      const released = {
+        type: 'page',
+        of: 'items',
+        index: indexName(Item, 'above', true),
+        after: undefined,
+        limit: 1,
+        point: 0,
+      } as const
+      const ports = { outside, retentionMs: 0, actors: new Map<string, Actor>([['items', Item]]) }
+      expect(await answer(app.monitored.groups.all[0], released, ports as never)).toBeUndefined()
+    },
+  ))
+
+test.each([1, 5])(
+  '[OQ12] with %i groups, a snapshot that is too large throws, and can be omitted',
+  groups => {
+    const program = async ({ apps: [app] }: { apps: readonly [Application, ...Application[]] }) => {
+      const prefix = `${keyIn(2)}/`
+      await fill(app, 20, prefix)
+      await app.find(Item, 'above', true)
+      snapshotLimits.overheadBytes = maxSnapshotBytes() / 10
+      for (const keys of ['', prefix])
+        await expect(next(app.watch(Item, keys))).rejects.toThrow('pass { snapshot: false }')
+      const updates = app.watch(Item, '', { snapshot: false })
+      expect(await next(updates)).toMatchObject({ isSnapshot: true, actors: [] })
+      await app.get(Item, 'new').set(1)
+      expect(await next(updates)).toMatchObject({ isSnapshot: false, actors: [{ key: 'new' }] })
+    }
+    return groups === 1 ? play([Item], program) : playGroups(() => [Item], program)
+  },
+)
+
+test('[OQ13] [AP52] among many matches, concurrent takes spread out and rarely conflict', () =>
+  play([Item], async ({ apps }) => {
+    await fill(apps[0], 400)
+    for (const app of apps) await app.find(Item, 'above', true, { limit: 1 })
+    let attempts = 0
+    const takes = apps.flatMap(app => Array.from({ length: 30 }, () => take(app, () => void attempts++)))
+    const keys = await Promise.all(takes)
+    expect(new Set(keys).size).toBe(90)
+    expect([...new Set(keys.map(key => key?.[1]))].sort()).toEqual([...'0123'])
+    expect(attempts).toBeLessThanOrEqual(95)
+  }))
+
+test('[OQ13] [AP53] take passes over entries that a nondeterministic function has left', () => {
+  let limit = 0
+  const Drifting = above(0, { index: { above: ({ n }: { n: number }) => n > limit } })
+  return play([Item], async ({ apps: [app] }) => {
+    app.define([Drifting])
+    await fill(app, 150)
+    await app.find(Item, 'above', true)
+    limit = 148
+    expect([await take(app), await take(app)]).toEqual(['1149', undefined])
+  })
+})
