@@ -13,6 +13,7 @@ import { Writers } from '../chaos/writers.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import { expectKept, losePower } from './losses.ts'
 import { onVolumes, type Site } from './site.ts'
+import { stateFileSurvives } from './state-file.ts'
 import { missing } from './volume.ts'
 
 const { numbers } = readArguments(['cycles', 'control'], {
@@ -90,10 +91,12 @@ if (problem !== undefined) {
   process.exit(1)
 }
 let passed = 0
-for (const [name, part] of [
+const parts = [
+  ['state file', () => stateFileSurvives(cycles)],
   ['power', kept],
   ['control at NORMAL', control],
-] as const) {
+] as const
+for (const [name, part] of parts) {
   console.log(`\n=== ${name}`)
   try {
     console.log(`${name} passed: ${await part()}`)
@@ -102,5 +105,5 @@ for (const [name, part] of [
     console.log(`${name} FAILED:`, error)
   }
 }
-console.log(`\n${passed} passed, ${2 - passed} failed`)
-process.exit(passed === 2 ? 0 : 1)
+console.log(`\n${passed} passed, ${parts.length - passed} failed`)
+process.exit(passed === parts.length ? 0 : 1)

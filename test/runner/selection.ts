@@ -39,6 +39,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/launcher/port.test.ts',
   'dashboard/web/score/simulated.test.ts',
   'runtime/src/storage/compaction.test.ts',
+  'runtime/src/state/sqlite-process.test.ts',
   'test/conformance/lab.test.ts',
   'test/conformance/search.test.ts',
   'test/conformance/simulated-recording.test.ts',

@@ -9,6 +9,7 @@ import {
   keyBytes,
   largeEntryBytes,
   maxKey,
+  mergeBytes,
   mergeEntries,
   type StoredBlock,
   splitBlock,
@@ -56,14 +57,18 @@ export class BlockWriter {
     if (!this.#database.inTransaction) this.#database.exec('BEGIN IMMEDIATE')
     let block: BlockRow | undefined
     let changes: Change[] = []
+    let bytes = 0
     for (const at of sortedPositions(batch.keys)) {
       const key = keyBytes(batch.keys[at] as string)
-      if (block === undefined || key.compare(block.high) >= 0) {
+      if (block === undefined || bytes >= mergeBytes || key.compare(block.high) >= 0) {
         if (block) this.#change(block, changes)
         block = this.#blockOf(key)
         changes = []
+        bytes = 0
       }
-      changes.push({ key, value: batch.values[at] })
+      const value = batch.values[at]
+      changes.push({ key, value })
+      bytes += key.length + (value?.length ?? 0)
     }
     if (block) this.#change(block, changes)
     if (!batch.commit) return

@@ -46,8 +46,23 @@ export function isSealed(data: unknown): data is Buffer {
   return Buffer.isBuffer(data) && data.length > 4 && data.readUInt32LE(0) === crc32(data.subarray(4))
 }
 
+/** Reuses one buffer. V8 frees buffers late, so one per block would add tens of megabytes to the process. */
+function scratchSpace(maxBytes: number): (bytes: number) => Buffer {
+  let scratch: Buffer | undefined
+  return bytes => {
+    scratch ??= Buffer.allocUnsafeSlow(maxBytes)
+    return bytes <= maxBytes ? scratch : Buffer.allocUnsafe(bytes)
+  }
+}
+
+/** Changes beyond this size should be merged in several steps. */
+export const mergeBytes: number = 256 << 10
+const encodeSpace = scratchSpace(mergeBytes)
+const mergeSpace = scratchSpace(2 * mergeBytes)
+
+/** The result is valid until the next call. */
 export function encodeBlock({ low, high, entries }: Block): Buffer {
-  const data = Buffer.allocUnsafe(4 + maxHeaderBytes + low.length + high.length + entries.length)
+  const data = encodeSpace(4 + maxHeaderBytes + low.length + high.length + entries.length)
   const start = writeEntry(data, 4, low, high)
   data.set(entries, start)
   return seal(data.subarray(0, start + entries.length))
@@ -150,11 +165,11 @@ function writeLength(data: Buffer, start: number, length: number): number {
   return at + 1
 }
 
-/** `changes` have distinct, ascending keys. */
+/** `changes` have distinct, ascending keys. The result is valid until the next call. */
 export function mergeEntries(entries: Buffer, changes: readonly Change[]): Buffer {
   let maxBytes = entries.length
   for (const { key, value } of changes) if (value) maxBytes += maxHeaderBytes + key.length + value.length
-  const merged = Buffer.allocUnsafe(maxBytes)
+  const merged = mergeSpace(maxBytes)
   const cursor = new EntryCursor(entries)
   let hasEntry = cursor.next()
   let length = 0

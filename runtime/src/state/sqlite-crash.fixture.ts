@@ -7,6 +7,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeSync } from 'node:fs'
 import { createInterface } from 'node:readline'
+import { text } from 'node:stream/consumers'
 import { type ActorId, actorId } from '../address.ts'
 import { stateFilePath } from './sqlite-lifecycle.ts'
 import { openStateFile } from './sqlite-standalone.ts'
@@ -45,17 +46,17 @@ export async function writeUntilKilled(
   commits: number,
   beforeKill?: () => Promise<void>,
 ): Promise<number> {
-  const child = spawn(process.execPath, [writerProgram, folder, '100000'], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
+  const child = spawn(process.execPath, [writerProgram, folder, '100000'])
   const closed = once(child, 'close')
+  const stderr = text(child.stderr)
   const versions: number[] = []
   for await (const line of createInterface(child.stdout)) {
     if (versions.push(Number(line)) !== commits) continue
     await Promise.resolve(beforeKill?.()).finally(() => child.kill('SIGKILL'))
   }
   await closed
-  assert.ok(versions.length >= commits, 'the writer ended early')
+  assert.ok(versions.length >= commits, `the writer ended early: ${await stderr}`)
+  assert.doesNotMatch(await stderr, /StateCorrupt/)
   return versions.at(-1) as number
 }
 

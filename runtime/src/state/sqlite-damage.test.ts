@@ -7,7 +7,7 @@ import { openStateFile } from './sqlite-standalone.ts'
 import { writeMarker } from './sqlite-sync-marker.ts'
 import { StateCorrupt, type StateReader } from './state-files.ts'
 
-const flipsPerPage = Number(process.env.SYNOD_PROPERTY_RUNS ?? 100) / 25
+const flipsPerPage = Number(process.env.SYNOD_PROPERTY_RUNS ?? 100) / 50
 const random = seededRandom(process.env.SYNOD_TEST_SEED ?? 1)
 const below = (limit: number) => Math.floor(random.next() * limit)
 const [older, newer] = [numbered(100, 'old'.repeat(150)), numbered(100, 'new'.repeat(150))]

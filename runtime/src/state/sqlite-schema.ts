@@ -1,7 +1,9 @@
 /** The tables of a state file, and the meaning of SQLite's errors for it. */
-import { existsSync } from 'node:fs'
+import { accessSync } from 'node:fs'
+import { dirname } from 'node:path'
 import type { Database } from 'better-sqlite3'
 import { StorageError } from '../storage/storage.ts'
+import { syncFolder } from '../storage/sync-folders.ts'
 import { encodeBlock, InvalidData, isSealed, maxKey, noBytes, seal } from './block.ts'
 import { StateCorrupt } from './state-files.ts'
 
@@ -73,16 +75,28 @@ const corruptionCodes = /^SQLITE_(CORRUPT|NOTADB|CONSTRAINT|MISMATCH|ERROR$)/
 export function stateError(cause: unknown, path: string): StorageError {
   if (cause instanceof StorageError) return cause
   const { code = '', message } = cause as NodeJS.ErrnoException
+  // SQLite also reports EIO as corruption. That is right for a bad sector, but not for a file system that has failed.
+  const diskError = code === 'SQLITE_CORRUPT' ? errorOf(() => syncFolder(dirname(path))) : undefined
+  if (diskError?.code === 'EIO') return stateError(diskError, path)
   if (cause instanceof InvalidData || corruptionCodes.test(code)) {
     return new StateCorrupt(`${path}: the state file is corrupt (${message})`, { cause })
   }
-  if (/^(ENOENT|SQLITE_CANTOPEN)/.test(code) && !existsSync(path)) {
+  if (/^(ENOENT|SQLITE_CANTOPEN)/.test(code) && errorOf(() => accessSync(path))?.code === 'ENOENT') {
     return new StateCorrupt(`${path}: the state file is missing`, { cause })
   }
   const problem = /^(SQLITE_FULL|SQLITE_IOERR_SHMSIZE|ENOSPC|EDQUOT)$/.test(code)
     ? 'the disk is full; free some space and start again'
     : `${message}; check the disk, the file's permissions and the limit on open files, and start again`
   return new StorageError(`${path}: ${problem}${code && ` (${code})`}`, { cause })
+}
+
+function errorOf(probe: () => void): NodeJS.ErrnoException | undefined {
+  try {
+    probe()
+    return undefined
+  } catch (error) {
+    return error as NodeJS.ErrnoException
+  }
 }
 
 export function withStateErrors<T>(path: string, work: () => T): T {

@@ -133,7 +133,10 @@ export class FileWriter {
     this.#bufferedBytes += batch.data.byteLength + bufferedKeyBytes * batch.keys.length
     if (mayBuffer && !batch.commit && this.#bufferedBytes < maxBufferedBytes) return {}
     const { database, writer } = this.#connect()
-    writer.write(unpackBatches(this.#takeBuffered(), batch.commit))
+    const batches = this.#takeBuffered()
+    writer.write(unpackBatches(batches, batch.commit))
+    // Frees the memory now, instead of at the next full garbage collection.
+    for (const { data } of batches) data.transfer(0)
     if (!batch.commit) return {}
     database.pragma('shrink_memory')
     return { space: fileSpace(database) }
