@@ -18,6 +18,7 @@ function smallLimits(random: Random): Partial<Tuning> {
     leaseMs: limits.snapshotIdleMs,
     maxRetainedSlots: 4 * limits.tailSlots,
     trimBytes: 2_000,
+    maxResidentBytes: 300,
   }
   // So most flushes take several turns, and every value is a large one.
   return { ...limits, ...retention, flushSlice: 1, flushLogBytes: 1_000, voteFirstBytes: 0 }
@@ -35,5 +36,8 @@ function drawLimits(random: Random) {
     flushMs: random.pick([50, 500, 2000]),
     candidateLagSlots: random.integer(1, 50),
     snapshotIdleMs: random.pick([500, 5000]),
+    applyReads: random.pick([1, 5, 1000]),
+    maxPendingBytes: random.pick([1_000, 1_000_000]),
+    stagingCommitBytes: random.pick([200, 1_000_000]),
   }
 }

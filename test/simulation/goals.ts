@@ -1,3 +1,5 @@
+import { corruptions } from './corruption.ts'
+
 /** Faults that must occur in every suite that has them. */
 export const faultGoals: readonly string[] = [
   'lost',
@@ -26,7 +28,19 @@ export const faultGoals: readonly string[] = [
 export const groupGoals: readonly string[] = [
   ...faultGoals,
   'fault: leader isolated',
-  'half a flush thrown away',
+  ...[
+    'late write',
+    'read error',
+    'write error',
+    'crash before commit',
+    'crash after commit',
+    ...corruptions.map(how => `corrupt (${how})`),
+  ].map(fault => `fault: state file: ${fault}`),
+  'started with a file ahead of its pointer',
+  'slots waited to be applied',
+  'state rebuilt',
+  'imported segments',
+  'segments compared',
   'swept its state',
 ]
 

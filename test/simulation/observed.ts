@@ -8,12 +8,11 @@ import {
   type Address,
   type AnyActorType,
   type Event,
-  type KeyRange,
   type NodeId,
   nodeOf,
 } from '@synod/runtime/protocol'
-import { segmentKey, segmentRange } from '../../actors/src/replica/segments.ts'
 import type { ReplicaState } from '../../actors/src/replica/state.ts'
+import { pointerRow, type StatePointer } from '../../actors/src/replica/state-pointer.ts'
 import { StoreReader } from '../../actors/src/replicated/store.ts'
 import type { Attempt, Finish, Prepare, Submit } from '../../actors/src/transactions/messages.ts'
 import { table, txKey } from '../../actors/src/transactions/rows.ts'
@@ -51,18 +50,27 @@ export class Observed {
       ...type,
       start: (start, rows, out) => {
         const state = type.start(start, rows, out)
-        for (const _ of rows.entries(unfinished(state))) this.#reached('half a flush thrown away')
+        const pointer = rows.get(pointerRow) as StatePointer | undefined
+        if (pointer && pointer.applied < state.host.applied)
+          this.#reached('started with a file ahead of its pointer')
         return state
       },
       receive: (state, event: Event<Fields>, out) => {
-        const { generation, segments, place } = state
+        const { place, mirror, pending } = state
+        const { number, segments } = mirror.committed ?? {}
         if (event.kind === 'message') {
           this.#heard(group, event.from, event.message)
           if (isAnswered(state, event.message)) this.#reached('duplicate answered from the record')
         }
         this.#ends.around(state, event, () => type.receive(state, event, said.through(out)))
         if (state.place !== place) this.onSuccession?.(place.node)
-        if (state.generation === generation && state.segments.first > segments.first) {
+        if (pending === undefined && state.pending !== undefined) this.#reached('slots waited to be applied')
+        if (
+          segments &&
+          mirror.committed &&
+          mirror.committed.number === number &&
+          mirror.committed.segments.first > segments.first
+        ) {
           this.#reached('swept its state')
         }
         for (const { attempts } of said.messages) {
@@ -97,11 +105,6 @@ export class Observed {
       if (this.#inDoubt.delete(nameOf(attempt, group))) this.#reached('in doubt, then aborted')
     }
   }
-}
-
-/** The range of the segments that were written by a flush that a crash cut short. */
-function unfinished({ generation, segments }: ReplicaState): KeyRange {
-  return { from: segmentKey(generation, segments.next), to: segmentRange(generation).to }
 }
 
 /** Whether this member has already recorded an answer to the request. */

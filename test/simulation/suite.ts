@@ -6,6 +6,8 @@ import { newestLevel, oldestLevel } from '@synod/runtime/host'
 import { type NodeId, nodeId } from '@synod/runtime/protocol'
 import {
   drawMix,
+  drawStateBudgets,
+  drawStateFaults,
   kindsOf,
   type NemesisMix,
   type Random,
@@ -16,6 +18,7 @@ import {
   type TraceSink,
   without,
 } from '@synod/runtime/simulation'
+import { checkStoredState } from './stored-state.ts'
 
 export interface Suite {
   readonly name: string
@@ -95,6 +98,8 @@ export class Run {
     const sim = new Simulation({ ...this.#simOptions(), ...more, nodes, observer })
     this.#sim = sim
     this.#rise(sim, nodes)
+    drawStateBudgets(sim, sim.random.fork('budgets'))
+    checkStoredState(this)
     return { sim, nodes }
   }
 
@@ -125,7 +130,9 @@ export class Run {
 
   /** Starts the faults that the seed determines. */
   faults(victim?: Parameters<Simulation['nemesis']>[1]): NemesisMix {
-    const drawn = drawMix(this.sim.random.fork('mix'))
+    const random = this.sim.random.fork('mix')
+    // Suites without leaders have no state files.
+    const drawn = { ...drawMix(random), stateFaults: victim === undefined ? [] : drawStateFaults(random) }
     const mix = this.sim.nemesis(without(drawn, this.#without), victim)
     this.kinds.push(...kindsOf(mix))
     return mix

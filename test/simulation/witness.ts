@@ -5,7 +5,7 @@
  * happen.
  */
 import type { StateMachine } from '@synod/actors'
-import { assert } from '@synod/runtime/protocol'
+import { assert, StorageError } from '@synod/runtime/protocol'
 
 interface Seen {
   readonly command: string
@@ -54,16 +54,17 @@ export class Witness<Command, Result, State, Message> {
     return {
       ...machine,
       apply: (store, command, context) => {
-        let result = ''
+        let result: string | undefined
         try {
           const returned = machine.apply(store, command, context)
           result = JSON.stringify(returned) ?? ''
           return returned
         } catch (error) {
-          result = String(error)
+          // The replica restarts, and applies the command again.
+          if (!(error instanceof StorageError)) result = String(error)
           throw error
         } finally {
-          this.#stage(node, life(), context.index, command, context.timeMs, result)
+          if (result !== undefined) this.#stage(node, life(), context.index, command, context.timeMs, result)
         }
       },
     }

@@ -15,6 +15,7 @@ import {
 import type { Address, AnyActorType, Json, NodeId } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import { loseMemory } from '../amnesia.ts'
+import { corruptStateFiles } from '../corruption.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { groupGoals, memoryGoals } from '../goals.ts'
 import { leaderOf } from '../group-status.ts'
@@ -85,6 +86,7 @@ function play(log: LogUnderTest, run: Run): void {
   sim.check((_sim, node) => witness.check(node, sim.life(node)))
   if (log.invariants !== undefined) sim.check(log.invariants(group))
   run.setup.mix = run.faults(() => leaderOf(sim, group))
+  corruptStateFiles(run, drawn.faultsMs)
   if (drawn.amnesia) loseMemory(run, [config], drawn.faultsMs)
   sim.run(drawn.faultsMs)
   sim.heal()

@@ -84,6 +84,8 @@ const leader: LeaderSide<Command, Json, Waiting, Ask> = {
 
 export const registers: StateMachine<Command, Json, Waiting, Ask> = {
   name: 'registers',
+  tables: ['r'],
+  diskTables: ['r'],
   apply(store, command) {
     const { client, sequence, action } = command
     const done = store.get(`done/${client}`) as Done | undefined

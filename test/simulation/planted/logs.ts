@@ -1,9 +1,9 @@
 /** Planted bugs that the suite of every log must find. */
 import type { StateMachine } from '@synod/actors'
-import type { ActorType, AnyActorType, Json } from '@synod/runtime/protocol'
-import { type ReplicaState, stateRow } from '../../../actors/src/replica/state.ts'
+import type { AnyActorType, Json } from '@synod/runtime/protocol'
 import { type Ask, type Command, registerOf, type Waiting } from '../machines/registers.ts'
-import { forgets, mishears, misled } from './wrappers.ts'
+import { failingOnReadErrors, stateFileBugs } from './state-files.ts'
+import { mishears, misled } from './wrappers.ts'
 
 type Registers = StateMachine<Command, Json, Waiting, Ask>
 
@@ -11,10 +11,7 @@ type Registers = StateMachine<Command, Json, Waiting, Ask>
 export type ActorBugs = Readonly<Record<string, (type: AnyActorType) => AnyActorType>>
 
 const actorBugs: ActorBugs = {
-  /** Some of the segments of a flush never reach the disk. */
-  segmentNotSaved: type => (type.type === 'learner' ? forgets(type, key => /^seg.*[37]$/.test(key)) : type),
-  /** A flush counts when only half of it is written. */
-  flushCountsTooEarly: type => (type.type === 'learner' ? hasty(type) : type),
+  ...stateFileBugs,
   /** The leader side starts before the state holds every chosen value. */
   leadsTooEarly: type =>
     type.type === 'learner'
@@ -25,6 +22,7 @@ const actorBugs: ActorBugs = {
 }
 
 const machineBugs: Readonly<Record<string, (machine: Registers) => Registers>> = {
+  readErrorFailsCommand: failingOnReadErrors,
   /** A command that is proposed twice is applied twice. */
   repeatsApplied: machine => ({
     ...machine,
@@ -61,21 +59,6 @@ function withEagerReads(machine: Registers): NonNullable<Registers['leader']> {
       if (event.kind === 'request' && event.message.type === 'read') {
         out.reply(event.request, { status: 'done', output: registerOf(seat.store, event.message.key) })
       } else leader.receive(state, seat, event, out)
-    },
-  }
-}
-
-/** Saves the row of the state with the first slice of a flush. */
-function hasty(type: AnyActorType): AnyActorType {
-  const real: ActorType<ReplicaState, unknown, unknown> = type
-  return {
-    ...real,
-    receive(state, event, out) {
-      const before = state.flushing
-      real.receive(state, event, out)
-      const { flushing } = state
-      if (flushing === undefined || flushing === before) return
-      out.save(stateRow, { ...flushing.row, segments: flushing.segments.next })
     },
   }
 }

@@ -1,8 +1,9 @@
 /** Parses the command's arguments. */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { faultKinds, weatherKinds } from '@synod/runtime/simulation'
+import { faultKinds, stateFaultKinds, weatherKinds } from '@synod/runtime/simulation'
 import { memoryFaults } from '../amnesia.ts'
+import { corruptionFault } from '../corruption.ts'
 import type { Less, Suite } from '../suite.ts'
 import { suiteNamed, suites } from '../suites.ts'
 import type { Files } from './replay.ts'
@@ -85,7 +86,13 @@ function checkPlanted(suite: Suite | undefined, planted: string | undefined): vo
 }
 
 function kinds(text: string): string[] {
-  const known: readonly string[] = [...weatherKinds, ...faultKinds, ...memoryFaults]
+  const known: readonly string[] = [
+    ...weatherKinds,
+    ...faultKinds,
+    ...stateFaultKinds,
+    ...memoryFaults,
+    corruptionFault,
+  ]
   const chosen = text.split(',')
   for (const kind of chosen) {
     if (!known.includes(kind)) throw new Usage(`--without ${kind}: there are ${known.join(', ')}`)

@@ -187,7 +187,7 @@ function vouchedIsChosen(world: World<Votes>): void {
   for (const node of nodes) {
     const state = acceptor(world, node)
     for (let slot = (state?.base ?? 0) + 1; slot <= (state?.vouched ?? 0); slot++) {
-      isChosen(world, slot, state?.log.get(slot)?.value, `${node} vouches for`)
+      isChosen(world, slot, state?.log.get(slot)?.value as Uint8Array | undefined, `${node} vouches for`)
     }
   }
 }
@@ -196,7 +196,12 @@ function vouchedIsChosen(world: World<Votes>): void {
 function appliedIsChosen(world: World<Votes>): void {
   for (const node of nodes) {
     for (let slot = 1; slot <= applied(world, node); slot++) {
-      isChosen(world, slot, acceptor(world, node)?.log.get(slot)?.value, `${node} has applied`)
+      isChosen(
+        world,
+        slot,
+        acceptor(world, node)?.log.get(slot)?.value as Uint8Array | undefined,
+        `${node} has applied`,
+      )
     }
   }
 }

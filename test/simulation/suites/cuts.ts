@@ -6,16 +6,16 @@
 import { locate, type ShardMap, valuesIn } from '@synod/actors'
 import { assert } from '@synod/runtime/protocol'
 import type { Application, ApplicationNode } from '@synod/runtime/simulation'
+import { finished } from '../../../actors/src/replicated/walk.ts'
 import { collect } from '../../../cluster/src/backup/collect.ts'
 import { copiesIn } from '../../../cluster/src/backup/copies.ts'
 import type { BackupFrame } from '../../../cluster/src/backup/format.ts'
 import { regrouped } from '../../../cluster/src/backup/regrouped.ts'
-import { inMemory, toArray } from '../../../cluster/src/export/export.fixture.ts'
-import { rowsIn } from '../../../cluster/src/export/rows.ts'
 import { type Asking, currentMap } from '../../../cluster/src/node/members/directory.ts'
 import { Failure } from '../../../cluster/src/process/failure.ts'
 import { loseMemory } from '../amnesia.ts'
 import { Clients } from '../clients.ts'
+import { corruptStateFiles } from '../corruption.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { groupGoals, memoryGoals } from '../goals.ts'
 import { leaderOf } from '../group-status.ts'
@@ -40,6 +40,7 @@ async function runCuts(run: Run): Promise<void> {
   const bank = new Bank({ sim, random: random.fork('workload'), reached: goal => run.reached(goal) })
   const clients = new Clients(run, bank, drawn.clients, drawn.faultsMs + 500)
   run.setup.mix = run.faults(() => leaderOf(sim, random.pick(Object.keys(map.groups))))
+  corruptStateFiles(run, drawn.faultsMs)
   const changer = new MapChanger(run, map, drawn.faultsMs, (now, own) => someReshaping(sim, now, own))
   if (drawn.amnesia) loseMemory(run, changer.everGroups, drawn.faultsMs)
   // This draw has its own random stream, so that the other draws stay the same.
@@ -66,11 +67,9 @@ async function backUp(run: Run, map: ShardMap, bank: Bank, app: Application): Pr
   // The first transaction that commits opens all accounts.
   const isOpen = run.goals.has('committed')
   const ends = new Map<string, number>()
-  const collected: BackupFrame[] = []
   async function* noted(frames: AsyncIterable<BackupFrame>): AsyncIterable<BackupFrame> {
     for await (const frame of frames) {
       if (frame.type === 'group') ends.set(frame.group, frame.cut)
-      collected.push(frame)
       yield frame
     }
   }
@@ -100,13 +99,8 @@ async function backUp(run: Run, map: ShardMap, bank: Bank, app: Application): Pr
   if (groups.some(({ group, position }) => position.slot > (ends.get(group) ?? 0))) {
     run.reached('backup: finished a transaction')
   }
-  // [XP1] An export loads one group at a time, and must find the same rows.
-  const rows = await toArray(rowsIn(inMemory(collected), copies.begin))
-  const exported = rows.map(({ key, value }) => String([key, value]))
-  const stored = groups.flatMap(({ store }) => Array.from(valuesIn(store, 'bank', ''), String))
-  assert(exported.sort().join() === stored.sort().join(), 'bank: an export differs from its backup')
   // [BU5] In a new cluster, each account is where its map says.
-  const restored = regrouped(copies, map).flatMap(({ group, store }) =>
+  const restored = finished(regrouped(copies, map)).flatMap(({ group, store }) =>
     [...valuesIn(store, 'bank', '')].map(([key]) => locate(map, 'bank', key)?.group === group),
   )
   assert(

@@ -6,6 +6,7 @@ import { type Change, type ShardMap, successorOf } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
 import { Clients } from '../clients.ts'
+import { corruptStateFiles } from '../corruption.ts'
 import { crashAtChanges } from '../crash-at-change.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { groupGoals, shardGoals } from '../goals.ts'
@@ -28,6 +29,7 @@ function runElastic(run: Run): void {
   const bank = new Bank({ sim, random: random.fork('workload'), reached: goal => run.reached(goal) })
   const clients = new Clients(run, bank, drawn.clients, drawn.faultsMs + 500)
   run.setup.mix = run.faults(() => leaderOf(sim, random.pick(Object.keys(map.groups))))
+  corruptStateFiles(run, drawn.faultsMs)
   const draw = (now: ShardMap, own: Random) => otherMembers(sim, now, own)
   const changer = new MapChanger(run, map, drawn.faultsMs, draw)
   changer.begin()

@@ -2,6 +2,7 @@
 import { newestLevel } from '@synod/runtime/host'
 import { loseMemory } from '../amnesia.ts'
 import { Clients } from '../clients.ts'
+import { corruptStateFiles } from '../corruption.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { leaderOf } from '../group-status.ts'
 import { MapChanger } from '../map-changer.ts'
@@ -31,6 +32,7 @@ function runFollowerReads(run: Run): void {
   const clients = new Clients(run, workload, drawn.clients, faultsMs + 500)
   for (const node of sim.nodes) workload.keepReading(node, faultsMs + 500)
   run.setup.mix = run.faults(() => leaderOf(sim, random.pick(Object.keys(map.groups))))
+  corruptStateFiles(run, drawn.faultsMs)
   if (also === 'amnesia') loseMemory(run, Object.values(map.groups), faultsMs)
   const change = also === 'moves' ? someReshaping : also === 'members' ? otherMembers : undefined
   const changer = change && new MapChanger(run, map, faultsMs, (now, own) => change(sim, now, own))

@@ -22,6 +22,7 @@ import {
 } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
 import { loseMemory } from '../amnesia.ts'
+import { corruptStateFiles } from '../corruption.ts'
 import { crashAtChanges } from '../crash-at-change.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { groupGoals, memoryGoals } from '../goals.ts'
@@ -103,6 +104,7 @@ function runMembers(run: Run, protocol: string): void {
   })
   sim.check((_sim, node) => witness.check(node, sim.life(node)))
   run.setup.mix = run.faults(() => leaderOf(sim, group))
+  corruptStateFiles(run, drawn.faultsMs)
   const planner = new Planner(run, initial, drawn.faultsMs, command => witness.proposes(command))
   planner.begin()
   crashAtChanges(run, observed, drawn.faultsMs)
@@ -256,7 +258,10 @@ function onlyMembersAreLeft(sim: Simulation, { members, succession = 0 }: GroupC
     sim.nodes.flatMap(node => {
       const storage = sim.storage(node)
       return [...storage.actors()].flatMap(actor => {
-        const keys = [...storage.rows(actor).entries()].map(([key]) => key)
+        const files = storage.allFiles.get(actor)?.names() ?? []
+        const keys = [...storage.rows(actor).entries()]
+          .map(([key]) => key)
+          .concat(files.map(name => `file ${name}`))
         const isPresent =
           members.includes(node) && (actor.startsWith('learner/') || actor.endsWith(`~${succession}`))
         const isNeeded = isPresent || succession === 0 || keys.every(key => key === 'left' || key === 'ended')

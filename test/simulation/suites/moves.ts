@@ -11,6 +11,7 @@ import type { Simulation } from '@synod/runtime/simulation'
 import type { Audit } from '../../../actors/src/transactions/audit.ts'
 import { loseMemory } from '../amnesia.ts'
 import { Clients } from '../clients.ts'
+import { corruptStateFiles } from '../corruption.ts'
 import { crashAtChanges } from '../crash-at-change.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { groupGoals, memoryGoals, shardGoals } from '../goals.ts'
@@ -46,6 +47,7 @@ function runMoves(run: Run): void {
   run.setup.workload = workload.name
   const clients = new Clients(run, workload, drawn.clients, drawn.faultsMs + 500)
   run.setup.mix = run.faults(() => leaderOf(sim, random.pick(Object.keys(map.groups))))
+  corruptStateFiles(run, drawn.faultsMs)
   const changer = new MapChanger(run, map, drawn.faultsMs, (now, own) => {
     const isOthers = drawn.also === 'members' && own.chance(0.3)
     return isOthers ? otherMembers(sim, now, own) : someReshaping(sim, now, own)

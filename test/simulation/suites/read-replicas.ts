@@ -7,6 +7,7 @@ import { newestLevel } from '@synod/runtime/host'
 import { type ActorType, type Address, address, assert, type NodeId } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import { Clients } from '../clients.ts'
+import { corruptStateFiles } from '../corruption.ts'
 import { crashAtChanges } from '../crash-at-change.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { leaderOf, statusOn } from '../group-status.ts'
@@ -42,6 +43,7 @@ function runReadReplicas(run: Run): void {
   const bank = new Bank({ sim, random: random.fork('workload'), reached: goal => run.reached(goal) })
   const clients = new Clients(run, bank, drawn.clients, drawn.faultsMs + 500)
   run.setup.mix = run.faults(() => leaderOf(sim, random.pick(Object.keys(map.groups))))
+  corruptStateFiles(run, drawn.faultsMs)
   const changer = new MapChanger(run, map, drawn.faultsMs, (now, own) => {
     const change = own.chance(0.6) ? otherMembers(sim, now, own) : someReshaping(sim, now, own)
     const members = Object.values(change?.groups ?? {}).flatMap(group => group.members)

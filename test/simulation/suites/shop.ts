@@ -8,6 +8,7 @@ import { assert, type NodeId } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import type { Audit } from '../../../actors/src/transactions/audit.ts'
 import { loseMemory } from '../amnesia.ts'
+import { corruptStateFiles } from '../corruption.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { groupGoals, memoryGoals, shardGoals } from '../goals.ts'
 import { leaderOf } from '../group-status.ts'
@@ -38,6 +39,7 @@ function runShop(run: Run): void {
   const shop = new Shop(run)
   shop.open(drawn.items, drawn.users)
   run.setup.mix = run.faults(() => leaderOf(sim, random.pick(Object.keys(map.groups))))
+  corruptStateFiles(run, drawn.faultsMs)
   const done = shop.shopUntil(sim.now + drawn.faultsMs, drawn.clients)
   if (drawn.amnesia) loseMemory(run, Object.values(map.groups), sim.now + drawn.faultsMs)
   sim.run(sim.now + drawn.faultsMs)

@@ -8,6 +8,7 @@ import type { NodeId } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
 import { loseMemory } from '../amnesia.ts'
 import { Clients } from '../clients.ts'
+import { corruptStateFiles } from '../corruption.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { groupGoals, memoryGoals, shardGoals } from '../goals.ts'
 import { leaderOf } from '../group-status.ts'
@@ -55,6 +56,7 @@ function runTransactions(run: Run): void {
   run.setup.workload = workload.name
   const clients = new Clients(run, workload, drawn.clients, drawn.faultsMs + 500)
   run.setup.mix = run.faults(() => someLeader(sim, map, random))
+  corruptStateFiles(run, drawn.faultsMs)
   if (drawn.amnesia) loseMemory(run, Object.values(map.groups), drawn.faultsMs)
   sim.run(drawn.faultsMs)
   sim.heal()

@@ -4,6 +4,7 @@
  */
 import { defaultReplication } from '@synod/actors'
 import { Clients } from '../clients.ts'
+import { corruptStateFiles } from '../corruption.ts'
 import { drawTuning } from '../drawn-tuning.ts'
 import { groupGoals } from '../goals.ts'
 import { leaderOf } from '../group-status.ts'
@@ -32,6 +33,7 @@ function runTwoLogs(run: Run): void {
     drawn.faultsMs + 500,
   )
   run.setup.mix = run.faults(() => leaderOf(sim, random.pick(Object.keys(groups))))
+  corruptStateFiles(run, drawn.faultsMs)
   sim.run(drawn.faultsMs)
   sim.heal()
   sim.run(() => clients.done, { maxMs: 180_000 })

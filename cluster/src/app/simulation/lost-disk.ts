@@ -3,6 +3,7 @@
  * that something was forgotten: otherwise more is lost than a majority can restore (runtime/src/membership).
  */
 import { frontDoor, replicaNow } from '@synod/actors'
+import { actorOf } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
 import type { Process } from './process.ts'
 
@@ -13,6 +14,17 @@ export function loseDisk(sim: Simulation, random: Random, processes: readonly Pr
     return false
   sim.crash(node, { wipe: true })
   sim.after(random.between(1, 2_000), () => sim.restart(node))
+  return true
+}
+
+/** Corrupts a state file that peers can rebuild. Returns false if the drawn process has none now. */
+export function corruptStateFile(sim: Simulation, random: Random, processes: readonly Process[]): boolean {
+  const { node, isUp, replicas } = random.pick(processes)
+  const { group, members } = random.pick(replicas)
+  const replica = frontDoor(node, group)
+  if (!isUp || members.length < 3 || !sim.storage(node).allFiles.get(actorOf(replica))?.names().length)
+    return false
+  sim.corruptStateFiles(replica, random.pick(['read', 'write', 'scrub']))
   return true
 }
 

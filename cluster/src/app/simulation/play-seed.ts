@@ -1,5 +1,10 @@
 /** The processes of an application in virtual time, with faults, and a user's program that calls their actors. */
-import { type Application as Outside, type Recording, Simulation } from '@synod/runtime/simulation'
+import {
+  drawStateBudgets,
+  type Application as Outside,
+  type Recording,
+  Simulation,
+} from '@synod/runtime/simulation'
 import type { App } from '../application.ts'
 import { AnyProcess } from './any-process.ts'
 import { Caller } from './caller.ts'
@@ -30,6 +35,7 @@ export async function playSeed(
   { program, afterwards }: Programs,
 ): Promise<void> {
   const sim = new Simulation({ seed, nodes: nodesFor(options.replicas), ...(recording && { recording }) })
+  drawStateBudgets(sim, sim.random.fork('budgets'))
   const play = async (outside: Outside) => {
     const user = new Program(outside)
     const storms = new Storms(sim, outside.beside('storms'), user)

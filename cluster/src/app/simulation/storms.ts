@@ -2,10 +2,16 @@
  * The faults of a simulated cluster. They come in storms. While neither the program nor a timer of an actor does
  * anything for a while, the processes sleep instead, so that long waits cost nothing.
  */
-import { drawMix, type Application as Outside, type Random, type Simulation } from '@synod/runtime/simulation'
+import {
+  drawMix,
+  drawStateFaults,
+  type Application as Outside,
+  type Random,
+  type Simulation,
+} from '@synod/runtime/simulation'
 import type { Replica } from '../groups/replicas.ts'
 import { sagaLimits } from '../sagas/journal.ts'
-import { loseDisk } from './lost-disk.ts'
+import { corruptStateFile, loseDisk } from './lost-disk.ts'
 import { hasDelays, type Process } from './process.ts'
 import type { Program } from './program.ts'
 
@@ -27,6 +33,7 @@ export class Storms {
   #isOver = false
   #wakesAtMs = 0
   #losesDisk: boolean
+  #corruptsFile: boolean
 
   constructor(sim: Simulation, outside: Outside, program: Program) {
     this.#sim = sim
@@ -34,6 +41,8 @@ export class Storms {
     this.#program = program
     this.#random = sim.random.fork('storms')
     this.#losesDisk = this.#random.chance(0.3)
+    // Both together could destroy a majority of the copies.
+    this.#corruptsFile = !this.#losesDisk && sim.random.fork('corruption').chance(0.4)
   }
 
   /** How long the processes still sleep. */
@@ -49,12 +58,18 @@ export class Storms {
 
   async run(processes: readonly Process[]): Promise<never> {
     const leader = () => processes.find(({ leads }) => leads)?.node
-    const storm = () => this.#isOver || this.#sim.nemesis(drawMix(this.#random), leader)
+    const forFiles = this.#random.fork('state files')
+    const storm = () =>
+      this.#isOver ||
+      this.#sim.nemesis({ ...drawMix(this.#random), stateFaults: drawStateFaults(forFiles) }, leader)
     storm()
     for (let busyMs = 0; busyMs < mostBusyMs; busyMs += lookMs) {
       await this.#outside.sleep(lookMs)
       if (this.#losesDisk && !this.#isOver && this.#random.chance(0.1)) {
         this.#losesDisk = !loseDisk(this.#sim, this.#random, processes)
+      }
+      if (this.#corruptsFile && !this.#isOver && forFiles.chance(0.1)) {
+        this.#corruptsFile = !corruptStateFile(this.#sim, forFiles, processes)
       }
       if (this.#idleMs(processes.filter(({ isUp }) => isUp)) < quietMs) continue
       this.#sim.heal()

@@ -16,7 +16,8 @@ export function copyOf<Value>(value: Value, copies: Map<object, unknown> = new M
 }
 
 function copied(value: unknown, copies: Map<object, unknown>): unknown {
-  if (typeof value === 'function') throw new TypeError('a state that holds a function cannot be searched')
+  if (typeof value === 'function' && !Object.isFrozen(value))
+    throw new TypeError('a state that holds a function cannot be searched')
   if (typeof value !== 'object' || value === null) return value
   if (Object.isFrozen(value) || ArrayBuffer.isView(value)) return value
   const known = copies.get(value)
@@ -67,6 +68,7 @@ export function textOf(value: unknown, met: Map<object, number> = new Map()): st
     case 'undefined':
       return String(value)
     default:
+      if (typeof value === 'function' && Object.isFrozen(value)) return `${value.name}()`
       throw new TypeError(`a state that holds a ${typeof value} cannot be searched`)
   }
 }
