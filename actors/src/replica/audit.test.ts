@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { finished } from '../replicated/walk.ts'
-import { auditAt, auditInSteps, auditOf, landmarksOf, onAudit } from './audit.ts'
+import { auditAt, auditInSteps, expireAudit, landmarksOf, onAudit } from './audit.ts'
 import { listMachine } from './list-machine.fixture.ts'
-import { decided, list, type Replica, slot } from './replica.fixture.ts'
+import { decided, list, type Replica, settle, slot } from './replica.fixture.ts'
 
 /** A member with more rows than one step counts. */
 function large(): Replica {
@@ -19,25 +19,30 @@ test('[VF8] an audit in steps pauses, and counts the same as one at once', () =>
   let step = walk.next()
   for (; step.done !== true; step = walk.next()) pauses++
   expect(pauses).toBeGreaterThanOrEqual(2)
-  expect(step.value).toEqual(finished(auditOf(state, listMachine)))
+  expect(step.value).toEqual(onAudit(state, listMachine, { type: 'group.audit' }))
   expect(step.value.stateHash).toMatch(/^[0-9a-f]{16}$/)
 })
 
 test.each<[string, (replica: Replica) => unknown]>([
   ['a command', replica => decided(replica, 2, [slot('another')])],
-  ['a flush', replica => [replica.timer('tick'), replica.timer('tick')]],
-])('[VF8] after %s between its steps, an audit says that the rows were not counted', (_what, change) => {
-  const replica = large()
-  const walk = auditInSteps(replica.state, listMachine)
-  walk.next()
-  change(replica)
-  expect(finished(walk)).toMatchObject({ group: replica.state.place.group, stateHash: null, audit: null })
-})
+  ['a flush', replica => [replica.timer('tick'), replica.timer('tick'), settle(replica)]],
+])(
+  '[VF8] after %s between its steps, an audit still describes the slot at which it started',
+  (_what, change) => {
+    const replica = large()
+    const before = finished(auditInSteps(replica.state, listMachine))
+    const walk = auditInSteps(replica.state, listMachine)
+    walk.next()
+    change(replica)
+    expect(finished(walk)).toEqual(before)
+  },
+)
 
 test('[VF9] a member that has just started tells the digest of its last slot', () => {
   const replica = list()
   decided(replica, 1, [slot('a')])
   replica.timer('tick')
+  settle(replica)
   const { digest } = replica.state.host
   replica.restart()
   expect(landmarksOf(replica.state)).toEqual({ 1: digest })
@@ -69,7 +74,7 @@ test('[VF11] the state of a requested slot is hashed although later slots arrive
   onAudit(busy.state, listMachine, { type: 'group.audit', release: 2 })
   walk.next()
   decided(busy, 4, [slot('c')])
-  const { stateHash } = finished(auditOf(idle.state, listMachine))
+  const { stateHash } = finished(auditInSteps(idle.state, listMachine))
   expect(finished(walk)).toMatchObject({ applied: 2, stateHash })
   expect([isPending, busy.state.auditPoint]).toEqual([false, undefined])
 })
@@ -80,3 +85,35 @@ test('[VF11] a replica that is past the requested slot reports no state hash', (
   const { walk, isPending } = auditAt(state, 0)
   expect([isPending, finished(walk)]).toMatchObject([false, { applied: 1, stateHash: null }])
 })
+
+test('[VF8] a query does not scan a large state in one event', () => {
+  const replica = list()
+  decided(replica, 1, [slot(...Array.from({ length: 20_001 }, (_, at) => `${at}`))])
+  expect(onAudit(replica.state, listMachine, { type: 'group.audit' })).toMatchObject({
+    applied: 1,
+    stateHash: null,
+  })
+})
+
+test.each(['finished', 'cancelled', 'closed', 'replaced', 'expired'])(
+  '[VF12] a %s audit holds no snapshot',
+  end => {
+    const { state } = large()
+    onAudit(state, listMachine, { type: 'group.audit', captureAt: 1 })
+    const rows = state.auditPoint?.rows
+    expireAudit(state)
+    expect(rows?.isClosed).toBe(false)
+    if (end === 'replaced') onAudit(state, listMachine, { type: 'group.audit', captureAt: 2 })
+    else if (end === 'expired') {
+      state.clock.now = { ...state.clock.now, monotonicMs: state.clock.now.monotonicMs + 10_000 }
+      expireAudit(state)
+    } else {
+      const { walk } = auditAt(state, 1)
+      walk.next()
+      if (end === 'closed') rows?.release()
+      if (end === 'cancelled') walk.return(undefined as never)
+      else expect(finished(walk).stateHash === null).toBe(end === 'closed')
+    }
+    expect(rows?.isClosed).toBe(true)
+  },
+)

@@ -1,20 +1,23 @@
 /** The audit of a member: digests of its log, and sums over all its rows. */
 
-import { type CapturedRows, capturedRow, captureRows } from '../replicated/captured-rows.ts'
+import { type CapturedRows, captureRows } from '../replicated/captured-rows.ts'
 import { hashing } from '../replicated/digest.ts'
 import type { GroupAudit, GroupQuery } from '../replicated/queries.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { StoreReader } from '../replicated/store.ts'
-import { liveEntries } from '../replicated/store-data.ts'
 import { finished, type Walk } from '../replicated/walk.ts'
 import type { ReplicaState } from './state.ts'
 
-export function* auditOf(state: ReplicaState, machine: StateMachine): Walk<GroupAudit> {
-  const { store } = state.host
-  const stateHash = yield* hashing(liveEntries(store))
-  const audit = machine.audit === undefined ? null : yield* machine.audit(new StoreReader(store))
-  return { ...logAuditOf(state), stateHash, audit }
+/** A requested slot and, once it is applied, its state. */
+export interface AuditPoint {
+  readonly slot: number
+  readonly expiresMs: number
+  readonly audit?: GroupAudit
+  readonly rows?: CapturedRows
 }
+
+/** [VF8] A query is answered within one event, so larger states need `auditInSteps`. */
+const maxRowsAtOnce = 20_000
+const auditPointMs = 10_000
 
 /** Without the rows, so it takes no time. */
 function logAuditOf({ place, host, digests }: ReplicaState): GroupAudit {
@@ -32,26 +35,26 @@ function logAuditOf({ place, host, digests }: ReplicaState): GroupAudit {
   }
 }
 
-/**
- * The same in steps, for a caller outside the actor. Returns the audit without rows as soon as the rows have changed:
- * what was counted then belongs to no slot.
- */
+/** Audits the state as of its first step. The caller must finish the walk, or end it with `return`. */
 export function* auditInSteps(state: ReplicaState, machine: StateMachine): Walk<GroupAudit> {
-  const { host } = state
-  const { index, store } = host
-  // A flush replaces the list and drops rows that are gone.
-  const { changed } = store
-  const walk = auditOf(state, machine)
-  for (;;) {
-    const step = walk.next()
-    if (step.done === true) return step.value
-    yield
-    const isSame = state.host === host && host.index === index && host.store === store
-    if (isSame && store.changed === changed) continue
-    const audit = logAuditOf(state)
-    // Its iterator of the rows must end, too (`ChurnMap`).
-    walk.return(audit)
-    return audit
+  return yield* auditCapture(logAuditOf(state), captureRows(state.host.store), machine)
+}
+
+/** Releases the capture. Returns `position` alone if the host closes the capture first. */
+function* auditCapture(position: GroupAudit, rows: CapturedRows, machine?: StateMachine): Walk<GroupAudit> {
+  function* count(): Walk<GroupAudit> {
+    const stateHash = yield* hashing(rows.store.scan())
+    const audit = machine?.audit === undefined ? null : yield* machine.audit(rows.store)
+    return { ...position, stateHash, audit }
+  }
+  try {
+    for (const walk = count(); !rows.isClosed; yield) {
+      const step = walk.next()
+      if (step.done === true) return step.value
+    }
+    return position
+  } finally {
+    rows.release()
   }
 }
 
@@ -61,18 +64,30 @@ export function onAudit(
   { captureAt, release }: Extract<GroupQuery, { type: 'group.audit' }>,
 ): GroupAudit | null {
   if (captureAt !== undefined) {
-    state.auditPoint = { slot: captureAt }
+    releaseAudit(state)
+    state.auditPoint = { slot: captureAt, expiresMs: state.clock.now.monotonicMs + auditPointMs }
     captureForAudit(state)
-  } else if (release === undefined) return finished(auditOf(state, machine))
-  else if (state.auditPoint?.slot === release) state.auditPoint = undefined
+  } else if (release === undefined) {
+    return state.host.store.size > maxRowsAtOnce ? logAuditOf(state) : finished(auditInSteps(state, machine))
+  } else if (state.auditPoint?.slot === release) releaseAudit(state)
   return null
 }
 
-/** [VF11] Called after each slot. Values are immutable, so the capture holds only references. */
+/** [VF11] Called after each slot. */
 export function captureForAudit(state: ReplicaState): void {
   const { auditPoint, host } = state
-  if (auditPoint?.slot !== host.applied) return
-  state.auditPoint = { slot: host.applied, audit: logAuditOf(state), rows: captureRows(host.store) }
+  if (auditPoint?.slot !== host.applied || auditPoint.rows !== undefined) return
+  state.auditPoint = { ...auditPoint, audit: logAuditOf(state), rows: captureRows(host.store) }
+}
+
+/** Releases a capture that its requester has not taken. */
+export function expireAudit(state: ReplicaState): void {
+  if (state.auditPoint && state.auditPoint.expiresMs <= state.clock.now.monotonicMs) releaseAudit(state)
+}
+
+export function releaseAudit(state: ReplicaState): void {
+  state.auditPoint?.rows?.release()
+  state.auditPoint = undefined
 }
 
 export interface SlotAudit {
@@ -82,20 +97,16 @@ export interface SlotAudit {
   readonly walk: Walk<GroupAudit>
 }
 
+/** Takes over the capture, if there is one. The caller must then start the walk, which releases it. */
 export function auditAt(state: ReplicaState, slot: number): SlotAudit {
   const point = state.auditPoint?.slot === slot ? state.auditPoint : undefined
+  const isPending = point !== undefined && state.host.applied < slot
+  if (point !== undefined && !isPending) state.auditPoint = undefined
   function* walk(): Walk<GroupAudit> {
     if (point?.audit === undefined || point.rows === undefined) return logAuditOf(state)
-    return { ...point.audit, stateHash: yield* hashing(entriesOf(point.rows)) }
+    return yield* auditCapture(point.audit, point.rows)
   }
-  return { isPending: point !== undefined && state.host.applied < slot, walk: walk() }
-}
-
-function* entriesOf(rows: CapturedRows): Iterable<readonly [string, unknown]> {
-  for (let at = 0; at < rows.names.length; at++) {
-    const [prefix, name, value] = capturedRow(rows, at)
-    yield [prefix + name, value]
-  }
+  return { isPending, walk: walk() }
 }
 
 /**

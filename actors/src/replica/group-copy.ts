@@ -1,41 +1,81 @@
-/** The state of a group outside of its replicas, put together from a backup. It can begin another cluster. */
-import { decode, encode, nodeId, type Outbox, type Rows } from '@synod/runtime/protocol'
+/** The state of a group outside of its replicas, loaded from a backup or a data folder. It can start another cluster. */
+import {
+  assert,
+  decode,
+  encode,
+  filesOf,
+  nodeId,
+  type Outbox,
+  type Rows,
+  type StateBudget,
+  type StateFile,
+  type StateFiles,
+} from '@synod/runtime/protocol'
 import type { PlacedRow } from '../replicated/captured-rows.ts'
 import { applyBatch, encodeBatch, type Host, newHost } from '../replicated/machine-host.ts'
 import type { GroupAudit } from '../replicated/queries.ts'
 import type { Applied, ReadonlyStore, StateMachine, Store } from '../replicated/state-machine.ts'
-import { StoreReader, StoreWriter } from '../replicated/store.ts'
-import { settleLoaded, tablesOf, valueIn } from '../replicated/store-data.ts'
+import { placedRows, StoreReader, StoreWriter } from '../replicated/store.ts'
+import { checkpointSync, dirtyBytes, openStore } from '../replicated/store-file.ts'
+import { finishLoad, finishLoadSync, type Loader, loadBatch, newLoader } from '../replicated/store-load.ts'
 import { finished } from '../replicated/walk.ts'
 import { defaultReplicaTuning } from './config.ts'
-import { appendSome, type Change, load, noSegments, partsOf, readSegments } from './segments.ts'
-import { type StateRow, stateRow } from './state.ts'
+import { segmentPosition, segmentRows } from './legacy/import.ts'
+import { appendAll, noSegments, type StateRow, stateRow } from './legacy/segments.ts'
+import { type CheckpointMeta, openState, pointerRow, type StatePointer } from './state-pointer.ts'
+
+/** Holds the rows of a copy that may exceed memory. */
+export interface CopyDisk {
+  readonly file: StateFile
+  readonly budget: StateBudget
+}
+
+const origin = { slot: 0, index: 0, timeMs: 0, digest: 0 }
 
 export class GroupCopy {
   readonly group: string
   readonly #machine: StateMachine
   readonly #host: Host
+  readonly #disk: CopyDisk | undefined
+  #load: { readonly loader: Loader; lastKey: string; isSorted: boolean } | undefined
 
-  /** `at`: the slot and the counts that belong to the entries. */
+  /** `at`: the slot and the counts that belong to the entries. Without `disk`, all rows stay in memory. */
   constructor(
     group: string,
     machine: StateMachine,
     at: Pick<Host, 'index' | 'timeMs' | 'digest'> & { readonly slot: number },
+    disk?: CopyDisk,
   ) {
     const { slot: applied, index, timeMs, digest } = at
     this.group = group
-    this.#machine = machine
-    this.#host = { ...newHost(machine), applied, index, timeMs, digest }
+    // Each replica builds its own indexes.
+    this.#machine = { ...machine, indexes: () => [] }
+    this.#disk = disk
+    const { store } = disk ? openStore(disk.file, this.#machine, disk.budget) : newHost(this.#machine)
+    this.#host = { store, applied, index, timeMs, digest }
   }
 
-  /** From the rows of a replica at rest. Empty if it has none: then the group's log begins at the first slot. */
-  static ofRows(group: string, machine: StateMachine, rows: Rows): GroupCopy {
-    const row = rows.get(stateRow) as StateRow | undefined
-    const { applied = 0, index = 0, timeMs = 0, digest = 0, generation = 0 } = row ?? {}
-    const copy = new GroupCopy(group, machine, { slot: applied, index, timeMs, digest })
-    if (row === undefined) return copy
-    const { segments = 0, sweptBytes = 0 } = row
-    copy.#host.store = readSegments(rows, generation, segments, sweptBytes, machine.tables).store
+  /**
+   * From the rows of a replica at rest, whose storage must stay open and is never written. Empty if it has none: then the
+   * group's log begins at the first slot. `scratch` receives a state that is stored as segments.
+   */
+  static ofRows(
+    group: string,
+    machine: StateMachine,
+    rows: Rows,
+    files: Pick<StateFiles, 'open' | 'budget'> = filesOf(rows),
+    scratch?: () => CopyDisk,
+  ): GroupCopy {
+    const pointer = rows.get(pointerRow) as StatePointer | undefined
+    const segments = segmentPosition(rows)
+    if (segments === undefined) {
+      const copy = new GroupCopy(group, machine, origin)
+      if (pointer !== undefined) Object.assign(copy.#host, openState(files, pointer, copy.#machine).host)
+      return copy
+    }
+    const copy = new GroupCopy(group, machine, { ...segments, slot: segments.applied }, scratch?.())
+    for (const changes of segmentRows(rows)) copy.#loadRows(changes)
+    copy.complete([])
     return copy
   }
 
@@ -52,9 +92,7 @@ export class GroupCopy {
 
   /** As `add` takes them. */
   *entries(): Iterable<Uint8Array> {
-    for (const changes of portions(this.#host.store)) {
-      yield encode(changes.map(({ prefix, name, value }): PlacedRow => [prefix, name, value]))
-    }
+    for (const rows of portions(this.#host.store)) yield encode(rows)
   }
 
   get store(): ReadonlyStore {
@@ -63,19 +101,42 @@ export class GroupCopy {
 
   /** `entries`: those of a `SnapshotChunk`, with whole entries. */
   add(entries: Uint8Array): void {
-    const changes = (decode(entries) as PlacedRow[]).map(([prefix, name, value]) => ({ prefix, name, value }))
-    load(this.#host.store, partsOf(changes))
+    this.#loadRows(decode(entries) as PlacedRow[])
+  }
+
+  /** A row without a value is deleted. */
+  #loadRows(rows: readonly PlacedRow[]): void {
+    if (this.#disk === undefined) {
+      this.#write(rows)
+      return
+    }
+    this.#load ??= { loader: newLoader(this.#machine), lastKey: '', isSorted: true }
+    const load = this.#load
+    for (const [prefix, name, value] of rows) {
+      const key = prefix + name
+      load.isSorted &&= load.lastKey < key && value !== undefined
+      load.lastKey = key
+    }
+    this.#disk.file.writeSync({ ...loadBatch(load.loader, rows), commit: true })
   }
 
   /** Once all entries are there. `values`: the batches of the slots that follow. */
   complete(values: readonly Uint8Array[]): void {
-    settleLoaded(this.#host.store)
+    if (this.#disk !== undefined && this.#load !== undefined) {
+      const { file, budget } = this.#disk
+      // Sorted keys are distinct, so they need not be counted again.
+      if (this.#load.isSorted) file.writeSync(finishLoad(this.#load.loader, this.#meta()))
+      else finishLoadSync(file, this.#machine, this.#meta())
+      this.#host.store = openStore(file, this.#machine, budget).store
+      this.#load = undefined
+    }
     for (const value of values) this.next(value)
   }
 
   /** The batch of the next slot. */
   next(value: Uint8Array): void {
     applyBatch(this.#host, this.#machine, value)
+    this.#spill()
   }
 
   /** Applies a command as if the group's log held it in the next slot. */
@@ -87,6 +148,7 @@ export class GroupCopy {
       applied = one
     })
     if (applied?.ok !== true) throw new Error(`${this.group}: ${applied?.failed ?? 'nothing was applied'}`)
+    this.#spill()
   }
 
   /** Makes later commands take positions above `index`. It uses a slot, so that even an empty group has a snapshot. */
@@ -101,6 +163,7 @@ export class GroupCopy {
     const writer = new StoreWriter(this.#host.store)
     change(writer)
     writer.commit()
+    this.#spill()
   }
 
   /** As a member would answer, in place of which stands `backup`. */
@@ -111,39 +174,64 @@ export class GroupCopy {
     return { group: this.group, node: nodeId('backup'), ...at, size: store.size, stateHash: '', audit }
   }
 
-  /** The rows from which a replica starts. The last one makes the others count. */
+  /** Writes all changes to the file. `id`: that of the file. */
+  checkpoint(id?: string): void {
+    assert(this.#disk !== undefined, 'only a copy on disk has checkpoints')
+    checkpointSync(this.#host.store, this.#meta(id))
+  }
+
+  /** Makes the file a replica's state file with this name and ID. Returns the row that points the replica to it. */
+  seal(name: string, id: string): readonly [key: string, value: unknown] {
+    this.checkpoint(id)
+    return [pointerRow, { name, id, applied: this.#host.applied } satisfies StatePointer]
+  }
+
+  /** Rows from which a replica starts without a state file. The last one makes the others count. */
   *rows(): Iterable<readonly [key: string, value: unknown]> {
     const { store, applied, index, timeMs, digest } = this.#host
     let segments = noSegments
-    for (const changes of portions(store)) {
-      for (let at = 0; at < changes.length; ) {
-        const saved: [string, unknown][] = []
-        const out = { save: (key: string, value: unknown) => saved.push([key, value]) } as unknown as Outbox
-        const after = appendSome(segments, 0, changes.slice(at), defaultReplicaTuning, out)
-        if (after === undefined) throw new Error(`${this.group}: a value does not fit into a row`)
-        at += after.entries - segments.entries
-        segments = after
-        yield* saved
-      }
+    for (const rows of portions(store)) {
+      const saved: [string, unknown][] = []
+      const out = { save: (key: string, value: unknown) => saved.push([key, value]) } as unknown as Outbox
+      const after = appendAll(segments, 0, rows, defaultReplicaTuning, out)
+      if (after === undefined) throw new Error(`${this.group}: a value does not fit into a row`)
+      segments = after
+      yield* saved
     }
     const row = { generation: 0, applied, index, timeMs, digest }
     yield [stateRow, { ...row, segments: segments.next, sweptBytes: segments.bytes } satisfies StateRow]
   }
+
+  #write(rows: Iterable<PlacedRow>): void {
+    this.edit(store => {
+      for (const [prefix, name, value] of rows) {
+        if (value === undefined) store.delete(prefix + name)
+        else store.put(prefix + name, value)
+      }
+    })
+  }
+
+  #spill(): void {
+    if (this.#disk && dirtyBytes(this.#host.store) > this.#disk.budget.dirtyBytes) this.checkpoint()
+  }
+
+  #meta(id = ''): CheckpointMeta {
+    const { applied, index, timeMs, digest } = this.#host
+    return { id, applied, index, timeMs, digest }
+  }
 }
 
-const portionEntries = 256
+const maxPortionBytes = 1 << 18
 
-function* portions(store: Host['store']): Iterable<readonly Change[]> {
-  let portion: Change[] = []
-  for (const { prefix, rows } of tablesOf(store)) {
-    for (const [name, row] of rows) {
-      const value = valueIn(row)
-      if (value === undefined) continue
-      portion.push({ prefix, name, value })
-      if (portion.length < portionEntries) continue
-      yield portion
-      portion = []
-    }
+function* portions(store: Host['store']): Iterable<readonly PlacedRow[]> {
+  const portion: PlacedRow[] = []
+  let bytes = 0
+  for (const row of placedRows(store)) {
+    portion.push(row)
+    bytes += encode(row).length
+    if (bytes < maxPortionBytes) continue
+    yield portion.splice(0)
+    bytes = 0
   }
   yield portion
 }

@@ -3,7 +3,7 @@
  * same hash over the applied state, whatever the order of keys and of an object's fields.
  */
 import { crc32 } from '@synod/runtime/protocol'
-import { finished, rowsPerStep, type Walk } from './walk.ts'
+import { finished, type Walk } from './walk.ts'
 
 /** CRC-32 of `bytes`, chained: `previous` is the digest of everything before. */
 export function chain(previous: number, bytes: Uint8Array): number {
@@ -18,9 +18,9 @@ export function hashEntries(entries: Iterable<readonly [string, unknown]>): stri
 export function* hashing(entries: Iterable<readonly [string, unknown]>): Walk<string> {
   let low = 0
   let high = 0
-  let rows = 0
   for (const [key, value] of entries) {
-    if (++rows % rowsPerStep === 0) yield
+    // One value may have a megabyte.
+    yield
     const first = hashValue(value, hashText(key, 0x811c9dc5)) >>> 0
     low = (low + first) >>> 0
     high = (high + Math.imul(first ^ (first >>> 15), 0x2c1b3c6d)) >>> 0

@@ -79,7 +79,7 @@ export interface GroupAudit {
   /** The digests of the last slots: [slot, digest], oldest first. */
   readonly digests: readonly (readonly [slot: number, digest: number])[]
   readonly size: number
-  /** Null if the rows changed while they were counted. `audit` is null then, too. */
+  /** Null if the rows were not counted: no snapshot lasted, or they are too many for one query. Then so is `audit`. */
   readonly stateHash: string | null
   readonly audit: Json
 }

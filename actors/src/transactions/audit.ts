@@ -2,9 +2,10 @@
 import type { Json } from '@synod/runtime/protocol'
 import { type Exact, plus } from '../exact.ts'
 import type { ReadonlyStore } from '../replicated/state-machine.ts'
-import { rowsPerStep, type Walk } from '../replicated/walk.ts'
+import { namesIn } from '../replicated/store.ts'
+import type { Walk } from '../replicated/walk.ts'
 import type { Measures } from './changes.ts'
-import { assignmentOf, rowKey, type TallyRow, table } from './rows.ts'
+import { afterPrefix, assignmentOf, rowKey, type TallyRow, table } from './rows.ts'
 
 type Totals = Record<string, Record<string, Exact>>
 export interface Audit {
@@ -55,18 +56,26 @@ function* countValues(
 ): Walk<{ readonly values: Record<string, number>; readonly held: Totals }> {
   const values: Record<string, number> = {}
   const held: Totals = {}
-  let rows = 0
-  for (const [item, { value }] of table.values(store).scan()) {
-    if (++rows % rowsPerStep === 0) yield
-    const slash = item.indexOf('/')
-    const keyspace = item.slice(0, slash)
-    values[keyspace] = (values[keyspace] ?? 0) + 1
-    const measured = measures[keyspace]?.(item.slice(slash + 1), value) ?? {}
-    for (const [name, amount] of Object.entries(measured)) {
-      const totals = held[keyspace] ?? {}
-      held[keyspace] = totals
-      totals[name] = plus(totals[name] ?? 0, amount)
+  const all = table.values(store)
+  for (let [first] = namesIn(all, ''); first !== undefined; ) {
+    const keyspace = first.slice(0, first.indexOf('/'))
+    const end = afterPrefix(`${keyspace}/`)
+    const measure = measures[keyspace]
+    let rows = 0
+    // Values without a measure need not be decoded.
+    for (const row of measure === undefined ? namesIn(all, first, end) : all.scan(first, end)) {
+      yield
+      rows++
+      if (typeof row === 'string') continue
+      const [item, { value }] = row
+      for (const [name, amount] of Object.entries(measure?.(item.slice(keyspace.length + 1), value) ?? {})) {
+        const totals = held[keyspace] ?? {}
+        held[keyspace] = totals
+        totals[name] = plus(totals[name] ?? 0, amount)
+      }
     }
+    values[keyspace] = rows
+    ;[first] = namesIn(all, end)
   }
   return { values, held }
 }

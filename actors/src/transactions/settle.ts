@@ -2,6 +2,7 @@
  * Finishes the transactions of a consistent cut, as the groups would do after a crash of all nodes: a share that is
  * prepared is committed if its coordinator's part owes it, and aborted otherwise.
  */
+import { finished as atOnce, type Walk } from '../replicated/walk.ts'
 import type { ShardMap } from '../sharding/shard-map.ts'
 import { addTallies, endMove, type ShardCopy, type ShardPlaces } from './carry.ts'
 import type { FinishShares, Forget } from './commands.ts'
@@ -9,6 +10,10 @@ import { table } from './rows.ts'
 
 /** `copies`: by group. A shard that moves arrives, too, and one of them takes the tallies that the map has (TX38). */
 export function settle(copies: ReadonlyMap<string, ShardCopy>, map: ShardMap): ShardPlaces {
+  return atOnce(settleInSteps(copies, map))
+}
+
+export function* settleInSteps(copies: ReadonlyMap<string, ShardCopy>, map: ShardMap): Walk<ShardPlaces> {
   for (const { group, store } of copies.values()) {
     for (const [tx, { attempt, coordinator, prepared }] of [...table.prepared(store).scan()]) {
       const home = copies.get(coordinator)
@@ -32,5 +37,5 @@ export function settle(copies: ReadonlyMap<string, ShardCopy>, map: ShardMap): S
   }
   const [first] = copies.values()
   if (first !== undefined && map.ended !== undefined) addTallies(first, map.ended.tallies)
-  return endMove(copies, map)
+  return yield* endMove(copies, map)
 }

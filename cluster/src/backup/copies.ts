@@ -1,8 +1,9 @@
-/** The groups of a backup in memory, with all transactions finished (SPEC.md, BU2). */
+/** The groups of a backup, with all transactions finished (SPEC.md, BU2). */
 import { createHash } from 'node:crypto'
-import { GroupCopy, machineOf, type ShardMap, type ShardPlaces, settle } from '@synod/actors'
+import { GroupCopy, machineOf, type ShardMap, type ShardPlaces, settle, settleInSteps } from '@synod/actors'
 import { Failure } from '../process/failure.ts'
 import { type BackupFrame, type Begin, guardGroup, type LogPart, type Moment, unpacked } from './format.ts'
+import type { Scratch } from './scratch.ts'
 
 export type Keys = Extract<BackupFrame, { type: 'keys' }>['entries']
 
@@ -16,14 +17,36 @@ export interface Copies {
   readonly keys: ReadonlyMap<string, Keys>
 }
 
-/** The state at the last restore point of the frames. Throws `Failure` if they are not a complete backup. */
-export async function copiesIn(frames: AsyncIterable<BackupFrame>): Promise<Copies> {
-  const replayed = await replay(frames)
-  return { ...replayed, places: settle(replayed.groups, replayed.begin.map) }
+export interface LoadOptions {
+  /** Holds the rows, so the copies can be read until it is closed. Without it, they must fit in memory. */
+  readonly scratch?: Scratch
+  /** Can reject the backup before any row is loaded. */
+  readonly onBegin?: (begin: Begin) => void
 }
 
-/** Like `copiesIn`, but leaves transactions and moves unfinished, so the frames may omit groups. */
-export async function replay(frames: AsyncIterable<BackupFrame>): Promise<Omit<Copies, 'places'>> {
+/** The state at the last restore point of the frames. Throws `Failure` if they are not a complete backup. */
+export async function copiesIn(
+  frames: AsyncIterable<BackupFrame>,
+  options: LoadOptions = {},
+): Promise<Copies> {
+  const { scratch } = options
+  try {
+    const replayed = await replay(frames, options)
+    const { groups, begin } = replayed
+    const places = scratch ? await scratch.run(settleInSteps(groups, begin.map)) : settle(groups, begin.map)
+    return { ...replayed, places }
+  } catch (error) {
+    // The caller may try another source.
+    scratch?.close()
+    throw error
+  }
+}
+
+/** Like `copiesIn`, but leaves transactions and moves unfinished. */
+export async function replay(
+  frames: AsyncIterable<BackupFrame>,
+  { scratch, onBegin }: LoadOptions = {},
+): Promise<Omit<Copies, 'places'>> {
   const groups = new Map<string, GroupCopy>()
   const keys = new Map<string, Keys[number][]>()
   const later = new Map<string, readonly Uint8Array[]>()
@@ -32,9 +55,13 @@ export async function replay(frames: AsyncIterable<BackupFrame>): Promise<Omit<C
   let begin: Begin | undefined
   for await (const frame of frames) {
     if (frame.type === 'group' && frame.group === guardGroup) continue
-    if (frame.type === 'begin') begin = frame
-    else if (begin === undefined) throw new Failure('the backup does not start with a shard map')
-    else if (frame.type === 'group') groups.set(frame.group, emptyCopy(begin.map, frame.group, frame))
+    await scratch?.pause()
+    if (frame.type === 'begin') {
+      begin = frame
+      onBegin?.(frame)
+    } else if (begin === undefined) throw new Failure('the backup does not start with a shard map')
+    else if (frame.type === 'group')
+      groups.set(frame.group, emptyCopy(begin.map, frame.group, frame, scratch))
     else if (frame.type === 'values') later.set(frame.group, frame.values)
     else if (frame.type === 'keys') {
       const before = keys.get(frame.keyspace)
@@ -47,7 +74,10 @@ export async function replay(frames: AsyncIterable<BackupFrame>): Promise<Omit<C
     } else if (frame.type === 'log') logs.push(frame)
     else if (frame.type === 'moment') {
       moment = frame
-      for (const part of logs.splice(0)) advance(groups, part, frame)
+      for (const part of logs.splice(0)) {
+        advance(groups, part, frame)
+        await scratch?.pause()
+      }
     }
   }
   if (begin === undefined) throw new Failure('the backup contains no shard map')
@@ -83,8 +113,13 @@ function momentOf(begin: Begin, { atMs, cuts }: Moment): Begin {
   return { ...begin, id, madeMs: atMs }
 }
 
-export function emptyCopy(map: ShardMap, group: string, position: GroupCopy['position']): GroupCopy {
+export function emptyCopy(
+  map: ShardMap,
+  group: string,
+  position: GroupCopy['position'],
+  scratch?: Scratch,
+): GroupCopy {
   const config = map.groups[group]
   if (config === undefined) throw new Failure(`the map of this backup has no group ${group}`)
-  return new GroupCopy(group, machineOf(map, config), position)
+  return new GroupCopy(group, machineOf(map, config), position, scratch?.create(group))
 }

@@ -6,7 +6,7 @@ import { hostname } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
-import { type Copies, copiesIn } from './copies.ts'
+import { type Copies, copiesIn, type LoadOptions } from './copies.ts'
 import { type BackupFrame, encodeFrame, readFrames, salvageWarnings, signature } from './format.ts'
 import { momentIn } from './ranges.ts'
 import { inspectBackup } from './tail.ts'
@@ -21,13 +21,18 @@ export interface Backup extends Copies {
  * The state at the restore point that `momentIn` selects from a file or folder, or at the last one in a pipe. `-` is
  * standard input. Throws `Failure` if the backup is missing, corrupt or ambiguous.
  */
-export async function readBackup(path: string, atMs?: number, timeline?: string): Promise<Backup> {
+export async function readBackup(
+  path: string,
+  atMs?: number,
+  timeline?: string,
+  options?: LoadOptions,
+): Promise<Backup> {
   const { file, frames, warnings } = await openBackup(path, atMs, timeline)
-  const copies = await copiesIn(frames)
+  const copies = await copiesIn(frames, options)
   return { ...copies, file, warnings: warnings ?? salvageWarnings(copies.begin) }
 }
 
-export interface OpenedBackup {
+interface OpenedBackup {
   readonly file: string
   readonly frames: AsyncIterable<BackupFrame>
   /** Absent for a stream, which cannot be inspected in advance. */
@@ -35,10 +40,14 @@ export interface OpenedBackup {
 }
 
 /** The frames that `readBackup` reads. */
-export async function openBackup(path: string, atMs?: number, timeline?: string): Promise<OpenedBackup> {
+async function openBackup(path: string, atMs?: number, timeline?: string): Promise<OpenedBackup> {
   if (path !== '-' && !(await isStream(path))) {
     const { file, bytes, warnings } = await momentIn(path, atMs, timeline)
-    return { file, frames: framesOf(file, () => createReadStream(file, { end: bytes - 1 })), warnings }
+    return {
+      file,
+      frames: framesOf(file, () => createReadStream(file, { end: bytes - 1, highWaterMark: 1 << 20 })),
+      warnings,
+    }
   }
   if (atMs !== undefined || timeline !== undefined) {
     throw new Failure('--at and --timeline need a file or folder: save the stream to a file', exitCode.usage)
@@ -184,7 +193,7 @@ async function removeAbandoned(folder: string): Promise<void> {
   }
 }
 
-function hasExited(pid: number): boolean {
+export function hasExited(pid: number): boolean {
   try {
     return !process.kill(pid, 0)
   } catch (error) {

@@ -179,7 +179,13 @@ export class BackupFolder {
   }
 
   async #verify(file: string): Promise<void> {
-    for await (const _ of readFrames(file, this.#fs.blocks(file)));
+    let touchedMs = this.#ports.monotonicMs()
+    for await (const _ of readFrames(file, this.#fs.blocks(file))) {
+      if (file !== this.#draft || this.#ports.monotonicMs() - touchedMs < 1_000) continue
+      // [BU25] Other nodes remove a draft that has stopped changing.
+      await this.#fs.call('touch', file)
+      touchedMs = this.#ports.monotonicMs()
+    }
   }
 
   #path(suffix: string): string {

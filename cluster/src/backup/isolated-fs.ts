@@ -23,6 +23,8 @@ interface Operations {
   /** Durable on return. Returns false, and writes nothing, if the file does not have `expectedSize`. */
   append(file: string, expectedSize: number, bytes: Uint8Array): boolean
   truncate(file: string, size: number): void
+  /** Updates the modification time. */
+  touch(file: string): void
   /** Renames durably. Returns false if `target` exists. */
   publish(file: string, target: string): boolean
   remove(file: string): void
@@ -72,6 +74,7 @@ const operations = {
     return true
   }),
   truncate: fs.truncate,
+  touch: file => fs.utimes(file, new Date(), new Date()).catch(ignore('EPERM', 'ENOTSUP', 'ENOSYS')),
   async publish(file, target) {
     try {
       await fs.link(file, target)

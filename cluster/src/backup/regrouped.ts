@@ -3,42 +3,29 @@ import {
   addTallies,
   anchorsOf,
   dataGroups,
-  GroupCopy,
-  machineOf,
-  regroup,
+  type GroupCopy,
+  regroupInSteps,
   type ShardMap,
   talliesIn,
+  type Walk,
 } from '@synod/actors'
 import { type Carried, carrying } from './carrying.ts'
-import type { Copies } from './copies.ts'
+import { type Copies, emptyCopy } from './copies.ts'
+import type { Scratch } from './scratch.ts'
 
-/** The nodes on one machine share the copies. */
-const done = new WeakMap<Copies, readonly GroupCopy[]>()
-
-/** The data groups of the map, whose next versions are above `versionFloor`. The copies serve no other map afterwards. */
-export function regrouped(
-  copies: Copies,
-  map: ShardMap,
-  carried?: Carried,
-  versionFloor = 0,
-): readonly GroupCopy[] {
-  const groups = done.get(copies) ?? regroupOnce(copies, map, carried, versionFloor)
-  done.set(copies, groups)
-  return groups
-}
-
-function regroupOnce(
+/** Returns the data groups of the map. The copies serve no other map afterwards. */
+export function* regrouped(
   { begin, groups, places }: Copies,
   map: ShardMap,
-  carried: Carried | undefined,
-  versionFloor: number,
-): readonly GroupCopy[] {
+  carried?: Carried,
+  scratch?: Scratch,
+): Walk<readonly GroupCopy[]> {
   // Timers are due by the clock of their group.
   const timeMs = Math.max(0, ...Array.from(groups.values(), ({ position }) => position.timeMs))
   const empty = { slot: 0, index: 0, timeMs, digest: 0 }
   const all = new Map(groups)
   const staying = dataGroups(map).map(config => {
-    const copy = groups.get(config.group) ?? new GroupCopy(config.group, machineOf(map, config), empty)
+    const copy = groups.get(config.group) ?? emptyCopy(map, config.group, empty, scratch)
     all.set(copy.group, copy)
     return copy
   })
@@ -49,8 +36,7 @@ function regroupOnce(
       ? []
       : places.map(place => ({ ...place, keyspace: anchors }))
   const takers = carried && new Map(Array.from(all, ([group, copy]) => [group, carrying(copy, carried)]))
-  regroup(takers ?? all, [...places, ...answers], map)
-  for (const copy of staying) copy.countFrom(versionFloor)
+  yield* regroupInSteps(takers ?? all, [...places, ...answers], map)
   const [heir] = staying
   for (const copy of all.values())
     if (heir && !staying.includes(copy)) addTallies(heir, talliesIn(copy.store))

@@ -1,15 +1,27 @@
-/** Writes the stores from which the nodes of a new cluster start (SPEC.md, BU5). */
-import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+/** Writes the stores from which the nodes of a new cluster start (SPEC.md, BU5 and BU40). */
+import { randomUUID } from 'node:crypto'
+import { closeSync, constants, existsSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync } from 'node:fs'
+import { copyFile, open } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
 import {
   counterFloorRow,
+  type GroupConfig,
+  GroupCopy,
+  machineOf,
   placement,
   quorumReplicaType,
   replicaType,
   restoredRow,
   type ShardMap,
 } from '@synod/actors'
-import { newestLevel, openSqlite, type Storage, type Write } from '@synod/runtime/host'
+import {
+  newestLevel,
+  openSqlite,
+  openStateFile,
+  type Storage,
+  stateFilePath,
+  type Write,
+} from '@synod/runtime/host'
 import { type ActorId, actorId, type NodeId } from '@synod/runtime/protocol'
 import type { RestoredTimeline } from '../config/history.ts'
 import { keepMap, keyspacesOf, learn, settingsOf } from '../config/kept-map.ts'
@@ -20,7 +32,8 @@ import type { Carried } from './carrying.ts'
 import type { Copies } from './copies.ts'
 import type { Begin } from './format.ts'
 import { regrouped } from './regrouped.ts'
-import { firstIncarnation, versionFloor } from './timeline.ts'
+import type { Scratch } from './scratch.ts'
+import { firstIncarnation, highestVersion, versionFloor } from './timeline.ts'
 
 /** What a new cluster begins with. */
 export interface Restore {
@@ -41,10 +54,24 @@ export interface RestoreTarget {
   /** Of the new cluster. */
   readonly map: ShardMap
   readonly timeline: RestoredTimeline
-  readonly carried?: Carried | undefined
+}
+
+/** A backup in the layout of the new cluster. Installing its groups takes the same time at any size. */
+export interface StagedBackup extends Pick<Copies, 'begin' | 'keys'> {
+  readonly highestVersion: number
+  readonly groups: readonly StagedGroup[]
+}
+
+interface StagedGroup {
+  readonly config: GroupConfig
+  readonly position: GroupCopy['position']
+  /** Of a closed state file. */
+  readonly path: string
 }
 
 const storeFile = 'node.db'
+const stateFolder = 'state'
+const firstFileName = '1'
 /** Of a turn: little enough that its rows take no memory to speak of. */
 const turnRows = 16
 
@@ -58,38 +85,80 @@ export function discardUnusedStore(data: string): void {
   const storage = openSqlite(data)
   const isUnused = storage.identity() === undefined
   storage.close()
-  if (isUnused) rmSync(join(data, storeFile))
+  if (!isUnused) return
+  // State files without a store would look like the remains of a node with data.
+  rmSync(join(data, stateFolder), { recursive: true, force: true })
+  syncFolder(data)
+  rmSync(join(data, storeFile))
 }
 
-/** Creates the store of a node that has none. Throws `Failure` if the new cluster has other keyspaces. */
-export function restoreNode(copies: Copies, target: RestoreTarget): void {
+/** Within the data folder of a node, so that its files can be installed by renaming. */
+export function stagingFolder(data: string): string {
+  return join(data, 'restoring')
+}
+
+/** `scratch` holds the copies, in a staging folder. They cannot be read afterwards. */
+export async function stageBackup(
+  copies: Copies,
+  scratch: Scratch,
+  map: ShardMap,
+  carried?: Carried,
+): Promise<StagedBackup> {
+  const { begin, keys } = copies
+  const highest = highestVersion(copies)
+  const groups = (await scratch.run(regrouped(copies, map, carried, scratch))).map(copy => {
+    copy.checkpoint()
+    const { group, position } = copy
+    return { config: map.groups[group] as GroupConfig, position, path: scratch.pathOf(group) }
+  })
+  scratch.closeFiles()
+  for (const { path } of groups) await syncFile(path)
+  return { begin, keys, highestVersion: highest, groups }
+}
+
+/** For another node on this machine: copies the files of its groups to its own staging folder. */
+export async function copyStaged(staged: StagedBackup, { data, node }: RestoreTarget): Promise<StagedBackup> {
+  mkdirSync(stagingFolder(data), { mode: 0o700 })
+  const groups: StagedGroup[] = []
+  for (const group of staged.groups.filter(({ config }) => config.members.includes(node))) {
+    const path = join(stagingFolder(data), basename(group.path))
+    await copyFile(group.path, path, constants.COPYFILE_FICLONE)
+    await syncFile(path)
+    groups.push({ ...group, path })
+  }
+  return { ...staged, groups }
+}
+
+async function syncFile(path: string): Promise<void> {
+  const handle = await open(path, 'r+')
+  await handle.sync().finally(() => handle.close())
+}
+
+/** Creates the store of a node that has none. */
+export function restoreNode(staged: StagedBackup, target: RestoreTarget): void {
   const { data, map } = target
-  requireKeyspaces(copies.begin, map)
-  const draft = join(data, 'restored')
-  rmSync(draft, { recursive: true, force: true })
-  mkdirSync(draft, { recursive: true, mode: 0o700 })
-  const storage = openSqlite(draft)
+  keepMap(data, map)
+  // [BU33] After a crash, this makes the next start call `discardUnusedStore`.
+  learn(data, { mayBeEmpty: true })
+  const storage = openSqlite(data)
   try {
-    restoreInto(storage, copies, target)
+    restoreInto(storage, staged, target)
   } finally {
     storage.close()
   }
-  // The store appears complete or not at all.
-  renameSync(join(draft, storeFile), join(data, storeFile))
-  rmSync(draft, { recursive: true })
-  syncFolder(data)
+  learn(data, {}, ['mayBeEmpty'])
 }
 
-/** Fills an empty store. The identity is written last, and marks the store as complete. */
-export function restoreInto(storage: Storage, copies: Copies, target: RestoreTarget): void {
-  const { cluster, data, node, map, carried, timeline } = target
-  const floor = floors.get(copies) ?? versionFloor(copies, timeline)
-  floors.set(copies, floor)
-  for (const copy of regrouped(copies, map, carried, floor)) {
-    const actor = actorId(replicaType, copy.group)
-    if (map.groups[copy.group]?.members.includes(node)) writeRows(storage, actor, copy.rows())
+/** Fills an empty store, and consumes the staged files. The identity is written last, and marks all as complete. */
+export function restoreInto(storage: Storage, staged: StagedBackup, target: RestoreTarget): void {
+  const { cluster, data, node, map, timeline } = target
+  const floor = versionFloor(staged.highestVersion, timeline)
+  for (const group of staged.groups) {
+    if (group.config.members.includes(node)) installGroup(storage, group, floor, target)
   }
-  for (const { set, from, to, votes, entries } of setsOf(map, copies.keys)) {
+  rmSync(stagingFolder(data), { recursive: true, force: true })
+  syncFolder(data)
+  for (const { set, from, to, votes, entries } of setsOf(map, staged.keys)) {
     if (!Object.hasOwn(votes, node)) continue
     const own = entries.filter(({ key }) => placement(key) >= from && placement(key) < to)
     const rows = own.map(({ key, value, version }) => restoredRow(key, value, version))
@@ -106,8 +175,33 @@ export function restoreInto(storage: Storage, copies: Copies, target: RestoreTar
   storage.setIdentity({ cluster, node, incarnation, amnesiac: false }, new Map(seen))
 }
 
-/** The nodes on one machine share the copies, whose positions the first one changes. */
-const floors = new WeakMap<Copies, number>()
+function installGroup(
+  storage: Storage,
+  { config, position, path }: StagedGroup,
+  floor: number,
+  { data, map }: RestoreTarget,
+): void {
+  const actor = actorId(replicaType, config.group)
+  const file = openStateFile(path, 'write')
+  try {
+    const budget = { cacheBytes: 0, dirtyBytes: 0 }
+    const copy = new GroupCopy(config.group, machineOf(map, config), position, { file, budget })
+    copy.countFrom(floor)
+    writeRows(storage, actor, [copy.seal(firstFileName, randomUUID())])
+  } finally {
+    file.close()
+  }
+  const descriptor = openSync(path, 'r+')
+  try {
+    fsyncSync(descriptor)
+  } finally {
+    closeSync(descriptor)
+  }
+  const installed = stateFilePath(data, actor, firstFileName)
+  mkdirSync(dirname(installed), { recursive: true, mode: 0o700 })
+  renameSync(path, installed)
+  syncFolder(dirname(installed))
+}
 
 const nodesOf = ({ groups }: ShardMap) => [...new Set(Object.values(groups).flatMap(group => group.members))]
 

@@ -1,7 +1,8 @@
 /** What is left when a majority of the members is gone for good. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join as inFolder } from 'node:path'
+import { crc32 } from 'node:zlib'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { actor } from '../app/actors/definition.ts'
 import { join } from '../app/join.ts'
@@ -65,4 +66,25 @@ test('[BU8] the folder of a drained node is rejected', async () => {
   const map = inFolder(data, 'map.json')
   writeFileSync(map, readFileSync(map, 'utf8').replaceAll('"n1"', '"n2"'))
   expect(() => salvaged(data)).toThrow('n1 hosts no replicas')
+})
+
+test('[BU41] state files are read without a change, and a missing or corrupt one is an error', async () => {
+  const [data, file] = [inFolder(folder, 'next'), inFolder(folder, 'a.synod')]
+  await writeBackup(file, salvaged(await stoppedNode()).pieces)
+  const app = await join({ actors: [Counter], data, restore: file })
+  await app.get(Counter, 'b').add()
+  await app.leave()
+  const paths = () => readdirSync(data, { recursive: true }).map(name => inFolder(data, String(name)))
+  const contents = () => paths().map(path => [path, statSync(path).isFile() && crc32(readFileSync(path))])
+  const before = contents()
+  await writeBackup(file, salvaged(data).pieces)
+  expect(contents()).toEqual(before)
+  const values = (await readBackup(file)).groups.get('app.0')?.store.table('v')
+  expect([values?.has('app/a/counters'), values?.has('app/b/counters')]).toEqual([true, true])
+
+  const state = paths().find(path => /app\.0.*\.db$/.test(path)) ?? ''
+  writeFileSync(state, readFileSync(state, 'latin1').replaceAll('counters', 'countars'), 'latin1')
+  expect(() => salvaged(data)).toThrow(state)
+  rmSync(state)
+  expect(() => salvaged(data)).toThrow(state)
 })

@@ -6,20 +6,20 @@ import {
   decodeBatch,
   defaultReplication,
   type GroupConfig,
-  GroupCopy,
+  type GroupCopy,
   logName,
   machineOf,
   quorumReplicaType,
-  replicaType,
   replications,
   type ShardMap,
   storedReplica,
 } from '@synod/actors'
-import { openSqlite, StorageError } from '@synod/runtime/host'
 import { actorId } from '@synod/runtime/protocol'
 import type { Learned } from '../config/kept-map.ts'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
 import { type BackupFrame, backupFormat, encodeFrame, guardFrames, type Salvage } from './format.ts'
+import { Scratch } from './scratch.ts'
+import { StoppedNode } from './stopped-node.ts'
 
 export interface Salvaged extends Salvage {
   /** When the last value was proposed, in Unix milliseconds by the clock of its leader. 0 if that is unknown. */
@@ -32,15 +32,41 @@ const keysPerFrame = 100
 
 /** Throws `Failure` if the folder has no store of a stopped node. */
 export function salvaged(folder: string): Salvaged {
-  const { present: latest, timeline, ...first } = mapIn(folder)
+  const kept = mapIn(folder)
+  const scratch = new Scratch()
+  let stopped: StoppedNode | undefined
+  async function* pieces(frames: Iterable<BackupFrame>): AsyncGenerator<Uint8Array> {
+    try {
+      for (const frame of frames) yield encodeFrame(frame)
+    } catch (error) {
+      throw scratch.explain(error)
+    } finally {
+      stopped?.close()
+    }
+  }
+  try {
+    stopped = new StoppedNode(folder, scratch)
+    const { frames, ...found } = contentsOf(folder, stopped, kept)
+    return { ...found, pieces: pieces(frames) }
+  } catch (error) {
+    stopped?.close()
+    throw scratch.explain(error)
+  }
+}
+
+function contentsOf(
+  folder: string,
+  stopped: StoppedNode,
+  { present: latest, timeline, ...first }: ShardMap & Learned,
+): Omit<Salvaged, 'pieces'> & { readonly frames: Iterable<BackupFrame> } {
   const map = latest ?? first
-  const storage = storeIn(folder)
+  const { storage } = stopped
   const identity = storage.identity()
   if (identity === undefined) throw new Failure(`${folder}: its node has never joined a cluster`)
   const { node, cluster } = identity
   const all = dataGroups(map)
   const own = all.filter(({ members }) => members.includes(node))
-  const copies = own.map(group => storedGroup(storage, map, group))
+  const copies = own.map(group => storedGroup(stopped, map, group))
   const sets = Object.entries(map.registers ?? {}).flatMap(([keyspace, ofKeyspace]) =>
     ofKeyspace.map(({ set, votes }) => ({
       keyspace,
@@ -51,7 +77,6 @@ export function salvaged(folder: string): Salvaged {
   )
   const hostedSets = sets.filter(({ isHosted }) => isHosted)
   if (own.length + hostedSets.length === 0) {
-    storage.close()
     throw new Failure(
       map.nodes?.[node]?.readReplica
         ? `${node} is a read replica, which stores no log: use the data folder of a voter; no backup was written`
@@ -101,19 +126,12 @@ export function salvaged(folder: string): Salvaged {
     }
     yield { type: 'end', groups: own.map(({ group }) => group) }
   }
-  async function* pieces(): AsyncGenerator<Uint8Array> {
-    try {
-      for (const frame of frames()) yield encodeFrame(frame)
-    } finally {
-      storage.close()
-    }
-  }
-  return { ...salvage, lastMs, pieces: pieces() }
+  return { ...salvage, lastMs, frames: frames() }
 }
 
 /** The stored state of a group, and the log entries that follow it. */
 function storedGroup(
-  storage: ReturnType<typeof openSqlite>,
+  stopped: StoppedNode,
   map: ShardMap,
   { group, protocol = defaultReplication }: GroupConfig,
 ): { readonly copy: GroupCopy; readonly values: readonly Uint8Array[]; readonly lastMs: number } {
@@ -121,11 +139,11 @@ function storedGroup(
   const log = replications[protocol]
   if (config === undefined || log?.stored === undefined) throw new Failure(`${group}: its log cannot be read`)
   const machine = machineOf(map, config)
-  const copy = GroupCopy.ofRows(group, machine, storage.rows(actorId(replicaType, group)))
+  const copy = stopped.group(group, machine)
   // The node may have missed the last change of members.
   const present = machine.groupIn?.(copy.store, group) ?? config
   const { slot } = copy.position
-  const rows = storage.rows(actorId(log.log, logName(present)))
+  const rows = stopped.storage.rows(actorId(log.log, logName(present)))
   const values = log.stored(rows, slot)
   const last = values.at(-1) ?? log.stored(rows, slot - 1).at(-1)
   return { copy, values, lastMs: last === undefined ? 0 : decodeBatch(last).wallMs }
@@ -137,14 +155,5 @@ function mapIn(folder: string): ShardMap & Learned {
   } catch (error) {
     if (codeOf(error) !== 'ENOENT' && codeOf(error) !== 'ENOTDIR') throw error
     throw new Failure(`${folder} is not the data folder of one node, such as .synod/n1`, exitCode.usage)
-  }
-}
-
-function storeIn(folder: string): ReturnType<typeof openSqlite> {
-  try {
-    // Like a start, it first brings in what the last turns left beside the store.
-    return openSqlite(folder)
-  } catch (error) {
-    throw error instanceof StorageError ? new Failure(error.message) : error
   }
 }

@@ -220,7 +220,9 @@ class FrameReader {
   async read(at: number, length: number): Promise<Buffer> {
     const end = Math.min(at + length, this.size)
     if (at < this.#from || end > this.#from + this.#block.length) {
-      this.#block = await this.#source.read(at, Math.min(Math.max(length, 1 << 16), this.size - at))
+      // After a skipped frame, only the next header may be needed.
+      const aheadBytes = at > this.#from + this.#block.length + (1 << 16) ? 0 : 1 << 16
+      this.#block = await this.#source.read(at, Math.min(Math.max(length, aheadBytes), this.size - at))
       this.#from = at
     }
     return this.#block.subarray(at - this.#from, end - this.#from)

@@ -19,6 +19,13 @@ export function newTimeline(begin: Begin, nowMs: number): RestoredTimeline {
   }
 }
 
+export function highestVersion({ groups, keys }: Copies): number {
+  let highest = 0
+  for (const { position } of groups.values()) highest = Math.max(highest, position.index)
+  for (const entries of keys.values()) for (const { version } of entries) highest = Math.max(highest, version)
+  return highest
+}
+
 /** More commands than a group sustains, but few enough that the sum of 20 groups' positions is a safe integer. */
 const versionsPerMs = 200
 
@@ -26,10 +33,7 @@ const versionsPerMs = 200
  * [BU34] All new versions of the timeline are above this one. The backup cannot tell how far other timelines have counted,
  * but they count more slowly than the clock.
  */
-export function versionFloor({ groups, keys }: Copies, { id, startedMs }: RestoredTimeline): number {
-  let highest = 0
-  for (const { position } of groups.values()) highest = Math.max(highest, position.index)
-  for (const entries of keys.values()) for (const { version } of entries) highest = Math.max(highest, version)
+export function versionFloor(highest: number, { id, startedMs }: RestoredTimeline): number {
   const clock = startedMs * versionsPerMs
   if (clock > highest) return clock
   // This clock is behind that of an earlier restore. A random gap separates the timeline from its siblings.

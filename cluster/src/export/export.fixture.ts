@@ -4,7 +4,6 @@ import { initialMap } from '@synod/actors'
 import { encode, type Json, nodeId } from '@synod/runtime/protocol'
 import { type BackupFrame, backupFormat, guardFrames } from '../backup/format.ts'
 import type { ExportLine, RowLine } from './ndjson.ts'
-import type { FrameSource } from './rows.ts'
 
 export async function toArray<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
   const all: Item[] = []
@@ -12,12 +11,8 @@ export async function toArray<Item>(items: AsyncIterable<Item>): Promise<Item[]>
   return all
 }
 
-export function inMemory(frames: readonly BackupFrame[]): FrameSource {
-  return {
-    async *frames(isWanted) {
-      yield* frames.filter(isWanted)
-    },
-  }
+export async function* streamOf(frames: Iterable<BackupFrame>): AsyncGenerator<BackupFrame> {
+  yield* frames
 }
 
 /** Each keyspace gets its own group. */

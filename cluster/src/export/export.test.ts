@@ -5,30 +5,38 @@ import { Bank, total } from '../backup/bank.fixture.ts'
 import { collect } from '../backup/collect.ts'
 import { copiesIn, replay } from '../backup/copies.ts'
 import type { BackupFrame, Begin } from '../backup/format.ts'
-import { backupOf, inMemory, toArray } from './export.fixture.ts'
+import { withScratch } from '../backup/scratch.ts'
+import { backupOf, streamOf, toArray } from './export.fixture.ts'
 import { exportLines, writeLines } from './ndjson.ts'
-import type { FrameSource } from './rows.ts'
 
-const rowsOf = async (source: FrameSource, keyspaces?: string[]) =>
-  (await toArray(exportLines(source, { keyspaces }))).filter(line => line.type === 'row')
+const rowsOf = (frames: BackupFrame[], keyspaces?: string[]) =>
+  withScratch(
+    async scratch => {
+      const copies = await copiesIn(streamOf(frames), { scratch })
+      return (await toArray(exportLines(copies, { keyspaces }))).filter(line => line.type === 'row')
+    },
+    { memoryBytes: 0 },
+  )
 
 test('[XP1] an export under transfers conserves money, and matches a restore', async () => {
   const bank = new Bank(1)
   bank.open()
   let inDoubt = 0
+  const backups: BackupFrame[][] = []
   await bank.sim.play(async app => {
     for (let round = 0; round < 10; round++) {
       const about = { cluster: 'bank', map: async () => bank.map, madeMs: 0 }
-      const source = inMemory(await toArray(collect({ ask: app.through('n1').ask, outside: app }, about)))
-      const rows = await rowsOf(source)
-      expect(rows.reduce((sum, { value }) => sum + Number(value), 0)).toBe(total)
-      const restored = [...(await copiesIn(source.frames(() => true))).groups.values()]
-      for (const { value, version, ...place } of rows)
-        expect(restored.flatMap(({ store }) => valueAt(store, place) ?? [])).toEqual([{ value, version }])
-      for (const { store } of (await replay(source.frames(() => true))).groups.values())
-        inDoubt += store.table('p').size
+      backups.push(await toArray(collect({ ask: app.through('n1').ask, outside: app }, about)))
     }
   })
+  for (const source of backups) {
+    const rows = await rowsOf(source)
+    expect(rows.reduce((sum, { value }) => sum + Number(value), 0)).toBe(total)
+    const restored = [...(await copiesIn(streamOf(source))).groups.values()]
+    for (const { value, version, ...place } of rows)
+      expect(restored.flatMap(({ store }) => valueAt(store, place) ?? [])).toEqual([{ value, version }])
+    for (const { store } of (await replay(streamOf(source))).groups.values()) inDoubt += store.table('p').size
+  }
   expect(inDoubt).toBeGreaterThan(0)
 })
 
@@ -42,29 +50,23 @@ test('[XP1] a key that both groups of a move hold appears once', async () => {
     { type: 'entries', group: 'kv.0', entries: encode([assignment]) },
     { type: 'entries', group: 'other.0', entries: encode([assignment, ...adopted]) },
   ]
-  const rows = await rowsOf(inMemory(frames.toSpliced(-1, 0, ...move)))
+  const rows = await rowsOf(frames.toSpliced(-1, 0, ...move))
   expect(rows.map(({ key }) => key).sort()).toEqual(['arrived', 'both', 'waiting'])
 })
 
 test('[XP2] the filter matches whole keyspace names, and rejects unknown ones', async () => {
-  const source = inMemory([...backupOf({ kv: { 'a/b': null }, kv2: { c: 1 } })])
+  const source = [...backupOf({ kv: { 'a/b': null }, kv2: { c: 1 } })]
   expect(await rowsOf(source, ['kv'])).toEqual([
     { type: 'row', keyspace: 'kv', key: 'a/b', value: null, version: 1 },
   ])
   await expect(rowsOf(source, ['kv', 'k'])).rejects.toThrow('there is no keyspace "k": use kv, kv2')
 })
 
-test('[XP3, XP4] a group is loaded only after the previous one was written, and an error leaves no end marker', async () => {
+test('[XP3, XP4] rows are read only after the previous ones were written, and an error leaves no end marker', async () => {
   const frames = [...backupOf({ first: { a: 'x'.repeat(100_000) }, second: { b: 1 } })]
   let written = ''
-  const source: FrameSource = {
-    async *frames(isWanted) {
-      for (const frame of frames.filter(isWanted)) {
-        if (frame.type === 'entries' && frame.group === 'second.0') throw new Error('unreadable')
-        yield frame
-      }
-    },
-  }
+  const source = await copiesIn(streamOf(frames))
+  Object.defineProperty(source.groups.get('second.0'), 'store', { get: () => expect.fail('unreadable') })
   const writeSlowly = async (bytes: Uint8Array) => {
     await new Promise(setImmediate)
     written += bytes

@@ -4,10 +4,11 @@ import { isRow } from '../app/actors/row.ts'
 import { isMarkerKey, parseEntryKey } from '../app/collections/format.ts'
 import { onceType } from '../app/idempotency/once.ts'
 import { isJournalState } from '../app/sagas/journal-format.ts'
+import type { Copies } from '../backup/copies.ts'
 import { type Begin, salvageWarnings, timelineName } from '../backup/format.ts'
 import { keyspacesOf } from '../config/kept-map.ts'
 import { exitCode, Failure } from '../process/failure.ts'
-import { describe, type FrameSource, type Row, rowsIn } from './rows.ts'
+import { type Row, rowsIn } from './rows.ts'
 
 export interface Header {
   readonly type: 'header'
@@ -47,19 +48,14 @@ export interface ExportSummary {
 }
 
 /** Throws `Failure` before the first line if a keyspace does not exist. */
-export async function* exportLines(
-  source: FrameSource,
-  options: ExportOptions = {},
-): AsyncGenerator<ExportLine> {
-  const begin = await describe(source)
+export async function* exportLines(copies: Copies, options: ExportOptions = {}): AsyncGenerator<ExportLine> {
+  const { begin } = copies
   const header = headerOf(begin, options)
   yield header
-  const selected = new Set(header.keyspaces)
   // `join` always uses this cluster name.
   const isApplication = begin.cluster === 'app'
   let rows = 0
-  for await (const { keyspace, key, value, version } of rowsIn(source, begin)) {
-    if (!selected.has(keyspace)) continue
+  for (const { keyspace, key, value, version } of rowsIn(copies, header.keyspaces)) {
     const actor = isApplication && keyspace === actorKeyspace ? actorNameOf(key) : undefined
     if (actor !== undefined && (isMarkerKey(key) || isLibraryRecord(actor, value))) continue
     rows++

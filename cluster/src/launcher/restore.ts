@@ -1,11 +1,21 @@
 /** Gives a local cluster new data: that of a backup, or none (../backup/SPEC.md, BU36). */
 
 import { quorums } from '@synod/actors'
-import { openSqlite, StorageError } from '@synod/runtime/host'
+import { openSqlite } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import type { Copies } from '../backup/copies.ts'
 import { readBackup } from '../backup/file.ts'
-import { layoutOf, type Restore, restoreNode } from '../backup/restore.ts'
+import type { Begin } from '../backup/format.ts'
+import {
+  copyStaged,
+  layoutOf,
+  type Restore,
+  requireKeyspaces,
+  restoreNode,
+  stageBackup,
+  stagingFolder,
+} from '../backup/restore.ts'
+import { type Scratch, withScratch } from '../backup/scratch.ts'
 import { securityWarnings } from '../backup/security.ts'
 import { newTimeline } from '../backup/timeline.ts'
 import type { ClusterConfig, KeyspaceSettings } from '../config/config.ts'
@@ -13,6 +23,7 @@ import { mapOf } from '../config/shard-map.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { readLayout, settleLayout } from './data-folder.ts'
 import type { Replacement } from './replacement.ts'
+import { endedEarly } from './signals.ts'
 
 export interface DataOptions {
   readonly fresh: boolean
@@ -24,11 +35,15 @@ export interface DataOptions {
   readonly report?: (line: string) => void
 }
 
+/** The backup is loaded in its folder, which may be a volume of its own. The other nodes get copies. */
+const firstNode = 'n1'
+
 /** Returns the configuration that fits the data. The caller commits the replacement, or rolls it back. */
 export async function prepareData(
   config: ClusterConfig,
   options: DataOptions,
   replacement: Replacement,
+  signal?: AbortSignal,
 ): Promise<ClusterConfig> {
   const { data } = config
   const { fresh, restore } = options
@@ -40,8 +55,32 @@ export async function prepareData(
       exitCode.usage,
     )
   }
-  const copies = restore && (await readBackup(restore.path, restore.atMs, restore.timeline))
-  const { missing = [], recovering = [] } = copies?.begin.salvage ?? {}
+  const nodes = Array.from({ length: config.nodes }, (_, index) => `n${index + 1}`)
+  let settled = config
+  if (restore === undefined) {
+    replacement.begin(nodes, [config.tokenFile])
+    settleLayout(replacement.staged(), config)
+  } else {
+    const onBegin = (begin: Begin): void => {
+      rejectIncomplete(begin, data)
+      settled = withSecurity(begin, { ...config, keyspaces: restoredKeyspaces(begin, config) }, options)
+      replacement.begin(nodes, [restore.path, config.tokenFile])
+    }
+    const load = async (scratch: Scratch): Promise<void> => {
+      const copies = await readBackup(restore.path, restore.atMs, restore.timeline, { scratch, onBegin })
+      await stage(settled, copies, scratch, replacement)
+    }
+    await withScratch(load, { folder: stagingFolder(replacement.staged(firstNode)), signal }).catch(error => {
+      throw signal?.aborted === true ? endedEarly() : error
+    })
+  }
+  replacement.install()
+  return settled
+}
+
+/** [BU36] */
+function rejectIncomplete({ salvage }: Begin, data: string): void {
+  const { missing = [], recovering = [] } = salvage ?? {}
   const incomplete = [...missing, ...recovering]
   if (incomplete.length > 0 && readLayout(data) !== undefined) {
     throw new Failure(
@@ -50,22 +89,10 @@ export async function prepareData(
       exitCode.usage,
     )
   }
-  const settled = copies
-    ? withSecurity(copies, { ...config, keyspaces: restoredKeyspaces(copies, config) }, options)
-    : config
-  const nodes = Array.from({ length: config.nodes }, (_, index) => `n${index + 1}`)
-  replacement.begin(nodes, [restore?.path, config.tokenFile])
-  stage(settled, copies, replacement)
-  replacement.install()
-  return settled
 }
 
 /** [BU37] */
-function withSecurity(
-  { begin }: Copies,
-  config: ClusterConfig,
-  { inherit, report }: DataOptions,
-): ClusterConfig {
+function withSecurity(begin: Begin, config: ClusterConfig, { inherit, report }: DataOptions): ClusterConfig {
   const original = readLayout(config.data) === undefined ? begin.security : undefined
   let secured = config
   if (inherit?.tls && original?.tls && config.tls === undefined) {
@@ -118,7 +145,7 @@ function resharded(
 }
 
 /** [BU5] The keyspaces of the backup. The configuration may select other shards, groups and log protocols. */
-function restoredKeyspaces({ begin }: Copies, config: ClusterConfig): ClusterConfig['keyspaces'] {
+function restoredKeyspaces(begin: Begin, config: ClusterConfig): ClusterConfig['keyspaces'] {
   const { keyspaces, unsaid, nodes } = config
   const configuredLog = (name: string): string | undefined => {
     const replication = keyspaces[name]?.replication
@@ -140,19 +167,22 @@ function restoredKeyspaces({ begin }: Copies, config: ClusterConfig): ClusterCon
   return restored
 }
 
-function stage(config: ClusterConfig, copies: Copies | undefined, replacement: Replacement): void {
+async function stage(
+  config: ClusterConfig,
+  copies: Copies,
+  scratch: Scratch,
+  replacement: Replacement,
+): Promise<void> {
   const { cluster, nodes, keyspaces } = settleLayout(replacement.staged(), config)
-  if (copies === undefined) return
   const map = mapOf({ members: nodes.map(id => ({ id })), keyspaces })
+  requireKeyspaces(copies.begin, map)
+  const staged = await stageBackup(copies, scratch, map)
   const timeline = newTimeline(copies.begin, Date.now())
-  try {
-    for (const id of nodes) {
-      const data = replacement.staged(id)
-      restoreNode(copies, { cluster, data, node: nodeId(id), map, timeline })
-      // Opening a store verifies its checksums.
-      openSqlite(data).close()
-    }
-  } catch (error) {
-    throw error instanceof StorageError ? new Failure(error.message) : error
+  for (const id of nodes.toReversed()) {
+    await scratch.pause()
+    const target = { cluster, data: replacement.staged(id), node: nodeId(id), map, timeline }
+    restoreNode(id === firstNode ? staged : await copyStaged(staged, target), target)
+    // Opening a store verifies its checksums.
+    openSqlite(target.data).close()
   }
 }

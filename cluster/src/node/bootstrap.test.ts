@@ -27,9 +27,9 @@ test('[BU32] an emptied founder does not restore its timeline again before a joi
     madeMs: 1,
     map: data.map,
   } as const
-  const copies = { begin, groups: new Map(), keys: new Map(), places: [] }
+  const staged = { begin, groups: [], keys: new Map(), highestVersion: 0 }
   const level = { adopt: vi.fn(), restored: vi.fn() } as unknown as ClusterLevel
-  const bootstrap = new Bootstrap(config, { ...data, takeRestore: () => ({ copies }) }, level, vi.fn())
+  const bootstrap = new Bootstrap(config, { ...data, takeRestore: () => ({ staged }) }, level, vi.fn())
   const storage = openSqlite(folder)
   onTestFinished(() => storage.close())
   const timeline = newTimeline(begin, 2)

@@ -109,6 +109,7 @@ export class Bootstrap implements History {
       )
     }
     this.#pending = undefined
+    this.#data.discardRestore()
     if (this.#data.isNew) learn(this.#data.folder, {}, ['mayBeEmpty'])
   }
 
@@ -143,21 +144,20 @@ export class Bootstrap implements History {
   }
 
   #restore(storage: Storage): void {
-    const { copies, carried } = this.#pending ?? {}
-    if (copies === undefined) throw new Error('only a node that has offered a restore point restores it')
+    const { staged } = this.#pending ?? {}
+    if (staged === undefined) throw new Error('only a node that has offered a restore point restores it')
     const { cluster, data, node } = this.#config
-    const timeline = this.timeline() ?? newTimeline(copies.begin, Date.now())
+    const timeline = this.timeline() ?? newTimeline(staged.begin, Date.now())
     this.#log('info', 'restoring from a backup', {
-      of: momentText(copies.begin.madeMs),
+      of: momentText(staged.begin.madeMs),
       timeline: timeline.name,
     })
-    for (const warning of securityWarnings(copies.begin, this.#config)) this.#log('warn', warning, {})
-    restoreInto(storage, copies, {
+    for (const warning of securityWarnings(staged.begin, this.#config)) this.#log('warn', warning, {})
+    restoreInto(storage, staged, {
       cluster,
       data,
       node: nodeId(node),
       map: mapOf(this.#config),
-      carried,
       timeline,
     })
     this.#level.restored(timeline.id)
@@ -166,6 +166,6 @@ export class Bootstrap implements History {
   }
 }
 
-function offerOf({ copies }: PendingRestore): RestoreOffer {
-  return copies === undefined ? {} : { restorePoint: copies.begin.id, time: momentText(copies.begin.madeMs) }
+function offerOf({ staged }: PendingRestore): RestoreOffer {
+  return staged === undefined ? {} : { restorePoint: staged.begin.id, time: momentText(staged.begin.madeMs) }
 }

@@ -1,10 +1,9 @@
 /** The data folder of a node at its start: the map that it was created with, and the backup that it may restore. */
+import { rmSync } from 'node:fs'
 import type { ShardMap } from '@synod/actors'
 import { StorageError } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
-import type { Carried } from '../backup/carrying.ts'
-import type { Copies } from '../backup/copies.ts'
-import { type Backup, readBackup } from '../backup/file.ts'
+import { readBackup } from '../backup/file.ts'
 import { momentText } from '../backup/moment-time.ts'
 import {
   discardUnusedStore,
@@ -12,7 +11,11 @@ import {
   type Restore,
   requireKeyspaces,
   restoreNode,
+  type StagedBackup,
+  stageBackup,
+  stagingFolder,
 } from '../backup/restore.ts'
+import { Scratch } from '../backup/scratch.ts'
 import { securityWarnings } from '../backup/security.ts'
 import { newTimeline } from '../backup/timeline.ts'
 import type { NodeConfig } from '../config/config.ts'
@@ -24,8 +27,7 @@ import type { Log } from './log/log.ts'
 
 /** A backup that is restored unless the cluster exists, or the reason why it cannot be. */
 export interface PendingRestore {
-  readonly copies?: Copies
-  readonly carried?: Carried | undefined
+  readonly staged?: StagedBackup
   readonly problem?: string
 }
 
@@ -39,6 +41,8 @@ export interface OpenData {
   readonly timeline: RestoredTimeline | undefined
   /** Returns it only once, so that its memory can be freed. */
   takeRestore(): PendingRestore | undefined
+  /** Removes the staged files that were not installed. */
+  discardRestore(): void
 }
 
 /**
@@ -55,7 +59,17 @@ export async function openData(
   const awaitsContact = mayHaveUnlistedPeers && members.length + later.length === 1
   if (keptMap(data)?.mayBeEmpty) resetIfUnused(data)
   const mayRestore = restore !== undefined && !hasStore(data) && members.some(({ id }) => id === node)
-  const pending = [mayRestore ? await prepareRestore(config, log, restore, awaitsContact) : undefined]
+  // [BU39] What a killed restore has left.
+  rmSync(stagingFolder(data), { recursive: true, force: true })
+  const scratch = new Scratch({ folder: stagingFolder(data) })
+  const pending: (PendingRestore | undefined)[] = []
+  try {
+    if (mayRestore) pending.push(await prepareRestore(config, log, restore, awaitsContact, scratch))
+  } catch (error) {
+    throw scratch.explain(error)
+  } finally {
+    if (pending[0]?.staged === undefined) scratch.close()
+  }
   const isNew = !hasStore(data)
   const first = mapOf(config)
   // An empty node learns its timeline from its peers.
@@ -68,6 +82,7 @@ export async function openData(
     map,
     timeline: keptMap(data)?.timeline,
     takeRestore: () => pending.pop(),
+    discardRestore: scratch.close,
   }
 }
 
@@ -87,16 +102,23 @@ async function prepareRestore(
   log: Log,
   restore: Restore,
   awaitsContact: boolean,
+  scratch: Scratch,
 ): Promise<PendingRestore | undefined> {
   const { cluster, data, node, members, later = [] } = config
-  const { carried } = restore
+  const { path, atMs, carried } = restore
   const isAlone = members.length + later.length === 1
   const map = mapOf(config)
-  let copies: Backup
+  let staged: StagedBackup
   try {
-    copies = await readBackup(restore.path, restore.atMs, restore.timeline)
-    requireKeyspaces(copies.begin, map)
-  } catch (error) {
+    log('info', 'reading the backup', { path })
+    const copies = await readBackup(path, atMs, restore.timeline, {
+      scratch,
+      onBegin: begin => requireKeyspaces(begin, map),
+    })
+    for (const warning of copies.warnings) log('warn', warning, {})
+    staged = await stageBackup(copies, scratch, map, carried)
+  } catch (cause) {
+    const error = scratch.explain(cause)
     if (isAlone || !(error instanceof Failure || codeOf(error) !== undefined)) throw error
     const problem = (error as Error).message
     log('warn', 'the backup cannot be restored, so this node can only get its data from other nodes', {
@@ -104,13 +126,12 @@ async function prepareRestore(
     })
     return { problem }
   }
-  for (const warning of copies.warnings) log('warn', warning, {})
   // It describes a store that is gone.
   forgetMap(data)
-  if (!isAlone || awaitsContact) return { copies, carried }
-  const timeline = newTimeline(copies.begin, Date.now())
-  log('info', 'restoring from a backup', { of: momentText(copies.begin.madeMs), timeline: timeline.name })
-  for (const warning of securityWarnings(copies.begin, config)) log('warn', warning, {})
-  restoreNode(copies, { cluster, data, node: nodeId(node), map, carried, timeline })
+  if (!isAlone || awaitsContact) return { staged }
+  const timeline = newTimeline(staged.begin, Date.now())
+  log('info', 'restoring from a backup', { of: momentText(staged.begin.madeMs), timeline: timeline.name })
+  for (const warning of securityWarnings(staged.begin, config)) log('warn', warning, {})
+  restoreNode(staged, { cluster, data, node: nodeId(node), map, timeline })
   return undefined
 }

@@ -52,7 +52,9 @@ async function auditAtCommonSlot(
     Math.max(0, ...(view?.audits ?? []).map(({ applied }) => applied))
   for (let attempt = 1, margin = 0; ; attempt++) {
     const base = newest((await lookAtLogs(cluster, map)).find(({ group }) => group === config.group))
-    const view = withReadReplicas(await auditGroup(cluster, map, config, base + margin))
+    const view = withReadReplicas(
+      await auditGroup(cluster, map, config, base + margin, attempt < maxAttempts),
+    )
     if (attempt === maxAttempts || doubtsOf(view).length === 0 || findDifference(view) !== undefined)
       return view
     // A release before 0.3.0 ignores the slot and returns a full audit, which blocks a busy node.

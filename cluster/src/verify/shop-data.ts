@@ -22,6 +22,7 @@ const judges: Readonly<Record<string, Judge>> = {
   orders: judgeOrder,
 }
 const shownProblems = 10
+const maxProblems = 1_000
 const pageRows = 1_000
 
 function judgeStock(key: string, value: Json): string | undefined {
@@ -56,6 +57,8 @@ export interface Reading {
   rows: number
   readonly sums: Record<string, Exact>
   readonly problems: string[]
+  /** Invalid rows beyond those in `problems`. */
+  omitted?: number
 }
 
 export function emptyReading(keyspace: string): Reading {
@@ -65,7 +68,10 @@ export function emptyReading(keyspace: string): Reading {
 export function readRow(reading: Reading, { key, value }: Row): void {
   reading.rows += 1
   const problem = judges[reading.keyspace]?.(key, value)
-  if (problem !== undefined) reading.problems.push(`${reading.keyspace} ${key} ${problem}`)
+  if (problem !== undefined) {
+    if (reading.problems.length < maxProblems) reading.problems.push(`${reading.keyspace} ${key} ${problem}`)
+    else reading.omitted = (reading.omitted ?? 0) + 1
+  }
   for (const [measure, amount] of Object.entries(measures[reading.keyspace]?.(key, value) ?? {})) {
     reading.sums[measure] = plus(reading.sums[measure] ?? 0, amount)
   }
@@ -98,12 +104,13 @@ export function checkRows(readings: readonly Reading[]): Finding {
       detail: `${rows} rows: no negative stock or credit, all order totals correct`,
     }
   }
-  const more = problems.length > shownProblems ? `; and ${problems.length - shownProblems} more` : ''
+  const invalid = readings.reduce((sum, { omitted = 0 }) => sum + omitted, problems.length)
+  const more = invalid > shownProblems ? `; and ${invalid - shownProblems} more` : ''
   return {
     check: 'rows',
     verdict: 'violated',
     detail: `${problems.slice(0, shownProblems).join('; ')}${more}`,
-    evidence: problems.slice(0, 100 * shownProblems),
+    evidence: problems.slice(0, maxProblems),
   }
 }
 

@@ -82,8 +82,10 @@ export async function positions(cluster: Cluster): Promise<Positions> {
 export const begun = ({ groups, phases }: ShardMap) =>
   Object.values(groups).filter(({ group }) => phases?.[group] !== 'begins')
 
-/** Millions of rows take some seconds, and much longer on a busy machine. */
-const countedWithinMs = 60_000
+/** [VF12] A node returns a cursor after this time, and continues with the next request. */
+const auditWaitMs = 2_000
+/** Releases before 0.3.0 count all rows in one request. */
+const auditTimeoutMs = 60_000
 
 /** Audits one group after the other, so that no node has to count everything at once. */
 export async function auditGroups(cluster: Cluster, map: ShardMap): Promise<GroupView[]> {
@@ -92,27 +94,46 @@ export async function auditGroups(cluster: Cluster, map: ShardMap): Promise<Grou
   return views
 }
 
-/** With `slot`, each member hashes its state as of that slot (VF11). */
+/**
+ * With `slot`, each member hashes its state as of that slot (VF11). `allOrNone`: if one misses the slot, the others are not
+ * waited for.
+ */
 export async function auditGroup(
   cluster: Cluster,
   map: ShardMap,
   { group, members }: Pick<GroupView, 'group' | 'members'>,
   slot?: number,
+  allOrNone = false,
 ): Promise<GroupView> {
-  const path = `/admin/audit/${encodeURIComponent(group)}${slot === undefined ? '' : `?slot=${slot}`}`
+  const path = `/admin/audit/${encodeURIComponent(group)}?waitMs=${auditWaitMs}`
+  let isMissed = false
+  const audit = async (node: string): Promise<MemberAudit> => {
+    const at = cluster.nodes.find(({ id }) => id === node)
+    if (at === undefined) throw new Error(`node ${node} is not among the known nodes`)
+    for (let query = slot === undefined ? '' : `&slot=${slot}`; !isMissed; ) {
+      const found = (await cluster.get(at.url + path + query, auditTimeoutMs)) as
+        | MemberAudit
+        | { cursor: string }
+      if (!('cursor' in found)) {
+        isMissed ||= allOrNone && found.stateHash === null
+        return found
+      }
+      query = `&cursor=${found.cursor}`
+    }
+    throw new Error('its audit was cancelled')
+  }
   const [voters, readReplicas] = await Promise.all([
-    auditNodes(cluster, members, path),
-    auditNodes(cluster, readReplicasIn(map), path),
+    auditNodes(members, audit),
+    auditNodes(readReplicasIn(map), audit),
   ])
   return { group, members, ...voters, readReplicas }
 }
 
 async function auditNodes(
-  cluster: Cluster,
   nodes: readonly string[],
-  path: string,
+  audit: (node: string) => Promise<MemberAudit>,
 ): Promise<Pick<GroupView, 'audits' | 'silent'>> {
-  const answers = await Promise.all(nodes.map(node => auditMember(cluster, node, path)))
+  const answers = await Promise.all(nodes.map(node => attempt(() => audit(node))))
   return {
     audits: answers.flatMap(answer => ('value' in answer ? [answer.value as MemberAudit] : [])),
     silent: answers.flatMap((answer, at) =>
@@ -149,12 +170,6 @@ function logOf(
   const known = Object.entries(digests).map(([slot, digest]) => [Number(slot), digest] as const)
   const at = { applied, index, timeMs: 0, digest: digests[applied], digests: known, size }
   return { group, node: nodeId(node), ...at, stateHash: null, audit: null }
-}
-
-async function auditMember(cluster: Cluster, node: string, path: string): Promise<Attempt> {
-  const at = cluster.nodes.find(({ id }) => id === node)
-  if (at === undefined) return { why: `node ${node} is not among the known nodes` }
-  return attempt(() => cluster.get(`${at.url}${path}`, countedWithinMs))
 }
 
 /** [VF6, VF10] The reasons why the audits are not one consistent cut. Empty if they are. */

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ShardMap } from '@synod/actors'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { atRest, holding, member, view } from './audit.fixture.ts'
 import { checkConservation } from './conservation.ts'
 import { worst } from './finding.ts'
@@ -344,4 +344,22 @@ test('[VF1] a read replica is compared with the voters', () => {
     verdict: 'violated',
     detail: expect.stringContaining('n4 differs from the majority'),
   })
+})
+
+test('[VF12] an audit continues over many requests, and a command during a long one leads to a cut', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  onTestFinished(() => void vi.useRealTimers())
+  let commands = 5
+  const { nodes, get } = fake(() => commands, {})
+  const slow: Cluster['get'] = async url => {
+    if (url === '/admin/now') return { groups: [] }
+    const cursor = Number(/cursor=(\d+)/.exec(url)?.[1] ?? 0)
+    if (!url.includes('/audit/') || cursor === 100) return get(url)
+    vi.advanceTimersByTime(2_000)
+    commands = 6
+    return { cursor: String(cursor + 1) }
+  }
+  const judgeCut = async () => [{ check: 'cut', verdict: 'ok', detail: '' } as const]
+  const found = await verifyCluster({ nodes, get: slow }, { patienceMs: 20_000, rows: false, judgeCut })
+  expect(verdictsOf(found)).toEqual(['replicas ok', 'cut ok'])
 })

@@ -54,18 +54,18 @@ export async function verifyCluster(cluster: Cluster, options: VerifyOptions): P
     const isStill = rest.observe(before)
     busy = isStill ? 0 : busy + 1
     if (busy === busyLooks && options.judgeCut !== undefined) {
-      const map = await shardMap(asked)
-      const states = await compareStates(asked, map)
-      const findings = [
-        states.verdict === 'unknown' ? checkLogs(await lookAtLogs(asked, map)) : states,
-        ...(await options.judgeCut()),
-      ]
+      const findings = await lookUnderTraffic(asked, options.judgeCut)
       return { verdict: worst(findings), findings, looks, tookMs: performance.now() - began }
     }
     const late = performance.now() - began > options.patienceMs
     // On a busy cluster, a first look would be useless, so it waits for a still one. When the time is up, any look is
     // better than none.
-    const findings = isStill || late ? await look(asked, keyspaces, before, rest) : undefined
+    let findings = isStill || late ? await look(asked, keyspaces, before, rest) : undefined
+    // [VF12] A scan that outlasts the pauses between commands would never succeed.
+    const isOutOfTime = !late && performance.now() - began > options.patienceMs
+    if (isOutOfTime && findings && worst(findings) === 'unknown' && options.judgeCut !== undefined) {
+      if (!rest.observe(await positions(asked))) findings = await lookUnderTraffic(asked, options.judgeCut)
+    }
     const verdict = findings === undefined ? 'unknown' : worst(findings)
     if (findings !== undefined && (verdict !== 'unknown' || late)) {
       return { verdict, findings, looks, tookMs: performance.now() - began }
@@ -75,6 +75,19 @@ export async function verifyCluster(cluster: Cluster, options: VerifyOptions): P
     )
     await new Promise(resolve => setTimeout(resolve, pauseMs))
   }
+}
+
+/** [VF9, VF11] */
+async function lookUnderTraffic(
+  cluster: Cluster,
+  judgeCut: () => Promise<readonly Finding[]>,
+): Promise<Finding[]> {
+  const map = await shardMap(cluster)
+  const states = await compareStates(cluster, map)
+  return [
+    states.verdict === 'unknown' ? checkLogs(await lookAtLogs(cluster, map)) : states,
+    ...(await judgeCut()),
+  ]
 }
 
 async function look(

@@ -67,25 +67,27 @@ function checkSource(backup: string | undefined, { at, timeline, url, data }: Op
 }
 
 async function* read(backup: string | undefined, options: Options): AsyncGenerator<ExportLine> {
-  const { openBackup } = await import('../../backup/file.ts')
+  const { copiesIn } = await import('../../backup/copies.ts')
+  const { readBackup } = await import('../../backup/file.ts')
   const { readFrames } = await import('../../backup/format.ts')
+  const { Scratch } = await import('../../backup/scratch.ts')
   const { exportLines } = await import('../../export/ndjson.ts')
-  const { Spool, SpoolError } = await import('../../export/spool.ts')
+  const scratch = new Scratch()
   try {
-    const opened = backup === undefined ? undefined : await openBackup(backup, options.at, options.timeline)
-    const spool = await (opened === undefined
-      ? fetchBackup(await findCluster(options), 'export', pieces =>
-          Spool.from(readFrames('the snapshot', pieces)),
-        )
-      : Spool.from(opened.frames))
-    try {
-      yield* exportLines(spool, { keyspaces: options.keyspace, warnings: opened?.warnings ?? [] })
-    } finally {
-      await spool.close()
-    }
-  } catch (error) {
-    // Otherwise `write` would attribute these to the output.
-    throw error instanceof SpoolError || isSystemError(error) ? failure(error) : error
+    const file =
+      backup === undefined ? undefined : await readBackup(backup, options.at, options.timeline, { scratch })
+    const copies =
+      file ??
+      (await fetchBackup(await findCluster(options), 'export', pieces =>
+        copiesIn(readFrames('the snapshot', pieces), { scratch }),
+      ))
+    yield* exportLines(copies, { keyspaces: options.keyspace, warnings: file?.warnings ?? [] })
+  } catch (cause) {
+    const error = scratch.explain(cause)
+    // Otherwise `write` would attribute it to the output.
+    throw isSystemError(error) ? failure(error) : error
+  } finally {
+    scratch.close()
   }
 }
 

@@ -87,8 +87,11 @@ async function ofBackup(path: string, { at, timeline }: Options): Promise<Judged
   const { readBackup } = await import('../../backup/file.ts')
   const { judgeBackup } = await import('../../verify/backup.ts')
   const { timelineName } = await import('../../backup/format.ts')
-  const backup = await readBackup(path, at, timeline)
-  const { begin, file, warnings } = backup
+  const { withScratch } = await import('../../backup/scratch.ts')
+  const { begin, file, warnings, findings } = await withScratch(async scratch => {
+    const backup = await readBackup(path, at, timeline, { scratch })
+    return { ...backup, findings: judgeBackup(backup) }
+  })
   const source = {
     atMs: begin.madeMs,
     file,
@@ -96,7 +99,6 @@ async function ofBackup(path: string, { at, timeline }: Options): Promise<Judged
     timeline: timelineName(begin.timeline),
     warnings,
   }
-  const findings = judgeBackup(backup)
   const missing = begin.salvage ? [...begin.salvage.missing, ...begin.salvage.recovering] : []
   if (missing.length > 0) {
     findings.push({
@@ -129,8 +131,11 @@ async function judgeCut(found: FoundCluster): Promise<readonly Finding[]> {
   const { copiesIn } = await import('../../backup/copies.ts')
   const { readFrames } = await import('../../backup/format.ts')
   const { judgeBackup } = await import('../../verify/backup.ts')
-  return fetchBackup(found, 'snapshot download', async pieces =>
-    judgeBackup(await copiesIn(readFrames('the backup', pieces))),
+  const { withScratch } = await import('../../backup/scratch.ts')
+  return withScratch(scratch =>
+    fetchBackup(found, 'snapshot download', async pieces =>
+      judgeBackup(await copiesIn(readFrames('the backup', pieces), { scratch })),
+    ),
   )
 }
 

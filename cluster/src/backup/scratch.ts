@@ -1,0 +1,136 @@
+/** Temporary state files, which hold the groups of a backup while it is read (SPEC.md, BU38 and BU39). */
+import { randomUUID } from 'node:crypto'
+import { accessSync, constants, rmSync, statfsSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setImmediate as nextRound } from 'node:timers/promises'
+import { getHeapStatistics } from 'node:v8'
+import type { CopyDisk, Walk } from '@synod/actors'
+import { openStateFile, type StandaloneStateFile, StorageError } from '@synod/runtime/host'
+import { codeOf, Failure, systemProblem } from '../process/failure.ts'
+
+/** For the dirty rows of all groups, and again for their caches. */
+const maxMemoryBytes = 32 << 20
+const stepMs = 20
+
+export interface ScratchOptions {
+  /** Is created for the files, and removed by `close`. Without it, they have no names, and end with the process. */
+  readonly folder?: string
+  readonly signal?: AbortSignal | undefined
+  readonly memoryBytes?: number
+}
+
+export class Scratch {
+  /** The share of each file. */
+  readonly budget = { cacheBytes: 0, dirtyBytes: 0 }
+  readonly #options: ScratchOptions
+  readonly #folder: string
+  readonly #files: StandaloneStateFile[] = []
+  readonly #id = randomUUID()
+  #pausedMs = performance.now()
+
+  constructor(options: ScratchOptions = {}) {
+    this.#options = options
+    this.#folder = options.folder ?? temporaryFolder()
+  }
+
+  pathOf(group: string): string {
+    return join(this.#folder, `synod-${this.#id}-${encodeURIComponent(group)}.db`)
+  }
+
+  create(group: string): CopyDisk {
+    const { folder, memoryBytes = Math.min(maxMemoryBytes, getHeapStatistics().heap_size_limit / 32) } =
+      this.#options
+    if (folder === undefined) accessSync(this.#folder, constants.W_OK)
+    else process.off('exit', this.close).on('exit', this.close)
+    try {
+      const file = openStateFile(this.pathOf(group), folder === undefined ? 'scratch' : 'create')
+      const share = memoryBytes / this.#files.push(file)
+      Object.assign(this.budget, { cacheBytes: share, dirtyBytes: share })
+      return { file, budget: this.budget }
+    } catch (error) {
+      rmSync(this.pathOf(group), { force: true })
+      throw error
+    }
+  }
+
+  /** Lets the process handle signals and health checks. Throws the reason of an abort. */
+  async pause(): Promise<void> {
+    if (performance.now() - this.#pausedMs >= stepMs) {
+      await nextRound()
+      this.#pausedMs = performance.now()
+    }
+    this.#options.signal?.throwIfAborted()
+  }
+
+  async run<Result>(walk: Walk<Result>): Promise<Result> {
+    for (;;) {
+      const step = walk.next()
+      if (step.done === true) return step.value
+      await this.pause()
+    }
+  }
+
+  /** Files in a `folder` stay until `close`. */
+  closeFiles(): void {
+    for (const file of this.#files.splice(0)) file.close()
+  }
+
+  /** Removes all files. New ones can be created afterwards. */
+  readonly close = (): void => {
+    process.off('exit', this.close)
+    try {
+      this.closeFiles()
+    } finally {
+      if (this.#options.folder !== undefined) rmSync(this.#folder, { recursive: true, force: true })
+    }
+  }
+
+  /** Turns an error of these files into a `Failure` with its remedy. Returns any other error unchanged. */
+  explain(error: unknown): unknown {
+    if (!(error instanceof Error)) return error
+    const isOwn = error.message.includes(this.#id) || ('path' in error && error.path === this.#folder)
+    if (!isOwn) return error instanceof StorageError ? new Failure(error.message) : error
+    const isFull = codeOf(error) === 'ENOSPC' || error.message.includes('the disk is full')
+    const cause = isFull ? 'the disk is full' : (systemProblem(error) ?? error.message)
+    const space = 'free space of about twice the size of the backup'
+    return new Failure(
+      this.#options.folder === undefined
+        ? `cannot use ${this.#folder} for temporary files (${cause}): set TMPDIR to a folder with ${space}`
+        : `cannot write to ${this.#folder} (${cause}): each node needs ${space}; nothing was restored`,
+    )
+  }
+}
+
+export async function withScratch<Result>(
+  use: (scratch: Scratch) => Promise<Result>,
+  options?: ScratchOptions,
+): Promise<Result> {
+  const scratch = new Scratch(options)
+  try {
+    return await use(scratch)
+  } catch (error) {
+    throw scratch.explain(error)
+  } finally {
+    scratch.close()
+  }
+}
+
+/** Prefers a folder on disk. An unusable `TMPDIR` is returned, so that its first use reports it. */
+export function temporaryFolder(): string {
+  if (process.env.TMPDIR && kindOf(tmpdir()) === 'unusable') return tmpdir()
+  return [tmpdir(), '/var/tmp', '.'].find(folder => kindOf(folder) === 'disk') ?? tmpdir()
+}
+
+/** Linux's tmpfs and ramfs. */
+const memoryFileSystems = [0x01021994, 0x858458f6]
+
+function kindOf(folder: string): 'disk' | 'memory' | 'unusable' {
+  try {
+    accessSync(folder, constants.W_OK)
+    return memoryFileSystems.includes(statfsSync(folder).type) ? 'memory' : 'disk'
+  } catch (error) {
+    if (codeOf(error) === '') throw error
+    return 'unusable'
+  }
+}
