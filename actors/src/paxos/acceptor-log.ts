@@ -10,6 +10,7 @@ import { type Address, assert, nodeOf, type Outbox } from '@synod/runtime/protoc
 import { replayChunk } from '../replicated/log-storage.ts'
 import {
   type AcceptorState,
+  acceptedValue,
   dropTo,
   pvaluesBetween,
   raisePromise,
@@ -75,7 +76,7 @@ function handOver(state: AcceptorState, out: Outbox): void {
   const isBehind = state.vouched - state.handed > tuning.window
   if (state.holdsBack && !isBehind) return
   const from = state.handed + 1
-  const { pvalues, next } = pvaluesBetween(state, from, state.vouched, isBehind ? replayChunk : tuning)
+  const { pvalues, next } = pvaluesBetween(state, from, state.vouched, out, isBehind ? replayChunk : tuning)
   assert(pvalues[0]?.slot === from, 'PX9: the log holds every vouched slot')
   const more = next !== undefined
   state.handed = more ? undefined : state.vouched
@@ -142,7 +143,7 @@ export function onFetch(state: AcceptorState, from: Address, message: Of<'fetch'
     out.send(from, { type: 'compacted', base } satisfies AcceptorMessage)
     return
   }
-  const { pvalues, next } = pvaluesBetween(state, message.from, vouched)
+  const { pvalues, next } = pvaluesBetween(state, message.from, vouched, out)
   if (next === undefined) releaseLease(state, nodeOf(from), out)
   else renewLease(state, nodeOf(from), message.from, out)
   out.send(from, { type: 'fetched', from: message.from, pvalues, vouched } satisfies AcceptorMessage)
@@ -172,7 +173,10 @@ function learnChosen(state: AcceptorState, { slot, ballot, value }: Pvalue, out:
   const before = state.log.get(slot)
   state.vouched = slot
   if (before !== undefined && compareBallots(before.ballot, ballot) >= 0) {
-    assert(sameBytes(before.value, value), 'PX6: above a chosen ballot only the chosen value is accepted')
+    assert(
+      sameBytes(acceptedValue(before, slot, out), value),
+      'PX6: above a chosen ballot only the chosen value is accepted',
+    )
     return
   }
   raisePromise(state, ballot, out)
@@ -201,7 +205,7 @@ function installed(state: AcceptorState, slot: number, out: Outbox): void {
 }
 
 export function onReadLog(state: AcceptorState, message: Of<'readLog'>, out: Outbox): void {
-  const { pvalues } = pvaluesBetween(state, message.from, message.to)
+  const { pvalues } = pvaluesBetween(state, message.from, message.to, out)
   const { base, vouched } = state
   const slots = pvalues.map(({ slot, ballot, value }) => ({ slot, term: printBallot(ballot), value }))
   toReplica(state, { type: 'log.read', request: message.request, base, chosen: vouched, slots }, out)

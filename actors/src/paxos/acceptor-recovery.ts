@@ -61,14 +61,16 @@ export function onRecover(state: AcceptorState, from: Address, message: Of<'reco
     state.lives = lives
     out.save('lives', lives)
   }
-  const { pvalues, next } = pvaluesBetween(state, message.from, state.top)
+  // [PX41]
+  const base = Math.max(state.base, Math.min(state.eviction.slot, state.pendingTrim ?? 0))
+  const { pvalues, next } = pvaluesBetween(state, Math.max(message.from, base + 1), state.top, out)
   const answer: AcceptorMessage = {
     type: 'recovery',
     nonce: message.nonce,
     from: message.from,
     ...(next === undefined ? {} : { next }),
     promise: state.promise,
-    base: state.base,
+    base,
     pvalues,
     lives: state.lives,
   }

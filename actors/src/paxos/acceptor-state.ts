@@ -5,6 +5,7 @@
 import { assert, ChurnMap, type NodeId, type Outbox, type Rows, type Start } from '@synod/runtime/protocol'
 import type { Lives } from '../replicated/lives.ts'
 import type { FromLog } from '../replicated/log.ts'
+import { type Evictable, type Eviction, evict, loadValue, removeEntry } from '../replicated/log-eviction.ts'
 import { eraseLog, hasEnded } from '../replicated/log-life.ts'
 import { allSlots, slotKey, slotOf, storedRows, withoutFrame } from '../replicated/log-storage.ts'
 import { type Ballot, compareBallots, noBallot, type Pvalue } from './ballot.ts'
@@ -22,7 +23,7 @@ export interface AcceptorState {
   // Durable.
   promise: Ballot
   /** Accepted values, by slot, above `base`. */
-  readonly log: Map<number, Entry>
+  readonly log: Map<number, Evictable<Entry>>
   /** Slots up to here are chosen, applied and flushed by the replica beside us, and erased. */
   base: number
   /** The latest lives of members that lost their memory and recovered with our help (rule PX22). */
@@ -41,6 +42,7 @@ export interface AcceptorState {
   /** The highest slot in the log, or `base`. */
   top: number
   logBytes: number
+  readonly eviction: Eviction
   /** The latest claim of a leader: slots up to `chosen` are chosen. */
   claim: { readonly ballot: Ballot; readonly chosen: number }
   /** The sender of the last valid message of a leader or scout, and its time. */
@@ -100,6 +102,7 @@ export function startAcceptor(start: Start<PaxosConfig>, rows: Rows): AcceptorSt
     vouched,
     top: base,
     logBytes: 0,
+    eviction: { slot: 0, bytes: 0 },
     claim: { ballot: noBallot, chosen: 0 },
     leader: undefined,
     heardAt: used && place.others.length > 0 ? start.now.monotonicMs : Number.NEGATIVE_INFINITY,
@@ -130,6 +133,23 @@ function readSlot(state: AcceptorState, key: string, row: unknown): void {
   const [round, by, value, vouched] = row as SlotRow
   remember(state, slotOf(key), { ballot: { round, by }, value })
   state.vouched = Math.max(state.vouched, vouched)
+  evictValues(state, () => true)
+}
+
+function evictValues(
+  { log, eviction, logBytes, base, vouched, place }: AcceptorState,
+  isDurable: (slot: number, entry: Evictable<Entry>) => boolean,
+): void {
+  evict(
+    { entries: log, eviction, bytes: logBytes, base, chosen: vouched },
+    place.tuning.maxResidentBytes,
+    isDurable,
+  )
+}
+
+/** [PX40] */
+export function acceptedValue(entry: Evictable<Entry>, slot: number, out: Outbox): Uint8Array {
+  return loadValue(entry, slot, 2, out)
 }
 
 /** What a log has stored, for somebody who reads it at rest. */
@@ -152,6 +172,10 @@ export function store(state: AcceptorState, slot: number, entry: Entry, out: Out
   remember(state, slot, entry)
   const row: SlotRow = [entry.ballot.round, entry.ballot.by, entry.value, state.vouched]
   out.save(slotKey(slot), row)
+  evictValues(state, (older, { ballot }) => {
+    const stored = out.read?.(slotKey(older)) as SlotRow | undefined
+    return stored?.[0] === ballot.round && stored[1] === ballot.by
+  })
 }
 
 /** Drops the log up to `base`, in memory and in the rows. */
@@ -160,8 +184,7 @@ export function dropTo(state: AcceptorState, base: number, out: Outbox): void {
   const before = state.base
   if (base > before && state.log.size > 0) {
     for (let slot = before + 1; slot <= Math.min(base, state.top); slot++) {
-      state.logBytes -= state.log.get(slot)?.value.length ?? 0
-      state.log.delete(slot)
+      state.logBytes -= removeEntry(state.log, state.eviction, slot)
     }
     out.erase({ from: slotKey(before + 1), to: slotKey(base + 1) })
   }
@@ -182,6 +205,7 @@ export function pvaluesBetween(
   state: AcceptorState,
   from: number,
   to: number,
+  out: Outbox,
   { chunkSlots, chunkBytes }: Pick<PaxosTuning, 'chunkSlots' | 'chunkBytes'> = state.place.tuning,
 ): { pvalues: Pvalue[]; next?: number } {
   const pvalues: Pvalue[] = []
@@ -192,7 +216,7 @@ export function pvaluesBetween(
     if (pvalues.length === chunkSlots || (pvalues.length > 0 && bytes + entry.value.length > chunkBytes)) {
       return { pvalues, next: slot }
     }
-    pvalues.push({ slot, ...entry })
+    pvalues.push({ slot, ballot: entry.ballot, value: acceptedValue(entry, slot, out) })
     bytes += entry.value.length
   }
   return { pvalues }

@@ -6,6 +6,7 @@ import { type Address, assert, type NodeId, type Now, nodeOf, type Outbox } from
 import { claimChosen, handOverHeld, holdBack, vouch } from './acceptor-log.ts'
 import {
   type AcceptorState,
+  acceptedValue,
   pvaluesBetween,
   raisePromise,
   sameBytes,
@@ -42,7 +43,7 @@ export function onPrepare(
 ): void {
   if (!state.votes || refused(state, from, message.ballot, now, out)) return
   raisePromise(state, message.ballot, out)
-  const { pvalues, next } = pvaluesBetween(state, message.from, state.top)
+  const { pvalues, next } = pvaluesBetween(state, message.from, state.top, out)
   send(
     from,
     {
@@ -81,15 +82,16 @@ export function onAccept(
     store(state, slot, { ballot, value }, out)
     vouch(state, out)
   } else {
-    assertChosen(state, slot, value)
+    assertChosen(state, slot, value, out)
   }
   send(from, { type: 'accepted', ballot, slot, ...voteOf(state) }, out)
 }
 
 /** Every later ballot proposes the chosen value, so nothing has to be written again. */
-function assertChosen(state: AcceptorState, slot: number, value: Uint8Array): void {
-  const chosen = state.log.get(slot)?.value
-  if (chosen !== undefined) assert(sameBytes(chosen, value), 'PX6: a chosen value is never replaced')
+function assertChosen(state: AcceptorState, slot: number, value: Uint8Array, out: Outbox): void {
+  const chosen = state.log.get(slot)
+  if (chosen !== undefined)
+    assert(sameBytes(acceptedValue(chosen, slot, out), value), 'PX6: a chosen value is never replaced')
 }
 
 export function onHeartbeat(

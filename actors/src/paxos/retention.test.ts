@@ -52,6 +52,34 @@ test.each([{ maxRetainedBytes: 10 * slotBytes }, { maxRetainedSlots: 10 }])(
   },
 )
 
+test('[PX40] old values leave memory, and are served from their rows, also after a restart', () => {
+  const { acceptor, writeTo, fetch } = compacted({ maxResidentBytes: 4 * slotBytes })
+  const resident = () =>
+    [...acceptor.state.log].filter(([, { value }]) => value instanceof Uint8Array).map(([slot]) => slot)
+  fetch(1)
+  writeTo(30)
+  for (const restarts of [false, true]) {
+    if (restarts) acceptor.restart()
+    expect(resident()).toEqual([27, 28, 29, 30])
+    expect(sent(fetch(9), 'fetched')).toMatchObject([
+      { message: { pvalues: [9, 10, 11].map(slot => ({ slot, value: batch('v') })) } },
+    ])
+  }
+  fetch(30)
+  writeTo(31)
+  expect(acceptor.state.eviction.bytes).toBe(0)
+})
+
+test('[PX41] a recovering acceptor does not receive the evicted part of a retained log', () => {
+  const { acceptor, writeTo, fetch } = compacted({ maxResidentBytes: 4 * slotBytes })
+  fetch(1)
+  writeTo(30)
+  const effects = acceptor.message(peer, { type: 'recover', nonce: 'n', incarnation: '2-x', from: 0 })
+  expect(sent(effects, 'recovery')).toMatchObject([
+    { message: { base: 26, pvalues: [{ slot: 27 }, { slot: 28 }, { slot: 29 }] } },
+  ])
+})
+
 test('[PX35] a member takes no snapshot while its source still serves the log', () => {
   const acceptor = anAcceptor()
   const source = at('n2', 'acceptor')
@@ -87,7 +115,13 @@ const machine: StateMachine = {
 test.each(['wipe', 'crash'] as const)(
   '[PX34] after a %s, one snapshot suffices under writes and message loss',
   fault => {
-    const tuning = { chunkBytes: 4_096, tailBytes: 8_192, flushSlots: 10, leaseMs: 2_000 }
+    const tuning = {
+      chunkBytes: 4_096,
+      tailBytes: 8_192,
+      flushSlots: 10,
+      leaseMs: 2_000,
+      maxResidentBytes: 2_048,
+    }
     const network = new Network({ members: 3, seed: 1, machine, tuning })
     const applied = (id: string) => network.state(id, 'learner').host.applied
     const write = (times: number, keys = 1) => {

@@ -36,7 +36,7 @@ export function onFlushed(state: AcceptorState, slot: number, out: Outbox): void
   const limit = Math.min(slot, state.handed ?? state.vouched)
   const firstLeased = Math.min(...state.leases.values())
   const log = { entries: state.log, bytes: state.logBytes, base: state.base, chosen: state.vouched }
-  const { base, stoppedBy } = compactionPoint({ ...log, limit, firstLeased }, tuning)
+  const { base, stoppedBy } = compactionPoint({ ...log, limit, firstLeased }, tuning, out)
   if (stoppedBy === 'trimBytes') out.setTimer('trim', tuning.retryMs / 10)
   state.pendingTrim = stoppedBy === undefined ? undefined : slot
   dropTo(state, base, out)

@@ -1,5 +1,5 @@
 /** How every log names, reads and compacts its entries. */
-import type { KeyRange, Rows } from '@synod/runtime/protocol'
+import { type KeyRange, newestLevel, type Outbox, type Rows } from '@synod/runtime/protocol'
 import type { LogTuning } from './log-tuning.ts'
 
 const slotPrefix = 'slot/'
@@ -35,7 +35,7 @@ export function withoutFrame(value: Uint8Array): Uint8Array {
 }
 
 export interface RetainedLog {
-  readonly entries: ReadonlyMap<number, { readonly value: Uint8Array }>
+  readonly entries: ReadonlyMap<number, { readonly value: { readonly length: number } }>
   readonly bytes: number
   readonly base: number
   readonly chosen: number
@@ -45,16 +45,21 @@ export interface RetainedLog {
   readonly firstLeased: number
 }
 
+/** After a rollback, an earlier release loads the whole log into memory. */
+const maxRollbackBytes = 128 << 20
+
 /** [PX10, PX34] The new base of a log, and what prevents compacting it down to its tail in this turn. */
 export function compactionPoint(
   log: RetainedLog,
   { tailSlots, tailBytes, maxRetainedSlots, maxRetainedBytes, trimBytes }: LogTuning,
+  { level = newestLevel }: Pick<Outbox, 'level'>,
 ): { readonly base: number; readonly stoppedBy?: 'lease' | 'trimBytes' } {
   let { base, bytes } = log
+  const maxLeasedBytes = level >= 3 ? maxRetainedBytes : Math.min(maxRetainedBytes, maxRollbackBytes)
   const exceeds = (maxSlots: number, maxBytes: number): boolean =>
     base < log.limit && (log.chosen - base > maxSlots || bytes > maxBytes)
   while (exceeds(tailSlots, tailBytes)) {
-    if (base + 1 >= log.firstLeased && !exceeds(maxRetainedSlots, maxRetainedBytes))
+    if (base + 1 >= log.firstLeased && !exceeds(maxRetainedSlots, maxLeasedBytes))
       return { base, stoppedBy: 'lease' }
     if (log.bytes - bytes >= trimBytes) return { base, stoppedBy: 'trimBytes' }
     base++

@@ -34,6 +34,8 @@ export interface LogTuning {
   /** Beyond either size, the log is compacted regardless of leases. */
   readonly maxRetainedSlots: number
   readonly maxRetainedBytes: number
+  /** Beyond this size, the oldest chosen values are read from disk. */
+  readonly maxResidentBytes: number
   /** How much log one turn erases, so that the end of a lease does not stall the node. */
   readonly trimBytes: number
   /** How long a member waits for an answer before it asks again, or asks another member. */
@@ -61,8 +63,9 @@ export const defaultTuning: LogTuning = {
   tailSlots: 10_000,
   tailBytes: 8 << 20,
   leaseMs: 15_000,
-  maxRetainedSlots: 200_000,
-  maxRetainedBytes: 128 << 20,
+  maxRetainedSlots: 300_000,
+  maxRetainedBytes: 2 ** 31,
+  maxResidentBytes: 48 << 20,
   trimBytes: 32 << 20,
   retryMs: 200,
   handOverMs: 3_000,

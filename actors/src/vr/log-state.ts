@@ -2,6 +2,7 @@
 import { assert, ChurnMap, type NodeId, type Outbox, type Rows, type Start } from '@synod/runtime/protocol'
 import type { Lives } from '../replicated/lives.ts'
 import type { LogConfig } from '../replicated/log.ts'
+import { type Evictable, type Eviction, evict, loadValue, removeEntry } from '../replicated/log-eviction.ts'
 import { hasEnded } from '../replicated/log-life.ts'
 import {
   allSlots,
@@ -24,7 +25,7 @@ export interface LogState {
   /** The last view whose initial log this member stored completely. Its status is normal if this equals `view`. */
   lastNormal: number
   /** The entries after `base`, up to `op`, without gaps. */
-  readonly entries: Map<number, Entry>
+  readonly entries: Map<number, Evictable<Entry>>
   base: number
   op: number
   lives: Lives
@@ -40,6 +41,7 @@ export interface LogState {
   /** The highest commit-number that the primary of this view has announced. */
   announced: number
   bytes: number
+  readonly eviction: Eviction
   /** The primary of this view, once it has started the view. */
   leader: NodeId | undefined
   previousLeader: NodeId | undefined
@@ -81,7 +83,8 @@ export function loadLog(start: Start<LogConfig>, rows: Rows, out: Outbox): LogSt
   const member = memberOf(start)
   const [view, lastNormal] = (rows.get('view') as ViewRow | undefined) ?? [initialView(member), 0]
   const base = (rows.get('base') as number | undefined) ?? member.after?.slot ?? 0
-  const entries = new ChurnMap<number, Entry>()
+  const entries = new ChurnMap<number, Evictable<Entry>>()
+  const eviction = { slot: 0, bytes: 0 }
   let commit = Math.max(base, (rows.get('commit') as number | undefined) ?? 0)
   let bytes = 0
   for (const [key, row] of rows.entries(allSlots)) {
@@ -89,12 +92,13 @@ export function loadLog(start: Start<LogConfig>, rows: Rows, out: Outbox): LogSt
     entries.set(slotOf(key), { view: preparedIn, value: withoutFrame(value) })
     commit = Math.max(commit, committed)
     bytes += value.length
+    evict({ entries, eviction, bytes, base, chosen: commit }, member.tuning.maxResidentBytes, () => true)
   }
   const op = base + entries.size
   const intactIn = [member.config.born?.[start.node], rows.get('recovered')]
   const votes = !start.amnesiac || intactIn.includes(start.incarnation)
   return {
-    ...{ member, view, lastNormal, entries, base, op, votes, commit, bytes },
+    ...{ member, view, lastNormal, entries, base, op, votes, commit, bytes, eviction },
     lives: (rows.get('lives') as Lives | undefined) ?? {},
     hasEnded: hasEnded(rows),
     matched: votes && lastNormal === view ? op : commit,
@@ -153,8 +157,7 @@ export function truncate(state: LogState, out: Outbox): void {
 function erase(state: LogState, from: number, to: number, out: Outbox): void {
   if (from > to) return
   for (let op = from; op <= to; op++) {
-    state.bytes -= state.entries.get(op)?.value.length ?? 0
-    state.entries.delete(op)
+    state.bytes -= removeEntry(state.entries, state.eviction, op)
   }
   out.erase({ from: slotKey(from), to: slotKey(to + 1) })
 }
@@ -181,8 +184,14 @@ export function compact(state: LogState, out: Outbox): void {
   const { base } = compactionPoint(
     { entries, bytes, base: state.base, chosen: commit, limit, firstLeased },
     member.tuning,
+    out,
   )
   if (base > state.base) advanceBase(state, base, out)
+  evict(
+    { entries, eviction: state.eviction, bytes: state.bytes, base, chosen: commit },
+    member.tuning.maxResidentBytes,
+    (op, { view }) => (out.read?.(slotKey(op)) as EntryRow | undefined)?.[0] === view,
+  )
 }
 
 /** [VR7] As many entries as fit into one message. Empty if `from` is not in the log. */
@@ -190,6 +199,7 @@ export function chunkOf(
   state: LogState,
   from: number,
   to: number,
+  out: Outbox,
   { chunkSlots, chunkBytes }: Pick<LogTuning, 'chunkSlots' | 'chunkBytes'> = state.member.tuning,
 ): Entry[] {
   const chunk: Entry[] = []
@@ -198,7 +208,7 @@ export function chunkOf(
     if (entry === undefined) break
     bytes += entry.value.length
     if (bytes > chunkBytes && chunk.length > 0) break
-    chunk.push(entry)
+    chunk.push({ view: entry.view, value: loadValue(entry, op, 1, out) })
   }
   return chunk
 }
@@ -217,7 +227,7 @@ export function deliver(state: LogState, out: Outbox): void {
   const { delivered, commit, member } = state
   if (delivered === undefined || delivered >= commit) return
   const limits = commit - delivered > member.tuning.window ? replayChunk : member.tuning
-  const values = chunkOf(state, delivered + 1, commit, limits).map(({ value }) => value)
+  const values = chunkOf(state, delivered + 1, commit, out, limits).map(({ value }) => value)
   assert(values.length > 0, 'VR11: the log retains undelivered entries')
   const more = delivered + values.length < commit
   state.delivered = more ? undefined : commit

@@ -270,7 +270,7 @@ function onReplay(state: LogState, { from, flushed }: Of<'replay'>, now: Now, ou
 function onReadLog(state: LogState, { from, to, request }: Of<'readLog'>, out: Outbox): void {
   const { member, base, commit } = state
   const first = Math.max(from, base + 1)
-  const slots = chunkOf(state, first, to).map(({ view, value }, index) => ({
+  const slots = chunkOf(state, first, to, out).map(({ view, value }, index) => ({
     slot: first + index,
     term: termOf(member, view),
     value,

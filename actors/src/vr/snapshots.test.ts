@@ -39,3 +39,27 @@ test('[VR11] entries of an earlier view that follow a snapshot are neither commi
   expect(sent(effects, 'commitOk')).toMatchObject([{ message: { op: 0 } }])
   expect(log.describe()).toMatchObject({ status: 'view-change', commit: 1 })
 })
+
+test('[VR11] [PX40] evicted entries are replayed from their rows, also after a restart', () => {
+  const config = groupOf(3, { maxResidentBytes: 0 })
+  const log = startActor(vrLog, config, {}, { self: actor('n2', 'vr-log'), incarnation: '1-a' })
+  for (const op of [1, 2, 3])
+    log.message(actor('n1', 'vr-primary'), {
+      type: 'prepareOp',
+      view: 1,
+      op,
+      commit: op - 1,
+      value: batch(op),
+    })
+  log.message(actor('n2', 'learner'), { type: 'flushed', slot: 0 })
+  for (const restarts of [false, true]) {
+    if (restarts) log.restart()
+    expect([...log.state.entries.values()].map(({ value }) => value instanceof Uint8Array)).toEqual([
+      false,
+      false,
+      true,
+    ])
+    const effects = log.message(actor('n2', 'learner'), { type: 'replay', from: 1, flushed: 0 })
+    expect(sent(effects, 'log.decided')).toMatchObject([{ message: { values: [batch(1), batch(2)] } }])
+  }
+})

@@ -93,7 +93,7 @@ export function onGetState(state: LogState, node: NodeId, from: number, out: Out
     }
     return
   }
-  const entries = chunkOf(state, from, state.op)
+  const entries = chunkOf(state, from, state.op, out)
   if (from + entries.length > state.op) state.leases.delete(node)
   else state.leases.set(node, { from, tick: state.ticks })
   toLog(state.member, node, { type: 'newState', from, entries, ...summaryOf(state) }, out)
