@@ -84,17 +84,6 @@ export function* keysDescending({ blocks }: SortedKeys, from: string, to?: strin
   }
 }
 
-/** The keys from `from` and below `to`, for reading. It shares whole blocks, so it is valid only until the next change. */
-export function sliceKeys({ blocks, version }: SortedKeys, from: string, to: string): SortedKeys {
-  const touched = blocks.slice(Math.max(0, blockOf(blocks, from)), blockOf(blocks, to) + 1)
-  const trimmed = touched.map((block, at) =>
-    at === 0 || at === touched.length - 1
-      ? block.slice(positionIn(block, from), positionIn(block, to))
-      : block,
-  )
-  return { blocks: trimmed.filter(block => block.length > 0), version }
-}
-
 export function copyKeys({ blocks, version }: SortedKeys): SortedKeys {
   return { blocks: blocks.map(block => [...block]), version }
 }
