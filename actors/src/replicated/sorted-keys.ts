@@ -72,18 +72,6 @@ export function* keysBetween(keys: SortedKeys, from: string, to?: string): Gener
   }
 }
 
-/** The keys below `to`, or from the end, down to `from`. The keys must not change during the scan. */
-export function* keysDescending({ blocks }: SortedKeys, from: string, to?: string): Generator<string> {
-  for (let at = to === undefined ? blocks.length - 1 : blockOf(blocks, to); at >= 0; at--) {
-    const block = blocks[at] as string[]
-    for (let end = to === undefined ? block.length : positionIn(block, to); end > 0; end--) {
-      const key = block[end - 1] as string
-      if (key < from) return
-      yield key
-    }
-  }
-}
-
 export function copyKeys({ blocks, version }: SortedKeys): SortedKeys {
   return { blocks: blocks.map(block => [...block]), version }
 }
