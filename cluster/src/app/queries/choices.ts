@@ -7,6 +7,7 @@ import { hash32, type IndexScan } from '@synod/actors'
 import { rowKey } from '../actors/keys.ts'
 import type { Outside } from '../environment.ts'
 import type { ChangeFeed } from '../watch/change-feed.ts'
+import { firstKeys, randomKey } from './key-ranges.ts'
 
 /** The place of this process among those that choose. */
 export interface Share {
@@ -106,8 +107,7 @@ export class Choices {
   }
 
   #divide({ type, keys }: Candidates): Division {
-    const head: string[] = []
-    for (const key of keys({})) if (head.push(key) > maxRanked) break
+    const head = firstKeys(keys({}), maxRanked + 1)
     if (head.length <= maxRanked) return this.#byRank(head.map(key => rowKey(type, key)))
     const [last = ''] = keys({ reverse: true })
     const start = randomKey(head, last, () => this.#outside.random())
@@ -128,17 +128,6 @@ export class Choices {
     }
     return { own: () => rotated(own.length > 0 ? own : rows), all: () => rotated(rows) }
   }
-}
-
-/** A string roughly between the first keys and the last one, made of the characters in which they differ. */
-function randomKey(head: readonly string[], last: string, random: () => number): string {
-  const [lowest = ''] = head
-  let common = 0
-  while (common < lowest.length && lowest[common] === last[common]) common++
-  const alphabet = [...new Set([...head, last].map(key => key.slice(common, common + 8)).join(''))]
-  const pick = (from: readonly string[]): string => from[Math.floor(random() * from.length)] ?? ''
-  const leading = alphabet.filter(one => one >= lowest.charAt(common) && one <= last.slice(common))
-  return last.slice(0, common) + pick(leading) + Array.from({ length: 7 }, () => pick(alphabet)).join('')
 }
 
 function first(rows: Iterable<string>, fits: Fits): string | undefined {

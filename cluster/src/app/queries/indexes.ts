@@ -1,5 +1,5 @@
 /** Reads the stored indexes of this process's replica of a group, and waits until they are usable. */
-import { endOfPrefix, type IndexReader, type IndexScan } from '@synod/actors'
+import type { IndexReader, IndexScan } from '@synod/actors'
 import { assert, StorageError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
@@ -9,6 +9,7 @@ import type { Change, ChangeFeed } from '../watch/change-feed.ts'
 import type { Candidates } from './choices.ts'
 import { keyIndex, storedName, unknownPrefix } from './definitions.ts'
 import { encode, type IndexKey, keyAt } from './encoding.ts'
+import { type Keys, keysUnder, mapped } from './key-ranges.ts'
 import { namePrefix } from './row-index.ts'
 import { inRowOrder } from './row-order.ts'
 import { type Entry, firstRows, maxUnknown, type Seek, type SeekPage } from './seek.ts'
@@ -95,7 +96,7 @@ export class Indexes {
     const { validation } = state
     if (!validation.isDone && this.#outside.nowMs() >= state.nextStepMs) {
       validations.set(index.identity, state)
-      if (!validation.step(index, keys)) {
+      if (!validation.step(index, keys, () => this.#outside.random())) {
         return index.isReady
           ? { reason: `${subject} is waiting for a checkpoint`, retryMs: pollMs }
           : building(subject, index)
@@ -202,18 +203,6 @@ export class Indexes {
 
 function building(subject: string, { progress }: IndexReader): Delay {
   return { reason: `${subject} is being built (${Math.floor(100 * progress)}%)`, retryMs: pollMs }
-}
-
-type Keys = Generator<string, undefined>
-
-function* mapped<To>(items: Iterable<string>, map: (item: string) => To): Generator<To, undefined> {
-  for (const item of items) yield map(item)
-}
-
-/** The keys that follow a prefix in the positions. */
-function keysUnder(index: IndexReader, prefix: string, { from = '', to, reverse }: IndexScan): Keys {
-  const range = { from: prefix + from, to: to === undefined ? endOfPrefix(prefix) : prefix + to, reverse }
-  return mapped(index.scan(range), position => position.slice(prefix.length))
 }
 
 /** The keys with an encoded value, merged with those whose values are unknown. */

@@ -114,12 +114,13 @@ test('[OQ9] a function that mutates the state or rejects affects neither the row
 
 test.each([
   ['a small type', 20_000, 290],
-  ['the sample of a large type', 100, 50],
+  ['the sample of a large type', 100, 280],
 ])('[OQ10] a changed constant takes effect at once in %s', (_, actors, limit) =>
-  play([above(299)], async ({ apps: [app] }) => {
+  play([Item], async ({ apps: [app] }) => {
     validationLimits.actors = actors
-    app.define([Item])
     await fill(app, 300)
+    app.define([above(299)])
+    expect(await app.find(Item, 'above', true)).toEqual([])
     app.define([above(limit)])
     expect(await app.find(Item, 'above', true)).toHaveLength(299 - limit)
   }),
@@ -131,8 +132,9 @@ test('[OQ10] beyond the sample, the background pass finds a changed constant', (
     await fill(app, 300)
     app.define([above(280)])
     expect(await app.find(Item, 'above', true)).toHaveLength(19)
+    Object.assign(validationLimits, { samples: 0, actorsPerStep: 0 })
     app.define([above(270)])
-    await app.find(Item, 'above', true)
+    expect(await app.find(Item, 'above', true)).toHaveLength(19)
     await outside.sleep(3_000)
     expect(await app.find(Item, 'above', true)).toHaveLength(29)
   }))

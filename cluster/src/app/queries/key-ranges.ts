@@ -1,0 +1,31 @@
+/** Lazy ranges of actor keys in a stored index. */
+import { endOfPrefix, type IndexReader, type IndexScan } from '@synod/actors'
+
+export type Keys = Generator<string, undefined>
+
+export function* mapped<To>(items: Iterable<string>, map: (item: string) => To): Generator<To, undefined> {
+  for (const item of items) yield map(item)
+}
+
+/** The keys that follow a prefix in the positions. */
+export function keysUnder(index: IndexReader, prefix: string, { from = '', to, reverse }: IndexScan): Keys {
+  const range = { from: prefix + from, to: to === undefined ? endOfPrefix(prefix) : prefix + to, reverse }
+  return mapped(index.scan(range), position => position.slice(prefix.length))
+}
+
+export function firstKeys(keys: Iterable<string>, limit: number): string[] {
+  const head: string[] = []
+  for (const key of keys) if (head.push(key) >= limit) break
+  return head
+}
+
+/** A string roughly between the first keys and the last one, made of the characters in which they differ. */
+export function randomKey(head: readonly string[], last: string, random: () => number): string {
+  const [lowest = ''] = head
+  let common = 0
+  while (common < lowest.length && lowest[common] === last[common]) common++
+  const alphabet = [...new Set([...head, last].map(key => key.slice(common, common + 8)).join(''))]
+  const pick = (from: readonly string[]): string => from[Math.floor(random() * from.length)] ?? ''
+  const leading = alphabet.filter(one => one >= lowest.charAt(common) && one <= last.slice(common))
+  return last.slice(0, common) + pick(leading) + Array.from({ length: 7 }, () => pick(alphabet)).join('')
+}
