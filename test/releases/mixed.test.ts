@@ -164,6 +164,7 @@ function testFinalization(releaseName: string): void {
     await goesOn(load)
     const wayBack = /All nodes run 0\.3\.0\.\nYou can roll back until you finalize/
     await expect.poll(async () => (await upgrade()).stdout).toMatch(wayBack)
+    expect((await cli('status', '--url', nodes.url('n1'))).stdout).toContain('upgrade  not finalized')
     await load.end()
     await nodes.verified()
   })

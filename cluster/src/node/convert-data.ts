@@ -4,21 +4,24 @@
  */
 import { existsSync, statfsSync } from 'node:fs'
 import { join } from 'node:path'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setTimeout as pause } from 'node:timers/promises'
 import { bytesToImport, importSegments, machineOf, replicaType } from '@synod/actors'
 import { monotonicMs, newestLevel, openSqlite, type SqliteStorage, StorageError } from '@synod/runtime/host'
 import { actorId } from '@synod/runtime/protocol'
 import { markConversion, unmarkConversion } from '../process/conversion-marker.ts'
 import { Failure } from '../process/failure.ts'
-import { startBytes } from './fullness/disk-gauge.ts'
 import { inMb } from './fullness/words.ts'
 import type { Log } from './log/log.ts'
 import type { OpenData } from './open-data.ts'
 
 type Folder = Pick<OpenData, 'folder' | 'isNew' | 'map'>
 
-/** State files have partly filled pages, and a write-ahead log. */
-const sizeFactor = 1.5
+/** State files have partly filled pages. */
+const sizeFactor = 1.6
+/** Of one transaction of the import. */
+const maxWalBytes = 256 << 20
+/** Between two steps. A health check needs several iterations of the event loop. */
+const pauseMs = 5
 const reportIntervalMs = 10_000
 
 /** Throws `Failure` if the store cannot be read, or the disk is too small. It commits no turn, so peers notice nothing. */
@@ -56,7 +59,7 @@ async function importGroups(
     for (const name of files.names()) files.create(name)
   }
   const totalBytes = pending.reduce((sum, { bytes }) => sum + bytes, 0)
-  requireSpace(folder, sizeFactor * totalBytes + Math.min(startBytes, totalBytes), freeBytes(folder))
+  requireSpace(folder, sizeFactor * totalBytes + Math.min(maxWalBytes, totalBytes), freeBytes(folder))
   log('info', 'converting the data to state files', { groups: pending.length, bytes: totalBytes })
   let doneBytes = 0
   let reportedMs = monotonicMs()
@@ -69,7 +72,7 @@ async function importGroups(
       crypto.randomUUID(),
     )) {
       markConversion(folder)
-      await nextTurn()
+      await pause(pauseMs)
       if (monotonicMs() - reportedMs < reportIntervalMs) continue
       reportedMs = monotonicMs()
       log('info', 'conversion in progress', {

@@ -46,6 +46,8 @@ export type ActorParts = Pick<NodeOptions, 'openStorage' | 'begin' | 'port' | 't
   readonly changes?: ((group: string) => ChangeListener | undefined) | undefined
   /** Further actors of the node. */
   readonly beside?: readonly Placement[] | undefined
+  /** [LV2] Confirms an upgrade in advance. */
+  readonly finalizeUpgrade?: boolean | undefined
   readonly hopeless?: WatchOptions['hopeless']
 }
 
@@ -72,14 +74,14 @@ export interface StartedActors {
 }
 
 const finalizeReminder =
-  'the upgrade is not finalized, so new features are disabled and the data must fit in memory; to finalize it (this disables rollback): synod upgrade --confirm'
+  'the upgrade is not finalized, so new features are disabled and the data must fit in memory; to finalize it (this disables rollback): synod upgrade --confirm, or the option finalizeUpgrade of join'
 
 /** Throws `Failure` if the store is damaged or belongs to another node. */
 export async function startActors(
   config: NodeConfig,
   records: Records,
   { server, log, onFatal }: ActorPorts,
-  { changes, beside = [], hopeless, ...parts }: ActorParts,
+  { changes, beside = [], hopeless, finalizeUpgrade, ...parts }: ActorParts,
 ): Promise<StartedActors> {
   const { data, events, metrics, recording } = records
   const { folder, isNew, map } = data
@@ -100,6 +102,7 @@ export async function startActors(
     identity: map.id === undefined ? undefined : { id: map.id, ...(map.isNamed && { isNamed: true }) },
     map: () => present.now.epoch,
     keep: facts => learn(folder, facts),
+    finalizesUpgrade: finalizeUpgrade === true,
     remind: () => log('warn', finalizeReminder, {}),
     nowMs: monotonicMs,
   })

@@ -53,6 +53,8 @@ interface Seen {
   readonly sagas: readonly string[]
   /** The last good backup that the cluster made by itself. Null if it makes none. */
   readonly backup: string | null
+  /** Present until an upgrade is finalized. */
+  readonly canRollBack?: true
   /** Between nodes with different configurations. */
   readonly disagreements: readonly string[]
   /** The nodes whose wall clock is wrong. */
@@ -118,6 +120,7 @@ export const status = look<LookOptions & { readonly check?: true }, Seen>({
         sameCluster(options),
       ),
       backup: lastBackup(overview),
+      ...(overview.wayBack && { canRollBack: true }),
       disagreements: disagreementsIn(links),
       clocks: clocksApart(links),
       secret: Object.fromEntries(
@@ -169,6 +172,9 @@ export const status = look<LookOptions & { readonly check?: true }, Seen>({
       ...(seen.backup === null ? [] : [`backup   ${seen.backup}`]),
       ...(dashboard === null ? [] : [`dashboard ${dashboard}`]),
       ...(refusal === undefined ? [] : [`full     writes that add data are rejected: ${refusal}`]),
+      ...(seen.canRollBack
+        ? [`upgrade  not finalized; see: ${clusterLine('upgrade', ...sameCluster(options))}`]
+        : []),
       ...seen.sagas.map(text => `saga     ${text}`),
       ...seen.disagreements.map(text => `mismatch ${text}`),
       ...seen.tls.map(text => `tls      ${text}`),

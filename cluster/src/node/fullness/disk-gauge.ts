@@ -8,7 +8,7 @@ import type { DiskUse } from './judgement.ts'
  * The space that a start needs: it moves the journal into the table of rows, and both may have 32 MB, as may the
  * write-ahead log.
  */
-export const startBytes = 64 << 20
+const startBytes = 64 << 20
 /** A checkpoint first writes every page that it changes to a write-ahead log: at worst one for each row. */
 const maxCheckpointBytes = 128 << 20
 /**

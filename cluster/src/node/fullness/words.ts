@@ -20,7 +20,8 @@ export function refusal(heard: ReadonlyMap<NodeId, Fullness>): string {
   ].join('. ')
 }
 
-const finalize = 'finalize the upgrade, which disables rollback (synod upgrade --confirm)'
+const finalize =
+  'finalize the upgrade, which disables rollback (synod upgrade --confirm, or the option finalizeUpgrade of join)'
 
 function rollbackText(full: readonly Told[]): string[] {
   if (full.length === 0) return []

@@ -12,6 +12,7 @@ class Nodes {
   members = ids
   areConfirmed = true
   reminders = 0
+  finalizesUpgrade = false
   readonly running = ids.map(() => this.#run())
   readonly levels: ClusterLevel[]
   readonly notes: string[] = []
@@ -52,6 +53,7 @@ class Nodes {
       written: this.keptWritten.get(at) ?? 1,
       identity: this.ids.get(at),
       map: () => 1,
+      finalizesUpgrade: this.finalizesUpgrade,
       remind: () => void this.reminders++,
       nowMs: () => this.nowMs,
     }
@@ -142,6 +144,18 @@ describe('the level of a cluster', () => {
     nodes.levels[2]?.confirm()
     nodes.seconds(3)
     expect([nodes.written, nodes.notes]).toEqual([all(newestLevel), ['confirmed']])
+  })
+
+  test('[LV2] a confirmation in advance waits for the last node', () => {
+    const nodes = new Nodes(false)
+    nodes.finalizesUpgrade = true
+    nodes.restart(0, false)
+    nodes.old.add(2)
+    nodes.seconds(5)
+    expect(nodes.stored).toEqual(all(1))
+    nodes.old.clear()
+    nodes.seconds(3)
+    expect(nodes.written).toEqual(all(newestLevel))
   })
 
   test('[LV2] a hold is passed on for nodes of 0.2.0, also after a restart', () => {

@@ -46,6 +46,8 @@ export interface LevelPorts {
   readonly map: () => number
   /** Durable when it returns. */
   keep(facts: { readonly held: number } | { readonly written: number } | ClusterId): void
+  /** Whether the operator has confirmed an upgrade in advance. */
+  readonly finalizesUpgrade: boolean
   /** Called daily while an upgrade only awaits the operator's confirmation. */
   remind(): void
   nowMs(): number
@@ -267,11 +269,11 @@ export class ClusterLevel {
 
   /** [LV2, LV6] */
   #riseWhenDue(node: Running): void {
-    const { nowMs, remind } = this.#ports
+    const { nowMs, remind, finalizesUpgrade } = this.#ports
     const next = this.#next()
     if (next === undefined || this.missing().length > 0) return
     const areNew = this.#isBootstrapping && [...this.#heard.values()].every(({ told }) => told.isNew)
-    if (areNew) this.#rise(node, next)
+    if (areNew || finalizesUpgrade) this.#rise(node, next)
     else if (nowMs() - this.#remindedMs >= dayMs) {
       this.#remindedMs = nowMs()
       remind()
