@@ -83,7 +83,7 @@ export class Choices {
   release(row: string, point: number, isLater: boolean): void {
     this.#chosen.delete(row)
     if (isLater) {
-      const { version } = this.#feed.found(row)
+      const version = this.#feed.kept(row)?.version ?? 0
       this.#lent.delete(row)
       if (version < point) this.#lent.set(row, { version, untilMs: this.#outside.nowMs() + lentMs })
     } else if (point > this.#feed.point) this.#taken.set(row, point)

@@ -130,7 +130,7 @@ export class Indexes {
   unknown(actor: Actor, name: string): readonly Change[] {
     const keys = keysUnder(this.#index(actor, name), unknownPrefix, {})
     return firstRows(
-      mapped(keys, key => this.#read(rowKey(actor.type, key))),
+      mapped(keys, key => this.#feed.read(rowKey(actor.type, key))),
       maxUnknown,
     ).entries
   }
@@ -168,14 +168,14 @@ export class Indexes {
   ofType(type: string, after?: string): Iterable<Change> {
     return mapped(
       inRowOrder(type, from => this.#keys(type, { from }), after),
-      row => this.#read(row),
+      row => this.#feed.read(row),
     )
   }
 
   /** For callers of 0.2.0: the actors with this value or an unknown one, in row order. */
   find(actor: Actor, name: string, value: IndexKey, after?: string): Iterable<Change> {
     const keysFrom = (from: string): Keys => matchesOf(this.#index(actor, name), encode(value), { from })
-    return mapped(inRowOrder(actor.type, keysFrom, after), row => this.#read(row))
+    return mapped(inRowOrder(actor.type, keysFrom, after), row => this.#feed.read(row))
   }
 
   #keys(type: string, range: IndexScan): Keys {
@@ -183,11 +183,7 @@ export class Indexes {
   }
 
   #entry(type: string, key: string, position: string): Entry {
-    return { ...this.#read(rowKey(type, key)), position }
-  }
-
-  #read(row: string): Change {
-    return { row, kept: this.#feed.kept(row)?.row }
+    return { ...this.#feed.read(rowKey(type, key)), position }
   }
 
   #index({ type }: Actor, name: string): IndexReader {

@@ -158,7 +158,7 @@ describe.each([
       ]
       for (const [involved, query] of queries) {
         const first = await query()
-        const [reads, scans] = [vi.spyOn(ChangeFeed.prototype, 'kept'), vi.spyOn(Store.prototype, 'scan')]
+        const [reads, scans] = [vi.spyOn(ChangeFeed.prototype, 'read'), vi.spyOn(Store.prototype, 'scan')]
         expect(await query(first.next)).toHaveLength(20)
         const scanned = scans.mock.settledResults.flatMap(({ value }) => value.entries)
         expect(reads.mock.calls.length + scanned.length).toBeLessThanOrEqual(20 * involved)

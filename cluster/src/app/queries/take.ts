@@ -144,7 +144,7 @@ export class Taking {
     const isKnown = (row: string): boolean => tried.has(row) || isOver(search, row)
     const hasValue = (row: string): boolean =>
       actorIn(row)?.type === actor.type &&
-      positionIn(actor, index, { row, kept: feed.kept(row)?.row })?.startsWith(encode(value)) === true
+      positionIn(actor, index, feed.read(row))?.startsWith(encode(value)) === true
     const claimed = Array.from(ahead.keys(), place => place.slice(keyspace.length + 1)).filter(hasValue)
     const rows = indexes.candidates(actor, index, value)
     for (let tries = 0; tries < maxTriesPerTurn; tries++) {

@@ -1,6 +1,6 @@
 /** Answers questions about a group from the replica in this process: those of other processes, and its own. */
 import { sizeOf } from '@synod/actors'
-import type { Json } from '@synod/runtime/protocol'
+import { type Json, StorageError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
 import { actorIn } from '../actors/keys.ts'
@@ -46,17 +46,17 @@ export async function answer(
   await reach(group, question.point, mostWaitMs, ports.outside)
   if (!group.isHere || feed.isRebuilding || feed.point < question.point) return undefined
   const respond = (): AnyAnswer | undefined => read(group, question, ports)
-  if (question.type === 'snapshot' && (question.range.keys !== '' || question.maxBytes === 0))
-    return respond()
   const dueAt = ports.outside.nowMs() + indexWaitMs
   try {
+    if (question.type === 'snapshot' && (question.range.keys !== '' || question.maxBytes === 0))
+      return respond()
     // A reload may replace the definition meanwhile.
     const wanted = indexFor(question, ports)
     return await group.indexes.whenReady(wanted, dueAt, () =>
       indexFor(question, ports)?.actor === wanted?.actor ? respond() : undefined,
     )
   } catch (error) {
-    if (!(error instanceof Unavailable)) throw error
+    if (!(error instanceof Unavailable || error instanceof StorageError)) throw error
     return question.acceptsNotReady && { notReady: error.message }
   }
 }

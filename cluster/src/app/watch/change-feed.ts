@@ -11,6 +11,7 @@ import {
   valueCount,
   valuesIn,
 } from '@synod/actors'
+import { StorageError } from '@synod/runtime/protocol'
 import type { Found } from '../../client/attempts.ts'
 import { keyspace } from '../actors/keys.ts'
 import type { Kept, Row } from '../actors/row.ts'
@@ -55,10 +56,15 @@ export class ChangeFeed implements ChangeListener {
   /** The contents of the replica when changes were last skipped. */
   #toldOf: object | undefined
   #hasEnded = false
+  #hadReplica = false
 
   /** `replica`: undefined while the node starts. */
   constructor(replica: () => ReplicaData | undefined) {
-    this.#replica = replica
+    this.#replica = () => {
+      const data = replica()
+      this.#hadReplica ||= data !== undefined
+      return data
+    }
   }
 
   changed(values: readonly ValueChange[], history?: number): void {
@@ -125,8 +131,10 @@ export class ChangeFeed implements ChangeListener {
     return this.#recent.at(-1) ?? this.#since ?? { point: this.point, history: undefined }
   }
 
+  /** The replica is restarting, or replacing a corrupt state file. */
   get isRebuilding(): boolean {
-    return this.#replica()?.isRebuilding === true
+    const replica = this.#replica()
+    return replica === undefined ? this.#hadReplica : replica.isRebuilding === true
   }
 
   /** How far the replica is. */
@@ -142,12 +150,27 @@ export class ChangeFeed implements ChangeListener {
     return this.#replica()?.contents
   }
 
-  /** A row as this process knows it: perhaps a moment old. Undefined while the node starts. */
+  /** A row as this process knows it: perhaps a moment old. Undefined while the replica starts, or cannot be read. */
   kept(row: string): Kept | undefined {
     const replica = this.#replica()
     if (replica === undefined) return undefined
-    const { value, version = 0 } = valueAt(replica.store, { keyspace, key: row }) ?? {}
-    return { row: value as unknown as Row | undefined, version }
+    try {
+      const { value, version = 0 } = valueAt(replica.store, { keyspace, key: row }) ?? {}
+      return { row: value as unknown as Row | undefined, version }
+    } catch (error) {
+      // The host has seen it too, and restarts the replica or ends the node.
+      if (error instanceof StorageError) return undefined
+      throw error
+    }
+  }
+
+  /** For query results. It throws a `StorageError`, because a failed read must not look like an absent row. */
+  read(row: string): Change {
+    const replica = this.#replica()
+    return {
+      row,
+      kept: (replica && valueAt(replica.store, { keyspace, key: row }))?.value as Row | undefined,
+    }
   }
 
   /** The same, as the store returns what it reads. */

@@ -34,7 +34,7 @@ export function rangeOf({ type, keys }: RangeName): Range {
   return {
     isOne: true,
     has: ({ row }) => row === own,
-    now: ({ feed }) => [{ row: own, kept: feed.kept(own)?.row }],
+    now: ({ feed }) => [feed.read(own)],
   }
 }
 

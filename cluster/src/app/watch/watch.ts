@@ -117,9 +117,10 @@ export function watch<State extends object, On extends Methods>(
 /** Undefined if the replica cannot provide it yet. */
 function localSnapshot(group: Group, name: RangeName): Change[] | undefined {
   const { feed } = group
+  if (feed.isRebuilding) return undefined
   // The node is waiting for its peers. This is the state at point 0, and another snapshot follows.
   if (name.keys === '' && feed.contents === undefined) return []
-  if (feed.isRebuilding || (name.keys === '' && feed.index(keyIndex.name) === undefined)) return undefined
+  if (name.keys === '' && feed.index(keyIndex.name) === undefined) return undefined
   try {
     const rows = snapshotRows(group, name, maxSnapshotBytes())
     if (rows === undefined) throw snapshotTooLarge(name, maxSnapshotBytes())
