@@ -62,9 +62,14 @@ export interface ChildHandle<Result> {
 /**
  * Keeps such a script running and sends it a message for each call, so that its compiled code serves the next one.
  */
-export function keepScript<Result>(script: string): ChildHandle<Result> {
+export function keepScript<Result>(script: string, nodeFlags: readonly string[] = []): ChildHandle<Result> {
   const file = fileURLToPath(new URL(script, import.meta.url))
-  const child = owned(fork(file, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] }))
+  const child = owned(
+    fork(file, {
+      execArgv: [...process.execArgv, ...nodeFlags],
+      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    }),
+  )
   const lost = new Promise<never>((_, reject) => {
     child.on('error', reject)
     child.once('exit', code =>

@@ -23,7 +23,7 @@ import { benchScaling, scalingSeconds } from './scaling.ts'
 import { benchService, serviceSeconds, serviceWarmUpSeconds, systemNames } from './service/service.ts'
 import { workloads } from './service/workloads.ts'
 import { benchSimulation } from './simulation.ts'
-import { benchSize } from './size.ts'
+import { benchSize, defaultActors, sizeParts, sizeSeconds } from './size/size.ts'
 import { benchTell } from './tell.ts'
 import { benchTracing } from './tracing.ts'
 
@@ -48,7 +48,7 @@ const benches: Readonly<Record<string, Bench>> = {
   change: { run: benchChange },
   scaling: { run: benchScaling, seconds: scalingSeconds },
   grow: { run: benchGrow },
-  size: { run: benchSize },
+  size: { run: benchSize, seconds: sizeSeconds },
   ready: { run: benchReady },
   simulation: { run: benchSimulation },
 }
@@ -68,6 +68,12 @@ function positive(text: string): number {
   const number = Number(text)
   if (Number.isInteger(number) && number > 0 && number <= 100_000) return number
   throw new InvalidArgumentError('use a whole number from 1 to 100000.')
+}
+
+function actorCount(text: string): number {
+  const number = Number(text)
+  if (number % 10_000 === 0 && number > 0 && number <= 1e9) return number
+  throw new InvalidArgumentError('use a multiple of 10000, up to 1e9.')
 }
 
 function fiveOrSeven(text: string): number {
@@ -92,7 +98,9 @@ async function bench(name: string, flags: Flags): Promise<void> {
   const reports: BenchReport[] = []
   for (const one of name === 'all' && flags.against === undefined ? Object.keys(benches) : [name]) {
     const found =
-      flags.against === undefined || one === 'service' ? benches[one] : againstReleased(flags.against, one)
+      flags.against === undefined || one === 'service' || one === 'size'
+        ? benches[one]
+        : againstReleased(flags.against, one)
     if (found === undefined) continue
     const seconds = flags.seconds ?? found.seconds ?? defaultSeconds
     const report = await found.run({ ...flags, seconds, progress })
@@ -111,7 +119,7 @@ await new Command('bench')
   .addOption(
     new Option(
       '--seconds <n>',
-      `measuring time of each line (default ${defaultSeconds}; service ${serviceSeconds}; scaling ${scalingSeconds})`,
+      `measuring time of each line (default ${defaultSeconds}; service ${serviceSeconds}; scaling ${scalingSeconds}; size ${sizeSeconds})`,
     ).argParser(positive),
   )
   .addOption(
@@ -143,10 +151,12 @@ await new Command('bench')
       positive,
     ),
   )
+  .option('--actors <n>', `size: stored actors (default ${defaultActors})`, actorCount)
+  .addOption(listOption('--parts <list>', 'size: run only some of', sizeParts))
   .addOption(listOption('--workloads <list>', 'service: run only some of', Object.keys(workloads)))
   .addOption(listOption('--systems <list>', 'service: run Synod and only some of', systemNames))
   .option('--profile <folder>', "service: write CPU profiles of Synod's processes, from an extra round")
-  .option('--against <commit>', 'put, checkout, service: compare with another commit')
+  .option('--against <commit>', 'put, checkout, service, size: compare with another commit')
   .option('--json', 'print one JSON object instead of tables')
   .option('--check', 'exit with 1 if a floor or a goal is missed')
   .action(bench)

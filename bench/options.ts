@@ -16,6 +16,9 @@ export interface BenchOptions {
   readonly kills?: number
   /** Rows of each kind in the size and ready benches, instead of their default. */
   readonly rows?: number
+  /** The actors of the size benchmark, and its parts. Default: all parts. */
+  readonly actors?: number
+  readonly parts?: readonly string[]
   /** The workloads and systems of the service benchmark. Default: all. */
   readonly workloads?: readonly string[]
   readonly systems?: readonly string[]

@@ -6,7 +6,7 @@ import { percentile, type Value } from './figures/value.ts'
 import { fillShop } from './fill-shop.ts'
 import { scratchFolder } from './leftovers.ts'
 import type { BenchOptions } from './options.ts'
-import { defaultRows } from './size.ts'
+import { defaultRows } from './size/shop.ts'
 import { startSynod } from './synod-cluster.ts'
 
 const goalSeconds = 5

@@ -1,15 +1,12 @@
-/**
- * `pnpm bench size`: the cost of 300,000 rows: the time to create them, the memory of each node, and the bytes on its
- * disk.
- */
+/** The cost of 300,000 rows of the shop: the time to create them, and the memory and disk space of each node. */
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import type { BenchReport } from './figures/figure.ts'
-import type { Value } from './figures/value.ts'
-import { type Filled, fillShop } from './fill-shop.ts'
-import type { BenchOptions } from './options.ts'
-import { residentBytes, settledResident } from './settled.ts'
-import { startSynod } from './synod-cluster.ts'
+import type { BenchReport } from '../figures/figure.ts'
+import type { Value } from '../figures/value.ts'
+import { type Filled, fillShop } from '../fill-shop.ts'
+import type { BenchOptions } from '../options.ts'
+import { residentBytes, settledResident } from '../settled.ts'
+import { startSynod } from '../synod-cluster.ts'
 
 export const defaultRows = 100_000
 const initGoalSeconds = 10
@@ -26,7 +23,7 @@ interface NodeSize {
   readonly disk: number
 }
 
-export async function benchSize({ progress, rows = defaultRows }: BenchOptions): Promise<BenchReport> {
+export async function benchShopSize({ progress, rows = defaultRows }: BenchOptions): Promise<BenchReport> {
   const cluster = await startSynod()
   try {
     const pids = cluster.nodes.map(node => node.pid)
@@ -81,7 +78,7 @@ export function sizeValues(filled: readonly Filled[], sizes: readonly NodeSize[]
   ]
 }
 
-function folderBytes(folder: string): number {
+export function folderBytes(folder: string): number {
   const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter(entry => entry.isFile())
   return files.reduce((sum, file) => sum + statSync(join(file.parentPath, file.name)).size, 0)
 }

@@ -1,0 +1,218 @@
+/** The measurements of the size benchmark on library processes. */
+import { rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { clusterProgram } from '../../cluster/src/config/command.ts'
+import { removeFolder } from '../../cluster/src/launcher/places.ts'
+import { run } from '../children.ts'
+import { count, type Figure, type Measured } from '../figures/figure.ts'
+import { percentile, type Value } from '../figures/value.ts'
+import { inRounds, type Side } from '../put.ts'
+import { waitFor } from '../wait.ts'
+import { type ClusterOptions, type SizeCluster, secondsOf, secret, timeoutMs } from './cluster.ts'
+import type { Usage } from './member.ts'
+
+export interface SizeRun {
+  readonly actors: number
+  readonly seconds: number
+  readonly warmUp: number | undefined
+  /** The clusters that parts share, started on first use. */
+  large(): Promise<SizeCluster>
+  small(): Promise<SizeCluster>
+  seed(options: Partial<ClusterOptions>): Promise<SizeCluster>
+  readonly against: { readonly commit: string; readonly checkout: string } | undefined
+  report(...results: readonly (Value | Figure)[]): void
+}
+
+export const smallActors = 100_000
+const smallName = `${count(smallActors)} actors`
+const hotActors = 10_000
+const callers = 64
+const goals = { rssMb: 600, delayMs: 20, timesSmall: 2 } as const
+/** An earlier release keeps all actors in its heap. */
+const released = { maxActors: 1_000_000, heapMb: 4_096 } as const
+/** With 10 million actors, this is a day of keys at 100 per second. */
+const keysPerActor = 0.864
+
+export function peakRss(when: string, { peakRssBytes }: Usage): Value {
+  return { what: `peak RSS ${when}`, ours: peakRssBytes / 1e6, unit: 'MB', goal: goals.rssMb }
+}
+
+function delays(during: string, { delayP99Ms, delayMaxMs }: Usage): Value[] {
+  return [
+    { what: `event-loop delay, ${during}, p99`, ours: delayP99Ms, unit: 'ms', goal: goals.delayMs },
+    { what: `event-loop delay, ${during}, max`, ours: delayMaxMs, unit: 'ms' },
+  ]
+}
+
+function comparedWithSmall(what: string, unit: Value['unit'], ours: number, value: number): Value {
+  return { what, unit, ours, peer: { name: smallName, value }, goal: Math.round(goals.timesSmall * value) }
+}
+
+/** The medians of three interleaved rounds. */
+async function onBoth(
+  { large, small }: SizeRun,
+  measure: (cluster: SizeCluster) => Promise<number>,
+): Promise<[large: number, small: number]> {
+  const clusters = [await large(), await small()] as const
+  const samples: [number[], number[]] = [[], []]
+  for (let round = 0; round < 3; round++) {
+    for (const at of [0, 1] as const) samples[at].push(await measure(clusters[at]))
+  }
+  return [percentile(samples[0], 0.5), percentile(samples[1], 0.5)]
+}
+
+async function rates({ actors, large, seed, against, seconds, warmUp, report }: SizeRun): Promise<void> {
+  const ours = await large()
+  const theirs =
+    against &&
+    (await seed({
+      checkout: against.checkout,
+      heapMb: released.heapMb,
+      actors: Math.min(actors, released.maxActors),
+    }))
+  for (const [what, maxAccounts, ratio] of [
+    [`calls, ${count(hotActors)} hot actors`, hotActors, 0.9],
+    ['calls, uniform', actors, 0.5],
+  ] as const) {
+    const sides = (theirs ? [ours, theirs] : [ours]).map(cluster => writesOn(cluster, maxAccounts))
+    const [measured, peer] = (await inRounds(sides, callers, seconds, warmUp)) as [Measured, Measured?]
+    const name = `${against?.commit}, ${count(theirs?.options.actors ?? 0)} actors`
+    report({ what, ours: measured, floor: { ratio }, ...(peer && { peer: { ...peer, name } }) })
+  }
+  await theirs?.remove()
+}
+
+function writesOn(cluster: SizeCluster, maxAccounts: number): Side {
+  const load = {
+    workload: 'write',
+    callers,
+    accounts: Math.min(maxAccounts, cluster.options.actors),
+  } as const
+  return {
+    async measure({ warmUpSeconds, seconds }) {
+      if (warmUpSeconds > 0) await cluster.load({ ...load, seconds: warmUpSeconds })
+      return cluster.load({ ...load, seconds })
+    },
+    stop: async () => undefined,
+  }
+}
+
+async function memory({ actors, large, seconds, report }: SizeRun): Promise<void> {
+  const cluster = await large()
+  const load = { workload: 'write', accounts: actors, seconds } as const
+  await cluster.load({ ...load, callers })
+  const usage = await cluster.usage()
+  report(peakRss('after uniform writes', usage), {
+    what: 'live heap',
+    ours: usage.heapBytes / 1e6,
+    unit: 'MB',
+  })
+  // With few callers, the delay comes from checkpoints and not from queued calls.
+  await cluster.load({ ...load, callers: 4 })
+  report(...delays('checkpoints', await cluster.usage()))
+}
+
+async function start(sizeRun: SizeRun): Promise<void> {
+  const times = await onBoth(sizeRun, async cluster => {
+    await cluster.load({ workload: 'write', accounts: cluster.options.actors, callers, seconds: 2 })
+    await cluster.kill()
+    return 1_000 * (await secondsOf(() => cluster.start().then(() => cluster.until('write'))))
+  })
+  sizeRun.report(comparedWithSmall('start of all members after a kill', 'ms', ...times))
+}
+
+async function backup({ large, report }: SizeRun): Promise<void> {
+  const cluster = await large()
+  const [file, secretFile] = [join(cluster.folder, 'backup.synod'), join(cluster.folder, 'secret')]
+  writeFileSync(secretFile, secret, { mode: 0o600 })
+  const verify = (...args: string[]): Promise<string> =>
+    run(
+      process.execPath,
+      [`--max-old-space-size=${cluster.options.heapMb}`, clusterProgram, 'verify', ...args],
+      { timeoutMs },
+    )
+  const steps: Record<string, () => Promise<unknown>> = {
+    backup: () => cluster.call('n1', 'backup', file),
+    'verify of the backup': () => verify(file),
+    'verify of the cluster': () => verify('--url', `${cluster.members.n1}`, '--secret-file', secretFile),
+  }
+  for (const [what, step] of Object.entries(steps)) report({ what, ours: await secondsOf(step), unit: 's' })
+  report(peakRss('after backup and verify', await cluster.usage()))
+  rmSync(file)
+}
+
+async function replace({ actors, large, report }: SizeRun): Promise<void> {
+  const cluster = await large()
+  await cluster.kill(['n3'])
+  removeFolder(join(cluster.folder, 'n3'))
+  const ours = await secondsOf(async () => {
+    await cluster.start({}, ['n3'])
+    await cluster.call('n3', 'ready')
+    await waitFor(
+      'the rows of n3',
+      timeoutMs,
+      async () => (await cluster.rows('n3')) >= actors || undefined,
+      500,
+    )
+    await cluster.until('write')
+  })
+  report(
+    { what: 'replacing a replica', ours, unit: 's' },
+    peakRss('after the replacement', await cluster.usage()),
+  )
+}
+
+async function queries(sizeRun: SizeRun): Promise<void> {
+  const { large, small, seconds, report } = sizeRun
+  const deployIndex = async (cluster: SizeCluster): Promise<number> => {
+    await cluster.kill()
+    await cluster.start({ isIndexed: true })
+    return secondsOf(() => cluster.until('find'))
+  }
+  const cluster = await large()
+  report({ what: 'index build', ours: await deployIndex(cluster), unit: 's' })
+  const usage = await cluster.usage()
+  report(...delays('index build', usage), peakRss('after the index build', usage))
+  await deployIndex(await small())
+  for (const workload of ['list', 'find'] as const) {
+    const times = await onBoth(sizeRun, async one => {
+      const load = { workload, accounts: one.options.actors, callers: 1, seconds: seconds / 6 }
+      const { p50Ms = Number.NaN, rejected } = await one.call('n1', 'load', load)
+      if (rejected !== 0) throw new Error(`${rejected} pages of ${workload} were rejected`)
+      return 1_000 * p50Ms
+    })
+    report(comparedWithSmall(`a page of ${workload}, p50`, 'µs', ...times))
+  }
+}
+
+async function keys({ actors, seed, seconds, report }: SizeRun): Promise<void> {
+  const heapMbWith = async (stored: number): Promise<number> => {
+    const cluster = await seed({ actors: hotActors, keys: stored })
+    await cluster.until('once')
+    const ours = await cluster.load({ workload: 'once', accounts: hotActors, callers: 16, seconds })
+    report({ what: `once, with ${count(stored)} stored keys`, ours, floor: { rate: 100 } })
+    const { heapBytes } = await cluster.usage()
+    await cluster.remove()
+    return heapBytes / 1e6
+  }
+  const stored = Math.round(keysPerActor * actors)
+  const peer = { name: 'no stored keys', value: await heapMbWith(0) }
+  report({
+    what: `live heap with ${count(stored)} keys`,
+    ours: await heapMbWith(stored),
+    unit: 'MB',
+    peer,
+    goal: Math.round(1.5 * peer.value),
+  })
+}
+
+/** In the order in which they run: `queries` adds an index, which would slow the others. */
+export const libraryParts: Readonly<Record<string, (sizeRun: SizeRun) => Promise<void>>> = {
+  rates,
+  memory,
+  start,
+  backup,
+  replace,
+  queries,
+  keys,
+}

@@ -1,0 +1,68 @@
+/** Generates a large backup by copying the rows of a small, real one. Restoring it is far faster than making the calls. */
+import { createReadStream, createWriteStream } from 'node:fs'
+import { pipeline } from 'node:stream/promises'
+import { decode, encode } from '@synod/runtime/protocol'
+import { rowKey } from '../../cluster/src/app/actors/keys.ts'
+import { onceType } from '../../cluster/src/app/idempotency/records.ts'
+import { encodeFrame, readFrames } from '../../cluster/src/backup/format.ts'
+import { accountKey, accountState, templateKey } from './accounts.ts'
+
+export interface Contents {
+  readonly actors: number
+  /** Idempotency records. */
+  readonly keys: number
+}
+
+type Row = readonly [prefix: string, name: string, stored: { readonly value: object }]
+
+const rowsPerFrame = 1_000
+
+export function writeSeed(template: string, target: string, contents: Contents): Promise<void> {
+  return pipeline(seedFrames(template, contents), createWriteStream(target))
+}
+
+async function* seedFrames(template: string, contents: Contents): AsyncGenerator<Uint8Array> {
+  let added = 0
+  for await (const frame of readFrames(template, createReadStream(template))) {
+    yield encodeFrame(frame)
+    if (frame.type !== 'entries') continue
+    for (const row of decode(frame.entries) as Row[]) {
+      const copies = copiesOf(row, contents)
+      for (let from = 0; copies !== undefined && from < copies.count; from += rowsPerFrame) {
+        const length = Math.min(rowsPerFrame, copies.count - from)
+        yield encodeFrame({
+          ...frame,
+          entries: encode(Array.from({ length }, (_, at) => copies.row(from + at))),
+        })
+        added += length
+      }
+    }
+  }
+  if (added !== contents.actors + contents.keys) throw new Error(`${template} lacks the rows to copy`)
+}
+
+function copiesOf(
+  [prefix, name, stored]: Row,
+  { actors, keys }: Contents,
+): { readonly count: number; row(number: number): Row } | undefined {
+  const named = (key: string): string => name.replace(templateKey, key)
+  if (name.endsWith(rowKey(onceType, templateKey))) {
+    return { count: keys, row: number => [prefix, named(uuidAt(number / keys)), stored] }
+  }
+  if (!name.endsWith(rowKey('accounts', templateKey))) return undefined
+  return {
+    count: actors,
+    row: number => [
+      prefix,
+      named(accountKey(number)),
+      { ...stored, value: { ...stored.value, state: accountState(number) } },
+    ],
+  }
+}
+
+/** Evenly spread, so that new random keys fall between the stored ones. */
+function uuidAt(fraction: number): string {
+  return `${Math.floor(fraction * 2 ** 32)
+    .toString(16)
+    .padStart(8, '0')}-0000-4000-8000-000000000000`
+}
