@@ -115,6 +115,11 @@ export interface JoinOptions {
    * process has stored. Default: true.
    */
   readonly recordValues?: boolean | undefined
+  /**
+   * Finalizes an upgrade of Synod as soon as all members run the new release, like `synod upgrade --confirm`. This enables
+   * the new features, and disables rollback. Default: false.
+   */
+  readonly finalizeUpgrade?: boolean | undefined
   /** Called after an unrecoverable storage error. The process must then exit. Default: an uncaught exception. */
   readonly onFatal?: ((error: unknown) => void) | undefined
 }
@@ -130,7 +135,8 @@ export function configOf(options: JoinOptions): NodeConfig {
   idempotencyLimits(options.idempotency)
   checkLogger(options.logger)
   checkWorker(options.worker)
-  const { recordValues = true } = options
+  const { recordValues = true, finalizeUpgrade = false } = options
+  if (typeof finalizeUpgrade !== 'boolean') throw usageError('finalizeUpgrade must be true or false')
   if (typeof recordValues !== 'boolean') throw usageError('recordValues must be true or false')
   if (typeof data !== 'string') throw usageError('data must be the path of a folder for this process')
   const { self, members, later } = membersOf(options)

@@ -147,6 +147,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
     changes: group => listenerFor(replicas, group),
     beside: [remoteServer((...asked) => application?.serve(...asked))],
     begin: options.begin,
+    finalizeUpgrade: options.finalizeUpgrade,
     mayHaveUnlistedPeers: options.members !== undefined,
     restore: restoreOf(options),
   })
@@ -269,6 +270,7 @@ function fixedSettingsOf(options: JoinOptions): Settings {
       deadlineMs,
       idempotency,
       worker: options.worker ?? true,
+      finalizeUpgrade: options.finalizeUpgrade ?? false,
       recordValues: options.recordValues ?? true,
     }),
   )
