@@ -35,10 +35,11 @@ export class CatchUp {
     return this.#isComplete ? undefined : `this node is catching up: ${reasons.join(', ')}`
   }
 
-  #keepsPace(group: string, { applied, chosen }: MemberNow, nowMs: number): boolean {
+  #keepsPace(group: string, { applied, chosen, leaderlessForMs }: MemberNow, nowMs: number): boolean {
     const target = this.#targets.get(group)
     if (target !== undefined && nowMs - target.atMs <= maxLagMs) return applied >= target.slot
-    this.#targets.set(group, { slot: chosen, atMs: nowMs })
+    // Without a leader, `chosen` may be as old as the replica's state.
+    if (leaderlessForMs === undefined) this.#targets.set(group, { slot: chosen, atMs: nowMs })
     return applied >= chosen
   }
 }
