@@ -14,6 +14,7 @@ import { checkType } from './actors/definition.ts'
 import { checkKey } from './actors/keys.ts'
 import type { Application } from './application.ts'
 import type { Group } from './groups/groups.ts'
+import { ifReadable } from './groups/readable.ts'
 import { applicationMetrics } from './metrics.ts'
 import { SagaCommandRejected } from './sagas/errors.ts'
 import type { OpenSaga } from './sagas/journal-index.ts'
@@ -23,7 +24,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
   const replicas = (query: SagaQuery): ReplicaSagas[] =>
     groups.all
       .filter(({ isHere, journals }) => isHere && journals.isReady)
-      .map(group => matching(group, query))
+      .flatMap(group => ifReadable(() => matching(group, query)) ?? [])
   calls.attach({
     stuck(limit) {
       const found = replicas({ state: 'stuck', limit })
@@ -36,7 +37,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
         count: sum(found.map(({ stuck }) => stuck)),
       }
     },
-    metrics: () => applicationMetrics(app.monitored),
+    metrics: () => ifReadable(() => applicationMetrics(app.monitored)) ?? [],
     sagas: {
       list: query => ({
         groups: groups.all.map(({ name }) => name),

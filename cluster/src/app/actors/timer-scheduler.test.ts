@@ -12,6 +12,7 @@ class World {
   wallMs = 100
   isReady = true
   isReadable = true
+  hasRows = true
   contents = {}
   reads = 0
   follower: Follower | undefined
@@ -39,12 +40,13 @@ class World {
   }
 
   index(name: string) {
+    if (!this.isReadable) throw new StorageError('read failed')
     const keys = this.isReady ? this.#indexes.find(index => index.name === name)?.keys : undefined
     return keys && { count: () => 1, scan: ({ from = '', to = '~' }) => keysBetween(keys, from, to) }
   }
 
   kept(row: string) {
-    if (!this.isReadable) throw new StorageError('read failed')
+    if (!this.hasRows) return undefined
     this.reads += 1
     return { row: this.rows.get(row) }
   }
@@ -116,7 +118,7 @@ test('[WT12] only rows that are due soon are read, and each fires on time', asyn
   expect(world.reads).toBeLessThan(110)
 })
 
-test.each(['isReady', 'isReadable'])('[WT12] no timer is lost while %s is false', async flag => {
+test.each(['isReady', 'isReadable', 'hasRows'])('[WT12] no timer is lost while %s is false', async flag => {
   const world = Object.assign(new World(), { [flag]: false })
   const fired = await drive(
     Object.entries({ delay: delayed(5), date: dated }),

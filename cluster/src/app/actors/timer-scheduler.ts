@@ -125,7 +125,7 @@ export class TimerScheduler {
 
   /** [WT10] Prefers delays. A date often causes further firings, so admitting one in every turn would grow the queue. */
   #fireDue(now: ClusterTime): void {
-    const admit = (row: string): void => this.#note({ row, kept: this.#ports.feed.kept(row)?.row }, now)
+    const admit = (row: string): void => this.#note(this.#read(row), now)
     while (this.#firing.size < maxFiring) {
       const admits = this.#heap.next > now.earliestMs || ++this.#turns % firingsPerDate === 0
       const row = admits ? this.#dates.takeDue(now.wallMs) : undefined
@@ -228,7 +228,7 @@ export class TimerScheduler {
 
   /** [WT13] A row of a catch-up pass queues behind those that are already due. */
   #load(row: string, passStartMs: number | undefined): void {
-    const change = { row, kept: this.#ports.feed.kept(row)?.row }
+    const change = this.#read(row)
     if (passStartMs === undefined) {
       this.#note(change)
       return
@@ -237,6 +237,13 @@ export class TimerScheduler {
     this.#note(change, { ...now, earliestMs: passStartMs })
     const waiting = this.#waiting.get(row)
     if (waiting !== undefined) this.#heap.add(waiting, Math.max(waiting.dueMs, now.earliestMs))
+  }
+
+  /** If the replica cannot be read, the next step reloads the window. */
+  #read(row: string): Change {
+    const found = this.#ports.feed.kept(row)
+    if (found === undefined) this.#previous = undefined
+    return { row, kept: found?.row }
   }
 
   #forget(row: string): void {

@@ -2,6 +2,7 @@
 import type { Operation } from '@synod/actors'
 import { type Attempt, untilCommitted } from '../../client/attempts.ts'
 import { keyspace } from '../actors/keys.ts'
+import { maxFiring } from '../actors/timer-scheduler.ts'
 import type { Caller } from '../environment.ts'
 import { CallQueue } from '../transactions/call-queue.ts'
 import type { Store } from '../transactions/store.ts'
@@ -9,6 +10,8 @@ import { entryKey, type Marker, rowStart } from './format.ts'
 
 const maxBatchRows = 250
 const maxConcurrentBatches = 8
+/** A marker occupies a slot of the timer scheduler until it is gone. Further ones stay due. */
+const maxActiveMarkers = maxFiring / 2
 const noDeadline: Caller = { dueAt: Number.MAX_SAFE_INTEGER }
 
 /** Runs one batch as a call with its own timeout. */
@@ -28,7 +31,7 @@ export class GarbageCollector {
 
   /** Works until the marker is gone, or `leads` is false. After an error, the marker's timer fires again. */
   async collect(key: string, leads: () => boolean): Promise<undefined> {
-    if (this.#active.has(key)) return
+    if (this.#active.has(key) || this.#active.size >= maxActiveMarkers) return
     this.#active.add(key)
     const batch = async (): Promise<boolean> => leads() && this.#run(caller => this.#deleteBatch(key, caller))
     try {

@@ -3,6 +3,7 @@ import { type IndexDefinition, sizeOf } from '@synod/actors'
 import { actorIn } from '../actors/keys.ts'
 import { isRow, type Row } from '../actors/row.ts'
 import { sortable, sortableLength } from '../actors/timer-index.ts'
+import { ifReadable } from '../groups/readable.ts'
 import { rowIndex } from '../queries/row-index.ts'
 import { isFinished } from '../sagas/journal.ts'
 import { decodeJournal, isJournalState, timerNames } from '../sagas/journal-format.ts'
@@ -52,12 +53,12 @@ export class RecordIndex {
   }
 
   get keyCount(): number {
-    return this.#feed.index(recordIndex.name)?.count('keys') ?? 0
+    return ifReadable(() => this.#feed.index(recordIndex.name)?.count('keys')) ?? 0
   }
 
   /** Of the results that may expire early. */
   get resultBytes(): number {
-    return this.#feed.index(recordIndex.name)?.count('bytes') ?? 0
+    return ifReadable(() => this.#feed.index(recordIndex.name)?.count('bytes')) ?? 0
   }
 
   /** Call it regularly: records store no creation time, so their age follows from their version. */

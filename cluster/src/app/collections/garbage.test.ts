@@ -1,0 +1,15 @@
+import { setImmediate } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { maxFiring } from '../actors/timer-scheduler.ts'
+import { GarbageCollector } from './garbage.ts'
+
+test('[CO5] long deletions leave half of the timer slots free', async () => {
+  const collector = new GarbageCollector(
+    { outside: { nowMs: () => 0 } } as never,
+    () => new Promise(() => {}),
+  )
+  let freed = 0
+  for (let n = 0; n < maxFiring; n++) void collector.collect(`${n}`, () => true).then(() => freed++)
+  await setImmediate()
+  expect(freed).toBe(maxFiring / 2)
+})
