@@ -34,5 +34,11 @@ function replicasWithPeers(sim: Simulation, node: NodeId): Address[] {
   return [...sim.storage(node).allFiles]
     .filter(([, files]) => files.names().length > 0)
     .map(([actor]) => address(node, replicaType, actor.slice(replicaType.length + 1)))
-    .filter(replica => ((sim.state(replica) as ReplicaState | undefined)?.place.others.length ?? 0) >= 2)
+    .filter(replica => hasPeers(sim.state(replica) as ReplicaState | undefined))
+}
+
+/** A group that is growing from one member may still have only one copy. */
+function hasPeers(state: ReplicaState | undefined): boolean {
+  if (state === undefined || state.place.others.length < 2) return false
+  return state.place.config.former?.length !== 1 || state.succession === undefined
 }

@@ -115,6 +115,7 @@ it.each(['read', 'write', 'scrub'])('[KN46] corruption that a %s detects restart
   storage.files(id).corrupt('1')
   if (how === 'scrub') {
     storage.files(id).scrub()
+    expect(state()).toBeUndefined()
     run()
   } else run(how === 'read' ? swallow : write({ b: '1' }))
   expect([state().events, log]).toEqual([['created'], []])

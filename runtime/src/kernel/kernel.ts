@@ -184,9 +184,10 @@ export class Kernel {
     return cell === undefined || cell.status === 'running' ? undefined : cell.lastError?.message
   }
 
-  /** The live state itself, for invariants in tests and simulation. */
+  /** The live state itself, for readers outside the actor. Undefined once one of its state files has failed. */
   state(id: ActorId): unknown {
-    return this.#core.cells.get(id)?.state
+    const cell = this.#core.cells.get(id)
+    return cell === undefined || this.#core.stateErrors.has(cell) ? undefined : cell.state
   }
 
   deadLetters(): {

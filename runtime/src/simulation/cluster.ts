@@ -162,7 +162,7 @@ export abstract class Cluster {
   /** Ends the node at one of its next reads or writes of a state file. */
   failStateFile(node: string, failure: StateFailure): void {
     this.note('fault', node, { failStateFile: failure })
-    this.host(node).stateDisk.failure = failure
+    this.host(node).stateDisk.fail(failure)
   }
 
   /** Corrupts the state files of an actor. The simulation fails if the actor has no source to rebuild them from. */

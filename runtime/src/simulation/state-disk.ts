@@ -17,11 +17,13 @@ export type Corruption = 'read' | 'write' | 'scrub' | 'start' | 'missing'
 const stepMs = { from: 0.05, to: 1 }
 /** So that an error also strikes in the middle of a command or a scan. */
 const readErrorChance = 0.4
+/** Causes the reads and writes for which a planned fault waits. */
+const provokingBudget: StateBudget = { cacheBytes: 0, dirtyBytes: 1_000 }
 
 export class StateDisk {
   /** Each step of the writer takes up to this much longer. */
   slowMs = 0
-  failure: StateFailure | undefined
+  #failure: StateFailure | undefined
   #budget = defaultMemoryBudget
   readonly #corruptions = new Map<ActorId, Corruption>()
   readonly #attached = new Set<MemoryStateFiles>()
@@ -58,9 +60,15 @@ export class StateDisk {
     return files
   }
 
+  fail(failure: StateFailure): void {
+    this.#failure = failure
+    for (const files of this.#attached) files.budget = provokingBudget
+  }
+
   corrupt(actor: ActorId, how: Corruption): void {
     if (how === 'read' || how === 'write') {
       this.#corruptions.set(actor, how)
+      this.files(actor).budget = provokingBudget
       return
     }
     const files = this.#node.storage.files(actor)
@@ -84,12 +92,13 @@ export class StateDisk {
     for (const files of this.#attached) files.reset()
     this.#attached.clear()
     this.#corruptions.clear()
-    this.failure = undefined
+    this.#failure = undefined
   }
 
   heal(): void {
+    this.setBudget(this.#budget)
     this.slowMs = 0
-    this.failure = undefined
+    this.#failure = undefined
     this.#corruptions.clear()
   }
 
@@ -100,7 +109,7 @@ export class StateDisk {
 
   /** Reads between turns never fail, because invariants and workloads read the same files. */
   #readError(actor: ActorId, name: string): StorageError | undefined {
-    const isPlanned = this.failure === 'read error' || this.#corruptions.get(actor) === 'read'
+    const isPlanned = this.#failure === 'read error' || this.#corruptions.get(actor) === 'read'
     if (!isPlanned || !this.#node.isHandling || !this.#random.chance(readErrorChance)) return undefined
     return this.#strikes('read error') ? ioError(name) : this.#corruption(actor, name, 'read')
   }
@@ -122,8 +131,8 @@ export class StateDisk {
   }
 
   #strikes(failure: StateFailure): boolean {
-    if (this.failure !== failure) return false
-    this.failure = undefined
+    if (this.#failure !== failure) return false
+    this.#failure = undefined
     this.#world.happened.add(`state file: ${failure}`)
     return true
   }

@@ -63,9 +63,13 @@ export class MemoryStorage implements Storage {
   }
 
   rows(actor: ActorId): Rows {
+    const files = (): MemoryStateFiles => this.files(actor)
     return {
       get: key => this.#read(actor, key),
       entries: range => this.#entries(actor, range),
+      get files(): MemoryStateFiles {
+        return files()
+      },
     }
   }
 

@@ -74,9 +74,11 @@ export function failingOnReadErrors<Command, Result, State, Message>(
     apply(store, command, context) {
       try {
         return machine.apply(store, command, context)
-      } finally {
+      } catch (error) {
         const data = dataOf(store)
-        if (data !== undefined && !(data.readError instanceof StateCorrupt)) data.readError = undefined
+        if (data?.readError === undefined || error instanceof StateCorrupt) throw error
+        data.readError = undefined
+        throw new Error('the command failed', { cause: error })
       }
     },
   }

@@ -12,7 +12,7 @@ import { newestLevel } from '@synod/runtime/host'
 import { address, type NodeId, nodeOf } from '@synod/runtime/protocol'
 import { epochMs, type Application as Outside, type Simulation } from '@synod/runtime/simulation'
 import type { Actor } from '../actors/definition.ts'
-import { firstDue } from '../actors/row.ts'
+import * as timerIndex from '../actors/timer-index.ts'
 import { Application, type ApplicationPorts } from '../application.ts'
 import type { CallLog } from '../calls/call-log.ts'
 import { memberInfo } from '../connect/client-service.ts'
@@ -218,13 +218,13 @@ export class Process {
 
 /** Whether the group has timers that follow its own clock. */
 export function hasDelays({ node, members, feed }: Replica): boolean {
-  return members.includes(node) && feed.snapshot().some(({ kept }) => kept?.timers !== undefined)
+  return members.includes(node) && timerIndex.hasDelays(feed)
 }
 
 function idleMs({ node, members, feed, time }: Replica): number {
   if (!members.includes(node)) return Number.POSITIVE_INFINITY
   if (time === undefined) return 0
-  return Math.min(...feed.snapshot().map(({ kept }) => firstDue(kept, time))) - time.earliestMs
+  return timerIndex.nextDueMs(feed, time) - time.earliestMs
 }
 
 function stirring(feed: ChangeListener, outside: Outside): ChangeListener {

@@ -186,7 +186,9 @@ describe('a simulated program', () => {
     simulate({ actors, seeds: 20 }, async app => {
       const seat = app.get(Seat, 'abba/a1')
       const began = Date.now()
-      while (!(await seat.hold({ by: 'ann', ms: 60 * dayMs }).catch(() => false))) await sleep(1_000)
+      // After an indefinite error, the seat may already be held.
+      while ((await seat.hold({ by: 'ann', ms: 60 * dayMs }).catch(() => undefined)) === undefined)
+        await sleep(1_000)
       let wasHeld = false
       for await (const { actors } of app.watch(Seat, 'abba/')) {
         const isHeld = actors.some(({ state }) => state.by !== '')
