@@ -3,7 +3,6 @@ import {
   assert,
   decode,
   encode,
-  filesOf,
   nodeId,
   type Outbox,
   type Rows,
@@ -56,21 +55,29 @@ export class GroupCopy {
   }
 
   /**
-   * From the rows of a replica at rest, whose storage must stay open and is never written. Empty if it has none: then the
-   * group's log begins at the first slot. `scratch` receives a state that is stored as segments.
+   * From the rows of a replica at rest. Empty if it has none: then the group's log begins at the first slot. With `files`,
+   * the state file is read on demand, and never written. `scratch` receives a state that is stored as segments.
    */
   static ofRows(
     group: string,
     machine: StateMachine,
     rows: Rows,
-    files: Pick<StateFiles, 'open' | 'budget'> = filesOf(rows),
+    files?: Pick<StateFiles, 'open' | 'budget'>,
     scratch?: () => CopyDisk,
   ): GroupCopy {
     const pointer = rows.get(pointerRow) as StatePointer | undefined
     const segments = segmentPosition(rows)
     if (segments === undefined) {
       const copy = new GroupCopy(group, machine, origin)
-      if (pointer !== undefined) Object.assign(copy.#host, openState(files, pointer, copy.#machine).host)
+      if (pointer === undefined) return copy
+      const source = files ?? rows.files
+      if (source === undefined)
+        throw new Error(`${group} has a state file: also pass the files of its replica`)
+      const { store, ...position } = openState(source, pointer, copy.#machine).host
+      Object.assign(copy.#host, position)
+      // The copy must outlive the storage of `rows`.
+      if (files === undefined) copy.#write(placedRows(store))
+      else copy.#host.store = store
       return copy
     }
     const copy = new GroupCopy(group, machine, { ...segments, slot: segments.applied }, scratch?.())

@@ -93,7 +93,7 @@ export class Scratch {
     if (!isOwn) return error instanceof StorageError ? new Failure(error.message) : error
     const isFull = codeOf(error) === 'ENOSPC' || error.message.includes('the disk is full')
     const cause = isFull ? 'the disk is full' : (systemProblem(error) ?? error.message)
-    const space = 'free space of about twice the size of the backup'
+    const space = 'free space of up to three times the size of the backup'
     return new Failure(
       this.#options.folder === undefined
         ? `cannot use ${this.#folder} for temporary files (${cause}): set TMPDIR to a folder with ${space}`
