@@ -127,7 +127,10 @@ export function shardOf(map: ShardMap, options: Pick<ShardOptions, 'portion'> = 
   return shardMachine({ measures, planner: { map, plans }, ...options })
 }
 
-export function machineOf(map: ShardMap, group: GroupConfig): StateMachine {
+export function machineOf(
+  map: ShardMap,
+  group: Pick<GroupConfig, 'group'> & Partial<GroupConfig>,
+): StateMachine {
   const machine = group.group === directoryGroup ? directoryMachine(map) : shardOf(map)
   // A host passes back to a machine only what the machine itself proposed or was sent.
   return machine as unknown as StateMachine

@@ -64,7 +64,7 @@ async function importGroups(
   let doneBytes = 0
   let reportedMs = monotonicMs()
   for (const { actor, bytes } of pending) {
-    const machine = machineOf(map, { group: actor.slice(prefix.length), members: [] })
+    const machine = machineOf(map, { group: actor.slice(prefix.length) })
     for (const readBytes of importSegments(
       storage.rows(actor),
       storage.files(actor),

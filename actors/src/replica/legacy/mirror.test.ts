@@ -73,8 +73,9 @@ test('[LG1, LG5, RP4] after every turn, an earlier release would load the state 
 function atEveryTurn(scenario: () => Iterable<Replica>, interrupt: (replica: Replica) => void): number {
   const turns = [...scenario()].length
   for (let turn = 0; turn < turns; turn++) {
-    const [replica] = Iterator.from(scenario()).drop(turn)
-    interrupt(replica as Replica)
+    const run = scenario()[Symbol.iterator]()
+    for (let skipped = 0; skipped < turn; skipped++) run.next()
+    interrupt(run.next().value)
   }
   return turns
 }

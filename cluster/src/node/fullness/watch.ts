@@ -3,7 +3,7 @@
  */
 import { frontDoor, type GroupConfig, type GroupFigures } from '@synod/actors'
 import type { RunningNode, StoreSpace } from '@synod/runtime/host'
-import { address, type NodeId } from '@synod/runtime/protocol'
+import { address, type Figures, type NodeId } from '@synod/runtime/protocol'
 import type { ClusterLevel } from '../level/level.ts'
 import type { EventRing } from '../log/event-ring.ts'
 import type { Log } from '../log/log.ts'
@@ -60,7 +60,7 @@ export class FullnessWatch {
     config: () => ({ ...this.#own, level: this.#watched.level.told() }),
   }
   readonly #watched: WatchedNode
-  readonly #heap = new HeapGauge(() => this.#total('cacheBytes') + this.#total('dirtyBytes'))
+  readonly #heap = new HeapGauge(() => totalOf(this.#figures(), 'cacheBytes', 'dirtyBytes'))
   readonly #disk: DiskGauge
   readonly #heard = new Map<NodeId, Fullness>()
   #running: Running | undefined
@@ -127,15 +127,16 @@ export class FullnessWatch {
 
   #look(running: Running): void {
     const before = this.#own.refuses
+    const figures = this.#figures()
     const disk = this.#disk.use({
       store: running.space(),
       state: this.#watched.stateSpace() ?? noData.state,
-      dirtyBytes: this.#total('dirtyBytes'),
-      segmentBytes: this.#total('segmentBytes'),
+      dirtyBytes: totalOf(figures, 'dirtyBytes'),
+      segmentBytes: totalOf(figures, 'segmentBytes'),
     })
     // The last measurement may include garbage, such as deleted data and evicted rows.
-    if (verdictOn(this.#heapUse(), disk, before).lacks === 'heap') this.#count(running.turn())
-    const heap = this.#heapUse()
+    if (verdictOn(this.#heapUse(figures), disk, before).lacks === 'heap') this.#count(running.turn())
+    const heap = this.#heapUse(figures)
     this.#own = { heap, disk, ...verdictOn(heap, disk, before) }
     this.#heard.set(this.#watched.node, this.#own)
     if (disk.freeBytes < disk.sweepBytes) this.#holdSweeps(running)
@@ -146,17 +147,18 @@ export class FullnessWatch {
   }
 
   /** [FU9] An earlier release would hold the rows, and all that is resident now. */
-  #heapUse(): HeapUse {
+  #heapUse(figures: readonly Figures[]): HeapUse {
     const heap = this.#heap.use()
-    const rowBytes = this.#total('rollbackHeapBytes')
+    const rowBytes = totalOf(figures, 'rollbackHeapBytes')
     if (rowBytes === 0) return heap
-    return { ...heap, rollbackBytes: residentHeap(heap).usedBytes + rowBytes + this.#total('dirtyBytes') }
+    return {
+      ...heap,
+      rollbackBytes: residentHeap(heap).usedBytes + rowBytes + totalOf(figures, 'dirtyBytes'),
+    }
   }
 
-  /** Sums a figure over the node's replicas. */
-  #total(figure: keyof GroupFigures): number {
-    const actors = [...(this.#running?.kernel?.figures().values() ?? [])]
-    return actors.reduce((sum, figures) => sum + (figures[figure] ?? 0), 0)
+  #figures(): readonly Figures[] {
+    return [...(this.#running?.kernel?.figures().values() ?? [])]
   }
 
   /** What was deleted may still be held for a while. So the same turn is counted again, ever less often. */
@@ -209,6 +211,13 @@ export class FullnessWatch {
     log('warn', news, why)
     events.add(Date.now(), address(node, teller.type, 'main'), news, why)
   }
+}
+
+/** Sums figures over the node's replicas. */
+function totalOf(actors: readonly Figures[], ...names: readonly (keyof GroupFigures)[]): number {
+  return actors
+    .flatMap(figures => names.map(name => figures[name] ?? 0))
+    .reduce((sum, value) => sum + value, 0)
 }
 
 function newsOf(refuses: number): string {
