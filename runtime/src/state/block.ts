@@ -189,7 +189,7 @@ const rowBytes = 4_030
 /** A larger entry has a block that covers only its own key, so that access to other keys never reads it. */
 export const largeEntryBytes = 16_384
 
-/** Splits a block into blocks that fit a page: full ones if more appends are likely, otherwise equal ones. */
+/** Splits a block into blocks of about a page: full ones if more appends are likely, otherwise equal ones. */
 export function splitBlock(block: Block, isAppend: boolean): Block[] {
   const { entries } = block
   if (entries.length + 2 * block.low.length + block.high.length <= rowBytes) return [block]
@@ -206,10 +206,13 @@ export function splitBlock(block: Block, isAppend: boolean): Block[] {
     // The row holds `low` twice, and `high`, which is about as long as this key.
     const maxBytes = rowBytes - 2 * low.length - (entry.valueStart - entry.keyStart)
     const isFull = entry.end - start > maxBytes || entry.start - start >= targetBytes
-    if (entry.end - entry.start > largeEntryBytes) {
+    const bytes = entry.end - entry.start
+    // One entry of 2 kB per page would double the file. SQLite fills the overflow page of a longer row instead.
+    const wastesPage = entry.start - start < 0.75 * rowBytes && bytes > 0.25 * rowBytes && bytes < rowBytes
+    if (bytes > largeEntryBytes) {
       cut(entry.key(), entry.start)
       cut(Buffer.concat([entry.key(), Buffer.alloc(1)]), entry.end)
-    } else if (isFull && entry.start > start) cut(entry.key(), entry.start)
+    } else if (isFull && !wastesPage && entry.start > start) cut(entry.key(), entry.start)
   }
   cut(block.high, entries.length)
   return blocks

@@ -94,6 +94,15 @@ test('[DF25] a sorted load fills its pages, and freed pages are zeroed and reuse
   expect(statSync(path).size).toBe(usedBytes)
 })
 
+test.for([1_400, 2_030, 2_600, 3_000, 5_000])(
+  'values of %i bytes fill at least two thirds of a file',
+  bytes => {
+    const { files, directory } = start()
+    files.create('a').writeSync(batchOf(numbered(200, 'v'.repeat(bytes))))
+    expect(directory.space().usedBytes).toBeLessThan(1.5 * 200 * bytes)
+  },
+)
+
 test('[DF26] a snapshot is closed when the write-ahead log reaches its limit, and the log is reused', async () => {
   const { files, write, path } = start(undefined, { walCheckpointBytes: 0, maxWalBytes: 500_000 })
   const snapshot = files.create('a').snapshot()

@@ -139,7 +139,8 @@ export class SqliteStorage implements Storage {
       get: key => this.#table.get(actor, key),
       entries: range => this.#table.entries(actor, range),
     }
-    return throughJournal(actor, table, this.#journal)
+    const rows = throughJournal(actor, table, this.#journal)
+    return Object.defineProperty(rows, 'files', { get: () => this.files(actor) })
   }
 
   files(actor: ActorId): HostedStateFiles {
