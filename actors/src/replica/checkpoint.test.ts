@@ -20,7 +20,8 @@ test('[RP1] batches are small, and few are in flight', () => {
 
 test('[RP1, RP23] a crash at any step leaves the state of one slot, at least the one reported to the log', () => {
   const outcomes = new Set<string>()
-  for (let steps = 0; steps < 12; steps++) {
+  for (let crash = 0; crash < 24; crash++) {
+    const [steps, completesWrites] = [crash >> 1, crash % 2 === 0]
     const replica = aMap({ flushSlice: 1 })
     const putAll = (value: number) => large(3).map(({ key }) => ({ key, value }))
     run(replica, ...putAll(1))
@@ -28,7 +29,7 @@ test('[RP1, RP23] a crash at any step leaves the state of one slot, at least the
     for (let step = 0; step < steps; step++)
       for (const name of workTimers(replica).slice(0, 1)) effects.push(replica.timer(name))
     const reported = Number(effects.flatMap(one => sent(one, 'flushed')).at(-1)?.message.slot ?? 1)
-    replica.out.flushState()
+    if (completesWrites) replica.out.flushState()
     replica.restart()
     const { applied } = replica.state.host
     expect(applied).toBeGreaterThanOrEqual(reported)
