@@ -55,7 +55,7 @@ export interface PortionLimits {
   readonly bytes: number
 }
 /** Keeps turns short when rows come from disk. */
-export const usualPortion: PortionLimits = { rows: 10_000, bytes: 1 << 20 }
+export const usualPortion: PortionLimits = { rows: 5_000, bytes: 1 << 20 }
 const rowCost = 5
 /** Each costs both groups a lookup and a write. */
 export const maxPortionRows = 500
