@@ -87,8 +87,10 @@ export class SqliteStateFile implements StateFile {
       get: key => read(() => reader.get(key)),
       page: request => read(() => reader.page(request)),
       release: () => {
-        this.#snapshots.delete(reader)
+        if (!this.#snapshots.delete(reader)) return
         reader.database.close()
+        // Otherwise an idle file would keep the log that has grown meanwhile.
+        if (!this.#isInTransaction && !this.#writer.isLocal) this.#send(this.#checkpointRequest())
       },
     }
   }

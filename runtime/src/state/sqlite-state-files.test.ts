@@ -114,6 +114,14 @@ test('[DF26] a snapshot is closed when the write-ahead log reaches its limit, an
   expect(statSync(`${path}-wal`).size).toBeLessThan(800_000)
 })
 
+test('[DF26] releasing a snapshot frees the write-ahead log of an idle file', async () => {
+  const { files, write, path } = start(undefined, { walCheckpointBytes: 1_000 })
+  const snapshot = files.create('a').snapshot()
+  await write(batchOf(numbered(100, value)))
+  snapshot.release()
+  await expect.poll(() => statSync(`${path}-wal`).size).toBe(0)
+})
+
 test('[DF27] files are private, and closing the store waits for commits and leaves one file', async () => {
   const folder = newFolder()
   const state = join(folder, 'state')

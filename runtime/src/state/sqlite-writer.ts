@@ -70,6 +70,8 @@ export interface WriterOptions {
 const maxBufferedBytes = 8 << 20
 const bufferedKeyBytes = 128
 const pageCacheBytes = 1 << 20
+/** A log of this many times the checkpoint size is truncated at once, instead of by the next commit. */
+const oversizeFactor = 32
 const settings = {
   journal_mode: 'wal',
   // better-sqlite3 defaults to NORMAL, which loses commits in a power failure.
@@ -150,15 +152,18 @@ export class FileWriter {
   #checkpoint(minBytes: number, hasSnapshots: boolean): WriterResponse {
     const { database, writer } = this.#connect()
     const { log, checkpointed } = walCheckpoint(database, 'NOOP')
-    if (log === checkpointed) return { walBytes: 0 }
-    if (log * pageBytes >= minBytes) {
+    const walBytes = log * pageBytes
+    let isComplete = log === checkpointed
+    if (!isComplete && walBytes >= minBytes) {
       const { commits } = writer.head
-      writeMarker(this.#options.path, { commits, isComplete: false })
+      writeMarker(this.#options.path, { commits, isComplete })
       // RESTART waits briefly for running reads. Without that, steady reads could keep the log from being reused.
-      const isComplete = walCheckpoint(database, hasSnapshots ? 'PASSIVE' : 'RESTART').checkpointed === log
+      isComplete = walCheckpoint(database, hasSnapshots ? 'PASSIVE' : 'RESTART').checkpointed === log
       writeMarker(this.#options.path, { commits, isComplete })
     }
-    return { walBytes: log * pageBytes }
+    if (isComplete && !hasSnapshots && walBytes > oversizeFactor * minBytes)
+      walCheckpoint(database, 'TRUNCATE')
+    return { walBytes }
   }
 
   #scrub(maxBytes: number): WriterResponse {
@@ -207,7 +212,10 @@ interface WalProgress {
   readonly checkpointed: number
 }
 
-function walCheckpoint(database: Sqlite.Database, mode: 'NOOP' | 'PASSIVE' | 'RESTART'): WalProgress {
+function walCheckpoint(
+  database: Sqlite.Database,
+  mode: 'NOOP' | 'PASSIVE' | 'RESTART' | 'TRUNCATE',
+): WalProgress {
   database.pragma('busy_timeout = 50')
   const [progress] = database.pragma(`wal_checkpoint(${mode})`) as [WalProgress]
   database.pragma('busy_timeout = 5000')
