@@ -92,14 +92,16 @@ export class SizeCluster {
     return this.#ask(name, { call, argument }) as Promise<ResultOf<Call>>
   }
 
-  /** Waits until every member is ready, and has run one operation. */
+  /** Waits until every member is ready, has built its indexes, and has run one operation. */
   async until(workload: Workload): Promise<void> {
     await Promise.all(
       names.map(async name => {
         await this.call(name, 'ready')
         let error: string | undefined
         await waitFor(`${workload} on ${name}`, timeoutMs, async () => {
-          error = await this.call(name, 'attempt', workload)
+          const readiness = await this.#get(name, 'readyz')
+          const reason = await readiness.text()
+          error = readiness.status === 503 ? reason : await this.call(name, 'attempt', workload)
           return error === undefined || undefined
         }).catch(cause => Promise.reject(new Error(`${cause}; last error: ${error}`)))
       }),
@@ -126,10 +128,14 @@ export class SizeCluster {
     }
   }
 
+  #get(name: string, path: string): Promise<Response> {
+    const headers = { Authorization: `Bearer ${adminToken(secret)}`, Connection: 'close' }
+    return fetch(`http://${this.members[name]}/_synod/${path}`, { headers })
+  }
+
   /** The rows that a member's replicas have applied. */
   async rows(name: string): Promise<number> {
-    const headers = { Authorization: `Bearer ${adminToken(secret)}` }
-    const response = await fetch(`http://${this.members[name]}/_synod/admin/groups`, { headers })
+    const response = await this.#get(name, 'admin/groups')
     if (!response.ok) throw new Error(`cannot list the groups of ${name}: ${await response.text()}`)
     const groups = (await response.json()) as readonly { readonly keys?: number }[]
     return groups.reduce((sum, { keys = 0 }) => sum + keys, 0)
