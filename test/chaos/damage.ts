@@ -2,7 +2,8 @@
  * Damages the files of one node, and judges its behaviour. Either the node refuses to start, names the file and the
  * remedy, and the remedy brings it back. Or the node starts, and holds the same data as the others. Each trial damages
  * another node. While that node is down, the vote of the previously damaged node counts. If that one had come back with
- * less data, or with other data, reads and writes would show it.
+ * less data, or with other data, reads and writes would show it. Every second trial damages all state files instead of
+ * `node.db`. The node must then recover without help.
  */
 import assert from 'node:assert/strict'
 import { renameSync } from 'node:fs'
@@ -11,7 +12,7 @@ import { type Client, connect } from '@synod/cluster/client'
 import { until } from '../processes/cluster.fixture.ts'
 import type { Nodes } from '../processes/nodes.fixture.ts'
 import { random } from '../seed.ts'
-import { damageFiles } from './damaging.ts'
+import { damageFiles, stateFilesIn } from './damaging.ts'
 import { nodeIds, oneOf, onNodes, type Stage } from './stage.ts'
 
 export const damage: Stage = {
@@ -24,11 +25,11 @@ export const damage: Stage = {
     onNodes(say, {}, async nodes => {
       await nodes.startAll()
       const model = new Model(nodes)
-      const ends: Record<End, number> = { refused: 0, recovered: 0, unharmed: 0 }
+      const ends: Record<End, number> = { refused: 0, recovered: 0, unharmed: 0, stateFiles: 0 }
       let victim = ''
       for (let trial = 1; trial <= trials; trial++) {
         victim = oneOf(nodeIds.filter(id => id !== victim))
-        const { done, end } = await tryOne(nodes, model, victim)
+        const { done, end } = await (trial % 2 === 0 ? tryStateFiles : tryOne)(nodes, model, victim)
         ends[end] += 1
         say(`${trial}: ${end}: ${done}`)
       }
@@ -38,7 +39,7 @@ export const damage: Stage = {
     }),
 }
 
-type End = 'refused' | 'recovered' | 'unharmed'
+type End = 'refused' | 'recovered' | 'unharmed' | 'stateFiles'
 
 /** With fewer trials, one of the outcomes may be missing by chance. */
 const enough = 50
@@ -55,7 +56,7 @@ async function tryOne(nodes: Nodes, model: Model, victim: string): Promise<{ don
   await nodes.stop(victim, oneOf(['SIGTERM', 'SIGKILL', 'SIGKILL']))
   await model.check()
   if (random() < 0.5) await model.change(5)
-  const done = damageFiles(nodes.data(victim))
+  const done = damageFiles(join(nodes.data(victim), 'node.db'))
   try {
     const refused = await refusal(nodes, victim)
     if (refused !== undefined) await wayOut(nodes, victim, refused)
@@ -65,6 +66,27 @@ async function tryOne(nodes: Nodes, model: Model, victim: string): Promise<{ don
     assert.equal(await nodes.soundness(), 'ok')
     await model.check()
     return { done, end }
+  } catch (error) {
+    throw new Error(`${victim}, ${done}: ${nodes.running(victim)?.said() ?? 'it is down'}`, { cause: error })
+  }
+}
+
+async function tryStateFiles(
+  nodes: Nodes,
+  model: Model,
+  victim: string,
+): Promise<{ done: string; end: End }> {
+  await model.change(20)
+  const before = await nodes.standing(victim)
+  await nodes.stop(victim, oneOf(['SIGTERM', 'SIGKILL', 'SIGKILL']))
+  await model.check()
+  const done = stateFilesIn(nodes.data(victim)).map(damageFiles).join('; ')
+  try {
+    assert.equal(await refusal(nodes, victim), undefined)
+    await model.check()
+    await nodes.verified()
+    assert.equal((await nodes.standing(victim)).incarnation, before.incarnation)
+    return { done, end: 'stateFiles' }
   } catch (error) {
     throw new Error(`${victim}, ${done}: ${nodes.running(victim)?.said() ?? 'it is down'}`, { cause: error })
   }

@@ -4,6 +4,7 @@ import {
   existsSync,
   fstatSync,
   openSync,
+  readdirSync,
   readSync,
   rmSync,
   truncateSync,
@@ -15,13 +16,19 @@ import { oneOf } from './stage.ts'
 
 const pageBytes = 4_096
 
+export function stateFilesIn(data: string): string[] {
+  const folder = join(data, 'state')
+  return readdirSync(folder)
+    .filter(name => name.endsWith('.db'))
+    .map(name => join(folder, name))
+}
+
 /**
  * Returns a description of the damage. The write-ahead log exists only if the node was killed; most of it is space that
  * was never written.
  */
-export function damageFiles(folder: string): string {
-  const database = join(folder, 'node.db')
-  const log = join(folder, 'node.db-wal')
+export function damageFiles(database: string): string {
+  const log = `${database}-wal`
   const used = existsSync(log) ? usedBytes(log) : 0
   const size = usedBytes(database)
   const kinds: (() => string)[] = [

@@ -66,7 +66,7 @@ async function fill(nodes: Nodes, victim: string): Promise<number> {
   const load = await startLoad('append', other, { history })
   await writeUntilItEnds(nodes, victim, other)
   assert.equal(await full.ended, 70)
-  assert.match(full.said(), /node\.db: the disk is full; free some space and start the node again/)
+  assert.match(full.said(), /\.db: the disk is full; free some space and start (the node )?again/)
   // The others go on without it.
   const done = await load.end()
   nodes.start(victim)

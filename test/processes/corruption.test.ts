@@ -4,7 +4,7 @@ import { measures } from '@synod/actors'
 import { openSqlite } from '@synod/runtime/host'
 import { actorId, decode, encode, type Json } from '@synod/runtime/protocol'
 import { afterEach, expect, test } from 'vitest'
-import { allSegments } from '../../actors/src/replica/segments.ts'
+import { pointerRow, type StatePointer } from '../../actors/src/replica/state-pointer.ts'
 import type { Overview } from '../../cluster/src/overview/index.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
@@ -38,23 +38,19 @@ async function verifyAll(of: RealCluster): Promise<Found & { code: number }> {
   }
 }
 
-/** Adds 1 to a user's credit in the store of a node, with a valid checksum and turn number. */
+/** Adds 1 to a user's credit in a node's state file, with valid checksums. */
 function plant(folder: string): string {
   const store = openSqlite(folder)
   try {
     // `payment` shares these groups.
     const group = 'orders.0'
     const actor = actorId('learner', group)
-    // The last entry of a key holds its value.
-    for (const [key, row] of [...store.rows(actor).entries(allSegments)].reverse()) {
-      const parts = decode(row as Uint8Array) as [prefix: string, puts: unknown[], gone: string[]][]
-      const values = parts.find(([prefix]) => prefix === 'v/')?.[1] ?? []
-      const at = values.findIndex(name => String(name).startsWith('payment/'))
-      if (at < 0) continue
-      const stored = values[at + 1] as { readonly value: Json; readonly version: number }
+    const file = store.files(actor).open((store.rows(actor).get(pointerRow) as StatePointer).name)
+    const { keys, values } = file.page({ from: 'dv/payment/', to: 'dv/payment0', maxRows: 1, maxBytes: 1 })
+    if (values[0] !== undefined) {
+      const stored = decode(values[0]) as { readonly value: Json; readonly version: number }
       expect(measures.payment?.('', stored.value)).toEqual({ money: stored.value })
-      values[at + 1] = { ...stored, value: Number(stored.value) + 1 }
-      store.commit(store.turn() + 1, [{ actor, key, value: encode(parts) }])
+      file.writeSync({ keys, values: [encode({ ...stored, value: Number(stored.value) + 1 })], commit: true })
       return group
     }
   } finally {

@@ -29,6 +29,8 @@ export function watch({ node, events, metrics, log, hopeless }: WatchOptions): N
     note(actor, name, attributes, now) {
       // This note accompanies timed-out requests, for their traces. It would flood the event log.
       if (name !== 'no quorum') events.add(now.wallMs, actor, name, attributes)
+      if (name === 'state file corrupt') log('error', 'a state file is corrupt or missing', attributes)
+      if (name === 'state rebuilt') log('info', 'a state file was rebuilt', attributes)
     },
     deadLetter: (_envelope, reason) => metrics.kernel.deadLetter(reason),
     failed(actor, error, restarts) {
