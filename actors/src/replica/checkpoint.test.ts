@@ -27,7 +27,7 @@ test('[RP1, RP23] a crash at any step leaves the state of one slot, at least the
     run(replica, ...putAll(1))
     const effects = [apply(replica, ...putAll(2)), apply(replica, ...putAll(3))]
     for (let step = 0; step < steps; step++)
-      for (const name of workTimers(replica).slice(0, 1)) effects.push(replica.timer(name))
+      for (const name of workTimers(replica).sort().slice(0, 1)) effects.push(replica.timer(name))
     const reported = Number(effects.flatMap(one => sent(one, 'flushed')).at(-1)?.message.slot ?? 1)
     if (completesWrites) replica.out.flushState()
     replica.restart()

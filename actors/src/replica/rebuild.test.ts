@@ -49,7 +49,7 @@ test('[RP26] a snapshot must reach the lost slot, and a sole member fails with a
   expect(tell(corrupted(), truncated).sent).toMatchObject([{ to: 'n2/learner/g', message: { slot: 3 } }])
   const alone = corrupted(1)
   expect(() => tell(alone, truncated)).toThrow(StorageError)
-  expect(() => tell(alone, truncated)).toThrow(/state\/g\.1\.db.*synod restore/)
+  expect(() => tell(alone, truncated)).toThrow(/state\/g\.1\.db.*restore a backup/)
   expect(alone.rows.files.names()).toEqual(['1'])
 })
 

@@ -70,7 +70,7 @@ export function reclaimLead(state: ReplicaState, out: Outbox): void {
 export function noSourceError(group: string, { path, problem }: Rebuild): StorageError {
   return new StorageError(
     `cannot use ${path} (${problem}), and group ${group} has no other replica to rebuild it from. ` +
-      'No data was deleted. Put the file back if it was moved, or restore a backup with `synod restore`',
+      'No data was deleted. Put the file back if it was moved, or restore a backup with `synod start --restore` or the `restore` option of `join`',
   )
 }
 

@@ -265,3 +265,15 @@ test('[RP11, RP24] a paused replica reaches the change without a snapshot, and d
   expect(sent(effects, 'replica.snapshotAsked')).toEqual([])
   expect([replica.state.flushed, replica.state.host.applied]).toEqual([2, 2])
 })
+
+test('[RP14] a replica that restarts alone during a change still ends the former log', () => {
+  const replica = stranger()
+  tell(replica, { type: 'replica.begins', group: born })
+  const values = [changes(next('n1 n2 n4', 2))]
+  tell(replica, { type: 'log.decided', from: 1, values, more: false, chosen: 1 }, 'n1/acceptor/g~1' as never)
+  replica.restart()
+  const done = { type: 'replica.succeeded', succession: 2, isDone: true, isOver: false }
+  const ended = sent(tell(replica, done, at('n2', 'learner')), 'end')
+  expect(ended.map(({ to }) => to)).toEqual(['n1/acceptor/g~1', 'n1/proposer/g~1'])
+  expect(replica.rows.keys()).toEqual(['file', 'left'])
+})

@@ -42,6 +42,9 @@ export interface Left {
   readonly after: FormerLog
 }
 
+/** Holds `otherLogs`. A replica that restarts alone does not hear from an idle log again. */
+const otherLogsRow = 'logs'
+
 /** [RP11] The configuration that a state names, if it is later than the known one. */
 export function latest(machine: StateMachine, { host }: Pick<ReplicaState, 'host'>, known: GroupConfig) {
   const held = machine.groupIn?.(new StoreReader(host.store), known.group)
@@ -79,7 +82,7 @@ function goOn(
   stopSide(state, machine, out)
   // [RP19]
   if (state.lead !== undefined) toLead(state, { type: 'begin', group, after }, out)
-  if (place.isMember) for (const log of [place.log, place.lead]) state.otherLogs.add(log)
+  if (place.isMember) for (const log of [place.log, place.lead]) rememberLog(state, log, out)
   if (state.upstream !== undefined) out.erase(upstreamRow)
   state.upstream = undefined
   state.place = placeIn(group, place)
@@ -103,6 +106,7 @@ function goOn(
 /** A crash may have come before the new log began here, or before all others heard of it. */
 export function restartSuccession(state: ReplicaState, rows: Rows, out: Outbox): void {
   const { place, flushed, rebuild } = state
+  for (const log of (rows.get(otherLogsRow) ?? []) as Address[]) state.otherLogs.add(log)
   if (successionOf(place.config) === 0) return
   const left = rows.get(leftRow) as Left | undefined
   // [RP21] The row may be of an earlier succession than the state names.
@@ -305,15 +309,21 @@ function end(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   tellOthers(state, out)
 }
 
+function rememberLog({ otherLogs }: ReplicaState, log: Address, out: Outbox): void {
+  if (!otherLogs.has(log)) out.save(otherLogsRow, [...otherLogs.add(log)])
+}
+
 function endIfFormer(state: ReplicaState, log: Address, out: Outbox): void {
   if (successionOfLog(log) >= successionOf(state.place.config)) return
   state.otherLogs.delete(log)
+  if (state.otherLogs.size === 0) out.erase(otherLogsRow)
+  else out.save(otherLogsRow, [...state.otherLogs])
   out.send(log, { type: 'end' })
 }
 
 /** Another log than the present one speaks. It may be a later one, which has begun here before the state came that far. */
 export function onOtherLog(state: ReplicaState, log: Address, out: Outbox): void {
-  state.otherLogs.add(log)
+  rememberLog(state, log, out)
   if (state.succession?.isOver) endIfFormer(state, log, out)
 }
 
