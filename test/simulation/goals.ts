@@ -39,10 +39,10 @@ export const groupGoals: readonly string[] = [
   'started with a file ahead of its pointer',
   'slots waited to be applied',
   'state rebuilt',
-  'imported segments',
-  'segments compared',
-  'swept its state',
 ]
+
+/** Goals for suites that start below cluster version 3, where replicas also write segments. */
+export const segmentGoals: readonly string[] = ['imported segments', 'segments compared', 'swept its state']
 
 /** Goals for suites with groups whose members lose their memory and recover. */
 export const memoryGoals: readonly string[] = [

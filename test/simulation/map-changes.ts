@@ -35,6 +35,9 @@ export function someReshaping(sim: Simulation, map: ShardMap, random: Random): O
   const at = random.integer(from, to - 1)
   const needless = needlessGroups(map)
   if (keyspace === undefined) return undefined
+  // [TX41] The source of a queued move uses a placement index.
+  const [queued] = map.moves ?? []
+  if (queued && random.chance(0.5)) return { piece: { ...queued, upTo: random.integer(0, 2 ** 32 - 1) } }
   if (needless.length > 0 && random.chance(0.3)) return { ends: random.pick(needless) }
   if (later.length < mostLaterGroups && random.chance(0.2)) return oneMoreGroup(sim, map, random)
   if (random.chance(0.15))
@@ -42,6 +45,7 @@ export function someReshaping(sim: Simulation, map: ShardMap, random: Random): O
       keyspaces: { [name]: random.chance(0.5) ? splitAt(name, keyspace, at) : mergeAt(keyspace, from) },
     }
   const { group } = random.pick(later.length > 0 && random.chance(0.4) ? later : all)
+  if (random.chance(0.3)) return { moves: [{ shard, group }] }
   return { piece: { shard, group, ...(random.chance(0.3) && { upTo: at }) } }
 }
 
@@ -65,8 +69,9 @@ function oneMoreGroup(sim: Simulation, map: ShardMap, random: Random): Order | u
 }
 
 /** The goal that an order reaches. */
-export function goalOf({ piece, ends, keyspaces, groups = {} }: Order, map: ShardMap): string {
+export function goalOf({ piece, moves, ends, keyspaces, groups = {} }: Order, map: ShardMap): string {
   if (piece !== undefined) return piece.upTo === undefined ? 'shard moves' : 'a piece moves'
+  if (moves !== undefined) return 'move queued'
   if (ends !== undefined) return 'group ends'
   if (keyspaces !== undefined) return 'other bounds'
   return Object.keys(groups).every(group => group in map.groups) ? 'members changed' : 'group begins'

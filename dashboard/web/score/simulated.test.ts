@@ -45,7 +45,11 @@ describe('the pictures of a simulated run', () => {
     const near = await closeupIn(run, short)
     const then = (await all(run, short)).messages
     const known = then.filter(({ sentMs }) => sentMs >= short.fromMs)
-    expect(counted(near.messages.filter(({ sentMs }) => sentMs >= short.fromMs))).toEqual(counted(known))
+    const shown = near.messages.filter(({ sentMs }) => sentMs >= short.fromMs)
+    expect(surplus(known, shown)).toEqual([])
+    // A message that was sent long before and lost on arrival is shown at the time of its loss.
+    const notLost = shown.filter(({ lost }) => lost === undefined)
+    expect(surplus(notLost, known)).toEqual([])
     // Of messages that were sent long before, the view reads only the arrival.
     const early = then.filter(({ sentMs, arrivedMs = sentMs }) => {
       return sentMs < short.fromMs - 500 && arrivedMs <= short.toMs
@@ -88,6 +92,12 @@ function counted(messages: readonly Way[]): Readonly<Record<string, number>> {
     counts[way] = (counts[way] ?? 0) + 1
   }
   return counts
+}
+
+/** The ways on which `messages` has more messages than `others`. */
+function surplus(messages: readonly Way[], others: readonly Way[]) {
+  const limits = counted(others)
+  return Object.entries(counted(messages)).filter(([way, count]) => count > (limits[way] ?? 0))
 }
 
 /** Marks of the closeup that are where or when they cannot be. */

@@ -17,7 +17,7 @@ import type { Simulation } from '@synod/runtime/simulation'
 import { loseMemory } from '../amnesia.ts'
 import { corruptStateFiles } from '../corruption.ts'
 import { drawTuning } from '../drawn-tuning.ts'
-import { groupGoals, memoryGoals } from '../goals.ts'
+import { groupGoals, memoryGoals, segmentGoals } from '../goals.ts'
 import { leaderOf } from '../group-status.ts'
 import { type Ask, type Command, nameOf, registers, type Waiting } from '../machines/registers.ts'
 import { Observed } from '../observed.ts'
@@ -162,6 +162,7 @@ export function suiteOf(log: LogUnderTest): Suite {
       'gave up',
       'stood still',
       ...groupGoals,
+      ...segmentGoals,
       'went on without its leader',
       ...memoryGoals,
       'most disks lost',

@@ -121,6 +121,7 @@ export const cuts: Suite = {
     'backup: finished a transaction',
     'shard moves',
     'group begins',
+    'fault: state file: snapshot closed',
     ...groupGoals,
     ...memoryGoals,
   ],

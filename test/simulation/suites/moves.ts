@@ -112,6 +112,8 @@ export const moves: Suite = {
     'group begins',
     'group ends',
     'members changed',
+    'move queued',
+    'index compared',
     ...groupGoals,
     ...memoryGoals,
     ...shardGoals,
