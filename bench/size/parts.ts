@@ -63,23 +63,19 @@ async function onBoth(
 
 async function rates({ actors, large, seed, against, seconds, warmUp, report }: SizeRun): Promise<void> {
   const ours = await large()
-  const theirs =
-    against &&
-    (await seed({
-      checkout: against.checkout,
-      heapMb: released.heapMb,
-      actors: Math.min(actors, released.maxActors),
-    }))
-  for (const [what, maxAccounts, ratio] of [
-    [`calls, ${count(hotActors)} hot actors`, hotActors, 0.9],
-    ['calls, uniform', actors, 0.5],
+  // The heap limit affects the cost of garbage collection, so the hot sides have the same one.
+  for (const [what, maxAccounts, ratio, heapMb] of [
+    [`calls, ${count(hotActors)} hot actors`, hotActors, 0.9, ours.options.heapMb],
+    ['calls, uniform', actors, 0.5, released.heapMb],
   ] as const) {
+    const stored = Math.min(maxAccounts, released.maxActors)
+    const theirs = against && (await seed({ checkout: against.checkout, heapMb, actors: stored }))
     const sides = (theirs ? [ours, theirs] : [ours]).map(cluster => writesOn(cluster, maxAccounts))
     const [measured, peer] = (await inRounds(sides, callers, seconds, warmUp)) as [Measured, Measured?]
-    const name = `${against?.commit}, ${count(theirs?.options.actors ?? 0)} actors`
+    const name = `${against?.commit}, ${count(stored)} actors`
     report({ what, ours: measured, floor: { ratio }, ...(peer && { peer: { ...peer, name } }) })
+    await theirs?.remove()
   }
-  await theirs?.remove()
 }
 
 function writesOn(cluster: SizeCluster, maxAccounts: number): Side {
