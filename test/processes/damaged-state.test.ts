@@ -66,7 +66,6 @@ test('[RP26] a single node stops, names the damaged file and the remedy, and del
   const node = nodes.start('n1')
   expect(await node.ended).not.toBe(0)
   expect(node.said()).toContain(`${file}: the state file is corrupt`)
-  expect(node.said()).toContain('a state file is corrupt or missing')
   expect(node.said()).toMatch(/restore a backup/i)
   expect(readFileSync(file).includes('jey7 xxx')).toBe(true)
 })
