@@ -16,6 +16,8 @@ import {
 import { type Head, readHead } from './sqlite-schema.ts'
 import type { PageRequest, StatePage, StateReader } from './state-files.ts'
 
+export class StaleBlocks extends InvalidData {}
+
 export class BlockReader implements StateReader {
   readonly database: Database
   readonly #covering: Statement<[Buffer]>
@@ -77,7 +79,7 @@ export class BlockReader implements StateReader {
       head.scrubKey = block.high
       bytes += block.entries.length + block.high.length
     }
-    if (head.scrubDigest !== head.digest) throw new InvalidData('its blocks belong to different commits')
+    if (head.scrubDigest !== head.digest) throw new StaleBlocks('its blocks belong to different commits')
     head.scrubKey = noBytes
     head.scrubDigest = 0
     return true

@@ -109,10 +109,47 @@ test.for([false, true])(
   },
 )
 
+test('[DF21] a file with a stale block stays rejected after a restart, until an intact one replaces it', async () => {
+  const { files, failed, directory, folder, path } = withLostWrite()
+  files.open('a')
+  await failed
+  directory.close()
+  for (const _ of [1, 2]) expect(() => start(folder).files.open('a')).toThrow('different commits')
+  const intact = start()
+  intact.files.create('a').writeSync(batchOf(newer))
+  intact.directory.close()
+  writeFileSync(path, readFileSync(intact.path))
+  expect(rowsOf(start(folder).files.open('a'))).toEqual(newer)
+})
+
+test.for(['older', 'newer'])('[DF23] the open rejects a file that is %s than its write-ahead log', age => {
+  const { files, folder } = start(undefined, { walCheckpointBytes: 30_000 })
+  const file = files.create('a')
+  const [first, second] = [older, newer].map(rows => {
+    file.writeSync(batchOf(rows))
+    file.writeSync(batchOf(numbered(1, 'wal'.repeat(150))))
+    return start(newFolder(folder))
+  }) as [ReturnType<typeof start>, ReturnType<typeof start>]
+  const [source, mixed] = age === 'older' ? [first, second] : [second, first]
+  writeFileSync(mixed.path, readFileSync(source.path))
+  for (const _ of [1, 2]) expect(() => mixed.files.open('a')).toThrow('different commits')
+  expect(rowsOf(source.files.open('a'))).toHaveLength(100)
+})
+
 test('[DF23] the open checks all blocks if the write-ahead log was lost during its copy', () => {
   const { files, path } = withLostWrite()
   writeMarker(path, { commits: 2, isComplete: false })
   expect(() => files.open('a')).toThrow('different commits')
+})
+
+test('[DF22] the open after a crash reads no blocks', () => {
+  const { directory, folder } = withLostWrite()
+  directory.close()
+  const file = start(folder, { walCheckpointBytes: 30_000 }).files.open('a')
+  for (const rows of [older.slice(0, 80), newer.slice(0, 1)]) {
+    file.writeSync(batchOf(rows))
+    expect(() => start(newFolder(folder)).files.open('a')).not.toThrow()
+  }
 })
 
 test('[DF23] the start of a write-ahead log is not replayed over newer pages', () => {

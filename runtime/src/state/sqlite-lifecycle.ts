@@ -113,7 +113,8 @@ export function openReader(path: string): BlockReader {
  * a descriptor of the file would release its locks.
  */
 export function recoverFile(path: string): BlockReader {
-  const isWal = readVersion(path) === walVersion
+  const firstPages = readFirstPages(path)
+  const isWal = versionIn(firstPages) === walVersion
   for (const suffix of suffixes) restrictToOwner(path + suffix)
   const hasCommitsInWal = renewLog(path)
   if (existsSync(holeOf(path))) throw new InvalidData('its write-ahead log is damaged')
@@ -123,9 +124,11 @@ export function recoverFile(path: string): BlockReader {
     const { commits } = readHead(reader.database)
     const marker = readMarker(path)
     if (marker && commits < marker.commits) throw new InvalidData('its last commits are missing')
-    if (marker?.isComplete === false && !hasCommitsInWal) {
+    const copied = commitsIn(firstPages.subarray(pageBytes))
+    const mayLackPages = marker && (marker.isComplete ? copied < marker.commits : !hasCommitsInWal)
+    if (mayLackPages || copied > commits || marker?.hasStaleBlocks) {
       reader.verify()
-      rmSync(markerPath(path))
+      rmSync(markerPath(path), { force: true })
     }
     return reader
   } catch (error) {
@@ -138,15 +141,33 @@ export function recoverFile(path: string): BlockReader {
 const versionOffset = 18
 const walVersion = 2
 
-/** SQLite would report some damage to the header as a read-only file. */
-function readVersion(path: string): number {
-  const header = Buffer.alloc(100)
+/** The header and the head table, without the changes in the write-ahead log. */
+function readFirstPages(path: string): Buffer {
+  const pages = Buffer.alloc(2 * pageBytes)
   const descriptor = openSync(path, 'r')
   try {
-    readSync(descriptor, header)
+    readSync(descriptor, pages)
   } finally {
     closeSync(descriptor)
   }
+  return pages
+}
+
+/**
+ * `Head.commits` in the only cell of a page (https://www.sqlite.org/fileformat2.html#b_tree_pages). A torn page yields
+ * any number, so the result can only be a reason to check the blocks.
+ */
+function commitsIn(page: Buffer): number {
+  let lastLengthByte = page.readUInt16BE(8)
+  while ((page[lastLengthByte] ?? 0) >= 0x80) lastLengthByte++
+  // The rowid takes one byte. The record starts with the size of its header, and the row with its checksum.
+  const record = lastLengthByte + 2
+  const offset = record + (page[record] ?? 0) + 4
+  return offset + 8 <= page.length ? page.readDoubleLE(offset) : 0
+}
+
+/** SQLite would report some damage to the header as a read-only file. */
+function versionIn(header: Buffer): number {
   const version = header.readUInt8(versionOffset)
   const isValid =
     header.readUInt16BE(16) === pageBytes &&

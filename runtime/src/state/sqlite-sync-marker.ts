@@ -11,14 +11,17 @@ export interface SyncMarker {
   /** The file may contain pages of this many commits. */
   readonly commits: number
   readonly isComplete: boolean
+  /** [DF21] The scrub has found stale blocks, which no read would detect. */
+  readonly hasStaleBlocks?: boolean
 }
 
 export const markerPath = (path: string): string => `${path}-sync`
 
-export function writeMarker(path: string, { commits, isComplete }: SyncMarker): void {
-  const data = Buffer.alloc(13)
+export function writeMarker(path: string, { commits, isComplete, hasStaleBlocks }: SyncMarker): void {
+  const data = Buffer.alloc(14)
   data.writeDoubleLE(commits, 4)
   data[12] = Number(isComplete)
+  data[13] = Number(hasStaleBlocks === true)
   // Overwriting in place leaves no moment without a marker, and needs no free space.
   const descriptor = openSync(markerPath(path), constants.O_WRONLY | constants.O_CREAT, 0o600)
   try {
@@ -30,5 +33,6 @@ export function writeMarker(path: string, { commits, isComplete }: SyncMarker): 
 
 export function readMarker(path: string): SyncMarker | undefined {
   const data = existsSync(markerPath(path)) && readFileSync(markerPath(path))
-  return isSealed(data) ? { commits: data.readDoubleLE(4), isComplete: data[12] === 1 } : undefined
+  if (!isSealed(data)) return undefined
+  return { commits: data.readDoubleLE(4), isComplete: data[12] === 1, hasStaleBlocks: data[13] === 1 }
 }

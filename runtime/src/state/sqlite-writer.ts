@@ -5,7 +5,7 @@
 import { existsSync, rmSync } from 'node:fs'
 import type Sqlite from 'better-sqlite3'
 import { StorageError, type StoreSpace } from '../storage/storage.ts'
-import { BlockReader } from './block-reader.ts'
+import { BlockReader, StaleBlocks } from './block-reader.ts'
 import { BlockWriter } from './block-writer.ts'
 import { pageBytes, prepareConnection, stateError } from './sqlite-schema.ts'
 import { markerPath, writeMarker } from './sqlite-sync-marker.ts'
@@ -168,9 +168,15 @@ export class FileWriter {
 
   #scrub(maxBytes: number): WriterResponse {
     const { database, writer, reader } = this.#connect()
-    const isScrubbed = reader.scrub(writer.head, maxBytes)
-    database.pragma('shrink_memory')
-    return { isScrubbed }
+    try {
+      const isScrubbed = reader.scrub(writer.head, maxBytes)
+      database.pragma('shrink_memory')
+      return { isScrubbed }
+    } catch (error) {
+      if (error instanceof StaleBlocks)
+        writeMarker(this.#options.path, { commits: 0, isComplete: false, hasStaleBlocks: true })
+      throw error
+    }
   }
 
   #close(isLast: boolean): WriterResponse {
