@@ -152,6 +152,15 @@ test('[DF22] the open after a crash reads no blocks', () => {
   }
 })
 
+test('[DF22] a commit into a deleted write-ahead log fails, and earlier commits survive a crash', () => {
+  const { files, folder, path } = start()
+  const file = files.create('a')
+  file.writeSync(batchOf(older))
+  rmSync(`${path}-wal`)
+  expect(() => file.writeSync(batchOf([]))).toThrow('was deleted while in use')
+  expect(rowsOf(start(newFolder(folder)).files.open('a'))).toEqual(older)
+})
+
 test('[DF23] the start of a write-ahead log is not replayed over newer pages', () => {
   const { files, directory, folder, path } = start()
   files.create('a').writeSync(batchOf(older))

@@ -140,8 +140,23 @@ export class FileWriter {
     // Frees the memory now, instead of at the next full garbage collection.
     for (const { data } of batches) data.transfer(0)
     if (!batch.commit) return {}
+    this.#requireWal()
     database.pragma('shrink_memory')
     return { space: fileSpace(database) }
+  }
+
+  /**
+   * [DF22] An application that reads the file releases this process's POSIX locks. Any other SQLite client then deletes
+   * the log when it closes.
+   */
+  #requireWal(): void {
+    const { path } = this.#options
+    if (existsSync(`${path}-wal`) || !existsSync(path)) return
+    // The open descriptor may hold the only copy of earlier commits.
+    this.#checkpoint(0, false)
+    throw new StorageError(
+      `${path}-wal was deleted while in use; keep other programs out of the data folder, and start again`,
+    )
   }
 
   #takeBuffered(): PackedBatch[] {
