@@ -34,11 +34,15 @@ function replicasWithPeers(sim: Simulation, node: NodeId): Address[] {
   return [...sim.storage(node).allFiles]
     .filter(([, files]) => files.names().length > 0)
     .map(([actor]) => address(node, replicaType, actor.slice(replicaType.length + 1)))
-    .filter(replica => hasPeers(sim.state(replica) as ReplicaState | undefined))
+    .filter(replica => hasPeers(sim, replica))
 }
 
 /** A group that is growing from one member may still have only one copy. */
-function hasPeers(state: ReplicaState | undefined): boolean {
+function hasPeers(sim: Simulation, replica: Address): boolean {
+  const stateOf = (one: Address): ReplicaState | undefined => sim.state(one) as ReplicaState | undefined
+  const state = stateOf(replica)
   if (state === undefined || state.place.others.length < 2) return false
-  return state.place.config.former?.length !== 1 || state.succession === undefined
+  const { succession, place } = state
+  if (succession === undefined || succession.isOver) return true
+  return place.others.some(peer => (stateOf(peer.replica)?.flushed ?? 0) >= succession.after.slot)
 }

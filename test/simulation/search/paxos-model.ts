@@ -147,7 +147,7 @@ function remembered(ghost: Votes, { before, after }: Seen<Votes>): Votes {
   for (const node of nodes) {
     if (before.node(node) === after.node(node)) continue
     for (const [slot, { ballot, value }] of acceptor(after, node)?.log ?? []) {
-      votes = withVote(votes, node, slot, printBallot(ballot), spelled(value))
+      votes = withVote(votes, node, slot, printBallot(ballot), spelled(value as Uint8Array))
     }
   }
   return votes
