@@ -52,7 +52,7 @@ describe('phase 2 (Simple §2.2, PMMC Fig. 4)', () => {
     frame.set(value, 500)
     const part = frame.subarray(500, 500 + value.length)
     acceptor.message(n2, { ...accept(1, 1, ''), value: part } as AcceptorMessage)
-    const kept = () => acceptor.state.log.get(1)?.value
+    const kept = () => acceptor.state.log.get(1)?.value as Uint8Array | undefined
     expect(kept()).toEqual(new Uint8Array(value))
     expect(kept()?.buffer.byteLength).toBe(value.length)
     acceptor.restart()

@@ -19,7 +19,7 @@ export const ownLog: AnyActorType = {
     const { log, vouched } = state as AcceptorState
     const line = log.get(1)
     if (line === undefined) return { step: 'new' }
-    const by = machines[decodeBatch(line.value).wallMs % 10] ?? null
+    const by = machines[decodeBatch(line.value as Uint8Array).wallMs % 10] ?? null
     return { step: vouched > 0 ? by : `${by}?` }
   },
 }
