@@ -13,6 +13,8 @@ const trouble = 'a verdict may be one more: there is no room'
 const backups = 'the health status can report failing backups'
 const leaves = 'a step of a search may be one more: a node leaves for good'
 const life = 'a frame tells more of the life in which it was sent'
+const storage = 'takes an instance of the class `MemoryStorage`, which also has state files'
+const rows = 'takes an instance of the class `TestRows`, which also has state files'
 
 /** What was changed on purpose, and why. Nothing else may change or go. */
 const changedSinceF3f364cc: Readonly<Record<string, string>> = {
@@ -32,6 +34,8 @@ const changedSinceF3f364cc: Readonly<Record<string, string>> = {
   '@synod/runtime/simulation Broken': leaves,
   '@synod/runtime/simulation SearchReport': leaves,
   '@synod/runtime/simulation search': leaves,
+  '@synod/runtime/simulation Seen': leaves,
+  '@synod/runtime/simulation SearchModel': storage,
   '@synod/runtime/simulation story': 'a step also has what its actor noted',
   // As it was, but the compiler cannot tell. The examples of the release use it.
   '@synod/actors replicated': 'depends on the methods of an object',
@@ -45,6 +49,7 @@ const recording = 'takes an instance of the class `Recording`, which has more me
 
 /** Unions that gained a member, and parameters of a class that did. Programs cannot implement a class with private fields. */
 const widened: Readonly<Record<string, string>> = {
+  '@synod/runtime/testing startActor': rows,
   '@synod/actors session': 'a call has a phase for follower reads',
   '@synod/cluster/edge door': 'there is an audience for metrics',
   '@synod/cluster/edge guardedServer': 'takes an instance of the class `Access`, which has more methods',
@@ -68,8 +73,14 @@ const reworded: Readonly<Record<string, string>> = {
   '@synod/cluster/recording missingPart': 'says that the cause of the wait is unknown',
 }
 
+/** Actor types whose internal state has changed. They are started and addressed as before. */
+const rebuilt: Readonly<Record<string, string>> = {
+  '@synod/actors acceptor': 'old values of a long log are only on disk',
+  '@synod/actors replica': 'has a state file instead of segments',
+}
+
 const changedSince: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  f3f364cc: { ...changedSinceF3f364cc, ...widened, ...reworded },
+  f3f364cc: { ...changedSinceF3f364cc, ...widened, ...reworded, ...rebuilt },
   d7cd9f5c: {
     // Unchanged, but the compiler cannot compare it.
     '@synod/actors replicated': 'depends on the methods of an object',
@@ -77,6 +88,14 @@ const changedSince: Readonly<Record<string, Readonly<Record<string, string>>>> =
     '@synod/actors/lab readUncommitted': isolation,
     '@synod/actors/lab serializable': isolation,
     '@synod/actors/lab snapshot': isolation,
+    '@synod/runtime/search armedTimers': storage,
+    '@synod/runtime/search settle': storage,
+    '@synod/runtime/search story': storage,
+    '@synod/runtime/simulation armedTimers': storage,
+    '@synod/runtime/simulation settle': storage,
+    '@synod/runtime/simulation story': storage,
+    '@synod/runtime/simulation startActor': rows,
+    ...rebuilt,
     ...widened,
     ...reworded,
   },
