@@ -130,7 +130,8 @@ async function backup({ large, report }: SizeRun): Promise<void> {
   const steps: Record<string, () => Promise<unknown>> = {
     backup: () => cluster.call('n1', 'backup', file),
     'verify of the backup': () => verify(file),
-    'verify of the cluster': () => verify('--url', `${cluster.members.n1}`, '--secret-file', secretFile),
+    'verify of the cluster': () =>
+      verify('--url', `http://${cluster.members.n1}/_synod`, '--secret-file', secretFile),
   }
   for (const [what, step] of Object.entries(steps)) report({ what, ours: await secondsOf(step), unit: 's' })
   report(peakRss('after backup and verify', await cluster.usage()))
