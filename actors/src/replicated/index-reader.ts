@@ -137,9 +137,9 @@ export class IndexRepair {
     saveCatalog(this.#store)
   }
 
-  /** Starts a background pass, unless the current definition has produced all entries. */
+  /** Starts a background pass. */
   revalidate(): void {
-    if (this.#index.isInherited) this.#index.revalidation = firstPass
+    this.#index.revalidation = firstPass
   }
 
   rebuild(): void {

@@ -56,8 +56,6 @@ export interface Index {
   backfill: Pass | undefined
   /** Not stored. The index stays ready unless this pass finds a difference. */
   revalidation: Pass | undefined
-  /** Whether it may have entries from an earlier process or definition. */
-  isInherited: boolean
 }
 
 export interface Indexes {
@@ -95,7 +93,6 @@ export function loadCatalog(store: StoreData, machine: Indexes['machine']): void
     definition,
     backfill: backfill ?? undefined,
     revalidation: undefined,
-    isInherited: true,
   }))
   store.indexes = { machine, all, nextId, dropped, deletedBelow: undefined }
 }
@@ -136,11 +133,11 @@ function indexFor(indexes: Indexes, definition: IndexDefinition): Index {
   )
   if (old?.definition === definition) return old
   if (old?.definition.fingerprint === fingerprint) {
-    return { ...old, definition, revalidation: undefined, isInherited: true }
+    return { ...old, definition, revalidation: undefined }
   }
   // Stored positions allow a rebuild in place, which writes only the entries that differ.
   const id = old === undefined || pure ? indexes.nextId++ : old.id
-  return { id, definition, backfill: firstPass, revalidation: undefined, isInherited: false }
+  return { id, definition, backfill: firstPass, revalidation: undefined }
 }
 
 function onRowChange(name: string, before: unknown, after: unknown, store: StoreData, table: string): void {

@@ -37,6 +37,8 @@ const validations = new WeakMap<object, { readonly validation: Validation; nextS
 export class Indexes {
   readonly #feed: ChangeFeed
   readonly #outside: Outside
+  /** [OQ14] By type: the queries that wait for an index, oldest first. */
+  readonly #waiting = new Map<string, Set<Pick<NamedIndex, 'actor'>>>()
 
   constructor(feed: ChangeFeed, outside: Outside) {
     this.#feed = feed
@@ -74,12 +76,26 @@ export class Indexes {
       }
       return outcome.result
     }
-    return 'result' in outcome ? outcome.result : retry()
+    return 'result' in outcome ? outcome.result : retry().finally(wanted && this.#enqueue(wanted.actor))
+  }
+
+  /** Returns the function that ends the wait. */
+  #enqueue(actor: Actor): () => void {
+    const query = { actor }
+    const queue = this.#waiting.get(actor.type) ?? new Set()
+    this.#waiting.set(actor.type, queue.add(query))
+    return () => queue.delete(query)
   }
 
   #delay(wanted: NamedIndex | undefined, point: number): Delay | undefined {
     const feed = this.#feed
-    if (wanted !== undefined) feed.definitions.define(wanted.actor)
+    if (wanted !== undefined) {
+      const { actor } = wanted
+      const [oldest = wanted] = this.#waiting.get(actor.type) ?? []
+      if (oldest.actor !== actor)
+        return { reason: `an index is being built for another definition of ${actor.type}`, retryMs: pollMs }
+      feed.definitions.define(actor)
+    }
     const keys = feed.storedIndex(keyIndex.name)
     // A replica that has restarted or left its group must not respond with an older state.
     if (keys === undefined || feed.isRebuilding || feed.point < point)

@@ -139,6 +139,51 @@ test('[OQ10] beyond the sample, the background pass finds a changed constant', (
     expect(await app.find(Item, 'above', true)).toHaveLength(29)
   }))
 
+test('[OQ10] the background pass also corrects an index that was built before its variable was set', () => {
+  let limit = 280
+  const Late = above(0, { index: { above: ({ n }: { n: number }) => n > limit } })
+  return play([Item], async ({ apps: [app], outside }) => {
+    Object.assign(validationLimits, { actors: 100, samples: 0, actorsPerStep: 0 })
+    await fill(app, 300)
+    app.define([Late])
+    app.monitored.groups.all[0].feed.definitions.define(Late)
+    await outside.sleep(3_000)
+    limit = 270
+    expect(await app.find(Item, 'above', true)).toHaveLength(19)
+    await outside.sleep(3_000)
+    expect(await app.find(Item, 'above', true)).toHaveLength(29)
+  })
+})
+
+test('[OQ14] queries from before and after a reload both complete, each with its own definition', () =>
+  play([Item], async ({ apps: [app], outside }) => {
+    validationLimits.actorsPerStep = 1
+    await fill(app, 300)
+    const before = app.find(Item, 'above', true)
+    await outside.sleep(50)
+    app.define([above(290)])
+    const found = await Promise.all([before, app.find(Item, 'above', true)])
+    expect(found.map(({ length }) => length)).toEqual([299, 9])
+  }))
+
+test('[AP74] a query does not use the index of a member with another revision of the initial state', () => {
+  const withPlan = (plan: string, initialStateRevision: number) =>
+    above(0, {
+      state: () => ({ n: -1, tags: [], plan }),
+      index: { above: (item: { plan: string }) => item.plan === 'paid' },
+      initialStateRevision,
+    })
+  return playGroups(
+    () => [Item],
+    async ({ apps }) => {
+      const [app] = apps
+      for (const group of app.monitored.groups.all.keys()) await fill(app, 1, keyIn(group))
+      for (const one of apps) one.define([one === app ? withPlan('paid', 2) : withPlan('free', 1)])
+      expect(await app.find(Item, 'above', true)).toHaveLength(5)
+    },
+  )
+})
+
 test('[OQ11] queries wait for a local index, and report its progress at the deadline', () =>
   play([Item], async ({ apps: [app], outside }) => {
     await fill(app, 2)

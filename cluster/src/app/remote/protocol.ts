@@ -23,15 +23,16 @@ export interface IndexName extends IndexId {
 }
 
 export function indexId(actor: Actor, name: string): IndexId {
-  const { version = 1, index, indexVersions } = actor.definition
+  const { version = 1, index, indexVersions, initialStateRevision = 1 } = actor.definition
   // 0.2.0 passes no key, so the same function is a different index there.
   const keyed = index?.[name]?.length === 1 ? '' : ' keyed'
   const own = indexVersions?.[name] ?? 1
   const versioned = own === 1 ? '' : ` ${own}`
+  const revised = initialStateRevision === 1 ? '' : ` revision ${initialStateRevision}`
   return {
     type: actor.type,
     name,
-    code: hash32(`${version} ${countersOf(actor)} ${index?.[name]}${keyed}${versioned}`),
+    code: hash32(`${version} ${countersOf(actor)} ${index?.[name]}${keyed}${versioned}${revised}`),
   }
 }
 
