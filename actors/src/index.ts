@@ -45,7 +45,7 @@ export { coordinatorType, isStrict, replicaType as quorumReplicaType } from './r
 export { counterFloorRow, type QuorumReplicaNow, restoredRow } from './registers/replica-state.ts'
 export { storedReplica } from './registers/stored-replica.ts'
 export { type CopyDisk, GroupCopy } from './replica/group-copy.ts'
-export { bytesToImport, importSegments } from './replica/legacy/import.ts'
+export { bytesToImport, fileKeptAtStart, importSegments } from './replica/legacy/import.ts'
 export type { SnapshotChunk } from './replica/messages.ts'
 export { replica } from './replica/replica.ts'
 export * from './replicated/group.ts'

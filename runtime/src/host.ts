@@ -43,7 +43,13 @@ export { openStateFile, type StandaloneStateFile, type StateFileMode } from './s
 export type { HostedStateFiles } from './state/state-files.ts'
 export { DamagedRow } from './storage/damage.ts'
 export { type CommitFailure, MemoryStorage } from './storage/memory.ts'
-export { hasOrphanedState, orphanedStates, setAsideOrphanedState } from './storage/orphaned-state.ts'
+export {
+  hasOrphanedState,
+  orphanedStates,
+  setAsideOrphanedState,
+  setAsideStateFiles,
+  stateFilePaths,
+} from './storage/orphaned-state.ts'
 export { openSqlite, SqliteStorage } from './storage/sqlite.ts'
 export type { OpenOptions } from './storage/sqlite-file.ts'
 export type * from './storage/storage.ts'

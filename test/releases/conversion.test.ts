@@ -28,7 +28,7 @@ test('[LV10, LV11] a conversion checks the free space, yields, and commits no tu
   const data = { folder, isNew: false, map: keptMap(folder) as never }
   const log = () => undefined
   const before = inspect(folder)
-  await expect(convertData(data, log, () => before.pendingBytes)).rejects.toThrow(
+  await expect(convertData(data, log, { freeBytes: () => before.pendingBytes })).rejects.toThrow(
     'no data was lost: free some space',
   )
   expect(existsSync(join(folder, 'state'))).toBe(false)

@@ -83,7 +83,7 @@ export function hasStore(data: string): boolean {
 export function discardUnusedStore(data: string): void {
   if (!hasStore(data)) return
   const storage = openSqlite(data)
-  const isUnused = storage.identity() === undefined
+  const isUnused = storage.identity() === undefined && !storage.isOlderThanState()
   storage.close()
   if (!isUnused) return
   // State files without a store would look like the remains of a node with data.

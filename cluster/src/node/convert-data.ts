@@ -16,6 +16,11 @@ import type { OpenData } from './open-data.ts'
 
 type Folder = Pick<OpenData, 'folder' | 'isNew' | 'map'>
 
+interface Ports {
+  readonly freeBytes?: (folder: string) => number
+  readonly open?: (folder: string) => SqliteStorage
+}
+
 /** State files have partly filled pages. */
 const sizeFactor = 1.6
 /** Of one transaction of the import. */
@@ -25,11 +30,15 @@ const pauseMs = 5
 const reportIntervalMs = 10_000
 
 /** Throws `Failure` if the store cannot be read, or the disk is too small. It commits no turn, so peers notice nothing. */
-export async function convertData(data: Folder, log: Log, freeBytes = freeBytesOf): Promise<void> {
+export async function convertData(
+  data: Folder,
+  log: Log,
+  { freeBytes = freeBytesOf, open = openSqlite }: Ports = {},
+): Promise<void> {
   const { folder, isNew, map } = data
   if (isNew || (map.written === newestLevel && existsSync(join(folder, 'state')))) return
   try {
-    const storage = openSqlite(folder)
+    const storage = open(folder)
     try {
       await importGroups(storage, data, log, freeBytes)
     } finally {

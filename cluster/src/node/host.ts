@@ -10,7 +10,7 @@ import type { FullnessWatch } from './fullness/watch.ts'
 import { meshPath, type NodeServer } from './http/server.ts'
 import { announce, type Membership } from './members/announce.ts'
 import { openData } from './open-data.ts'
-import { checkOrphanedState } from './orphaned-state.ts'
+import { checkOrphanedState, openStore } from './orphaned-state.ts'
 import { type Logs, type Served, serve } from './serve.ts'
 import { clientPath } from './socket/client-socket.ts'
 import { type ActorParts, type StartedActors, startActors } from './start-actors.ts'
@@ -54,7 +54,7 @@ export async function startHost(
   const { server } = door
   checkOrphanedState(config, restore !== undefined, log)
   const data = await openData(config, log, restore, mayHaveUnlistedPeers)
-  if (parts.openStorage === undefined) await convertData(data, log)
+  if (parts.openStorage === undefined) await convertData(data, log, { open: () => openStore(config, log) })
   door.upgrades.add(meshPath).add(clientPath)
   const records = startRecording(config, data, server)
   const tlsAgent = door.tls?.agent

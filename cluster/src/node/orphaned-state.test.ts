@@ -1,8 +1,10 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, globSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { openSqlite } from '@synod/runtime/host'
+import { actorId } from '@synod/runtime/protocol'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { awaitedPeerWithData, checkOrphanedState } from './orphaned-state.ts'
+import { awaitedPeerWithData, checkOrphanedState, openStore } from './orphaned-state.ts'
 
 function withoutStore(...ids: string[]) {
   const data = mkdtempSync(join(tmpdir(), 'synod-orphaned-'))
@@ -34,4 +36,36 @@ test('[LV12] a node with peers warns, and waits for one that has data', () => {
   expect([awaited(['n2']), awaited([], { node: 'restored' })]).toEqual([undefined, undefined])
   rmSync(folder, { recursive: true })
   expect(awaited([])).toBeUndefined()
+})
+
+test.each([
+  ['no checkpoint', 'left', {}],
+  ['another file', 'file', { name: '1', id: 'a', applied: 1 }],
+  ['segments', 'state', { generation: 0, applied: 1, segments: 0 }],
+])('[LV13, ST42] files that are newer than a node.db with %s are set aside once', async (_, key, value) => {
+  const data = mkdtempSync(join(tmpdir(), 'synod-outdated-'))
+  onTestFinished(() => rmSync(data, { recursive: true }))
+  const actor = actorId('learner', 'kv.0')
+  const start = (...ids: string[]) => {
+    openStore(
+      { data, node: 'n1', members: ids.map(id => ({ id, host: '127.0.0.1', port: 1 })) },
+      () => undefined,
+    ).close()
+    return globSync('state*/*.db', { cwd: data })
+  }
+  let store = openSqlite(data)
+  store.commit(1, [{ actor, key, value }])
+  store.close()
+  copyFileSync(store.file, join(data, 'older'))
+  store = openSqlite(data)
+  store.commit(2, [])
+  store.files(actor).create('2')
+  await new Promise<void>(done => store.files(actor).write('2', { keys: [], values: [], commit: true }, done))
+  store.close()
+  // As after a crash before the pointer was saved.
+  expect(start('n1')).toEqual(['state/kv.0.2.db'])
+
+  copyFileSync(join(data, 'older'), store.file)
+  expect(() => start('n1')).toThrow('put the current node.db back')
+  for (const _ of [1, 2]) expect(start('n1', 'n2')).toEqual(['state.orphaned-1/kv.0.2.db'])
 })

@@ -1,30 +1,31 @@
-/** [LV12] A node that has state files but no `node.db` recovers from peers or a backup. It never creates an empty cluster. */
+/** [LV12, LV13] Protects the state files of a node whose `node.db` is missing, or older than they are. */
 import { join } from 'node:path'
+import { fileKeptAtStart, replicaType } from '@synod/actors'
 import {
   hasOrphanedState,
   type NodeOptions,
+  openSqlite,
   orphanedStates,
+  type SqliteStorage,
   setAsideOrphanedState,
+  setAsideStateFiles,
+  stateFilePath,
+  stateFilePaths,
 } from '@synod/runtime/host'
+import { actorId } from '@synod/runtime/protocol'
 import type { NodeConfig } from '../config/config.ts'
 import { keptMap } from '../config/kept-map.ts'
 import { Failure } from '../process/failure.ts'
 import type { Log } from './log/log.ts'
 
 type EmptyStore = Parameters<NonNullable<NodeOptions['initialize']>>[0]
+type Node = Pick<NodeConfig, 'data' | 'node' | 'members' | 'later'>
 
 /** Throws `Failure`, and changes nothing, if the node has neither peers nor a backup. */
-export function checkOrphanedState(
-  { data, node, members, later = [] }: Pick<NodeConfig, 'data' | 'node' | 'members' | 'later'>,
-  hasBackup: boolean,
-  log: Log,
-): void {
+export function checkOrphanedState(config: Node, hasBackup: boolean, log: Log): void {
+  const { data } = config
   if (hasOrphanedState(data)) {
-    const known = [
-      ...[...members, ...later].map(({ id }) => id),
-      ...Object.keys(keptMap(data)?.present?.nodes ?? {}),
-    ]
-    if (!hasBackup && known.every(id => id === node)) {
+    if (!hasBackup && !hasPeers(config)) {
       throw new Failure(
         `${join(data, 'node.db')} is missing or empty, but ${join(data, 'state')} contains data, and this node has no peers; ` +
           'nothing was changed: put node.db back, restore a backup, or delete the data folder to start empty',
@@ -32,13 +33,55 @@ export function checkOrphanedState(
     }
     setAsideOrphanedState(data)
   }
-  for (const folder of orphanedStates(data)) {
-    log(
-      'warn',
-      'state files were set aside because node.db was missing; delete them once this node has recovered',
-      { folder },
+  for (const folder of orphanedStates(data)) log('warn', setAsideWarning, { folder })
+}
+
+const setAsideWarning =
+  'state files were set aside because node.db was missing or outdated; delete them once this node has recovered'
+
+function hasPeers({ data, node, members, later = [] }: Node): boolean {
+  const known = [
+    ...[...members, ...later].map(({ id }) => id),
+    ...Object.keys(keptMap(data)?.present?.nodes ?? {}),
+  ]
+  return known.some(id => id !== node)
+}
+
+/** [LV13] Opens the store. Throws `Failure` if a start would discard newer state files, and the node has no peers. */
+export function openStore(config: Node, log: Log, options?: Parameters<typeof openSqlite>[1]): SqliteStorage {
+  const { data } = config
+  const storage = openSqlite(data, options)
+  let paths: string[] = []
+  try {
+    if (storage.isOlderThanState()) {
+      log('warn', 'node.db is older than the state files, so this node has lost its latest log entries', {})
+      paths = discardedFiles(storage, data)
+    }
+  } catch (error) {
+    storage.close()
+    throw error
+  }
+  if (paths.length === 0) return storage
+  storage.close()
+  if (!hasPeers(config)) {
+    throw new Failure(
+      `${storage.file} is older than ${paths.join(', ')}, and this node has no peers; no data was deleted: ` +
+        'put the current node.db back, restore a backup to an empty folder, or move these state files away to continue with the older data',
     )
   }
+  log('warn', setAsideWarning, { folder: setAsideStateFiles(data, paths) })
+  return openSqlite(data, options)
+}
+
+function discardedFiles(storage: SqliteStorage, data: string): string[] {
+  const kept = storage
+    .actors()
+    .filter(actor => actor.startsWith(actorId(replicaType, '')))
+    .flatMap(actor => {
+      const name = fileKeptAtStart(storage.rows(actor), storage.files(actor))
+      return name === undefined ? [] : [stateFilePath(data, actor, name)]
+    })
+  return stateFilePaths(data).filter(path => !kept.includes(path))
 }
 
 /** A reason to wait, for `NodeOptions.initialize`. */

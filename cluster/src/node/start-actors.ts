@@ -12,7 +12,6 @@ import {
   monotonicMs,
   type NodeOptions,
   oldestLevel,
-  openSqlite,
   type RunningNode,
   type SqliteStorage,
   startNode,
@@ -35,7 +34,7 @@ import { Discovery, discoveryIntervalMs } from './members/discovery.ts'
 import { recordAddress } from './members/nodes.ts'
 import { PresentMap } from './members/present-map.ts'
 import { awaitedReadReplicas, firstWitnesses } from './members/witnesses.ts'
-import { awaitedPeerWithData } from './orphaned-state.ts'
+import { awaitedPeerWithData, openStore } from './orphaned-state.ts'
 import type { Records } from './start-recording.ts'
 import { watchLinks } from './state/link-watch.ts'
 import { type WatchOptions, watch } from './state/observer.ts'
@@ -160,7 +159,7 @@ export async function startActors(
       bootstrap.initialize(store) ??
       awaitedPeerWithData(folder, store),
     openStorage: () => {
-      storage = openSqlite(folder, { state: { heapBytes: oldLimitBytes() } })
+      storage = openStore(config, log, { state: { heapBytes: oldLimitBytes() } })
       return storage
     },
     asked: () => present.asked,

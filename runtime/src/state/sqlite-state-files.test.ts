@@ -122,7 +122,7 @@ test('[DF26] releasing a snapshot frees the write-ahead log of an idle file', as
   await expect.poll(() => statSync(`${path}-wal`).size).toBe(0)
 })
 
-test('[DF27] files are private, and closing the store waits for commits and leaves one file', async () => {
+test('[DF27] files are private, and closing the store waits for commits and merges the log', async () => {
   const folder = newFolder()
   const state = join(folder, 'state')
   const store = openSqlite(folder, { state: { walCheckpointBytes: 0 } })
@@ -135,7 +135,7 @@ test('[DF27] files are private, and closing the store waits for commits and leav
   files.write('a', batchOf(numbered(100, value)), () => expect.unreachable())
   files.write('a', batchOf([['uncommitted', '']], false), () => expect.unreachable())
   store.close()
-  expect(readdirSync(state)).toEqual(['kv.0.a.db'])
+  expect(readdirSync(state)).toEqual(['kv.0.a.db', 'turn'])
   expect(() => files.open('a')).toThrow('closed')
   expect(rowsOf(start(folder).files.open('a'))).toEqual(numbered(100, value))
 })

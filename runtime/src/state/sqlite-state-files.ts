@@ -20,6 +20,8 @@ export class StateDirectory implements FileSettings {
   readonly limits: StateLimits
   readonly readOnly: boolean
   isClosed = false
+  /** Called before a background commit is submitted. An error fails that commit. */
+  beforeCommit: (() => void) | undefined
   readonly #actors = new Map<ActorId, ActorFiles>()
   #timer: NodeJS.Timeout | undefined
 
@@ -135,7 +137,11 @@ class ActorFiles implements HostedStateFiles {
   }
 
   write(name: string, batch: StateBatch, done: () => void): void {
-    this.#reportingErrors(name, () => (this.#open.get(name) ?? this.open(name)).write(batch, done))
+    this.#reportingErrors(name, () => {
+      const file = this.#open.get(name) ?? this.open(name)
+      if (batch.commit) this.#directory.beforeCommit?.()
+      file.write(batch, done)
+    })
   }
 
   remove(name: string): void {

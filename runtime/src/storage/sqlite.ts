@@ -12,6 +12,7 @@ import { stateFolder } from '../state/sqlite-lifecycle.ts'
 import type { StateLimits } from '../state/sqlite-limits.ts'
 import { StateDirectory } from '../state/sqlite-state-files.ts'
 import type { HostedStateFiles } from '../state/state-files.ts'
+import { readTurnMarker, writeTurnMarker } from '../state/turn-marker.ts'
 import { Journal } from './journal.ts'
 import { holeOf } from './left-log.ts'
 import { throughJournal } from './overlay-rows.ts'
@@ -83,6 +84,8 @@ export class SqliteStorage implements Storage {
     this.#guard = new Guard(file)
     this.#limits = { ...storeLimits, ...limits }
     this.#state = new StateDirectory(dirname(file), state, readOnly)
+    if (readOnly !== true)
+      this.#state.beforeCommit = () => writeTurnMarker(this.#state.dataFolder, this.#turn)
     const digest = new TableDigest()
     try {
       this.#statements = prepareStatements(database, crc => digest.take(crc))
@@ -132,6 +135,11 @@ export class SqliteStorage implements Storage {
 
   turn(): number {
     return this.#turn
+  }
+
+  /** [ST42] Whether state files were written after this file's last turn. */
+  isOlderThanState(): boolean {
+    return this.#turn < readTurnMarker(this.#state.dataFolder)
   }
 
   rows(actor: ActorId): Rows {
