@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import { readFileSync, renameSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { seededRandom } from '../simulation/random.ts'
 import { batchOf, newFolder, numbered, type Row, rowsOf, start, textOf } from './sqlite.fixture.ts'
@@ -159,6 +159,17 @@ test('[DF22] a commit into a deleted write-ahead log fails, and earlier commits 
   rmSync(`${path}-wal`)
   expect(() => file.writeSync(batchOf([]))).toThrow('was deleted while in use')
   expect(rowsOf(start(newFolder(folder)).files.open('a'))).toEqual(older)
+})
+
+test('[DF22] a commit into a file that has disappeared fails, and the file can be put back', async () => {
+  const { files, directory, folder, path, write } = start()
+  files.create('a')
+  await write(batchOf(older))
+  renameSync(path, `${folder}/moved`)
+  await expect(write(batchOf(older))).rejects.toThrow(StateCorrupt)
+  directory.close()
+  renameSync(`${folder}/moved`, path)
+  expect(rowsOf(start(folder).files.open('a'))).toEqual(older)
 })
 
 test('[DF23] the start of a write-ahead log is not replayed over newer pages', () => {

@@ -151,7 +151,9 @@ export class FileWriter {
    */
   #requireWal(): void {
     const { path } = this.#options
-    if (existsSync(`${path}-wal`) || !existsSync(path)) return
+    // Commits to a deleted file succeed, and would let the replica truncate its log.
+    if (!existsSync(path)) throw new StateCorrupt(`${path} was deleted or moved while in use`)
+    if (existsSync(`${path}-wal`)) return
     // The open descriptor may hold the only copy of earlier commits.
     this.#checkpoint(0, false)
     throw new StorageError(
