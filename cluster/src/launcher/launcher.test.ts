@@ -12,12 +12,13 @@ import {
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { asOwner } from '../../../test/as-owner.fixture.ts'
 import { clusterCommand } from '../config/command.ts'
 import { type ClusterFlags, loadClusterConfig } from '../config/config.ts'
 import type { NodeEvent } from '../node/log/event-ring.ts'
 import type { Overview } from '../overview/overview.ts'
+import { markConversion } from '../process/conversion-marker.ts'
 import { isAlive, type ProcessId } from '../process/process-id.ts'
 import { Launcher } from './launcher.ts'
 import { freeBasePort } from './ports.fixture.ts'
@@ -285,3 +286,15 @@ function stateOf({ pid }: ProcessId): string {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
   return stat.slice(stat.lastIndexOf(')') + 2, stat.lastIndexOf(')') + 3)
 }
+
+test('[LV11] the start timeout does not end a node that is converting its data', async () => {
+  await (await start()).stop()
+  // With this folder, the node has nothing to convert, and leaves the marker in place.
+  mkdirSync(join(data, 'n1', 'state'), { recursive: true })
+  let nowMs = performance.now()
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 100_000))
+  onTestFinished(() => clock.mockRestore())
+  await expect(start()).rejects.toThrow('not ready within 120 s')
+  markConversion(join(data, 'n1'))
+  expect(only(await start()).status()).toMatchObject({ state: 'ready', restarts: 0 })
+})
