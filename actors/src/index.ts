@@ -2,6 +2,7 @@ export { type ActorToSpawn, learner, paxosGroupActors } from './deprecated.ts'
 export { type Exact, exact, plus } from './exact.ts'
 export {
   pendingIndex,
+  pendingRebuild,
   quorumReplicaNow,
   quorumVersions,
   type ReplicaData,

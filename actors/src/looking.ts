@@ -13,6 +13,7 @@ import {
 } from './registers/replica-state.ts'
 import { auditAt, auditInSteps, landmarksOf, type SlotAudit } from './replica/audit.ts'
 import { statusOf } from './replica/queries.ts'
+import { isStalled } from './replica/rebuild.ts'
 import type { ReplicaState } from './replica/state.ts'
 import { isKnown, mostAheadMs } from './replicated/group-clock.ts'
 import { type IndexReader, indexesOf } from './replicated/index-reader.ts'
@@ -63,6 +64,15 @@ export function replicaData(state: unknown): ReplicaData {
 export function pendingIndex(state: unknown): Pick<IndexReader, 'name' | 'progress'> | undefined {
   if (state === undefined) return undefined
   return indexesOf(new StoreReader((state as ReplicaState).host.store)).find(({ isReady }) => !isReady)
+}
+
+/** `state`: of the actor `replicaType` of a group. Undefined unless it is replacing a lost state file. */
+export function pendingRebuild(
+  state: unknown,
+): { readonly path: string; readonly hasPeers: boolean; readonly isStalled: boolean } | undefined {
+  if (state === undefined) return undefined
+  const { rebuild, place } = state as ReplicaState
+  return rebuild && { path: rebuild.path, hasPeers: place.others.length > 0, isStalled: isStalled(rebuild) }
 }
 
 export interface ReplicaNow extends GroupStatus {

@@ -1,8 +1,20 @@
 /** A node whose state files are lost while its log is intact. */
-import { globSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { RealCluster, until } from './cluster.fixture.ts'
+
+async function truncateLog(cluster: RealCluster) {
+  const body = JSON.stringify('x'.repeat(200_000))
+  const put = async () => (await fetch(`${cluster.url(0)}/kv/kv/a`, { method: 'PUT', body })).ok
+  for (let count = 0; count < 60; count++) await until('a write succeeds', put)
+  const compacted = async (node: number) =>
+    (await cluster.groups(node)).find(group => 'base' in group && Number(group.base) > 10)?.group
+  for (const node of [0, 1, 2])
+    await until('the log is compacted', async () => (await compacted(node)) !== undefined)
+  const group = (await compacted(0)) ?? ''
+  return { group, put }
+}
 
 test.each([
   { log: 'Paxos', options: [], damage: (path: string) => rmSync(path) },
@@ -16,14 +28,7 @@ test.each([
   onTestFinished(() => cluster.destroy())
   const fault = async (...args: string[]) =>
     expect(await cluster.cli('fault', ...args)).toMatchObject({ code: 0, stderr: '' })
-  const body = JSON.stringify('x'.repeat(200_000))
-  const put = async () => (await fetch(`${cluster.url(0)}/kv/kv/a`, { method: 'PUT', body })).ok
-  for (let count = 0; count < 60; count++) await until('a write succeeds', put)
-  const compacted = async (node: number) =>
-    (await cluster.groups(node)).find(group => 'base' in group && Number(group.base) > 10)?.group
-  for (const node of [0, 1, 2])
-    await until('the log is compacted', async () => (await compacted(node)) !== undefined)
-  const group = (await compacted(0)) ?? ''
+  const { group, put } = await truncateLog(cluster)
   const leader = await cluster.leaderOf(group)
   const terms = new Set<unknown>()
   const isNewTermOfAnother = async () => {
@@ -48,3 +53,29 @@ test.each([
   await until('it leads again', async () => (await cluster.leaderOf(group)) === leader)
   await cluster.verified()
 })
+
+test.each([
+  { log: 'Paxos', options: [] },
+  { log: 'VR', options: ['--config', join(import.meta.dirname, 'vr.yaml')] },
+])(
+  '[RP28] $log: if all files of a group are corrupt, each node names the remedy and keeps its file',
+  async ({ options }) => {
+    const cluster = await RealCluster.start('--faults', ...options)
+    onTestFinished(() => cluster.destroy())
+    const { group } = await truncateLog(cluster)
+    const nodes = ['n1', 'n2', 'n3']
+    for (const node of nodes) await cluster.fault({ kind: 'kill', node })
+    await until('all have ended', async () => (await cluster.nodes()).every(({ pid }) => pid === null))
+    const paths = globSync(join(cluster.data, 'n*', 'state', `${group}.*.db`))
+    for (const path of paths) writeFileSync(path, 'corrupt')
+    for (const node of nodes) await cluster.fault({ kind: 'restart', node })
+    const reason = `no reachable member has the state of group ${group}`
+    for (const [at, node] of nodes.entries()) {
+      await until('the remedy is logged', () =>
+        readFileSync(join(cluster.data, node, 'node.log'), 'utf8').includes(reason),
+      )
+      expect(await (await fetch(`${cluster.url(at)}/readyz`)).text()).toContain(reason)
+    }
+    expect(paths.map(path => readFileSync(path, 'utf8'))).toEqual(nodes.map(() => 'corrupt'))
+  },
+)

@@ -15,7 +15,11 @@ export interface Rebuild {
   readonly problem: string
   /** The files that stay until the replacement is durable. */
   readonly retained: readonly string[]
+  /** How long no member has responded to the request for a snapshot, up to `stallMs`. */
+  unansweredMs: number
 }
+
+const stallMs = 10_000
 
 export function beginRebuild(
   files: StateFiles,
@@ -31,7 +35,7 @@ export function beginRebuild(
     .filter(name => name === pointer.name || slotIn(files, name) >= pointer.applied)
   out.note('state file corrupt', { group, file: path, problem })
   out.setTimer('rebuild', 0)
-  return { slot: pointer.applied, path, problem, retained }
+  return { slot: pointer.applied, path, problem, retained, unansweredMs: 0 }
 }
 
 function slotIn(files: StateFiles, name: string): number {
@@ -48,6 +52,7 @@ export function onRebuildTimer(state: ReplicaState, out: Outbox): void {
   const { rebuild, lead, incoming, place } = state
   if (rebuild === undefined) return
   out.setTimer('rebuild', place.tuning.retryMs)
+  detectStall(state, rebuild, out)
   if (lead === undefined || incoming === undefined) return
   // The source of the snapshot changes until one has the state.
   const target =
@@ -56,6 +61,19 @@ export function onRebuildTimer(state: ReplicaState, out: Outbox): void {
   if (target === undefined) return
   toLead(state, { type: 'handOver', to: target.node }, out)
   state.yieldedLead = true
+}
+
+/** [RP28] */
+function detectStall({ incoming, place }: ReplicaState, rebuild: Rebuild, out: Outbox): void {
+  if (incoming === undefined || incoming.staging !== undefined) rebuild.unansweredMs = 0
+  else if (!isStalled(rebuild)) {
+    rebuild.unansweredMs += place.tuning.retryMs
+    if (isStalled(rebuild)) out.note('rebuild stalled', { group: place.group, file: rebuild.path })
+  }
+}
+
+export function isStalled({ unansweredMs }: Rebuild): boolean {
+  return unansweredMs >= stallMs
 }
 
 /** [RP27] Called at each tick. A leader that was asked to lead does not return the leadership by itself. */

@@ -4,7 +4,7 @@ import type { NodeId } from '@synod/runtime/protocol'
 import type { EventRing } from '../log/event-ring.ts'
 import type { Log } from '../log/log.ts'
 import type { NodeMetrics } from '../metrics/node-metrics.ts'
-import { waitText } from './readiness.ts'
+import { stalledRebuildText, waitText } from './readiness.ts'
 
 export interface WatchOptions {
   readonly node: NodeId
@@ -30,6 +30,8 @@ export function watch({ node, events, metrics, log, hopeless }: WatchOptions): N
       // This note accompanies timed-out requests, for their traces. It would flood the event log.
       if (name !== 'no quorum') events.add(now.wallMs, actor, name, attributes)
       if (name === 'state file corrupt') log('error', 'a state file is corrupt or missing', attributes)
+      if (name === 'rebuild stalled')
+        log('error', stalledRebuildText(String(attributes.group), String(attributes.file)), attributes)
       if (name === 'state rebuilt') log('info', 'a state file was rebuilt', attributes)
     },
     deadLetter: (_envelope, reason) => metrics.kernel.deadLetter(reason),

@@ -4,6 +4,7 @@ import {
   familyOf,
   type GroupConfig,
   pendingIndex,
+  pendingRebuild,
   replicaNow,
   replicaType,
   type ShardMap,
@@ -50,7 +51,16 @@ export class Readiness {
       return { why: waitText(this.#node.node, wait), hasLostData: wait.to === 'recover' }
     }
     if (!this.#node.ready()) return { why: 'this node is starting', hasLostData: false }
-    return this.#recovery()
+    return this.#stalledRebuild() ?? this.#recovery()
+  }
+
+  /** [RP28] */
+  #stalledRebuild(): Waits | undefined {
+    for (const group of Object.keys(this.#present.now.groups)) {
+      const rebuild = pendingRebuild(this.#node.kernel?.state(actorId(replicaType, group)))
+      if (rebuild?.isStalled) return { why: stalledRebuildText(group, rebuild.path), hasLostData: false }
+    }
+    return undefined
   }
 
   /** The reason why the node is not ready, or undefined if it is. `groups`: as the node sees them now. */
@@ -142,4 +152,11 @@ export function waitText(node: NodeId, { to, missing, absent, forgetful, hole, r
       return `${whose}, and too few others have it: ${others}${putBack(lost)}`
     }
   }
+}
+
+export function stalledRebuildText(group: string, path: string): string {
+  return (
+    `${path} is corrupt or missing, and no reachable member has the state of group ${group}; no data was deleted: ` +
+    'start a member that has it, put the file back and restart this node, or restore a backup'
+  )
 }

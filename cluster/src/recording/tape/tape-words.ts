@@ -53,6 +53,10 @@ const known: Readonly<Record<string, (about: Attributes, who: string) => Words>>
     text: `${who} is rebuilding ${group}, because ${file} is corrupt or missing`,
     ...because(problem),
   }),
+  'rebuild stalled': ({ group }, who) => ({
+    text: `${who} cannot rebuild ${group}`,
+    why: 'no reachable member has its state',
+  }),
   'state rebuilt': ({ group, slot }, who) => ({ text: `${who} rebuilt ${group}, up to slot ${slot}` }),
   'restarts from its rows': ({ group, reason }, who) => ({
     text: `${who} reloaded the stored state of ${group}`,
