@@ -2,7 +2,7 @@
 import { realpathSync } from 'node:fs'
 import type { Server } from 'node:http'
 import { isDeepStrictEqual } from 'node:util'
-import { frontDoor } from '@synod/actors'
+import { frontDoor, pendingRebuild } from '@synod/actors'
 import { monotonicMs } from '@synod/runtime/host'
 import { actorOf, address, nodeId, withCode } from '@synod/runtime/protocol'
 import { nanoid } from 'nanoid'
@@ -143,7 +143,10 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
   defineIndexes(replicas, options.actors)
   const isPartial = options.replicas !== undefined
   let application: Application | undefined
-  hosted = await startHost(config, door, { log, output }, error => onFatal(error), {
+  // [AP92] Until `join` resolves, a fatal error rejects it.
+  const failure = Promise.withResolvers<{ readonly error: unknown }>()
+  let reportFatal = (error: unknown): void => failure.resolve({ error })
+  hosted = await startHost(config, door, { log, output }, error => reportFatal(error), {
     changes: group => listenerFor(replicas, group),
     beside: [remoteServer((...asked) => application?.serve(...asked))],
     begin: options.begin,
@@ -226,6 +229,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
   }
   const joined = Object.assign(app, { ready: running.whenReady, leave, backup })
   const check = async (): Promise<void> => {
+    if (ending !== undefined) return
     const checked = running.whenReady.then(() => reportInitialStates(app, warn, () => ending !== undefined))
     // Members cannot wait for each other here: their servers may not listen yet. A server that does needs `app` now.
     if (options.members !== undefined || server?.listening === true) return
@@ -247,7 +251,13 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
     await check()
     return joined
   }
-  await check()
+  const failed = await Promise.race([failure.promise, whenRebuilt(hosted).then(check)])
+  if (failed !== undefined) {
+    await leave()
+    throw failed.error
+  }
+  reportFatal = error => onFatal(error)
+  void failure.promise.then(({ error }) => reportFatal(error))
   setImmediate(started.resolve)
   return { app: joined, rejoin }
 }
@@ -290,6 +300,16 @@ function requireSameSettings(settings: Settings, options: JoinOptions): void {
 
 const maxCheckWaitMs = 5_000
 const checkRetryMs = 500
+const rebuildPollMs = 10
+
+/** [AP92] The only replica of a group finds out in its first turns whether its log can replace a lost state file. */
+async function whenRebuilt({ running, map }: HostedNode): Promise<void> {
+  const deadline = monotonicMs() + maxCheckWaitMs
+  const rebuildsAlone = (group: string): boolean =>
+    pendingRebuild(running.kernel?.state(actorOf(frontDoor(running.node, group))))?.hasPeers === false
+  while (Object.keys(map().groups).some(rebuildsAlone) && monotonicMs() < deadline)
+    await outside.sleep(rebuildPollMs)
+}
 
 /** [AP82] Retries until the cluster is available. */
 async function reportInitialStates(app: Application, warn: Warn, hasLeft: () => boolean): Promise<void> {

@@ -146,6 +146,7 @@ export async function startActors(
   const tuning = changes === undefined ? lagging : {}
   const hosted = { node, map, present: present.now, registers, machine, tuning }
   const actors: Placement[] = nodeActors(hosted)
+  let hasFailed = false
   const running = await startNode({
     cluster: config.cluster,
     node,
@@ -178,6 +179,7 @@ export async function startActors(
     limits: { kernel: kernelLimits(config) },
     log,
     onFatal: error => {
+      hasFailed = true
       events.add(Date.now(), node, 'fails', { why: briefly(error) })
       onFatal(error)
     },
@@ -202,6 +204,8 @@ export async function startActors(
     present.stop()
     fullness.stop()
     await running.stop()
+    // A node that has failed leaves its store open, which locks the folder.
+    if (hasFailed) storage?.close()
   }
   const timeline = (): Timeline | undefined => bootstrap.timeline()
   return { running, timeline, records, map, present, registers, agreement, level, fullness, stop }
