@@ -130,6 +130,8 @@ export interface Learned {
   readonly timeline?: RestoredTimeline
   /** The node started empty, and was not yet known to take part. Only `keptMap` returns it. */
   readonly mayBeEmpty?: true
+  /** The cluster is new, and its nodes have not all met yet (LV6). Only `keptMap` returns it. */
+  readonly isBootstrapping?: boolean
   readonly held?: number
   readonly written?: number
   /** The latest map, once the cluster has another than its first one. */

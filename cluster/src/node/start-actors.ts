@@ -20,7 +20,7 @@ import { nodeId, type Placement } from '@synod/runtime/protocol'
 import type { Timeline } from '../backup/format.ts'
 import { agreementOf, type NodeAgreement } from '../config/agreement.ts'
 import type { Member, NodeConfig } from '../config/config.ts'
-import { learn } from '../config/kept-map.ts'
+import { keptMap, learn } from '../config/kept-map.ts'
 import { servedRegisters } from '../config/lesson.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { parent } from '../process/parent.ts'
@@ -96,6 +96,7 @@ export async function startActors(
     members,
     areConfirmed: () => present.isConfirmed,
     isNew,
+    wasBootstrapping: keptMap(folder)?.isBootstrapping === true,
     held: map.held ?? 0,
     written: map.written ?? oldestLevel,
     identity: map.id === undefined ? undefined : { id: map.id, ...(map.isNamed && { isNamed: true }) },

@@ -18,6 +18,7 @@ class Nodes {
   readonly notes: string[] = []
   readonly kept: number[] = []
   readonly keptWritten = new Map<number, number>()
+  readonly bootstrapping = new Map<number, boolean>()
   readonly ids = new Map<number, ClusterId>()
   /** Nodes that run the first release. */
   readonly old = new Set<number>()
@@ -49,6 +50,7 @@ class Nodes {
       members: () => this.members,
       areConfirmed: () => this.areConfirmed,
       isNew,
+      wasBootstrapping: this.bootstrapping.get(at) === true,
       held,
       written: this.keptWritten.get(at) ?? 1,
       identity: this.ids.get(at),
@@ -60,6 +62,7 @@ class Nodes {
     const keep: LevelPorts['keep'] = facts => {
       if ('held' in facts) this.kept.push(facts.held)
       else if ('written' in facts) this.keptWritten.set(at, facts.written)
+      else if ('isBootstrapping' in facts) this.bootstrapping.set(at, facts.isBootstrapping)
       else this.ids.set(at, facts)
     }
     const level = new ClusterLevel({ ...ports, keep })
@@ -109,6 +112,23 @@ describe('the level of a cluster', () => {
     expect([nodes.stored, nodes.written, nodes.notes]).toEqual([all(newestLevel), all(newestLevel), []])
     expect(nodes.levels[0]?.now()).toEqual({ level: newestLevel, since: '0.3.0' })
   })
+
+  test.each([
+    { absence: 'silent', level: newestLevel },
+    { absence: 'old', level: 1 },
+  ] as const)(
+    '[LV6] a restart resumes a bootstrap, unless a node ran an earlier release: %o',
+    ({ absence, level }) => {
+      const nodes = new Nodes(true)
+      nodes[absence].add(2)
+      nodes.seconds(1)
+      for (const at of [0, 1]) nodes.restart(at, false)
+      nodes[absence].clear()
+      nodes.seconds(3)
+      expect([nodes.written, nodes.notes]).toEqual([all(level), []])
+      expect([...nodes.bootstrapping.values()]).not.toContain(true)
+    },
+  )
 
   test('[LV6] a new single node writes the newest level after its first check', () => {
     const nodes = new Nodes(true)

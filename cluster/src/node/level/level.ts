@@ -38,6 +38,8 @@ export interface LevelPorts {
   /** Whether the directory has confirmed these since the process started. */
   readonly areConfirmed: () => boolean
   readonly isNew: boolean
+  /** Whether the node was bootstrapping a new cluster before it restarted. */
+  readonly wasBootstrapping?: boolean
   readonly held: number
   /** The level that this node wrote before it restarted. */
   readonly written: number
@@ -45,7 +47,13 @@ export interface LevelPorts {
   /** The epoch of the shard map on this node's disk. */
   readonly map: () => number
   /** Durable when it returns. */
-  keep(facts: { readonly held: number } | { readonly written: number } | ClusterId): void
+  keep(
+    facts:
+      | { readonly held: number }
+      | { readonly written: number }
+      | { readonly isBootstrapping: boolean }
+      | ClusterId,
+  ): void
   /** Whether the operator has confirmed an upgrade in advance. */
   readonly finalizesUpgrade: boolean
   /** Called daily while an upgrade only awaits the operator's confirmation. */
@@ -75,18 +83,25 @@ export class ClusterLevel {
   readonly #heard = new Map<NodeId, { readonly told: OwnLevel; readonly atMs: number }>()
   #node: Running | undefined
   #held: number
+  /** As stored. */
+  #resumesBootstrap: boolean
   #identity: ClusterId | undefined
   #remindedMs = Number.NEGATIVE_INFINITY
 
   constructor(ports: LevelPorts) {
     this.#ports = ports
     this.#held = ports.held
+    this.#resumesBootstrap = ports.wasBootstrapping === true
     this.#identity = ports.identity
   }
 
   get #others(): readonly NodeId[] {
     const { members, node } = this.#ports
     return members().filter(member => member !== node)
+  }
+
+  get #isNew(): boolean {
+    return this.#ports.isNew || this.#resumesBootstrap
   }
 
   /** [LV9] */
@@ -96,7 +111,11 @@ export class ClusterLevel {
 
   /** [LV6] An empty disk is not enough: the node may have lost its data, or joined a cluster of an earlier release. */
   get #isBootstrapping(): boolean {
-    return this.#ports.isNew && this.#node?.identity?.amnesiac !== true && this.told().stored === oldestLevel
+    return this.#isNew && this.#node?.identity?.amnesiac !== true && this.told().stored === oldestLevel
+  }
+
+  get #areAllNew(): boolean {
+    return this.#isBootstrapping && [...this.#heard.values()].every(({ told }) => told.isNew)
   }
 
   /** Call it as soon as the node has its store. */
@@ -114,7 +133,7 @@ export class ClusterLevel {
       stored,
       written,
       held: this.#held,
-      isNew: this.#ports.isNew,
+      isNew: this.#isNew,
       map: this.#ports.map(),
       ...(this.#identity && { identity: this.#identity }),
       ...(this.#node?.identity && { incarnation: this.#node.identity.incarnation }),
@@ -188,10 +207,18 @@ export class ClusterLevel {
     this.#hold(Math.max(0, ...all.map(({ held }) => held)))
     this.#follow(node, Math.max(...all.map(({ stored }) => stored)))
     this.#riseWhenDue(node)
+    this.#recordBootstrap(this.#areAllNew)
     const everywhere = Math.min(...this.#others.map(one => this.#heard.get(one)?.told.stored ?? oldestLevel))
     const written = Math.max(everywhere, ...all.map(one => one.written))
     this.#write(node, Math.min(written, node.storedLevel()))
     if (node.writtenLevel >= withId) this.#name(all)
+  }
+
+  /** [LV6] */
+  #recordBootstrap(isBootstrapping: boolean): void {
+    if (isBootstrapping === this.#resumesBootstrap) return
+    this.#ports.keep({ isBootstrapping })
+    this.#resumesBootstrap = isBootstrapping
   }
 
   /** [LV1] */
@@ -272,8 +299,7 @@ export class ClusterLevel {
     const { nowMs, remind, finalizesUpgrade } = this.#ports
     const next = this.#next()
     if (next === undefined || this.missing().length > 0) return
-    const areNew = this.#isBootstrapping && [...this.#heard.values()].every(({ told }) => told.isNew)
-    if (areNew || finalizesUpgrade) this.#rise(node, next)
+    if (this.#areAllNew || finalizesUpgrade) this.#rise(node, next)
     else if (nowMs() - this.#remindedMs >= dayMs) {
       this.#remindedMs = nowMs()
       remind()
