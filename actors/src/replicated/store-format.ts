@@ -82,7 +82,7 @@ export function readPage(access: FileAccess, request: PageRequest): StatePage {
 export function decodeRow(access: FileAccess, bytes: Uint8Array): unknown {
   try {
     // Decoded byte strings have the class of their source, and were encoded from a `Buffer`.
-    return decode(bytes instanceof Buffer ? bytes : Buffer.from(bytes))
+    return decode(bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
   } catch (error) {
     throw recordError(access, error)
   }

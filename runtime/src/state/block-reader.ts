@@ -35,13 +35,16 @@ export class BlockReader implements StateReader {
 
   get(key: string): Uint8Array | undefined {
     const wanted = keyBytes(key)
-    const block = decodeBlock(this.#covering.get(wanted))
+    const data = this.#covering.get(wanted) as Buffer<ArrayBuffer>
+    const block = decodeBlock(data)
     if (!covers(block, wanted)) throw missingBlock()
-    for (const entry = new EntryCursor(block.entries); entry.next(); ) {
-      const order = entry.compare(wanted)
-      if (order >= 0) return order === 0 ? entry.value() : undefined
-    }
-    return undefined
+    const entry = new EntryCursor(block.entries)
+    let order = -1
+    while (order < 0 && entry.next()) order = entry.compare(wanted)
+    const value = order === 0 ? Buffer.from(entry.value()) : undefined
+    // Dead buffers count towards V8's next full collection. Under steady misses, it would run every second.
+    if (data.buffer.byteLength === data.length) data.buffer.transfer(0)
+    return value && new Uint8Array(value.buffer, value.byteOffset, value.length)
   }
 
   page({ from, to, reverse, maxRows, maxBytes }: PageRequest): StatePage {

@@ -76,13 +76,14 @@ export class SqliteStateFile implements StateFile {
     this.#snapshots.add(reader)
     // The first read pins the commit.
     this.#use(() => readHead(reader.database.exec('BEGIN')))
+    const isClosed = (): boolean => !this.#snapshots.has(reader)
     const read = <T>(work: () => T): T => {
-      if (!reader.database.open) throw new Error(`${this.path}: the snapshot is closed`)
+      if (isClosed()) throw new Error(`${this.path}: the snapshot is closed`)
       return this.#use(work)
     }
     return {
       get isClosed(): boolean {
-        return !reader.database.open
+        return isClosed()
       },
       get: key => read(() => reader.get(key)),
       page: request => read(() => reader.page(request)),

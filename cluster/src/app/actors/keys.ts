@@ -13,8 +13,11 @@ export function rowKey(type: string, key: string): string {
 
 /** The type and key of the actor of a row. */
 export function actorIn(row: string): { readonly type: string; readonly key: string } | undefined {
-  const [part, type, ...rest] = row.split('/')
-  return part === undefined || type === undefined ? undefined : { type, key: [part, ...rest].join('/') }
+  const first = row.indexOf('/')
+  if (first < 0) return undefined
+  const second = row.indexOf('/', first + 1)
+  const end = second < 0 ? row.length : second
+  return { type: row.slice(first + 1, end), key: row.slice(0, first) + row.slice(end) }
 }
 
 const mostKeyLength = 900
