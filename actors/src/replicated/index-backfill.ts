@@ -20,7 +20,7 @@ import { detached } from './stored-value.ts'
 export type BackfillStatus = 'building' | 'background' | 'idle'
 
 /** One unit is a small row that is decoded, or evaluated by built-in code: a few microseconds. */
-const unitsPerStep = 1_000
+const unitsPerStep = 400
 const unitsPerImpureRow = 6
 const bytesPerUnit = 2_048
 const maxRowsBuiltAtOpen = 1_000
@@ -32,7 +32,7 @@ export function openIndexes(store: StoreData, machine: Indexes['machine']): void
   adoptDefinitions(store, store.indexes)
   for (const [table, { size }] of store.tables) {
     const own = store.indexes.all.filter(index => index.backfill && index.definition.table === table)
-    if (size <= maxRowsBuiltAtOpen) advance(store, own, 20 * unitsPerStep)
+    if (size <= maxRowsBuiltAtOpen) advance(store, own, 50 * unitsPerStep)
   }
 }
 

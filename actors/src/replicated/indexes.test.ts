@@ -193,7 +193,7 @@ test('[IX6] a revalidation keeps the index ready until it finds a difference', (
   replica.finish()
   replica.definitions = [without(899)]
   replica.index('impure').repair.revalidate()
-  const statuses = new Set(Array.from({ length: 10 }, () => replica.step()))
+  const statuses = new Set(Array.from({ length: 25 }, () => replica.step()))
   expect([...statuses]).toEqual(['background', 'building', 'idle'])
   replica.expectExact()
 })

@@ -94,10 +94,11 @@ export function migratedState(actor: Actor, key: string, row: Row | undefined): 
 /** [AP37] The `kv` commands can write anything anywhere. */
 export function isRow(value: unknown): value is Row {
   if (!isFields(value) || !isFields(value.state)) return false
-  const { form = 1, timers = {}, dates, outbox } = value
+  const { form = 1, timers, dates, outbox } = value
   if (dates !== undefined && !(isFields(dates) && Object.values(dates).every(hasDate))) return false
   if (outbox !== undefined && !(Array.isArray(outbox) && outbox.every(hasDate))) return false
-  return Number.isInteger(form) && isFields(timers) && Object.values(timers).every(Number.isFinite)
+  if (timers !== undefined && !(isFields(timers) && Object.values(timers).every(Number.isFinite))) return false
+  return Number.isInteger(form)
 }
 
 function hasDate(value: unknown): boolean {
