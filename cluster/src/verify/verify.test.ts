@@ -352,6 +352,7 @@ test('[VF12] an audit continues over many requests, and a command during a long 
   let commands = 5
   const { nodes, get } = fake(() => commands, {})
   const slow: Cluster['get'] = async url => {
+    if (url.includes('slot=')) throw new Error('equal replicas are scanned only once')
     if (url === '/admin/now') return { groups: [] }
     const cursor = Number(/cursor=(\d+)/.exec(url)?.[1] ?? 0)
     if (!url.includes('/audit/') || cursor === 100) return get(url)

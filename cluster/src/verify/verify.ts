@@ -64,7 +64,12 @@ export async function verifyCluster(cluster: Cluster, options: VerifyOptions): P
     // [VF12] A scan that outlasts the pauses between commands would never succeed.
     const isOutOfTime = !late && performance.now() - began > options.patienceMs
     if (isOutOfTime && findings && worst(findings) === 'unknown' && options.judgeCut !== undefined) {
-      if (!rest.observe(await positions(asked))) findings = await lookUnderTraffic(asked, options.judgeCut)
+      const compared = findings.find(({ check, verdict }) => check === 'replicas' && verdict === 'ok')
+      if (!rest.observe(await positions(asked))) {
+        findings = compared
+          ? [compared, ...(await options.judgeCut())]
+          : await lookUnderTraffic(asked, options.judgeCut)
+      }
     }
     const verdict = findings === undefined ? 'unknown' : worst(findings)
     if (findings !== undefined && (verdict !== 'unknown' || late)) {
