@@ -1,10 +1,12 @@
 /** The memory of processes once it no longer changes. */
 import { readFileSync } from 'node:fs'
 
-/** The bytes in memory (`VmRSS`). Undefined if the process is gone, and on systems other than Linux. */
-export function residentBytes(pid: number): number | undefined {
+/** The bytes in memory (`VmRSS`), or their peak (`VmHWM`). Undefined if the process is gone, and on systems other than Linux. */
+export function residentBytes(pid: number, field: 'VmRSS' | 'VmHWM' = 'VmRSS'): number | undefined {
   try {
-    const line = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))
+    const line = new RegExp(`^${field}:\\s+(\\d+) kB$`, 'm').exec(
+      readFileSync(`/proc/${pid}/status`, 'latin1'),
+    )
     return line === null ? undefined : Number(line[1]) * 1_024
   } catch {
     return undefined

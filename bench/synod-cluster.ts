@@ -17,6 +17,8 @@ export interface SynodCluster {
   readonly ca?: string | undefined
   /** How long `cluster start --detach` took to return, including the start of the command line itself. */
   readonly readySeconds: number
+  /** Runs a command on this cluster, and returns its output. */
+  command(name: string, ...args: readonly string[]): Promise<string>
   /** Resolves to the verdict of `cluster verify`. Throws if it is not green. */
   verify(): Promise<string>
   /** Ends the processes and removes their data, unless the folder was given. */
@@ -34,17 +36,32 @@ export interface SynodOptions {
   readonly data?: string
   /** The command line of another commit. Default: today's. */
   readonly program?: string
+  /** A backup to start from. */
+  readonly restore?: string
+  /** The heap limit of every process. */
+  readonly heapMb?: number
+  /** For each command, including the start. */
+  readonly timeoutMs?: number
 }
 
 /** For the nodes and the launcher. */
 const mostPorts = 8
 
 export async function startSynod(options: SynodOptions = {}): Promise<SynodCluster> {
-  const { config, faults, data: given, program = clusterProgram } = options
+  const {
+    config,
+    faults,
+    data: given,
+    program = clusterProgram,
+    restore,
+    heapMb,
+    timeoutMs = 180_000,
+  } = options
+  const env = { ...process.env, ...(heapMb && { NODE_OPTIONS: `--max-old-space-size=${heapMb}` }) }
   const data = given ?? scratchFolder('synod')
   const port = String(await freePorts(mostPorts))
   const call = (verb: string, ...args: readonly string[]) =>
-    run(process.execPath, [program, verb, '--data', data, ...args], { timeoutMs: 180_000 })
+    run(process.execPath, [program, verb, '--data', data, ...args], { timeoutMs, env })
   // The launcher is detached, so Ctrl-C does not reach it.
   const forget = atExit(() =>
     execFileSync(process.execPath, [program, 'stop', '--data', data], { stdio: 'pipe', timeout: 60_000 }),
@@ -56,6 +73,7 @@ export async function startSynod(options: SynodOptions = {}): Promise<SynodClust
   const settings = config && settingsFile(config)
   try {
     const flags = [...(faults ? ['--faults'] : []), ...(settings ? ['--config', settings.file] : [])]
+    if (restore !== undefined) flags.push('--restore', restore)
     const begun = performance.now()
     const started = JSON.parse(await call('start', '--detach', '--json', '--port', port, ...flags)) as Started
     return {
@@ -64,6 +82,7 @@ export async function startSynod(options: SynodOptions = {}): Promise<SynodClust
       data,
       ca: started.caFile && readFileSync(started.caFile, 'utf8'),
       readySeconds: (performance.now() - begun) / 1_000,
+      command: call,
       async verify() {
         return (JSON.parse(await call('verify', '--json')) as { verdict: string }).verdict
       },

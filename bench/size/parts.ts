@@ -33,7 +33,7 @@ const released = { maxActors: 1_000_000, heapMb: 4_096 } as const
 /** With 10 million actors, this is a day of keys at 100 per second. */
 const keysPerActor = 0.864
 
-export function peakRss(when: string, { peakRssBytes }: Usage): Value {
+export function peakRss(when: string, { peakRssBytes }: Pick<Usage, 'peakRssBytes'>): Value {
   return { what: `peak RSS ${when}`, ours: peakRssBytes / 1e6, unit: 'MB', goal: goals.rssMb }
 }
 

@@ -7,10 +7,11 @@ import { sized, type Value } from '../figures/value.ts'
 import { atExit } from '../leftovers.ts'
 import type { BenchOptions } from '../options.ts'
 import { type ClusterOptions, SizeCluster } from './cluster.ts'
+import { benchMove } from './move.ts'
 import { libraryParts, peakRss, type SizeRun, smallActors } from './parts.ts'
 import { benchShopSize, folderBytes } from './shop.ts'
 
-export const sizeParts: readonly string[] = ['shop', ...Object.keys(libraryParts)]
+export const sizeParts: readonly string[] = ['shop', ...Object.keys(libraryParts), 'move']
 export const defaultActors = 1_000_000
 export const sizeSeconds = 20
 const heapMb = 256
@@ -60,6 +61,7 @@ export async function benchSize(options: BenchOptions): Promise<BenchReport> {
   } finally {
     for (const cluster of clusters) await cluster.remove()
   }
+  if (parts.includes('move')) report(...(await benchMove(actors, heapMb)))
   const title = `${count(actors)} actors of 500 bytes on 3 library processes with a ${heapMb} MB heap`
   const notes = [
     'RSS, heap and delays: the maximum of the three processes; a peak counts from the start of its process',
