@@ -33,7 +33,6 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/lab/commit.test.ts',
   'cluster/src/lab/deepening.test.ts',
   'cluster/src/lab/replication.test.ts',
-  'cluster/src/lab/synod.test.ts',
   'cluster/src/launcher/dashboard.test.ts',
   'cluster/src/launcher/launcher.test.ts',
   'cluster/src/launcher/port.test.ts',

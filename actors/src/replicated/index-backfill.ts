@@ -3,6 +3,7 @@ import {
   adoptDefinitions,
   endOfPrefix,
   type Index,
+  type IndexedMachine,
   type Indexes,
   loadCatalog,
   type Pass,
@@ -26,7 +27,7 @@ const bytesPerUnit = 2_048
 const maxRowsBuiltAtOpen = 1_000
 
 /** For a store that has just been created or opened. */
-export function openIndexes(store: StoreData, machine: Indexes['machine']): void {
+export function openIndexes(store: StoreData, machine: IndexedMachine): void {
   loadCatalog(store, machine)
   if (store.indexes === undefined) return
   adoptDefinitions(store, store.indexes)

@@ -58,8 +58,11 @@ export interface Index {
   revalidation: Pass | undefined
 }
 
+export type IndexedMachine = Pick<StateMachine, 'indexes'>
+
 export interface Indexes {
-  readonly machine: Pick<StateMachine, 'indexes'>
+  /** Frozen, so that the model checker shares it between copies of the store. */
+  readonly definitionsIn: (store: StoreData) => readonly IndexDefinition[]
   all: readonly Index[]
   nextId: number
   dropped: readonly number[]
@@ -84,7 +87,7 @@ export function endOfPrefix(prefix: string): string {
 }
 
 /** A store that has never had an index gets no index state. */
-export function loadCatalog(store: StoreData, machine: Indexes['machine']): void {
+export function loadCatalog(store: StoreData, machine: IndexedMachine): void {
   const catalog = localTable(store).get(catalogRow) as Catalog | undefined
   if (catalog === undefined && machine.indexes === undefined) return
   const { nextId = 0, entries = none, dropped = none } = catalog ?? {}
@@ -94,7 +97,8 @@ export function loadCatalog(store: StoreData, machine: Indexes['machine']): void
     backfill: backfill ?? undefined,
     revalidation: undefined,
   }))
-  store.indexes = { machine, all, nextId, dropped, deletedBelow: undefined }
+  const definitionsIn = Object.freeze((data: StoreData) => machine.indexes?.(new StoreReader(data)) ?? none)
+  store.indexes = { definitionsIn, all, nextId, dropped, deletedBelow: undefined }
 }
 
 export function saveCatalog(store: StoreData): void {
@@ -111,7 +115,7 @@ function catalogOf({ nextId, all, dropped }: Indexes): Catalog {
 /** [IX3] Adopts the machine's current definitions. */
 export function adoptDefinitions(store: StoreData, indexes: Indexes): void {
   if (store.isInCommand) return
-  const definitions = indexes.machine.indexes?.(new StoreReader(store)) ?? none
+  const definitions = indexes.definitionsIn(store)
   const isSame = (index: Index, at: number): boolean => index.definition === definitions[at]
   if (definitions.length === indexes.all.length && indexes.all.every(isSame)) return
   for (const table of store.tables.keys()) reportChanges(store, table)

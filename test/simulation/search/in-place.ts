@@ -44,7 +44,6 @@ function normalize({ host }: Searched): void {
   store.fileReads = 0
   store.cache.hits = 0
   store.cache.misses = 0
-  freeze(store.indexes?.machine)
   for (const { definition } of store.indexes?.all ?? []) freeze(definition)
   for (const { listener } of store.tables.values()) freeze(listener)
 }
