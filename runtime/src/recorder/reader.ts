@@ -309,6 +309,7 @@ export class BlockReader implements Block {
   }
 
   #word(at: number): number {
+    if (at < 0 || at >= this.#source.length >> 2) throw new RecordingError('this recording is truncated')
     return this.#view.getInt32(at * 4, true)
   }
 

@@ -133,6 +133,6 @@ test('whatever the bytes hold, the reader ends', () => {
         expect(error).toBeInstanceOf(RecordingError)
       }
     }),
-    { numRuns: 2_000 },
+    { numRuns: 2_000, examples: [[[[326, 1]], 328]] },
   )
 })
