@@ -121,6 +121,15 @@ export function recorded(bytes: Uint8Array, startMs: number): History {
   for (const block of readBlocks(bytes)) {
     for (const entry of block.entries()) addEntry(lists, entry, entry.atMs - startMs)
   }
+  // The trace has the notes of a turn once its messages leave, so it lacks those of a turn that crashed.
+  for (const [list, notes] of lists) {
+    if (!list.endsWith(' note')) continue
+    const lives = lists.get(list.replace(/note$/, 'lives')) ?? []
+    lists.set(
+      list,
+      notes.filter(({ at }) => !lives.some(life => isSame(life, { at, text: 'crash' }))),
+    )
+  }
   return lists
 }
 
@@ -154,12 +163,8 @@ function addEntry(lists: Lists, entry: RecordingEntry, at: number): void {
     case 'note':
       if (entry.actor === 'fault') lists.add('faults', at)
       else if (entry.name === 'starts') lists.add(`${entry.actor} lives`, at, 'boot')
-      else if (entry.name === 'ended') {
-        lists.add(`${entry.actor} lives`, at, 'crash')
-        // The trace has the notes of a turn once its messages leave. The last turn has ended with its process.
-        const notes = lists.get(`${entry.actor} note`) ?? []
-        while (Math.abs((notes.at(-1)?.at ?? 0) - at) < precisionMs) notes.pop()
-      } else if (node !== '') lists.add(`${node} note`, at, entry.actor, entry.name)
+      else if (entry.name === 'ended') lists.add(`${entry.actor} lives`, at, 'crash')
+      else if (node !== '') lists.add(`${node} note`, at, entry.actor, entry.name)
       return
     case 'request':
       lists.add(`${node} answer`, at + entry.tookMs, entry.route.split(' ')[1], entry.outcome)

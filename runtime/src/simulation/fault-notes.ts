@@ -30,6 +30,7 @@ const orders: Readonly<Record<string, (node: string, value: unknown) => Order>> 
     id: `corrupt-state-${node}`,
     text: `the state file of ${actor} on ${node} is corrupt`,
   }),
+  closeSnapshots: node => ({ id: `close-snapshots-${node}`, text: `the snapshots of ${node} are closed` }),
   flipBit: node => ({ id: `flip-bit-${node}`, text: `a bit on the disk of ${node} flips` }),
 }
 
