@@ -18,7 +18,7 @@ import { clusterCommand } from '../config/command.ts'
 import { type ClusterFlags, loadClusterConfig } from '../config/config.ts'
 import type { NodeEvent } from '../node/log/event-ring.ts'
 import type { Overview } from '../overview/overview.ts'
-import { markConversion } from '../process/conversion-marker.ts'
+import * as conversion from '../process/conversion-marker.ts'
 import { isAlive, type ProcessId } from '../process/process-id.ts'
 import { Launcher } from './launcher.ts'
 import { freeBasePort } from './ports.fixture.ts'
@@ -291,10 +291,18 @@ test('[LV11] the start timeout does not end a node that is converting its data',
   await (await start()).stop()
   // With this folder, the node has nothing to convert, and leaves the marker in place.
   mkdirSync(join(data, 'n1', 'state'), { recursive: true })
-  let nowMs = performance.now()
-  const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 100_000))
+  // The timeout passes between setting the deadline and its first check, however fast the node starts.
+  const now = performance.now.bind(performance)
+  let skippedMs = 0
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + skippedMs)
+  const { isConverting } = conversion
+  const check = vi.spyOn(conversion, 'isConverting').mockImplementation(folder => {
+    skippedMs += 121_000
+    return isConverting(folder)
+  })
   onTestFinished(() => clock.mockRestore())
+  onTestFinished(() => check.mockRestore())
   await expect(start()).rejects.toThrow('not ready within 120 s')
-  markConversion(join(data, 'n1'))
+  conversion.markConversion(join(data, 'n1'))
   expect(only(await start()).status()).toMatchObject({ state: 'ready', restarts: 0 })
 })
