@@ -8,7 +8,7 @@ test('[TR10, TR11, TR12] traces under faults agree with the simulator', {
   for (const suite of ['shop', 'transactions', 'two-logs']) {
     for (let seed = 1; seed <= 20; seed++) {
       const { traces, falsehoods } = await checkTraces(suite, seed)
-      expect(falsehoods, `${suite}, seed ${seed}`).toEqual([])
+      expect.soft(falsehoods, `${suite}, seed ${seed}`).toEqual([])
       for (const { name, events, attributes } of traces.flat()) {
         seen.add(name).add(String(attributes['synod.cause']).split(':')[0])
         for (const event of events) seen.add(event.name)

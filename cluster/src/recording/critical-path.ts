@@ -234,9 +234,10 @@ class Walk {
 
   #waitAfter(own: Handled, now: Handled, trigger: Handled | undefined): Wait {
     const wait = waitOf(this.#recording, own, now, trigger)
-    if (wait.missing !== undefined) return wait
     // A process that has exited waits for nothing, but the gateway still does.
     const isGone = this.#recording.lastSeenMs(own) < this.#knownMs - roundingMs
+    if (wait.missing !== undefined)
+      return isGone ? { ...wait, actor: this.#waitForLastCall(own.actor).actor } : wait
     const isAtGateway = isRequester(own.actor) && isRequester(now.actor)
     return isGone || isAtGateway ? this.#waitForLastCall(own.actor) : wait
   }
