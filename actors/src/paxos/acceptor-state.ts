@@ -3,6 +3,7 @@
  * replica beside the acceptor keeps no copy of the log.
  */
 import { assert, ChurnMap, type NodeId, type Outbox, type Rows, type Start } from '@synod/runtime/protocol'
+import type { Abstention } from '../replicated/abstention.ts'
 import type { Lives } from '../replicated/lives.ts'
 import type { FromLog } from '../replicated/log.ts'
 import { type Evictable, type Eviction, evict, loadValue, removeEntry } from '../replicated/log-eviction.ts'
@@ -17,7 +18,7 @@ export interface Entry {
   readonly value: Uint8Array
 }
 
-export interface AcceptorState {
+export interface AcceptorState extends Abstention {
   readonly place: PaxosMembership
 
   // Durable.

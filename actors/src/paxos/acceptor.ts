@@ -3,6 +3,7 @@
  * accepts values, and keeps the log of its member. The host makes everything durable before an answer leaves.
  */
 import { type ActorType, assert, type Event, type Outbox, unreachable } from '@synod/runtime/protocol'
+import { abstain, abstainsFrom } from '../replicated/abstention.ts'
 import {
   claimChosen,
   handOverHeld,
@@ -36,7 +37,7 @@ export const acceptor: ActorType<AcceptorState, AcceptorMessage, PaxosConfig> = 
   },
 
   receive(state, event, out) {
-    if (state.hasEnded) return undefined
+    if (state.hasEnded || abstainsFrom(state, event, state.place.node)) return undefined
     switch (event.kind) {
       case 'message':
         return receiveMessage(state, event, out)
@@ -126,6 +127,9 @@ function receiveMessage(
       return
     case 'replay':
       onReplay(state, message, out)
+      return
+    case 'abstain':
+      abstain(state, message.durationMs, out)
       return
     case 'flushed':
       onFlushed(state, message.slot, out)

@@ -4,6 +4,7 @@
  * it has one. Its p1a, p1b, p2a, p2b are `prepare`, `promise`, `accept`, `accepted` (Paxos Made Simple).
  */
 import type { NodeId } from '@synod/runtime/protocol'
+import type { Abstain } from '../replicated/abstention.ts'
 import type { Lives } from '../replicated/lives.ts'
 import type { ToLead, ToLog } from '../replicated/log.ts'
 import type { Ballot, Pvalue } from './ballot.ts'
@@ -52,6 +53,7 @@ export type AcceptorMessage =
   | { readonly type: 'catchUp'; readonly node: NodeId; readonly slot: number }
   /** Proposer → its own acceptor (local): do you vote? Answered by `voting` as soon as it does. */
   | { readonly type: 'doYouVote' }
+  | Abstain
   /** An acceptor without memory → the others (amnesia rule). */
   | {
       readonly type: 'recover'

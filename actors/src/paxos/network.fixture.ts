@@ -55,6 +55,7 @@ export interface Faults {
 export interface NetworkOptions {
   readonly members: number
   readonly seed: number
+  readonly protocol?: string
   readonly machine: StateMachine
   readonly tuning?: Partial<PaxosTuning & ReplicaTuning>
   readonly onDeliver?: (flight: Flight) => void
@@ -80,7 +81,12 @@ export class Network {
 
   constructor(options: NetworkOptions) {
     const members = Array.from({ length: options.members }, (_, at) => nodeId(`n${at + 1}`))
-    const group = { group: 'g', protocol: 'paxos', members, preferred: nodeId('n1') } as const
+    const group = {
+      group: 'g',
+      protocol: options.protocol ?? 'paxos',
+      members,
+      preferred: nodeId('n1'),
+    } as const
     this.config = options.tuning === undefined ? { group } : { group, tuning: options.tuning }
     this.random = seededRandom(options.seed)
     this.#machine = options.machine

@@ -3,6 +3,7 @@
  * and slots in the state of one actor.
  */
 import { type NodeId, type Outbox, type Rows, type Start, unreachable } from '@synod/runtime/protocol'
+import type { Abstention } from '../replicated/abstention.ts'
 import type { Lives } from '../replicated/lives.ts'
 import type { FromLog, Term } from '../replicated/log.ts'
 import { hasEnded } from '../replicated/log-life.ts'
@@ -10,7 +11,7 @@ import { type Ballot, noBallot, type Pvalue, printBallot, roundIn } from './ball
 import { type PaxosConfig, type PaxosMember, type PaxosMembership, placeOf, remembers } from './config.ts'
 import type { AcceptorMessage } from './messages.ts'
 
-export interface ProposerState {
+export interface ProposerState extends Abstention {
   readonly place: PaxosMembership
   /** The opener of our ballots: `<node>.<incarnation>`. */
   readonly by: string

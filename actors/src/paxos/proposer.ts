@@ -3,6 +3,7 @@
  * leads for a long time; the others wait until it falls silent.
  */
 import { type ActorType, assert, type Event, type Outbox, unreachable } from '@synod/runtime/protocol'
+import { abstain, abstainsFrom } from '../replicated/abstention.ts'
 import { printBallot } from './ballot.ts'
 import { onAccepted, onFlush, onPropose } from './commander.ts'
 import type { PaxosConfig } from './config.ts'
@@ -19,7 +20,7 @@ import {
 } from './election.ts'
 import { announceChosen, beat, onHandOver, onLeaderTick } from './leading.ts'
 import type { ProposerMessage } from './messages.ts'
-import { endSide, type ProposerState, startProposer, tellWhoLeads } from './proposer-state.ts'
+import { endSide, type ProposerState, startProposer, tellWhoLeads, toOwnAcceptor } from './proposer-state.ts'
 import { onConfirmed } from './reads.ts'
 import { onCatchUpTick, onCaughtUp, onPromise, onScoutTick } from './scout.ts'
 import { onSparesTimer, sparesTimer } from './spares.ts'
@@ -38,7 +39,7 @@ export const proposer: ActorType<ProposerState, ProposerMessage, PaxosConfig> = 
   },
 
   receive(state, event, out) {
-    if (state.hasEnded) return undefined
+    if (state.hasEnded || abstainsFrom(state, event, state.place.node)) return undefined
     switch (event.kind) {
       case 'message':
         return receiveMessage(state, event, out)
@@ -131,7 +132,10 @@ function receiveMessage(
       onTransfer(state, message, out)
       return
     case 'handOver':
-      onHandOver(state, message, out)
+      if (message.abstainMs !== undefined) {
+        abstain(state, message.abstainMs, out)
+        toOwnAcceptor(state, { type: 'abstain', durationMs: message.abstainMs }, out)
+      } else onHandOver(state, message, out)
       return
     case 'replicaStarted':
       endSide(state)

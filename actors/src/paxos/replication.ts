@@ -23,6 +23,7 @@ const toAcceptor: Record<AcceptorMessage['type'], MessageKind> = {
   fetched: { ...log, slot: 'from' },
   compacted: { ...log, slot: 'base' },
   catchUp: { ...local, slot: 'slot' },
+  abstain: { ...local, about: 'election' },
   doYouVote: { ...local, about: 'election' },
   recover: { ...log, slot: 'from' },
   recovery: { ...log, slot: 'from' },

@@ -86,3 +86,33 @@ test('[RP27] another member serves while the preferred leader rebuilds, and then
   append('n1', 'after')
   expect(network.answers.at(-1)?.message).toMatchObject({ at: 17 })
 })
+
+test.each(['paxos', 'vr'].flatMap(protocol => [1, 2, 3, 4].map(seed => ({ protocol, seed }))))(
+  '[RP29] $protocol recovers a write that only the lost file had applied, seed $seed',
+  ({ protocol, seed }) => {
+    const tuning = { flushSlots: 1, tailSlots: 0 }
+    const network = new Network({ members: 3, seed, protocol, machine: listMachine, tuning })
+    const state = (node: string) => network.state(node, 'learner')
+    const run = (ms: number, done?: () => boolean) => network.runUntil(network.nowMs + ms, done)
+    const client = address(nodeId('client'), 'client', 'c')
+    const append = (id: string) => network.send(at('n1', 'learner'), { type: 'append', id, client } as never)
+    run(2_000)
+    append('acknowledged')
+    run(100, () => network.answers.length > 0)
+    network.cuts.add('n1>n2').add('n1>n3')
+    run(50)
+    expect(state('n1').flushed).toBeGreaterThan(Math.max(state('n2').host.applied, state('n3').host.applied))
+    network.crash('n1')
+    network.node('n1').rows.get('learner')?.files.corrupt('1')
+    network.start('n1')
+    // Every majority includes n1, also during its first abstention.
+    network.cuts.clear()
+    network.cuts.add('n2>n3').add('n3>n2')
+    run(16_000)
+    network.cuts.clear()
+    run(50_000)
+    append('after')
+    run(100)
+    expect(network.answers.at(-1)?.message).toMatchObject({ type: 'appended', id: 'after', at: 2 })
+  },
+)

@@ -15,11 +15,14 @@ export interface Rebuild {
   readonly problem: string
   /** The files that stay until the replacement is durable. */
   readonly retained: readonly string[]
-  /** How long no member has responded to the request for a snapshot, up to `stallMs`. */
+  /** How long no member has responded to the request for a snapshot. */
   unansweredMs: number
 }
 
 const stallMs = 10_000
+/** Enough for a leader to step down, and for several elections. */
+const abstainMs = 5_000
+const abstainEveryMs = 20_000
 
 export function beginRebuild(
   files: StateFiles,
@@ -63,13 +66,20 @@ export function onRebuildTimer(state: ReplicaState, out: Outbox): void {
   state.yieldedLead = true
 }
 
-/** [RP28] */
-function detectStall({ incoming, place }: ReplicaState, rebuild: Rebuild, out: Outbox): void {
-  if (incoming === undefined || incoming.staging !== undefined) rebuild.unansweredMs = 0
-  else if (!isStalled(rebuild)) {
-    rebuild.unansweredMs += place.tuning.retryMs
-    if (isStalled(rebuild)) out.note('rebuild stalled', { group: place.group, file: rebuild.path })
+/** [RP28, RP29] */
+function detectStall(state: ReplicaState, rebuild: Rebuild, out: Outbox): void {
+  const { incoming, place } = state
+  const { retryMs } = place.tuning
+  if (incoming === undefined || incoming.staging !== undefined) {
+    rebuild.unansweredMs = 0
+    return
   }
+  rebuild.unansweredMs += retryMs
+  if (!isStalled(rebuild)) return
+  const stalledMs = rebuild.unansweredMs - stallMs
+  if (stalledMs < retryMs) out.note('rebuild stalled', { group: place.group, file: rebuild.path })
+  if (stalledMs % abstainEveryMs < retryMs && place.isMember && place.others.length >= 2)
+    toLead(state, { type: 'handOver', to: incoming.node, abstainMs }, out)
 }
 
 export function isStalled({ unansweredMs }: Rebuild): boolean {

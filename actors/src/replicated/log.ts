@@ -51,8 +51,11 @@ export type ToLead =
     }
   /** I have just started: tell me who leads. */
   | { readonly type: 'replicaStarted' }
-  /** Somebody wants `to` to lead. A log with a fixed leader ignores it. */
-  | { readonly type: 'handOver'; readonly to: NodeId }
+  /**
+   * Asks for `to` as the leader. A log with a fixed leader ignores it. With `abstainMs`, the log should instead leave
+   * the election to the other members, by ignoring them for that long (RP29).
+   */
+  | { readonly type: 'handOver'; readonly to: NodeId; readonly abstainMs?: number }
 
 /**
  * The log → the replica beside it. These types have a prefix, because every other message to a replica belongs to its

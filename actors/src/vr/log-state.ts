@@ -1,5 +1,6 @@
 /** The state of the log actor, its rows, and the delivery of committed values to the replica. */
 import { assert, ChurnMap, type NodeId, type Outbox, type Rows, type Start } from '@synod/runtime/protocol'
+import type { Abstention } from '../replicated/abstention.ts'
 import type { Lives } from '../replicated/lives.ts'
 import type { LogConfig } from '../replicated/log.ts'
 import { type Evictable, type Eviction, evict, loadValue, removeEntry } from '../replicated/log-eviction.ts'
@@ -17,7 +18,7 @@ import type { LogTuning } from '../replicated/log-tuning.ts'
 import { initialView, type Member, memberOf, toReplica } from './member.ts'
 import type { Cause, Entry, LogSummary } from './messages.ts'
 
-export interface LogState {
+export interface LogState extends Abstention {
   readonly member: Member
 
   // Durable.

@@ -8,6 +8,7 @@ import {
   type Outbox,
   unreachable,
 } from '@synod/runtime/protocol'
+import { abstain, abstainsFrom } from '../replicated/abstention.ts'
 import type { LogConfig } from '../replicated/log.ts'
 import { eraseLog } from '../replicated/log-life.ts'
 import { advanceBase, advanceCommit, chunkOf, compact, deliver, type LogState, loadLog } from './log-state.ts'
@@ -58,7 +59,7 @@ export const vrLog: ActorType<LogState, LogMessage, LogConfig> = {
   },
 
   receive(state, event, out) {
-    if (state.hasEnded) return undefined
+    if (state.hasEnded || abstainsFrom(state, event, state.member.node)) return undefined
     switch (event.kind) {
       case 'message':
         return onMessage(state, nodeOf(event.from), event.message, event.now, out)
@@ -146,6 +147,9 @@ function onMessage(state: LogState, from: NodeId, message: LogMessage, now: Now,
       return
     case 'replay':
       onReplay(state, message, now, out)
+      return
+    case 'abstain':
+      abstain(state, message.durationMs, out)
       return
     case 'flushed':
       state.flushed = message.slot

@@ -1,5 +1,6 @@
 /** The messages of Viewstamped Replication. `op` is the paper's op-number, which the log contract calls a slot. */
 import type { Json, NodeId } from '@synod/runtime/protocol'
+import type { Abstain } from '../replicated/abstention.ts'
 import type { Lives } from '../replicated/lives.ts'
 import type { ToLead, ToLog } from '../replicated/log.ts'
 
@@ -57,6 +58,7 @@ export type LogMessage =
   // From the primary actor of the same member.
   | { readonly type: 'chosen'; readonly view: number; readonly commit: number }
   | { readonly type: 'primaryStarted' }
+  | Abstain
   | { readonly type: 'resign'; readonly view: number }
   | TakeOver
 

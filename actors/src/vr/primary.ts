@@ -11,6 +11,7 @@ import {
   type Outbox,
   unreachable,
 } from '@synod/runtime/protocol'
+import { type Abstention, abstain, abstainsFrom } from '../replicated/abstention.ts'
 import { nextValue } from '../replicated/batching.ts'
 import { type Lives, mergeLives } from '../replicated/lives.ts'
 import type { LogConfig } from '../replicated/log.ts'
@@ -34,7 +35,7 @@ const maxSilentTicks = 9
 /** Proposals wait this many ticks for a leadership transfer. */
 const transferTicks = 5
 
-export interface PrimaryState {
+export interface PrimaryState extends Abstention {
   readonly member: Member
   hasEnded: boolean
   /** The last report of the log actor. */
@@ -100,7 +101,7 @@ export const vrPrimary: ActorType<PrimaryState, PrimaryMessage, LogConfig> = {
   },
 
   receive(state, event, out) {
-    if (state.hasEnded) return
+    if (state.hasEnded || abstainsFrom(state, event, state.member.node)) return
     if (event.kind === 'message') onMessage(state, nodeOf(event.from), event.message, event.now, out)
     else if (event.kind === 'request')
       out.reply(event.request, { error: `${primaryType} does not accept requests` })
@@ -136,7 +137,10 @@ function onMessage(state: PrimaryState, from: NodeId, message: PrimaryMessage, n
       onFollow(state, message, out)
       return
     case 'handOver':
-      if (leading) handOver(leading, message.to, true, out)
+      if (message.abstainMs !== undefined) {
+        abstain(state, message.abstainMs, out)
+        toLog(state.member, state.member.node, { type: 'abstain', durationMs: message.abstainMs }, out)
+      } else if (leading) handOver(leading, message.to, true, out)
       return
     case 'takeOver':
       // It passes through this actor, which runs only on members that have the group's state (RP13).

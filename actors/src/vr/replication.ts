@@ -25,6 +25,7 @@ const toLog: Record<LogMessage['type'], MessageKind> = {
   recovery: log,
   recoveryResponse: log,
   primaryStarted: localElection,
+  abstain: { reach: 'local', about: 'election' },
   resign: localElection,
   takeOver: election,
 }
