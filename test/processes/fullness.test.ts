@@ -43,7 +43,12 @@ test('[FU1, FU2, FU4] nodes accept as much quorum data as they can load again to
   await running.stopAll('SIGKILL')
   await running.startAll(heap)
   for (let number = 0; number < taken; number++) {
-    expect(await (await fetch(key(number))).json()).toMatchObject({ value })
+    // With a full heap, garbage collection can delay a vote beyond its timeout.
+    await until('all nodes respond', async () => {
+      answer = await fetch(key(number))
+      return answer.status !== 503
+    })
+    expect(await answer.json()).toMatchObject({ value })
   }
   const client = connect(running.ids.map(id => running.url(id)))
   const more = () => client.put('memory', 'more', value)
