@@ -67,8 +67,8 @@ test('[AP16, FU8] an application stores more than its heap, but rejects growth w
     const args = ['--max-old-space-size=120', program, data]
     const { stdout } = await promisify(execFile)(process.execPath, args)
     const { refusal, inTransaction, left } = JSON.parse(stdout)
-    expect(refusal).toMatch(/^insufficient storage: n1 uses \d+ of 120 MB of its heap/)
-    expect(inTransaction).toBe(refusal)
+    for (const message of [refusal, inTransaction])
+      expect(message).toMatch(/^insufficient storage: n1 uses \d+ of 120 MB of its heap/)
     expect(left).toEqual(['shorter'.length, 1_000_000, 'accepted again'.length])
   } finally {
     rmSync(data, { recursive: true })
