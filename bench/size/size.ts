@@ -27,8 +27,7 @@ export async function benchSize(options: BenchOptions): Promise<BenchReport> {
       if ('unit' in result) values.push(result)
       else figures.push(result)
       // A run can take an hour, so a late failure must not lose the earlier results.
-      const text = 'unit' in result ? sized(result.ours, result.unit) : `${count(result.ours.rate)}/s`
-      process.stderr.write(`${result.what}: ${text}\n`)
+      process.stderr.write(`${progressLine(result)}\n`)
     }
   }
   const clusters: SizeCluster[] = []
@@ -68,6 +67,14 @@ export async function benchSize(options: BenchOptions): Promise<BenchReport> {
     ...(shop === undefined ? [] : [shop.title, ...shop.notes].map(note => `shop: ${note}`)),
   ]
   return { bench: 'size', title, figures, values, notes }
+}
+
+function progressLine(result: Value | Figure): string {
+  const [ours, peer] =
+    'unit' in result
+      ? [sized(result.ours, result.unit), result.peer && sized(result.peer.value, result.unit)]
+      : [`${count(result.ours.rate)}/s`, result.peer && `${count(result.peer.rate)}/s`]
+  return `${result.what}: ${ours}${result.peer ? ` (${result.peer.name}: ${peer})` : ''}`
 }
 
 async function releaseOf({ against: commit }: BenchOptions): Promise<SizeRun['against']> {
