@@ -97,7 +97,8 @@ export function isRow(value: unknown): value is Row {
   const { form = 1, timers, dates, outbox } = value
   if (dates !== undefined && !(isFields(dates) && Object.values(dates).every(hasDate))) return false
   if (outbox !== undefined && !(Array.isArray(outbox) && outbox.every(hasDate))) return false
-  if (timers !== undefined && !(isFields(timers) && Object.values(timers).every(Number.isFinite))) return false
+  if (timers !== undefined && !(isFields(timers) && Object.values(timers).every(Number.isFinite)))
+    return false
   return Number.isInteger(form)
 }
 
