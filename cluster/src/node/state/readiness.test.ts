@@ -150,7 +150,7 @@ test.each<[Partial<Wait>, string]>([
 test('[OQ11] a node is not ready until it has built the indexes of its application once', () => {
   const definition = { name: 'seats/free', table: 'v' }
   const index = { definition, backfill: { rows: 25 } as object | undefined }
-  const indexes = { machine: { indexes: () => [definition] }, all: [index] }
+  const indexes = { definitionsIn: () => [definition], all: [index] }
   const store = { indexes, tables: new Map([['v', { size: 100 }]]) }
   const { readiness } = readinessOf(false, { 'app.0': { host: { store } } })
   const groups = [{ ...group(), group: 'app.0' }]
