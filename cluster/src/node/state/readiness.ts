@@ -157,6 +157,6 @@ export function waitText(node: NodeId, { to, missing, absent, forgetful, hole, r
 export function stalledRebuildText(group: string, path: string): string {
   return (
     `${path} is corrupt or missing, and no reachable member has the state of group ${group}; no data was deleted: ` +
-    'start a member that has it, put the file back and restart this node, or restore a backup'
+    'start all members and allow one minute for automatic recovery; if that fails, put the file back and restart this node, or restore a backup'
   )
 }
