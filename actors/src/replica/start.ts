@@ -5,20 +5,31 @@ import {
   type Rows,
   type Start,
   StateCorrupt,
+  type StateFiles,
   writeState,
 } from '@synod/runtime/protocol'
 import { successionOf } from '../replicated/group.ts'
 import { follow, newGroupClock } from '../replicated/group-clock.ts'
 import { newHost } from '../replicated/machine-host.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
+import { readMeta } from '../replicated/store-file.ts'
 import { pointerTo } from './checkpoint.ts'
 import { placeIn, placeOf, type ReplicaConfig, type ReplicaMembership } from './config.ts'
 import { newFollowerReads } from './follower-reads.ts'
-import type { Mirror } from './legacy/mirror.ts'
+import { matchingFile, unlessCorrupt } from './legacy/import.ts'
+import { type Mirror, mirrorRow } from './legacy/mirror.ts'
+import { type StateRow, stateRow } from './legacy/segments.ts'
 import { startMirror } from './legacy/start.ts'
 import { beginRebuild, type Rebuild } from './rebuild.ts'
 import { type ReplicaState, type Upstream, upstreamRow } from './state.ts'
-import { type OpenState, openState, pointerRow, type StatePointer } from './state-pointer.ts'
+import {
+  type CheckpointMeta,
+  type OpenState,
+  openState,
+  pointerRow,
+  requireCheckpoint,
+  type StatePointer,
+} from './state-pointer.ts'
 import { type Left, latest, leftRow } from './succession.ts'
 
 export function startReplica(
@@ -100,6 +111,18 @@ function findState(
     if (!(error instanceof StateCorrupt)) throw error
     return { mirror, rebuild: beginRebuild(files, group, pointer, error.message, out) }
   }
+}
+
+/** The name of the only state file that the replica would neither replace nor delete. */
+export function fileKeptAtStart(rows: Rows, files: StateFiles): string | undefined {
+  const row = rows.get(stateRow) as StateRow | undefined
+  if (row !== undefined) return matchingFile(rows, files, row)?.pointer.name
+  const pointer = rows.get(pointerRow) as StatePointer | undefined
+  if (pointer === undefined || rows.get(mirrorRow) !== undefined) return undefined
+  const meta = unlessCorrupt(() =>
+    requireCheckpoint(readMeta<CheckpointMeta>(files.open(pointer.name)), pointer),
+  )
+  return meta && pointer.name
 }
 
 /** [RP23] The file may be ahead of the pointer, and the log is about to be told the file's slot. */

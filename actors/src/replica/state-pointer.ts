@@ -38,17 +38,26 @@ export function positionOf({ applied, index, timeMs, digest }: Position): Positi
 /** Throws `StateCorrupt` if the file is missing or corrupt, belongs to another replica, or is older than the pointer. */
 export function openState(
   files: Pick<StateFiles, 'open' | 'budget'>,
-  { name, id, applied }: StatePointer,
+  pointer: StatePointer,
   machine: StateMachine,
 ): OpenState {
+  const { name, id } = pointer
   const { store, meta } = openStore<CheckpointMeta>(files.open(name), machine, files.budget)
+  return { name, id, host: { store, ...positionOf(requireCheckpoint(meta, pointer)) } }
+}
+
+/** Throws `StateCorrupt` unless `meta` is the checkpoint that the pointer refers to, or a later one of the same file. */
+export function requireCheckpoint(
+  meta: CheckpointMeta | undefined,
+  { id, applied }: StatePointer,
+): CheckpointMeta {
   if (meta === undefined) throw new StateCorrupt('the state file contains no checkpoint')
   if (meta.id !== id) throw new StateCorrupt('the state file belongs to another replica')
   if (meta.applied < applied)
     throw new StateCorrupt(
       `the state file ends at slot ${meta.applied}, but slot ${applied} was written to it`,
     )
-  return { name, id, host: { store, ...positionOf(meta) } }
+  return meta
 }
 
 export function newFileId(random: () => number): string {

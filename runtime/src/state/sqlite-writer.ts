@@ -140,7 +140,7 @@ export class FileWriter {
     // Frees the memory now, instead of at the next full garbage collection.
     for (const { data } of batches) data.transfer(0)
     if (!batch.commit) return {}
-    this.#requireWal()
+    this.#requireFiles()
     database.pragma('shrink_memory')
     return { space: fileSpace(database) }
   }
@@ -149,7 +149,7 @@ export class FileWriter {
    * [DF22] An application that reads the file releases this process's POSIX locks. Any other SQLite client then deletes
    * the log when it closes.
    */
-  #requireWal(): void {
+  #requireFiles(): void {
     const { path } = this.#options
     // Commits to a deleted file succeed, and would let the replica truncate its log.
     if (!existsSync(path)) throw new StateCorrupt(`${path} was deleted or moved while in use`)

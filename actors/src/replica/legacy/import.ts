@@ -95,16 +95,6 @@ export function matchingFile(rows: Rows, files: StateFiles, row: StateRow): Matc
   return generation && { pointer: { name, id, applied }, generation }
 }
 
-/** The name of the only state file that the replica would neither replace nor delete. */
-export function fileKeptAtStart(rows: Rows, files: StateFiles): string | undefined {
-  const row = rows.get(stateRow) as StateRow | undefined
-  if (row !== undefined) return matchingFile(rows, files, row)?.pointer.name
-  const pointer = rows.get(pointerRow) as StatePointer | undefined
-  if (pointer === undefined || rows.get(mirrorRow) !== undefined) return undefined
-  const meta = unlessCorrupt(() => readMeta<CheckpointMeta>(files.open(pointer.name)))
-  return meta?.id === pointer.id && meta.applied >= pointer.applied ? pointer.name : undefined
-}
-
 export function unlessCorrupt<Result>(read: () => Result): Result | undefined {
   try {
     return read()
