@@ -7,6 +7,7 @@ import {
   openSqlite,
   orphanedStates,
   type SqliteStorage,
+  StorageError,
   setAsideOrphanedState,
   setAsideStateFiles,
   stateFilePath,
@@ -31,7 +32,11 @@ export function checkOrphanedState(config: Node, hasBackup: boolean, log: Log): 
           'nothing was changed: put node.db back, restore a backup, or delete the data folder to start empty',
       )
     }
-    setAsideOrphanedState(data)
+    try {
+      setAsideOrphanedState(data)
+    } catch (error) {
+      throw error instanceof StorageError ? new Failure(error.message) : error
+    }
   }
   for (const folder of orphanedStates(data)) log('warn', setAsideWarning, { folder })
 }

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, rmSync, truncateSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, rmSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { actorId } from '../address.ts'
@@ -21,4 +21,19 @@ test('[ST41] state files are set aside each time that node.db is missing or empt
     expect(existsSync(join(folder, 'state'))).toBe(false)
   }
   expect(orphanedStates(folder).map(path => readdirSync(path))).toEqual([['kv.0.1.db'], ['kv.0.1.db']])
+})
+
+test('[ST41] a start that needs an eleventh folder fails until one is deleted', () => {
+  const folder = newFolder()
+  const store = openSqlite(folder)
+  store.files(actorId('learner', 'kv.0')).create('1')
+  store.close()
+  for (let number = 1; number <= 10; number++) mkdirSync(join(folder, `state.orphaned-${number}`))
+  settle(folder)
+  rmSync(store.file)
+  expect(() => settle(folder)).toThrow(`${folder}: node.db is missing or outdated, but the limit of 10`)
+  expect(existsSync(store.file)).toBe(false)
+  rmSync(join(folder, 'state.orphaned-3'), { recursive: true })
+  settle(folder)
+  expect(readdirSync(join(folder, 'state.orphaned-3'))).toEqual(['kv.0.1.db'])
 })

@@ -1,9 +1,11 @@
 /** [ST41] Protects state files whose `node.db` is missing or outdated. They may be the last copy, and a start would replace them. */
 import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
+import { StorageError } from './storage.ts'
 import { syncFolders } from './sync-folders.ts'
 
 const orphanedPrefix = 'state.orphaned-'
+const maxOrphanedStates = 10
 
 export function hasOrphanedState(folder: string): boolean {
   const state = join(folder, 'state')
@@ -40,6 +42,11 @@ export function setAsideStateFiles(folder: string, paths: readonly string[]): st
 }
 
 function nextOrphanedState(folder: string): string {
+  if (orphanedStates(folder).length >= maxOrphanedStates)
+    throw new StorageError(
+      `${folder}: node.db is missing or outdated, but the limit of ${maxOrphanedStates} ${orphanedPrefix}* folders is reached; ` +
+        'no data was deleted: move or delete those that you no longer need, and start again',
+    )
   let number = 1
   while (existsSync(join(folder, orphanedPrefix + number))) number++
   return join(folder, orphanedPrefix + number)

@@ -242,6 +242,7 @@ function prepareFolder(folder: string, file: string, options: OpenOptions): void
     // SQLite syncs the files in the folder, but not the entry of a new folder in the one above it.
     if (firstMade !== undefined) syncFolders(resolve(folder), dirname(resolve(firstMade)))
   } catch (error) {
+    if (error instanceof StorageError) throw error
     throw new StorageError(`${folder}: the data folder cannot be created: ${(error as Error).message}`, {
       cause: error,
     })
