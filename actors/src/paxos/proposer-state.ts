@@ -108,7 +108,7 @@ export interface Leading {
   bytesInFlight: number
   /** [PX32] The members that the last majority did not need, and what they have yet to get. */
   spares: readonly PaxosMember[]
-  readonly unsent: AcceptorMessage[]
+  readonly unsent: Exclude<AcceptorMessage, { type: 'abstain' }>[]
   /** How many of these messages were sent since the last heartbeat, and what that one said is chosen. */
   sinceBeat: { accept: number; confirm: number; readonly chosen: number }
   /** Commands that wait for a slot. */
