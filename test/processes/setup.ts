@@ -1,9 +1,8 @@
 /** Runs before each test file that starts real clusters: after a failed test, their data folders are kept. */
-import { beforeEach } from 'vitest'
+import { afterEach } from 'vitest'
 import { RealCluster } from './cluster.fixture.ts'
 
-beforeEach(({ onTestFailed }) => {
-  onTestFailed(() => {
-    RealCluster.keepData = true
-  })
+// `onTestFailed` would run after `onTestFinished`, in which tests destroy their clusters.
+afterEach(({ task }) => {
+  if (task.result?.state === 'fail') RealCluster.keepData = true
 })
