@@ -1,9 +1,12 @@
 /** A real cluster in its own folder, started and stopped by the command line as a user does. */
+
 import { execFileSync, spawn } from 'node:child_process'
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { newestLevel } from '@synod/runtime/host'
+import { keptMap } from '../../cluster/src/config/kept-map.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
 import { commandOf } from '../../cluster/src/process/port-holder.ts'
@@ -263,4 +266,11 @@ export async function until(
     await new Promise(resolve => setTimeout(resolve, 50))
   }
   throw new Error(`not within ${withinMs} ms: ${what}: ${problem}`)
+}
+
+/** In its first seconds, a new cluster also writes its state to `node.db`, and restores a lost state file from there (LG2). */
+export function untilNewestLevel(folders: readonly string[]): Promise<void> {
+  return until('all nodes write the newest level', () =>
+    folders.every(folder => keptMap(folder)?.written === newestLevel),
+  )
 }

@@ -4,7 +4,7 @@ import { connect } from '@synod/cluster/client'
 import { expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { stateFilesIn } from '../chaos/damaging.ts'
-import { until } from './cluster.fixture.ts'
+import { until, untilNewestLevel } from './cluster.fixture.ts'
 import { localMembers, Nodes } from './nodes.fixture.ts'
 
 /** Together larger than the retained log. */
@@ -16,6 +16,7 @@ async function startFilled(count: number) {
   const nodes = new Nodes({ members, config: { keyspaces: { kv: { groups: 1 } } } })
   onTestFinished(() => nodes.destroy())
   await nodes.startAll()
+  await untilNewestLevel(nodes.ids.map(id => nodes.data(id)))
   const client = connect(nodes.ids.map(id => nodes.url(id)))
   onTestFinished(() => client.close())
   const put = (key: string) =>

@@ -2,9 +2,12 @@
 import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { RealCluster, until } from './cluster.fixture.ts'
+import { RealCluster, until, untilNewestLevel } from './cluster.fixture.ts'
+
+const nodes = ['n1', 'n2', 'n3']
 
 async function truncateLog(cluster: RealCluster) {
+  await untilNewestLevel(nodes.map(node => join(cluster.data, node)))
   const body = JSON.stringify('x'.repeat(200_000))
   const put = async () => (await fetch(`${cluster.url(0)}/kv/kv/a`, { method: 'PUT', body })).ok
   for (let count = 0; count < 60; count++) await until('a write succeeds', put)
@@ -63,7 +66,6 @@ test.each([
     const cluster = await RealCluster.start('--faults', ...options)
     onTestFinished(() => cluster.destroy())
     const { group } = await truncateLog(cluster)
-    const nodes = ['n1', 'n2', 'n3']
     for (const node of nodes) await cluster.fault({ kind: 'kill', node })
     await until('all have ended', async () => (await cluster.nodes()).every(({ pid }) => pid === null))
     const paths = globSync(join(cluster.data, 'n*', 'state', `${group}.*.db`))
