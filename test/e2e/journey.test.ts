@@ -45,7 +45,7 @@ test('the first visit: an order, its story, its trace, and back', async ({ clust
 
   await page.getByRole('link', { name: 'Show spans' }).click()
   const spans = page.getByRole('region', { name: 'Trace' }).getByRole('listitem')
-  await expect(spans.filter({ hasText: 'submit to orders.0' })).toBeVisible()
+  await expect(spans.filter({ hasText: 'submit to orders.0' }).first()).toBeVisible()
   await expect(spans.filter({ hasText: 'vote' })).not.toHaveCount(0)
 
   await page.goBack()

@@ -75,7 +75,7 @@ test('a checkout is shown as a waterfall; without --jaeger there is no link to i
     .filter({ has: page.getByRole('cell', { name: `checkout ${order}`, exact: true }) })
     .getByRole('button')
     .click()
-  await expect(trace.getByText('submit to orders.0')).toBeVisible()
+  await expect(trace.getByText('submit to orders.0', { exact: true })).toBeVisible()
   await expect(trace.getByText('vote').first()).toBeVisible()
   await expect(page.getByRole('link', { name: 'Open in Jaeger' })).toHaveCount(0)
 })
