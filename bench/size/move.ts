@@ -11,6 +11,7 @@ import { percentile, type Value } from '../figures/value.ts'
 import { scratchFolder } from '../leftovers.ts'
 import { residentBytes } from '../settled.ts'
 import { type SynodCluster, startSynod } from '../synod-cluster.ts'
+import { waitFor } from '../wait.ts'
 import { accountKey, accountState } from './accounts.ts'
 import { secondsOf, timeoutMs } from './cluster.ts'
 import { peakRss } from './parts.ts'
@@ -27,6 +28,7 @@ export async function benchMove(rows: number, heapMb: number): Promise<Value[]> 
   const cluster = await startSynod({ config, restore, heapMb, timeoutMs })
   try {
     rmSync(restore)
+    await untilCounted(cluster)
     let isMoving = true
     const [seconds, latenciesMs] = await Promise.all([
       secondsOf(() => cluster.command('move', 'kv.1', 'new')).finally(() => {
@@ -51,6 +53,16 @@ export async function benchMove(rows: number, heapMb: number): Promise<Value[]> 
   } finally {
     await cluster.stop()
   }
+}
+
+/** A restored group rejects moves until it has computed its shard sizes. */
+async function untilCounted(cluster: SynodCluster): Promise<void> {
+  await waitFor('the shard sizes', timeoutMs, () =>
+    cluster.command('balance').catch((error: unknown) => {
+      if (!/still computing|has no leader/.test(String(error))) throw error
+      return sleep(10_000)
+    }),
+  )
 }
 
 function* seedFrames(rows: number): Generator<Uint8Array> {

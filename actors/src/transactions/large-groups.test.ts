@@ -119,6 +119,14 @@ test.each([
   expect([total(counted), scanned.rows]).toEqual([total(plain), rows])
 })
 
+test('[TX42] a measurement reports counters that are still being built', () => {
+  const { data, store } = leaderBench({ rows: values(1_500, 'tenant/') })
+  loadCatalog(data, { indexes: () => [sizeIndex] })
+  expect(measure(store, null).counting).toEqual({ values: 1_500, progress: 0 })
+  while (backfillStep(data) !== 'idle');
+  expect(measure(store, null).counting).toBeUndefined()
+})
+
 const dayOfKeys = ['answers', 8_640_000 * recordBytes] as const
 
 test('[EO6, EO11] a day of keys at 100 a second fits, and expires faster than that, in pages', () => {

@@ -75,7 +75,9 @@ export function measure(store: ReadonlyStore, after: string | null): Measured {
   }
   const step = bytes / Math.ceil((marksOfGroup * rows.length) / values.size)
   const tooLarge = rows.filter(([, own]) => own > mostRowBytes).map(([item, own]) => markOf(item, own))
-  return { type: 'measured', marks: thinned(rows, step), tooLarge, last }
+  const index = indexOf(store, sizeIndex.name)
+  const counting = index?.isReady === false && { values: values.size, progress: index.progress }
+  return { type: 'measured', marks: thinned(rows, step), tooLarge, last, ...(counting && { counting }) }
 }
 
 /** A row gets the bytes of those before it, once they are `step`. So a large row always has a mark of its own. */

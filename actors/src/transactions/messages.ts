@@ -238,6 +238,8 @@ export interface Measured {
   readonly tooLarge: readonly Mark[]
   /** Null if there are no more values. */
   readonly last: string | null
+  /** While the byte counters are being built (TX42). `progress` is between 0 and 1. */
+  readonly counting?: { readonly values: number; readonly progress: number }
 }
 /** A request: where did the changes of the last minute go? */
 export interface AskHeat {

@@ -35,7 +35,8 @@ export async function splitShard(c: Context, ports: ShardsPorts): Promise<Respon
   await refuseFixed(ports)
   const { map } = await currentMap(ports.node, ports.map())
   const whole = resting(map, order.shard)
-  const at = order.at === undefined ? await middleOf(map, whole, ports) : placement(order.at)
+  const at =
+    order.at === undefined ? await middleOf(map, whole, ports, c.req.raw.signal) : placement(order.at)
   if (at <= whole.from || at >= whole.to) {
     const range = `${position(whole.from)} and ${position(whole.to)}`
     throw refused(`shard ${whole.shard} cannot be split at ${position(at)}: choose a key between ${range}`)
@@ -101,7 +102,12 @@ function neighbours(map: ShardMap, order: MergeOrder): readonly [lower: NamedSha
 }
 
 /** Where its keys are, which matters if they choose their places. */
-async function middleOf({ groups }: ShardMap, shard: NamedShard, { node }: ShardsPorts): Promise<number> {
-  const { bytes } = await sizesIn(node, [groups[shard.group] as GroupConfig])
+async function middleOf(
+  { groups }: ShardMap,
+  shard: NamedShard,
+  { node }: ShardsPorts,
+  signal: AbortSignal,
+): Promise<number> {
+  const { bytes } = await sizesIn(node, [groups[shard.group] as GroupConfig], signal)
   return bytes.cut(shard, bytes.sum(shard) / 2) ?? Math.floor((shard.from + shard.to) / 2)
 }

@@ -145,3 +145,27 @@ test('[MV4] pieces wait for the index of their source, and are limited in rows',
   expect(await steps(cluster, 9)).toHaveLength(4)
   expect(cluster.map.moves).toBeUndefined()
 })
+
+test('[MV5] a large group that builds its counters rejects new moves, and delays queued ones', async () => {
+  const cluster = twoGroups()
+  cluster.bytes = spread('kv', 15e6)
+  cluster.counting = { values: 1_000_000, progress: 0.47 }
+  expect(await cluster.order(moveShard, move)).toMatchObject([200, move])
+  cluster.counting = { values: 1_000_001, progress: 0.47 }
+  expect(await cluster.order(moveShard, { shard: 'kv.2', group: 'kv.0' })).toMatchObject([
+    503,
+    { detail: 'group kv.1 is still computing its shard sizes (40%)' },
+  ])
+  expect(await steps(cluster, 3)).toEqual([])
+  cluster.counting = undefined
+  expect(await steps(cluster, 3)).toEqual([5e6])
+})
+
+test('[MV5] a move or split whose client has disconnected changes nothing', async () => {
+  const cluster = twoGroups()
+  const { map } = cluster
+  const rejection = [503, { detail: 'the client disconnected' }]
+  expect(await cluster.order(moveShard, move, AbortSignal.abort())).toMatchObject(rejection)
+  expect(await cluster.order(splitShard, { shard: 'kv.0' }, AbortSignal.abort())).toMatchObject(rejection)
+  expect(cluster.map).toBe(map)
+})

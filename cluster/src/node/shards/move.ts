@@ -40,7 +40,7 @@ export async function moveShard(c: Context, ports: ShardsPorts): Promise<Respons
   const { map: before } = await currentMap(ports.node, ports.map())
   const parts = partsNamed(before, order.shard).filter(({ group }) => group !== order.group)
   const sources = dataGroups(before).filter(({ group }) => parts.some(part => part.group === group))
-  const sizes = await sizesIn(ports.node, sources)
+  const sizes = await sizesIn(ports.node, sources, c.req.raw.signal)
   let { group } = order
   const { moves = [] } = await changeMap(ports.node, before, map => {
     const isTaken = (move: Move) => move.shard === order.shard && move.group === group

@@ -9,6 +9,7 @@ import {
   type Layout,
   locate,
   type Mark,
+  type Measured,
   movingShard,
   type ShardMap,
   type Store,
@@ -42,6 +43,7 @@ export class FakeCluster {
   room = Number.POSITIVE_INFINITY
   written = 2
   outgoing: Heated['outgoing']
+  counting: Measured['counting']
   readonly leaders = new Map<string, NodeId>()
   readonly notes: string[] = []
   /** How often a group was measured. */
@@ -87,6 +89,7 @@ export class FakeCluster {
   async order(
     route: (c: Context, ports: MoverPorts) => Promise<Response>,
     body?: object,
+    signal: AbortSignal | null = null,
   ): Promise<[number, unknown]> {
     const app = new Hono().post('/', c => route(c, this.ports))
     app.onError((error, c) => {
@@ -94,7 +97,7 @@ export class FakeCluster {
       throw error
     })
     const headers = { 'Content-Type': 'application/json' }
-    const response = await app.request('/', { method: 'POST', headers, body: JSON.stringify(body) })
+    const response = await app.request('/', { method: 'POST', headers, body: JSON.stringify(body), signal })
     return [response.status, await response.json()]
   }
 
@@ -111,7 +114,13 @@ export class FakeCluster {
         return { type: 'changed', ...this.#apply({ ...message, tag: 0 }) }
       case 'measure':
         this.measured++
-        return { type: 'measured', marks: own(this.bytes), tooLarge: own(this.tooLarge), last: null }
+        return {
+          type: 'measured',
+          marks: own(this.bytes),
+          tooLarge: own(this.tooLarge),
+          last: null,
+          counting: this.counting,
+        }
       default:
         return {
           type: 'heated',

@@ -87,8 +87,15 @@ export async function outgoingRows(
   return outgoing === undefined || outgoing.epoch >= map.epoch ? new Amounts([]) : undefined
 }
 
-/** Measures one group after the other. */
-export async function sizesIn(node: Asking, groups: readonly GroupConfig[]): Promise<Sizes> {
+/** [MV5] A larger scan would slow the build of the counters, and finish no sooner. */
+const maxValuesWhileCounting = 1_000_000
+
+/** Measures one group after the other. `signal`: aborts when the client disconnects. */
+export async function sizesIn(
+  node: Asking,
+  groups: readonly GroupConfig[],
+  signal?: AbortSignal,
+): Promise<Sizes> {
   const [marks, tooLarge]: [Mark[], Mark[]] = [[], []]
   for (const config of groups) {
     // The first member is asked first.
@@ -97,6 +104,13 @@ export async function sizesIn(node: Asking, groups: readonly GroupConfig[]): Pro
     let after: string | null = null
     do {
       const found: Measured = await ask<Measured>(node, group, { type: 'measure', after })
+      if (signal?.aborted) throw new BadInput('the client disconnected', 503, 'unavailable')
+      if (found.counting !== undefined && found.counting.values > maxValuesWhileCounting) {
+        // Rounded, because the mover logs each distinct message.
+        const percent = 10 * Math.floor(10 * found.counting.progress)
+        const detail = `group ${group.group} is still computing its shard sizes (${percent}%)`
+        throw new BadInput(detail, 503, 'unavailable')
+      }
       marks.push(...found.marks)
       tooLarge.push(...found.tooLarge)
       after = found.last
