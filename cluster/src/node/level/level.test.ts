@@ -130,6 +130,17 @@ describe('the level of a cluster', () => {
     },
   )
 
+  test('[LV6] a new cluster writes the newest level although a founder fails after its first report', () => {
+    const nodes = new Nodes(true)
+    nodes.levels[0]?.heard(nodeId('n3'), nodes.levels[2]?.told())
+    nodes.silent.add(2)
+    nodes.seconds(3)
+    expect(nodes.written).toEqual([newestLevel, newestLevel, 1])
+    nodes.silent.clear()
+    nodes.seconds(1)
+    expect(nodes.written).toEqual(all(newestLevel))
+  })
+
   test('[LV6] a new single node writes the newest level after its first check', () => {
     const nodes = new Nodes(true)
     nodes.members = ids.slice(0, 1)

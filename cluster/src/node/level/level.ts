@@ -308,7 +308,9 @@ export class ClusterLevel {
 
   #rise(node: Running, { level, release: since }: Level): void {
     const isUpgrade = !this.#isBootstrapping
+    const isNewCluster = this.#areAllNew
     node.raiseStore(level)
+    if (isNewCluster) this.#write(node, level)
     if (isUpgrade) node.note('confirmed', { release: since })
   }
 }

@@ -93,7 +93,7 @@ export async function whenOnLevel(
     if ((isNew || stored > written) && performance.now() < untilMs) await pause(lookMs)
     else if (stored > written)
       throw new BadInput(
-        'a node has not adopted the new cluster version yet: check that all nodes are running',
+        'a node has not adopted the new cluster version yet: check that all nodes are running, and start a lost one with an empty data folder',
         503,
         'unavailable',
       )

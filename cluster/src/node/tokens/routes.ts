@@ -224,7 +224,7 @@ async function requireLevel({ level }: TokenPorts, deadlineMs: number): Promise<
       await sleep(pollMs, undefined, { ref: false })
     else if (stored >= requiredLevel)
       throw new BadInput(
-        'a node has not adopted the new cluster version yet: check that all nodes are running',
+        'a node has not adopted the new cluster version yet: check that all nodes are running, and start a lost one with an empty data folder',
         503,
         'unavailable',
       )
