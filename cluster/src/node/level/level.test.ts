@@ -113,6 +113,20 @@ describe('the level of a cluster', () => {
     expect(nodes.levels[0]?.now()).toEqual({ level: newestLevel, since: '0.3.0' })
   })
 
+  test('[LV3] a node that is lost during finalization blocks it until it starts with an empty disk', () => {
+    const nodes = new Nodes(false)
+    nodes.seconds(1)
+    nodes.silent.add(2)
+    nodes.levels[0]?.confirm()
+    nodes.seconds(10)
+    expect([nodes.stored, nodes.written]).toEqual([[newestLevel, newestLevel, 1], all(1)])
+    nodes.restart(2, true, 1)
+    Object.assign(nodes.running[2] ?? {}, { identity: { amnesiac: true } })
+    nodes.silent.clear()
+    nodes.seconds(3)
+    expect(nodes.written).toEqual(all(newestLevel))
+  })
+
   test.each([
     { absence: 'silent', level: newestLevel },
     { absence: 'old', level: 1 },

@@ -17,6 +17,7 @@ import { parse } from '../edge/parse.ts'
 import { BadInput } from '../edge/problem.ts'
 import type { ClusterLevel } from '../level/level.ts'
 import { type Asking, changeMap, outcomeUnknown, requestDeadline, withDeadline } from './directory.ts'
+import { requireLevel } from './require-level.ts'
 
 const schema = z.strictObject({ group: z.string(), members: z.array(z.string()).min(1).max(7) })
 export interface PlaceOrder {
@@ -79,31 +80,12 @@ export function mayChange(level: Pick<ClusterLevel, 'told'>): boolean {
   return level.told().written >= withSuccession
 }
 
-/**
- * [LV6] Waits while the cluster rises by itself: it has just begun, or has just been confirmed. Throws `BadInput` if an
- * operator has to confirm it, or if a node does not follow.
- */
-export async function whenOnLevel(
-  level: Pick<ClusterLevel, 'told'>,
-  required = withSuccession,
-): Promise<void> {
-  const untilMs = performance.now() + levelWithinMs
-  while (level.told().written < required) {
-    const { isNew, stored, written } = level.told()
-    if ((isNew || stored > written) && performance.now() < untilMs) await pause(lookMs)
-    else if (stored > written)
-      throw new BadInput(
-        'a node has not adopted the new cluster version yet: check that all nodes are running, and start a lost one with an empty data folder',
-        503,
-        'unavailable',
-      )
-    else
-      throw new BadInput(
-        'finalize the upgrade first (this disables rollback): synod upgrade --confirm',
-        409,
-        'refused',
-      )
-  }
+export function whenOnLevel(level: Pick<ClusterLevel, 'told'>, required = withSuccession): Promise<void> {
+  return requireLevel(level, {
+    level: required,
+    deadlineMs: performance.now() + levelWithinMs,
+    notFinalized: 'finalize the upgrade first (this disables rollback): synod upgrade --confirm',
+  })
 }
 
 /** Undefined if these are the members already. */

@@ -14,6 +14,7 @@ import { BadInput } from '../edge/problem.ts'
 import { generateToken, hasExpired, hashToken, tokenFormat } from '../http/token-verifier.ts'
 import type { ClusterLevel } from '../level/level.ts'
 import { type Asking, askLeader, withDeadline } from '../members/directory.ts'
+import { requireLevel } from '../members/require-level.ts'
 import type { TokenService } from './token-service.ts'
 
 export interface TokenPorts {
@@ -95,7 +96,13 @@ export async function createToken(
     throw new BadInput('the token has no permissions: name keyspaces to read or write, or choose a role')
   if (scope.role !== 'client' && named.length > 0)
     throw new BadInput(`the ${scope.role} role cannot be combined with keyspace permissions`)
-  await requireLevel(ports, deadlineMs)
+  // [TK2]
+  await requireLevel(ports.level, {
+    level: requiredLevel,
+    deadlineMs,
+    notFinalized:
+      'named tokens require a finalized upgrade (this disables rollback): synod upgrade --confirm',
+  })
   const token = generateToken()
   const createdMs = Date.now()
   let record: TokenRecord = {
@@ -213,26 +220,6 @@ async function askDirectory<Result extends { readonly type: string }>(
 function newest(stored: TokenTable | undefined, { tokens }: TokenPorts): TokenTable {
   const { table } = tokens.local()
   return stored !== undefined && stored.version >= table.version ? stored : table
-}
-
-/** [TK2] A new node needs a few seconds to learn the level. */
-async function requireLevel({ level }: TokenPorts, deadlineMs: number): Promise<void> {
-  for (;;) {
-    const { isNew, stored, written } = level.told()
-    if (written >= requiredLevel) return
-    if ((isNew || stored >= requiredLevel) && performance.now() < deadlineMs)
-      await sleep(pollMs, undefined, { ref: false })
-    else if (stored >= requiredLevel)
-      throw new BadInput(
-        'a node has not adopted the new cluster version yet: check that all nodes are running, and start a lost one with an empty data folder',
-        503,
-        'unavailable',
-      )
-    else
-      throw conflict(
-        'named tokens require a finalized upgrade (this disables rollback): synod upgrade --confirm',
-      )
-  }
 }
 
 const conflict = (detail: string): BadInput => new BadInput(detail, 409, 'refused')
