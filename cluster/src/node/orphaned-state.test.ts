@@ -1,4 +1,13 @@
-import { copyFileSync, globSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openSqlite } from '@synod/runtime/host'
@@ -67,5 +76,9 @@ test.each([
 
   copyFileSync(join(data, 'older'), store.file)
   expect(() => start('n1')).toThrow('put the current node.db back')
+  const earlier = Array.from({ length: 10 }, (_, at) => join(data, `state.orphaned-${at + 1}`))
+  for (const folder of earlier) mkdirSync(folder)
+  expect(() => start('n1', 'n2')).toThrow('the limit of 10 state.orphaned-* folders is reached')
+  for (const folder of earlier) rmdirSync(folder)
   for (const _ of [1, 2]) expect(start('n1', 'n2')).toEqual(['state.orphaned-1/kv.0.2.db'])
 })

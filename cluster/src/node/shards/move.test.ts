@@ -1,5 +1,9 @@
 /** Orders for shards: what they make of the map, and how they are refused. */
+import { once } from 'node:events'
+import { type AddressInfo, connect } from 'node:net'
+import { type HttpBindings, serve } from '@hono/node-server'
 import { movingShard, partsOf } from '@synod/actors'
+import { Hono } from 'hono'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { lookEveryMs } from '../members/planner.ts'
 import { mergeShards, splitShard } from './bounds.ts'
@@ -161,11 +165,34 @@ test('[MV5] a large group that builds its counters rejects new moves, and delays
   expect(await steps(cluster, 3)).toEqual([5e6])
 })
 
-test('[MV5] a move or split whose client has disconnected changes nothing', async () => {
+test.each([
+  ['move', moveShard, move],
+  ['split', splitShard, { shard: 'kv.0' }],
+])('[MV5] a %s whose client disconnects during the measurement changes nothing', async (_, route, body) => {
+  vi.useRealTimers()
   const cluster = twoGroups()
-  const { map } = cluster
-  const rejection = [503, { detail: 'the client disconnected' }]
-  expect(await cluster.order(moveShard, move, AbortSignal.abort())).toMatchObject(rejection)
-  expect(await cluster.order(splitShard, { shard: 'kv.0' }, AbortSignal.abort())).toMatchObject(rejection)
+  const { map, ports } = cluster
+  const outcome = Promise.withResolvers<Response>()
+  const app = new Hono<{ Bindings: HttpBindings }>().post('/', async c => {
+    const closed = once(c.env.outgoing, 'close')
+    const ask = async (...args: Parameters<typeof ports.node.ask>) => {
+      if ((args[1] as { type: string }).type === 'measure') {
+        client.destroy()
+        await closed
+      }
+      return ports.node.ask(...args)
+    }
+    await route(c, { ...ports, node: { ...ports.node, ask } as never }).then(outcome.resolve, outcome.reject)
+    return c.body(null)
+  })
+  const server = serve({ fetch: app.fetch, hostname: '127.0.0.1', port: 0, overrideGlobalObjects: false })
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const client = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  const json = JSON.stringify(body)
+  client.write(
+    `POST / HTTP/1.1\r\nHost: n1\r\nContent-Type: application/json\r\nContent-Length: ${json.length}\r\n\r\n${json}`,
+  )
+  await expect(outcome.promise).rejects.toThrow('the client disconnected')
   expect(cluster.map).toBe(map)
 })

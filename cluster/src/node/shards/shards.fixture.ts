@@ -89,7 +89,6 @@ export class FakeCluster {
   async order(
     route: (c: Context, ports: MoverPorts) => Promise<Response>,
     body?: object,
-    signal: AbortSignal | null = null,
   ): Promise<[number, unknown]> {
     const app = new Hono().post('/', c => route(c, this.ports))
     app.onError((error, c) => {
@@ -97,7 +96,7 @@ export class FakeCluster {
       throw error
     })
     const headers = { 'Content-Type': 'application/json' }
-    const response = await app.request('/', { method: 'POST', headers, body: JSON.stringify(body), signal })
+    const response = await app.request('/', { method: 'POST', headers, body: JSON.stringify(body) })
     return [response.status, await response.json()]
   }
 
