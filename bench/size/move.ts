@@ -57,11 +57,15 @@ export async function benchMove(rows: number, heapMb: number): Promise<Value[]> 
 
 /** A restored group rejects moves until it has computed its shard sizes. */
 async function untilCounted(cluster: SynodCluster): Promise<void> {
-  await waitFor('the shard sizes', timeoutMs, () =>
-    cluster.command('balance').catch((error: unknown) => {
-      if (!/still computing|has no leader/.test(String(error))) throw error
-      return sleep(10_000)
-    }),
+  await waitFor(
+    'the shard sizes',
+    timeoutMs,
+    () =>
+      cluster.command('balance').catch((error: unknown) => {
+        if (!/still computing|has no leader/.test(String(error))) throw error
+        return undefined
+      }),
+    10_000,
   )
 }
 
