@@ -19,6 +19,7 @@ import { peakRss } from './parts.ts'
 const shards = 16
 const rowsPerFrame = 1_000
 const writePauseMs = 20
+const retryMs = 10_000
 const sampledRows = 2_000
 
 export async function benchMove(rows: number, heapMb: number): Promise<Value[]> {
@@ -28,14 +29,7 @@ export async function benchMove(rows: number, heapMb: number): Promise<Value[]> 
   const cluster = await startSynod({ config, restore, heapMb, timeoutMs })
   try {
     rmSync(restore)
-    await untilCounted(cluster)
-    let isMoving = true
-    const [seconds, latenciesMs] = await Promise.all([
-      secondsOf(() => cluster.command('move', 'kv.1', 'new')).finally(() => {
-        isMoving = false
-      }),
-      writeWhile(cluster, () => isMoving),
-    ])
+    const [seconds, latenciesMs] = await waitFor('the move', timeoutMs, () => tryMove(cluster), retryMs)
     for (let at = 0; at < latenciesMs.length; at++) await requireValue(cluster, `written${at}`, at)
     for (let at = 0; at < rows; at += rows / sampledRows)
       await requireValue(cluster, accountKey(at), accountState(at))
@@ -55,18 +49,19 @@ export async function benchMove(rows: number, heapMb: number): Promise<Value[]> 
   }
 }
 
-/** A restored group rejects moves until it has computed its shard sizes. */
-async function untilCounted(cluster: SynodCluster): Promise<void> {
-  await waitFor(
-    'the shard sizes',
-    timeoutMs,
-    () =>
-      cluster.command('balance').catch((error: unknown) => {
-        if (!/still computing|has no leader/.test(String(error))) throw error
-        return undefined
-      }),
-    10_000,
-  )
+/** Undefined if the restored group rejects the move, because it has no leader or no shard sizes yet. */
+async function tryMove(cluster: SynodCluster): Promise<[seconds: number, latenciesMs: number[]] | undefined> {
+  let isMoving = true
+  const move = secondsOf(() => cluster.command('move', 'kv.1', 'new'))
+    .catch((error: unknown) => {
+      if (!/(still computing|has no leader).*no changes were applied/.test(String(error))) throw error
+      return undefined
+    })
+    .finally(() => {
+      isMoving = false
+    })
+  const [seconds, latenciesMs] = await Promise.all([move, writeWhile(cluster, () => isMoving)])
+  return seconds === undefined ? undefined : [seconds, latenciesMs]
 }
 
 function* seedFrames(rows: number): Generator<Uint8Array> {
