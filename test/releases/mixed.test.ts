@@ -49,8 +49,8 @@ async function runs(id: string, release: 'released' | 'today'): Promise<void> {
   await nodes.ready(id)
 }
 
-/** Starts a cluster of the release and upgrades two of its nodes. `adminStatus`: its response to /admin without a token. */
-function testMixedCluster(commit: string, adminStatus: number): void {
+/** Runs a cluster of the release for the tests of the current suite. */
+function useReleasedCluster(commit: string): void {
   beforeAll(async () => {
     replaced.clear()
     source = await checkOut(commit)
@@ -66,6 +66,11 @@ function testMixedCluster(commit: string, adminStatus: number): void {
     await nodes?.destroy()
     if (source !== undefined) rmSync(source, { recursive: true })
   })
+}
+
+/** Starts a cluster of the release and upgrades two of its nodes. `adminStatus`: its response to /admin without a token. */
+function testMixedCluster(commit: string, adminStatus: number): void {
+  useReleasedCluster(commit)
 
   test('nodes are replaced in turn, while users buy', async () => {
     // [MS40] A second secret does not change the handshake.
@@ -237,5 +242,38 @@ describe('from d7cd9f5c', () => {
 
   test('[LV5] the release rejects a backup taken afterwards', async () => {
     await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow('needs Synod 0.3.0')
+  })
+})
+
+describe('a disk that is lost during finalization', () => {
+  useReleasedCluster('d7cd9f5c')
+
+  test('[LV2, LV3] delays the new features until its node starts empty, and loses no write', async () => {
+    const levelUrl = (id: string) => new URL('/admin/level', nodes.url(id))
+    const levelOf = (id: string) => nodes.admin(levelUrl(id))
+    const put = (key: string) => fetch(`${nodes.url('n1')}/kv/kv/${key}`, { method: 'PUT', body: key })
+    const createToken = () => cli('token', 'create', 'web', '--write', 'kv', '--url', nodes.url('n1'))
+    for (const id of nodes.ids) await expect.poll(() => levelOf(id)).toMatchObject({ level: 2 })
+    expect((await put('1')).ok).toBe(true)
+    for (const id of nodes.ids) await runs(id, 'today')
+    await expect.poll(() => levelOf('n1')).toMatchObject({ next: { missing: [] } })
+
+    // The last report of n3 still counts, so n1 accepts the request.
+    await nodes.stop('n3', 'SIGKILL')
+    await nodes.admin(levelUrl('n1'), { method: 'POST', body: JSON.stringify({ way: 'confirm' }) })
+    await expect.poll(() => nodes.running('n2')?.said()).toContain('the upgrade is finalized')
+    expect((await createToken()).stderr).toContain('an empty data folder only for a node whose disk is lost')
+    expect((await put('2')).ok).toBe(true)
+
+    rmSync(nodes.data('n3'), { recursive: true })
+    nodes.start('n3')
+    await nodes.ready('n3')
+    await outputOf(createToken())
+    await leadsAll('n3')
+    for (const key of ['1', '2'])
+      expect(await (await fetch(`${nodes.url('n3')}/kv/kv/${key}`)).json()).toMatchObject({
+        value: Number(key),
+      })
+    await nodes.verified()
   })
 })

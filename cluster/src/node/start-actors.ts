@@ -104,6 +104,7 @@ export async function startActors(
     keep: facts => learn(folder, facts),
     finalizesUpgrade: finalizeUpgrade === true,
     remind: () => log('warn', finalizeReminder, {}),
+    onFinalized: () => log('info', 'the upgrade is finalized: rollback is no longer possible', {}),
     nowMs: monotonicMs,
   })
   const onThisMachine = nodesBeside(self, present)

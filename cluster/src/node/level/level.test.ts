@@ -16,6 +16,7 @@ class Nodes {
   readonly running = ids.map(() => this.#run())
   readonly levels: ClusterLevel[]
   readonly notes: string[] = []
+  readonly finalized: string[] = []
   readonly kept: number[] = []
   readonly keptWritten = new Map<number, number>()
   readonly bootstrapping = new Map<number, boolean>()
@@ -57,6 +58,7 @@ class Nodes {
       map: () => 1,
       finalizesUpgrade: this.finalizesUpgrade,
       remind: () => void this.reminders++,
+      onFinalized: () => void this.finalized.push(node),
       nowMs: () => this.nowMs,
     }
     const keep: LevelPorts['keep'] = facts => {
@@ -111,6 +113,19 @@ describe('the level of a cluster', () => {
     nodes.seconds(3)
     expect([nodes.stored, nodes.written, nodes.notes]).toEqual([all(newestLevel), all(newestLevel), []])
     expect(nodes.levels[0]?.now()).toEqual({ level: newestLevel, since: '0.3.0' })
+  })
+
+  test.each([
+    { isNew: false, finalized: ids },
+    { isNew: true, finalized: [] },
+  ])('[LV2] each node reports a finalization once, but not a bootstrap: %o', ({ isNew, finalized }) => {
+    const nodes = new Nodes(isNew)
+    nodes.seconds(1)
+    nodes.levels[0]?.confirm()
+    nodes.seconds(3)
+    nodes.restart(1, false)
+    nodes.seconds(3)
+    expect(nodes.finalized).toEqual(finalized)
   })
 
   test('[LV3] a node that is lost during finalization blocks it until it starts with an empty disk', () => {

@@ -58,6 +58,8 @@ export interface LevelPorts {
   readonly finalizesUpgrade: boolean
   /** Called daily while an upgrade only awaits the operator's confirmation. */
   remind(): void
+  /** Called when a node that started with data reaches the newest level, which disables rollback. */
+  onFinalized(): void
   nowMs(): number
 }
 
@@ -291,7 +293,12 @@ export class ClusterLevel {
   /** [LV3] */
   #follow(node: Running, highest: number): void {
     const level = Math.min(highest, newestLevel)
-    if (level > node.storedLevel()) node.raiseStore(level)
+    if (level > node.storedLevel()) this.#store(node, level)
+  }
+
+  #store(node: Running, level: number): void {
+    node.raiseStore(level)
+    if (level === newestLevel && !this.#isNew) this.#ports.onFinalized()
   }
 
   /** [LV2, LV6] */
@@ -309,7 +316,7 @@ export class ClusterLevel {
   #rise(node: Running, { level, release: since }: Level): void {
     const isUpgrade = !this.#isBootstrapping
     const isNewCluster = this.#areAllNew
-    node.raiseStore(level)
+    this.#store(node, level)
     if (isNewCluster) this.#write(node, level)
     if (isUpgrade) node.note('confirmed', { release: since })
   }
