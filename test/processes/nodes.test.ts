@@ -4,6 +4,7 @@ import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { keptMap } from '../../cluster/src/config/kept-map.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { nodeFlags } from '../../cluster/src/process/node-flags.ts'
 import { cli, until } from './cluster.fixture.ts'
@@ -89,6 +90,33 @@ describe('nodes without a launcher', () => {
     nodes.start('n1')
     await nodes.allReady()
     expect(await (await fetch(`${url('n2')}/kv/kv/a`)).json()).toMatchObject({ value: 1 })
+  })
+
+  test('[LV3] an emptied node has the cluster level before its actors start', async () => {
+    const writtenLevel = (id: string) => keptMap(nodes.data(id))?.written
+    await nodes.startAll()
+    await expect.poll(() => nodes.ids.map(writtenLevel)).toEqual([3, 3, 3])
+    expect((await fetch(`${url('n1')}/kv/kv/a`, { method: 'PUT', body: '1' })).status).toBe(200)
+    for (const id of ['n2', 'n3']) await nodes.stop(id)
+    rmSync(nodes.data('n3'), { recursive: true })
+    const waiting = nodes.start('n3')
+    await expect.poll(() => writtenLevel('n3')).toBe(3)
+    expect(waiting.said()).not.toContain('new incarnation')
+    await nodes.stop('n3', 'SIGKILL')
+    for (const id of ['n2', 'n3']) nodes.start(id)
+    await nodes.allReady()
+    expect(await (await fetch(`${url('n3')}/kv/kv/a`)).json()).toMatchObject({ value: 1 })
+    await nodes.verified()
+  })
+
+  test('[LV6] after --begin, a request that needs all initial members names the absent one', async () => {
+    const createToken = () => cli('token', 'create', 'web', '--write', 'kv', '--url', url('n1'))
+    for (const id of ['n1', 'n2']) nodes.start(id, {}, ['--begin'])
+    for (const id of ['n1', 'n2']) await nodes.ready(id)
+    expect((await createToken()).stderr).toContain('to have met once: start n3')
+    nodes.start('n3')
+    await nodes.ready('n3')
+    expect(await createToken()).toMatchObject({ code: 0 })
   })
 
   test('a node with another secret is not accepted', async () => {

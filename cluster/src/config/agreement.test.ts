@@ -38,7 +38,8 @@ test('[LV8] two clusters with the same name and secret stay apart, as soon as bo
 test('[LV4, LV7] nodes whose releases have no level in common refuse each other, and name the release that both need', () => {
   const members = ['n1', 'n2', 'n3']
   const map = mapOf({ members: members.map(id => ({ id })), keyspaces: usual })
-  const at = (level: number) => agreementOf('n1', members, map, undefined, () => level)
+  const at = (level: number) =>
+    agreementOf('n1', members, map, undefined, { told: () => ({ stored: level, written: level }), met() {} })
   const told = (levels?: object, level?: number) => {
     const { level: _level, levels: _levels, ...others } = JSON.parse(at(1).terms)
     return JSON.stringify({ ...others, aLaterField: 1, ...(levels && { levels, level }) })
@@ -55,6 +56,24 @@ test('[LV4, LV7] nodes whose releases have no level in common refuse each other,
   expect(differs(2, told(future, 4))).toBe(later)
   // It has not heard of the level yet.
   expect(differs(1, told({ 1: '0.1.0', 2: '0.2.0' }, 2))).toBeUndefined()
+})
+
+test('[LV3] a node learns the levels of a peer only if it accepts the peer', () => {
+  const members = ['n1', 'n2', 'n3']
+  const map = mapOf({ members: members.map(id => ({ id })), keyspaces: usual })
+  const met: unknown[] = []
+  const of = (id: string, stored: number, written: number) =>
+    agreementOf(
+      'n1',
+      members,
+      map,
+      undefined,
+      { told: () => ({ stored, written }), met: peer => met.push(peer) },
+      () => id,
+    )
+  of('ours', 1, 1).differs(nodeId('n2'), of('theirs', 3, 3).terms)
+  of('ours', 1, 1).differs(nodeId('n2'), of('ours', 3, 2).terms)
+  expect(met).toEqual([{ stored: 3, written: 2 }])
 })
 
 const inOrder = 'give both nodes the same keyspaces, in the same order'

@@ -32,6 +32,8 @@ const termsSchema = z.object({
   release: z.string().exactOptional(),
   /** The level of the cluster, as the node has stored it (../node/level). The first releases do not tell it. */
   level: z.int().exactOptional(),
+  /** The level that the node writes. Missing before 0.3.0. */
+  written: z.int().exactOptional(),
   /** The levels that the release knows → the first release with each. */
   levels: z.record(z.string(), z.string()).exactOptional(),
   /** Of the timeline of a restored cluster. Before 0.3.0, of the backup. */
@@ -52,6 +54,18 @@ export interface NodeAgreement extends Agreement {
   earlier(): readonly string[]
 }
 
+interface Levels {
+  readonly stored: number
+  readonly written: number
+}
+
+/** [LV3] The cluster level of this node. */
+export interface LevelExchange {
+  told(): Levels
+  /** Called for each peer whose terms are accepted. */
+  met(peer: Levels): void
+}
+
 const timelinesLevel = 3
 /** Room for the terms that are added while the node runs. */
 const reserve = ' '.repeat(512)
@@ -61,7 +75,7 @@ export function agreementOf(
   members: readonly string[],
   map: ShardMap,
   history?: History,
-  level: () => number = () => oldestLevel,
+  level?: LevelExchange,
   named: () => string | undefined = () => undefined,
 ): NodeAgreement {
   const earlier = new Set<string>()
@@ -70,7 +84,10 @@ export function agreementOf(
   const brief = { digest, release, levels: known }
   const full = { ...brief, members, keyspaces }
   const told = termsFit(JSON.stringify({ ...full, level: newestLevel, reserve })) ? full : brief
-  const present = () => ({ level: level(), named: named() })
+  const present = () => {
+    const own = level?.told()
+    return { level: own?.stored ?? oldestLevel, written: own?.written ?? oldestLevel, named: named() }
+  }
   return {
     get terms() {
       return JSON.stringify({ ...told, ...present(), ...history?.announced() })
@@ -81,8 +98,11 @@ export function agreementOf(
       else earlier.delete(peer)
       const own = { ...full, ...present(), ...history?.required() }
       const reason = difference({ node, terms: own }, { node: peer, terms })
-      if (reason === undefined) history?.met(peer, terms, Object.hasOwn(terms.levels ?? {}, timelinesLevel))
-      return reason
+      if (reason !== undefined) return reason
+      history?.met(peer, terms, Object.hasOwn(terms.levels ?? {}, timelinesLevel))
+      if (terms.level !== undefined && terms.written !== undefined)
+        level?.met({ stored: terms.level, written: terms.written })
+      return undefined
     },
     earlier: () => [...earlier].sort(),
   }

@@ -123,13 +123,8 @@ export async function startActors(
     level,
   })
   const bootstrap = new Bootstrap(config, data, level, log)
-  const agreement = agreementOf(
-    node,
-    first,
-    map,
-    bootstrap,
-    () => level.told().stored,
-    () => (discovery.clusterId?.isNamed ? discovery.clusterId.id : undefined),
+  const agreement = agreementOf(node, first, map, bootstrap, level, () =>
+    discovery.clusterId?.isNamed ? discovery.clusterId.id : undefined,
   )
   const discovery: Discovery = new Discovery({
     self,

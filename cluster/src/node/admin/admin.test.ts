@@ -96,6 +96,7 @@ function appWith({ answers = {}, faults = true }: Given = {}) {
     next: () => undefined,
     level: {
       now: () => ({ level: 1, since: '0.1.0' }),
+      absentFounders: () => [],
       told: () => ({ release: '', knows: 2, stored: 1, written: 1, held: 0, isNew: false }),
       incarnations: () => new Map(),
       mapsKept: () => new Map(),

@@ -97,7 +97,10 @@ export interface AdminOptions
   readonly fullness: () => FullnessStatus
   /** The most urgent first. */
   readonly stuck: (limit: number) => { readonly sagas: readonly StuckSaga[]; readonly count: number }
-  readonly level: Pick<ClusterLevel, 'now' | 'told' | 'incarnations' | 'mapsKept' | 'confirm' | 'hold'>
+  readonly level: Pick<
+    ClusterLevel,
+    'now' | 'told' | 'absentFounders' | 'incarnations' | 'mapsKept' | 'confirm' | 'hold'
+  >
   readonly backups: Pick<BackupSource, 'begin'>
   readonly recordings: RecordingSource
   readonly dashboard: Pick<DashboardAddress, 'tell'>

@@ -24,6 +24,7 @@ class Cluster {
       node: { node: nodeId('n1'), ask: async (_to, message) => this.#answer(message as Message) },
       map: () => this.map,
       level: {
+        absentFounders: () => [],
         told: () => ({ release: '', knows: 2, stored: 2, written: 2, held: 0, isNew: false }),
         incarnations: () => new Map(),
         mapsKept: () => new Map(nodes.map(id => [id, this.map.epoch])),
@@ -124,7 +125,12 @@ describe('a keyspace begins', () => {
 
   test('once the way back to an earlier release has ended', async () => {
     const told = { release: '', knows: 2, stored: 1, written: 1, held: 0, isNew: false }
-    const level = { told: () => told, incarnations: () => new Map(), mapsKept: () => new Map() }
+    const level = {
+      absentFounders: () => [],
+      told: () => told,
+      incarnations: () => new Map(),
+      mapsKept: () => new Map(),
+    }
     await expect(new Cluster(shop, 'orders', { level }).begin('carts')).rejects.toThrow('upgrade --confirm')
     told.stored = 2
     const begun = new Cluster(shop, 'orders', { level }).begin('carts')

@@ -128,6 +128,20 @@ describe('the level of a cluster', () => {
     expect(nodes.finalized).toEqual(finalized)
   })
 
+  test.each([
+    { stored: 2, written: 2 },
+    { stored: 3, written: 2 },
+    { stored: 3, written: 3 },
+  ])('[LV3] an emptied node adopts %o in the handshake, and keeps it', peer => {
+    const nodes = new Nodes(false)
+    nodes.restart(0, true, 1)
+    nodes.levels[0]?.met(peer)
+    nodes.levels[0]?.met({ stored: 1, written: 1 })
+    expect(nodes.levels[0]?.told()).toMatchObject(peer)
+    nodes.restart(0, false)
+    expect(nodes.levels[0]?.told()).toMatchObject(peer)
+  })
+
   test('[LV3] a node that is lost during finalization blocks it until it starts with an empty disk', () => {
     const nodes = new Nodes(false)
     nodes.seconds(1)

@@ -200,6 +200,14 @@ export class ClusterLevel {
     this.#heard.set(member, { told, atMs: this.#ports.nowMs() })
   }
 
+  /** [LV3] Adopts the levels from a peer's handshake. */
+  met({ stored, written }: Pick<OwnLevel, 'stored' | 'written'>): void {
+    const node = this.#node
+    if (node === undefined) return
+    this.#follow(node, stored)
+    this.#write(node, Math.min(written, node.storedLevel()))
+  }
+
   /** Once a second. */
   look(): void {
     const node = this.#node
@@ -255,6 +263,12 @@ export class ClusterLevel {
       const { knows, release: theirs } = known.told
       return knows < next.level ? [`${member} runs ${theirs}: restart it with ${next.release} first`] : []
     })
+  }
+
+  /** [LV6] The nodes that a new cluster still has to meet. */
+  absentFounders(): readonly NodeId[] {
+    const present = this.#fresh(() => true)
+    return this.#areAllNew ? this.#others.filter(member => !present.has(member)) : []
   }
 
   /** Ends the way back. Throws `Failure` if a node is not ready for it. */

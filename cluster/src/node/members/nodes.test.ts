@@ -50,6 +50,7 @@ class Cluster {
       first,
       isEverywhere: false,
       level: {
+        absentFounders: () => [],
         told: () => ({ written: 2, identity: { id: 'ours', isNamed: true } }) as never,
         incarnations: () => new Map(),
         mapsKept: () => new Map(),
@@ -180,6 +181,7 @@ test('[ME16, ME18] a read replica joins from level 3 on, and its configuration d
   await expect(cluster.order(joins)).rejects.toThrow('synod upgrade --confirm')
   const reachable = new Map<NodeId, string>()
   const level = {
+    absentFounders: () => [],
     told: () => ({ written: 3 }) as never,
     incarnations: () => reachable,
     mapsKept: () => new Map(),

@@ -17,7 +17,7 @@ import { parse } from '../edge/parse.ts'
 import { BadInput } from '../edge/problem.ts'
 import type { ClusterLevel } from '../level/level.ts'
 import { type Asking, changeMap, outcomeUnknown, requestDeadline, withDeadline } from './directory.ts'
-import { requireLevel } from './require-level.ts'
+import { type LevelView, requireLevel } from './require-level.ts'
 
 const schema = z.strictObject({ group: z.string(), members: z.array(z.string()).min(1).max(7) })
 export interface PlaceOrder {
@@ -40,7 +40,7 @@ export interface MembersPorts {
   readonly node: Asking
   /** The latest map that this node knows. */
   readonly map: () => ShardMap
-  readonly level: Pick<ClusterLevel, 'told' | 'incarnations' | 'mapsKept'>
+  readonly level: LevelView & Pick<ClusterLevel, 'incarnations' | 'mapsKept'>
   /** The nodes with which the cluster began. */
   readonly first: readonly NodeId[]
   /** Whether each node is to have all groups, as the processes of an application do. */
@@ -80,7 +80,7 @@ export function mayChange(level: Pick<ClusterLevel, 'told'>): boolean {
   return level.told().written >= withSuccession
 }
 
-export function whenOnLevel(level: Pick<ClusterLevel, 'told'>, required = withSuccession): Promise<void> {
+export function whenOnLevel(level: LevelView, required = withSuccession): Promise<void> {
   return requireLevel(level, {
     level: required,
     deadlineMs: performance.now() + levelWithinMs,

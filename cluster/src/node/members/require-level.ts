@@ -3,6 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { BadInput } from '../edge/problem.ts'
 import type { ClusterLevel } from '../level/level.ts'
 
+export type LevelView = Pick<ClusterLevel, 'told' | 'absentFounders'>
+
 export interface LevelRequirement {
   readonly level: number
   /** On the clock of `performance.now()`. */
@@ -15,7 +17,7 @@ const pollMs = 25
 
 /** [LV6] Waits while a new or just finalized cluster raises its level. Throws `BadInput` if it does not get there. */
 export async function requireLevel(
-  cluster: Pick<ClusterLevel, 'told'>,
+  cluster: LevelView,
   { level, deadlineMs, notFinalized }: LevelRequirement,
 ): Promise<void> {
   for (;;) {
@@ -30,6 +32,12 @@ export async function requireLevel(
         503,
         'unavailable',
       )
-    else throw new BadInput(notFinalized, 409, 'refused')
+    else throw new BadInput(incompleteBootstrap(cluster) ?? notFinalized, 409, 'refused')
   }
+}
+
+function incompleteBootstrap(cluster: LevelView): string | undefined {
+  const absent = cluster.absentFounders()
+  if (absent.length === 0) return undefined
+  return `this needs all nodes of a new cluster to have met once: start ${absent.join(', ')}`
 }

@@ -62,6 +62,7 @@ export class FakeCluster {
       map: () => this.map,
       ids: () => this.nodes,
       level: {
+        absentFounders: () => [],
         told: () => ({ written: this.written }) as never,
         incarnations: () => new Map(this.nodes.filter(id => !this.away.includes(id)).map(id => [id, '1-a'])),
         mapsKept: () => new Map(),

@@ -12,15 +12,14 @@ import { parse } from '../edge/parse.ts'
 import { builtInNames } from '../edge/principal.ts'
 import { BadInput } from '../edge/problem.ts'
 import { generateToken, hasExpired, hashToken, tokenFormat } from '../http/token-verifier.ts'
-import type { ClusterLevel } from '../level/level.ts'
 import { type Asking, askLeader, withDeadline } from '../members/directory.ts'
-import { requireLevel } from '../members/require-level.ts'
+import { type LevelView, requireLevel } from '../members/require-level.ts'
 import type { TokenService } from './token-service.ts'
 
 export interface TokenPorts {
   readonly node: Asking & { readonly node: string }
   readonly map: () => ShardMap
-  readonly level: Pick<ClusterLevel, 'told'>
+  readonly level: LevelView
   readonly tokens: Pick<TokenService, 'local' | 'publish'>
 }
 

@@ -46,7 +46,10 @@ function cluster() {
     return {
       ...shared,
       verifier,
-      level: { told: () => ({ stored: network.level, written: network.level }) as never },
+      level: {
+        absentFounders: () => [],
+        told: () => ({ stored: network.level, written: network.level }) as never,
+      },
       tokens: { local: () => verifier as never, publish: (table: TokenTable) => sync.publish(table) },
       async ticks(count: number) {
         for (let at = 0; at < count; at++) await sync.tick()
