@@ -113,7 +113,7 @@ describe('nodes without a launcher', () => {
     const createToken = () => cli('token', 'create', 'web', '--write', 'kv', '--url', url('n1'))
     for (const id of ['n1', 'n2']) nodes.start(id, {}, ['--begin'])
     for (const id of ['n1', 'n2']) await nodes.ready(id)
-    expect((await createToken()).stderr).toContain('to have met once: start n3')
+    expect((await createToken()).stderr).toContain('initial members are running: start n3')
     nodes.start('n3')
     await nodes.ready('n3')
     expect(await createToken()).toMatchObject({ code: 0 })

@@ -142,6 +142,14 @@ describe('the level of a cluster', () => {
     expect(nodes.levels[0]?.told()).toMatchObject(peer)
   })
 
+  test('[LV2] a node that fails to store the level reports no finalization', () => {
+    const nodes = new Nodes(false)
+    nodes.seconds(1)
+    Object.assign(nodes.running[0] ?? {}, { raiseStore() {} })
+    nodes.levels[0]?.confirm()
+    expect(nodes.finalized).toEqual([])
+  })
+
   test('[LV3] a node that is lost during finalization blocks it until it starts with an empty disk', () => {
     const nodes = new Nodes(false)
     nodes.seconds(1)

@@ -312,7 +312,8 @@ export class ClusterLevel {
 
   #store(node: Running, level: number): void {
     node.raiseStore(level)
-    if (level === newestLevel && !this.#isNew) this.#ports.onFinalized()
+    // A failed write stops the node without throwing.
+    if (node.storedLevel() === newestLevel && !this.#isNew) this.#ports.onFinalized()
   }
 
   /** [LV2, LV6] */
