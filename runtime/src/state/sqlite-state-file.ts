@@ -48,6 +48,7 @@ export class SqliteStateFile implements StateFile {
   #writer: WriterClient
   /** The callbacks of unfinished writes. */
   readonly #completions = new Set<() => void>()
+  #pendingRequests = 0
   #isInTransaction = false
   #isClosed = false
   #pageCacheBytes = 0
@@ -64,7 +65,10 @@ export class SqliteStateFile implements StateFile {
   }
 
   get(key: string): Uint8Array | undefined {
-    return this.#use(() => this.#reader.get(key))
+    return this.#use(() => {
+      this.#beginSharedRead()
+      return this.#reader.get(key)
+    })
   }
 
   page(request: PageRequest): StatePage {
@@ -184,6 +188,19 @@ export class SqliteStateFile implements StateFile {
     }
   }
 
+  /** [DF31] */
+  #beginSharedRead(): void {
+    const { database } = this.#reader
+    if (this.#pendingRequests === 0 && !this.#settings.readOnly && !database.inTransaction)
+      database.exec('BEGIN')
+  }
+
+  /** [DF31] Must precede every request that can commit or checkpoint. */
+  #endSharedRead(): void {
+    const { database } = this.#reader
+    if (database.inTransaction) database.exec('ROLLBACK')
+  }
+
   #checkOpen(): void {
     if (this.#isClosed) throw new Error(`${this.path}: the state file is closed or removed`)
   }
@@ -203,13 +220,17 @@ export class SqliteStateFile implements StateFile {
   }
 
   #call(request: WriterRequest): void {
+    this.#endSharedRead()
     if (!this.failure) this.#record(this.#writer.call(request))
     if (this.failure instanceof StateCorrupt) this.#report(this.failure)
     if (this.failure) throw this.failure
   }
 
   #send(request: WriterRequest, succeeded?: (response: WriterResponse) => void): void {
+    this.#endSharedRead()
+    this.#pendingRequests++
     this.#writer.send(request, response => {
+      this.#pendingRequests--
       if (this.#isClosed || this.failure) return
       this.#record(response)
       if (this.failure) this.#report(this.failure)

@@ -57,6 +57,22 @@ test('[DF20, DF21] blocks split and merge like a map, and a concurrent scrub rep
   expect(errors).toEqual([])
 })
 
+test.for(['background', 'blocking'])('[DF31] reads see each %s commit, and the log is reused', async mode => {
+  const { files, write, path } = start(undefined, { walCheckpointBytes: 0 })
+  const file = files.create('a')
+  for (let round = 0; round < 40; round++) {
+    const rows = numbered(100, value + round)
+    // Waits for the checkpoint of the previous round, and leaves the writer idle.
+    await write(batchOf([], false))
+    file.get('k000000')
+    const committed = mode === 'background' ? write(batchOf(rows)) : file.writeSync(batchOf(rows))
+    file.get('k000000')
+    await committed
+    expect(textOf(file.get('k000000'))).toBe(value + round)
+  }
+  expect(statSync(`${path}-wal`).size).toBeLessThan(10 * 100 * value.length)
+})
+
 test('[DF22] a left write-ahead log is replaced by a copy', () => {
   const { files, folder } = start()
   files.create('a').writeSync(batchOf(numbered(20, value)))
