@@ -119,6 +119,17 @@ describe('nodes without a launcher', () => {
     expect(await createToken()).toMatchObject({ code: 0 })
   })
 
+  test('[LV8] the members adopt the ID that the first one proposed before a crash', async () => {
+    nodes.start('n1')
+    await expect.poll(() => keptMap(nodes.data('n1'))?.proposedId).toBeDefined()
+    const proposedId = keptMap(nodes.data('n1'))?.proposedId
+    await nodes.stop('n1', 'SIGKILL')
+    await nodes.startAll()
+    await expect
+      .poll(() => nodes.ids.map(id => keptMap(nodes.data(id))?.id))
+      .toEqual(nodes.ids.map(() => proposedId))
+  })
+
   test('a node with another secret is not accepted', async () => {
     writeFileSync(join(nodes.folder, 'other'), 'a secret that nobody else knows\n')
     nodes.configure('n3', { secretFile: 'other' })

@@ -132,6 +132,8 @@ export interface Learned {
   readonly mayBeEmpty?: true
   /** The cluster is new, and its nodes have not all met yet (LV6). Only `keptMap` returns it. */
   readonly isBootstrapping?: boolean
+  /** The cluster ID that this node proposed during bootstrap (LV8). Only `keptMap` returns it. */
+  readonly proposedId?: string
   readonly held?: number
   readonly written?: number
   /** The latest map, once the cluster has another than its first one. */

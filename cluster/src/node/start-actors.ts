@@ -97,6 +97,7 @@ export async function startActors(
     areConfirmed: () => present.isConfirmed,
     isNew,
     wasBootstrapping: keptMap(folder)?.isBootstrapping === true,
+    proposedId: keptMap(folder)?.proposedId,
     held: map.held ?? 0,
     written: map.written ?? oldestLevel,
     identity: map.id === undefined ? undefined : { id: map.id, ...(map.isNamed && { isNamed: true }) },

@@ -1,5 +1,6 @@
 import { newestLevel, type RunningNode } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
+import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { type ClusterId, ClusterLevel, type LevelPorts } from './level.ts'
 
@@ -21,6 +22,7 @@ class Nodes {
   readonly keptWritten = new Map<number, number>()
   readonly bootstrapping = new Map<number, boolean>()
   readonly ids = new Map<number, ClusterId>()
+  readonly proposedIds = new Map<number, string>()
   /** Nodes that run the first release. */
   readonly old = new Set<number>()
   readonly silent = new Set<number>()
@@ -55,6 +57,7 @@ class Nodes {
       held,
       written: this.keptWritten.get(at) ?? 1,
       identity: this.ids.get(at),
+      proposedId: this.proposedIds.get(at),
       map: () => 1,
       finalizesUpgrade: this.finalizesUpgrade,
       remind: () => void this.reminders++,
@@ -65,6 +68,7 @@ class Nodes {
       if ('held' in facts) this.kept.push(facts.held)
       else if ('written' in facts) this.keptWritten.set(at, facts.written)
       else if ('isBootstrapping' in facts) this.bootstrapping.set(at, facts.isBootstrapping)
+      else if ('proposedId' in facts) this.proposedIds.set(at, facts.proposedId)
       else this.ids.set(at, facts)
     }
     const level = new ClusterLevel({ ...ports, keep })
@@ -74,6 +78,7 @@ class Nodes {
 
   /** `stored`: what its disk has. */
   restart(at: number, isNew: boolean, stored = this.running[at]?.stored): void {
+    if (isNew) this.proposedIds.delete(at)
     this.running[at] = this.#run(stored)
     this.levels[at] = this.#start(at, isNew, Math.max(0, ...this.kept))
   }
@@ -93,6 +98,13 @@ class Nodes {
     }
   }
 
+  report(from: number, to: number): void {
+    this.levels[to]?.heard(nodeId(`n${from + 1}`), this.levels[from]?.told())
+  }
+
+  get distinctIds() {
+    return new Set([...this.ids.values()].map(({ id }) => id)).size
+  }
   get stored() {
     return this.running.map(node => node.stored)
   }
@@ -309,6 +321,55 @@ describe('the level of a cluster', () => {
       nodes.seconds(5)
     }
     expect([...nodes.ids.values()]).toEqual([id, id, id])
+  })
+
+  test('[LV8] a new cluster has an ID although its first member fails after one report', () => {
+    const nodes = new Nodes(true)
+    nodes.report(0, 1)
+    nodes.silent.add(0)
+    nodes.seconds(2)
+    expect([nodes.ids.size, nodes.distinctIds]).toEqual([2, 1])
+    nodes.restart(0, false)
+    nodes.silent.clear()
+    nodes.seconds(2)
+    expect([nodes.ids.size, nodes.distinctIds]).toEqual([3, 1])
+  })
+
+  test('[LV8] a bootstrap yields one ID in any order of reports, handshakes and restarts', () => {
+    const node = fc.integer({ min: 0, max: 2 })
+    const action = fc.constantFrom('report', 'report', 'report', 'look', 'look', 'handshake', 'restart')
+    const steps = fc.array(fc.tuple(action, node, node), { minLength: 20, maxLength: 60 })
+    fc.assert(
+      fc.property(steps, schedule => {
+        const nodes = new Nodes(true)
+        for (const level of nodes.levels) level.look()
+        for (const [step, from, to] of schedule) {
+          if (step === 'look') nodes.levels[to]?.look()
+          else if (step === 'restart') nodes.restart(to, false)
+          else if (step === 'handshake') nodes.levels[to]?.met((nodes.levels[from] as ClusterLevel).told())
+          else if (from !== to) nodes.report(from, to)
+        }
+        nodes.seconds(3)
+        expect([nodes.ids.size, nodes.distinctIds]).toEqual([3, 1])
+      }),
+      { numRuns: 2_000 },
+    )
+  })
+
+  test('[LV8] a first member that lost its disk creates no ID while another may adopt its earlier proposal', () => {
+    const nodes = new Nodes(true)
+    nodes.report(0, 1)
+    nodes.report(2, 1)
+    nodes.restart(0, true, 1)
+    Object.assign(nodes.running[0] ?? {}, { identity: { amnesiac: true } })
+    nodes.report(0, 2)
+    nodes.report(1, 2)
+    nodes.levels[2]?.look()
+    nodes.report(1, 0)
+    nodes.report(2, 0)
+    for (const level of nodes.levels) level.look()
+    nodes.seconds(2)
+    expect([nodes.ids.size, nodes.distinctIds]).toEqual([3, 1])
   })
 
   test('[LV9] a node that began alone, and lost its disk, waits to hear of the others', () => {

@@ -22,6 +22,8 @@ export interface OwnLevel {
   readonly isNew: boolean
   /** What it knows of the cluster's id (LV8). */
   readonly identity?: ClusterId
+  /** [LV8] Reported by the first member during bootstrap. */
+  readonly proposedId?: string
   /** Changes when the node has lost its memory. */
   readonly incarnation?: string
   /** The epoch of the shard map that its disk keeps. */
@@ -44,6 +46,8 @@ export interface LevelPorts {
   /** The level that this node wrote before it restarted. */
   readonly written: number
   readonly identity: ClusterId | undefined
+  /** The cluster ID that this node proposed before it restarted. */
+  readonly proposedId?: string | undefined
   /** The epoch of the shard map on this node's disk. */
   readonly map: () => number
   /** Durable when it returns. */
@@ -52,6 +56,7 @@ export interface LevelPorts {
       | { readonly held: number }
       | { readonly written: number }
       | { readonly isBootstrapping: boolean }
+      | { readonly proposedId: string }
       | ClusterId,
   ): void
   /** Whether the operator has confirmed an upgrade in advance. */
@@ -88,6 +93,7 @@ export class ClusterLevel {
   /** As stored. */
   #resumesBootstrap: boolean
   #identity: ClusterId | undefined
+  #proposedId: string | undefined
   #remindedMs = Number.NEGATIVE_INFINITY
 
   constructor(ports: LevelPorts) {
@@ -95,11 +101,16 @@ export class ClusterLevel {
     this.#held = ports.held
     this.#resumesBootstrap = ports.wasBootstrapping === true
     this.#identity = ports.identity
+    this.#proposedId = ports.proposedId
   }
 
   get #others(): readonly NodeId[] {
     const { members, node } = this.#ports
     return members().filter(member => member !== node)
+  }
+
+  get #stored(): number {
+    return this.#node?.storedLevel() ?? oldestLevel
   }
 
   get #isNew(): boolean {
@@ -113,7 +124,7 @@ export class ClusterLevel {
 
   /** [LV6] An empty disk is not enough: the node may have lost its data, or joined a cluster of an earlier release. */
   get #isBootstrapping(): boolean {
-    return this.#isNew && this.#node?.identity?.amnesiac !== true && this.told().stored === oldestLevel
+    return this.#isNew && this.#node?.identity?.amnesiac !== true && this.#stored === oldestLevel
   }
 
   get #areAllNew(): boolean {
@@ -124,20 +135,21 @@ export class ClusterLevel {
   begin(node: Running): void {
     this.#node = node
     node.writtenLevel = Math.min(this.#ports.written, node.storedLevel())
+    this.#proposeId()
   }
 
   told(): OwnLevel {
-    const stored = this.#node?.storedLevel() ?? oldestLevel
     const written = this.#node?.writtenLevel ?? oldestLevel
     return {
       release,
       knows: newestLevel,
-      stored,
+      stored: this.#stored,
       written,
       held: this.#held,
       isNew: this.#isNew,
       map: this.#ports.map(),
       ...(this.#identity && { identity: this.#identity }),
+      ...(this.#isBootstrapping && this.#proposedId !== undefined && { proposedId: this.#proposedId }),
       ...(this.#node?.identity && { incarnation: this.#node.identity.incarnation }),
     }
   }
@@ -239,15 +251,32 @@ export class ClusterLevel {
   }
 
   /** [LV8] */
-  #name(others: readonly OwnLevel[]): void {
+  #proposeId(): void {
     const { node, members, keep } = this.#ports
+    if (!this.#isBootstrapping || node !== members()[0] || this.#proposedId !== undefined) return
+    const proposedId = crypto.randomUUID()
+    keep({ proposedId })
+    this.#proposedId = proposedId
+  }
+
+  /** [LV8] */
+  #name(others: readonly OwnLevel[]): void {
+    const { node, members } = this.#ports
+    const settled = others.filter(({ isNew, stored }) => !isNew || stored > oldestLevel)
+    const createsId = node === members()[0] && !this.#mayMissOthers && settled.length === this.#others.length
+    this.#storeId(() => (createsId ? crypto.randomUUID() : undefined))
+  }
+
+  /** An ID that this node or a peer already has takes precedence over `newId`. */
+  #storeId(newId: (reports: readonly OwnLevel[]) => string | undefined): void {
     if (this.#identity !== undefined) return
-    const known = others.flatMap(({ identity }) => identity ?? [])[0]
-    const makesOne = node === members()[0] && !this.#mayMissOthers && others.length === this.#others.length
-    const identity = known ?? (makesOne ? { id: crypto.randomUUID(), isNamed: true as const } : undefined)
-    if (identity === undefined) return
+    const reports = [this.told(), ...[...this.#heard.values()].map(({ told }) => told)]
+    const known = reports.find(({ identity }) => identity !== undefined)?.identity
+    const id = known?.id ?? newId(reports)
+    if (id === undefined) return
+    const identity = known ?? { id, isNamed: true }
+    this.#ports.keep(identity)
     this.#identity = identity
-    keep(identity)
   }
 
   /** What keeps the cluster from the next level. Empty if it may rise, or has the newest one. */
@@ -331,6 +360,7 @@ export class ClusterLevel {
   #rise(node: Running, { level, release: since }: Level): void {
     const isUpgrade = !this.#isBootstrapping
     const isNewCluster = this.#areAllNew
+    if (isNewCluster) this.#storeId(reports => reports.find(({ proposedId }) => proposedId)?.proposedId)
     this.#store(node, level)
     if (isNewCluster) this.#write(node, level)
     if (isUpgrade) node.note('confirmed', { release: since })
