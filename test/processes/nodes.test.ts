@@ -113,21 +113,26 @@ describe('nodes without a launcher', () => {
     const createToken = () => cli('token', 'create', 'web', '--write', 'kv', '--url', url('n1'))
     for (const id of ['n1', 'n2']) nodes.start(id, {}, ['--begin'])
     for (const id of ['n1', 'n2']) await nodes.ready(id)
-    expect((await createToken()).stderr).toContain('initial members are running: start n3')
+    expect((await createToken()).stderr).toContain('initial members are running: no response from n3')
     nodes.start('n3')
     await nodes.ready('n3')
     expect(await createToken()).toMatchObject({ code: 0 })
   })
 
-  test('[LV8] the members adopt the ID that the first one proposed before a crash', async () => {
+  test('[LV8] a proposed cluster ID survives a crash only in a folder with data', async () => {
+    const proposedId = () => keptMap(nodes.data('n1'))?.proposedId
     nodes.start('n1')
-    await expect.poll(() => keptMap(nodes.data('n1'))?.proposedId).toBeDefined()
-    const proposedId = keptMap(nodes.data('n1'))?.proposedId
+    await expect.poll(proposedId).toBeDefined()
+    const unused = proposedId()
     await nodes.stop('n1', 'SIGKILL')
-    await nodes.startAll()
-    await expect
-      .poll(() => nodes.ids.map(id => keptMap(nodes.data(id))?.id))
-      .toEqual(nodes.ids.map(() => proposedId))
+    for (const id of ['n1', 'n2']) nodes.start(id, {}, ['--begin'])
+    await nodes.ready('n1')
+    await expect.poll(() => keptMap(nodes.data('n1'))?.isBootstrapping).toBe(true)
+    const reported = proposedId()
+    expect([unused, undefined]).not.toContain(reported)
+    await nodes.stop('n1', 'SIGKILL')
+    for (const id of ['n1', 'n3']) nodes.start(id)
+    for (const id of nodes.ids) await expect.poll(() => keptMap(nodes.data(id))?.id).toBe(reported)
   })
 
   test('a node with another secret is not accepted', async () => {

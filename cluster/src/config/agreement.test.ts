@@ -58,7 +58,7 @@ test('[LV4, LV7] nodes whose releases have no level in common refuse each other,
   expect(differs(1, told({ 1: '0.1.0', 2: '0.2.0' }, 2))).toBeUndefined()
 })
 
-test('[LV3] a node learns the levels of a peer only if it accepts the peer', () => {
+test('[LV3, LV8] a node learns levels only from an accepted peer, and the ID only from a founder', () => {
   const members = ['n1', 'n2', 'n3']
   const map = mapOf({ members: members.map(id => ({ id })), keyspaces: usual })
   const met: unknown[] = []
@@ -68,12 +68,16 @@ test('[LV3] a node learns the levels of a peer only if it accepts the peer', () 
       members,
       map,
       undefined,
-      { told: () => ({ stored, written }), met: peer => met.push(peer) },
+      { told: () => ({ stored, written }), met: (peer, clusterId) => met.push({ ...peer, clusterId }) },
       () => id,
     )
   of('ours', 1, 1).differs(nodeId('n2'), of('theirs', 3, 3).terms)
   of('ours', 1, 1).differs(nodeId('n2'), of('ours', 3, 2).terms)
-  expect(met).toEqual([{ stored: 3, written: 2 }])
+  of('ours', 1, 1).differs(nodeId('n4'), of('ours', 3, 3).terms)
+  expect(met).toEqual([
+    { stored: 3, written: 2, clusterId: 'ours' },
+    { stored: 3, written: 3 },
+  ])
 })
 
 const inOrder = 'give both nodes the same keyspaces, in the same order'

@@ -62,8 +62,8 @@ interface Levels {
 /** [LV3] The cluster level of this node. */
 export interface LevelExchange {
   told(): Levels
-  /** Called for each peer whose terms are accepted. */
-  met(peer: Levels): void
+  /** Called for each peer whose terms are accepted. `clusterId` comes only from a founding member. */
+  met(peer: Levels, clusterId?: string): void
 }
 
 const timelinesLevel = 3
@@ -100,8 +100,9 @@ export function agreementOf(
       const reason = difference({ node, terms: own }, { node: peer, terms })
       if (reason !== undefined) return reason
       history?.met(peer, terms, Object.hasOwn(terms.levels ?? {}, timelinesLevel))
+      const clusterId = members.includes(peer) ? terms.named : undefined
       if (terms.level !== undefined && terms.written !== undefined)
-        level?.met({ stored: terms.level, written: terms.written })
+        level?.met({ stored: terms.level, written: terms.written }, clusterId)
       return undefined
     },
     earlier: () => [...earlier].sort(),

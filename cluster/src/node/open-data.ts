@@ -72,8 +72,11 @@ export async function openData(
   }
   const isNew = !hasStore(data)
   const first = mapOf(config)
-  // An empty node learns its timeline from its peers.
-  if (isNew) learn(data, { mayBeEmpty: true }, keepMap(data, first).isNamed ? [] : ['id', 'timeline'])
+  if (isNew) {
+    // An empty node learns its timeline from its peers. [LV8] Its folder may be a copy, so it proposes a new ID.
+    const { isNamed } = keepMap(data, first)
+    learn(data, { mayBeEmpty: true }, isNamed ? ['proposedId'] : ['proposedId', 'id', 'timeline'])
+  }
   const map = keepMap(data, first)
   return {
     folder: data,

@@ -344,10 +344,12 @@ describe('the level of a cluster', () => {
         const nodes = new Nodes(true)
         for (const level of nodes.levels) level.look()
         for (const [step, from, to] of schedule) {
+          const peer = nodes.levels[from] as ClusterLevel
           if (step === 'look') nodes.levels[to]?.look()
           else if (step === 'restart') nodes.restart(to, false)
-          else if (step === 'handshake') nodes.levels[to]?.met((nodes.levels[from] as ClusterLevel).told())
+          else if (step === 'handshake') nodes.levels[to]?.met(peer.told(), peer.named())
           else if (from !== to) nodes.report(from, to)
+          if (nodes.written[to] === newestLevel) expect(nodes.ids.has(to)).toBe(true)
         }
         nodes.seconds(3)
         expect([nodes.ids.size, nodes.distinctIds]).toEqual([3, 1])

@@ -212,10 +212,11 @@ export class ClusterLevel {
     this.#heard.set(member, { told, atMs: this.#ports.nowMs() })
   }
 
-  /** [LV3] Adopts the levels from a peer's handshake. */
-  met({ stored, written }: Pick<OwnLevel, 'stored' | 'written'>): void {
+  /** [LV3, LV8] Adopts the levels from a peer's handshake and, during bootstrap, its cluster ID. */
+  met({ stored, written }: Pick<OwnLevel, 'stored' | 'written'>, clusterId?: string): void {
     const node = this.#node
     if (node === undefined) return
+    if (this.#resumesBootstrap && this.#isBootstrapping) this.#storeId(() => clusterId)
     this.#follow(node, stored)
     this.#write(node, Math.min(written, node.storedLevel()))
   }

@@ -39,5 +39,5 @@ export async function requireLevel(
 function incompleteBootstrap(cluster: LevelView): string | undefined {
   const absent = cluster.absentFounders()
   if (absent.length === 0) return undefined
-  return `the cluster bootstrap is incomplete until all initial members are running: start ${absent.join(', ')}`
+  return `the cluster bootstrap is incomplete until all initial members are running: no response from ${absent.join(', ')}`
 }
