@@ -227,7 +227,7 @@ function problemWith(
     return problem('this member does not support connect: upgrade it to release 0.3.0')
   if (response.level < clientLevel || response.clusterId === undefined) {
     return problem(
-      'the cluster does not accept clients yet: start all members and, after an upgrade to 0.3.0, run synod upgrade --confirm',
+      'the cluster does not accept clients yet: start all members; after an upgrade to 0.3.0, finalize it (this disables rollback): synod upgrade --confirm',
     )
   }
   if (first === undefined || identityOf(first) === identityOf(response)) return undefined
