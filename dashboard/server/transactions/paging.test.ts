@@ -26,3 +26,12 @@ test.each([1, 97, 2_900])(
     expect(seen.sort()).toEqual(all.filter(({ route }) => route === 'PUT /kv').map(({ spanId }) => spanId))
   },
 )
+
+test('[IC10] the last request of a page is not repeated if its timestamp shifts', async () => {
+  const requests = [
+    { atMs: 8_999.999, spanId: 'b', route: 'PUT /kv' },
+    { atMs: 8_990, spanId: 'a', route: 'PUT /kv' },
+  ] as FoundRequest[]
+  const find = async () => ({ requests, found: 2, missing: [] })
+  expect((await pageBefore({ find }, '9000_b', () => true)).requests).toEqual(requests.slice(1))
+})

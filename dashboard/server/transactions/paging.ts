@@ -46,7 +46,10 @@ export async function pageBefore(
       limit: batchSize,
     })
     const isLast = requests.length < batchSize
-    const older = requests.filter(one => newestFirst(position, one) < 0).sort(newestFirst)
+    // A timestamp can shift slightly when the recorder copies the request into a block with another clock reading.
+    const older = requests
+      .filter(one => one.spanId !== position.spanId && newestFirst(position, one) < 0)
+      .sort(newestFirst)
     // The limit may have split the requests that share the oldest timestamp. The next batch has all of them.
     const complete = older.filter(({ atMs }) => isLast || atMs !== older.at(-1)?.atMs)
     const scanned = complete.length > 0 ? complete : older
