@@ -1,4 +1,5 @@
 /** A single member whose data folder was changed while it was stopped. */
+import { once } from 'node:events'
 import { copyFileSync, globSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
@@ -7,6 +8,7 @@ import { openSqlite } from '@synod/runtime/host'
 import { actorId } from '@synod/runtime/protocol'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../launcher/ports.fixture.ts'
+import { adminToken } from '../node/http/access.ts'
 import { actor } from './actors/definition.ts'
 import { join } from './join.ts'
 
@@ -27,17 +29,45 @@ beforeEach(() => {
   return () => rmSync(data, { recursive: true })
 })
 
+const secret = 'a secret of the test'
+const options = () => ({ actors: [Counter], data, secret, deadlineMs: 60_000 })
+
+async function listen() {
+  const server = createServer()
+  const port = await freeBasePort()
+  await once(server.listen(port, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  return { server, port }
+}
+
 /** Starts and stops the member. Returns the count. */
-async function add(times = 1, length = 0): Promise<number> {
-  const app = await join({ actors: [Counter], data })
+async function add(): Promise<number> {
+  const app = await join(options())
+  return app.get(Counter, 'a').add(0).finally(app.leave)
+}
+
+/**
+ * Like `add`, but writes enough to truncate the log, and waits until `node.db` names a checkpoint of every group. A timer
+ * starts the first checkpoint of the directory group, so it can come before or after the last write.
+ */
+async function fill(): Promise<number> {
+  const { server, port } = await listen()
+  const app = await join({ ...options(), server })
+  onTestFinished(() => app.leave())
   let count = 0
-  for (let call = 0; call < times; call++) count = await app.get(Counter, 'a').add(length)
+  for (let call = 0; call < 50; call++) count = await app.get(Counter, 'a').add(800_000)
+  const groups = async () => {
+    const headers = { authorization: `Bearer ${adminToken(secret)}` }
+    const response = await fetch(`http://127.0.0.1:${port}/_synod/admin/groups`, { headers })
+    return (await response.json()) as { group: string; applied: number; flushed: number }[]
+  }
+  for (const { group, applied } of await groups())
+    await expect
+      .poll(async () => (await groups()).find(status => status.group === group)?.flushed)
+      .toBeGreaterThanOrEqual(Math.max(applied, 1))
   await app.leave()
   return count
 }
-
-/** Writes enough for a checkpoint, and to truncate the log. */
-const fill = () => add(200, 200_000)
 
 test('[LV13] an older node.db is rejected, and the current one still finds all data', async () => {
   await add()
@@ -52,17 +82,16 @@ test('[LV13] an older node.db is rejected, and the current one still finds all d
   for (const _ of [1, 2]) await expect(add()).rejects.toThrow(/node\.db is older than .*app\.0\.1\.db/)
   renameSync(`${data}/current`, `${data}/node.db`)
   expect(await add()).toBe(count + 1)
-}, 60_000)
+})
 
 test('[LV13] a member continues from newer state files that its older node.db names', async () => {
-  const older = await fill()
-  copyFileSync(`${data}/node.db`, `${data}/older`)
   await fill()
+  copyFileSync(`${data}/node.db`, `${data}/older`)
+  const count = await fill()
   renameSync(`${data}/older`, `${data}/node.db`)
-  const count = await add()
-  expect(count).toBeGreaterThan(older + 1)
   expect(await add()).toBe(count + 1)
-}, 60_000)
+  expect(await add()).toBe(count + 2)
+})
 
 test('[AP92] join rejects if the only copy of a state file is missing or corrupt', async () => {
   const count = await fill()
@@ -75,12 +104,9 @@ test('[AP92] join rejects if the only copy of a state file is missing or corrupt
   await expect(add()).rejects.toMatchObject(error)
 
   writeFileSync(path, 'x'.repeat(8_192))
-  const server = createServer()
-  const port = await freeBasePort()
-  await new Promise<void>(resolve => server.listen(port, '127.0.0.1', resolve))
-  onTestFinished(() => void server.close())
-  await expect(join({ actors: [Counter], data, server })).rejects.toMatchObject(error)
+  const { server } = await listen()
+  await expect(join({ ...options(), server })).rejects.toMatchObject(error)
 
   renameSync(`${data}/moved`, path)
   expect(await add()).toBe(count + 1)
-}, 60_000)
+})
