@@ -8,3 +8,6 @@ export const testTimeoutMs = 300_000
 
 /** A test or hook that runs real clusters. */
 export const longTestTimeoutMs = 600_000
+
+/** A stage of `pnpm test`. */
+export const stageTimeoutMs = 7_200_000

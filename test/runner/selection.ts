@@ -45,6 +45,8 @@ export const slowUnitFiles: readonly string[] = [
   'test/conformance/trace-truth.test.ts',
   'test/conformance/simulation.test.ts',
   'test/conformance/waits.test.ts',
+  // Needs a C compiler.
+  'test/runner/slowdown.test.ts',
 ]
 
 export function filesOf(suite: SuiteName): Readonly<Record<VitestStage, readonly string[]>> {
