@@ -175,7 +175,7 @@ describe('the shop', () => {
     expect(shop.body('stock', { type: 'batchInit', items: 0, stock: 4, price: 3 })).toHaveProperty('msg')
   })
 
-  it('[SV11] a batch with a prefix makes rows of its own, and replaces no others', () => {
+  it('[SV13] a batch with a prefix makes rows of its own, and replaces no others', () => {
     shop.body('payment', { type: 'batchInit', users: 2, money: 5 })
     shop.body('payment', { type: 'batchInit', users: 2, money: 9, prefix: 'a-' })
     shop.body('stock', { type: 'batchInit', items: 2, stock: 4, price: 3, prefix: 'a-' })
