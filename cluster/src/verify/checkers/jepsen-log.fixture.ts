@@ -2,6 +2,8 @@
 import { BadHistory, type RegisterOperation, type Value } from './history.ts'
 
 const linePattern = /^INFO\s+jepsen\.util - (\d+)\s+:(invoke|ok|fail|info)\s+:(read|write|cas)\s+(.*)$/
+const valuePattern = /^(nil|-?\d+)$/
+const pairPattern = /^\[(nil|-?\d+) (nil|-?\d+)\]$/
 
 interface Invoked {
   readonly client: string
@@ -18,15 +20,24 @@ export function parseJepsenLog(text: string): RegisterOperation[] {
   const open = new Map<string, Invoked>()
   for (const [i, line] of text.split('\n').entries()) {
     if (line.trim() === '') continue
-    const match = linePattern.exec(line)
+    const match = linePattern.exec(line.trim())
     if (!match) throw new BadHistory(i + 1, `not a line of a Jepsen register log: ${line}`)
     const [, client = '', kind, what = '', argument = ''] = match
+    // The other kinds can carry an error, such as `:timed-out`, instead of a value.
+    if (
+      (kind === 'invoke' || kind === 'ok') &&
+      !(what === 'cas' ? pairPattern : valuePattern).test(argument)
+    ) {
+      throw new BadHistory(i + 1, `invalid value for ${what}: ${argument}`)
+    }
     if (kind === 'invoke') {
+      if (open.has(client)) throw new BadHistory(i + 1, `process ${client} already has an open operation`)
       open.set(client, { client, at: i, what, argument })
       continue
     }
     const invoked = open.get(client)
-    if (!invoked) throw new BadHistory(i + 1, `process ${client} ends an operation that it did not begin`)
+    if (invoked?.what !== what)
+      throw new BadHistory(i + 1, `process ${client} ends an operation that it did not begin`)
     open.delete(client)
     operations.push(
       operationOf(invoked, kind === 'info' ? undefined : { at: i, failed: kind === 'fail', argument }),

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import type { RegisterOperation, Value } from './history.ts'
@@ -134,23 +134,17 @@ describe('recorded histories of etcd', () => {
   const fixtures = join(import.meta.dirname, 'fixtures')
   const check = (file: string) => checkLinearizability(parseJepsenLog(readFileSync(file, 'utf8'))).verdict
 
-  for (const expected of ['linearizable', 'violated'] as const) {
-    for (const file of readdirSync(join(fixtures, expected))) {
-      it(`[LC6] ${file} is ${expected}`, () => {
-        expect(check(join(fixtures, expected, file))).toBe(expected === 'violated' ? 'violated' : 'ok')
-      })
-    }
-  }
-
-  // The whole collection, if it lies beside the repository.
-  const all = join(import.meta.dirname, '../../../../../shared/histories/etcd-register')
-  if (existsSync(join(all, 'expected.json'))) {
-    it('[LC6] every one of the collection gets the expected answer', () => {
-      const expected: Record<string, boolean> = JSON.parse(readFileSync(join(all, 'expected.json'), 'utf8'))
-      const answers = Object.keys(expected).map(file => [file, check(join(all, file)) === 'ok'])
-      expect(Object.fromEntries(answers)).toEqual(expected)
-    })
-  }
+  // `pnpm test:histories FOLDER` checks a larger collection.
+  it.each([
+    ['linearizable/etcd_002.txt', 'ok'],
+    ['linearizable/etcd_056.txt', 'ok'],
+    ['linearizable/etcd_102.txt', 'ok'],
+    ['violated/etcd_000.txt', 'violated'],
+    ['violated/etcd_040.txt', 'violated'],
+    ['violated/etcd_060.txt', 'violated'],
+  ])('[LC6] %s is %s', (file, expected) => {
+    expect(check(join(fixtures, file))).toBe(expected)
+  })
 
   it('[LC6] an unknown line is named', () => {
     expect(() => parseJepsenLog('INFO  jepsen.util - 1\t:ok\t:read\t3')).toThrow(/line 1: process 1 ends/)
