@@ -32,6 +32,8 @@ export default defineConfig({
       },
       { extends: true, test: { name: 'isolated', include: isolated } },
     ],
+    // By default, a missing snapshot or golden trace is written and its test passes. `-u` overrides this.
+    update: 'none',
     setupFiles: ['test/setup.ts'],
     testTimeout: testTimeoutMs,
     hookTimeout: testTimeoutMs,

@@ -4,6 +4,13 @@ import { vi } from 'vitest'
 import { testSeed } from './seed.ts'
 import { pollTimeoutMs } from './timeouts.ts'
 
+// An empty or misspelled count would let a randomized test pass without running a case.
+for (const name of ['SYNOD_PROPERTY_RUNS', 'SEEDS', 'TX_SEEDS', 'FUZZ_RUNS', 'BIT_STEP']) {
+  const value = process.env[name]
+  if (value !== undefined && !/^[1-9]\d*$/.test(value))
+    throw new Error(`${name} must be a positive integer, not "${value}"`)
+}
+
 fc.configureGlobal({
   seed: Number(process.env.SYNOD_PROPERTY_SEED ?? testSeed),
   numRuns: Number(process.env.SYNOD_PROPERTY_RUNS ?? 100),

@@ -42,7 +42,9 @@ test('each link in a page leads somewhere', () => {
 })
 
 test('each page that the code names is there', () => {
-  const dead = files('*.{ts,tsx,css,yml,yaml,md}').flatMap(file =>
+  const sources = files('*.{ts,tsx,css,yml,yaml,md}')
+  expect(sources).toContain('test/conformance/links.test.ts')
+  const dead = sources.flatMap(file =>
     (read(file).match(named) ?? [])
       .filter(page => !existsSync(join(root, page)))
       .map(page => `${file}: ${page}`),

@@ -146,7 +146,9 @@ test('[IC5] [IC6] kill -9 of every process is reported, also after the recording
   const crash = await latest(cluster)
 
   await cluster.run('stop')
-  for (const file of globSync(join(cluster.data, '**/*.rec'))) rmSync(file)
+  const recordings = globSync(join(cluster.data, '**/*.rec'))
+  expect(recordings).not.toEqual([])
+  for (const file of recordings) rmSync(file)
   await restart(cluster)
   await page.goto(`/incidents?incident=${crash?.fromMs}`)
   for (const { id } of nodes) await expect(fact(page, 'Cause')).toContainText(`${id} exited unexpectedly`)

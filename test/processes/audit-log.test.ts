@@ -69,5 +69,6 @@ test('[ND42] a trace names the token, and no file contains it', async () => {
   const files = readdirSync(cluster.data, { recursive: true, withFileTypes: true })
     .filter(entry => entry.isFile())
     .map(({ parentPath, name }) => join(parentPath, name))
+  expect(files).not.toEqual([])
   expect(files.filter(file => readFileSync(file).includes(token))).toEqual([])
 })

@@ -7,7 +7,7 @@ test('[DB13] a request counts until its answer is recorded, however many events 
   const { entries } = putsInOneSlot(3, {})
   expect(unansweredIn(new Recording(entries))).toBe(3)
   const [first] = entries
-  if (first === undefined) return
+  if (first === undefined) throw new Error('the recording is empty')
   const { node, process, atMs } = first
   const answered = {
     kind: 'request',

@@ -28,7 +28,7 @@ test('all groups of a dead node are one takeover, and a lead that was handed ove
   }
   const [death, ...others] = deathsIn({ leads, groups })
   expect(others).toEqual([])
-  if (death === undefined) return
+  if (death === undefined) throw new Error('no node failure was found')
   expect(deathWords(death)).toBe('n1 failed. Failover to n2 and n3 took 24 ms.')
   const { from, to } = closeTo(death)
   expect([from < 5_000, to > 5_024, to - from]).toEqual([true, true, 100])
