@@ -1,9 +1,8 @@
 /** The program that the launcher spawns: `node main.ts <dashboard.json>`. */
 import { enableCompileCache } from 'node:module'
-import { constants, setPriority } from 'node:os'
+import { lowerPriority } from './priority.ts'
 
-// On a busy machine the nodes come first.
-setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
+lowerPriority(process.pid)
 // Before anything else is loaded, so that the next start of this code is faster.
 enableCompileCache()
 const { runDashboard } = await import('./process.ts')

@@ -5,8 +5,8 @@
 import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
-import { constants, setPriority } from 'node:os'
 import { join, relative } from 'node:path'
+import { lowerPriority } from '../priority.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 const program = join(import.meta.dirname, 'build-program.ts')
@@ -78,7 +78,7 @@ function run(folder: string): Promise<void> {
     // With any other value, the pages get the development version of React, which is ten times slower.
     const env = { ...process.env, NODE_ENV: 'production' }
     const child = spawn(process.execPath, [program, folder], { stdio: ['ignore', 'ignore', 'pipe'], env })
-    if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL)
+    if (child.pid !== undefined) lowerPriority(child.pid)
     const end = () => child.kill('SIGKILL')
     process.once('exit', end)
     let problem = ''
