@@ -40,12 +40,11 @@ afterEach(async () => {
   await Promise.all(apps.map(app => app.leave()))
   for (const server of servers) server.close()
   rmSync(folder, { recursive: true })
-  // Without the others, a call in progress ends only at its deadline of ten seconds.
 })
 
 test('[BU5] one process becomes three, with its actors and their timers', async () => {
   const file = inFolder(folder, 'a.synod')
-  const one = await join({ actors: [Counter], data: inFolder(folder, 'alone') })
+  const one = await join({ actors: [Counter], data: inFolder(folder, 'alone'), deadlineMs: 60_000 })
   const counter = one.get(Counter, 'a')
   for (let calls = 0; calls < 3; calls++) await counter.add()
   await counter.later(500)
@@ -73,6 +72,7 @@ test('[BU9] one process goes back to a moment', async () => {
   const one = await join({
     actors: [Counter],
     data: inFolder(folder, 'one'),
+    deadlineMs: 60_000,
     backup: { folder: backups, momentsMs: 1_000 },
   })
   apps = [one]
@@ -92,7 +92,13 @@ test('[BU9] one process goes back to a moment', async () => {
   await counter.add()
   await moment()
   const at = new Date(atMs)
-  const again = await join({ actors: [Counter], data: inFolder(folder, 'again'), restore: backups, at })
+  const again = await join({
+    actors: [Counter],
+    data: inFolder(folder, 'again'),
+    restore: backups,
+    at,
+    deadlineMs: 60_000,
+  })
   apps.push(again)
   expect(await again.get(Counter, 'a').add()).toBe(2)
   const options = { actors: [Counter], data: inFolder(folder, 'none'), restore: backups }

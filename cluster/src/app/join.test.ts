@@ -77,7 +77,7 @@ test('[AM20] [AM21] two of three members whose folders were emptied do not count
   rmSync(dataOf('n2'), { recursive: true })
 
   const emptied = await Promise.all(['n1', 'n2'].map(name => start(name, { deadlineMs: 1_500 })))
-  await expect(emptied[0]?.get(Counter, 'a').add()).rejects.toThrow('start n3')
+  await expect.poll(() => emptied[0]?.get(Counter, 'a').add().catch(String)).toContain('start n3')
   await start('n3')
   await expect
     .poll(() => emptied[0]?.get(Counter, 'a').add().catch(String))

@@ -23,7 +23,7 @@ afterEach(async () => {
 })
 
 async function start(actors: JoinOptions['actors'], more: Partial<JoinOptions> = {}) {
-  const app = await join({ actors, data: `${folder}/data`, ...more })
+  const app = await join({ actors, data: `${folder}/data`, deadlineMs: 60_000, ...more })
   apps.push(app)
   return app
 }

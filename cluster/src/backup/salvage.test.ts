@@ -20,7 +20,7 @@ afterEach(() => rmSync(folder, { recursive: true }))
 test('[BU8] the folder of one stopped member has all that it knew', async () => {
   const [data, file] = [inFolder(folder, 'n1'), inFolder(folder, 'a.synod')]
   const before = Date.now()
-  const app = await join({ actors: [Counter], data })
+  const app = await join({ actors: [Counter], data, deadlineMs: 60_000 })
   for (let calls = 0; calls < 5; calls++) await app.get(Counter, 'a').add()
   expect(() => salvaged(data)).toThrow('in use by another process')
   await app.leave()
@@ -29,7 +29,12 @@ test('[BU8] the folder of one stopped member has all that it knew', async () => 
   expect([node, missing]).toEqual(['n1', []])
   expect(lastMs).toBeGreaterThanOrEqual(before)
   await writeBackup(file, pieces)
-  const next = await join({ actors: [Counter], data: inFolder(folder, 'next'), restore: file })
+  const next = await join({
+    actors: [Counter],
+    data: inFolder(folder, 'next'),
+    restore: file,
+    deadlineMs: 60_000,
+  })
   expect(await next.get(Counter, 'a').add()).toBe(6)
   await next.leave()
 })
@@ -40,7 +45,7 @@ test('[BU8] a folder that is none of a node is refused', () => {
 
 async function stoppedNode() {
   const data = inFolder(folder, 'n1')
-  const app = await join({ actors: [Counter], data })
+  const app = await join({ actors: [Counter], data, deadlineMs: 60_000 })
   await app.get(Counter, 'a').add()
   await app.leave()
   return data
@@ -50,7 +55,7 @@ test('[BU8] a backup of an outdated data folder does not supersede a later resto
   const data = await stoppedNode()
   const outdated = inFolder(folder, 'outdated')
   cpSync(data, outdated, { recursive: true })
-  const app = await join({ actors: [Counter], data })
+  const app = await join({ actors: [Counter], data, deadlineMs: 60_000 })
   await app.get(Counter, 'a').add()
   await app.backup(inFolder(folder, 'later.synod'))
   await app.leave()
@@ -71,7 +76,7 @@ test('[BU8] the folder of a drained node is rejected', async () => {
 test('[BU41] state files are read without a change, and a missing or corrupt one is an error', async () => {
   const [data, file] = [inFolder(folder, 'next'), inFolder(folder, 'a.synod')]
   await writeBackup(file, salvaged(await stoppedNode()).pieces)
-  const app = await join({ actors: [Counter], data, restore: file })
+  const app = await join({ actors: [Counter], data, restore: file, deadlineMs: 60_000 })
   await app.get(Counter, 'b').add()
   await app.leave()
   const paths = () => readdirSync(data, { recursive: true }).map(name => inFolder(data, String(name)))

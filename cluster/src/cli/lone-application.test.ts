@@ -15,7 +15,7 @@ const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add
 test('the status of an application with one process is right, and its folder says how to ask', async () => {
   const data = mkdtempSync(inFolder(tmpdir(), 'synod-lone-'))
   const server = createServer()
-  const app = await join({ actors: [Counter], data, server })
+  const app = await join({ actors: [Counter], data, server, deadlineMs: 60_000 })
   try {
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const { port } = server.address() as AddressInfo

@@ -20,7 +20,7 @@ async function withNode(ask: (request: SessionRequest) => object, use: (db: Clie
   const stop = serveClients(server, node, error => {
     throw error
   })
-  const db = connect([`http://127.0.0.1:${(server.address() as AddressInfo).port}`])
+  const db = connect([`http://127.0.0.1:${(server.address() as AddressInfo).port}`], { deadlineMs: 60_000 })
   try {
     await use(db)
   } finally {

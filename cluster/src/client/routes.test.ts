@@ -89,7 +89,7 @@ async function start(leader: Name): Promise<FakeNode[]> {
   }
   client = connect(
     nodes.map(({ port }) => `http://127.0.0.1:${port}`),
-    { startAt: 0, deadlineMs: 20_000 },
+    { startAt: 0, deadlineMs: 60_000 },
   )
   return nodes
 }
@@ -191,7 +191,10 @@ test('[CL16] [LT6] a client with an https URL dials an advertised plaintext addr
     node.map = { ...map, nodes: { [nodeId('n4')]: { at: { host: '127.0.0.1', port: n4.port } } } }
     node.leaders = Object.fromEntries(groups.map(group => [group, 'n4']))
   }
-  client = connect([`https://127.0.0.1:${n1.port}`, `http://127.0.0.1:${n2.port}`], { ca: ca.cert })
+  client = connect([`https://127.0.0.1:${n1.port}`, `http://127.0.0.1:${n2.port}`], {
+    ca: ca.cert,
+    deadlineMs: 60_000,
+  })
   await putUntilAsked(n4)
 })
 

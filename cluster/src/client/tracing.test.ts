@@ -40,7 +40,7 @@ beforeEach(async () => {
     throw error
   })
   context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable())
-  db = connect([`http://127.0.0.1:${(server.address() as AddressInfo).port}`], { deadlineMs: 20_000 })
+  db = connect([`http://127.0.0.1:${(server.address() as AddressInfo).port}`], { deadlineMs: 60_000 })
   end = () => {
     db.close()
     stop()

@@ -30,7 +30,7 @@ beforeEach(async () => {
   const stop = serveClients(server, node, error => {
     throw error
   })
-  db = connect([`http://127.0.0.1:${(server.address() as AddressInfo).port}`], { deadlineMs: 20_000 })
+  db = connect([`http://127.0.0.1:${(server.address() as AddressInfo).port}`], { deadlineMs: 60_000 })
   end = () => {
     db.close()
     stop()

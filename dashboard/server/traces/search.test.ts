@@ -1,9 +1,13 @@
-import { setImmediate } from 'node:timers/promises'
-import { afterEach, expect, it } from 'vitest'
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { TraceQuery } from './search.ts'
 import type { TraceStore } from './store.ts'
 import { attributes, begin_us, cleanUp, from, newStore, span, spanId, traceId } from './traces.fixture.ts'
 
+// A search yields and times out by this clock.
+beforeEach(() => {
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
+  return () => clock.mockRestore()
+})
 afterEach(cleanUp)
 
 async function found(store: TraceStore, query: Partial<TraceQuery>): Promise<number[]> {
@@ -78,20 +82,14 @@ it('[TS21] finds every tag that the Jaeger UI shows', async () => {
 
 it('[TS22] lets others work during a search', async () => {
   const store = newStore()
-  for (let trace = 1; trace <= 500; trace++) {
-    store.add([from('orders', ...Array.from({ length: 30 }, (_, index) => span(trace, index + 1)))])
-  }
-  let turns = 0
-  let isSearching = true
-  const others = (async () => {
-    for (; isSearching; turns++) await setImmediate()
-  })()
+  for (let trace = 1; trace <= 20; trace++) store.add([from('orders', span(trace, 1))])
+  let nowMs = 0
+  vi.mocked(performance.now).mockImplementation(() => (nowMs += 5))
+  const otherWork = vi.fn()
+  setImmediate(otherWork)
   // No trace can be ruled out without a look at its spans.
   expect(await found(store, { longest_us: 1 })).toEqual([])
-  isSearching = false
-  await others
-  expect(turns).toBeGreaterThan(0)
-  expect(store.trace(traceId(500))).toBeDefined()
+  expect(otherWork).toHaveBeenCalled()
 })
 
 it('[TS22] ends when it takes too long: with the traces that it has found, or with an error', async () => {

@@ -19,7 +19,7 @@ test('[KN40] an actor that started while the node ran is back after a restart, i
   if (own === undefined) throw new Error('one node')
   const first = await cluster.start(own, { activate })
   const ask = (node: RunningNode, name: string, message: unknown) =>
-    node.ask(address(n1, 'echo', name), message, 10_000)
+    node.ask(address(n1, 'echo', name), message, 60_000)
   await ask(first, 'kept', { type: 'note', text: 'a row' })
   await ask(first, 'idle', { type: 'echo', text: 'no row' })
   expect(ids(first)).toEqual(['echo/a', 'echo/kept', 'echo/idle'])

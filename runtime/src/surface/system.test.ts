@@ -56,7 +56,7 @@ afterEach(async () => {
 })
 
 async function open(options: Parameters<typeof openSystem>[0] = { data: folder }): Promise<System> {
-  const system = await openSystem({ onFailure: () => {}, ...options })
+  const system = await openSystem({ onFailure: () => {}, askTimeoutMs: 60_000, ...options })
   systems.push(system)
   return system
 }

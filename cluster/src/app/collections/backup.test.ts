@@ -18,7 +18,7 @@ async function backupAndExport(app: Joined, file: string) {
 test('[CO11] a restore into another layout keeps entries and collects garbage; erasure removes them', async () => {
   const folder = mkdtempSync(resolve(tmpdir(), 'synod-collections-'))
   const file = resolve(folder, 'backup.synod')
-  let app = await join({ actors: [Chat], data: resolve(folder, 'first') })
+  let app = await join({ actors: [Chat], data: resolve(folder, 'first'), deadlineMs: 60_000 })
   onTestFinished(async () => {
     await app.leave()
     rmSync(folder, { recursive: true })
@@ -35,7 +35,13 @@ test('[CO11] a restore into another layout keeps entries and collects garbage; e
   )
   await app.leave()
 
-  app = await join({ actors: [Chat], data: resolve(folder, 'second'), restore: file, replicas: 3 })
+  app = await join({
+    actors: [Chat],
+    data: resolve(folder, 'second'),
+    restore: file,
+    replicas: 3,
+    deadlineMs: 60_000,
+  })
   await app.get(Chat, 'acme/a').post('later')
   expect(await readAll(app, 'acme/a')).toEqual([entry, 'later'])
   expect(await app.erase('acme/')).toEqual({ rows: 3 })

@@ -25,7 +25,7 @@ let server: Server
 let member: Joined
 let options: { urls: string[]; token: string; ca: string; deadlineMs: number }
 
-const start = () => join({ actors: [Wallet], data: `${folder}/data`, server, secret })
+const start = () => join({ actors: [Wallet], data: `${folder}/data`, server, secret, deadlineMs: 60_000 })
 
 async function open(changes: Partial<ConnectionOptions> = {}) {
   const app = await connect({ ...options, actors: [Wallet], ...changes })

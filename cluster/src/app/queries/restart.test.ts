@@ -15,7 +15,7 @@ test('[OQ10] [AP54] after a restart, the first query uses a variable that was se
       index: { above: item => item.n > settings.limit },
       on: { set: (item, n: number) => void Object.assign(item, { n }) },
     })
-    const app = await join({ actors: [Item], data })
+    const app = await join({ actors: [Item], data, deadlineMs: 60_000 })
     const settings: { limit: number } = { limit }
     try {
       for (const n of values) await app.get(Item, `${n}`).set(n)

@@ -16,14 +16,19 @@ test('[WT1, WT6] an old backup applies the policy for missed runs', async () => 
   }
   const policies = ['all', 'once', 'skip'] as const
   setDate('2030-01-15')
-  const first = await join({ ...plans, data: `${folder}/first` })
+  const first = await join({ ...plans, data: `${folder}/first`, deadlineMs: 60_000 })
   onTestFinished(() => first.leave())
   for (const missed of policies) await first.get(Plan, missed).set(['renew', { cron: '@monthly', missed }])
   await first.backup(`${folder}/a.synod`)
   await first.leave()
 
   setDate('2030-03-15')
-  const app = await join({ ...plans, data: `${folder}/second`, restore: `${folder}/a.synod` })
+  const app = await join({
+    ...plans,
+    data: `${folder}/second`,
+    restore: `${folder}/a.synod`,
+    deadlineMs: 60_000,
+  })
   onTestFinished(() => app.leave())
   await expect
     .poll(() => Promise.all(policies.map(key => app.get(Ledger, key).dates())))

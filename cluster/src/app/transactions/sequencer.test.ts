@@ -42,7 +42,7 @@ const hideLocalRows = () =>
 
 test('[TB1] calls from separate callbacks of one event loop iteration share a request', async () => {
   const data = await mkdtemp(`${tmpdir()}/synod-batches-`)
-  const app = await join({ actors: [Cell], data })
+  const app = await join({ actors: [Cell], data, deadlineMs: 60_000 })
   onTestFinished(() => app.leave().then(() => rm(data, { recursive: true })))
   await next(app)
   const { reads, commits } = spyOnRequests()

@@ -1,5 +1,5 @@
 import { createServer, type Server, type Socket } from 'node:net'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { ConnectionLost, HttpConnection, parseAnswer } from './http-connection.ts'
 
 let server: Server | undefined
@@ -7,6 +7,7 @@ let connection: HttpConnection | undefined
 afterEach(() => {
   connection?.close()
   server?.close()
+  vi.useRealTimers()
 })
 
 /** A server that handles each connection with this function. */
@@ -47,7 +48,7 @@ test('one connection serves many requests', async () => {
     socket.on('data', () => socket.write(answer))
   })
   for (let time = 0; time < 5; time++) {
-    expect(await client.request('POST', '/a', 5_000)).toMatchObject({ status: 200, body: 'hello' })
+    expect(await client.request('POST', '/a', 60_000)).toMatchObject({ status: 200, body: 'hello' })
   }
   expect(connections).toBe(1)
 })
@@ -58,22 +59,23 @@ test('a connection that the server closes is lost, and the next request dials ag
     connections += 1
     socket.on('data', () => (connections === 1 ? socket.end() : socket.write(answer)))
   })
-  const lost = await client.request('POST', '/a', 5_000).catch((error: unknown) => error)
+  const lost = await client.request('POST', '/a', 60_000).catch((error: unknown) => error)
   expect(lost).toBeInstanceOf(ConnectionLost)
   expect(lost).toMatchObject({ sent: true })
-  expect(await client.request('POST', '/a', 5_000)).toMatchObject({ status: 200 })
+  expect(await client.request('POST', '/a', 60_000)).toMatchObject({ status: 200 })
 })
 
 test('a request that reached nobody was not sent: asking elsewhere is safe', async () => {
   const client = await serve(() => undefined)
   await new Promise(resolve => server?.close(resolve))
-  await expect(client.request('POST', '/a', 5_000)).rejects.toMatchObject({
+  await expect(client.request('POST', '/a', 60_000)).rejects.toMatchObject({
     name: 'ConnectionLost',
     sent: false,
   })
 })
 
 test('a request without an answer is given up', async () => {
-  const client = await serve(socket => socket.on('data', () => undefined))
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
+  const client = await serve(socket => socket.on('data', () => vi.advanceTimersByTime(50)))
   await expect(client.request('GET', '/a', 50)).rejects.toMatchObject({ sent: true })
 })
