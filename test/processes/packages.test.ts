@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { release } from '../../cluster/src/config/release.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { ensureNode, nodeVersions } from '../node-versions.ts'
@@ -32,7 +33,7 @@ beforeAll(async () => {
   ])
   mkdirSync(tools)
   writeFileSync(join(tools, 'package.json'), '{}')
-  await install(tools, join(place, 'synod-0.3.0.tgz'))
+  await install(tools, join(place, `synod-${release}.tgz`))
   await synod('new-app', app)
   await install(app)
 })

@@ -4,6 +4,7 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { release } from '../../cluster/src/config/release.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { cli, main, until } from '../processes/cluster.fixture.ts'
 import { type Load, startLoad } from '../processes/load.fixture.ts'
@@ -167,7 +168,7 @@ function testFinalization(releaseName: string): void {
     await runs('n1', 'today')
     await runs(old, 'today')
     await goesOn(load)
-    const wayBack = /All nodes run 0\.3\.0\.\nYou can roll back until you finalize/
+    const wayBack = `All nodes run ${release}.\nYou can roll back until you finalize`
     await expect.poll(async () => (await upgrade()).stdout).toMatch(wayBack)
     expect((await cli('status', '--url', nodes.url('n1'))).stdout).toContain('upgrade  not finalized')
     await load.end()
