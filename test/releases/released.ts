@@ -1,18 +1,58 @@
 /** The programs of a released commit, taken from the history of this repository. */
 import { execFile } from 'node:child_process'
-import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { root } from '../processes/cluster.fixture.ts'
+import { MissingProgramError } from '../programs.ts'
 
 const run = promisify(execFile)
 
+export interface Release {
+  /** The full commit hash. A remote does not resolve abbreviated ones. */
+  readonly hash: string
+  readonly version: string
+  /** The highest that it supports. */
+  readonly clusterVersion: number
+}
+
+export const releases = {
+  cdf0ece: { hash: 'cdf0ecec83d6ca16d28fd30a529d354303e3ece9', version: '0.1.0', clusterVersion: 0 },
+  f3f364cc: { hash: 'f3f364ccb62e7d50ccd9429086f0a9acf273b107', version: '0.1.0', clusterVersion: 1 },
+  d7cd9f5c: { hash: 'd7cd9f5c8a3d608ec7f4e5a03b549cb9ae0beaee', version: '0.2.0', clusterVersion: 2 },
+  '686c67cb': { hash: '686c67cb1286cc65f28db8ade108181ac42a4d99', version: '0.3.0', clusterVersion: 3 },
+} as const satisfies Record<string, Release>
+
+export type ReleasedCommit = keyof typeof releases
+export const latestRelease: ReleasedCommit = '686c67cb'
+
+/** Fetches a commit from `origin` unless the clone has it. Throws a `MissingProgramError` if it is unavailable. */
+export async function ensureCommit(commit: string, clone: string = root): Promise<void> {
+  if (!existsSync(join(clone, '.git'))) {
+    throw new MissingProgramError(
+      `the sources of ${commit} come from the git history, but ${clone} has none; use a git clone`,
+    )
+  }
+  const hash = Object.entries(releases).find(([name]) => name === commit)?.[1].hash ?? commit
+  const options = { cwd: clone, env: { ...process.env, GIT_TERMINAL_PROMPT: '0' } }
+  const git = async (...args: string[]): Promise<string> => (await run('git', args, options)).stdout.trim()
+  try {
+    if ((await git('rev-list', '--ignore-missing', '--no-walk', hash, '--')) !== '') return
+    // A depth would truncate the history of a complete clone.
+    const depth = (await git('rev-parse', '--is-shallow-repository')) === 'true' ? ['--depth=1'] : []
+    await git('fetch', '--quiet', '--no-tags', ...depth, 'origin', hash)
+  } catch (cause) {
+    throw new MissingProgramError(
+      `could not get commit ${commit}; fetch the history with: git fetch --unshallow\n${cause}`,
+      { cause },
+    )
+  }
+}
+
 /** Puts the sources of a commit into a new folder. The caller removes it. */
 export async function sourcesOf(commit: string): Promise<string> {
-  await run('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).catch(() => {
-    throw new Error(`the history here does not reach back to ${commit}; get it with: git fetch --unshallow`)
-  })
+  await ensureCommit(commit)
   const folder = mkdtempSync(join(tmpdir(), `synod-${commit}-`))
   const archive = join(folder, 'sources.tar')
   await run('git', ['archive', '--output', archive, commit], { cwd: root })
