@@ -1,0 +1,164 @@
+/**
+ * Where the inventory finds the formats. The compiler reads this module, and nothing runs it. The names of the members
+ * appear in `inventory.txt` and must stay; the imports follow the source when it is moved or renamed.
+ */
+
+import type { z } from 'zod'
+import type { remember } from '../../actors/src/objects/once-rows.ts'
+import type { replicated } from '../../actors/src/objects/replicated.ts'
+import type { Ballot } from '../../actors/src/paxos/ballot.ts'
+import type { CheckpointMeta } from '../../actors/src/replica/state-pointer.ts'
+import type { marked } from '../../actors/src/replicated/cut-mark.ts'
+import type { GroupConfig } from '../../actors/src/replicated/group.ts'
+import type { Batch } from '../../actors/src/replicated/machine-host.ts'
+import type { CutAnswer, GroupAudit, GroupLog, GroupStatus } from '../../actors/src/replicated/queries.ts'
+import type { ReadonlyTable } from '../../actors/src/replicated/state-machine.ts'
+import type { SessionAnswer, SessionRequest } from '../../actors/src/sessions/messages.ts'
+import type { Assignment, ShardMap } from '../../actors/src/sharding/shard-map.ts'
+import type { TokenTable } from '../../actors/src/sharding/token-table.ts'
+import type { Order } from '../../actors/src/shop/order.ts'
+import type { sizeIndex } from '../../actors/src/transactions/marks.ts'
+import type { Operation, OperationResult, Outcome, TxId } from '../../actors/src/transactions/operations.ts'
+import type { placementIndexes } from '../../actors/src/transactions/placement-index.ts'
+import type { table } from '../../actors/src/transactions/rows.ts'
+import type { loggedValues } from '../../cluster/src/admin-client/logged-values.ts'
+import type { saveRecording } from '../../cluster/src/admin-client/save-recording.ts'
+import type { InitialStateRecord } from '../../cluster/src/app/actors/initial-state.ts'
+import type { Row } from '../../cluster/src/app/actors/row.ts'
+import type { timerIndexes } from '../../cluster/src/app/actors/timer-index.ts'
+import type { readEntries } from '../../cluster/src/app/collections/entries.ts'
+import type { EntryRow, Marker } from '../../cluster/src/app/collections/format.ts'
+import type { connect } from '../../cluster/src/app/connect/connect.ts'
+import type { ClientRequest, MemberResponse, WorkAnswer } from '../../cluster/src/app/connect/protocol.ts'
+import type { OnceRecord } from '../../cluster/src/app/idempotency/once.ts'
+import type { recordIndex } from '../../cluster/src/app/idempotency/record-index.ts'
+import type { join } from '../../cluster/src/app/join.ts'
+import type { keyIndex } from '../../cluster/src/app/queries/definitions.ts'
+import type { Answers, NotReady } from '../../cluster/src/app/remote/protocol.ts'
+import type { Asked } from '../../cluster/src/app/remote/server.ts'
+import type { LegacyJournal, StoredJournal } from '../../cluster/src/app/sagas/journal-format.ts'
+import type { journalIndex } from '../../cluster/src/app/sagas/journal-index.ts'
+import type { BackupFrame } from '../../cluster/src/backup/format.ts'
+import type { salvaged } from '../../cluster/src/backup/salvage.ts'
+import type { agreementOf } from '../../cluster/src/config/agreement.ts'
+import type { Learned } from '../../cluster/src/config/kept-map.ts'
+import type { clusterSchema, nodeSchema } from '../../cluster/src/config/schema.ts'
+import type { FolderLayout } from '../../cluster/src/launcher/data-folder.ts'
+import type { Launcher } from '../../cluster/src/launcher/launcher.ts'
+import type { RunningCluster } from '../../cluster/src/launcher/running.ts'
+import type { FaultRequest } from '../../cluster/src/node/admin/faults.ts'
+import type { announce } from '../../cluster/src/node/members/announce.ts'
+import type { Discovery } from '../../cluster/src/node/members/discovery.ts'
+import type { runNode } from '../../cluster/src/node/process.ts'
+import type { recordedIdempotency } from '../../cluster/src/node/routes/idempotency.ts'
+import type { SecretRotation } from '../../cluster/src/node/secret-rotation.ts'
+import type { SocketFailure } from '../../cluster/src/node/socket/socket-frame.ts'
+import type { TokenService } from '../../cluster/src/node/tokens/token-service.ts'
+import type { ToLauncher } from '../../cluster/src/process/parent.ts'
+import type { leaveToken } from '../../cluster/src/process/port-token.ts'
+import type { collect } from '../../dashboard/server/collector/index.ts'
+import type { IncidentStore } from '../../dashboard/server/incidents/store.ts'
+import type { runDashboard } from '../../dashboard/server/process.ts'
+import type { openTraceStore } from '../../dashboard/server/traces/store.ts'
+import type { Answer } from '../../runtime/src/kernel/ports.ts'
+import type { Handshake } from '../../runtime/src/mesh/handshake.ts'
+import type { Meta } from '../../runtime/src/storage/sqlite-meta.ts'
+import type { defineActor } from '../../runtime/src/surface/define-actor.ts'
+import type { openSystem } from '../../runtime/src/surface/system.ts'
+
+/** The code that these reach is searched for actors, state machines, rows, notes, file names and SQLite schemas. */
+export interface Programs {
+  node: typeof runNode
+  launcher: typeof Launcher
+  library: [typeof join, typeof connect]
+  tools: [typeof saveRecording, typeof loggedValues, typeof salvaged]
+  dashboard: typeof openTraceStore
+  deprecated: [typeof replicated, typeof defineActor, typeof openSystem]
+}
+
+/** Types that several formats contain. They are listed once, as `<name>`. */
+export interface SharedTypes {
+  assignment: Assignment
+  ballot: Ballot
+  'group config': GroupConfig
+  'library question': Asked
+  'library row': Row
+  operation: Operation
+  'operation result': OperationResult
+  outcome: Outcome
+  'shard map': ShardMap
+  'token table': TokenTable
+  'transaction id': TxId
+}
+
+type RowIn<Table> = Table extends ReadonlyTable<infer Value> ? Value : never
+type ShardRow<Name extends keyof typeof table> = RowIn<ReturnType<(typeof table)[Name]>>
+
+/** Formats that are sent or stored as `unknown`, as JSON or as bytes, so that the search cannot see their types. */
+export interface DeclaredTypes {
+  'backup frame': BackupFrame
+  'client request': ClientRequest | SessionRequest
+  'client response': Exclude<MemberResponse, { type: 'noAnswer' }> | SessionAnswer | SocketFailure
+  'file cluster.json': RunningCluster
+  'file layout.json': FolderLayout
+  'file map.json': ShardMap | Learned
+  'file node.yaml': z.input<typeof nodeSchema>
+  'file settings.json': z.input<typeof clusterSchema>
+  'group query result': { audit: GroupAudit; cut: CutAnswer; log: GroupLog; status: GroupStatus }
+  'launcher fault rule': FaultRequest
+  'launcher message': ToLauncher
+  'library answer': Answers | { work: WorkAnswer } | NotReady
+  'library collection entry': EntryRow
+  'library collection marker': Marker
+  'library idempotency record': OnceRecord
+  'library initial state': InitialStateRecord
+  'library saga journal': StoredJournal
+  'library saga journal of 0.2.0': LegacyJournal
+  'log batch': Batch
+  'machine shard table "e"': ShardRow<'escrow'>
+  'machine shard table "l"': ShardRow<'locks'>
+  'machine shard table "p"': ShardRow<'prepared'>
+  'machine shard table "r"': ShardRow<'records'>
+  'machine shard table "s"': ShardRow<'sessions'>
+  'machine shard table "t"': ShardRow<'tombstones'>
+  'machine shard table "tally"': ShardRow<'tallies'>
+  'machine shard table "u"': ShardRow<'unfinished'>
+  'machine shard table "v"': ShardRow<'values'>
+  'mesh reply': Answer
+  'shop order': Order
+  'state file header': CheckpointMeta
+}
+
+/** Code whose calls of `JSON.stringify` and `JSON.parse` define a format that has no exported type. */
+export interface JsonCode {
+  'file collected.json': typeof collect
+  'file dashboard.json': typeof runDashboard
+  'file incidents.json': typeof IncidentStore
+  'file of a port': typeof leaveToken
+  'file rotation.json': typeof SecretRotation
+  'file tokens.json': typeof TokenService
+  'mesh discovery': typeof Discovery
+  'mesh handshake': typeof Handshake
+  'mesh handshake terms': typeof agreementOf
+  'node announcement': typeof announce
+  'node.db metadata': typeof Meta
+}
+
+/** Functions whose object literals are stored or sent without a declared type. */
+export interface LiteralCode {
+  'any message': typeof marked
+  'machine * result row': typeof remember
+}
+
+/** Code whose string literals are stored or sent names. */
+export interface NamingCode {
+  'http idempotency': typeof recordedIdempotency
+  'index of idempotency records': typeof recordIndex
+  'index of keys': typeof keyIndex
+  'index of placements': typeof placementIndexes
+  'index of sagas': typeof journalIndex
+  'index of sizes': typeof sizeIndex
+  'index of timers': typeof timerIndexes
+  'library collection cursor': typeof readEntries
+  'node.db metadata keys': typeof Meta
+}

@@ -1,0 +1,193 @@
+/** The formats that types do not show: constants, and the output of key builders and encoders for fixed inputs. */
+
+import { doneName, onceTable } from '../../actors/src/objects/once-rows.ts'
+import { leafOf } from '../../actors/src/registers/digest.ts'
+import { everybody } from '../../actors/src/registers/stamp.ts'
+import { segmentKey } from '../../actors/src/replica/legacy/segments.ts'
+import { hashEntries } from '../../actors/src/replicated/digest.ts'
+import { failedRows } from '../../actors/src/replicated/indexes.ts'
+import { slotKey } from '../../actors/src/replicated/log-storage.ts'
+import { encodeHeader, headerKey, localPrefix, rowPrefix } from '../../actors/src/replicated/store-format.ts'
+import { replications } from '../../actors/src/replications.ts'
+import { anchorKey } from '../../actors/src/services/anchor.ts'
+import { quorums } from '../../actors/src/sharding/initial-map.ts'
+import { directoryGroup, placement } from '../../actors/src/sharding/shard-map.ts'
+import { measures } from '../../actors/src/shop/measures.ts'
+import { shopKeyspaces } from '../../actors/src/shop/order.ts'
+import { plans } from '../../actors/src/shop/plans.ts'
+import { orders, payment, stock } from '../../actors/src/shop/shop.ts'
+import { hash53 } from '../../actors/src/transactions/ledger.ts'
+import { placementIndexes } from '../../actors/src/transactions/placement-index.ts'
+import { tables, txKey } from '../../actors/src/transactions/rows.ts'
+import { counter } from '../../cluster/src/app/actors/counter.ts'
+import { actor } from '../../cluster/src/app/actors/definition.ts'
+import { keyspace } from '../../cluster/src/app/actors/keys.ts'
+import { entryKey, entryPrefix, markerKey } from '../../cluster/src/app/collections/format.ts'
+import { tombstoneWrites } from '../../cluster/src/app/erasure/tombstones.ts'
+import { onceType } from '../../cluster/src/app/idempotency/records.ts'
+import { storedName } from '../../cluster/src/app/queries/definitions.ts'
+import { encodeElements } from '../../cluster/src/app/queries/encoding.ts'
+import { isJournalState, timerNames } from '../../cluster/src/app/sagas/journal-format.ts'
+import { rowsOf } from '../../cluster/src/app/transactions/store.ts'
+import { cursorOf } from '../../cluster/src/app/watch/cursor.ts'
+import { encodeFrame, guardGroup, signature } from '../../cluster/src/backup/format.ts'
+import { tokenPrefix } from '../../cluster/src/node/http/token-verifier.ts'
+import { writeHandle } from '../../cluster/src/node/routes/tx-id.ts'
+import { clientPath } from '../../cluster/src/node/socket/client-socket.ts'
+import { briefAnswers, closeCodes as clientCloseCodes } from '../../cluster/src/node/socket/socket-codes.ts'
+import { actorId, address, nodeId } from '../../runtime/src/address.ts'
+import { levels } from '../../runtime/src/levels.ts'
+import { closeCodes } from '../../runtime/src/mesh/close-codes.ts'
+import { exchangeQuery } from '../../runtime/src/mesh/exchange.ts'
+import { encodeEnvelopes, encodePiece, encodePing, encodePong } from '../../runtime/src/mesh/frame.ts'
+import { Handshake, type Party, wireVersion } from '../../runtime/src/mesh/handshake.ts'
+import { meshPath } from '../../runtime/src/mesh/peer.ts'
+import { magic, version } from '../../runtime/src/recorder/layout.ts'
+import { replaced, shapes } from '../../runtime/src/shapes.ts'
+import { encodeBlock } from '../../runtime/src/state/block.ts'
+import { encodeEntry } from '../../runtime/src/storage/turn-entry.ts'
+import { mergeWrites } from '../../runtime/src/storage/turn-writes.ts'
+import { type Inventory, quoted } from './inventory.ts'
+
+const node = nodeId('n1')
+const claim = { incarnation: '1-0123456789ab', turn: 7 }
+const bytes = Uint8Array.of(1, 2, 3)
+
+export function addSamples(inventory: Inventory): void {
+  for (const [subject, value] of Object.entries({
+    ...constants(),
+    ...keys(),
+    ...encodings(),
+    ...handshake(),
+  }))
+    inventory.add(subject, ...itemsOf(value))
+  for (const [index, shape] of shapes.entries()) {
+    inventory.add(`codec shape ${String(index).padStart(2, '0')}`, shape)
+  }
+  for (const { type } of [orders, stock, payment]) inventory.add(`actor ${type}`)
+}
+
+/** An array is a set of values, and an object a set of named values. */
+function itemsOf(value: unknown): string[] {
+  if (value instanceof Uint8Array) return [Buffer.from(value).toString('hex')]
+  if (Array.isArray(value)) return value.flatMap(itemsOf)
+  if (typeof value === 'string') return [quoted(value)]
+  if (typeof value !== 'object' || value === null) return [String(value)]
+  return Object.entries(value).map(([name, inner]) => `${name}=${itemsOf(inner).join(',')}`)
+}
+
+/** The labels are written here, so that they stay when the product renames a constant. */
+function constants(): Record<string, unknown> {
+  const { wake, deadline, expire, wait } = timerNames
+  return {
+    'backup file': { signature: signature.toString(), guard: guardGroup },
+    'client socket': { path: clientPath, protocol: briefAnswers },
+    'client socket close codes': Object.values(clientCloseCodes),
+    'cluster versions and file formats': levels.map(({ level, file }) => `${level}/${file}`),
+    'codec shapes of earlier releases': Object.values(replaced),
+    'group of the directory': directoryGroup,
+    'index counter of failures': failedRows,
+    keyspaces: [keyspace, ...shopKeyspaces],
+    'library idempotency actor type': onceType,
+    'library saga state fields': ['$saga', '$signals'].filter(field => isJournalState({ [field]: {} })),
+    'library saga timers': { wake, deadline, expire, wait },
+    'machine * tables': onceTable,
+    'machine shard tables': tables,
+    'mesh close codes': Object.values(closeCodes),
+    'mesh socket': { path: meshPath, exchange: exchangeQuery, version: wireVersion },
+    'quorum stamp of all writers': everybody,
+    'recording file': { magic: magic, version: version },
+    'replication protocols': [...Object.keys(replications), quorums],
+    'shop plans': Object.keys(plans),
+    'shop tallies': Object.keys(
+      measures.orders?.('7', { user: 'ann', items: [], total: 0, paid: true }) ?? {},
+    ),
+    'token prefix': tokenPrefix,
+    'state file key prefixes': { row: rowPrefix, local: localPrefix, header: headerKey },
+  }
+}
+
+function keys(): Record<string, unknown> {
+  const head = { generation: 'g', length: 8 }
+  const id = { session: 's', sequence: 7 }
+  const Cart = actor({ type: 'carts', state: () => ({ total: counter() }), on: {} })
+  const shard = { keyspace: 'kv', from: 0, to: 7 }
+  return {
+    'sample address': address(node, 'type', 'name'),
+    'sample hashes': {
+      placement: placement('acme/7'),
+      ledger: hash53('s:7'),
+      quorum: leafOf('k'),
+      state: hashEntries([['k', { a: [1] }]]),
+    },
+    'sample index key': encodeElements(['a', 1, true]),
+    'sample index names': [storedName('carts', 'byUser'), ...placementIndexes(shard).map(({ name }) => name)],
+    'sample key of a collection entry': entryKey(entryPrefix('carts', 'acme/7', 'items'), head, 7),
+    'sample key of a collection marker': markerKey('acme/7', head),
+    'sample key of a library actor': rowsOf(Cart, 'acme/7').map(({ key }) => key),
+    'sample key of a segment': segmentKey(1, 7),
+    'sample key of a slot': slotKey(7),
+    'sample key of a tombstone': tombstoneWrites('carts', 'acme/7', 0).map(({ key }) => key),
+    'sample key of a transaction': [txKey(id), anchorKey('kv', id).key, doneName('s', 7)],
+    'sample transaction handle': writeHandle({ id, keyspace: 'kv', key: 'k' }),
+    'sample watch cursor': cursorOf({ point: 7, history: 8 }),
+  }
+}
+
+/** Positional formats, as hexadecimal bytes. */
+function encodings(): Record<string, Uint8Array> {
+  const to = address(node, 'a', 'b')
+  const envelope = { to, from: address(node, 'c', 'd'), message: 1, request: { node, id: 2 }, trace: 't' }
+  const owner = actorId('a', 'b')
+  const writes = mergeWrites([
+    { actor: owner, key: 'k', value: 1 },
+    { actor: owner, erase: 'l' },
+    { actor: owner, erase: { from: 'm', to: 'n' } },
+  ])
+  return {
+    'sample backup frame': encodeFrame({ type: 'end', groups: ['g'] }),
+    'sample mesh envelope': encodeEnvelopes(claim, [envelope]),
+    'sample mesh fragment': encodePiece(claim, { at: 1, of: 9, bytes }),
+    'sample mesh ping': encodePing(claim, 1),
+    'sample mesh pong': encodePong(claim, 1, 2),
+    'sample node.db journal entry': encodeEntry(writes, new Map([[node, claim]])),
+    'sample state file block': encodeBlock({
+      low: Buffer.from('a'),
+      high: Buffer.from('b'),
+      entries: Buffer.from(bytes),
+    }),
+    'sample state file header': encodeHeader({ counts: new Map([['v/', 1]]), meta: 2 }),
+  }
+}
+
+/** Runs both ends of a handshake in memory, with all optional fields. */
+function handshake(): Record<string, unknown> {
+  const party = (name: string): Party => ({
+    cluster: 'c',
+    node: nodeId(name),
+    secret: 'secret',
+    claim: () => claim,
+    testimony: () => ({
+      settled: true,
+      sightings: new Map([[node, claim]]),
+      asked: { epoch: 1, lists: [[node]] },
+    }),
+    nonce: () => name.repeat(16),
+    agreement: { terms: 't', differs: () => undefined },
+  })
+  let [sender, receiver] = [
+    new Handshake(party('n1'), true, nodeId),
+    new Handshake(party('n2'), false, nodeId),
+  ]
+  const samples: Record<string, unknown> = {}
+  for (
+    let text: string | undefined = sender.hello();
+    text !== undefined;
+    [sender, receiver] = [receiver, sender]
+  ) {
+    const { type, ...fields } = JSON.parse(text) as Record<string, unknown>
+    samples[`sample mesh handshake ${type}`] = fields
+    text = receiver.receive(text).say
+  }
+  return samples
+}
