@@ -4,10 +4,12 @@ import { expect, test } from 'vitest'
 import { parseExport } from '../../cluster/src/export/export.fixture.ts'
 import { cli } from '../processes/cluster.fixture.ts'
 import { named, opened } from './archives.fixture.ts'
+import { expectBatches, expectNoBatch, expectPartitioned, startClub } from './club.fixture.ts'
 import { expectAcknowledged, expectWritable, startCluster } from './cluster.fixture.ts'
 import { outputOf } from './commands.ts'
-import type { ConfirmedByBackup } from './confirmed.ts'
+import type { ConfirmedByBackup, ConfirmedByClub } from './confirmed.ts'
 import { send, sendAll } from './requests.ts'
+import { expectReadReplica, expectTokensAfterRestore, expectVr } from './version3.fixture.ts'
 
 test.each(named('backup'))('one node restores an earlier restore point of %s', async name => {
   const { data, confirmed } = await opened<ConfirmedByBackup>(name)
@@ -23,6 +25,13 @@ test.each(named('backup'))('one node restores an earlier restore point of %s', a
     const { version: _, ...answer } = read.answer as Readonly<Record<string, unknown>>
     expect(await send(cluster.url(0), read), read.path).toMatchObject({ ...read, answer })
   }
+  if (confirmed.readReplica !== undefined) {
+    await expectVr(cluster)
+    await expectTokensAfterRestore(cluster.url(0))
+    // A restored cluster has no read replicas.
+    await outputOf(cluster.cli('join', '--read-replica'))
+    await expectReadReplica(cluster, 'n2')
+  }
   await cluster.verified()
 })
 
@@ -31,6 +40,7 @@ test.each(named('backup'))('three nodes restore the latest state of %s', async n
   const cluster = await startCluster(join(dirname(data), 'restored'), '--restore', data, '--nodes', '3')
   await expectAcknowledged(cluster, confirmed.latest)
   await expectWritable(cluster, '/kv/kv/written-later')
+  if (confirmed.readReplica !== undefined) await expectVr(cluster)
   await cluster.verified()
 })
 
@@ -46,4 +56,14 @@ test.each(named('backup'))('[XP1] exports of %s have the values of their restore
       else expect(byPath.get(path), path).toMatchObject(answer as object)
     }
   }
+})
+
+test.each(named('club'))('five members restore an earlier restore point of %s', async name => {
+  const { data, confirmed } = await opened<ConfirmedByClub>(name)
+  const restored = join(data, 'restored')
+  const club = await startClub(restored, { restore: join(data, 'backups'), at: confirmed.at })
+  await expectBatches(club, ['initial', 'earlier'], confirmed.calls)
+  await expectNoBatch(club.app, 'latest')
+  await expectPartitioned(club.app, restored)
+  await club.app.verified()
 })

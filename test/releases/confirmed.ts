@@ -7,6 +7,8 @@ export interface Exchange {
   readonly path: string
   /** The `Idempotency-Key`. */
   readonly key?: string
+  /** The bearer token. */
+  readonly token?: string
   readonly body?: unknown
   readonly status: number
   readonly answer: unknown
@@ -32,6 +34,10 @@ export interface ConfirmedByCluster extends Acknowledged {
   readonly routes: readonly string[]
   /** Absent if the release could not change its membership or move shards. */
   readonly topology?: Topology
+  /** Absent before 0.3.0, which added read replicas, VR and named tokens. */
+  readonly readReplica?: string
+  /** A view that the VR group had reached. Views never decrease. */
+  readonly vrView?: number
   readonly counts: readonly Count[]
   /** Transactions whose share in the group `stock.0` is prepared. */
   readonly inDoubt: readonly string[]
@@ -39,7 +45,7 @@ export interface ConfirmedByCluster extends Acknowledged {
   readonly unanswered: { readonly order: string; readonly item: string; readonly stock: number }
 }
 
-export type Asked = Pick<Exchange, 'method' | 'path' | 'key' | 'body'>
+export type Asked = Pick<Exchange, 'method' | 'path' | 'key' | 'token' | 'body'>
 
 /** The part of a problem document that programs go by. */
 function reasonOf(answer: unknown): unknown {
@@ -47,8 +53,13 @@ function reasonOf(answer: unknown): unknown {
   return { type, ...(reason !== undefined && { reason }) }
 }
 
-export async function ask(url: string, { method, path, key, body }: Asked): Promise<Exchange> {
+/** A stalled server can close an idle connection just as the client reuses it, which fails the request. */
+export const noKeepAlive = { Connection: 'close' } as const
+
+export async function ask(url: string, { method, path, key, token, body }: Asked): Promise<Exchange> {
   const headers = {
+    ...noKeepAlive,
+    ...(token !== undefined && { Authorization: `Bearer ${token}` }),
     ...(key !== undefined && { 'Idempotency-Key': key }),
     ...(body !== undefined && { 'Content-Type': 'application/json' }),
   }
@@ -56,7 +67,13 @@ export async function ask(url: string, { method, path, key, body }: Asked): Prom
   const response = await fetch(url + path, { method, headers, body: text })
   const isJson = /\bjson\b/.test(response.headers.get('content-type') ?? '')
   const answer: unknown = isJson ? await response.json() : await response.text()
-  const asked = { method, path, ...(key !== undefined && { key }), ...(body !== undefined && { body }) }
+  const asked = {
+    method,
+    path,
+    ...(key !== undefined && { key }),
+    ...(token !== undefined && { token }),
+    ...(body !== undefined && { body }),
+  }
   return { ...asked, status: response.status, answer: response.ok ? answer : reasonOf(answer) }
 }
 
@@ -100,4 +117,12 @@ export interface RestorePoint extends Acknowledged {
 export interface ConfirmedByBackup {
   readonly earlier: RestorePoint
   readonly latest: RestorePoint
+  /** As in `ConfirmedByCluster`. */
+  readonly readReplica?: string
+}
+
+export interface ConfirmedByClub {
+  /** The time of the restore point after the batch `earlier`, in UTC. */
+  readonly at: string
+  readonly calls: readonly ExternalCall[]
 }

@@ -3,8 +3,10 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { named, opened } from './archives.fixture.ts'
+import { expectBatches, expectPartitioned, finalize, startClub } from './club.fixture.ts'
 import { clusterHolds, expectWritable, startCluster } from './cluster.fixture.ts'
 import {
+  type ConfirmedByClub,
   type ConfirmedByCluster,
   type ConfirmedByOffice,
   type ConfirmedByWarehouse,
@@ -12,7 +14,10 @@ import {
 } from './confirmed.ts'
 import { expectPurchased, purchase, startOffices, stateOf } from './office.fixture.ts'
 import { addedKeyspace, movedKey } from './reconfigure.ts'
+import { checkpointed, logOnly } from './stored-files.ts'
 import { topologyOf } from './topology.ts'
+import { expectReadReplica, expectTokens, expectVr } from './version3.fixture.ts'
+import { vrViewAt } from './version3.ts'
 import { expectWarehouseResumes } from './warehouse.fixture.ts'
 
 test.each(named('cluster'))('a cluster goes on with the folder %s', async name => {
@@ -29,6 +34,13 @@ test.each(named('cluster'))('a cluster goes on with the folder %s', async name =
     await expect.poll(() => topologyOf(cluster)).toEqual(confirmed.topology)
     for (const keyspace of ['kv', addedKeyspace])
       await expectWritable(cluster, `/kv/${keyspace}/${movedKey}-later`)
+  }
+  if (confirmed.vrView !== undefined)
+    await expect.poll(() => vrViewAt(cluster.url(0))).toBeGreaterThanOrEqual(confirmed.vrView)
+  if (confirmed.readReplica !== undefined) {
+    await expectVr(cluster)
+    await expectTokens(cluster.url(0))
+    await expectReadReplica(cluster, confirmed.readReplica)
   }
   await clusterHolds(cluster, confirmed)
 })
@@ -70,3 +82,17 @@ test.each(named('warehouse'))(
     await expectWarehouseResumes(data, confirmed)
   },
 )
+
+test.each(named('club'))('five members resume the collections, schedules and sagas of %s', async name => {
+  const { data, confirmed } = await opened<ConfirmedByClub>(name)
+  const club = await startClub(data)
+  for (const team of [checkpointed, logOnly]) {
+    expect(await club.app.call(0, '/payments', { key: `${team}-ann` }), team).toEqual([1])
+    expect(await club.app.call(1, '/ranking', { team, gte: 0 })).toEqual([`${team}-ann`])
+  }
+  await expectBatches(club, ['initial'], confirmed.calls)
+  await finalize(club.app)
+  await expectBatches(club, ['latest'], confirmed.calls)
+  await expectPartitioned(club.app, data)
+  await club.app.verified()
+})

@@ -1,15 +1,19 @@
-/** Starts the three processes of the ticket office or the warehouse, and calls them. */
+/** Starts the processes of the ticket office, the warehouse or the club, and calls them. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { cli, until } from '../processes/cluster.fixture.ts'
+import type { ClubSettings } from './club.ts'
+import { noKeepAlive } from './confirmed.ts'
 import type { Start } from './office.ts'
 import type { WarehouseSettings } from './warehouse.ts'
 
 export const officeToday = join(import.meta.dirname, 'office.ts')
 export const warehouseToday = join(import.meta.dirname, 'warehouse.ts')
+export const clubToday = join(import.meta.dirname, 'club.ts')
 
 /** The program with the library of a release, from its sources. */
 export function officeOf(source: string, file: string = officeToday): string {
@@ -18,21 +22,27 @@ export function officeOf(source: string, file: string = officeToday): string {
   return program
 }
 
-const names = ['n1', 'n2', 'n3']
 /** Known to the folders, too. */
 export const secret = 'the secret of the ticket office'
 /** The library retries a call for this long, so elections on an overloaded machine do not fail it. */
 const deadlineMs = 120_000
 
 export class Offices {
+  readonly names: readonly string[]
   readonly #programOf: (name: string) => string
   readonly #data: string
-  readonly #settings: WarehouseSettings | undefined
+  readonly #settings: WarehouseSettings | ClubSettings | undefined
   readonly #running = new Map<string, ChildProcess>()
   #members: Readonly<Record<string, string>> = {}
 
   /** `programOf`: where the `office.ts` of a process lies, which decides about the library that it imports. */
-  constructor(programOf: (name: string) => string, data: string, settings?: WarehouseSettings) {
+  constructor(
+    programOf: (name: string) => string,
+    data: string,
+    settings?: WarehouseSettings | ClubSettings,
+    size = 3,
+  ) {
+    this.names = Array.from({ length: size }, (_, at) => `n${at + 1}`)
     this.#programOf = programOf
     this.#data = data
     this.#settings = settings
@@ -41,9 +51,9 @@ export class Offices {
   async start(...which: readonly string[]): Promise<void> {
     if (this.#running.size === 0) {
       const base = await freeBasePort()
-      this.#members = Object.fromEntries(names.map((name, at) => [name, `127.0.0.1:${base + at}`]))
+      this.#members = Object.fromEntries(this.names.map((name, at) => [name, `127.0.0.1:${base + at}`]))
     }
-    const started = which.length === 0 ? names : which
+    const started = which.length === 0 ? this.names : which
     for (const name of started) {
       const start: Start = {
         name,
@@ -55,6 +65,8 @@ export class Offices {
       }
       const child = spawn(process.execPath, [this.#programOf(name), JSON.stringify(start)], {
         stdio: 'inherit',
+        // Most of a start is spent on compiling the library.
+        env: { NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'), ...process.env },
       })
       this.#running.set(name, child)
     }
@@ -65,7 +77,7 @@ export class Offices {
   }
 
   async stop(signal: NodeJS.Signals, ...which: readonly string[]): Promise<void> {
-    const stopped = which.length === 0 ? names : which
+    const stopped = which.length === 0 ? this.names : which
     await Promise.all(
       stopped.map(async name => {
         const child = this.#running.get(name)
@@ -85,7 +97,7 @@ export class Offices {
   }
 
   url(office: number): string {
-    return `http://${this.#members[names[office % names.length] ?? '']}`
+    return `http://${this.#members[this.names[office % this.names.length] ?? '']}`
   }
 
   /** Throws if `verify` finds a fault or cannot prove everything. */
@@ -103,6 +115,7 @@ export class Offices {
   ): Promise<unknown> {
     const response = await fetch(this.url(office) + route, {
       method: 'POST',
+      headers: noKeepAlive,
       body: JSON.stringify(args),
       signal,
     })

@@ -2,11 +2,13 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { named, opened } from './archives.fixture.ts'
+import { expectBatches, startClub } from './club.fixture.ts'
 import { clusterHolds, expectWritable, startCluster } from './cluster.fixture.ts'
 import { outputOf } from './commands.ts'
-import type { ConfirmedByCluster, ConfirmedByWarehouse } from './confirmed.ts'
+import type { ConfirmedByClub, ConfirmedByCluster, ConfirmedByWarehouse } from './confirmed.ts'
 import { expectPurchased, purchase, startOffices } from './office.fixture.ts'
 import { send } from './requests.ts'
+import { expectReadReplica, expectTokens } from './version3.fixture.ts'
 import { expectWarehouseResumes } from './warehouse.fixture.ts'
 
 test.each(named('cluster'))('a cluster from %s restarts, upgrades and changes its members', async name => {
@@ -26,6 +28,10 @@ test.each(named('cluster'))('a cluster from %s restarts, upgrades and changes it
     ['drain', 'n2'],
   ] as const
   for (const [command, ...args] of commands) await outputOf(cluster.cli(command, ...args))
+  if (confirmed.readReplica !== undefined) {
+    await expectTokens(cluster.url(0))
+    await expectReadReplica(cluster, confirmed.readReplica)
+  }
   await clusterHolds(cluster, confirmed)
 })
 
@@ -41,4 +47,11 @@ test.each(named('office'))('an application from %s keeps new writes across a res
 test.each(named('warehouse'))('an application resumes its sagas from the backup in %s', async name => {
   const { data, confirmed } = await opened<ConfirmedByWarehouse>(name)
   await expectWarehouseResumes(join(data, 'restored'), confirmed, join(data, 'backup.synod'))
+})
+
+test.each(named('club'))('five members restore the latest state of %s', async name => {
+  const { data, confirmed } = await opened<ConfirmedByClub>(name)
+  const club = await startClub(join(data, 'restored'), { restore: join(data, 'backups') })
+  await expectBatches(club, ['initial', 'earlier', 'latest'], confirmed.calls)
+  await club.app.verified()
 })

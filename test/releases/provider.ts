@@ -1,6 +1,6 @@
-/** A mock of the external service that the sagas of warehouse.ts call. It records every call. */
+/** A mock of the external service that the sagas of warehouse.ts and club.ts call. It records every call. */
 import { once } from 'node:events'
-import { createServer, type Server } from 'node:http'
+import { createServer, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 
@@ -19,18 +19,27 @@ const statuses = { succeed: 200, decline: 402, fail: 503 } as const
 
 export class Provider {
   readonly calls: ExternalCall[] = []
+  faults: Faults
   readonly #server: Server
 
   constructor(faults: Faults) {
-    this.#server = createServer(async (request, response) => {
-      const call = (await json(request)) as ExternalCall
-      this.calls.push(call)
-      const behaviour = faults[call.args.order]?.[call.action] ?? 'succeed'
-      if (behaviour === 'hang') return
-      response
-        .writeHead(statuses[behaviour], { Connection: 'close' })
-        .end(`${call.action} of ${call.args.order}`)
+    this.faults = faults
+    this.#server = createServer((request, response) => {
+      json(request).then(
+        call => this.#respond(call as ExternalCall, response),
+        // The caller was killed while it sent the request.
+        () => response.destroy(),
+      )
     })
+  }
+
+  #respond(call: ExternalCall, response: ServerResponse): void {
+    this.calls.push(call)
+    const behaviour = this.faults[call.args.order]?.[call.action] ?? 'succeed'
+    if (behaviour === 'hang') return
+    response
+      .writeHead(statuses[behaviour], { Connection: 'close' })
+      .end(`${call.action} of ${call.args.order}`)
   }
 
   /** Returns the URL. */

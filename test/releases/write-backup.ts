@@ -1,7 +1,7 @@
 /** Runs a released cluster with scheduled backups under load, and records what clients saw at two restore points. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
@@ -11,9 +11,14 @@ import { outputOf } from './commands.ts'
 import type { Asked, ConfirmedByBackup, Exchange, RestorePoint } from './confirmed.ts'
 import { addedKeyspace, addKeyspaceAndMoveShard, movedKey } from './reconfigure.ts'
 import { get, increment, send, sendAll } from './requests.ts'
+import { addVersion3Features, vrKeyspace, vrSettings } from './version3.ts'
 
 /** `folder` receives one file: a full backup, followed by restore points. */
-export async function writeBackup(source: string, folder: string): Promise<ConfirmedByBackup> {
+export async function writeBackup(
+  source: string,
+  folder: string,
+  hasVersion3: boolean,
+): Promise<ConfirmedByBackup> {
   const program = join(source, 'cluster/src/cli/main.ts')
   const scratch = mkdtempSync(join(tmpdir(), 'synod-write-'))
   const cluster = new RealCluster(join(scratch, 'data'), await freeBasePort(), program)
@@ -21,7 +26,10 @@ export async function writeBackup(source: string, folder: string): Promise<Confi
     const config = join(scratch, 'cluster.yaml')
     writeFileSync(
       config,
-      JSON.stringify({ keyspaces: { presence: { replication: 'registers' } }, ...settings }),
+      JSON.stringify({
+        keyspaces: { presence: { replication: 'registers' }, ...(hasVersion3 && vrSettings) },
+        ...settings,
+      }),
     )
     return cluster.start('--config', config)
   }
@@ -30,11 +38,18 @@ export async function writeBackup(source: string, folder: string): Promise<Confi
     // Backups are enabled at the second start, so that the full backup is not empty.
     await start({})
     const { retries, paths, orders } = await writeInitialData(cluster)
+    const added = hasVersion3 ? await addVersion3Features(cluster) : undefined
+    if (added !== undefined) {
+      retries.push(...added.retries)
+      paths.push(...added.reads.map(({ path }) => path))
+    }
+    const keyspaces = ['kv', addedKeyspace, ...(hasVersion3 ? [vrKeyspace] : [])]
     await cluster.stop()
     await start({ backup: { folder, momentsMs: 1_000 } })
     const load = ['load', 'shop', '--create', '--users', '4', '--rate', '10', '--seconds', '600']
     users = spawn(process.execPath, [program, ...load, '--data', cluster.data], { stdio: 'ignore' })
     await nextRestorePoint(program, folder)
+    const base = newestBackup(folder)
 
     const record = async (writes: readonly Asked[]): Promise<RestorePoint> => {
       retries.push(...(await sendAll(cluster.url(0), writes)))
@@ -42,17 +57,17 @@ export async function writeBackup(source: string, folder: string): Promise<Confi
       return { at: await nextRestorePoint(program, folder), reads, retries: [...retries] }
     }
     const earlier = await record([
-      ...changes('earlier', orders[0]),
+      ...changes('earlier', orders[0], keyspaces),
       { method: 'PUT', path: '/kv/kv/deleted-later', key: 'create', body: 'two bicycles' },
     ])
     const latest = await record([
-      ...changes('latest', orders[1]),
+      ...changes('latest', orders[1], keyspaces),
       { method: 'DELETE', path: '/kv/kv/deleted-later', key: 'delete' },
       { method: 'PUT', path: '/kv/kv/created-later', key: 'create later', body: 'a tandem' },
     ])
     await cluster.killAll()
-    assert.equal(readdirSync(folder).length, 1, 'all restore points belong to one full backup')
-    return { earlier, latest }
+    keepOnly(folder, base)
+    return { earlier, latest, ...(added !== undefined && { readReplica: added.readReplica }) }
   } finally {
     users?.kill('SIGKILL')
     await cluster.killAll()
@@ -60,10 +75,20 @@ export async function writeBackup(source: string, folder: string): Promise<Confi
   }
 }
 
+export function newestBackup(folder: string): string | undefined {
+  return globSync(join(folder, '*.synod')).sort().at(-1)
+}
+
+/** An election can start another full backup. Removes those before `base`, and throws if one came after it. */
+export function keepOnly(folder: string, base: string | undefined): void {
+  assert.equal(newestBackup(folder), base, 'all restore points belong to one full backup')
+  for (const file of globSync(join(folder, '*.synod'))) if (file !== base) rmSync(file)
+}
+
 interface InitialData {
   readonly retries: Exchange[]
   /** Read at each restore point. */
-  readonly paths: readonly string[]
+  readonly paths: string[]
   /** Not checked out yet. */
   readonly orders: readonly [string, string]
 }
@@ -89,23 +114,23 @@ async function writeInitialData(cluster: RealCluster): Promise<InitialData> {
   return { retries: [...retries], paths, orders }
 }
 
-function changes(phase: string, order: string): Asked[] {
+function changes(phase: string, order: string, keyspaces: readonly string[]): Asked[] {
   return [
-    ...['kv', addedKeyspace].map(keyspace => increment(keyspace, movedKey, `${keyspace} ${phase}`)),
+    ...keyspaces.map(keyspace => increment(keyspace, movedKey, `${keyspace} ${phase}`)),
     { method: 'POST', path: `/orders/checkout/${order}`, key: `checkout ${phase}` },
   ]
 }
 
 /** Waits for a restore point that has every write acknowledged so far and no later one. Returns its time. */
-async function nextRestorePoint(program: string, folder: string): Promise<string> {
+export async function nextRestorePoint(program: string, folder: string, clockOffsetMs = 0): Promise<string> {
   // A restore point is stamped after its cut, and the time is rounded up to a second.
-  const earliestMs = Date.now() + 2_000
+  const earliestMs = Date.now() + clockOffsetMs + 2_000
   let atMs = 0
   await until('a later restore point exists', async () => {
     const output = await outputOf(runProgram(program, 'backup', '--list', folder, '--json'))
     atMs = Math.max(...(JSON.parse(output) as { toMs: number }[]).map(({ toMs }) => toMs))
     return atMs > earliestMs
   })
-  await until('its time has passed', () => Date.now() > atMs)
+  await until('its time has passed', () => Date.now() + clockOffsetMs > atMs)
   return new Date(atMs).toISOString()
 }

@@ -1,7 +1,7 @@
 /** Lets a released cluster with the shop work, kills it in the middle, and returns what its clients knew. */
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
-import { globSync, rmSync, writeFileSync } from 'node:fs'
+import { type ChildProcess, spawn } from 'node:child_process'
+import { globSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { connect } from '../../cluster/src/client/index.ts'
@@ -11,7 +11,9 @@ import { Shop } from '../processes/shop.fixture.ts'
 import { outputOf } from './commands.ts'
 import { type Asked, ask, type ConfirmedByCluster, type Count, type Exchange, routesOf } from './confirmed.ts'
 import { addKeyspaceAndMoveShard } from './reconfigure.ts'
+import { assertMarkers, checkpointed, logOnly, removeRecordings } from './stored-files.ts'
 import { topologyOf } from './topology.ts'
+import { addVersion3Features, advanceVrView, loggedKeyspaces, vrSettings } from './version3.ts'
 
 export interface WriteOptions {
   /** The release. */
@@ -21,6 +23,8 @@ export interface WriteOptions {
   readonly quorums: string | undefined
   /** Whether the release can add keyspaces, move shards and replace nodes. */
   readonly canReconfigure: boolean
+  /** Whether it has cluster version 3: state files, VR, named tokens and read replicas. */
+  readonly hasVersion3: boolean
 }
 
 const startStock = 100
@@ -34,6 +38,7 @@ export async function writeCluster({
   data,
   quorums,
   canReconfigure,
+  hasVersion3,
 }: WriteOptions): Promise<ConfirmedByCluster> {
   const program = join(source, 'cluster/src/cli/main.ts')
   const cluster = new RealCluster(data, await freeBasePort(), program)
@@ -41,7 +46,13 @@ export async function writeCluster({
   // A node that votes for a quorum keyspace cannot be replaced.
   const votes = canReconfigure ? { weights: { n2: 0 } } : {}
   const keyspaces = quorums === undefined ? {} : { [quorums]: { replication: 'registers', ...votes } }
-  writeFileSync(config, JSON.stringify({ data, keyspaces }))
+  writeFileSync(
+    config,
+    JSON.stringify({ data, deadlineMs: 60_000, keyspaces: { ...keyspaces, ...(hasVersion3 && vrSettings) } }),
+  )
+  mkdirSync(data)
+  writeFileSync(join(data, 'secret'), 'the secret of a test fixture\n', { mode: 0o600 })
+  let users: ChildProcess | undefined
   try {
     await cluster.start('--config', config, '--faults')
     const shop = new Shop(cluster)
@@ -55,6 +66,13 @@ export async function writeCluster({
     const [paid, unanswered] = await Promise.all(doubtful.map(() => orderThree(shop, user)))
     assert.ok(paid !== undefined && unanswered !== undefined)
 
+    const added = hasVersion3 ? await addVersion3Features(cluster) : undefined
+    if (added !== undefined) {
+      reads.push(...added.reads, ...(await writeMarker(cluster, checkpointed)))
+      retries.push(...added.retries)
+    }
+    // The node that replaces n2 gets the next free name.
+    const successor = added === undefined ? 'n4' : 'n5'
     if (canReconfigure) {
       const moved = await addKeyspaceAndMoveShard(cluster)
       reads.push(...moved.reads)
@@ -65,10 +83,13 @@ export async function writeCluster({
       removeRecordings(join(data, 'n1'))
       await cluster.start('--config', config, '--faults')
     }
+    // Signals and faults go through the dashboard, which starts last.
+    await cluster.allReady()
+    const vrView = hasVersion3 ? await advanceVrView(cluster.url(0), [successor, 'n3', 'n1']) : undefined
     const topology = canReconfigure ? await topologyOf(cluster) : undefined
 
     const load = ['load', 'shop', '--create', '--users', '4', '--rate', '5', '--seconds', '600']
-    const users = spawn(process.execPath, [program, ...load, '--data', data], { stdio: 'ignore' })
+    users = spawn(process.execPath, [program, ...load, '--data', data], { stdio: 'ignore' })
     const clients = Array.from({ length: countingClients }, (_, at) => new CountingClient(cluster, at))
     await allCount(clients)
     // Not a leader of orders or stock, whose transactions are to be left in doubt.
@@ -77,11 +98,11 @@ export async function writeCluster({
     await cluster.allReady()
     if (canReconfigure) {
       // Faults drop only messages between nodes, so the two groups of a checkout need different leaders.
-      await outputOf(cluster.cli('lead', 'orders.0', 'n1'))
-      await outputOf(cluster.cli('lead', 'stock.0', 'n4'))
+      for (const [group, node] of Object.entries({ 'orders.0': 'n1', 'stock.0': successor }))
+        await until(`${node} leads ${group}`, async () => (await cluster.cli('lead', group, node)).code === 0)
     }
 
-    await cluster.fault({ kind: 'drop', messageType: 'finish' })
+    await dropAll(cluster, 'finish')
     const checkout = ({ order }: { order: string }): Asked => ({
       method: 'POST',
       path: `/orders/checkout/${order}`,
@@ -89,15 +110,16 @@ export async function writeCluster({
     })
     const answered = await ask(cluster.url(0), checkout(paid))
     assert.equal(answered.status, 200)
-    await cluster.fault({ kind: 'drop', messageType: 'vote' })
+    await dropAll(cluster, 'vote')
     // The cluster is killed before it can answer.
     const cutOff = Promise.allSettled([ask(cluster.url(0), checkout(unanswered))])
     const inDoubt = await transactionsInDoubt(cluster)
+    if (hasVersion3) reads.push(...(await freezeBeforeCheckpoint(cluster)))
     await cluster.killAll()
-    users.kill('SIGKILL')
+    const counts = await Promise.all(clients.map(client => client.end()))
     assert.equal((await cutOff)[0].status, 'rejected')
     // What one node recorded is enough. It is most of the folder.
-    for (const node of ['n2', 'n3', 'n4']) removeRecordings(join(data, node))
+    for (const node of ['n2', 'n3', 'n4', 'n5']) removeRecordings(join(data, node))
     for (const file of globSync(join(data, 'dashboard/traces.db*'))) rmSync(file)
     return {
       routes,
@@ -108,17 +130,51 @@ export async function writeCluster({
         { ...read(`/payment/status/${user}/${paid.order}`), answer: { paid: true } },
       ],
       retries: [...retries, answered],
-      counts: await Promise.all(clients.map(client => client.end())),
+      ...(added !== undefined && { readReplica: added.readReplica }),
+      ...(vrView !== undefined && { vrView }),
+      counts,
       inDoubt,
       unanswered: { ...unanswered, stock: startStock },
     }
   } finally {
+    users?.kill('SIGKILL')
     if (cluster.processes().length > 0) await cluster.killAll()
   }
 }
 
-function removeRecordings(folder: string): void {
-  for (const file of globSync(join(folder, '*.rec'))) rmSync(file)
+/** Stores the marker with Paxos and with VR. Returns the reads that must find it. */
+function writeMarker(cluster: RealCluster, marker: string): Promise<Exchange[]> {
+  const writes = loggedKeyspaces.map(async keyspace => {
+    const path = `/kv/${keyspace}/${marker}`
+    const { status, answer } = await ask(cluster.url(0), { method: 'PUT', path, body: marker })
+    assert.equal(status, 200)
+    return { ...read(path), answer }
+  })
+  return Promise.all(writes)
+}
+
+/** Repeats a last write until the processes are frozen before its checkpoint. Returns the reads that must find it. */
+async function freezeBeforeCheckpoint(cluster: RealCluster): Promise<Exchange[]> {
+  const processes = cluster.processes().filter(({ command }) => command.includes('node.yaml'))
+  assert.notEqual(processes.length, 0)
+  const reads: Exchange[] = []
+  let attempt = 0
+  await until('the last write is only in the log', async () => {
+    const marker = `${attempt++}-${logOnly}`
+    for (const { pid } of processes) process.kill(pid, 'SIGCONT')
+    reads.push(...(await writeMarker(cluster, marker)))
+    for (const { pid } of processes) process.kill(pid, 'SIGSTOP')
+    for (const keyspace of loggedKeyspaces) assertMarkers(cluster.data, `${keyspace}.*`, marker)
+    return true
+  })
+  return reads
+}
+
+/** A rule that drops all messages of a type can be added twice, so an unknown outcome is retried. */
+function dropAll(cluster: RealCluster, messageType: string): Promise<void> {
+  return until(`${messageType} is dropped`, () =>
+    cluster.fault({ kind: 'drop', messageType }).then(() => true),
+  )
 }
 
 const read = (path: string) => ({ method: 'GET', path, status: 200 })
@@ -275,6 +331,6 @@ async function transactionsInDoubt(cluster: RealCluster): Promise<readonly strin
     inDoubt = (group?.inDoubt ?? []).map(({ tx }) => tx).filter(tx => tx.startsWith('key.'))
     return inDoubt.length === doubtful.length
   }
-  await until('two transactions are in doubt', seen, 8_000)
+  await until('two transactions are in doubt', seen)
   return inDoubt
 }

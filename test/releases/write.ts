@@ -7,7 +7,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pack } from './packed.ts'
 import { checkOut } from './released.ts'
+import { removeLocalPaths } from './stored-files.ts'
 import { writeBackup } from './write-backup.ts'
+import { writeClub } from './write-club.ts'
 import { writeCluster } from './write-cluster.ts'
 import { writeOffice } from './write-office.ts'
 import { writeWarehouse } from './write-warehouse.ts'
@@ -15,20 +17,23 @@ import { writeWarehouse } from './write-warehouse.ts'
 /** Some moments cannot be forced: an election may come in between. */
 const mostTries = 5
 
-type Kind = 'cluster' | 'office' | 'warehouse' | 'backup'
+type Kind = 'cluster' | 'office' | 'warehouse' | 'backup' | 'club'
 interface Features {
   readonly kinds: readonly Kind[]
   readonly quorums: string | undefined
   readonly canReconfigure: boolean
+  readonly hasVersion3: boolean
 }
 const current: Features = {
-  kinds: ['cluster', 'office', 'warehouse', 'backup'],
+  kinds: ['cluster', 'warehouse', 'backup', 'club'],
   quorums: 'presence',
   canReconfigure: true,
+  hasVersion3: true,
 }
 const earlier: Readonly<Record<string, Features>> = {
-  cdf0ece: { kinds: ['cluster'], quorums: undefined, canReconfigure: false },
-  f3f364cc: { kinds: ['cluster', 'office'], quorums: 'presence', canReconfigure: false },
+  cdf0ece: { kinds: ['cluster'], quorums: undefined, canReconfigure: false, hasVersion3: false },
+  f3f364cc: { kinds: ['cluster', 'office'], quorums: 'presence', canReconfigure: false, hasVersion3: false },
+  d7cd9f5c: { ...current, kinds: ['cluster', 'office', 'warehouse', 'backup'], hasVersion3: false },
 }
 
 const [commit, ...selected] = process.argv.slice(2)
@@ -42,7 +47,8 @@ const writers: Readonly<Record<Kind, (data: string) => Promise<unknown>>> = {
   cluster: data => writeCluster({ source, data, ...features }),
   office: data => writeOffice(source, data),
   warehouse: data => writeWarehouse(source, data),
-  backup: data => writeBackup(source, data),
+  backup: data => writeBackup(source, data, features.hasVersion3),
+  club: data => writeClub(source, data),
 }
 for (const kind of kinds)
   if (selected.length === 0 || selected.includes(kind)) await write(kind, writers[kind])
@@ -55,6 +61,7 @@ async function write(kind: string, work: (data: string) => Promise<unknown>): Pr
     return work(join(folder, 'data'))
   })
   writeFileSync(join(folder, 'confirmed.json'), JSON.stringify(confirmed))
+  removeLocalPaths(folder, source)
   const file = join(import.meta.dirname, 'folders', `${commit}-${kind}.tar.br`)
   mkdirSync(join(import.meta.dirname, 'folders'), { recursive: true })
   await pack(folder, file)
@@ -68,7 +75,7 @@ async function retried<T>(work: () => Promise<T>): Promise<T> {
       return await work()
     } catch (error) {
       if (tries === mostTries) throw error
-      console.error(`try ${tries}: ${error}`)
+      console.error(`try ${tries}:`, error)
     }
   }
 }
