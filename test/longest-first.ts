@@ -8,6 +8,7 @@ const longest = [
     'delivery',
     'chaos',
     'stories',
+    'programs-686c67cb',
     'programs-d7cd9f5c',
     'programs-f3f364cc',
     'programs-cdf0ece',
@@ -17,6 +18,8 @@ const longest = [
   ],
   ...[
     'mixed',
+    'mixed-club',
+    'mixed-sagas',
     'folders',
     'operations',
     'packages',

@@ -3,28 +3,26 @@ import { execFile } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { levels, newestLevel } from '@synod/runtime/host'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { release } from '../../cluster/src/config/release.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { cli, main, until } from '../processes/cluster.fixture.ts'
+import { CountedLoad } from '../processes/counted-load.fixture.ts'
 import { type Load, startLoad } from '../processes/load.fixture.ts'
 import { localMembers, Nodes } from '../processes/nodes.fixture.ts'
 import { outputOf } from './commands.ts'
+import { leadAll } from './leaders.ts'
 import { Offices, officeOf, officeToday } from './offices.ts'
-import { checkOut } from './released.ts'
+import { checkOut, releases } from './released.ts'
 
 /** Stays the released one. */
 const old = 'n3'
+const newest = levels.find(({ level }) => level === newestLevel)
 const replaced = new Set<string>()
 let source: string
 let nodes: Nodes
 
-async function leadsAll(leader: string): Promise<void> {
-  for (const { group } of await nodes.groups('n1')) {
-    const { code, stderr } = await cli('lead', group, leader, '--url', nodes.url('n1'))
-    expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
-  }
-}
 async function goesOn(load: Load): Promise<void> {
   const before = load.steps()
   await until('users go on', () => load.steps() > before + 50)
@@ -51,14 +49,14 @@ async function runs(id: string, release: 'released' | 'today'): Promise<void> {
 }
 
 /** Runs a cluster of the release for the tests of the current suite. */
-function useReleasedCluster(commit: string): void {
+function useReleasedCluster(commit: string, keyspaces: object = {}): void {
   beforeAll(async () => {
     replaced.clear()
     source = await checkOut(commit)
     const released = join(source, 'cluster/src/cli/main.ts')
     nodes = new Nodes({
       members: localMembers(await freeBasePort()),
-      config: { faults: true },
+      config: { faults: true, keyspaces },
       command: id => [process.execPath, replaced.has(id) ? main : released, 'node', '--config'],
     })
     await nodes.startAll()
@@ -70,8 +68,8 @@ function useReleasedCluster(commit: string): void {
 }
 
 /** Starts a cluster of the release and upgrades two of its nodes. `adminStatus`: its response to /admin without a token. */
-function testMixedCluster(commit: string, adminStatus: number): void {
-  useReleasedCluster(commit)
+function testMixedCluster(commit: string, adminStatus: number, keyspaces: object = {}): void {
+  useReleasedCluster(commit, keyspaces)
 
   test('nodes are replaced in turn, while users buy', async () => {
     // [MS40] A second secret does not change the handshake.
@@ -93,7 +91,7 @@ function testMixedCluster(commit: string, adminStatus: number): void {
   test('each node leads all groups in turn, while users buy', async () => {
     const load = await startLoad('shop', nodes.url('n1'), { create: true })
     for (const leader of ['n1', 'n2', old]) {
-      await leadsAll(leader)
+      await leadAll(nodes, leader)
       await goesOn(load)
     }
     await load.end()
@@ -162,7 +160,7 @@ function testFinalization(releaseName: string): void {
   test('[LV2] until somebody confirms, a node can go back, and forward again', async () => {
     const load = await startLoad('shop', nodes.url('n2'), { create: true })
     const early = await upgrade('--confirm')
-    expect(early.stderr).toContain(`n3 runs ${releaseName}: restart it with 0.3.0 first`)
+    expect(early.stderr).toContain(`n3 runs ${releaseName}: restart it with ${newest?.release} first`)
     await runs('n1', 'released')
     await goesOn(load)
     await runs('n1', 'today')
@@ -179,8 +177,9 @@ function testFinalization(releaseName: string): void {
     const load = await startLoad('shop', nodes.url('n1'), { create: true })
     await expect.poll(async () => (await upgrade('--confirm')).code).toBe(0)
     await runs('n2', 'today')
-    const levels = () => Promise.all(nodes.ids.map(id => nodes.admin(new URL('/admin/level', nodes.url(id)))))
-    await expect.poll(levels).toEqual(nodes.ids.map(() => ({ level: 3, since: '0.3.0' })))
+    const reported = () =>
+      Promise.all(nodes.ids.map(id => nodes.admin(new URL('/admin/level', nodes.url(id)))))
+    await expect.poll(reported).toEqual(nodes.ids.map(() => ({ level: newestLevel, since: newest?.release })))
     await goesOn(load)
     await load.end()
     await nodes.verified()
@@ -191,21 +190,29 @@ function testFinalization(releaseName: string): void {
     replaced.delete('n2')
     const withData = nodes.start('n2')
     expect(await withData.ended).not.toBe(0)
-    expect(withData.said()).toContain('its format is version 9, this program reads version 7')
+    expect(withData.said()).toContain(`its format is version ${newest?.file}, this program reads version`)
     rmSync(nodes.data('n2'), { recursive: true })
     const empty = nodes.start('n2')
-    const refusal = 'this cluster has finalized 0.3.0: run that or a later release on n2'
+    const refusal = `this cluster has finalized ${newest?.release}: run that or a later release on n2`
     await until('it is refused', () => empty.said().includes(refusal))
     await runs('n2', 'today')
     await nodes.verified()
   })
 }
 
+/** Takes a backup from an upgraded node, and reads it with the released command. */
+async function verifyBackupWithRelease(name: string): Promise<string> {
+  const file = join(nodes.folder, name)
+  await outputOf(cli('backup', file, '--url', nodes.url('n1')))
+  const args = [join(source, 'cluster/src/cli/main.ts'), 'verify', file]
+  return (await promisify(execFile)(process.execPath, args)).stdout
+}
+
 describe('from f3f364cc', () => {
   testMixedCluster('f3f364cc', 200)
 
   test('[DT1] the released node drops messages that it does not know, and goes on', async () => {
-    await leadsAll(old)
+    await leadAll(nodes, old)
     const load = await startLoad('shop', nodes.url('n1'), { create: true })
     const faults = new URL('/admin/faults', nodes.url('n1'))
     await nodes.admin(faults, {
@@ -225,14 +232,6 @@ describe('from f3f364cc', () => {
 })
 
 describe('from d7cd9f5c', () => {
-  /** Takes a backup from an upgraded node, and reads it with the released command. */
-  async function verifyBackupWithRelease(name: string): Promise<string> {
-    const file = join(nodes.folder, name)
-    await outputOf(cli('backup', file, '--url', nodes.url('n1')))
-    const args = [join(source, 'cluster/src/cli/main.ts'), 'verify', file]
-    return (await promisify(execFile)(process.execPath, args)).stdout
-  }
-
   testMixedCluster('d7cd9f5c', 401)
 
   test('[LV5] the release reads a backup taken before the upgrade is finalized', async () => {
@@ -244,6 +243,35 @@ describe('from d7cd9f5c', () => {
   test('[LV5] the release rejects a backup taken afterwards', async () => {
     await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow('needs Synod 0.3.0')
   })
+})
+
+describe('from 686c67cb', () => {
+  const { version, clusterVersion } = releases['686c67cb']
+  testMixedCluster('686c67cb', 401, { stock: { replication: 'vr' } })
+
+  test('[LV5] the release reads a backup taken before the upgrade is finalized', async () => {
+    await verifyBackupWithRelease('before.synod')
+  })
+
+  test('[LV2] all nodes upgrade and roll back under load', async () => {
+    const load = await CountedLoad.create(nodes)
+    await load.during(() => runs(old, 'today'))
+    for (const id of nodes.ids) await load.during(() => runs(id, 'released'))
+    expect(await load.storedIn(nodes)).toEqual(load.acknowledged)
+    for (const id of ['n1', 'n2']) await load.during(() => runs(id, 'today'))
+    expect(await load.storedIn(nodes)).toEqual(load.acknowledged)
+    await nodes.verified()
+  })
+
+  if (clusterVersion < newestLevel) testFinalization(version)
+  else {
+    test('[LV2] without a new cluster version, finalizing does not prevent a rollback', async () => {
+      await runs(old, 'today')
+      await outputOf(upgrade('--confirm'))
+      await runs('n1', 'released')
+      await nodes.verified()
+    })
+  }
 })
 
 describe('a disk that is lost during finalization', () => {
@@ -270,7 +298,7 @@ describe('a disk that is lost during finalization', () => {
     nodes.start('n3')
     await nodes.ready('n3')
     await outputOf(createToken())
-    await leadsAll('n3')
+    await leadAll(nodes, 'n3')
     for (const key of ['1', '2'])
       expect(await (await fetch(`${nodes.url('n3')}/kv/kv/${key}`)).json()).toMatchObject({
         value: Number(key),

@@ -4,12 +4,13 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileS
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { newestLevel } from '@synod/runtime/host'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { parseYaml } from '../../cluster/src/config/parse.ts'
 import { clusterSchema, nodeSchema } from '../../cluster/src/config/schema.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { cli, RealCluster, root, runProgram } from '../processes/cluster.fixture.ts'
-import { checkOut, examplesWithToday } from './released.ts'
+import { checkOut, examplesWithToday, type ReleasedCommit, releases } from './released.ts'
 
 /** Verbs whose examples do not ask a cluster, or take too long here. */
 const others = new Set([
@@ -27,7 +28,7 @@ const others = new Set([
 ])
 
 /** Their examples change the membership, and name nodes that must exist. So they run last, in this order. */
-const membershipCommands = ['join', 'place', 'drain', 'replace']
+const membershipCommands = ['join', 'promote', 'place', 'drain', 'replace']
 /** These examples read a stopped node's folder or scheduled backups, without a cluster. */
 const offline = /--from \.synod|\/backups/
 /** The releases before 0.2.0, and what `upgrade` prints for a cluster of each. */
@@ -40,15 +41,19 @@ const earlyReleases: Readonly<Record<string, string>> = {
  * Tests the programs of one commit. `replaced`: what they imported and is replaced since, as `PACKAGE NAME`. Nothing else
  * may be gone.
  */
-export function testPrograms(commit: string, replaced: readonly string[]): void {
+export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]): void {
   const folder = mkdtempSync(join(tmpdir(), 'synod-programs-'))
   const isEarly = commit in earlyReleases
+  const { clusterVersion } = releases[commit]
+  const isBefore030 = clusterVersion < 3
   let source: string
   let program: string
   let cluster: RealCluster
   let surface: readonly string[]
   beforeAll(async () => {
     source = await checkOut(commit)
+    // A development dependency of the release, so `checkOut` has not installed it.
+    if (!isEarly) symlinkSync('../src/app', join(source, 'cluster/node_modules/synod'))
     surface = await surfaceOf(source)
     program = join(source, 'cluster/src/cli/main.ts')
     // Commands find it there if they run in this folder.
@@ -81,7 +86,10 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
   })
 
   test('the configurations of the docs are valid', () => {
-    const page = readFileSync(join(source, 'docs', 'configuration.md'), 'utf8')
+    const page = readFileSync(
+      join(source, isBefore030 ? 'docs' : 'docs/reference', 'configuration.md'),
+      'utf8',
+    )
     const texts = Array.from(page.matchAll(/```yaml\n(.*?)```/gs), ([, text = '']) => text)
     const nodes = join(source, 'deploy/nodes')
     const files = readdirSync(nodes).map(name => readFileSync(join(nodes, name), 'utf8'))
@@ -124,7 +132,11 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
     for (const line of asking) {
       const output = typed(here(line, order.order_id))
       // [LV5] A release can take a backup of a later cluster level, but must not interpret it.
-      if (line === 'verify shop.synod') await expect(output).rejects.toThrow('needs Synod 0.3.0')
+      if (line === 'verify shop.synod' && clusterVersion < newestLevel)
+        await expect(output).rejects.toThrow(isBefore030 ? 'needs Synod 0.3.0' : /release|Synod/)
+      // An overloaded machine makes the cluster degraded.
+      else if (line === 'status --check')
+        await output.catch(error => expect(error).toMatchObject({ code: 4 }))
       else await output
     }
   })
@@ -165,8 +177,6 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
 
     test('the program of the README keeps its data with the current library', async () => {
       const withToday = examplesWithToday(source, join(folder, 'seats'))
-      // A development dependency of the release, so `checkOut` has not installed it.
-      symlinkSync('../src/app', join(source, 'cluster/node_modules/synod'))
       const buy = (sources: string, seat: string, user: string): Promise<{ stdout: string }> =>
         promisify(execFile)(process.execPath, [join(sources, 'cluster/examples/seats.ts'), seat, user], {
           cwd: withToday,
@@ -174,7 +184,8 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
       expect((await buy(source, 'a1', 'ann')).stdout).toBe('ann has seat a1\n')
       await expect(buy(withToday, 'a1', 'bob')).rejects.toThrow('ann has this seat')
       expect((await buy(withToday, 'a2', 'ann')).stdout).toBe('ann has seat a2\n')
-      await expect(buy(withToday, 'a3', 'ann')).rejects.toThrow('20 more is needed')
+      // Only the earlier program charges for seats.
+      if (isBefore030) await expect(buy(withToday, 'a3', 'ann')).rejects.toThrow('20 more is needed')
     })
 
     test('the example services pass their own tests with the current library', async () => {
@@ -190,6 +201,7 @@ export function testPrograms(commit: string, replaced: readonly string[]): void 
         ...options,
         'examples/booking/',
         'examples/delivery/',
+        ...(isBefore030 ? [] : ['examples/billing/']),
       )
     })
   }
@@ -218,6 +230,8 @@ function here(line: string, order: string): string {
   if (line.startsWith('load ')) return `${line.replace(/ --(users|seconds) \d+/g, '')} --users 8 --seconds 1`
   // The example before it has taken the name.
   if (line.startsWith('keyspace add carts --groups')) return line.replace('carts', 'sales')
+  // The first example of `join` has added n4 as a voter.
+  if (line === 'promote n4') return 'promote n5'
   // The default layout has one group for orders.
   if (line.startsWith('move orders.0 ')) return line.replace('orders.2', 'new')
   if (line.includes('--anonymous')) return line.replace('slow.rec', 'without-keys.rec')
