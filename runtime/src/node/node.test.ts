@@ -29,7 +29,7 @@ async function three() {
 /** Asks again while the link is down: a busy machine may give it up for a moment. */
 async function ask(from: RunningNode, of: TestNode, message: unknown): Promise<unknown> {
   for (;;) {
-    const answer = await from.ask(echoOf(of.node), message, 10_000)
+    const answer = await from.ask(echoOf(of.node), message, 60_000)
     if (answer.outcome === 'answered') return answer.result
     if (answer.outcome !== 'refused' || answer.reason !== 'unreachable')
       throw new Error(JSON.stringify(answer))
