@@ -54,7 +54,7 @@ export function filesOf(suite: SuiteName): Readonly<Record<VitestStage, readonly
     return {
       unit: unit.filter(file => !slowUnitFiles.includes(file)),
       processes: named('processes', ['lifecycle', 'access', 'host-process']),
-      releases: named('releases', ['folders', 'backups', 'rolling']),
+      releases: named('releases', ['exports', 'folders', 'backups', 'rolling']),
       packages: named('processes', ['built-packages']),
       operators: named('processes', ['operators-fixed']),
       chaos: [],
