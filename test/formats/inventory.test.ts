@@ -12,7 +12,7 @@ import {
 } from './inventory.ts'
 
 /** Changes only with a release (SPEC.md). */
-const checksumAtRelease = 'ac32c4d88a4f201400ad95d55459a9afd45a0f47596d30d47307adb85d006bfe'
+const checksumAtRelease = '1f8baa44c1c39b19fbcc15ef985c6d6969e2c55c4fb23ad52c2dee78c0b9e81c'
 
 describe('inventory.txt', () => {
   const text = readFileSync(inventoryPath, 'utf8')

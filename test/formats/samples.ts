@@ -10,7 +10,7 @@ import { slotKey } from '../../actors/src/replicated/log-storage.ts'
 import { encodeHeader, headerKey, localPrefix, rowPrefix } from '../../actors/src/replicated/store-format.ts'
 import { replications } from '../../actors/src/replications.ts'
 import { anchorKey } from '../../actors/src/services/anchor.ts'
-import { quorums } from '../../actors/src/sharding/initial-map.ts'
+import { initialMap, quorums } from '../../actors/src/sharding/initial-map.ts'
 import { directoryGroup, placement } from '../../actors/src/sharding/shard-map.ts'
 import { measures } from '../../actors/src/shop/measures.ts'
 import { shopKeyspaces } from '../../actors/src/shop/order.ts'
@@ -22,16 +22,24 @@ import { tables, txKey } from '../../actors/src/transactions/rows.ts'
 import { counter } from '../../cluster/src/app/actors/counter.ts'
 import { actor } from '../../cluster/src/app/actors/definition.ts'
 import { keyspace } from '../../cluster/src/app/actors/keys.ts'
+import { sortable } from '../../cluster/src/app/actors/timer-index.ts'
 import { entryKey, entryPrefix, markerKey } from '../../cluster/src/app/collections/format.ts'
 import { tombstoneWrites } from '../../cluster/src/app/erasure/tombstones.ts'
 import { onceType } from '../../cluster/src/app/idempotency/records.ts'
+import { path as libraryPath } from '../../cluster/src/app/join-options.ts'
 import { storedName } from '../../cluster/src/app/queries/definitions.ts'
 import { encodeElements } from '../../cluster/src/app/queries/encoding.ts'
+import { digestOf as sagaDigest } from '../../cluster/src/app/sagas/journal-actor.ts'
 import { isJournalState, timerNames } from '../../cluster/src/app/sagas/journal-format.ts'
 import { rowsOf } from '../../cluster/src/app/transactions/store.ts'
 import { cursorOf } from '../../cluster/src/app/watch/cursor.ts'
-import { encodeFrame, guardGroup, signature } from '../../cluster/src/backup/format.ts'
-import { tokenPrefix } from '../../cluster/src/node/http/token-verifier.ts'
+import { encodeFrame, guardGroup, signature, type Timeline } from '../../cluster/src/backup/format.ts'
+import { firstIncarnation } from '../../cluster/src/backup/timeline.ts'
+import { digestOf as mapDigest } from '../../cluster/src/config/agreement.ts'
+import type { Principal } from '../../cluster/src/node/edge/principal.ts'
+import { adminToken, viewerToken } from '../../cluster/src/node/http/access.ts'
+import { hashToken, tokenPrefix } from '../../cluster/src/node/http/token-verifier.ts'
+import { idOf as idempotencyId } from '../../cluster/src/node/routes/idempotency.ts'
 import { writeHandle } from '../../cluster/src/node/routes/tx-id.ts'
 import { clientPath } from '../../cluster/src/node/socket/client-socket.ts'
 import { briefAnswers, closeCodes as clientCloseCodes } from '../../cluster/src/node/socket/socket-codes.ts'
@@ -45,6 +53,7 @@ import { meshPath } from '../../runtime/src/mesh/peer.ts'
 import { magic, version } from '../../runtime/src/recorder/layout.ts'
 import { replaced, shapes } from '../../runtime/src/shapes.ts'
 import { encodeBlock } from '../../runtime/src/state/block.ts'
+import { storedKey } from '../../runtime/src/storage/stored-key.ts'
 import { encodeEntry } from '../../runtime/src/storage/turn-entry.ts'
 import { mergeWrites } from '../../runtime/src/storage/turn-writes.ts'
 import { type Inventory, quoted } from './inventory.ts'
@@ -57,6 +66,7 @@ export function addSamples(inventory: Inventory): void {
   for (const [subject, value] of Object.entries({
     ...constants(),
     ...keys(),
+    ...digests(),
     ...encodings(),
     ...handshake(),
   }))
@@ -82,18 +92,19 @@ function constants(): Record<string, unknown> {
   return {
     'backup file': { signature: signature.toString(), guard: guardGroup },
     'client socket': { path: clientPath, protocol: briefAnswers },
-    'client socket close codes': Object.values(clientCloseCodes),
+    'client socket close codes': clientCloseCodes,
     'cluster versions and file formats': levels.map(({ level, file }) => `${level}/${file}`),
     'codec shapes of earlier releases': Object.values(replaced),
     'group of the directory': directoryGroup,
     'index counter of failures': failedRows,
     keyspaces: [keyspace, ...shopKeyspaces],
     'library idempotency actor type': onceType,
+    'library path': libraryPath,
     'library saga state fields': ['$saga', '$signals'].filter(field => isJournalState({ [field]: {} })),
     'library saga timers': { wake, deadline, expire, wait },
     'machine * tables': onceTable,
     'machine shard tables': tables,
-    'mesh close codes': Object.values(closeCodes),
+    'mesh close codes': closeCodes,
     'mesh socket': { path: meshPath, exchange: exchangeQuery, version: wireVersion },
     'quorum stamp of all writers': everybody,
     'recording file': { magic: magic, version: version },
@@ -121,6 +132,7 @@ function keys(): Record<string, unknown> {
       state: hashEntries([['k', { a: [1] }]]),
     },
     'sample index key': encodeElements(['a', 1, true]),
+    'sample index key with escapes': Buffer.from(encodeElements(['\0😀', -1.5, false])),
     'sample index names': [storedName('carts', 'byUser'), ...placementIndexes(shard).map(({ name }) => name)],
     'sample key of a collection entry': entryKey(entryPrefix('carts', 'acme/7', 'items'), head, 7),
     'sample key of a collection marker': markerKey('acme/7', head),
@@ -129,8 +141,30 @@ function keys(): Record<string, unknown> {
     'sample key of a slot': slotKey(7),
     'sample key of a tombstone': tombstoneWrites('carts', 'acme/7', 0).map(({ key }) => key),
     'sample key of a transaction': [txKey(id), anchorKey('kv', id).key, doneName('s', 7)],
+    'sample stored key': Buffer.from(storedKey('aé\uff21😀')),
+    'sample timer position': sortable(1e6),
     'sample transaction handle': writeHandle({ id, keyspace: 'kv', key: 'k' }),
     'sample watch cursor': cursorOf({ point: 7, history: 8 }),
+  }
+}
+
+/** Hashes that one release stores or issues, and another recomputes. */
+function digests(): Record<string, string> {
+  const layout = { shards: 2, replicas: 3 }
+  const map = initialMap({
+    nodes: ['n1', 'n2', 'n3', 'n4'].map(nodeId),
+    keyspaces: { a: layout, b: { ...layout, replication: 'vr' }, c: { ...layout, replication: quorums } },
+  })
+  const handle = { id: { session: 's', sequence: 7 }, keyspace: 'kv', key: 'k' }
+  return {
+    'sample digest of a saga value': sagaDigest({ b: 1, a: [2] }),
+    'sample digest of a shard map': mapDigest(map),
+    'sample digest of a token': hashToken('t'),
+    'sample digest of an idempotency key': txKey(idempotencyId('a', 'k')),
+    'sample incarnation after a restore': firstIncarnation({ id: 't' } as Timeline, node),
+    'sample prefix of an operator token': adminToken('s').slice(0, 16),
+    'sample prefix of a viewer token': viewerToken('t').slice(0, 16),
+    'sample signed transaction handle': writeHandle(handle, { token: { signingKey: 'k' } } as Principal),
   }
 }
 

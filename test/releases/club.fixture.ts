@@ -129,6 +129,7 @@ function expectCall(
 }
 
 async function expectBufferedSignal(app: Offices, key: string): Promise<void> {
+  expect(await app.call(0, '/approve', { key })).toBe('duplicate')
   await app.call(0, '/start', { key })
   await expect.poll(() => app.call(1, '/status', { key })).toMatchObject({ state: 'completed' })
 }

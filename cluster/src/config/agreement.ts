@@ -110,7 +110,7 @@ export function agreementOf(
 }
 
 /** Hashes the places in words, not the map as it is written, because another release may write it differently. */
-function digestOf(map: ShardMap): string {
+export function digestOf(map: ShardMap): string {
   const places = [...placesOf(map)].map(([what, where]) => `${what} ${where}\n`)
   return createHash('sha256').update(places.sort().join('')).digest('hex').slice(0, 32)
 }

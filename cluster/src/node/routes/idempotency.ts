@@ -165,7 +165,7 @@ function refuseSeveral(c: Context): void {
   if (count > 1) throw new BadInput(`the request has ${count} Idempotency-Key headers: send only one`)
 }
 
-function idOf(...parts: readonly string[]): TxId {
+export function idOf(...parts: readonly string[]): TxId {
   return { session: `key.${digest(...parts)}`, sequence: 1 }
 }
 
