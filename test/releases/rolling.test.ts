@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { release } from '../../cluster/src/config/release.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
-import { main } from '../processes/cluster.fixture.ts'
+import { cli, main, runProgram } from '../processes/cluster.fixture.ts'
 import { CountedLoad } from '../processes/counted-load.fixture.ts'
 import { localMembers, Nodes } from '../processes/nodes.fixture.ts'
 import { leadAll } from './leaders.ts'
@@ -34,6 +34,9 @@ test(`[LV1, LV2] Paxos and VR lose no write in a rolling upgrade from ${latestRe
   await nodes.startAll()
   await expectOnAll(nodes, '/admin/level', { level: clusterVersion })
   const load = await CountedLoad.create(nodes)
+  const command = (...args: string[]) => cli(...args, '--url', nodes.url('n1'))
+  await expect.poll(async () => (await command('upgrade')).stdout).toContain('restart one node at a time')
+  const backup = join(nodes.folder, 'upgraded.synod')
 
   for (const target of [current, released]) {
     program = target.program
@@ -56,8 +59,11 @@ test(`[LV1, LV2] Paxos and VR lose no write in a rolling upgrade from ${latestRe
     await expectOnAll(nodes, '/admin/status', { release: target.version })
     await expectOnAll(nodes, '/admin/level', { level: clusterVersion })
     expect(await load.storedIn(nodes)).toEqual(load.acknowledged)
+    if (target === current) await expect.poll(() => command('backup', backup)).toMatchObject({ code: 0 })
   }
   await nodes.verified()
+  // A backup from the rollback window must remain usable after the rollback.
+  expect(await runProgram(released.program, 'verify', backup)).toMatchObject({ code: 0 })
 })
 
 async function expectOnAll(nodes: Nodes, path: string, expected: object): Promise<void> {

@@ -58,11 +58,9 @@ async function act(options: Options): Promise<void> {
   const again = sameCluster(options)
   const behind = nodes.filter(node => node.release !== release)
   if (await cannotMix(found)) throw new Failure(stopFirst)
+  const procedure = options.url === undefined ? clusterLine('upgrade', '--restart', ...again) : manualRestart
   if (behind.length === 0) print(`\nAll nodes run ${release}.`)
-  else
-    print(
-      `\n${release} is installed. To start a rolling upgrade: ${clusterLine('upgrade', '--restart', ...again)}`,
-    )
+  else print(`\n${release} is installed. To start a rolling upgrade: ${procedure}`)
   if (level !== undefined) print(wayBack(level, again))
 }
 
@@ -78,6 +76,9 @@ function wayBack({ since, next }: LevelNow, again: readonly string[]): string {
 async function order(found: FoundCluster, way: LevelOrder['way']): Promise<void> {
   await orderAny(found, '/level', { way } satisfies LevelOrder)
 }
+
+const manualRestart =
+  'restart one node at a time, and wait until /readyz returns 200 and the status command reports "Healthy" before the next'
 
 const stopFirst =
   'the running release does not support a rolling upgrade to this one: stop the cluster, and start it again'
@@ -96,10 +97,8 @@ async function cannotMix({ nodes, token }: FoundCluster): Promise<boolean> {
 async function restart(found: FoundCluster, options: Options): Promise<void> {
   if (await cannotMix(found)) throw new Failure(stopFirst)
   if (options.url !== undefined) {
-    const how =
-      'restart one node at a time, and wait until /readyz returns 200 and the status command reports "Healthy" before the next'
     throw new Failure(
-      `--restart requires the data folder of a local cluster; otherwise, ${how}`,
+      `--restart requires the data folder of a local cluster; otherwise, ${manualRestart}`,
       exitCode.usage,
     )
   }
