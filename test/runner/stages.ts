@@ -2,7 +2,7 @@
 import { buildPages } from '../../dashboard/server/pages/build.ts'
 import { ensureChromium } from '../e2e/chromium.ts'
 import { ensureNode, nodeVersions } from '../node-versions.ts'
-import { ensureCommit, latestRelease } from '../releases/released.ts'
+import { ensureCommit, latestRelease, releases } from '../releases/released.ts'
 import { ensureServer } from '../server-package.ts'
 import { playwright } from './playwright.ts'
 import { filesOf, type SuiteName, seedRangesOf, type VitestStage } from './selection.ts'
@@ -18,7 +18,9 @@ export function stagesOf(suite: SuiteName): readonly Stage[] {
     name,
     run: withPages(async context => {
       if (!isCi && (name === 'processes' || name === 'packages')) await downloadPrograms(context)
-      if (name === 'releases') await ensureCommit(latestRelease)
+      // Concurrent fetches into a shallow clone would fail on its lock file.
+      if (name === 'releases')
+        for (const commit of isCi ? [latestRelease] : Object.keys(releases)) await ensureCommit(commit)
       const config = `test/${folder}/vitest.config.ts`
       return vitest(context, { config, files: files[name], args: isCi ? ['--maxWorkers=1'] : [] })
     }),
