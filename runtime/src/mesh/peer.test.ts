@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { closeCodes } from './close-codes.ts'
-import { accepterAlone, connected, cut, envelope, makeMesh, n1, n2, until } from './mesh.fixture.ts'
+import { accepterAlone, connected, cut, envelope, makeMesh, n1, n2, pair, until } from './mesh.fixture.ts'
 import { strangerTo } from './stranger.fixture.ts'
 
 test('[MS12] heartbeats measure the round trip', async () => {
@@ -9,18 +9,31 @@ test('[MS12] heartbeats measure the round trip', async () => {
   expect(a.link(n2).rttMs).toBeGreaterThanOrEqual(0)
 })
 
-test('[MS20] each end knows the distance between the two clocks', async () => {
-  const aheadMs = 25 * 3_600_000
-  const [a, b] = await connected({}, { wallMs: () => Date.now() + aheadMs })
-  await until(() => a.link(n2).clock !== undefined && b.link(n1).clock !== undefined, 'round trips')
-  for (const [link, trueMs] of [
-    [a.link(n2), aheadMs],
-    [b.link(n1), -aheadMs],
-  ] as const) {
-    const { offsetMs = 0, errorMs = 0 } = link.clock ?? {}
-    expect(Math.abs(offsetMs - trueMs)).toBeLessThanOrEqual(errorMs + 1)
-  }
-})
+test.each([0, 50])(
+  '[MS20] the clock offset is within its error bound, with pauses of %i ms',
+  async pauseMs => {
+    const aheadMs = 25 * 3_600_000
+    let nowMs = 0
+    const clocks = (offsetMs: number, delayMs: number) => ({
+      monotonicMs: () => nowMs,
+      wallMs() {
+        // The process is descheduled just before it reads the wall clock.
+        nowMs += delayMs
+        return nowMs + offsetMs
+      },
+    })
+    const [a, b] = await pair(clocks(0, pauseMs), clocks(aheadMs, 0))
+    for (const [mesh, peer, trueMs] of [
+      [a, n2, aheadMs],
+      [b, n1, -aheadMs],
+    ] as const) {
+      await until(() => mesh.link(peer).clock !== undefined, 'a round trip')
+      const { offsetMs = 0, errorMs = 0 } = mesh.link(peer).clock ?? {}
+      expect(Math.abs(offsetMs - trueMs)).toBeLessThanOrEqual(errorMs)
+      if (pauseMs === 0) expect(offsetMs).toBe(trueMs)
+    }
+  },
+)
 
 test('[MS15] a cut in one direction makes the receiver suspect the sender, and heals', async () => {
   const [a, b] = await connected()

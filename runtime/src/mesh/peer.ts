@@ -247,7 +247,7 @@ export class Peer {
         link.pong(frame.stampMs)
         return
       case 'pong':
-        this.#timed(link, Math.max(0, nowMs - frame.stampMs), frame.wallMs)
+        this.#recordRoundTrip(link, frame.stampMs, frame.wallMs)
         if (!this.#ports.confirmed(link.peer, frame, frame.stampMs)) {
           link.close(
             'askAgain',
@@ -275,9 +275,12 @@ export class Peer {
     for (const envelope of frame.envelopes) recorder.lost(envelope, reason)
   }
 
-  #timed(link: Link, tookMs: number, peerWallMs: number | undefined): void {
+  #recordRoundTrip(link: Link, sentMs: number, peerWallMs: number | undefined): void {
+    // [MS20] The wall clock is read first, so that a pause between the two readings widens the error bound.
+    const wallMs = this.#ports.wallMs()
+    const tookMs = Math.max(0, this.#ports.monotonicMs() - sentMs)
     link.rttMs = tookMs
-    if (peerWallMs !== undefined) link.clock.heard({ tookMs, wallMs: this.#ports.wallMs(), peerWallMs })
+    if (peerWallMs !== undefined) link.clock.heard({ tookMs, wallMs, peerWallMs })
   }
 
   #closed(link: Link, code: number, reason: string): void {
