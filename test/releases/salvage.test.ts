@@ -1,5 +1,5 @@
 /** `backup --from` on the data folders that released commits wrote. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
@@ -18,8 +18,8 @@ test.each(named('cluster'))(
     const [folder, file] = [join(data, 'n1'), join(dirname(data), 'salvaged.synod')]
     // A reader's index of the write-ahead log holds no data.
     const contents = () =>
-      readdirSync(folder)
-        .filter(entry => !entry.endsWith('-shm'))
+      readdirSync(folder, { recursive: true, encoding: 'utf8' })
+        .filter(entry => !entry.endsWith('-shm') && statSync(join(folder, entry)).isFile())
         .map(entry => [entry, crc32(readFileSync(join(folder, entry)))])
     const before = contents()
     const { pieces, missing } = salvaged(folder)
