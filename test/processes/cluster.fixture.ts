@@ -6,12 +6,14 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { newestLevel } from '@synod/runtime/host'
+import { request } from '../../cluster/src/admin-client/find-cluster.ts'
 import { keptMap } from '../../cluster/src/config/kept-map.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
 import { commandOf } from '../../cluster/src/process/port-holder.ts'
 import { tokenAt } from '../../cluster/src/process/port-token.ts'
 import { asOwner } from '../as-owner.fixture.ts'
+import { testTimeoutMs } from '../timeouts.ts'
 
 export const root = join(import.meta.dirname, '..', '..')
 export const main = join(root, 'cluster', 'src', 'cli', 'main.ts')
@@ -137,7 +139,7 @@ export class RealCluster {
   }
 
   async nodes(): Promise<readonly NodeView[]> {
-    const response = await asOwner(`${this.dashboard}/api/cluster`)
+    const response = await this.#requestLauncher('GET', '/api/cluster')
     return ((await response.json()) as { nodes: readonly NodeView[] }).nodes
   }
 
@@ -151,10 +153,7 @@ export class RealCluster {
 
   /** Injects a fault like `cluster fault`. The cluster must have been started with `--faults`. */
   async fault(order: object): Promise<void> {
-    const headers = { 'Content-Type': 'application/json' }
-    const url = `${this.dashboard}/api/faults`
-    const response = await asOwner(url, { method: 'POST', headers, body: JSON.stringify(order) })
-    if (!response.ok) throw new Error(`${JSON.stringify(order)} is refused: ${await response.text()}`)
+    await this.#requestLauncher('POST', '/api/faults', order)
   }
 
   /** `emptyDisk`, until all nodes are ready again. */
@@ -176,8 +175,7 @@ export class RealCluster {
 
   /** Removes all faults. */
   async mend(): Promise<void> {
-    const response = await asOwner(`${this.dashboard}/api/faults`, { method: 'DELETE' })
-    if (!response.ok) throw new Error(`faults cannot be undone: ${await response.text()}`)
+    await this.#requestLauncher('DELETE', '/api/faults')
   }
 
   /** Resolves when every node is ready again. */
@@ -206,6 +204,16 @@ export class RealCluster {
 
   cli(verb: string, ...args: readonly string[]): Promise<CliResult> {
     return this.#run(verb, ...args, '--data', this.data)
+  }
+
+  /** Like the CLI, this bypasses the dashboard, whose low priority can stall it on a busy machine. */
+  async #requestLauncher(method: string, path: string, body?: object): Promise<Response> {
+    const running = readRunning(this.data)
+    if (running === undefined) throw new Error(`no cluster is running in ${this.data}`)
+    const { launcherUrl = running.dashboard, adminToken: token } = running
+    const response = await request(`${launcherUrl}${path}`, { method, body, token, timeoutMs: testTimeoutMs })
+    if (response.ok) return response
+    throw new Error(`${method} ${path} failed with HTTP ${response.status}: ${await response.text()}`)
   }
 
   #run(...args: readonly string[]): Promise<CliResult> {
