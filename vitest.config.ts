@@ -34,7 +34,7 @@ export default defineConfig({
     ],
     // By default, a missing snapshot or golden trace is written and its test passes. `-u` overrides this.
     update: 'none',
-    setupFiles: ['test/setup.ts'],
+    setupFiles: ['test/setup.ts', 'test/unit-setup.ts'],
     testTimeout: testTimeoutMs,
     hookTimeout: testTimeoutMs,
     expect: { poll: { timeout: pollTimeoutMs } },

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { processesWith } from '../processes/cluster.fixture.ts'
 import { MissingProgramError } from '../programs.ts'
 import { testTimeoutMs } from '../timeouts.ts'
@@ -120,6 +120,13 @@ test('[CI5] the programs of a stage get the seed', async () => {
 })
 
 test('[CI6] a stage that hangs fails', async () => {
+  // [CI10] Without this, the stage would hang for a minute.
+  const timeout = vi.spyOn(AbortSignal, 'timeout').mockImplementation(ms => {
+    const controller = new AbortController()
+    setTimeout(() => controller.abort(), ms)
+    return controller.signal
+  })
+  onTestFinished(() => timeout.mockRestore())
   const { text } = await pipeline({ unit: script('for (;;);') }, { stageTimeoutMs: 100 })
   expect(text).toContain('not ok: unit: the stage timed out after 0.1 s')
 })

@@ -1,4 +1,5 @@
 import { globSync, readFileSync } from 'node:fs'
+import { Socket } from 'node:net'
 import { join } from 'node:path'
 import { expect, test, vi } from 'vitest'
 import { random, reseed, seedOfDate } from '../seed.ts'
@@ -68,6 +69,14 @@ test('[CI7] waits outlast the one second that Vitest allows by default', async (
     vi.waitFor(() => expect(isDue()).toBe(true), { interval: 20 }),
     vi.waitUntil(isDue),
   ])
+})
+
+test('[CI10] request and socket timeouts only catch hangs', async () => {
+  const signal = AbortSignal.timeout(1)
+  await new Promise(resolve => setTimeout(resolve, 2))
+  expect(signal.aborted).toBe(false)
+  const timeouts = [0, 1, 2 * pollTimeoutMs].map(ms => new Socket().setTimeout(ms).destroy().timeout)
+  expect(timeouts).toEqual([0, pollTimeoutMs, 2 * pollTimeoutMs])
 })
 
 test.each([

@@ -4,7 +4,7 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { actor } from './actors/definition.ts'
-import { type Joined, join } from './join.ts'
+import { type Joined, join, outside } from './join.ts'
 import type { JoinOptions } from './join-options.ts'
 import { saga } from './sagas/definition.ts'
 
@@ -86,6 +86,9 @@ test('[AP92] a failed join releases the folder and the server', async () => {
 })
 
 test('[AP82] a changed initial state is reported at startup, also after a restore', async () => {
+  // `join` would stop waiting for the check after 5 s.
+  const { schedule } = outside
+  vi.spyOn(outside, 'schedule').mockImplementation((ms, run) => schedule(ms === 5_000 ? 60_000 : ms, run))
   const restore = `${folder}/backup.synod`
   await (await start([counts(1, 100)])).backup(restore)
   await start([counts(1, 0)], { data: `${folder}/restored`, restore })

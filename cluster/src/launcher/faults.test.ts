@@ -5,6 +5,9 @@ import { describeFault, type FaultOrderInput, faultSchema } from './fault-reques
 import { Faults } from './faults.ts'
 import type { NodeProcess, NodeState } from './node-process.ts'
 
+beforeEach(() => void vi.useFakeTimers())
+afterEach(() => void vi.useRealTimers())
+
 function cluster(states: Readonly<Record<string, NodeState>> = { n1: 'ready', n2: 'ready', n3: 'ready' }) {
   const nodes = Object.entries(states).map(
     ([id, state]) =>
@@ -121,9 +124,6 @@ test('a fault that ends while a node gets its rules again leaves none there', as
 })
 
 describe('a node that is too busy for its rules after a pause', () => {
-  beforeEach(() => void vi.useFakeTimers())
-  afterEach(() => void vi.useRealTimers())
-
   async function resumed() {
     const all = cluster({ n1: 'ready', n2: 'paused' })
     await all.cause({ kind: 'partition', sides: [['n1'], ['n2']] })
@@ -259,16 +259,11 @@ describe('a message rule', () => {
 
   test('is remembered until its time is up', async () => {
     const { cause, faults } = cluster()
-    vi.useFakeTimers({ toFake: ['performance'] })
-    try {
-      await cause({ kind: 'drop', durationMs: 1_000 })
-      vi.advanceTimersByTime(999)
-      expect(faults.list()).toHaveLength(1)
-      vi.advanceTimersByTime(1)
-      expect(faults.list()).toEqual([])
-    } finally {
-      vi.useRealTimers()
-    }
+    await cause({ kind: 'drop', durationMs: 1_000 })
+    vi.advanceTimersByTime(999)
+    expect(faults.list()).toHaveLength(1)
+    vi.advanceTimersByTime(1)
+    expect(faults.list()).toEqual([])
   })
 
   test.each([

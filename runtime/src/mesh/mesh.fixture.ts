@@ -34,6 +34,7 @@ export const quick: Partial<MeshLimits> = {
   backoffMs: 5,
   maxBackoffMs: 20,
   heartbeatMs: 20,
+  handshakeMs: 600_000,
   silenceMs: 60_000,
   reverseDialMs: 600_000,
 }
