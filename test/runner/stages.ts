@@ -22,7 +22,8 @@ export function stagesOf(suite: SuiteName): readonly Stage[] {
       if (name === 'releases')
         for (const commit of isCi ? [latestRelease] : Object.keys(releases)) await ensureCommit(commit)
       const config = `test/${folder}/vitest.config.ts`
-      return vitest(context, { config, files: files[name], args: isCi ? ['--maxWorkers=1'] : [] })
+      const args = isCi && name !== 'releases' ? ['--maxWorkers=1'] : []
+      return vitest(context, { config, files: files[name], args })
     }),
   })
   return [
