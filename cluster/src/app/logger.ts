@@ -1,5 +1,6 @@
 /** [AP94] Copies the log of a member to the application's logger. */
 import { usageError } from '@synod/runtime/protocol'
+import { deduplicated, printWarning, type Warn } from '../config/warnings.ts'
 import type { Log } from '../node/log/log.ts'
 import { messageOf } from './sagas/errors.ts'
 
@@ -57,19 +58,12 @@ export function withLogger(log: Log, node: string, current: () => AnyLogger | un
   }
 }
 
-export type Warn = (code: string, message: string) => void
-
-const maxRememberedWarnings = 1_000
+export type { Warn }
 
 /** Writes each warning once, to the log and, unless the application has a logger, to standard error. */
 export function warningsTo(log: Log, hasLogger: () => boolean): Warn {
-  const shown = new Set<string>()
-  return (code, message) => {
-    if (shown.has(message)) return
-    if (shown.size >= maxRememberedWarnings) shown.clear()
-    shown.add(message)
+  return deduplicated((code, message) => {
     log('warn', message, { code })
-    // `process.emitWarning` is often silenced, and is lost if the process exits in the same tick.
-    if (!hasLogger()) console.warn(`synod: [${code}] ${message}`)
-  }
+    if (!hasLogger()) printWarning(code, message)
+  })
 }

@@ -3,7 +3,8 @@ import { closest, distance } from 'fastest-levenshtein'
 
 export function nearest(name: string, known: readonly string[]): string | undefined {
   if (known.length === 0) return undefined
-  const best = closest(name.toLowerCase(), [...known])
+  const lowerCase = known.map(one => one.toLowerCase())
+  const best = known[lowerCase.indexOf(closest(name.toLowerCase(), lowerCase))] as string
   const slip = distance(name.toLowerCase(), best.toLowerCase())
   return slip <= Math.max(2, Math.floor(best.length / 3)) ? best : undefined
 }
