@@ -33,7 +33,7 @@ import { digestOf as sagaDigest } from '../../cluster/src/app/sagas/journal-acto
 import { isJournalState, timerNames } from '../../cluster/src/app/sagas/journal-format.ts'
 import { rowsOf } from '../../cluster/src/app/transactions/store.ts'
 import { cursorOf } from '../../cluster/src/app/watch/cursor.ts'
-import { encodeFrame, guardGroup, signature, type Timeline } from '../../cluster/src/backup/format.ts'
+import { encodeFrame, guardGroups, signature, type Timeline } from '../../cluster/src/backup/format.ts'
 import { firstIncarnation } from '../../cluster/src/backup/timeline.ts'
 import { digestOf as mapDigest } from '../../cluster/src/config/agreement.ts'
 import type { Principal } from '../../cluster/src/node/edge/principal.ts'
@@ -90,7 +90,7 @@ function itemsOf(value: unknown): string[] {
 function constants(): Record<string, unknown> {
   const { wake, deadline, expire, wait } = timerNames
   return {
-    'backup file': { signature: signature.toString(), guard: guardGroup },
+    'backup file': { signature: signature.toString(), guard: guardGroups[3], guard4: guardGroups[4] },
     'client socket': { path: clientPath, protocol: briefAnswers },
     'client socket close codes': clientCloseCodes,
     'cluster versions and file formats': levels.map(({ level, file }) => `${level}/${file}`),

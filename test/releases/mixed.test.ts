@@ -241,12 +241,12 @@ describe('from d7cd9f5c', () => {
   testFinalization('0.2.0')
 
   test('[LV5] the release rejects a backup taken afterwards', async () => {
-    await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow('needs Synod 0.3.0')
+    await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow('needs Synod 0.4.0')
   })
 })
 
 describe('from 686c67cb', () => {
-  const { version, clusterVersion } = releases['686c67cb']
+  const { version } = releases['686c67cb']
   testMixedCluster('686c67cb', 401, { stock: { replication: 'vr' } })
 
   test('[LV5] the release reads a backup taken before the upgrade is finalized', async () => {
@@ -263,15 +263,11 @@ describe('from 686c67cb', () => {
     await nodes.verified()
   })
 
-  if (clusterVersion < newestLevel) testFinalization(version)
-  else {
-    test('[LV2] without a new cluster version, finalizing does not prevent a rollback', async () => {
-      await runs(old, 'today')
-      await outputOf(upgrade('--confirm'))
-      await runs('n1', 'released')
-      await nodes.verified()
-    })
-  }
+  testFinalization(version)
+
+  test('[LV5] the release rejects a backup taken afterwards', async () => {
+    await expect(verifyBackupWithRelease('after.synod')).rejects.toThrow('needs Synod 0.4.0')
+  })
 })
 
 describe('a disk that is lost during finalization', () => {

@@ -133,7 +133,7 @@ export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]
       const output = typed(here(line, order.order_id))
       // [LV5] A release can take a backup of a later cluster level, but must not interpret it.
       if (line === 'verify shop.synod' && clusterVersion < newestLevel)
-        await expect(output).rejects.toThrow(isBefore030 ? 'needs Synod 0.3.0' : /release|Synod/)
+        await expect(output).rejects.toThrow('needs Synod 0.4.0')
       // An overloaded machine makes the cluster degraded.
       else if (line === 'status --check')
         await output.catch(error => expect(error).toMatchObject({ code: 4 }))

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { GroupCopy, machineOf, type ShardMap, type ShardPlaces, settle, settleInSteps } from '@synod/actors'
 import { Failure } from '../process/failure.ts'
-import { type BackupFrame, type Begin, guardGroup, type LogPart, type Moment, unpacked } from './format.ts'
+import { type BackupFrame, type Begin, isGuardGroup, type LogPart, type Moment, unpacked } from './format.ts'
 import type { Scratch } from './scratch.ts'
 
 export type Keys = Extract<BackupFrame, { type: 'keys' }>['entries']
@@ -54,7 +54,7 @@ export async function replay(
   let moment: Moment | undefined
   let begin: Begin | undefined
   for await (const frame of frames) {
-    if (frame.type === 'group' && frame.group === guardGroup) continue
+    if (frame.type === 'group' && isGuardGroup(frame.group)) continue
     await scratch?.pause()
     if (frame.type === 'begin') {
       begin = frame

@@ -13,14 +13,22 @@ import { Failure } from '../process/failure.ts'
 export const backupFormat = 1
 
 /**
- * [LV5] From level 3, a backup has rows that 0.2.0 would misread. That release rejects a group that the map lacks, so such
- * a group follows the first frame. A new format number would also stop its CLI from taking backups.
+ * [LV5] By cluster version. A backup may have rows that earlier releases would misread. They reject a group that the map
+ * lacks, so such a group follows the first frame. A new format number would also stop their CLI from taking backups.
  */
-export const guardGroup = '(this backup needs Synod 0.3.0 or later)'
+export const guardGroups: Readonly<Record<number, string>> = {
+  3: '(this backup needs Synod 0.3.0 or later)',
+  4: '(this backup needs Synod 0.4.0 or later)',
+}
+
+export function isGuardGroup(group: string): boolean {
+  return Object.values(guardGroups).includes(group)
+}
 
 export function guardFrames(level: number): readonly Group[] {
-  if (level < 3) return []
-  return [{ type: 'group', group: guardGroup, slot: 0, index: 0, timeMs: 0, digest: 0, cut: 0 }]
+  const group = guardGroups[level]
+  if (group === undefined) return []
+  return [{ type: 'group', group, slot: 0, index: 0, timeMs: 0, digest: 0, cut: 0 }]
 }
 
 /** The history that a restore starts. A cluster that was never restored has none. Times are Unix milliseconds. */

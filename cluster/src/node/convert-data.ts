@@ -6,7 +6,7 @@ import { existsSync, statfsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { bytesToImport, importSegments, machineOf, replicaType } from '@synod/actors'
-import { monotonicMs, newestLevel, openSqlite, type SqliteStorage, StorageError } from '@synod/runtime/host'
+import { monotonicMs, openSqlite, type SqliteStorage, StorageError } from '@synod/runtime/host'
 import { actorId } from '@synod/runtime/protocol'
 import { markConversion, unmarkConversion } from '../process/conversion-marker.ts'
 import { Failure } from '../process/failure.ts'
@@ -21,6 +21,8 @@ interface Ports {
   readonly open?: (folder: string) => SqliteStorage
 }
 
+/** From this cluster version on, `node.db` has no segments to import. */
+const stateFilesLevel = 3
 /** State files have partly filled pages. */
 const sizeFactor = 1.6
 /** Of one transaction of the import. */
@@ -36,7 +38,7 @@ export async function convertData(
   { freeBytes = freeBytesOf, open = openSqlite }: Ports = {},
 ): Promise<void> {
   const { folder, isNew, map } = data
-  if (isNew || (map.written === newestLevel && existsSync(join(folder, 'state')))) return
+  if (isNew || ((map.written ?? 0) >= stateFilesLevel && existsSync(join(folder, 'state')))) return
   try {
     const storage = open(folder)
     try {

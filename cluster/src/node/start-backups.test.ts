@@ -1,7 +1,7 @@
 import { initialMap } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import { guardGroup, readFrames } from '../backup/format.ts'
+import { isGuardGroup, readFrames } from '../backup/format.ts'
 import { BackupSource } from '../backup/source.ts'
 import type { StartedActors } from './start-actors.ts'
 import { levelReader } from './start-backups.ts'
@@ -32,7 +32,7 @@ test.for([1, 2, 3])('[BU27] an emptied node guards its backups until it learns l
   })
   const isGuarded = async () => {
     for await (const frame of readFrames('the backup', await source.begin()))
-      if (frame.type === 'group' && frame.group === guardGroup) return true
+      if (frame.type === 'group' && isGuardGroup(frame.group)) return true
     return false
   }
   expect(await isGuarded()).toBe(true)

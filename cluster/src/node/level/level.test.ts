@@ -124,7 +124,7 @@ describe('the level of a cluster', () => {
     nodes.silent.clear()
     nodes.seconds(3)
     expect([nodes.stored, nodes.written, nodes.notes]).toEqual([all(newestLevel), all(newestLevel), []])
-    expect(nodes.levels[0]?.now()).toEqual({ level: newestLevel, since: '0.3.0' })
+    expect(nodes.levels[0]?.now()).toEqual({ level: newestLevel, since: '0.4.0' })
   })
 
   test.each([
@@ -234,7 +234,7 @@ describe('the level of a cluster', () => {
     const nodes = new Nodes(false)
     nodes.seconds(48, 3_600 * secondMs)
     expect([nodes.stored, nodes.reminders]).toEqual([all(1), 2 * ids.length])
-    expect(nodes.levels[0]?.now().next).toEqual({ release: '0.3.0', missing: [], held: true })
+    expect(nodes.levels[0]?.now().next).toEqual({ release: '0.4.0', missing: [], held: true })
     nodes.levels[2]?.confirm()
     nodes.seconds(3)
     expect([nodes.written, nodes.notes]).toEqual([all(newestLevel), ['confirmed']])
@@ -267,8 +267,8 @@ describe('the level of a cluster', () => {
     nodes.seconds(2)
     const { missing = [] } = nodes.levels[0]?.now().next ?? {}
     expect(missing).toEqual([
-      'n2 runs an earlier release: restart it with 0.3.0 first',
-      'n3 is unreachable: start it with 0.3.0 first',
+      'n2 runs an earlier release: restart it with 0.4.0 first',
+      'n3 is unreachable: start it with 0.4.0 first',
     ])
     expect(() => nodes.levels[0]?.confirm()).toThrow(missing[0])
     expect(nodes.stored).toEqual(all(1))
