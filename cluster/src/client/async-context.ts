@@ -1,0 +1,43 @@
+/** [CX1, CX2] Controls the `AsyncLocalStorage` context in which queued and background work runs. */
+import { type AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
+
+/** The values of all storages at one point of a program. */
+export type AsyncContext = Pick<AsyncResource, 'runInAsyncScope'>
+
+export function currentContext(): AsyncContext {
+  return new AsyncResource('synod')
+}
+
+/** The descriptions of the symbols under which a resource holds its context: from Node.js 24 on, and before. */
+const contextFields: readonly (string | undefined)[] = ['context_frame', 'kResourceStore']
+
+/**
+ * Node.js has no API that leaves all storages. The context in which this module loads is usually empty, but a framework
+ * may load it during a request, so its values are removed.
+ */
+function createEmptyContext(): AsyncContext {
+  const resource = currentContext()
+  for (const field of Object.getOwnPropertySymbols(resource)) {
+    if (contextFields.includes(field.description)) Reflect.set(resource, field, undefined)
+  }
+  return resource
+}
+
+const emptyContext = createEmptyContext()
+let preserved: AsyncLocalStorage<unknown> | undefined
+
+/** Exempts the storage of `simulate`, whose virtual clock applies to background work too. */
+export function preserveInBackground(storage: AsyncLocalStorage<unknown>): void {
+  preserved = storage
+}
+
+/** Runs `run`, and everything that it starts, without the values of the application's storages. */
+export function inEmptyContext<Result>(run: () => Result): Result {
+  const storage = preserved
+  const value = storage?.getStore()
+  // Use a copy: before Node.js 24, `enterWith` writes to the current resource.
+  const context = emptyContext.runInAsyncScope(currentContext)
+  return context.runInAsyncScope(
+    storage === undefined || value === undefined ? run : () => storage.run(value, run),
+  )
+}
