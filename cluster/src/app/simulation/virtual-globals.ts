@@ -6,6 +6,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 import promises from 'node:timers/promises'
+import { preserveInBackground } from '../../client/async-context.ts'
 import { VirtualTimer } from './virtual-timer.ts'
 
 export interface VirtualWorld {
@@ -21,6 +22,7 @@ export interface VirtualWorld {
 }
 
 const worlds = new AsyncLocalStorage<VirtualWorld>()
+preserveInBackground(worlds)
 /** How many programs run. */
 let running = 0
 let restore = () => {}
