@@ -153,6 +153,7 @@ export class ClientSocket {
     try {
       const request = (isPlainTransact(input) ? input : parse<unknown>(schema, input)) as SessionRequest
       describe(open, request)
+      if (request.type === 'read' && request.claim !== undefined) this.#scopeClaim(request.claim)
       if (request.type === 'lookup') this.#shareSession(request.id)
       if (request.type === 'transact') {
         if (request.id !== undefined) this.#shareSession(request.id)
@@ -191,12 +192,21 @@ export class ClientSocket {
   /** All requests of a session get the same text object: it is hashed once, and compared by its address. */
   #shareSession(id: { session: string }): void {
     if (id.session !== this.#session) {
-      // [TK4] Clients choose their session IDs, so each token with keyspace permissions has its own namespace.
-      const scope = scopeOf(this.#principal)
       this.#session = id.session
-      this.#scopedSession = scope === undefined ? id.session : `${scope.hash.slice(0, 16)}-${id.session}`
+      this.#scopedSession = this.#scoped(id.session)
     }
     id.session = this.#scopedSession
+  }
+
+  /** A commit releases the claims whose holder starts with its session ID (TX31). */
+  #scopeClaim(claim: { holder: string }): void {
+    claim.holder = this.#scoped(claim.holder)
+  }
+
+  /** [TK4] Clients choose these names, so each token with keyspace permissions has its own namespace. */
+  #scoped(name: string): string {
+    const scope = scopeOf(this.#principal)
+    return scope === undefined ? name : `${scope.hash.slice(0, 16)}-${name}`
   }
 
   #ask(number: number, request: SessionRequest, open: OpenRequest): void {

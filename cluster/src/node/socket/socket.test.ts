@@ -5,6 +5,7 @@ import { decode, encode } from '@synod/runtime/protocol'
 import { afterEach, expect, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import type { GatewayNode } from '../edge/node.ts'
+import { type Principal, setPrincipal } from '../edge/principal.ts'
 import { nodeWhere, testEdge } from '../gateway.fixture.ts'
 import { serveClients } from './socket.ts'
 import { briefAnswers, closeCodes } from './socket-codes.ts'
@@ -18,13 +19,15 @@ interface Given {
   ask(message: unknown, to: string): Promise<Answer>
   readonly broken?: Pick<GatewayNode, 'request'>
   readonly ended?: (request: EdgeRequest) => void
+  readonly principal?: Principal
   readonly headers?: Record<string, string>
 }
 
 /** A client of a server whose node answers as the test defines. `defects` are the errors that the server reported. */
-async function clientOf({ ask, broken, ended, headers = {} }: Given) {
+async function clientOf({ ask, broken, ended, principal, headers = {} }: Given) {
   const server: Server = createServer()
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
+  if (principal !== undefined) server.on('upgrade', request => setPrincipal(request.headers, principal))
   const defects: string[] = []
   const stop = serveClients(
     server,
@@ -59,6 +62,26 @@ test('[GW4] invalid bytes close the socket, and later requests are not carried o
   client.send(encode('no frame'))
   client.send(encode([[1, read]]))
   expect([await closed, asked]).toEqual([closeCodes.badFrame, 0])
+})
+
+test('[TK4] the claims of a scoped token belong to its own sessions', async () => {
+  const namesWith = async (hash: string) => {
+    const ask = vi.fn().mockResolvedValue({ outcome: 'timeout' })
+    const principal = { name: 'web', token: { hash, read: [], write: ['kv'] } } as unknown as Principal
+    const { client, answers } = await clientOf({ ask, principal })
+    const claim = { holder: 's/1', triedMs: 0 }
+    const operations = [{ op: 'delete', keyspace: 'kv', key: 'a' }]
+    const requests = [
+      { ...read, claim },
+      { ...read, claim: { ...claim, over: true } },
+      { type: 'transact', operations, id: { session: 's', sequence: 1 }, firstIncomplete: 1, deadlineMs: 1 },
+    ]
+    client.send(encode([...requests.entries()]))
+    while (answers.size < 3) await new Promise(resolve => client.once('message', resolve))
+    return ask.mock.calls.map(([request]) => request.claim?.holder ?? request.id.session)
+  }
+  expect(await namesWith('one')).toEqual(['one-s/1', 'one-s/1', 'one-s'])
+  expect(await namesWith('two')).toEqual(['two-s/1', 'two-s/1', 'two-s'])
 })
 
 test('[EX14] for a group with a member on this node, that member names the leader', async () => {
