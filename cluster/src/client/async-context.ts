@@ -8,8 +8,12 @@ export function currentContext(): AsyncContext {
   return new AsyncResource('synod')
 }
 
-/** The descriptions of the symbols under which a resource holds its context: from Node.js 24 on, and before. */
-const contextFields: readonly (string | undefined)[] = ['context_frame', 'kResourceStore']
+/** The descriptions of the symbols under which a resource holds its context in different versions of Node.js. */
+const contextFields: readonly (string | undefined)[] = [
+  'context_frame',
+  'kResourceStore',
+  'kAsyncLocalStorageContext',
+]
 
 /**
  * Node.js has no API that leaves all storages. The context in which this module loads is usually empty, but a framework

@@ -16,6 +16,7 @@ import {
   type TracerProvider,
   trace,
 } from '@opentelemetry/api'
+import { inEmptyContext } from './async-context.ts'
 
 interface Registry {
   readonly trace?: TracerProvider
@@ -46,9 +47,15 @@ function withContext<Result>(context: Context, run: () => Result): Result {
   return manager === undefined ? run() : manager.with(context, run)
 }
 
-/** [OT4] Starts background work, which must not inherit the context of the request that happens to trigger it. */
+/** [OT4, CX2] Starts background work, which must not inherit the context of the request that happens to trigger it. */
 export function detached<Result>(run: () => Result): Result {
-  return isTracing() ? withContext(ROOT_CONTEXT, run) : run()
+  return inEmptyContext(isTracing() ? () => withContext(ROOT_CONTEXT, run) : run)
+}
+
+/** [CX2] Like `detached`, but the active span stays active. */
+export function withoutCallerContext<Result>(run: () => Result): Result {
+  const span = trace.getSpan(activeContext())
+  return inEmptyContext(span === undefined ? run : () => withContext(trace.setSpan(ROOT_CONTEXT, span), run))
 }
 
 /** Runs `run` with `span` as the active span, if there is one. */

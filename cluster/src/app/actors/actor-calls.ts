@@ -5,6 +5,7 @@
  */
 import type { Operation } from '@synod/actors'
 import { sizeOf } from '@synod/actors'
+import { type AsyncContext, currentContext, inEmptyContext } from '../../client/async-context.ts'
 import { type Ahead, type Attempt, type Found, placeOf, untilCommitted } from '../../client/attempts.ts'
 import { Refused } from '../../client/errors.ts'
 import { Pace } from '../../client/pace.ts'
@@ -21,6 +22,8 @@ import type { Kept } from './row.ts'
 interface Call {
   readonly method: Method | undefined
   readonly caller: Caller
+  /** [CX1] The method runs in this context. What the calls of a batch share runs in none. */
+  readonly context: AsyncContext
   readonly resolve: (value: unknown) => void
   readonly reject: (error: unknown) => void
 }
@@ -93,8 +96,8 @@ export class ActorCalls {
       const cell = this.#cellOf(actor, rowKey(actor.type, key))
       if (cell.actor !== actor) cell.known = undefined
       cell.actor = actor
-      cell.waiting.push({ method, caller, resolve, reject })
-      if (!cell.isBusy) void this.#work(cell, key)
+      cell.waiting.push({ method, caller, context: currentContext(), resolve, reject })
+      if (!cell.isBusy) void inEmptyContext(() => this.#work(cell, key))
     })
   }
 
@@ -287,10 +290,12 @@ function takeTogether(waiting: Call[]): readonly Call[] {
 }
 
 /** Runs the method now, and returns the function that tells its caller once the changes are kept. */
-function endOf(draft: Draft, { method, caller, resolve, reject }: Call): () => void {
+function endOf(draft: Draft, { method, caller, context, resolve, reject }: Call): () => void {
   try {
     const answer =
-      method === undefined ? draft.timerFailure : inSpan(caller.spans?.[0], () => draft.run(method))
+      method === undefined
+        ? draft.timerFailure
+        : context.runInAsyncScope(() => inSpan(caller.spans?.[0], () => draft.run(method)))
     return () => resolve(answer)
   } catch (error) {
     return () => reject(error)
