@@ -6,6 +6,7 @@ import { milliseconds, type Request } from '@synod/runtime/protocol'
 import { Bodies } from '../client/bodies.ts'
 import type { ReadOptions } from '../client/read-options.ts'
 import type { StuckSaga } from '../node/admin/admin.ts'
+import { oldLimitBytes, oldUsedBytes } from '../node/fullness/heap-limit.ts'
 import type { Log } from '../node/log/log.ts'
 import { ActorCalls } from './actors/actor-calls.ts'
 import {
@@ -28,6 +29,7 @@ import { BackgroundWork } from './background.ts'
 import type { CallLog } from './calls/call-log.ts'
 import { CallRunner } from './calls/call-runner.ts'
 import { withCallSite } from './calls/call-site.ts'
+import { argumentBytesOf } from './calls/open-calls.ts'
 import { entryAdmission } from './collections/admission.ts'
 import { type EntriesOptions, type EntryPage, readEntries } from './collections/entries.ts'
 import { AccessDenied, whileAllowed } from './connect/errors.ts'
@@ -187,7 +189,15 @@ export class Application {
     this.#cells = new ActorCalls(this.#store, groups)
     this.#bodies = new Bodies(outside, this.#deadlineMs, bodyGraceMs)
     this.#cluster = cluster ?? this
-    this.#calls = new CallRunner({ cluster: this.#cluster, log, spanAttributes, begin: () => this.#begin() })
+    this.#calls = new CallRunner({
+      cluster: this.#cluster,
+      log,
+      spanAttributes,
+      outside,
+      deadlineMs: this.#deadlineMs,
+      heap: { limitBytes: oldLimitBytes(), usedBytes: oldUsedBytes },
+      begin: waitedMs => this.#begin(waitedMs),
+    })
     const expireResult = (row: string): Promise<void> => this.#expireResult(row)
     this.#retention = new Retention({
       groups,
@@ -283,8 +293,11 @@ export class Application {
     checkKey(actor.type, key)
     return refTo(actor, method =>
       withCallSite(() =>
-        this.#calls.run(`${actor.type}.${method.name}`, key, caller =>
-          this.#cells.call(this.#registry.require(actor), key, method, caller),
+        this.#calls.run(
+          `${actor.type}.${method.name}`,
+          key,
+          caller => this.#cells.call(this.#registry.require(actor), key, method, caller),
+          { argumentBytes: argumentBytesOf(method.args) },
         ),
       ),
     )
@@ -313,7 +326,8 @@ export class Application {
       this.#sagas.assign({ ...started, isAwaited: true })
       return (await this.#sagas.outcomes.of({ type: saga.type, key }, started.journal)) as ResultsOf<Saga<Of>>
     }
-    return withCallSite(() => this.#calls.run(saga.type, key, run, `${saga.type} run`))
+    const cost = { argumentBytes: argumentBytesOf(args), awaitsSaga: true }
+    return withCallSite(() => this.#calls.run(saga.type, key, run, cost, `${saga.type} run`))
   }
 
   /**
@@ -513,10 +527,10 @@ export class Application {
   }
 
   /** Returns the time by which a call that begins now must end. */
-  async #begin(): Promise<number> {
+  async #begin(waitedMs = 0): Promise<number> {
     const access = this.#access?.()
     if (access?.aborted) throw new AccessDenied(access.reason.message)
-    const dueAt = this.#store.outside.nowMs() + this.#deadlineMs
+    const dueAt = this.#store.outside.nowMs() + this.#deadlineMs - waitedMs
     await this.#groups.all[0].clock.known(dueAt, this.#isReady)
     return dueAt
   }

@@ -6,34 +6,41 @@ import type { TimerFailure } from '../actors/draft.ts'
 import type { Caller } from '../environment.ts'
 import { refuseInBody } from '../transactions/nested-calls.ts'
 import type { CallLog } from './call-log.ts'
-import { OpenCalls } from './open-calls.ts'
+import { type CallCost, OpenCalls, type OpenCallsPorts } from './open-calls.ts'
 
-export interface CallRunnerPorts {
+export interface CallRunnerPorts extends OpenCallsPorts {
   readonly cluster: object
   readonly log: CallLog | undefined
   /** Undefined if the application creates no spans. */
   readonly spanAttributes: Attributes | undefined
   /** Resolves to the deadline of a call, once it can start. */
-  begin(): Promise<number>
+  begin(waitedMs: number): Promise<number>
 }
 
 type Call<Result> = (caller: Caller) => Promise<Result>
 
 export class CallRunner {
   readonly #ports: CallRunnerPorts
-  readonly #open = new OpenCalls()
+  readonly #open: OpenCalls
 
   constructor(ports: CallRunnerPorts) {
     this.#ports = ports
+    this.#open = new OpenCalls(ports)
   }
 
   /** `name`: like `seats.hold`, `seats list` or `transaction`. */
-  run<Result>(name: string, key: string, call: Call<Result>, spanName: string = name): Promise<Result> {
+  run<Result>(
+    name: string,
+    key: string,
+    call: Call<Result>,
+    cost?: CallCost,
+    spanName: string = name,
+  ): Promise<Result> {
     const { spanAttributes } = this.#ports
-    if (spanAttributes === undefined || !isTracing()) return this.admit(name, key, call)
+    if (spanAttributes === undefined || !isTracing()) return this.admit(name, key, call, undefined, cost)
     const [, type, operation = spanName] = /^(.+)[. ](.+)$/.exec(spanName) ?? []
     const options = databaseSpan(operation, type, spanAttributes)
-    return traceCall(spanName, options, span => this.admit(name, key, call, span))
+    return traceCall(spanName, options, span => this.admit(name, key, call, span, cost))
   }
 
   /** [OT4] A timer starts its own trace. */
@@ -52,18 +59,30 @@ export class CallRunner {
   }
 
   /** Like `run`, but creates no span. */
-  admit<Result>(name: string, key: string, call: Call<Result>, span?: CallSpan): Promise<Result> {
-    return this.#open.run(() => {
+  admit<Result>(
+    name: string,
+    key: string,
+    call: Call<Result>,
+    span?: CallSpan,
+    cost?: CallCost,
+  ): Promise<Result> {
+    return this.#open.run(waitedMs => {
       refuseInBody(this.#ports.cluster, name)
-      return this.record(name, key, call, span)
-    })
+      return this.record(name, key, call, span, waitedMs)
+    }, cost)
   }
 
   /** Like `admit`, but also works while the process leaves. */
-  record<Result>(name: string, key: string, call: Call<Result>, span?: CallSpan): Promise<Result> {
+  record<Result>(
+    name: string,
+    key: string,
+    call: Call<Result>,
+    span?: CallSpan,
+    waitedMs = 0,
+  ): Promise<Result> {
     const { log, begin } = this.#ports
     const start = async (open?: OpenRequest): Promise<Result> =>
-      call({ dueAt: await begin(), open, spans: span && [span] })
+      call({ dueAt: await begin(waitedMs), open, spans: span && [span] })
     return log === undefined ? start() : log.run(name, key, start, span)
   }
 

@@ -1,12 +1,113 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { OpenCalls } from './open-calls.ts'
+import { type CallCost, OpenCalls } from './open-calls.ts'
 
-test('[AP19] while 100,000 calls are open, new ones are refused at once', async () => {
-  const calls = new OpenCalls()
+/** By default, two calls fill the reserve, and each tick may start one more. */
+function setUp(limitBytes = 256 << 10) {
+  const state = { nowMs: 0, heapShare: 0.6 }
+  const timers: (() => void)[] = []
+  const schedule = (_ms: number, run: () => void) => {
+    timers.push(run)
+    return () => undefined
+  }
+  const calls = new OpenCalls({
+    outside: { nowMs: () => state.nowMs, schedule },
+    deadlineMs: 1_000,
+    heap: { limitBytes, usedBytes: () => state.heapShare * limitBytes },
+  })
+  const ends = new Map<string, () => void>()
+  return {
+    state,
+    calls,
+    started: () => [...ends.keys()].join(''),
+    call: (name: string, cost?: CallCost) =>
+      calls.run(waitedMs => new Promise(resolve => ends.set(name, () => resolve(waitedMs))), cost),
+    async finish(names: string) {
+      for (const name of names) ends.get(name)?.()
+      await setImmediate()
+    },
+    async tick(ms = 10) {
+      state.nowMs += ms
+      for (const run of timers.splice(0)) run()
+      await setImmediate()
+    },
+  }
+}
+
+test('[CQ1] calls beyond the reserve start in order, when others end or the heap has space', async () => {
+  const { call, finish, tick, started, state } = setUp()
+  for (const name of 'abcde') void call(name)
+  await tick()
+  expect(started()).toBe('ab')
+  await finish('b')
+  expect(started()).toBe('abc')
+  state.heapShare = 0.4
+  await tick()
+  expect(started()).toBe('abcd')
+})
+
+test('[CQ1] a new call does not overtake one that is about to start', async () => {
+  const { call, finish, tick, started } = setUp()
+  for (const name of 'abc') void call(name)
+  const finished = finish('ab')
+  queueMicrotask(() => void call('d'))
+  await finished
+  await tick()
+  expect(started()).toBe('abcd')
+})
+
+test('[CQ1, CX1] large arguments fill the reserve, and a waiting call keeps its context', async () => {
+  const { calls, call, finish, started } = setUp()
+  void call('a', { argumentBytes: 1 << 20 })
+  void call('b')
+  const user = new AsyncLocalStorage()
+  const seen = user.run('own', () => calls.run(async () => user.getStore()))
+  expect(started()).toBe('a')
+  await finish('a')
+  expect(await seen).toBe('own')
+})
+
+test('[CQ2] with a nearly full heap, only the reserve is admitted', async () => {
+  const { call, finish, started, state } = setUp()
+  state.heapShare = 0.9
+  for (const name of 'ab') void call(name)
+  await expect(call('c')).rejects.toThrow('no memory for more than 2 concurrent calls')
+  await finish('a')
+  void call('d')
+  expect(started()).toBe('abd')
+})
+
+test('[CQ2] at most 100,000 calls are open', async () => {
+  const { calls } = setUp(2 ** 40)
   const end = Promise.withResolvers<void>()
   const open = Array.from({ length: 100_000 }, () => calls.run(() => end.promise))
   await expect(calls.run(async () => undefined)).rejects.toThrow('limit of 100000 concurrent calls')
   end.resolve()
   await Promise.all(open)
   await calls.run(async () => undefined)
+})
+
+test('[CQ3] the wait counts toward the deadline, and a shutdown awaits waiting calls', async () => {
+  const { calls, call, finish, tick, started } = setUp()
+  const results = Promise.allSettled([...'abcd'].map(name => call(name)))
+  const ended = calls.end().then(started)
+  await tick(500)
+  await finish('a')
+  await tick(500)
+  await finish('bc')
+  expect(await results).toMatchObject([
+    { value: 0 },
+    { value: 0 },
+    { value: 500 },
+    { reason: { name: 'Unavailable' } },
+  ])
+  expect(await ended).toBe('abc')
+})
+
+test('[CQ4] calls that wait for sagas do not block other calls', () => {
+  const { call, started } = setUp()
+  for (const name of 'abc') void call(name, { awaitsSaga: true })
+  void call('d')
+  expect(started()).toBe('abd')
 })

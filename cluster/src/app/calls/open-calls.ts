@@ -1,38 +1,177 @@
-/** The calls that have not ended yet, so that a process can leave its cluster without cutting one short. */
+/** [CQ1–CQ4] Admits API calls as the heap allows, and tracks them so that a shutdown can wait for them. */
+import { sizeOf } from '@synod/actors'
+import { isPlainJson, type Json } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
+import type { Outside } from '../environment.ts'
 
-/** Each takes about 2 KB. */
-const mostCalls = 100_000
+export interface OpenCallsPorts {
+  readonly outside: Pick<Outside, 'nowMs' | 'schedule'>
+  readonly deadlineMs: number
+  /** The old generation. Its usage includes garbage. */
+  readonly heap: { readonly limitBytes: number; usedBytes(): number }
+}
+
+export interface CallCost {
+  readonly argumentBytes?: number
+  /** The call waits for a saga, which may depend on later calls. */
+  readonly awaitsSaga?: boolean
+}
+
+/** Arguments that are not JSON count as empty. */
+export function argumentBytesOf(args: unknown): number {
+  return isPlainJson(args) ? sizeOf(args as Json) : 0
+}
+
+/** Estimates for a running call: a transaction takes about 12 kB, and arguments are copied into drafts and messages. */
+const baseBytes = 16 << 10
+const argumentCopies = 8
+/** Fractions of the heap limit. */
+const shares = { reserved: 1 / 8, addedPerTick: 1 / 128, startBelow: 0.5, rejectAbove: 0.7 } as const
+const tickMs = 10
+const maxCalls = 100_000
+/** A call that started later would probably end with an unknown outcome. */
+const maxWaitShare = 0.9
+
+interface Waiter {
+  readonly bytes: number
+  readonly sinceMs: number
+  readonly resume: (waited: number | Unavailable) => void
+  next: Waiter | undefined
+}
+
+interface Lane {
+  runningBytes: number
+  /** Includes calls that have left the list and start in a microtask, which later calls must not overtake. */
+  waiting: number
+  first?: Waiter | undefined
+  last?: Waiter | undefined
+}
+
+type Call<Result> = (waitedMs: number) => Promise<Result>
 
 export class OpenCalls {
+  readonly #ports: OpenCallsPorts
+  readonly #calls: Lane = { runningBytes: 0, waiting: 0 }
+  readonly #sagas: Lane = { runningBytes: 0, waiting: 0 }
+  readonly #ended = Promise.withResolvers<void>()
   #count = 0
   #isOver = false
-  readonly #ended = Promise.withResolvers<void>()
+  #isTickScheduled = false
+  /** Shared until the next tick, because an error takes more memory than a waiting call. */
+  #rejection: Promise<never> | undefined
 
-  async run<Result>(call: () => Promise<Result>): Promise<Result> {
-    if (this.#isOver) throw new Unavailable('this process has left its cluster; no changes were applied')
-    if (this.#count >= mostCalls) {
-      throw new Unavailable(
-        `this process has reached its limit of ${mostCalls} concurrent calls; no changes were applied`,
-      )
-    }
-    this.#count += 1
-    try {
-      return await call()
-    } finally {
-      this.#count -= 1
-      this.#endIfIdle()
-    }
+  constructor(ports: OpenCallsPorts) {
+    this.#ports = ports
   }
 
-  /** Refuses later calls. Resolves when the others have ended, which each does by its deadline. */
+  run<Result>(call: Call<Result>, cost?: CallCost): Promise<Result> {
+    if (this.#isOver) return Promise.reject(unavailable('has left its cluster'))
+    const lane = cost?.awaitsSaga ? this.#sagas : this.#calls
+    const bytes = baseBytes + argumentCopies * (cost?.argumentBytes ?? 0)
+    const mustWait = lane.waiting > 0 || !this.#hasReserve(lane)
+    if (this.#count >= maxCalls || (mustWait && this.#heapShare() > shares.rejectAbove)) return this.#reject()
+    this.#count += 1
+    if (mustWait) return this.#enqueue(lane, bytes, call)
+    lane.runningBytes += bytes
+    return this.#execute(lane, bytes, call, 0)
+  }
+
+  /** Rejects later calls. Resolves when the others have ended, which each does by its deadline. */
   end(): Promise<void> {
     this.#isOver = true
-    this.#endIfIdle()
+    if (this.#count === 0) this.#ended.resolve()
     return this.#ended.promise
   }
 
-  #endIfIdle(): void {
+  #reject(): Promise<never> {
+    this.#rejection ??= Promise.reject(
+      unavailable(
+        this.#count >= maxCalls
+          ? `has reached its limit of ${maxCalls} concurrent calls`
+          : `has no memory for more than ${this.#count} concurrent calls: make fewer at a time, or raise --max-old-space-size`,
+      ),
+    )
+    this.#scheduleTick()
+    return this.#rejection
+  }
+
+  /** `then` preserves the caller's async context, and takes less memory than an async function. */
+  #enqueue<Result>(lane: Lane, bytes: number, call: Call<Result>): Promise<Result> {
+    this.#scheduleTick()
+    lane.waiting += 1
+    return new Promise<number | Unavailable>(resume => {
+      const waiter: Waiter = { bytes, sinceMs: this.#ports.outside.nowMs(), resume, next: undefined }
+      if (lane.last === undefined) lane.first = waiter
+      else lane.last.next = waiter
+      lane.last = waiter
+    }).then(waited => {
+      lane.waiting -= 1
+      if (typeof waited !== 'number') throw waited
+      return this.#execute(lane, bytes, call, waited)
+    })
+  }
+
+  async #execute<Result>(lane: Lane, bytes: number, call: Call<Result>, waitedMs: number): Promise<Result> {
+    try {
+      return await call(waitedMs)
+    } finally {
+      lane.runningBytes -= bytes
+      this.#onEnded()
+      if (lane.first !== undefined) this.#advance(lane, 0)
+    }
+  }
+
+  /** Starts the calls that fit into the reserve, or into `extraBytes` beyond the running ones. */
+  #advance(lane: Lane, extraBytes: number): void {
+    const nowMs = this.#ports.outside.nowMs()
+    const maxBytes = lane.runningBytes + extraBytes
+    let timeout: Unavailable | undefined
+    for (let waiter = lane.first; waiter !== undefined; waiter = lane.first) {
+      const waitedMs = nowMs - waiter.sinceMs
+      if (waitedMs > maxWaitShare * this.#ports.deadlineMs) {
+        timeout ??= unavailable('is overloaded: the call timed out while it waited for memory')
+        waiter.resume(timeout)
+        this.#onEnded()
+      } else if (this.#hasReserve(lane) || lane.runningBytes < maxBytes) {
+        lane.runningBytes += waiter.bytes
+        waiter.resume(waitedMs)
+      } else return
+      lane.first = waiter.next
+    }
+    lane.last = undefined
+  }
+
+  #scheduleTick(): void {
+    if (this.#isTickScheduled) return
+    this.#isTickScheduled = true
+    this.#ports.outside.schedule(tickMs, () => this.#tick())
+  }
+
+  #tick(): void {
+    this.#isTickScheduled = false
+    this.#rejection = undefined
+    const extraShare = this.#heapShare() < shares.startBelow ? shares.addedPerTick : 0
+    for (const lane of [this.#calls, this.#sagas]) {
+      this.#advance(lane, extraShare * this.#ports.heap.limitBytes)
+      if (lane.first !== undefined) this.#scheduleTick()
+    }
+  }
+
+  #hasReserve({ runningBytes }: Lane): boolean {
+    return runningBytes < shares.reserved * this.#ports.heap.limitBytes
+  }
+
+  #heapShare(): number {
+    const { heap } = this.#ports
+    return heap.usedBytes() / heap.limitBytes
+  }
+
+  #onEnded(): void {
+    this.#count -= 1
     if (this.#isOver && this.#count === 0) this.#ended.resolve()
   }
+}
+
+function unavailable(reason: string): Unavailable {
+  return new Unavailable(`this process ${reason}; no changes were applied`)
 }

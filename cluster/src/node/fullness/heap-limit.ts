@@ -2,7 +2,7 @@
  * [FU7] The limit of V8's old generation, which holds the data. V8 reports only the sum of it and three semi-spaces,
  * whose size is a power of two that depends on the memory, the version and the flags.
  */
-import { getHeapStatistics } from 'node:v8'
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
 import { type ResourceLimits, resourceLimits } from 'node:worker_threads'
 import { memoryLimitBytes } from '../../process/node-flags.ts'
 
@@ -34,6 +34,14 @@ export function oldLimitBytes(settings: HeapSettings = currentSettings()): numbe
   const youngMb = worker.maxYoungGenerationSizeMb ?? 3 * defaultSemiMb(memoryBytes / mb, v8Major)
   // With settings that are unknown here, such as --max-heap-size, the young generation is the smaller part.
   return Math.max(oldMbWith(youngMb / 3), totalMb / 2) * mb
+}
+
+/** The usage of the old generation, including garbage. */
+export function oldUsedBytes(): number {
+  return getHeapSpaceStatistics().reduce(
+    (sum, space) => sum + (space.space_name.startsWith('new_') ? 0 : space.space_used_size),
+    0,
+  )
 }
 
 /** Before rounding. Node 22 has V8 12, and Node 24 has V8 13. */
