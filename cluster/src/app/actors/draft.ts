@@ -11,6 +11,7 @@ import { valueIn } from '../queries/index-values.ts'
 import { Agenda, scheduledIn } from '../schedules/agenda.ts'
 import { dueTimers, type SagaRequest, timerIn } from '../schedules/timers.ts'
 import { observeAssignments } from './assignments.ts'
+import { errorForCaller } from './caller-error.ts'
 import { answerOf, copyOf, copyTree } from './copy.ts'
 import type { Counter } from './counter.ts'
 import type { Actor, Context } from './definition.ts'
@@ -126,7 +127,12 @@ export class Draft {
   /** Returns a copy of the method's answer. If the method throws, the draft is as before. */
   run(method: Method): unknown {
     if (this.actor.isOutbox) return this.#atomically(({ agenda }) => agenda.take(method.args as SagaRequest))
-    return this.#failure === undefined ? this.#call(method) : this.#recover(method, this.#failure)
+    try {
+      return this.#failure === undefined ? this.#call(method) : this.#recover(method, this.#failure)
+    } catch (error) {
+      const scratch = (origin: Actor): Draft => new Draft(origin, this.#key, this.keptAs(0), this.#now)
+      throw errorForCaller(error, this.actor, method, scratch)
+    }
   }
 
   /** [AP83] The method counts only if it removes a timer that throws. All other due timers fire before it. */
