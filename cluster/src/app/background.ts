@@ -12,6 +12,7 @@ import { isMarkerKey } from './collections/format.ts'
 import { GarbageCollector } from './collections/garbage.ts'
 import { pollForWork } from './connect/work.ts'
 import type { Caller } from './environment.ts'
+import type { ErasurePorts } from './erasure/erase.ts'
 import type { Group, Groups } from './groups/groups.ts'
 import { type OnceActor, onceType } from './idempotency/once.ts'
 import type { Retention } from './idempotency/retention.ts'
@@ -33,6 +34,7 @@ export interface BackgroundPorts {
   readonly engine: SagaEngine
   readonly retention: Retention
   readonly once: OnceActor
+  readonly erasure?: Omit<ErasurePorts, 'call' | 'sagas'>
   readonly log: Log
   /** Whether this process runs saga steps. */
   readonly isWorker: boolean

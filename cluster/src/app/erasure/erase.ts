@@ -4,6 +4,7 @@ import type { Operation } from '@synod/actors'
 import { usageError } from '@synod/runtime/protocol'
 import { type Attempt, untilCommitted } from '../../client/attempts.ts'
 import { DefiniteError, IndefiniteError } from '../../client/errors.ts'
+import type { Log } from '../../node/log/log.ts'
 import { actorIn, checkKey, keyspace } from '../actors/keys.ts'
 import { isRow } from '../actors/row.ts'
 import type { Caller } from '../environment.ts'
@@ -13,7 +14,7 @@ import type { SagaControl } from '../sagas/control.ts'
 import { SagaCommandRejected } from '../sagas/errors.ts'
 import { isFinished, type Journal } from '../sagas/journal.ts'
 import { timerNames } from '../sagas/journal-format.ts'
-import type { SagaName } from '../sagas/journal-store.ts'
+import type { JournalStore, SagaName } from '../sagas/journal-store.ts'
 import type { Store } from '../transactions/store.ts'
 import { ErasureBlocked, ErasureIncomplete } from './errors.ts'
 import { tombstoneWrites } from './tombstones.ts'
@@ -35,6 +36,10 @@ export interface ErasurePorts {
   readonly groups: Groups
   readonly settings: RecordSettings
   readonly sagas: Pick<SagaControl, 'cancel'>
+  readonly journals?: JournalStore
+  readonly log?: Log
+  level?(): number
+  clusterId?(): string | undefined
   /** Runs one step as a call with its own timeout. */
   call<Result>(step: (caller: Caller) => Promise<Result>): Promise<Result>
 }

@@ -6,6 +6,7 @@ import type { Group, Groups } from '../groups/groups.ts'
 import type { RecordSettings } from '../idempotency/records.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import type { Update } from '../watch/watch.ts'
+import type { StepSpec } from './journal.ts'
 import { type Applied, type EventBatch, type JournalActor, journalActor } from './journal-actor.ts'
 import { decodeJournal, type StoredJournal } from './journal-format.ts'
 import type { JournalListener } from './journal-index.ts'
@@ -19,6 +20,8 @@ export interface SagaName {
 export interface JournalStorePorts {
   readonly groups: Groups
   readonly settings: RecordSettings
+  /** The steps of a saga type in the code of this process. */
+  definitionOf?(type: string): readonly StepSpec[] | undefined
   get<On extends Methods>(actor: Actor<On>, key: string): Ref<On>
   /** Linearizable. Fires no timers. */
   read(row: string): Promise<Row | undefined>
