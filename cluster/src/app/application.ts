@@ -35,7 +35,7 @@ import { type EntriesOptions, type EntryPage, readEntries } from './collections/
 import { AccessDenied, whileAllowed } from './connect/errors.ts'
 import { markAsClient } from './connect/log-position.ts'
 import type { Caller, Outside, SessionNode } from './environment.ts'
-import { type EraseOptions, type EraseResult, erase } from './erasure/erase.ts'
+import { type EraseOptions, type EraseResult, type ErasurePorts, erase } from './erasure/erase.ts'
 import { type Group, Groups } from './groups/groups.ts'
 import type { Replica } from './groups/replicas.ts'
 import { type OnceActor, onceActor, onceType, runOnce } from './idempotency/once.ts'
@@ -98,6 +98,8 @@ export interface ApplicationPorts {
   readonly memberLimits?: (() => IdempotencyLimits) | undefined
   /** The cluster level that this process may write; by default the newest. */
   readonly level?: (() => number) | undefined
+  /** A restored cluster has a new ID. Undefined until this process knows it. */
+  readonly clusterId?: (() => string | undefined) | undefined
   /** The same object for all applications of this cluster that share a process, as in a simulation. */
   readonly cluster?: object | undefined
 }
@@ -121,6 +123,7 @@ export class Application {
   readonly #sagas: SagaEngine
   readonly #journals: JournalStore
   readonly #retention: Retention
+  readonly #erasure: Omit<ErasurePorts, 'call' | 'sagas'>
   readonly #once: OnceActor
   readonly #deadlineMs: number
   /** What a call waits for, if not for the time. */
@@ -154,6 +157,7 @@ export class Application {
     memberLimits,
     level = () => newestLevel,
     noRoom,
+    clusterId = () => 'simulation',
     cluster,
   }: ApplicationPorts) {
     this.#deadlineMs = milliseconds('deadlineMs', deadlineMs ?? defaultDeadlineMs, { least: 1 })
@@ -222,6 +226,15 @@ export class Application {
     this.sagas = sagaControl(this.#journals, (name, key, call) =>
       withCallSite(() => this.#calls.run(name, key, call)),
     )
+    this.#erasure = {
+      store: this.#store,
+      groups,
+      settings: this.#retention,
+      journals: this.#journals,
+      log: logger,
+      level,
+      clusterId,
+    }
     const background = new BackgroundWork({
       store: this.#store,
       groups,
@@ -231,6 +244,7 @@ export class Application {
       engine: this.#sagas,
       retention: this.#retention,
       once: this.#once,
+      erasure: this.#erasure,
       log: logger,
       isWorker: worker,
       begin: () => this.#begin(),
@@ -263,6 +277,7 @@ export class Application {
     return new JournalStore({
       groups: this.#groups,
       settings: this.#retention,
+      definitionOf: type => this.#registry.sagas.get(type)?.specs,
       get: (actor, key) => this.#internalRef(actor, key),
       read: async key => {
         const [found] = await this.#store.readRows([{ keyspace, key }], { dueAt: await this.#begin() })
@@ -346,13 +361,13 @@ export class Application {
    * Erases a tenant. `erase('acme/')` deletes the actors, timers, collections, sagas and stored results whose key is
    * `acme` or starts with `acme/`. It works in batches, so stop the tenant's requests first.
    *
-   * Throws `ErasureBlocked` if the tenant has unfinished sagas, and `ErasureIncomplete` if it was interrupted. It is
-   * safe to repeat.
+   * Throws `ErasureBlocked` if the tenant has unfinished sagas, and `ErasureIncomplete` if it was interrupted. An
+   * interrupted erasure resumes automatically, and the call is safe to repeat.
    */
   erase(prefix: string, options?: EraseOptions): Promise<EraseResult> {
     const call = <Result>(step: (caller: Caller) => Promise<Result>): Promise<Result> =>
       this.#calls.run('erase', '', step)
-    const ports = { store: this.#store, groups: this.#groups, settings: this.#retention, sagas: this.sagas }
+    const ports = { ...this.#erasure, sagas: this.sagas }
     return withCallSite(() => erase({ ...ports, call }, prefix, options))
   }
 
