@@ -1,3 +1,4 @@
+export type { Predicate } from './concurrency/predicates.ts'
 export { type ActorToSpawn, learner, paxosGroupActors } from './deprecated.ts'
 export { type Exact, exact, plus } from './exact.ts'
 export {
@@ -116,3 +117,4 @@ export {
   valueCount,
   valuesIn,
 } from './transactions/told.ts'
+export { predicateLevel } from './transactions/tracked-predicates.ts'

@@ -2,6 +2,8 @@
  * The locks that a transaction's operations take. This is strict two-phase locking with one additional mode: adds to
  * one key do not exclude each other (escrow decides whether their amounts fit), but they exclude all other operations.
  */
+import { isPredicateRange, type Labels, mayMatch, type Predicate, predicateRange } from './predicates.ts'
+
 /** The parts of an operation that its locks depend on. */
 export type Locking = Scan | OnKey
 interface Scan {
@@ -13,6 +15,8 @@ interface OnKey {
   readonly op: 'get' | 'check' | 'add' | 'append' | 'put' | 'delete' | 'plan'
   readonly keyspace: string
   readonly key: string
+  readonly predicate?: Predicate
+  readonly labels?: Labels
 }
 
 export type LockMode = 'shared' | 'add' | 'exclusive'
@@ -21,6 +25,8 @@ export type LockMode = 'shared' | 'add' | 'exclusive'
 export interface LockRequest {
   readonly items: ReadonlyMap<string, LockMode>
   readonly prefixes: readonly string[]
+  /** [CC9] By item: those of its last write. */
+  readonly labels?: ReadonlyMap<string, Labels>
 }
 
 export function compatible(a: LockMode, b: LockMode): boolean {
@@ -34,6 +40,7 @@ export function itemOf(on: { readonly keyspace: string; readonly key: string }):
 export function locksOf(operations: Iterable<Locking>): LockRequest {
   const items = new Map<string, LockMode>()
   const prefixes: string[] = []
+  let labels: Map<string, Labels> | undefined
   for (const operation of operations) {
     if (operation.op === 'scan') {
       prefixes.push(`${operation.keyspace}/${operation.prefix}`)
@@ -43,8 +50,12 @@ export function locksOf(operations: Iterable<Locking>): LockRequest {
     const mode = modeOf(operation)
     const before = items.get(item)
     items.set(item, before === undefined ? mode : joined(before, mode))
+    if (operation.predicate !== undefined)
+      prefixes.push(predicateRange(operation.keyspace, operation.predicate))
+    if (operation.labels !== undefined) labels = (labels ?? new Map()).set(item, operation.labels)
+    else if (mode !== 'shared') labels?.delete(item)
   }
-  return { items, prefixes }
+  return labels === undefined ? { items, prefixes } : { items, prefixes, labels }
 }
 
 /**
@@ -61,9 +72,10 @@ export function joined(a: LockMode, b: LockMode): LockMode {
   return a === b ? a : 'exclusive'
 }
 
-/** [CC6] A range is locked against every operation that could change the result of its scan. */
-export function coveredBy(item: string, mode: LockMode, prefix: string): boolean {
-  return mode !== 'shared' && item.startsWith(prefix)
+/** [CC6, CC9] A range is locked against every operation that could change the result of its scan. */
+export function coveredBy(item: string, mode: LockMode, prefix: string, labels?: Labels): boolean {
+  if (mode === 'shared') return false
+  return isPredicateRange(prefix) ? mayMatch(prefix, item, labels) : item.startsWith(prefix)
 }
 
 /** Whether two requests cannot be held together. */
@@ -79,6 +91,6 @@ export function exclude(a: LockRequest, b: LockRequest): boolean {
 function rangeMeets(ranges: LockRequest, other: LockRequest): boolean {
   if (ranges.prefixes.length === 0) return false
   return ranges.prefixes.some(prefix =>
-    [...other.items].some(([item, mode]) => coveredBy(item, mode, prefix)),
+    [...other.items].some(([item, mode]) => coveredBy(item, mode, prefix, other.labels?.get(item))),
   )
 }

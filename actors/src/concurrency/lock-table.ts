@@ -4,6 +4,7 @@
  */
 import { assert, ChurnMap } from '@synod/runtime/protocol'
 import { compatible, coveredBy, type LockMode, type LockRequest } from './lock-modes.ts'
+import type { Labels } from './predicates.ts'
 
 export interface LockTable {
   readonly items: Map<string, { readonly mode: LockMode; readonly holders: Set<string> }>
@@ -25,10 +26,12 @@ export function conflicting(table: LockTable, request: LockRequest, by: string):
   for (const [item, mode] of request.items) {
     const held = table.items.get(item)
     if (held !== undefined && !compatible(held.mode, mode)) add(held.holders)
-    for (const [prefix, holders] of table.prefixes) if (coveredBy(item, mode, prefix)) add(holders)
+    for (const [prefix, holders] of table.prefixes)
+      if (coveredBy(item, mode, prefix, request.labels?.get(item))) add(holders)
   }
   for (const prefix of request.prefixes) {
-    for (const [item, held] of table.items) if (coveredBy(item, held.mode, prefix)) add(held.holders)
+    for (const [item, held] of table.items)
+      if (coveredBy(item, held.mode, prefix, heldLabels(table, item, held.holders))) add(held.holders)
   }
   return found
 }
@@ -38,12 +41,19 @@ export function isFree(table: LockTable, request: LockRequest): boolean {
     const held = table.items.get(item)
     if (held !== undefined && !compatible(held.mode, mode)) return false
     if (table.prefixes.size === 0) continue
-    for (const prefix of table.prefixes.keys()) if (coveredBy(item, mode, prefix)) return false
+    for (const prefix of table.prefixes.keys())
+      if (coveredBy(item, mode, prefix, request.labels?.get(item))) return false
   }
   for (const prefix of request.prefixes) {
-    for (const [item, held] of table.items) if (coveredBy(item, held.mode, prefix)) return false
+    for (const [item, held] of table.items)
+      if (coveredBy(item, held.mode, prefix, heldLabels(table, item, held.holders))) return false
   }
   return true
+}
+
+/** Only puts have labels, so a labelled item has one holder. */
+function heldLabels(table: LockTable, item: string, [holder = '']: ReadonlySet<string>): Labels | undefined {
+  return table.held.get(holder)?.labels?.get(item)
 }
 
 /** The caller has checked that there is no conflict. */

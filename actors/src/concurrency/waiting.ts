@@ -99,7 +99,7 @@ function olderAhead(queue: WaitQueue, age: Age, request: LockRequest): boolean {
       if (blocks(other, item, mode)) return true
     }
     for (const other of queue.ranges.values()) {
-      if (isOlder(other.age, age) && wantsRangeOf(other, item, mode)) return true
+      if (isOlder(other.age, age) && wantsRangeOf(other, item, mode, request)) return true
     }
   }
   if (request.prefixes.length === 0) return false
@@ -118,8 +118,8 @@ function blocks(waiter: Waiter, item: string, mode: LockMode): boolean {
   return !compatible(wanted, mode) || (mode === 'add' && waiter.escrow.includes(item))
 }
 
-function wantsRangeOf(waiter: Waiter, item: string, mode: LockMode): boolean {
-  return waiter.request.prefixes.some(prefix => coveredBy(item, mode, prefix))
+function wantsRangeOf(waiter: Waiter, item: string, mode: LockMode, { labels }: LockRequest): boolean {
+  return waiter.request.prefixes.some(prefix => coveredBy(item, mode, prefix, labels?.get(item)))
 }
 
 /**

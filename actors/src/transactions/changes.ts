@@ -8,6 +8,7 @@ import type { ApplyContext, Store } from '../replicated/state-machine.ts'
 import { sizeOf } from './limits.ts'
 import type { Operation } from './operations.ts'
 import { table } from './rows.ts'
+import { invalidate, track, trackedIndexes } from './tracked-predicates.ts'
 import { type PlannedOperation, rowOf } from './work.ts'
 
 /**
@@ -36,8 +37,11 @@ export function applyWrites(
   measures: Measures,
 ): void {
   const values = table.values(store)
+  const isTracking = trackedIndexes(store) !== undefined
   const grown = steps.length > 1 ? new Set<Json>() : undefined
   for (const { operation, lock } of steps) {
+    if (operation.op === 'get' && operation.predicate !== undefined)
+      track(store, operation.keyspace, operation.predicate, locked)
     if (lock === undefined || operation.op === 'get' || operation.op === 'check' || operation.op === 'plan')
       continue
     const { item, mode } = lock
@@ -50,6 +54,7 @@ export function applyWrites(
     lock.row = value === undefined ? undefined : { value, version }
     if (lock.row === undefined) values.delete(item)
     else values.put(item, lock.row)
+    if (isTracking && value !== undefined) invalidate(store, item, lock.labels)
     context.changed?.(tx, item, was, told(value))
     if (operation.external === true) count(store, operation, before?.value, value, measures)
   }

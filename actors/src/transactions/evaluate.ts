@@ -12,6 +12,7 @@ import { limits, resultsTooLarge, sizeOf } from './limits.ts'
 import type { Operation, OperationResult } from './operations.ts'
 import { type Stored, table } from './rows.ts'
 import { scanValues } from './scan-values.ts'
+import { isTrackedSince } from './tracked-predicates.ts'
 import {
   type Add,
   type ItemLock,
@@ -94,10 +95,11 @@ function resultOf(view: View, step: PlannedOperation): OperationResult | Refusin
       return failed === undefined ? written(view, item, value) : checkFailed(item, failed)
     }
     case 'get':
+      if (operation.predicate !== undefined) return { value: null, version: view.version }
       view.grown?.delete(item)
       return read(view, valueNow(view, step.lock))
     case 'check': {
-      const failed = failedCondition(operation, valueNow(view, step.lock))
+      const failed = failedCheck(view, operation, step.lock)
       return failed === undefined ? holds : checkFailed(item, failed)
     }
     case 'plan':
@@ -107,6 +109,16 @@ function resultOf(view: View, step: PlannedOperation): OperationResult | Refusin
     case 'add':
       return mode === 'add' ? escrowed(view, step.lock, operation) : added(view, step.lock, operation)
   }
+}
+
+function failedCheck(
+  view: View,
+  check: Extract<Operation, { op: 'check' }>,
+  lock: ItemLock,
+): string | undefined {
+  const { keyspace, predicate, version = 0 } = check
+  if (predicate === undefined) return failedCondition(check, valueNow(view, lock))
+  return isTrackedSince(view.store, keyspace, predicate, version) ? undefined : 'may have a new match'
 }
 
 /** [TX40] */

@@ -9,6 +9,8 @@ export const limits = {
   valueBytes: 1 << 20,
   operations: 1_000,
   keyLength: 1_024,
+  /** The indexes for which a put can have a label. */
+  labels: 64,
   scanEntries: 1_000,
   /** The bytes that a transaction may read, all values together. They are sent with votes, logged and recorded. */
   resultBytes: 4 << 20,

@@ -1,6 +1,7 @@
 /** The operations of a transaction, and its possible outcomes, as used by clients, services and `POST /tx`. */
 import type { Json } from '@synod/runtime/protocol'
 import { itemOf } from '../concurrency/lock-modes.ts'
+import type { Labels, Predicate } from '../concurrency/predicates.ts'
 
 interface OnKey {
   readonly keyspace: string
@@ -17,8 +18,12 @@ interface Change extends OnKey {
 interface Replacement extends Change {
   readonly version?: number
 }
+interface Read extends OnKey {
+  /** [TX43] Applies the operation to a predicate instead of the key, which only selects the group. @internal */
+  readonly predicate?: Predicate
+}
 export type Operation =
-  | ({ readonly op: 'get' } & OnKey)
+  | ({ readonly op: 'get' } & Read)
   /** Keys with this prefix on the shard of `key`. No new key can slip in before the commit. */
   | ({ readonly op: 'scan'; readonly prefix: string; readonly limit?: number } & OnKey)
   | ({
@@ -26,6 +31,8 @@ export type Operation =
       readonly value: Json
       /** [TX40] With `version`: another key with the same placement, which must not exist. @internal */
       readonly unlessExists?: string
+      /** [TX44] The index values of the new row. @internal */
+      readonly labels?: Labels
     } & Replacement)
   | ({ readonly op: 'delete' } & Replacement)
   /**
@@ -38,12 +45,14 @@ export type Operation =
       readonly min?: number
       readonly max?: number
       readonly initial?: number
+      /** [TX46] Fails the transaction instead of changing a claimed key. @internal */
+      readonly yields?: true
       /** [CC5] Set by a leader that changed the bounds: those of the client, to name what is impossible. */
       readonly sent?: { readonly min: number; readonly max: number; readonly initial?: number }
     } & Change)
   /** Appends to a list. A missing key counts as an empty list. */
   | ({ readonly op: 'append'; readonly value: Json } & Change)
-  | ({ readonly op: 'check' } & OnKey & Condition)
+  | ({ readonly op: 'check' } & Read & Condition)
   /**
    * [TX34] Operations that follow from the row of this key. The leader that has the row computes them. Only services send
    * plans, each as the only operation of its transaction.

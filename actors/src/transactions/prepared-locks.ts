@@ -2,10 +2,11 @@
 import { assert } from '@synod/runtime/protocol'
 import { nothingPending, reserve, settle } from '../concurrency/escrow.ts'
 import { compatible, coveredBy } from '../concurrency/lock-modes.ts'
+import { isPredicateRange } from '../concurrency/predicates.ts'
 import type { ReadonlyStore, Store } from '../replicated/state-machine.ts'
 import type { TxKey } from './messages.ts'
 import { afterPrefix, rowKey, table } from './rows.ts'
-import type { ItemLock, TransactionPlan } from './work.ts'
+import { type ItemLock, type TransactionPlan, workOf } from './work.ts'
 
 /** Whether the locks of a prepared transaction exclude this work. Whether adds fit is a separate question (escrow). */
 export function isLocked(store: ReadonlyStore, { locks, prefixes }: TransactionPlan): boolean {
@@ -21,17 +22,26 @@ function isHeldAgainst(store: ReadonlyStore, { item, mode }: ItemLock): boolean 
   return mode !== 'add' && table.escrow(store).has(item)
 }
 
-function inLockedRange(store: ReadonlyStore, { item, mode }: ItemLock): boolean {
+function inLockedRange(store: ReadonlyStore, { item, mode, labels }: ItemLock): boolean {
   const ranges = table.ranges(store)
   if (ranges.size === 0) return false
-  for (const [prefix] of ranges.scan()) if (coveredBy(item, mode, prefix)) return true
+  for (const [prefix] of ranges.scan()) if (coveredBy(item, mode, prefix, labels)) return true
   return false
 }
 
 function rangeIsChanging(store: ReadonlyStore, prefix: string): boolean {
+  if (isPredicateRange(prefix)) return hasPreparedMatch(store, prefix)
   const end = afterPrefix(prefix)
   for (const [, lock] of table.locks(store).scan(prefix, end)) if ('exclusive' in lock) return true
   for (const _ of table.escrow(store).scan(prefix, end)) return true
+  return false
+}
+
+function hasPreparedMatch(store: ReadonlyStore, range: string): boolean {
+  for (const [, { operations }] of table.prepared(store).scan()) {
+    if (workOf(operations).locks.some(({ item, mode, labels }) => coveredBy(item, mode, range, labels)))
+      return true
+  }
   return false
 }
 

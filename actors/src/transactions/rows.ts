@@ -128,6 +128,8 @@ export const rowKey = {
   answers: 'answers',
   /** [EO11] The saved cursor of the sweep. */
   sweep: 'sweep',
+  /** [TX43] The tracked indexes. The rows `predicates.<bucket>` hold their tracked values. */
+  predicates: 'predicates',
 } as const
 
 export function assignmentOf(store: ReadonlyStore): Assignment | undefined {

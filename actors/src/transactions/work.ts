@@ -4,6 +4,7 @@
  */
 import { type Reservation, unbounded } from '../concurrency/escrow.ts'
 import { itemOf, joined, type LockMode, modeOf } from '../concurrency/lock-modes.ts'
+import { type Labels, predicateRange } from '../concurrency/predicates.ts'
 import type { ReadonlyTable } from '../replicated/state-machine.ts'
 import type { Numbered } from './messages.ts'
 import type { Operation } from './operations.ts'
@@ -15,6 +16,8 @@ export interface ItemLock {
   readonly mode: LockMode
   /** The sum of all adds to the item. It is reserved if the mode is add. */
   readonly sum: Reservation | undefined
+  /** [CC9] Those of the last write. */
+  readonly labels: Labels | undefined
   /** Kept while the command is applied, because finding a row takes long. Null: not looked up yet. */
   row: Stored | undefined | null
 }
@@ -34,19 +37,24 @@ export interface TransactionPlan {
   readonly steps: readonly PlannedOperation[]
   /** One lock for each item. */
   readonly locks: readonly ItemLock[]
-  /** The prefixes of items that scans lock. */
+  /** The prefixes of items that scans lock, and the ranges of predicates. */
   readonly prefixes: readonly string[]
 }
 
 export type Add = Extract<Operation, { op: 'add' }>
-type Growing = ItemLock & { mode: LockMode; sum: Reservation | undefined }
+type Growing = ItemLock & { mode: LockMode; sum: Reservation | undefined; labels: Labels | undefined }
 
 export function workOf(operations: readonly Numbered[]): TransactionPlan {
   const [only] = operations
   if (only !== undefined && operations.length === 1 && only.operation.op !== 'scan') {
     const { index, operation } = only
     const lock = lockOf(itemOf(operation), operation)
-    return { steps: [{ index, operation, lock }], locks: [lock], prefixes: none }
+    const range = rangeOf(operation)
+    return {
+      steps: [{ index, operation, lock }],
+      locks: [lock],
+      prefixes: range === undefined ? none : [range],
+    }
   }
   return workOfMany(operations)
 }
@@ -61,6 +69,8 @@ function workOfMany(operations: readonly Numbered[]): TransactionPlan {
       prefixes.add(`${operation.keyspace}/${operation.prefix}`)
       return { index, operation, lock: undefined }
     }
+    const range = rangeOf(operation)
+    if (range !== undefined) prefixes.add(range)
     const item = itemOf(operation)
     let lock = locks.get(item)
     if (lock === undefined) {
@@ -69,6 +79,7 @@ function workOfMany(operations: readonly Numbered[]): TransactionPlan {
     } else {
       lock.mode = joined(lock.mode, modeOf(operation))
       if (operation.op === 'add') lock.sum = summed(lock.sum, operation)
+      if (modeOf(operation) !== 'shared') lock.labels = labelsOf(operation)
     }
     return { index, operation, lock }
   })
@@ -77,7 +88,17 @@ function workOfMany(operations: readonly Numbered[]): TransactionPlan {
 
 function lockOf(item: string, operation: OnItem): Growing {
   const sum = operation.op === 'add' ? summed(undefined, operation) : undefined
-  return { item, mode: modeOf(operation), sum, row: null }
+  return { item, mode: modeOf(operation), sum, labels: labelsOf(operation), row: null }
+}
+
+function labelsOf(operation: OnItem): Labels | undefined {
+  return operation.op === 'put' ? operation.labels : undefined
+}
+
+/** The range that the operation's predicate locks, if it has one. */
+export function rangeOf(operation: Operation): string | undefined {
+  if (operation.op !== 'get' && operation.op !== 'check') return undefined
+  return operation.predicate && predicateRange(operation.keyspace, operation.predicate)
 }
 
 /** [CC5] Combines all adds of a transaction to one key into a single sum within all their bounds. */

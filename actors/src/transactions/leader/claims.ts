@@ -15,6 +15,7 @@ import {
   mayGo,
   type WaitQueue,
 } from '../../concurrency/waiting.ts'
+import type { RefusedOperation } from '../commands.ts'
 import type { Claim, Numbered, ReadKeys, TxKey } from '../messages.ts'
 import { txId } from '../rows.ts'
 import { armTick, type Turn, tuning } from './state.ts'
@@ -81,6 +82,27 @@ export function endClaimsOn(turn: Turn, tx: TxKey, operations: readonly Numbered
       if (holder.startsWith(`${session}/`) || !holder.includes('/')) endClaim(turn, holder)
     }
   }
+}
+
+/** [TX46] The conflict of a share that has a yielding add to a claimed key. */
+export function conflictWithClaim(
+  { state }: Turn,
+  operations: readonly Numbered[],
+): RefusedOperation | undefined {
+  const { table } = state.claims
+  if (table.held.size === 0) return undefined
+  for (const { operation: add } of operations) {
+    if (add.op !== 'add' || add.yields !== true) continue
+    for (const holder of table.items.get(itemOf(add))?.holders ?? []) {
+      const claimed = table.held.get(holder)?.items
+      const failed = operations.find(
+        ({ operation }) => 'version' in operation && claimed?.has(itemOf(operation)),
+      )
+      if (failed !== undefined)
+        return { reason: 'checkFailed', operation: failed.index, detail: `${itemOf(add)}: is claimed` }
+    }
+  }
+  return undefined
 }
 
 /** [TX31] */

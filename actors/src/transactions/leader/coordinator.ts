@@ -18,6 +18,7 @@ import { workOf } from '../work.ts'
 import { refusalInOrder } from './adds-in-order.ts'
 import { hearAge, youngest } from './ages.ts'
 import { answerAll, refuseAll, refusedAs, whoIs } from './askers.ts'
+import { conflictWithClaim } from './claims.ts'
 import { owe } from './decisions.ts'
 import { type Entrant, enter, leave, waitAgain } from './lock-queue.ts'
 import { heardFrom, toLeader } from './routes.ts'
@@ -57,7 +58,8 @@ export function tryToGo(turn: Turn, running: Running): void {
 
 /** The locks of the own share are free. If other groups take part, they are held in memory. */
 export function go(turn: Turn, running: Running): void {
-  const refused = refusalInOrder(turn.seat.store, ownOperations(running))
+  const operations = ownOperations(running)
+  const refused = refusalInOrder(turn.seat.store, operations) ?? conflictWithClaim(turn, operations)
   if (refused !== undefined) {
     refuse(turn, running, refused)
     return
@@ -67,7 +69,7 @@ export function go(turn: Turn, running: Running): void {
     turn.out.propose(executeOf(running))
     return
   }
-  const own = evaluate(turn.seat.store, workOf(ownOperations(running)), {
+  const own = evaluate(turn.seat.store, workOf(operations), {
     version: 0,
     decides: false,
     room: limits.resultBytes,

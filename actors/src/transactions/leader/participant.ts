@@ -7,6 +7,7 @@ import type { Attempt, Finish, Prepare, TxKey, Vote } from '../messages.ts'
 import { assignmentOf, table } from '../rows.ts'
 import { refusalInOrder } from './adds-in-order.ts'
 import { hearAge, youngest } from './ages.ts'
+import { conflictWithClaim } from './claims.ts'
 import { type Entrant, enter, hold, leave, waitAgain } from './lock-queue.ts'
 import { ownsAll } from './ownership.ts'
 import { readersMayGo } from './reads.ts'
@@ -91,6 +92,11 @@ function admit(turn: Turn, asker: VoteAsker, prepare: PrepareShare): void {
   // This group coordinates the same transaction, so the prepare was planned with a different shard map.
   if (state.running.has(prepare.tx) || state.queue.waiters.size >= limits.waiting) {
     vote(turn, asker, prepare, { vote: 'retry', why: 'overloaded' })
+    return
+  }
+  const conflict = conflictWithClaim(turn, prepare.operations)
+  if (conflict !== undefined) {
+    vote(turn, asker, prepare, { vote: 'no', ...conflict })
     return
   }
   const { nowMs } = state

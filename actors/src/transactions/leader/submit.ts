@@ -9,6 +9,8 @@ import { firstUnfit, limits } from '../limits.ts'
 import type { Share, Submit, TxKey } from '../messages.ts'
 import type { Outcome } from '../operations.ts'
 import { assignmentOf, type RecordRow, txKey } from '../rows.ts'
+import { predicateLevel } from '../tracked-predicates.ts'
+import { rangeOf } from '../work.ts'
 import { scanAfterAdd, withAddsInOrder } from './adds-in-order.ts'
 import { answer, askerOf, attach, echo, refusedAs, submitted } from './askers.ts'
 import { begin } from './coordinator.ts'
@@ -90,7 +92,17 @@ function start(
     })
     return
   }
+  // [TX45] The sender may have learned of the upgrade before this leader, so it should retry.
+  if (rulesFor(turn.out) < predicateLevel && message.shares.some(hasPredicate)) {
+    const detail = `predicates need cluster version ${predicateLevel}`
+    answer(turn, from, { type: 'overloaded', group, tx, detail, ...echo(message) })
+    return
+  }
   begin(turn, from, tx, withAddsInOrder(message), record)
+}
+
+function hasPredicate({ operations }: Share): boolean {
+  return operations.some(({ operation }) => rangeOf(operation) !== undefined)
 }
 
 /** [TX19] The reason why the request can never run. It depends on the request alone. */

@@ -87,10 +87,26 @@ export const operationsSchema = z
 
 /** The rows of an application's actors may have keys of any length that the store accepts. */
 export const rowKeySchema = text.max(transactionLimits.keyLength)
+const hash = z.int().min(0)
+const predicate = z
+  .strictObject({ type: text.max(256).regex(/^[^/]+$/), index: hash, value: hash })
+  .optional()
+const rowFields: Partial<Record<Operation['op'], z.ZodRawShape>> = {
+  get: { predicate },
+  check: { predicate },
+  put: {
+    unlessExists: rowKeySchema.optional(),
+    labels: z
+      .array(hash)
+      .max(2 * transactionLimits.labels)
+      .optional(),
+  },
+  add: { yields: z.literal(true).optional() },
+}
 const rowOperationKinds = operationKinds.map(kind =>
   (kind as z.ZodObject).safeExtend({
     key: rowKeySchema.min(1),
-    ...(kind.shape.op.value === 'put' && { unlessExists: rowKeySchema.optional() }),
+    ...rowFields[kind.shape.op.value],
   }),
 )
 export const rowOperationsSchema = z

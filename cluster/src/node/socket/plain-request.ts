@@ -3,6 +3,7 @@
  * other requests go to the schema, which decides and words the error. The schema would accept every request
  * recognised here unchanged, and a property test checks that.
  */
+import { transactionLimits } from '@synod/actors'
 import { isPlainJson } from '@synod/runtime/protocol'
 
 const mostOperations = 1_000
@@ -12,8 +13,8 @@ const name = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** Whether this is a transaction of only gets, plain puts and deletes. */
-export function isPlainTransact(input: unknown): boolean {
+/** Whether this is a transaction of only gets, plain puts and deletes. `allowsLabels`: as the schema of applications does. */
+export function isPlainTransact(input: unknown, allowsLabels = false): boolean {
   if (!isFields(input) || countOf(input) !== 5) return false
   const { type, operations, id, firstIncomplete, deadlineMs } = input
   return (
@@ -32,11 +33,11 @@ export function isPlainTransact(input: unknown): boolean {
     Array.isArray(operations) &&
     operations.length >= 1 &&
     operations.length <= mostOperations &&
-    operations.every(isPlainOperation)
+    operations.every(operation => isPlainOperation(operation, allowsLabels))
   )
 }
 
-function isPlainOperation(operation: unknown): boolean {
+function isPlainOperation(operation: unknown, allowsLabels: boolean): boolean {
   if (!isFields(operation) || !isName(operation.keyspace) || !isKey(operation.key)) return false
   const versions = isCount(operation.version) ? 1 : 0
   switch (operation.op) {
@@ -46,8 +47,14 @@ function isPlainOperation(operation: unknown): boolean {
       return versions === 1 && countOf(operation) === 4
     case 'delete':
       return countOf(operation) === 3 + versions
-    case 'put':
-      return countOf(operation) === 4 + versions && operation.value !== null && isPlainJson(operation.value)
+    case 'put': {
+      const labels = allowsLabels && areLabels(operation.labels) ? 1 : 0
+      return (
+        countOf(operation) === 4 + versions + labels &&
+        operation.value !== null &&
+        isPlainJson(operation.value)
+      )
+    }
     default:
       return false
   }
@@ -65,6 +72,10 @@ function countOf(fields: Fields): number {
 
 function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0
+}
+
+function areLabels(value: unknown): boolean {
+  return Array.isArray(value) && value.length <= 2 * transactionLimits.labels && value.every(isCount)
 }
 
 function isName(value: unknown): boolean {
