@@ -1,4 +1,6 @@
 /** [AP81] Detects assignments that leave a state equal to what it was. */
+import { Counter } from './counter.ts'
+import { isField } from './field-values.ts'
 
 /**
  * Runs `body`, and calls `onAssign` whenever it assigns to an existing field of `state`, at any depth. It uses temporary
@@ -8,7 +10,8 @@ export function observeAssignments<Result>(state: object, onAssign: () => void, 
   const restores: (() => void)[] = []
   const observe = (owner: object): void => {
     for (let [name, value] of Object.entries(owner)) {
-      if (typeof value === 'object' && value !== null) observe(value)
+      if (value instanceof Counter) continue
+      if (typeof value === 'object' && value !== null && !isField(value)) observe(value)
       const get = (): unknown => value
       const set = (next: unknown): void => {
         value = next

@@ -3,6 +3,8 @@ import { types } from 'node:util'
 import { isPlainJson, withoutUndefined } from '@synod/runtime/protocol'
 import { Collection } from '../collections/collection.ts'
 import { Counter } from './counter.ts'
+import { counterBehind } from './counter-fields.ts'
+import { isField, numberOf } from './field-values.ts'
 
 /**
  * A copy of any value, with the classes of its parts. Functions stay as they are, and so do objects with private fields
@@ -36,6 +38,7 @@ function copyWithin(value: unknown, copies: Map<object, object>): unknown {
   if (typeof value !== 'object' || value === null) return value
   if (value instanceof Counter) return value.value
   if (value instanceof Collection) return value.length
+  if (isField(value)) return numberOf(value)
   const known = copies.get(value)
   if (known !== undefined) return known
   const copy = beginCopy(value)
@@ -47,7 +50,9 @@ function copyWithin(value: unknown, copies: Map<object, object>): unknown {
   }
   if (types.isSet(value)) for (const part of value) (copy as typeof value).add(copyWithin(part, copies))
   for (const name of Reflect.ownKeys(value)) {
-    const field = Object.getOwnPropertyDescriptor(value, name) as PropertyDescriptor
+    const own = Object.getOwnPropertyDescriptor(value, name) as PropertyDescriptor
+    const counter = counterBehind(own)
+    const field = counter === undefined ? own : { value: counter, enumerable: true }
     // The state of an actor hides its counters.
     if (field.value instanceof Counter) field.enumerable = true
     if ('value' in field) field.value = copyWithin(field.value, copies)

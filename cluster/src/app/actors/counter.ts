@@ -3,6 +3,8 @@
  * Transactional Method_, TODS 1986): the cluster only makes sure that the bounds hold whatever commits first.
  */
 import { SynodError, usageError } from '@synod/runtime/protocol'
+import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { markField } from './field-values.ts'
 
 /** The inclusive integer bounds of a counter. */
 export interface Bounds {
@@ -18,6 +20,12 @@ export class OutOfBounds extends SynodError {
   override readonly name = 'OutOfBounds'
 }
 
+const checkBounds = warnOnUnknownOptions<Bounds>(
+  'counter',
+  { min: true, max: true },
+  { minimum: 'min', maximum: 'max' },
+)
+
 const brand = Symbol.for('synod.Counter')
 
 /** A counter field as a method sees it. Create one with `counter`. */
@@ -30,6 +38,8 @@ export class Counter {
   #added = 0
   #isDoubtful = false
   #isWritten = false
+  #isValidated = false
+  #reported: Set<number> | undefined
 
   static {
     Object.defineProperty(Counter.prototype, brand, { value: true })
@@ -48,11 +58,36 @@ export class Counter {
 
   /**
    * The value when the actor was read, plus this method's additions. It may omit concurrent additions, and
-   * the commit does not validate it: enforce limits with bounds.
+   * the commit does not validate it: enforce limits with bounds, or use `validatedValue`.
    */
   get value(): number {
     this.#isDoubtful = true
     return this.#value + this.#added
+  }
+
+  /**
+   * Like `value`, but serializable: if another call changes the counter before the commit, the method or its transaction
+   * runs again. Concurrent additions may have to wait for that retry.
+   */
+  get validatedValue(): number {
+    this.#isValidated = true
+    return this.value
+  }
+
+  /** Returns `value`. @internal */
+  toJSON(): number {
+    this.#reported = (this.#reported ?? new Set<number>()).add(this.value)
+    return this.value
+  }
+
+  /** Returns `value`. @internal */
+  [Symbol.toPrimitive](): number {
+    return this.value
+  }
+
+  /** Whether `toJSON` has returned this number. @internal */
+  hasReported(value: number): boolean {
+    return this.#reported?.has(value) === true
   }
 
   /** Adds an integer, which may be negative. Throws `OutOfBounds` if the sum would leave the bounds. */
@@ -73,6 +108,7 @@ export class Counter {
   from(value: number): Counter {
     const copy = new Counter(this.initial, this.bounds)
     copy.#value = value
+    markField(copy, 'value')
     return copy
   }
   /** The sum of everything added. @internal */
@@ -82,6 +118,10 @@ export class Counter {
   /** Whether anything was added, even zero. @internal */
   get isWritten(): boolean {
     return this.#isWritten
+  }
+  /** Whether the commit must validate the value. @internal */
+  get isValidated(): boolean {
+    return this.#isValidated
   }
   /** Whether the outcome depends on the value, which may be old. @internal */
   get isDoubtful(): boolean {
@@ -94,5 +134,6 @@ export class Counter {
  * conflict (escrow). In the result of a method, a counter becomes a number.
  */
 export function counter(initial = 0, bounds: Bounds = {}): Counter {
+  checkBounds(bounds)
   return new Counter(initial, bounds)
 }

@@ -1,5 +1,6 @@
 /** An append-only list in an actor's state, whose entries are stored outside the actor's row. */
 import { usageError } from '@synod/runtime/protocol'
+import { markField } from '../actors/field-values.ts'
 
 /** The state of a collection during one method. */
 export interface CollectionBuffer {
@@ -26,6 +27,7 @@ export class Collection<Entry = unknown> {
   /** @internal */
   constructor(buffer?: CollectionBuffer) {
     this.#buffer = buffer
+    if (buffer !== undefined) markField(this, 'length')
   }
 
   /** The number of entries, including those that this method has appended. */
@@ -48,6 +50,11 @@ export class Collection<Entry = unknown> {
 
   /** Returns the length. */
   toJSON(): number {
+    return this.length
+  }
+
+  /** Returns the length. @internal */
+  [Symbol.toPrimitive](): number {
     return this.length
   }
 

@@ -10,6 +10,7 @@ import {
   withoutUndefined,
 } from '@synod/runtime/protocol'
 import type { Actor } from '../actors/definition.ts'
+import { withNumbers } from '../actors/field-values.ts'
 import { checked } from '../actors/schema.ts'
 import { Collection } from './collection.ts'
 import { collectionsOf } from './fields.ts'
@@ -73,7 +74,8 @@ export class MethodChanges {
   #admit(field: string, given: unknown): Json {
     const { type, definition } = this.#actor
     const subject = `an entry of ${type}.${field}`
-    const entry = checked(definition.schema?.entries?.[field], given, subject)
+    const schema = definition.schema?.entries?.[field]
+    const entry = checked(schema, withNumbers(given, schema), subject)
     if (entry === undefined) throw usageError(`${subject} is undefined: use null`)
     const flaw = isPlainJson(entry) ? undefined : flawOf(entry, 'json')
     if (flaw !== undefined) throw usageError(flawText(subject, flaw))

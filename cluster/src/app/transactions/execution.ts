@@ -25,6 +25,8 @@ export interface Parts extends Pick<DraftPorts, 'groups' | 'registry'> {
   readonly sequencer: Sequencer
   readonly cells: ActorCalls
   readonly bodies: Bodies
+  /** The cluster version. */
+  readonly level?: () => number
   catchUp(caller: Caller): Promise<Points>
 }
 

@@ -102,10 +102,14 @@ export class Drafts implements Transaction {
   get<On extends Methods>(given: Actor<On>, key: string): Ref<On> {
     const actor = this.#ports.registry.prefer(given)
     checkKey(actor.type, key)
-    return refTo(actor, async method => {
-      this.#refuseLate()
-      return (await this.#draftOf(actor, key)).run(method)
-    })
+    return refTo(
+      actor,
+      async method => {
+        this.#refuseLate()
+        return (await this.#draftOf(actor, key)).run(method)
+      },
+      given,
+    )
   }
 
   async take<Type extends Actor, Name extends IndexOf<Type>>(
@@ -129,7 +133,7 @@ export class Drafts implements Transaction {
     })
     if (row === undefined) return undefined
     const key = actorIn(row)?.key ?? ''
-    return { ...this.get(actor, key), key } as unknown as Taken<Type>
+    return { ...this.get(given, key), key } as unknown as Taken<Type>
   }
 
   /** Opens the actor as a replica knows it, if it has the value. A timer that is due may change it. */

@@ -1,0 +1,99 @@
+/** [VR1–VR5] The operations that validate counter reads and empty takes, and what writers add for their sake. */
+import { hash32, type Operation, type Predicate, predicateLevel, transactionLimits } from '@synod/actors'
+import type { OnKey } from '../../client/attempts.ts'
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import type { Actor } from '../actors/definition.ts'
+import type { Draft } from '../actors/draft.ts'
+import { actorIn, keyspace, rowKey } from '../actors/keys.ts'
+import type { Row } from '../actors/row.ts'
+import type { Caller } from '../environment.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import { nowhereIn } from '../queries/catch-up.ts'
+import { encode, type IndexKey } from '../queries/encoding.ts'
+import { keyOf, positionIn } from '../queries/index-values.ts'
+import { indexId } from '../remote/protocol.ts'
+import { countersOf, type Store } from './store.ts'
+
+const hashesByActor = new WeakMap<Actor, ReadonlyMap<string, number>>()
+
+/** By index name. */
+function indexHashes(actor: Actor): ReadonlyMap<string, number> {
+  const known = hashesByActor.get(actor)
+  if (known !== undefined) return known
+  const names = Object.keys(actor.definition.index ?? {})
+  const hashes = new Map(
+    names.map(name => [name, hashOf(`${actor.type} ${name} ${indexId(actor, name).code}`)]),
+  )
+  hashesByActor.set(actor, hashes)
+  return hashes
+}
+
+function hashOf(text: string): number {
+  return hash32(text) || 1
+}
+
+export function predicateOf(actor: Actor, index: string, value: IndexKey): Predicate {
+  return { type: actor.type, index: indexHashes(actor).get(index) as number, value: hashOf(encode(value)) }
+}
+
+/** [TX43] Makes every group track the predicate. Returns checks that fail if an actor may have satisfied it since. */
+export async function trackPredicate(
+  store: Store,
+  groups: Groups,
+  predicate: Predicate,
+  caller: Caller,
+): Promise<readonly Operation[]> {
+  const trackIn = async (group: Group): Promise<Operation> => {
+    // This row never exists. After a conflict, the transactions that want the same value claim it in turn.
+    const key = `${nowhereIn(group, groups).key}/index of ${predicate.type}/${predicate.index}/${predicate.value}`
+    const [result] = await store.commit([{ op: 'get', keyspace, key, predicate }], caller)
+    return {
+      op: 'check',
+      keyspace,
+      key,
+      predicate,
+      version: (result as { readonly version: number }).version,
+    }
+  }
+  try {
+    return await Promise.all(groups.all.map(trackIn))
+  } catch (error) {
+    if (!(error instanceof IndefiniteError)) throw error
+    throw new Unavailable('take could not reach every group in time; no changes were applied', error.trace)
+  }
+}
+
+/**
+ * The operations of a draft, with index labels (VR4) and adds that yield to validated readers (VR2). `isClaimed`: the
+ * caller has claimed the actor's row.
+ */
+export function commitOperations(draft: Draft, level: number, isClaimed: boolean): readonly Operation[] {
+  const { actor } = draft
+  const operations = draft.operations()
+  const isIndexed = actor.definition.index !== undefined
+  if (level < predicateLevel || !(isIndexed || countersOf(actor).length > 0)) return operations
+  return operations.map((operation): Operation => {
+    if (operation.op === 'add' && !isClaimed) return { ...operation, yields: true }
+    if (operation.op !== 'put' || operation.key !== draft.rowKey || !isIndexed) return operation
+    return { ...operation, labels: labelsOf(actor, operation.key, operation.value as unknown as Row) }
+  })
+}
+
+function labelsOf(actor: Actor, row: string, kept: Row): number[] {
+  const labels: number[] = []
+  for (const [name, index] of indexHashes(actor)) {
+    if (labels.length === 2 * transactionLimits.labels) break
+    const position = positionIn(actor, name, { row, kept })
+    if (position === null) continue
+    labels.push(index, position === undefined ? 0 : hashOf(position.slice(0, -keyOf(row).length)))
+  }
+  return labels
+}
+
+/** [VR2] The rows to claim if `failed` was the check of a counter: the actor's own, and the counter's. */
+export function counterClaims(failed: Operation): readonly OnKey[] {
+  const { type = '', key = '' } = actorIn(failed.key) ?? {}
+  const end = type.indexOf('#')
+  if (failed.op !== 'check' || end < 0) return []
+  return [rowKey(type.slice(0, end), key), failed.key].map(row => ({ keyspace, key: row }))
+}
