@@ -124,6 +124,7 @@ export class Application {
   readonly #journals: JournalStore
   readonly #retention: Retention
   readonly #erasure: Omit<ErasurePorts, 'call' | 'sagas'>
+  readonly #level: () => number
   readonly #once: OnceActor
   readonly #deadlineMs: number
   /** What a call waits for, if not for the time. */
@@ -190,7 +191,8 @@ export class Application {
       entryAdmission(outside, level),
     )
     this.#sequencer = new Sequencer(this.#store, level)
-    this.#cells = new ActorCalls(this.#store, groups)
+    this.#level = level
+    this.#cells = new ActorCalls(this.#store, groups, level)
     this.#bodies = new Bodies(outside, this.#deadlineMs, bodyGraceMs)
     this.#cluster = cluster ?? this
     this.#calls = new CallRunner({
@@ -406,6 +408,7 @@ export class Application {
       cells: this.#cells,
       sequencer: this.#sequencer,
       bodies: this.#bodies,
+      level: this.#level,
       groups: this.#groups,
       catchUp: (caller: Caller) => this.#catchUp(caller),
       sagas: this.#sagas,

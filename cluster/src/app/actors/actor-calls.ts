@@ -13,6 +13,7 @@ import { inSpan } from '../../client/tracing.ts'
 import { type Caller, callerOf, dueSecond } from '../environment.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { countersOf, type Store } from '../transactions/store.ts'
+import { commitOperations, counterClaims } from '../transactions/validated-reads.ts'
 import { copyOf } from './copy.ts'
 import type { Actor } from './definition.ts'
 import { Draft, type Method } from './draft.ts'
@@ -67,6 +68,7 @@ const largeStates = { minBytes: 1_024, totalBytes: 8 << 20 } as const
 export class ActorCalls {
   readonly #store: Store
   readonly #groups: Groups
+  readonly #level: () => number
   readonly #cells = new Map<string, Cell>()
   /** Higher while that many cells are busy. */
   #maxCells = cellLimits.known
@@ -76,7 +78,8 @@ export class ActorCalls {
   /** The methods that changed their actor in their last call to a group elsewhere, like `seats.hold`. */
   readonly #changing = new Set<string>()
 
-  constructor(store: Store, groups: Groups) {
+  constructor(store: Store, groups: Groups, level: () => number) {
+    this.#level = level
     this.#store = store
     this.#groups = groups
     for (const { feed } of groups.all) {
@@ -211,7 +214,7 @@ export class ActorCalls {
       cell.known = undefined
       return this.#attempt(batch, ahead, first)
     }
-    const ways = { ...committer, commit, paces: undefined }
+    const ways = { ...committer, commit, paces: undefined, contendedWith: counterClaims }
     const nowMs = this.#store.outside.nowMs()
     const mustClaim = cell.pace.mustClaim(nowMs, cell.isContended)
     if (mustClaim) cell.pace.hadTurn(nowMs)
@@ -254,7 +257,10 @@ export class ActorCalls {
       if (!givesSameResults(known, current)) return this.#attempt(batch, ahead, undefined, current)
     }
     if (draft.isChanged) this.#store.requireRoom(() => draft.isLarger)
-    return { result: { draft, ends }, operations: draft.isChanged ? draft.operations() : [] }
+    return {
+      result: { draft, ends },
+      operations: draft.isChanged ? commitOperations(draft, this.#level(), ahead.size > 0) : [],
+    }
   }
 }
 
