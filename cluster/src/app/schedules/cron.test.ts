@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Agenda } from './agenda.ts'
+import { checkCalendar } from './calendar.fixture.ts'
 import { advance, nextOccurrence, scheduleOf } from './cron.ts'
 
 const ms = (date: string) => Date.parse(`2027-${date}Z`)
@@ -69,4 +70,25 @@ test.each([
   const agenda = new Agenda(undefined, at(ms('01-01T00:00')))
   expect(() => agenda.set('t', due as never)).toThrow(message)
   expect(agenda.scheduled).toEqual({})
+})
+
+test.each([
+  ['America/Nuuk', 2024, 'skips 23:00 to 24:00'],
+  ['America/Santiago', 2024, 'changes at midnight'],
+  ['Australia/Lord_Howe', 2024, 'changes by half an hour'],
+  ['Antarctica/Troll', 2024, 'changes by two hours'],
+  ['Pacific/Apia', 2011, 'skips a day'],
+])('[WT5] schedules match a brute-force calendar in %s, which in %i %s', (timeZone, year) => {
+  expect(checkCalendar(timeZone, year)).toBeGreaterThanOrEqual(2)
+})
+
+test('[WT14] an abbreviation is accepted with one warning that names its meaning', () => {
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined)
+  onTestFinished(() => warn.mockRestore())
+  for (const timeZone of ['BST', 'BST', 'nst', 'UTC', 'GMT', 'Europe/London', '+01:00'])
+    expect(scheduleOf('t', { cron: '@daily', timeZone }).timeZone).toBe(timeZone)
+  expect(warn.mock.calls.flat()).toEqual([
+    expect.stringContaining("'BST' means Asia/Dhaka"),
+    expect.stringContaining("'nst' means Pacific/Auckland"),
+  ])
 })
