@@ -42,7 +42,7 @@ test('[CQ1] calls beyond the reserve start in order, when others end or the heap
   expect(started()).toBe('ab')
   await finish('b')
   expect(started()).toBe('abc')
-  state.heapShare = 0.4
+  state.heapShare = 0.3
   await tick()
   expect(started()).toBe('abcd')
 })
@@ -78,11 +78,14 @@ test('[CQ2] with a nearly full heap, only the reserve is admitted', async () => 
   expect(started()).toBe('abd')
 })
 
-test('[CQ2] at most 100,000 calls are open', async () => {
-  const { calls } = setUp(2 ** 40)
+test.for([
+  [1 << 20, 204],
+  [2 ** 40, 100_000],
+] as const)('[CQ2] a heap of %i bytes admits %i calls', async ([limitBytes, length]) => {
+  const { calls } = setUp(limitBytes)
   const end = Promise.withResolvers<void>()
-  const open = Array.from({ length: 100_000 }, () => calls.run(() => end.promise))
-  await expect(calls.run(async () => undefined)).rejects.toThrow('limit of 100000 concurrent calls')
+  const open = Array.from({ length }, () => calls.run(() => end.promise))
+  await expect(calls.run(async () => undefined)).rejects.toThrow(`${length} concurrent calls`)
   end.resolve()
   await Promise.all(open)
   await calls.run(async () => undefined)

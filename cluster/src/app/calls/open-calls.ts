@@ -25,10 +25,12 @@ export function argumentBytesOf(args: unknown): number {
 /** Estimates for a running call: a transaction takes about 12 kB, and arguments are copied into drafts and messages. */
 const baseBytes = 16 << 10
 const argumentCopies = 8
-/** Fractions of the heap limit. */
-const shares = { reserved: 1 / 8, addedPerTick: 1 / 128, startBelow: 0.5, rejectAbove: 0.7 } as const
+/** Fractions of the heap limit. With more than 50 % of a 256 MB heap in use, V8 collects garbage continuously. */
+const shares = { reserved: 1 / 8, addedPerTick: 1 / 128, startBelow: 0.35, rejectAbove: 0.7 } as const
 const tickMs = 10
 const maxCalls = 100_000
+/** A waiting call takes about 1.5 kB. */
+const heapBytesPerCall = 5 << 10
 /** A call that started later would probably end with an unknown outcome. */
 const maxWaitShare = 0.9
 
@@ -54,6 +56,7 @@ export class OpenCalls {
   readonly #calls: Lane = { runningBytes: 0, waiting: 0 }
   readonly #sagas: Lane = { runningBytes: 0, waiting: 0 }
   readonly #ended = Promise.withResolvers<void>()
+  readonly #maxCalls: number
   #count = 0
   #isOver = false
   #isTickScheduled = false
@@ -62,6 +65,7 @@ export class OpenCalls {
 
   constructor(ports: OpenCallsPorts) {
     this.#ports = ports
+    this.#maxCalls = Math.min(maxCalls, Math.floor(ports.heap.limitBytes / heapBytesPerCall))
   }
 
   run<Result>(call: Call<Result>, cost?: CallCost): Promise<Result> {
@@ -69,7 +73,8 @@ export class OpenCalls {
     const lane = cost?.awaitsSaga ? this.#sagas : this.#calls
     const bytes = baseBytes + argumentCopies * (cost?.argumentBytes ?? 0)
     const mustWait = lane.waiting > 0 || !this.#hasReserve(lane)
-    if (this.#count >= maxCalls || (mustWait && this.#heapShare() > shares.rejectAbove)) return this.#reject()
+    if (this.#count >= this.#maxCalls || (mustWait && this.#heapShare() > shares.rejectAbove))
+      return this.#reject()
     this.#count += 1
     if (mustWait) return this.#enqueue(lane, bytes, call)
     lane.runningBytes += bytes

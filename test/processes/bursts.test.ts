@@ -1,0 +1,25 @@
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { expect, onTestFinished, test } from 'vitest'
+
+test.for([
+  { kind: 'methods', count: 100_000, minServed: 50_000 },
+  { kind: 'large arguments', count: 10_000, minServed: 1_000 },
+  { kind: 'transactions', count: 60_000, minServed: 20_000 },
+  { kind: 'sagas', count: 30_000, minServed: 10_000 },
+])(
+  '[CQ1, CQ2] a 256 MB heap survives $count concurrent $kind, and rejected ones have no effect',
+  { timeout: 900_000 },
+  async ({ kind, count, minServed }) => {
+    const data = mkdtempSync(join(tmpdir(), 'synod-burst-'))
+    onTestFinished(() => rmSync(data, { recursive: true }))
+    const program = join(import.meta.dirname, 'application/burst.ts')
+    const args = ['--max-old-space-size=256', program, data, kind, String(count)]
+    const { served, stored } = JSON.parse((await promisify(execFile)(process.execPath, args)).stdout)
+    expect(served).toBeGreaterThanOrEqual(minServed)
+    expect(stored).toBe(served)
+  },
+)
