@@ -18,10 +18,10 @@ export class Caller implements VirtualWorld {
   readonly ended: Promise<undefined>
   readonly #end: () => void
 
-  constructor(program: Program, random: Random) {
+  constructor(program: Program, random: Random, mayCrash = true) {
     this.#program = program
     this.#random = random
-    this.#ending = random.pick(endings)
+    this.#ending = mayCrash ? random.pick(endings) : 0
     const { promise, resolve } = Promise.withResolvers<undefined>()
     this.ended = promise
     this.#end = () => {

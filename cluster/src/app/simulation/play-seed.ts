@@ -17,6 +17,7 @@ import { within } from './virtual-globals.ts'
 export interface ClusterOptions extends ProcessOptions {
   readonly seed: number
   readonly recording: Recording | undefined
+  readonly faults?: boolean | undefined
   readonly callers?: number | undefined
 }
 
@@ -31,16 +32,18 @@ const responseLossRate = 0.02
 
 /** Runs `program` under faults, and then `afterwards` without. Throws an error that names the seed. */
 export async function playSeed(
-  { seed, recording, callers, ...options }: ClusterOptions,
+  { seed, recording, callers, faults = true, ...options }: ClusterOptions,
   { program, afterwards }: Programs,
 ): Promise<void> {
-  const sim = new Simulation({ seed, nodes: nodesFor(options.replicas), ...(recording && { recording }) })
-  drawStateBudgets(sim, sim.random.fork('budgets'))
+  const nodes = faults || options.replicas !== undefined ? nodesFor(options.replicas) : ['n1']
+  const sim = new Simulation({ seed, nodes, ...(recording && { recording }) })
+  if (faults) drawStateBudgets(sim, sim.random.fork('budgets'))
   const play = async (outside: Outside) => {
     const user = new Program(outside)
-    const storms = new Storms(sim, outside.beside('storms'), user)
+    const storms = new Storms(sim, outside.beside('storms'), user, faults)
     const asleepMs = () => storms.asleepMs
-    const stepFaults = options.sagas && new StepFaults(options.sagas, user, sim.random.fork('steps'))
+    const stepFaults =
+      faults && options.sagas ? new StepFaults(options.sagas, user, sim.random.fork('steps')) : undefined
     const { clients } = options
     const ofMembers = clients === undefined ? options : { ...options, worker: false }
     // The steps of sagas see the world of the program, too.
@@ -49,7 +52,7 @@ export async function playSeed(
         node => new Process({ sim, node, outside: outside.beside(node), asleepMs, stepFaults }, ofMembers),
       ),
     )
-    let hasFaults = true
+    let hasFaults = faults
     const losesResponse = (): boolean => hasFaults && user.random() < responseLossRate
     const connect = (life: Mortal) => ({
       application: (processes[0] as Process).connect(processes, life, losesResponse),
@@ -60,10 +63,12 @@ export async function playSeed(
         ? processes
         : await within(user, async () => Array.from({ length: clients }, () => connect(immortal)))
     const app = new AnyProcess(used, user, sim.random.fork('processes'))
-    storms.run(processes).catch(user.failed)
+    const isAlone = nodes.length === 1 && clients === undefined
+    const running = isAlone ? storms.runAlone(processes[0] as Process) : storms.run(processes)
+    running.catch(user.failed)
     const random = sim.random.fork('callers')
     const call = (_: unknown, number: number) => {
-      const caller = new Caller(user, random.fork(`${number}`))
+      const caller = new Caller(user, random.fork(`${number}`), faults)
       const process = random.pick(processes)
       const run = () => {
         const joined =

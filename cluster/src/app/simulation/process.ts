@@ -31,7 +31,7 @@ import { type Mortal, PausableCode, type StepFaults } from './step-faults.ts'
 export interface ProcessOptions
   extends Pick<
     ApplicationPorts,
-    'idempotency' | 'level' | 'logger' | 'noRoom' | 'spanAttributes' | 'worker'
+    'clusterId' | 'idempotency' | 'level' | 'logger' | 'noRoom' | 'spanAttributes' | 'worker'
   > {
   // biome-ignore lint/suspicious/noExplicitAny: methods and states are private to each type.
   readonly actors: readonly Actor<any, any>[]
@@ -67,6 +67,8 @@ export class Process {
   readonly replicas: readonly Replica[]
   /** Of which it is a member, with the directory. */
   readonly groups: readonly string[]
+  /** The pending timeouts of its applications, such as those of saga steps. */
+  readonly #timeouts = new Set<{ readonly atMs: number }>()
   readonly #sim: Simulation
   readonly #ports: ProcessPorts
   readonly #options: ProcessOptions
@@ -167,12 +169,11 @@ export class Process {
         random: () => outside.random(),
         unique: () => outside.unique(),
         sleep,
-        schedule(ms, run) {
-          let isCancelled = false
-          void sleep(ms).then(() => isCancelled || run())
-          return () => {
-            isCancelled = true
-          }
+        schedule: (ms, run) => {
+          const timeout = { atMs: sim.now + ms }
+          this.#timeouts.add(timeout)
+          void sleep(ms).then(() => this.#timeouts.delete(timeout) && run())
+          return () => void this.#timeouts.delete(timeout)
         },
       },
       doors: doors.map(door => {
@@ -199,6 +200,12 @@ export class Process {
   /** How long no timer of an actor is due. 0 while the process does not know. */
   get idleMs(): number {
     return Math.min(...this.replicas.map(idleMs))
+  }
+
+  get nextTimeoutInMs(): number {
+    let nextMs = Number.POSITIVE_INFINITY
+    for (const { atMs } of this.#timeouts) nextMs = Math.min(nextMs, atMs)
+    return nextMs - this.#sim.now
   }
 
   #place(map: ShardMap, outside: Outside): void {

@@ -21,6 +21,8 @@ export async function runSeed(
   } catch (error) {
     const { message, cause = error } = error as Error
     recording?.note('simulation', 'broken promise', { error: message })
+    // [AP113] Test runners show the diff and the location of their own errors.
+    if (options.faults === false && (options.seeds ?? 1) === 1) throw cause
     const isUsual = cause instanceof Unavailable || cause instanceof IndefiniteError
     const text = [message, ...(isUsual ? [usual] : []), nextSteps(seed, record)].join('\n\n')
     throw withCode(new Error(text, { cause }), 'SYNOD_SIMULATION_FAILED')

@@ -1,6 +1,6 @@
 /** Runs a program of an application against its actors in virtual time, under faults. One seed draws everything. */
-import { rangeError } from '@synod/runtime/protocol'
-
+import { rangeError, usageError } from '@synod/runtime/protocol'
+import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { Actor } from '../actors/definition.ts'
 import type { App } from '../application.ts'
 import { checkReplicas } from '../groups/layout.ts'
@@ -15,7 +15,12 @@ export interface SimulateOptions {
   /** All saga types. */
   // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
   readonly sagas?: readonly Saga<any>[]
-  /** The number of runs, each with its own seed. Default: 100. */
+  /**
+   * Whether to inject faults. Use `false` for a unit test in virtual time: the program runs once, against one process
+   * unless `replicas` is set, and its errors are thrown unchanged. Default: true.
+   */
+  readonly faults?: boolean
+  /** The number of runs, each with its own seed. Default: 100, or 1 without faults. */
   readonly seeds?: number
   /** The first seed; default 1. */
   readonly from?: number
@@ -33,6 +38,24 @@ export interface SimulateOptions {
   /** As in `join`. */
   readonly idempotency?: IdempotencyOptions
 }
+
+const checkOptionNames = warnOnUnknownOptions<SimulateOptions & { readonly callers: number }>(
+  'simulate',
+  {
+    actors: true,
+    sagas: true,
+    faults: true,
+    seeds: true,
+    from: true,
+    record: true,
+    deadlineMs: true,
+    replicas: true,
+    clients: true,
+    idempotency: true,
+    callers: true,
+  },
+  { seed: 'from' },
+)
 
 /**
  * Runs a simulation with `callers` concurrent instances of `program`. Each may crash, as after `kill -9`: the rest of
@@ -81,7 +104,9 @@ export async function simulate(
   program: (app: App, caller: number) => Promise<unknown>,
   afterwards: (app: App, result: never) => Promise<unknown> = async () => {},
 ): Promise<void> {
-  const { seeds = 100, from = 1, callers = 1, clients = 1 } = options
+  checkOptionNames(options)
+  const { faults = true, seeds = faults === false ? 1 : 100, from = 1, callers = 1, clients = 1 } = options
+  if (typeof faults !== 'boolean') throw usageError('faults must be true or false')
   if (!(Number.isSafeInteger(seeds) && seeds >= 1)) throw rangeError('seeds: use 1 or more')
   if (!(Number.isSafeInteger(callers) && callers >= 1)) throw rangeError('callers: use 1 or more')
   if (!(Number.isSafeInteger(clients) && clients >= 1)) throw rangeError('clients: use 1 or more')

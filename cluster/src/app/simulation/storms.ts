@@ -2,6 +2,7 @@
  * The faults of a simulated cluster. They come in storms. While neither the program nor a timer of an actor does
  * anything for a while, the processes sleep instead, so that long waits cost nothing.
  */
+import { withCode } from '@synod/runtime/protocol'
 import {
   drawMix,
   drawStateFaults,
@@ -24,18 +25,21 @@ const calmMs = 1_000
 const earlierMs = 3_000
 /** A program that takes longer without such pauses does not end. */
 const mostBusyMs = 3_600_000
+/** Cleanup work polls once a second, and gets that time before a long wait. */
+const alone = { lookMs: 20, longWaitMs: 3_600_000, cleanupMs: 1_200 } as const
 
 export class Storms {
   readonly #sim: Simulation
   readonly #outside: Outside
   readonly #program: Program
   readonly #random: Random
-  #isOver = false
+  #isOver: boolean
   #wakesAtMs = 0
   #losesDisk: boolean
   #corruptsFile: boolean
 
-  constructor(sim: Simulation, outside: Outside, program: Program) {
+  constructor(sim: Simulation, outside: Outside, program: Program, hasFaults = true) {
+    this.#isOver = !hasFaults
     this.#sim = sim
     this.#outside = outside
     this.#program = program
@@ -75,13 +79,34 @@ export class Storms {
       this.#sim.heal()
       await this.#outside.sleep(calmMs)
       const idleMs = this.#idleMs(processes)
-      if (idleMs === Number.POSITIVE_INFINITY) throw new Error(nothingComes)
+      if (idleMs === Number.POSITIVE_INFINITY) throw failure(nothingComes)
       if (idleMs > earlierMs) await this.#sleep(idleMs - earlierMs, processes)
       if (!hasLongStep(processes, idleMs)) storm()
     }
-    throw new Error(
-      `the program did not finish after ${mostBusyMs / 60_000} minutes of activity in virtual time`,
-    )
+    throw failure(neverEnds)
+  }
+
+  /** [AP113] In place of `run`. A process without peers or clients needs no time to reconnect, so it skips short waits too. */
+  async runAlone(process: Process): Promise<never> {
+    let [point, settledMs] = [0, 0]
+    for (let busyMs = 0; busyMs < mostBusyMs; busyMs += alone.lookMs) {
+      await this.#outside.sleep(alone.lookMs)
+      const latest = (process.replicas[0] as Replica).feed.point
+      settledMs = latest === point ? settledMs + alone.lookMs : 0
+      point = latest
+      const idleMs = Math.min(this.#idleMs([process]), process.nextTimeoutInMs)
+      const requiredMs = idleMs > alone.longWaitMs ? alone.cleanupMs : alone.lookMs
+      if (settledMs < requiredMs || idleMs < 2 * alone.lookMs) continue
+      if (idleMs === Number.POSITIVE_INFINITY) throw failure(nothingComes)
+      this.#pause(idleMs - 1)
+      await this.#outside.sleep(idleMs - 1)
+    }
+    throw failure(neverEnds)
+  }
+
+  #pause(sleepMs: number): void {
+    this.#wakesAtMs = this.#sim.now + sleepMs
+    for (const node of this.#sim.nodes) this.#sim.pause(node, sleepMs)
   }
 
   #idleMs(processes: readonly Process[]): number {
@@ -89,7 +114,6 @@ export class Storms {
   }
 
   async #sleep(sleepMs: number, processes: readonly Process[]): Promise<void> {
-    const sim = this.#sim
     const groups = [
       ...Map.groupBy(
         processes.flatMap(({ replicas }) => replicas),
@@ -98,8 +122,7 @@ export class Storms {
     ]
     const point = (replicas: readonly Replica[]) => Math.max(...replicas.map(({ feed }) => feed.point))
     const before = groups.map(point)
-    this.#wakesAtMs = sim.now + sleepMs
-    for (const node of sim.nodes) sim.pause(node, sleepMs)
+    this.#pause(sleepMs)
     await this.#outside.sleep(sleepMs + calmMs)
     // The processes write the time down if timers wait (../actors/timer-scheduler.ts). Before that, a restart of all would lose it.
     const haveTimers = groups.map(replicas => replicas.some(hasDelays))
@@ -115,5 +138,10 @@ function hasLongStep(processes: readonly Process[], idleMs: number): boolean {
   return sagas.some(({ state, stalledMs }) => state !== 'parked' && stalledMs > sagaLimits.leaseMs)
 }
 
+function failure(message: string): Error {
+  return withCode(new Error(message), 'SYNOD_SIMULATION_FAILED')
+}
+
+const neverEnds = `the program did not finish after ${mostBusyMs / 60_000} minutes of activity in virtual time`
 const nothingComes =
   'the program is blocked on a subscription or a saga signal, and no pending work can change an actor'
