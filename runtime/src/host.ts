@@ -42,6 +42,7 @@ export { nodeStateBudget } from './state/sqlite-limits.ts'
 export { openStateFile, type StandaloneStateFile, type StateFileMode } from './state/sqlite-standalone.ts'
 export type { HostedStateFiles } from './state/state-files.ts'
 export { DamagedRow } from './storage/damage.ts'
+export { tryLockFolder } from './storage/folder-lock.ts'
 export { type CommitFailure, MemoryStorage } from './storage/memory.ts'
 export {
   hasOrphanedState,

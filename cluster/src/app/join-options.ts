@@ -11,6 +11,7 @@ import type { BackupSettings, Member, NodeConfig } from '../config/config.ts'
 import { endpointForm, splitEndpoint } from '../config/endpoint.ts'
 import { pathFrom } from '../config/path.ts'
 import { defaultLimits } from '../config/schema.ts'
+import { warnOnUnknownOptions } from '../config/unknown-options.ts'
 import { type Actor, byType } from './actors/definition.ts'
 import { carried, layoutFor } from './groups/layout.ts'
 import { type IdempotencyOptions, idempotencyLimits } from './idempotency/records.ts'
@@ -128,8 +129,42 @@ export interface JoinOptions {
 export const path = '/_synod'
 const alone = { name: 'n1', members: { n1: '127.0.0.1:1' } }
 
+const checkOptionNames = warnOnUnknownOptions<JoinOptions>('join', {
+  actors: true,
+  sagas: true,
+  worker: true,
+  data: true,
+  name: true,
+  members: true,
+  address: true,
+  later: true,
+  replicas: true,
+  secret: true,
+  acceptedSecret: true,
+  server: true,
+  begin: true,
+  restore: true,
+  at: true,
+  timeline: true,
+  backup: true,
+  deadlineMs: true,
+  idempotency: true,
+  logger: true,
+  recordValues: true,
+  finalizeUpgrade: true,
+  onFatal: true,
+})
+const checkBackupNames = warnOnUnknownOptions<BackupSettings>('backup of join', {
+  folder: true,
+  everyMs: true,
+  keep: true,
+  momentsMs: true,
+})
+
 /** Throws a `TypeError` that says what to change. */
 export function configOf(options: JoinOptions): NodeConfig {
+  checkOptionNames(options)
+  checkBackupNames(options.backup)
   const { actors, sagas = [], data, secret, replicas, deadlineMs = 10_000 } = options
   byType([...actors, ...sagas])
   idempotencyLimits(options.idempotency)

@@ -13,6 +13,7 @@ import type { NodeConfig } from '../config/config.ts'
 import { urlOfMember } from '../config/endpoint.ts'
 import { pathFrom } from '../config/path.ts'
 import { mapOf } from '../config/shard-map.ts'
+import { warnOnUnknownOptions } from '../config/unknown-options.ts'
 import { type HostedNode, startHost } from '../node/host.ts'
 import { adminToken } from '../node/http/access.ts'
 import { createNodeServer } from '../node/http/server.ts'
@@ -23,12 +24,14 @@ import { writableFolder } from '../process/failure.ts'
 import { leaveToken } from '../process/port-token.ts'
 import { attachAdmin } from './admin.ts'
 import { type App, Application } from './application.ts'
+import { deferredApp, deferredMethod, isBuilding, startBackgroundWork } from './build-phase.ts'
 import { CallLog } from './calls/call-log.ts'
 import { ClientService } from './connect/client-service.ts'
 import type { Outside, SessionNode } from './environment.ts'
 import { refuseOtherLayout } from './groups/layout.ts'
 import { defineIndexes, listenerFor, replicasOf } from './groups/replicas.ts'
 import { idempotencyLimits } from './idempotency/records.ts'
+import { explainBusyStore, lockFolder, requireInitialMembers } from './join-folder.ts'
 import { configOf, type JoinOptions, path, restoreOf } from './join-options.ts'
 import { type Warn, warningsTo, withLogger } from './logger.ts'
 import { mount } from './mount.ts'
@@ -45,6 +48,8 @@ import type { EventLoop } from './transactions/store.ts'
  * If this process has already joined with the same folder, as after a hot reload, `join` returns the running
  * application with the new definitions, or throws `AlreadyJoined` if the settings differ.
  *
+ * During `next build`, the member starts only when it is used, and runs no background work.
+ *
  * Throws a `TypeError` for invalid options, and an `Error` if the data folder cannot be used.
  *
  * @example
@@ -52,7 +57,20 @@ import type { EventLoop } from './transactions/store.ts'
  * await app.get(Counter, 'visits').add({ by: 1 })
  */
 export function join(options: JoinOptions): Promise<Joined> {
-  return detached(() => openMember(options)).catch(operationFailed)
+  const open = (): Promise<Joined> => detached(() => openMember(options)).catch(operationFailed)
+  return isBuilding() ? openOnFirstUse(open) : open()
+}
+
+/** [AP114] */
+async function openOnFirstUse(open: () => Promise<Joined>): Promise<Joined> {
+  let opening: Promise<Joined> | undefined
+  const member = (): Promise<Joined> => (opening ??= open())
+  return {
+    ...deferredApp(member),
+    ready: Promise.resolve(),
+    backup: deferredMethod(member, 'backup'),
+    leave: async options => (await opening)?.leave(options),
+  }
 }
 
 /** [AP93] For errors from the node, the store and the file system. */
@@ -72,12 +90,13 @@ async function openMember(options: JoinOptions): Promise<Joined> {
   const resources = new Resources()
   resources.add(claimFolder<Owner>(folder, started.promise))
   try {
+    resources.add(lockFolder(config.data))
     const member = await startMember(options, config, resources)
     started.resolve(member)
     return member.app
   } catch (error) {
     await resources.release().finally(() => started.resolve(undefined))
-    throw error
+    throw explainBusyStore(error, config.data)
   }
 }
 
@@ -111,6 +130,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
   const settings = fixedSettingsOf(options)
   const first = mapOf(config)
   refuseOtherLayout(config.data, first)
+  requireInitialMembers(config.data, first)
   const output = new LogOutput(config.logFile)
   resources.add(() => output.close())
   let { server, logger, onFatal = throwLater } = options
@@ -188,6 +208,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
     started: started.promise,
     onReplaced: () => void check(),
     idempotency,
+    clusterId: calls.clusterId,
     level: () => running.writtenLevel,
   })
   application = app
@@ -209,7 +230,9 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
     await resources.release()
   }
   let ending: Promise<void> | undefined
-  const leave = async ({ forGood = false }: LeaveOptions = {}) => {
+  const leave = async (leaveOptions: LeaveOptions = {}) => {
+    checkLeaveOptions(leaveOptions)
+    const { forGood = false } = leaveOptions
     if (forGood && ending === undefined) await part.leave().catch(operationFailed)
     ending ??= end(forGood)
     return ending
@@ -258,7 +281,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
   }
   reportFatal = error => onFatal(error)
   void failure.promise.then(({ error }) => reportFatal(error))
-  setImmediate(started.resolve)
+  startBackgroundWork(started.resolve)
   return { app: joined, rejoin }
 }
 
@@ -331,6 +354,8 @@ export interface LeaveOptions {
   /** Decommissions this member. If the process starts again later, it rejoins the cluster. Default: false. */
   readonly forGood?: boolean | undefined
 }
+
+const checkLeaveOptions = warnOnUnknownOptions<LeaveOptions>('leave', { forGood: true })
 
 /** The result of `join`: an `Application`, and the lifecycle of its member. */
 export interface Joined extends App {

@@ -52,13 +52,13 @@ const sameOrOther = 'use the same configuration, or another data folder'
 
 /** How the data was created, and which settings fit it. */
 function differenceOf(kept: ShardMap, asked: ShardMap): string | undefined {
-  const [nodes, wanted] = [nodesOf(kept), nodesOf(asked)]
+  const [nodes, wanted] = [nodesOf(kept).join(', '), nodesOf(asked).join(', ')]
   if (nodes !== wanted) return `with groups on ${nodes}, not on ${wanted}; ${sameOrOther}`
   return keyspaceDifference(kept, asked) ?? placeDifference(kept, asked)
 }
 
-function nodesOf({ groups }: ShardMap): string {
-  return [...new Set(Object.values(groups).flatMap(({ members }) => members))].sort().join(', ')
+export function nodesOf({ groups }: ShardMap): string[] {
+  return [...new Set(Object.values(groups).flatMap(({ members }) => members))].sort()
 }
 
 /** Names the difference in the terms of a configuration. */

@@ -19,7 +19,7 @@ import { reserveWal } from './wal-space.ts'
 
 export const fileName = 'node.db'
 /** The store, and what a node keeps beside it. */
-const dataFiles = /^(node\.(db|log|yaml)|(map|tokens)\.json|state($|\.orphaned-)|restoring$)|\.rec$/
+const dataFiles = /^(node\.(db|lock|log|yaml)|(map|tokens)\.json|state($|\.orphaned-)|restoring$)|\.rec$/
 /** 'SYND', at a fixed place in the file's header. */
 const applicationId = 0x53594e44
 /**
@@ -29,7 +29,7 @@ const applicationId = 0x53594e44
  */
 const firstFormat = fileOfLevel(oldestLevel)
 /** How long an open waits for the lock of a process that is just ending. */
-const lockWait_ms = 500
+export const lockWait_ms = 500
 /** How many pages the WAL may have before a commit also moves them into the file: about 16 MB. */
 const checkpointPages = 4_096
 /** The checkpoint comes with the commit that passes the mark, so the log gets a little longer. */
