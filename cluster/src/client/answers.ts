@@ -14,14 +14,6 @@ export function committed(results: readonly OperationResult[]): CallAnswer {
   return { type: 'transacted', outcome: { status: 'committed', results } }
 }
 
-/** Whether the answer settles the call, whatever earlier attempts did. */
-export function isFinal(answer: CallAnswer): boolean {
-  if (answer.type === 'transacted') {
-    return answer.outcome.status === 'committed' || answer.outcome.status === 'refused'
-  }
-  return answer.type === 'failed' && answer.status === 'invalid'
-}
-
 export function results(answer: CallAnswer): readonly OperationResult[] {
   const { trace } = answer
   if (answer.type === 'transacted') {

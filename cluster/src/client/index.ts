@@ -3,7 +3,7 @@
 import type { Operation, OperationResult, ReadAnswer, ReadClaim, ScanAnswer } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { nanoid } from 'nanoid'
-import { type CallAnswer, isFinal, readError, results } from './answers.ts'
+import { type CallAnswer, readError, results } from './answers.ts'
 import type { Committer, OnKey } from './attempts.ts'
 import { Bodies } from './bodies.ts'
 import type { Connection } from './connection.ts'
@@ -14,6 +14,7 @@ import { type ConnectOptions, checkedCa, checkedOptions, checkUrls } from './opt
 import { Paces } from './pace.ts'
 import { type AgeBound, ageBoundOf, type ReadOptions } from './read-options.ts'
 import { floorToBeFilledIn, type Request, requestOf, toBeFilledIn } from './request.ts'
+import { retryDecision, unknownOutcome } from './retry-decision.ts'
 import { Routes } from './routes.ts'
 import { Session } from './session.ts'
 import { type CallSpan, callerTrace, databaseSpan, detached, isTracing, traceCall } from './tracing.ts'
@@ -272,8 +273,8 @@ export class Client {
     connection.call(request, until, (found, resent) => {
       const answer = found as CallAnswer
       sending.before ||= resent
-      if (!sending.before || isFinal(answer)) return done(answer)
-      if (answer.type === 'noAnswer') return done({ ...answer, sent: true })
+      if (!sending.before || retryDecision(answer, true) === 'final') return done(answer)
+      if (answer.type === 'noAnswer') return done(unknownOutcome(answer))
       const most = Math.min(againMs.first * 2 ** sending.attempt++, againMs.most)
       if (performance.now() + most > until) return done({ type: 'noAnswer', sent: true })
       request.span?.retry('unavailable')

@@ -68,6 +68,11 @@ test('after a lost connection, the request is sent again under the same id until
   expect(new Set(asked.map(({ id }) => JSON.stringify(id))).size).toBe(1)
 })
 
+test('[CL18] a rejection of a resent commit does not deny the effect of the first attempt', async () => {
+  await serve(60_000, 'lost', { type: 'failed', status: 'invalid', detail: 'unknown field' }, committed)
+  expect(await client?.put('kv', 'a', 1)).toBe(3)
+})
+
 test('without a final answer, the call is indefinite, because the first attempt may have taken effect', async () => {
   // The deadline covers connecting, too. A request that never reached a node would be definite.
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] })
