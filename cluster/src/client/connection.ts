@@ -32,7 +32,9 @@ const silenceMs = { ping: 1_000, most: 5_000 } as const
 /** The slowest line that is allowed for. */
 const slowestBytesPerMs = 32
 /** How much earlier than its caller the node gives up. */
-const grace = { share: 0.1, mostMs: 500 } as const
+export function graceMsOf(timeoutMs: number): number {
+  return Math.min(timeoutMs * 0.1, 500)
+}
 
 const closed = 'the client was closed'
 
@@ -104,6 +106,11 @@ export class Connection {
     return this.#socket?.readyState === WebSocket.OPEN
   }
 
+  /** Whether the first attempt to connect is in progress. */
+  get isStarting(): boolean {
+    return this.#retry === undefined && this.#socket?.readyState === WebSocket.CONNECTING
+  }
+
   /** Records the name that the node at the other end gave. */
   arrivedAt(node: string): void {
     if (this.isOpen) this.#node = node
@@ -119,7 +126,7 @@ export class Connection {
       return
     }
     // A little earlier, so that the node's own answer can still say how the call ended.
-    const nodeDue = due - Math.min((due - performance.now()) * grace.share, grace.mostMs)
+    const nodeDue = due - graceMsOf(due - performance.now())
     this.#post(this.#pending.add(request, done, due, nodeDue))
   }
 

@@ -6,7 +6,7 @@ import { nanoid } from 'nanoid'
 import { type CallAnswer, readError, results } from './answers.ts'
 import type { Committer, OnKey } from './attempts.ts'
 import { Bodies } from './bodies.ts'
-import type { Connection } from './connection.ts'
+import { type Connection, graceMsOf } from './connection.ts'
 import { Refused } from './errors.ts'
 import { inOwnWords } from './flaw.ts'
 import type { Kept } from './kept.ts'
@@ -56,7 +56,7 @@ const clock = {
 /** A read in the body ends at the deadline with its own error, which should come first. */
 const bodyGraceMs = 20
 /** The pause before an undecided request is sent again. Random, because the node may be busy. */
-const againMs = { first: 2, most: 100 } as const
+const againMs = { first: 10, most: 100 } as const
 
 /** A connection to a cluster, as returned by `connect`. */
 export class Client {
@@ -208,8 +208,9 @@ export class Client {
         span,
       )
       session.begin(id)
-      const sending = { request, first: operations[0], until, attempt: 0, before: false }
-      this.#transact(sending, answer => {
+      const first = operations[0]
+      const connection = first ? this.#routes.to(first.keyspace, placedBy(first)) : this.#routes.anywhere
+      this.#send(connection, { request, until, attempt: 0, isInDoubt: false }, answer => {
         session.end(id)
         try {
           resolve(pick(results(inOwnWords(answer, request))))
@@ -262,31 +263,38 @@ export class Client {
     throw readError(answer)
   }
 
-  /**
-   * A node that did nothing says so only about this attempt. If the request was sent before, to a node that was lost,
-   * that attempt may have taken effect. So the request is sent again, under the same id, until there is a final
-   * answer.
-   */
-  #transact(sending: Sending, done: (answer: CallAnswer) => void): void {
-    const { request, first, until } = sending
-    const connection = first ? this.#routes.to(first.keyspace, placedBy(first)) : this.#routes.anywhere
+  /** [CL18, CL19] Sends a request until it has a result. A commit keeps its ID. */
+  #send(connection: Connection, sending: Sending, done: (answer: CallAnswer) => void): void {
+    const { request, until } = sending
+    const isCommit = request.session !== undefined
     connection.call(request, until, (found, resent) => {
       const answer = found as CallAnswer
-      sending.before ||= resent
-      if (!sending.before || retryDecision(answer, true) === 'final') return done(answer)
-      if (answer.type === 'noAnswer') return done(unknownOutcome(answer))
-      const most = Math.min(againMs.first * 2 ** sending.attempt++, againMs.most)
-      if (performance.now() + most > until) return done({ type: 'noAnswer', sent: true })
+      const wasInDoubt = sending.isInDoubt || (isCommit && resent)
+      const decision = retryDecision(answer, wasInDoubt)
+      if (decision === 'final') return done(answer)
+      const isInDoubt = isCommit && decision === 'retryInDoubt'
+      const tried = new Set(sending.tried).add(connection)
+      const pauseMs = Math.min(againMs.first * 2 ** sending.attempt, againMs.most)
+      // A node that has used all its time leaves too little for a new outcome, but enough to learn a recorded one.
+      const reserveMs = wasInDoubt ? 0 : graceMsOf(this.#deadlineMs)
+      const isLate = answer.type === 'noAnswer' || performance.now() + pauseMs + reserveMs > until
+      if (isLate || !(isInDoubt || this.#routes.hasOther(tried)))
+        return done(isInDoubt ? unknownOutcome(answer) : answer)
       request.span?.retry('unavailable')
-      setTimeout(() => this.#transact(sending, done), most * (0.5 + Math.random() / 2))
+      const retry = (): void => {
+        const other = this.#routes.except(tried)
+        const next = { request, until, attempt: sending.attempt + 1, isInDoubt, tried: other && tried }
+        this.#send(other ?? this.#routes.anywhere, next, done)
+      }
+      setTimeout(retry, pauseMs * (0.5 + Math.random() / 2))
     })
   }
 
   #query(connection: Connection, fields: Request['fields'], { until, span }: Call): Promise<CallAnswer> {
     const request = requestOf(fields, undefined, callerTrace(span), undefined, span)
-    return new Promise(resolve => {
-      connection.call(request, until, answer => resolve(answer as CallAnswer))
-    })
+    return new Promise(resolve =>
+      this.#send(connection, { request, until, attempt: 0, isInDoubt: false }, resolve),
+    )
   }
 }
 
@@ -296,14 +304,14 @@ interface Call {
   readonly span: CallSpan | undefined
 }
 
-/** A transaction in flight. */
+/** A request in flight. */
 interface Sending {
   readonly request: Request
-  readonly first: Operation | undefined
   readonly until: number
-  attempt: number
-  /** Whether it has been sent more than once. */
-  before: boolean
+  readonly attempt: number
+  /** Whether an earlier attempt may have committed. */
+  readonly isInDoubt: boolean
+  readonly tried?: ReadonlySet<Connection> | undefined
 }
 
 /** The parameter names that callers of these methods know the values by. */

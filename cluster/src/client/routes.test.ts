@@ -27,6 +27,8 @@ class FakeNode {
   #server: Server | undefined
   readonly #sockets = new Set<WebSocket>()
   port = 0
+  /** The status with which it fails reads and commits. */
+  failure: string | undefined
 
   constructor(name: Name) {
     this.name = name
@@ -64,6 +66,12 @@ class FakeNode {
       if (request.type === 'routes') {
         socket.send(
           encode([[number, { type: 'routes', node: this.name, map: this.map, leaders: this.leaders }]]),
+        )
+      } else if (this.failure !== undefined) {
+        socket.send(encode([[number, { type: 'failed', status: this.failure, detail: this.name }]]))
+      } else if (request.type === 'read') {
+        socket.send(
+          encode([[number, { type: 'read', status: 'ok', values: [{ value: this.name, version: 1 }] }]]),
         )
       } else {
         this.puts.push(request.operations[0]?.key ?? '')
@@ -144,6 +152,18 @@ test('[EX14] a client leaves a leader that is cut off and still believes that it
   }
   await putUntilAsked(n3)
 })
+
+test.each(['unavailable', 'overloaded', 'unknown'])(
+  '[CL19] a call moves on from nodes that respond %s',
+  async status => {
+    await start('n1')
+    for (const node of nodes.slice(0, 2)) node.failure = status
+    expect(await client?.put('kv', 'a', 1)).toBe(1)
+    expect(await client?.get('kv', 'a')).toMatchObject({ value: 'n3' })
+    for (const node of nodes) node.failure = 'overloaded'
+    await expect(client?.put('kv', 'a', 1)).rejects.toMatchObject({ name: 'Unavailable' })
+  },
+)
 
 test('[CL16] a client learns where a new node is, and goes on when all that it knew have left', async () => {
   const [n1] = await start('n1')

@@ -67,6 +67,16 @@ export class Routes {
     return group === undefined ? this.anywhere : this.#toGroup(group)
   }
 
+  /** [CL19] A connection for a request that these have failed. */
+  except(tried: ReadonlySet<Connection>): Connection | undefined {
+    return this.#connections.find(one => one.isOpen && !tried.has(one))
+  }
+
+  /** Whether `except` has a result, or may soon have one. */
+  hasOther(tried: ReadonlySet<Connection>): boolean {
+    return this.#connections.some(one => (one.isOpen && !tried.has(one)) || one.isStarting)
+  }
+
   #toGroup(group: string): Connection {
     const leader = this.#leaders.get(group)
     const found =
