@@ -2,6 +2,7 @@
 import type { SessionRequest, Shard } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { CallAnswer } from '../../client/answers.ts'
+import type { Denied } from '../../client/retry-decision.ts'
 import type { IdempotencyLimits } from '../idempotency/records.ts'
 import type { Asked, Portion } from '../remote/server.ts'
 import type { Change } from '../watch/change-feed.ts'
@@ -20,7 +21,7 @@ export type MemberResponse =
   | CallAnswer
   | MemberInfo
   | { readonly type: 'forwarded'; readonly portion: Portion | null }
-  | { readonly type: 'denied'; readonly detail: string }
+  | Denied
 
 export interface MemberInfo {
   readonly type: 'member'

@@ -47,12 +47,17 @@ function poolOf(urls: string[], respond: Respond, log = vi.fn()) {
 }
 
 /** Returns how a commit ends. */
-async function commit(urls: string[], respond: Respond) {
+async function commit(urls: string[], respond: Respond, stallsMs = 10_000) {
   const pool = poolOf(urls, respond)
   const run = async () => {
     const { doors } = clientPorts(pool, await pool.ready(1_000), outside)
     const caller = { dueAt: Date.now() + 10_000 }
-    await new Store(doors, outside).commitAlone([{ op: 'delete', keyspace: 'app', key: 'a' }], caller, false)
+    await new Store(doors, outside).commitAlone(
+      [{ op: 'delete', keyspace: 'app', key: 'a' }],
+      caller,
+      false,
+      Date.now() + stallsMs,
+    )
     return 'committed'
   }
   const end = run().catch(String)
@@ -94,6 +99,31 @@ test.each([[['a', 'b']], [['balancer']]])('[CN2] a commit leaves a partitioned m
     return connection > 0 ? committed : outside.sleep(timeoutMs).then(() => failed('unknown'))
   })
   expect(end).toBe('committed')
+})
+
+test('[CN2] [TB11] a shared commit that is in doubt at its early timeout moves to another member', async () => {
+  const respond: Respond = ({ type }, connection, timeoutMs) => {
+    if (type === 'app.hello') return info
+    return connection > 0 ? committed : outside.sleep(timeoutMs).then(() => lost)
+  }
+  expect(await commit(['a', 'b'], respond, 2_000)).toBe('committed')
+})
+
+test('[CL18] a member stops at an expired outcome, and retries after overload', async () => {
+  const outcome = (status: string) => ({
+    outcome: 'answered',
+    result: { type: 'transacted', outcome: { status, detail: status } },
+  })
+  const ask = vi
+    .fn()
+    .mockResolvedValueOnce(outcome('overloaded'))
+    .mockResolvedValueOnce({ outcome: 'timeout' })
+    .mockResolvedValue(outcome('expired'))
+  const end = new Store([{ ask } as never], outside)
+    .commitAlone([], { dueAt: Date.now() + 10_000 }, false)
+    .catch(String)
+  await vi.advanceTimersByTimeAsync(12_000)
+  expect([await end, ask.mock.calls.length]).toEqual(['IndefiniteError: expired', 3])
 })
 
 test('[CN4] old members and unfinished upgrades are reported', async () => {

@@ -1,24 +1,20 @@
-/** Takes the place of the local node in a client: sends each request to a member, and fails over. */
+/** Takes the place of the local node in a client: sends each request to a member. */
 import type { SessionRequest } from '@synod/actors'
 import type { Answer } from '@synod/runtime/host'
 import { type Address, address, type NodeId, nodeId, nodeOf } from '@synod/runtime/protocol'
 import type { CallAnswer } from '../../client/answers.ts'
+import { type Denied, retryDecision } from '../../client/retry-decision.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import type { ApplicationPorts } from '../application.ts'
-import type { Outside, SessionNode } from '../environment.ts'
+import type { Outside } from '../environment.ts'
 import { Replica } from '../groups/replicas.ts'
 import type { Asked } from '../remote/server.ts'
-import { AccessDenied } from './errors.ts'
+import type { SessionEndpoint } from '../transactions/session-client.ts'
 import type { MemberPool } from './member-pool.ts'
-import type { MemberInfo, MemberResponse } from './protocol.ts'
+import type { MemberInfo } from './protocol.ts'
 
 /** Not a valid member name. */
 const clientNode = '(client)' as NodeId
-/** A partitioned member accepts requests that it cannot complete. The timeout doubles when an attempt has used it. */
-const firstAttemptMs = 2_500
-const backoffMs = { first: 20, max: 250 } as const
-/** A shorter attempt could only turn a definite failure into an unknown outcome. */
-const minAttemptMs = 50
 
 type ClientPorts = Pick<
   ApplicationPorts,
@@ -35,7 +31,7 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, outside: Outside
     wallMs: () => Number.NEGATIVE_INFINITY,
   }
   return {
-    doors: [new RemoteNode(pool, outside)],
+    doors: [new RemoteNode(pool)],
     outside,
     replicas: info.groups.map(({ name, shards }) => new Replica(name, shards, replica)),
     isPartial: true,
@@ -45,14 +41,18 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, outside: Outside
   }
 }
 
-class RemoteNode implements SessionNode {
+class RemoteNode implements SessionEndpoint {
+  /** A partitioned member accepts requests that it cannot complete. */
+  readonly firstAttemptMs = 2_500
   readonly session: Address = address(nodeId('any'), 'session', 'main')
   readonly #pool: MemberPool
-  readonly #outside: Outside
 
-  constructor(pool: MemberPool, outside: Outside) {
+  constructor(pool: MemberPool) {
     this.#pool = pool
-    this.#outside = outside
+  }
+
+  get isClosed(): boolean {
+    return this.#pool.isClosed
   }
 
   async ask(
@@ -71,42 +71,16 @@ class RemoteNode implements SessionNode {
       : { outcome: 'timeout' }
   }
 
-  /** [CN2, CN3] */
-  async #execute(request: SessionRequest, span: CallSpan | undefined): Promise<CallAnswer> {
-    const [pool, outside] = [this.#pool, this.#outside]
-    const dueAt = outside.nowMs() + request.deadlineMs
-    const isCommit = request.type === 'transact'
-    let attemptMs = firstAttemptMs
-    let isInDoubt = false
-    let trouble: string | undefined
-    for (
-      let pauseMs: number = backoffMs.first;
-      !pool.isClosed;
-      pauseMs = Math.min(2 * pauseMs, backoffMs.max)
-    ) {
-      if (!isInDoubt && pool.access.aborted) throw new AccessDenied(pool.access.reason.message)
-      const member = pool.forRow(firstRow(request))
-      if (member !== undefined) {
-        if (isCommit && !member.info.canWrite) throw new AccessDenied(readOnly)
-        const sentAt = outside.nowMs()
-        const response = await member.link.request(request, Math.min(attemptMs, dueAt - sentAt), span)
-        const failure = failureOf(response)
-        pool.report(member, failure === undefined || failure.isRejection)
-        if (failure === undefined) return response as CallAnswer
-        if (failure.isRejection && !isInDoubt)
-          return isCommit ? asOutcome(response) : (response as CallAnswer)
-        isInDoubt ||= isCommit && failure.mayHaveExecuted
-        trouble = failure.detail
-        if (outside.nowMs() - sentAt > attemptMs / 2) attemptMs *= 2
-      }
-      if (outside.nowMs() + pauseMs + minAttemptMs > dueAt) break
-      await outside.sleep(pauseMs)
-      if (member !== undefined) span?.retry('unavailable')
-    }
-    trouble ??= pool.problems
-    if (isInDoubt) return { type: 'noAnswer', sent: true, trouble }
-    const detail = `no member completed the call in time (${trouble}); no changes were applied`
-    return { type: 'failed', status: 'unavailable', detail }
+  /** One attempt. A failure makes the pool prefer another member for the next one. */
+  async #execute(request: SessionRequest, span: CallSpan | undefined): Promise<CallAnswer | Denied> {
+    const pool = this.#pool
+    if (pool.access.aborted) return { type: 'denied', detail: pool.access.reason.message }
+    const member = pool.forRow(firstRow(request))
+    if (member === undefined) return { type: 'noAnswer', sent: false, trouble: pool.problems }
+    if (request.type === 'transact' && !member.info.canWrite) return { type: 'denied', detail: readOnly }
+    const response = (await member.link.request(request, request.deadlineMs, span)) as CallAnswer | Denied
+    pool.report(member, retryDecision(response, false) === 'final')
+    return response
   }
 }
 
@@ -117,33 +91,4 @@ function firstRow(request: SessionRequest): string {
   if ('operations' in request) return request.operations[0]?.key ?? ''
   if ('keys' in request) return request.keys[0]?.key ?? ''
   return 'prefix' in request ? request.prefix : ''
-}
-
-interface Failure {
-  readonly detail: string
-  readonly mayHaveExecuted: boolean
-  /** The request itself is at fault, so a retry would not help. */
-  readonly isRejection: boolean
-}
-
-/** Undefined if the response settles the request, whatever earlier attempts did. */
-function failureOf(response: MemberResponse): Failure | undefined {
-  if (response.type === 'noAnswer')
-    return { detail: response.trouble ?? 'no response', mayHaveExecuted: response.sent, isRejection: false }
-  const outcome = response.type === 'transacted' ? response.outcome : response
-  const { status, detail } = outcome as { readonly status: string; readonly detail: string }
-  if (['ok', 'committed', 'refused', 'expired'].includes(status)) return undefined
-  const isRejection = !['unavailable', 'overloaded', 'unknown'].includes(status)
-  return { detail, mayHaveExecuted: status === 'unknown', isRejection }
-}
-
-/** As on a member, these are `Refused`. So a batch is split, and only the call at fault fails. */
-function asOutcome(response: MemberResponse): CallAnswer {
-  if (response.type !== 'failed') return response as CallAnswer
-  const isFull = response.status === 'insufficientStorage'
-  const detail = isFull ? `insufficient storage: ${response.detail}` : response.detail
-  return {
-    type: 'transacted',
-    outcome: { status: 'refused', reason: isFull ? 'tooLarge' : 'invalid', operation: 0, detail },
-  }
 }

@@ -1,5 +1,5 @@
 /** Reads and commits rows through a session. Each commit happens once, however often it is sent. */
-import type { Operation, OperationResult, ScanAnswer, SessionRequest, TransactAnswer } from '@synod/actors'
+import type { Operation, OperationResult, ScanAnswer, SessionRequest } from '@synod/actors'
 import { type CallAnswer, readError, results } from '../../client/answers.ts'
 import { type Ahead, type Committer, type Found, type OnKey, placeOf } from '../../client/attempts.ts'
 import { Refused, Unavailable } from '../../client/errors.ts'
@@ -16,11 +16,10 @@ import type { Caller, Outside, SessionNode } from '../environment.ts'
 import { CallQueue } from './call-queue.ts'
 import { CommitBatcher, type Defer, type GroupOf, Stalled } from './commit-batcher.ts'
 import { batchedReads, type Read } from './read-batcher.ts'
+import { SessionClient } from './session-client.ts'
 
-/** The pause before a request is sent again. */
-const pauseMs = 20
-/** Its own answer says how a request ended, so it gets a little longer. */
-const graceMs = 500
+/** A claim expires after this time anyway (TX31). */
+const releaseTimeoutMs = 1_000
 const mostOnPage = 1_000
 /** More at a time would not be faster. */
 const mostWorking = 1_000
@@ -48,8 +47,7 @@ export class Store {
   readonly line: CallQueue
   /** Claims wait for other callers, who must go on meanwhile. */
   readonly #claiming: CallQueue
-  /** The first one that answers is used. */
-  readonly #doors: readonly SessionNode[]
+  readonly #client: SessionClient
   readonly #session: Session
   /** For commits with claims, because a claim ends with the next commit of its session. */
   readonly #turns: Session
@@ -65,7 +63,6 @@ export class Store {
   /** By group: when a quorum last served this process. */
   readonly #respondedMs = new Map<unknown, number>()
   #tickMs: number | undefined
-  #door = 0
   #claims = 0
 
   constructor(
@@ -95,7 +92,7 @@ export class Store {
     )
     this.#guessRows = joint((rows, caller) => this.read(rows, caller, () => ({ fast: true })))
     this.#noRoom = noRoom
-    this.#doors = doors
+    this.#client = new SessionClient(doors, outside)
     this.outside = outside
     this.line = new CallQueue(outside.nowMs, mostWorking)
     this.#claiming = new CallQueue(outside.nowMs, mostWorking)
@@ -138,9 +135,7 @@ export class Store {
     try {
       return await request(sentMs + timeoutMs)
     } catch (error) {
-      // A prompt rejection means overload, which more requests would make worse.
-      const hasWaited = this.outside.nowMs() - sentMs >= timeoutMs / 2
-      throw error instanceof Unavailable && hasWaited ? new Stalled(error.message) : error
+      throw error instanceof Unavailable ? new Stalled(error.message) : error
     }
   }
 
@@ -164,7 +159,7 @@ export class Store {
       claim: keys => this.#claiming.run(caller, () => this.read(keys, caller, () => how(keys))),
       giveUp: keys => {
         // If this is lost, the claims end by themselves.
-        this.read(keys, { dueAt: outside.nowMs() + graceMs }, () => ({
+        this.read(keys, { dueAt: outside.nowMs() + releaseTimeoutMs }, () => ({
           claim: { ...claim(), over: true },
         })).catch(() => undefined)
       },
@@ -178,7 +173,7 @@ export class Store {
     const request = (deadlineMs: number): SessionRequest => {
       return { type: 'read', keys, ...how?.(), deadlineMs }
     }
-    const answer = await this.#ask(request, caller)
+    const answer = await this.#client.send(request, caller)
     if (answer.type !== 'read' || answer.status !== 'ok') throw readError(answer)
     if (how === undefined) this.#onResponse(keys)
     return answer.values
@@ -204,17 +199,19 @@ export class Store {
   ): Promise<Kept & { readonly ageMs: number }> {
     const keys = rowsOf(actor, key)
     if (bound === undefined) return { ...keptOf(actor, await this.readRows(keys, caller)), ageMs: 0 }
-    const answer = await this.#ask(deadlineMs => ({ type: 'read', keys, ...bound, deadlineMs }), caller)
+    const answer = await this.#client.send(
+      deadlineMs => ({ type: 'read', keys, ...bound, deadlineMs }),
+      caller,
+    )
     if (answer.type !== 'read' || answer.status !== 'ok') throw readError(answer)
     return { ...keptOf(actor, answer.values), ageMs: answer.ageMs ?? 0 }
   }
 
   /** Waits until this process's replicas satisfy the bound, and returns their age. Undefined if they cannot. */
   async localAge(bound: AgeBound, caller: Caller): Promise<number | undefined> {
-    const door = this.#door
+    const isOwnNode = this.#client.trackOwnNode()
     const { ageMs, local } = await this.scan('', '\uffff', caller, 1, bound)
-    const isOwnNode = door === this.#door && door % this.#doors.length === 0
-    return local && isOwnNode ? ageMs : undefined
+    return local && isOwnNode() ? ageMs : undefined
   }
 
   /** A page of the rows with this prefix, after another row. */
@@ -226,7 +223,7 @@ export class Store {
     bound?: AgeBound,
   ): Promise<Page> {
     const range = { keyspace, prefix, limit, ...(after !== undefined && { after }), ...bound }
-    const answer = await this.#ask(deadlineMs => ({ type: 'scan', ...range, deadlineMs }), caller)
+    const answer = await this.#client.send(deadlineMs => ({ type: 'scan', ...range, deadlineMs }), caller)
     if (answer.type === 'scanned' && answer.status === 'ok') return answer
     throw readError(answer)
   }
@@ -257,8 +254,8 @@ export class Store {
     session.begin(id)
     if (caller.open !== undefined) caller.open.transaction = id
     try {
-      const committed = results(
-        await this.#ask(
+      const committed = commitResults(
+        await this.#client.send(
           deadlineMs => ({ type: 'transact', operations, id, firstIncomplete, deadlineMs }),
           caller,
           stallsAt,
@@ -270,59 +267,19 @@ export class Store {
       session.end(id)
     }
   }
-
-  /**
-   * Asks again until there is a definite answer. The id of a commit stays the same. `stallsAt`: an earlier deadline for a
-   * commit, which does not apply if it would leave the outcome unknown.
-   */
-  async #ask(
-    request: (deadlineMs: number) => SessionRequest,
-    caller: Caller,
-    stallsAt: number = caller.dueAt,
-  ): Promise<CallAnswer> {
-    const { dueAt, open } = caller
-    let mayHaveHappened = false
-    let trouble = 'deadline exceeded'
-    for (let left = dueAt - this.outside.nowMs(); left > 0; left = dueAt - this.outside.nowMs()) {
-      const door = this.#doors[this.#door % this.#doors.length] as SessionNode
-      const earlyMs = dueAt - stallsAt
-      const deadlineMs: number = mayHaveHappened || left <= earlyMs ? left : left - earlyMs
-      const answer = await door.ask(
-        door.session,
-        request(deadlineMs),
-        left + graceMs,
-        open,
-        caller.spans?.[0],
-      )
-      if (answer.outcome === 'answered') {
-        const result = answer.result as CallAnswer
-        mayHaveHappened ||= deadlineMs < left && isUnknown(result)
-        if (!mayHaveHappened || isFinal(result)) return result
-      } else {
-        mayHaveHappened ||= answer.outcome === 'timeout'
-        trouble = answer.reason ?? 'no response'
-        this.#door += 1
-      }
-      await this.outside.sleep(pauseMs)
-      if (this.outside.nowMs() < dueAt) recordRetry(caller, 'unavailable')
-    }
-    if (mayHaveHappened) return { type: 'noAnswer', sent: true, trouble }
-    throw new Unavailable(`the cluster did not accept the call in time (${trouble}); no changes were applied`)
-  }
 }
 
 function recordRetry({ spans = [] }: Caller, reason: RetryReason): void {
   for (const span of spans) span.retry(reason)
 }
 
-function isUnknown(answer: CallAnswer): boolean {
-  return answer.type === 'transacted' && answer.outcome.status === 'unknown'
-}
-
-function isFinal(answer: CallAnswer): boolean {
-  if (answer.type !== 'transacted') return true
-  const { status } = (answer as TransactAnswer).outcome
-  return status === 'committed' || status === 'refused'
+/** A client's member rejects these before its session does. As on a member, they are `Refused`. */
+function commitResults(answer: CallAnswer): readonly OperationResult[] {
+  if (answer.type === 'failed' && answer.status === 'insufficientStorage')
+    throw new Refused('tooLarge', 0, `insufficient storage: ${answer.detail}`, answer.trace)
+  if (answer.type === 'failed' && answer.status === 'invalid')
+    throw new Refused('invalid', 0, answer.detail, answer.trace)
+  return results(answer)
 }
 
 const counterNames = new WeakMap<Actor, readonly string[]>()
