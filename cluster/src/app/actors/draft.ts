@@ -1,6 +1,7 @@
 /** An actor while methods run on it. Nothing is visible to others before the operations of the draft are committed. */
 import { type Operation, sizeOf } from '@synod/actors'
 import { type Json, sameJson, synchronous, usageError, withoutUndefined } from '@synod/runtime/protocol'
+import { type CallSpan, detached, inSpan } from '../../client/tracing.ts'
 import { collectionsOf, withoutCollections } from '../collections/fields.ts'
 import type { Heads } from '../collections/format.ts'
 import { type AppendTotals, MethodChanges } from '../collections/method-changes.ts'
@@ -8,13 +9,18 @@ import { CollectionWrites } from '../collections/writes.ts'
 import type { ClusterTime } from '../groups/cluster-clock.ts'
 import type { IndexKey } from '../queries/encoding.ts'
 import { valueIn } from '../queries/index-values.ts'
-import { Agenda, scheduledIn } from '../schedules/agenda.ts'
+import { Agenda, isOutboxBusy, scheduledIn } from '../schedules/agenda.ts'
+import { awaitBacklog } from '../schedules/backlog.ts'
+import type { ScheduleStep } from '../schedules/cron.ts'
+import { type DroppedRuns, TimerPass } from '../schedules/timer-pass.ts'
 import { dueTimers, type SagaRequest, timerIn } from '../schedules/timers.ts'
 import { observeAssignments } from './assignments.ts'
 import { errorForCaller } from './caller-error.ts'
 import { answerOf, copyOf, copyTree } from './copy.ts'
 import type { Counter } from './counter.ts'
+import { defineCounter, rowFields } from './counter-fields.ts'
 import type { Actor, Context } from './definition.ts'
+import { withNumbers } from './field-values.ts'
 import { keyspace, rowKey } from './keys.ts'
 import {
   firstState,
@@ -27,7 +33,7 @@ import {
   type Row,
   rowOf,
 } from './row.ts'
-import { checked } from './schema.ts'
+import { checked, requireNoNewIssue } from './schema.ts'
 
 export interface Method {
   readonly name: string
@@ -43,6 +49,13 @@ interface Run {
   readonly collections: MethodChanges | undefined
   readonly context: Context
   readonly effects: { isDeleted: boolean; isAssigned: boolean }
+}
+
+interface RunOptions {
+  /** [WT20] The parent of the sagas that it requests. */
+  readonly span?: CallSpan | undefined
+  readonly isTimer?: boolean
+  readonly appended?: AppendTotals
 }
 
 /** A due timer that did not fire, and stays due. */
@@ -65,7 +78,7 @@ export class Draft {
   readonly actor: Actor
   /** Its key in the store. */
   readonly rowKey: string
-  readonly #key: string
+  readonly key: string
   readonly #kept: Kept
   /** By the clock of the cluster. */
   readonly #now: () => ClusterTime
@@ -81,18 +94,25 @@ export class Draft {
   #mustStore = false
   /** [AP21] The first due timer that threw. */
   #failure: TimerFailure | undefined
+  /** Undefined if no timer was due. */
+  #pass: TimerPass | undefined
+  #dropped: readonly DroppedRuns[] = []
   #isDoubtful = false
+  /** [VR1] The counters whose `validatedValue` was read. */
+  #validated: Set<string> | undefined
 
+  /** Fires the due timers. `timerSpan` is given if the scheduler has asked for that. */
   constructor(
     actor: Actor,
     key: string,
     kept: Kept,
     now: () => ClusterTime,
     unique = (): string => crypto.randomUUID(),
+    timerSpan?: CallSpan,
   ) {
     this.actor = actor
     this.rowKey = rowKey(actor.type, key)
-    this.#key = key
+    this.key = key
     this.#kept = kept
     this.#now = now
     const { state: first, counters } = firstState(actor)
@@ -104,7 +124,7 @@ export class Draft {
     this.#collections = hasCollections ? new CollectionWrites(actor, key, unique) : undefined
     this.#before = this.#present(kept.row)
     this.#row = this.#before
-    this.#failure = actor.isOutbox ? undefined : this.#fireDue()[0]
+    this.#failure = actor.isOutbox ? undefined : this.#fireDue(false, timerSpan)[0]
   }
 
   #present(row: Row | undefined): Row | undefined {
@@ -125,35 +145,61 @@ export class Draft {
   }
 
   /** Returns a copy of the method's answer. If the method throws, the draft is as before. */
-  run(method: Method): unknown {
-    if (this.actor.isOutbox) return this.#atomically(({ agenda }) => agenda.take(method.args as SagaRequest))
+  run(method: Method, span?: CallSpan): unknown {
+    if (method === awaitBacklog) return this.isBehind
+    if (this.actor.isOutbox)
+      return this.#atomically({}, ({ agenda }) => agenda.take(method.args as SagaRequest))
     try {
-      return this.#failure === undefined ? this.#call(method) : this.#recover(method, this.#failure)
+      return this.#failure === undefined
+        ? this.#call(method, span)
+        : this.#recover(method, this.#failure, span)
     } catch (error) {
-      const scratch = (origin: Actor): Draft => new Draft(origin, this.#key, this.keptAs(0), this.#now)
+      const scratch = (origin: Actor): Draft => new Draft(origin, this.key, this.keptAs(0), this.#now)
       throw errorForCaller(error, this.actor, method, scratch)
     }
   }
 
   /** [AP83] The method counts only if it removes a timer that throws. All other due timers fire before it. */
-  #recover(method: Method, { error }: TimerFailure): unknown {
-    const before = [this.#row, new Map(this.#sums), this.#mustStore] as const
+  #recover(method: Method, { error }: TimerFailure, span: CallSpan | undefined): unknown {
+    const rollBack = this.#checkpoint()
     try {
-      const failures = this.#fireDue({ continues: true })
-      const answer = this.#call(method)
+      const failures = this.#fireDue(true)
+      const answer = this.#call(method, span)
       const left = failures.filter(({ timer }) => timerIn(this.#row, timer) !== undefined)
       if (left.length > 0 && left.length === failures.length) throw error
       this.#failure = left[0]
       return answer
     } catch {
-      ;[this.#row, this.#sums, this.#mustStore] = before
+      rollBack()
       // The method's own error would describe a state in which the timer has not fired.
       throw error
     }
   }
 
+  #checkpoint(): () => void {
+    const saved = [this.#row, new Map(this.#sums), this.#mustStore, this.#pass, this.#dropped] as const
+    return () => {
+      ;[this.#row, this.#sums, this.#mustStore, this.#pass, this.#dropped] = saved
+    }
+  }
+
+  /** [WT18] Whether it must be committed without methods, because more missed runs may follow. */
+  get isBehind(): boolean {
+    return this.#pass?.isBehind ?? false
+  }
+
+  get isOutboxBusy(): boolean {
+    return isOutboxBusy(this.#row)
+  }
+
+  /** [WT19] The runs that are lost if the draft commits. */
+  get dropped(): readonly DroppedRuns[] {
+    return this.#dropped
+  }
+
   /** [AP83, AP84] A due timer that throws, or that this code does not define. */
   get timerFailure(): TimerFailure | undefined {
+    if (this.isBehind && this.isChanged) return undefined
     if (this.#failure !== undefined) return this.#failure
     const timer = dueTimers(this.#row, this.#now).find(name => !this.#defines(name))
     if (timer === undefined) return undefined
@@ -162,7 +208,7 @@ export class Draft {
     return { timer, error }
   }
 
-  #call({ name, args }: Method): unknown {
+  #call({ name, args }: Method, span: CallSpan | undefined): unknown {
     const { on, schema } = this.actor.definition
     const method = Object.hasOwn(on, name) ? on[name] : undefined
     if (method === undefined) throw usageError(`${this.actor.type} has no method ${name}`)
@@ -170,7 +216,8 @@ export class Draft {
     const own = this.actor.isInternal ? copyTree(args) : copyOf(args)
     // A schema may return what it was given, or something that it returns to others, too.
     const given = form === undefined ? own : copyOf(checked(form, own, `the arguments of ${name}`))
-    return this.#atomically(run => {
+    const before = this.#row
+    const result = this.#atomically({ span }, run => {
       const answer = synchronous(
         this.#observed(run, () => method(run.state, given as never, run.context)),
         'method ',
@@ -179,6 +226,8 @@ export class Draft {
       if (this.actor.isInternal) return copyTree(answer)
       return answerOf(answer, run.counters.size > 0 || run.collections !== undefined)
     })
+    this.#pass?.dropCancelled(before)
+    return result
   }
 
   /** [AP81] An assignment of an equal value matters only while some part of the actor is not stored. */
@@ -227,6 +276,15 @@ export class Draft {
     return this.#isRowChanged && sizeOfRow(this.#row) > sizeOfRow(this.#kept.row)
   }
 
+  /** [VR1] Checks that the validated counters still have the values that were read. */
+  get counterChecks(): readonly Operation[] {
+    return Array.from(this.#validated ?? [], (name): Operation => {
+      const value = this.#counted(name)
+      const condition = value === undefined ? { version: 0 } : { equals: value }
+      return { op: 'check', keyspace, key: this.#counterKey(name), ...condition }
+    })
+  }
+
   /** The change, if the row has not changed since it was read. */
   operations(): readonly Operation[] {
     const key = this.rowKey
@@ -235,6 +293,7 @@ export class Draft {
       ...(sum.deletion ?? []),
       ...this.#addOf(name, sum),
     ])
+    if (this.#validated !== undefined) adds.unshift(...this.counterChecks)
     if (!this.#isRowChanged) return [{ op: 'check', keyspace, key, version }, ...adds]
     const others = [...adds, ...this.#collectionPuts()]
     if (this.#row === undefined) return [...others, { op: 'delete', keyspace, key, version }]
@@ -262,7 +321,7 @@ export class Draft {
   }
 
   #counterKey(name: string): string {
-    return rowKey(`${this.actor.type}#${name}`, this.#key)
+    return rowKey(`${this.actor.type}#${name}`, this.key)
   }
 
   /** The row once the change is committed as this version. */
@@ -279,28 +338,47 @@ export class Draft {
   }
 
   /** A timer may arm itself again, and change the others. `continues`: past a timer that throws. */
-  #fireDue({ continues = false } = {}): readonly TimerFailure[] {
-    const { definition, isInternal } = this.actor
-    const failures: TimerFailure[] = []
-    const before = this.#row
-    const appended: AppendTotals = { entries: 0, bytes: 0 }
-    for (const timer of dueTimers(before, this.#now)) {
-      if (timerIn(this.#row, timer) !== timerIn(before, timer) || !(isInternal || this.#defines(timer)))
-        continue
-      const handler = definition.timers?.[timer]
-      try {
-        this.#atomically(run => {
-          const scheduledAtMs = run.agenda.consume(timer)
-          if (handler === undefined || scheduledAtMs === undefined) return
-          synchronous(handler(run.state, { ...run.context, scheduledAtMs }), 'timer ', timer)
-        }, appended)
-      } catch (error) {
-        if (isInternal) throw error
-        failures.push({ timer, error })
-        if (!continues) break
-      }
-    }
-    return failures
+  #fireDue(continues: boolean, span?: CallSpan): readonly TimerFailure[] {
+    if (dueTimers(this.#row, this.#now).length === 0) return []
+    const isInternal = this.actor.isInternal === true
+    const pass = new TimerPass({
+      isInternal,
+      now: this.#now,
+      row: () => this.#row,
+      defines: timer => this.#defines(timer),
+      fire: (timer, step, appended) => {
+        const fire = (): void => this.#fire(timer, step, { span, appended, isTimer: true })
+        // [AP102]
+        return isInternal ? fire() : detached(() => inSpan(span, fire))
+      },
+      drop: runs => {
+        this.#dropped = [...this.#dropped, runs]
+      },
+      checkpoint: () => this.#checkpoint(),
+    })
+    pass.run(continues)
+    this.#pass = pass
+    return pass.failures
+  }
+
+  #fire(timer: string, step: ScheduleStep | undefined, options: RunOptions): void {
+    const handler = this.actor.definition.timers?.[timer]
+    this.#atomically(options, run => {
+      const scheduledAtMs = run.agenda.consume(timer, step)
+      if (handler === undefined || scheduledAtMs === undefined) return
+      synchronous(handler(run.state, { ...run.context, scheduledAtMs }), 'timer ', timer)
+    })
+  }
+
+  /** [AP100, AP101] A deployment can make the current state invalid, so only changes are validated. */
+  #validate(state: Json, isAssigned: boolean, { isTimer }: RunOptions): void {
+    const schema = this.actor.definition.schema?.state
+    if (schema === undefined) return
+    const before = this.#row?.state ?? this.#first
+    if (isStored(this.#row) && !isAssigned && sameJson(state, before)) return
+    const [copy, what] = [withoutUndefined(state), `the state of ${this.actor.type}`]
+    if (isTimer) requireNoNewIssue(schema, copy, () => withoutUndefined(before), what)
+    else checked(schema, copy, what)
   }
 
   /** A field that is gone could not be told from one that newer code has added. */
@@ -312,29 +390,33 @@ export class Draft {
     )
   }
 
-  #atomically<Result>(change: (run: Run) => Result, appended?: AppendTotals): Result {
-    const run = this.#begin(appended)
+  #atomically<Result>(options: RunOptions, change: (run: Run) => Result): Result {
+    const run = this.#begin(options)
     try {
       const result = change(run)
       if (run.effects.isDeleted) this.#delete(run)
-      else this.#apply(run)
+      else this.#apply(run, options)
       return result
     } finally {
       run.collections?.close()
       this.#isDoubtful ||= [...run.counters.values()].some(({ isDoubtful }) => isDoubtful)
+      for (const [name, { isValidated }] of run.counters) {
+        if (isValidated) this.#validated = (this.#validated ?? new Set<string>()).add(name)
+      }
     }
   }
 
-  #apply({ state: changed, agenda, counters, collections, effects }: Run): void {
+  #apply({ state: changed, agenda, counters, collections, effects }: Run, options: RunOptions): void {
     collections?.requireFields(changed)
     const heads = collections && this.#collections?.apply(collections, this.#row?.collections)
-    const state = jsonOf(this.actor, withoutCollections(this.actor, changed))
+    const state = jsonOf(this.actor, rowFields(this.actor, changed, counters))
     this.#refuseLost(state)
     const { alwaysStore = false } = this.actor.definition
     const isWritten = alwaysStore && (effects.isAssigned || [...counters.values()].some(one => one.isWritten))
     const exists = isWritten || heads !== undefined || (alwaysStore && isStored(this.#row))
     const { timers, dates, outbox } = agenda.scheduled
     const isOmitted = !exists && timers === undefined && dates === undefined && sameJson(state, this.#first)
+    if (!isOmitted) this.#validate(state, effects.isAssigned, options)
     const row = isOmitted ? undefined : withHeads(rowOf(this.actor, state, agenda.scheduled), heads)
     this.#requireValues(row)
     this.#mustStore ||= isWritten || (alwaysStore && row !== undefined && !sameRow(row, this.#row))
@@ -378,16 +460,15 @@ export class Draft {
     for (const name of names) valueIn(this.actor, name, { row: this.rowKey, kept: row })
   }
 
-  #begin(appended: AppendTotals | undefined): Run {
+  #begin({ appended, span }: RunOptions): Run {
     const state = withoutUndefined(this.#row?.state ?? this.#first) as object
     const counters = new Map<string, Counter>()
     for (const [name, sum] of this.#sums) {
       const value = sum.counter.from(totalOf(sum))
       counters.set(name, value)
-      // Methods see it in the state. Whatever copies or compares the state does not.
-      Object.defineProperty(state, name, { value, configurable: true })
+      defineCounter(state, name, value, this.#row?.state)
     }
-    const agenda = new Agenda(this.#row, this.#now)
+    const agenda = new Agenda(this.#row, this.#now, this.actor.isInternal)
     const { type } = this.actor
     const timer: Context['timer'] = (name, due) => {
       if (!this.#defines(name)) {
@@ -396,7 +477,13 @@ export class Draft {
       agenda.set(name, due)
     }
     const cancelTimer = (name: string): void => agenda.cancel(name)
-    const run: Context['run'] = (saga, key, ...[args]) => agenda.request(saga, key, args)
+    const run: Context['run'] = (saga, key, ...input) =>
+      agenda.request(
+        saga,
+        key,
+        input.map(one => withNumbers(one)),
+        span,
+      )
     const effects = { isDeleted: false, isAssigned: false }
     const deleteActor = (): void => {
       effects.isDeleted = true
@@ -409,7 +496,7 @@ export class Draft {
       collections,
       agenda,
       effects,
-      context: { key: this.#key, timer, cancelTimer, run, deleteActor },
+      context: { key: this.key, timer, cancelTimer, run, deleteActor },
     }
   }
 }

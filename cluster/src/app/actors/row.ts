@@ -16,7 +16,6 @@ import type { Scheduled } from '../schedules/timers.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
 import { keyspace } from './keys.ts'
-import { checked } from './schema.ts'
 
 export interface Row extends Scheduled {
   readonly state: Json
@@ -169,9 +168,8 @@ export function jsonOf({ type }: Actor, state: object): Json {
 }
 
 /** `state`: as `jsonOf` returns it. */
-export function rowOf({ definition, type }: Actor, state: Json, scheduled: Scheduled): Row {
-  const { version = 1, schema } = definition
-  if (schema?.state !== undefined) checked(schema.state, withoutUndefined(state), `the state of ${type}`)
+export function rowOf({ definition }: Actor, state: Json, scheduled: Scheduled): Row {
+  const { version = 1 } = definition
   return {
     state,
     ...(version > 1 && { form: version }),

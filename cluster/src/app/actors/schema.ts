@@ -39,11 +39,33 @@ export class Invalid extends TypeError {
 /** The value as the schema returns it. `what` names the value in the error. */
 export function checked(schema: Schema | undefined, value: unknown, what: string): unknown {
   if (schema === undefined) return value
+  const result = validate(schema, value, what)
+  const [issue] = result.issues ?? []
+  if (issue === undefined) return (result as { readonly value: unknown }).value
+  throw invalid(issue, what)
+}
+
+/** [AP101] Like `checked`, but accepts issues at the paths where the value was already invalid. */
+export function requireNoNewIssue(schema: Schema, value: unknown, before: () => unknown, what: string): void {
+  const { issues = [] } = validate(schema, value, what)
+  if (issues.length === 0) return
+  const known = new Set(validate(schema, before(), what).issues?.map(issue => placeOf(issue, what)))
+  const added = issues.find(issue => !known.has(placeOf(issue, what)))
+  if (added !== undefined) throw invalid(added, what)
+}
+
+function validate(schema: Schema, value: unknown, what: string): Validated {
   const result = schema['~standard'].validate(value)
   if (result instanceof Promise)
     throw usageError(`the schema of ${what} is asynchronous: use a synchronous schema`)
-  const [issue] = result.issues ?? []
-  if (issue === undefined) return (result as { readonly value: unknown }).value
-  const path = (issue.path ?? []).map(step => (typeof step === 'object' ? step.key : step))
-  throw new Invalid(`${placeAt(path, what)}: ${issue.message}`)
+  return result
+}
+
+function placeOf({ path = [] }: Issue, what: string): string {
+  const keys = path.map(step => (typeof step === 'object' ? step.key : step))
+  return placeAt(keys, what)
+}
+
+function invalid(issue: Issue, what: string): Invalid {
+  return new Invalid(`${placeOf(issue, what)}: ${issue.message}`)
 }

@@ -151,7 +151,7 @@ function firstReaching(timeZone: string, localMs: number): number {
 /** Counts from the occurrence `firstMs` up to and including `lastMs`. Beyond about 1,000 days, it returns a lower bound. */
 export function countOccurrences(schedule: Schedule, firstMs: number, lastMs: number): number {
   if (firstMs > lastMs) return 0
-  return counts([schedule.cron, schedule.timeZone, firstMs, lastMs], () => {
+  return counts([schedule.cron, schedule.timeZone, firstMs, Math.floor(lastMs / 1_000)], () => {
     const pattern = patternOf(schedule.cron)
     let count = 0
     for (let step = 0, atMs = firstMs; atMs <= lastMs && step < maxCountingSteps; step++) {
@@ -184,13 +184,20 @@ function matchesUpTo({ hour, minute, second }: CronPattern, secondOfDay: number)
   return count(hour, hours) * count(minute) * count(second) + inHour
 }
 
-/** [WT6] For a schedule that has been due since `dueMs`: the occurrence to fire, if any, and the one to store. */
+/** The occurrence to fire, if any, and the one to store. */
+export interface ScheduleStep {
+  readonly fireMs: number | undefined
+  readonly nextMs: number
+}
+
+/** [WT6] For a schedule that has been due since `dueMs`. Occurrences after `untilMs` are left to a later step. */
 export function advance(
   schedule: Schedule,
   dueMs: number,
   nowMs: number,
-): { readonly fireMs: number | undefined; readonly nextMs: number } {
-  const atMs = schedule.missed === 'all' ? dueMs : latestOccurrence(schedule, dueMs, nowMs)
+  untilMs: number = nowMs,
+): ScheduleStep {
+  const atMs = schedule.missed === 'all' ? dueMs : latestOccurrence(schedule, dueMs, untilMs)
   const isSkipped = schedule.missed === 'skip' && nowMs - atMs > skipAfterMs
   return { fireMs: isSkipped ? undefined : atMs, nextMs: nextOccurrence(schedule, atMs) }
 }

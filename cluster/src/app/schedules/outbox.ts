@@ -13,7 +13,11 @@ import type { SagaRequest } from './timers.ts'
 export interface OutboxPorts {
   readonly sagas: ReadonlyMap<string, Saga>
   readonly log: Log
-  transaction<Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result>
+  /** [WT20] Runs in `trace`, if given. */
+  transaction<Result>(
+    body: (tx: Transaction) => Promise<Result>,
+    trace: SagaRequest['trace'],
+  ): Promise<Result>
 }
 
 type Outbox = Actor<{ take(state: object, request: SagaRequest): SagaRequest | undefined }>
@@ -33,8 +37,9 @@ export async function drainOutbox(
     try {
       const saga = sagas.get(request.type)
       if (saga === undefined) throw usageError(`saga ${request.type} is not registered: add it to \`sagas\``)
-      const rejection = await transaction(async tx =>
-        start(tx, saga, await tx.get(outbox, key).take(request)),
+      const rejection = await transaction(
+        async tx => start(tx, saga, await tx.get(outbox, key).take(request)),
+        request.trace,
       )
       if (rejection === undefined) continue
       log('error', `${actor.type} ${key} did not start saga ${name}: ${rejection}`, {

@@ -1,13 +1,22 @@
 /** The scheduled work in an actor's row, and when it is due. Pure. */
 import type { Json } from '@synod/runtime/protocol'
 import type { ClusterTime } from '../groups/cluster-clock.ts'
-import { isJournalState } from '../sagas/journal-format.ts'
+import { isJournalState, type StoredTrace } from '../sagas/journal-format.ts'
 import type { Schedule } from './cron.ts'
 
 export interface DateTimer {
   /** In Unix milliseconds. For a schedule, its next occurrence. */
   readonly atMs: number
   readonly schedule?: Schedule
+  /** [WT16] When a date was set; in a handler, the time at which that was due. 0.3.0 does not write it. */
+  readonly setMs?: number
+  /** [WT16] How many consecutive handlers have set a timer that was due at once. */
+  readonly chain?: number
+}
+
+/** When the timer would fire without downtime. */
+export function effectiveMs({ atMs, setMs = atMs }: DateTimer): number {
+  return Math.max(atMs, setMs)
 }
 
 /** [WT8] A saga that the actor has requested, and that has not started yet. */
@@ -17,6 +26,8 @@ export interface SagaRequest {
   readonly args: Json
   /** When it was requested, in Unix milliseconds. */
   readonly atMs: number
+  /** [WT20] Of the call or timer that requested it. */
+  readonly trace?: StoredTrace
 }
 
 /** Empty fields are omitted. `dates` and `outbox` need cluster version 3. */
