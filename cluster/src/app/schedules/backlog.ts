@@ -1,14 +1,15 @@
 /** [WT18] Holds calls back while their actor fires more missed runs than fit in one commit. */
 import { Refused, Unavailable } from '../../client/errors.ts'
+import type { ActorCalls } from '../actors/actor-calls.ts'
 import type { Draft, Method } from '../actors/draft.ts'
-import type { Outside } from '../environment.ts'
+import type { Caller, Outside } from '../environment.ts'
 
 /** A call that only waits for the backlog. It resolves to true if the backlog has stalled. */
 export const awaitBacklog: Method = { name: '', args: undefined }
 
 const pauseMs = { first: 10, max: 200 } as const
 
-export function backlogError({ actor }: Draft): Unavailable {
+function backlogError({ actor }: Draft): Unavailable {
   return new Unavailable(
     `an actor of type ${actor.type} is still firing missed timer runs; the call applied no changes. Retry later`,
   )
@@ -51,5 +52,36 @@ export class BacklogGate {
       if (mustPause) await outside.sleep(waitMs)
       waitMs = mustPause ? Math.min(2 * waitMs, pauseMs.max) : pauseMs.first
     }
+  }
+}
+
+/** For one transaction. An attempt that meets a backlog is abandoned, so that it holds no claims while it waits. */
+export class TransactionBacklogs {
+  #behind: Draft[] = []
+  readonly #stalled: string[] = []
+
+  beginAttempt(): void {
+    this.#behind = []
+  }
+
+  /** Throws if the attempt must not use the draft. */
+  admit(draft: Draft): Draft {
+    if (!draft.isBehind || this.#stalled.includes(draft.rowKey)) return draft
+    this.#behind.push(draft)
+    throw backlogError(draft)
+  }
+
+  /** Throws the error of `admit` again, because the body may have caught it. */
+  endAttempt(): void {
+    if (this.#behind[0] !== undefined) throw backlogError(this.#behind[0])
+  }
+
+  /** Resolves when the transaction can start again. Throws `error` unless a backlog has caused it. */
+  async catchUp(error: unknown, cells: Pick<ActorCalls, 'call'>, caller: Caller): Promise<void> {
+    if (this.#behind.length === 0) throw error
+    const waits = this.#behind.splice(0).map(async ({ actor, key, rowKey }) => {
+      if (await cells.call(actor, key, awaitBacklog, caller)) this.#stalled.push(rowKey)
+    })
+    await Promise.all(waits)
   }
 }
