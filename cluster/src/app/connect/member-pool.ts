@@ -66,6 +66,7 @@ export class MemberPool {
   #logged: 'connected' | 'disconnected' | 'denied' = 'connected'
   #access = new AbortController()
   #isClosed = false
+  #level = 0
 
   constructor(ports: PoolPorts) {
     const { urls, outside } = ports
@@ -91,6 +92,11 @@ export class MemberPool {
   /** The latest successful handshake. */
   get latest(): MemberInfo | undefined {
     return this.#latest?.info
+  }
+
+  /** The highest cluster version that a member has reported. Members learn of a new one at different times. */
+  get level(): number {
+    return this.#level
   }
 
   get isClosed(): boolean {
@@ -183,6 +189,7 @@ export class MemberPool {
       if (endpoint.member.isolations * refreshMs >= redialMs) link.close()
       this.#latest = { info: response, atMs: this.#ports.outside.nowMs() }
       this.#first ??= response
+      this.#level = Math.max(this.#level, response.level)
       this.#ready.resolve()
     } else {
       endpoint.member = undefined

@@ -126,6 +126,16 @@ test('[CL18] a member stops at an expired outcome, and retries after overload', 
   expect([await end, ask.mock.calls.length]).toEqual(['IndefiniteError: expired', 3])
 })
 
+test('[CN1] a client learns of a finalized upgrade from any member', async () => {
+  let newest = 3
+  const pool = poolOf(['a', 'b'], (_, connection) => ({ ...info, level: connection === 0 ? newest : 3 }))
+  const { level } = clientPorts(pool, await pool.ready(1_000), outside)
+  expect(level?.()).toBe(3)
+  newest = 4
+  await vi.advanceTimersByTimeAsync(2_000)
+  expect(level?.()).toBe(4)
+})
+
 test('[CN4] old members and unfinished upgrades are reported', async () => {
   expect(await commit(['a'], () => failed('invalid'))).toMatch(
     /Unavailable.*a: .*upgrade it to release 0.3.0/,

@@ -18,7 +18,7 @@ const clientNode = '(client)' as NodeId
 
 type ClientPorts = Pick<
   ApplicationPorts,
-  'doors' | 'outside' | 'replicas' | 'isPartial' | 'memberLimits' | 'level' | 'access'
+  'doors' | 'outside' | 'replicas' | 'isPartial' | 'memberLimits' | 'level' | 'clusterId' | 'access'
 >
 
 /** [CN1] The ports of an application that has no replica of any group. */
@@ -36,7 +36,8 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, outside: Outside
     replicas: info.groups.map(({ name, shards }) => new Replica(name, shards, replica)),
     isPartial: true,
     memberLimits: () => (pool.latest ?? info).idempotency,
-    level: () => info.level,
+    level: () => Math.max(info.level, pool.level),
+    clusterId: () => info.clusterId,
     access: () => pool.access,
   }
 }
