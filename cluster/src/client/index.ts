@@ -3,6 +3,7 @@
 import type { Operation, OperationResult, ReadAnswer, ReadClaim, ScanAnswer } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { nanoid } from 'nanoid'
+import { warnOnUnknownOptions } from '../config/unknown-options.ts'
 import { type CallAnswer, readError, results } from './answers.ts'
 import type { Committer, OnKey } from './attempts.ts'
 import { Bodies } from './bodies.ts'
@@ -40,12 +41,21 @@ export type { Transaction, Versioned } from './transaction.ts'
  */
 export function connect(urls: readonly string[], options: ConnectOptions = {}): Client {
   checkUrls(urls)
+  checkConnectOptions(options)
   const { deadlineMs, startAt, token } = checkedOptions(urls, options)
   return new Client(
     new Routes(urls, startAt, token === '' ? undefined : token, checkedCa(urls, options)),
     deadlineMs,
   )
 }
+
+const checkConnectOptions = warnOnUnknownOptions<ConnectOptions>('connect', {
+  deadlineMs: true,
+  startAt: true,
+  token: true,
+  ca: true,
+})
+const checkReadOptions = warnOnUnknownOptions<ReadOptions>('get', { maxAgeMs: true })
 
 type Found = Extract<ReadAnswer, { status: 'ok' }>
 
@@ -85,6 +95,7 @@ export class Client {
     key: string,
     options?: ReadOptions,
   ): Promise<Versioned<T> | undefined> {
+    checkReadOptions(options)
     const bound = ageBoundOf(options)
     const found = await this.#start('get', keyspace, call =>
       bound === undefined
@@ -140,6 +151,7 @@ export class Client {
     after?: string,
     options?: ReadOptions,
   ): Promise<Extract<ScanAnswer, { status: 'ok' }>> {
+    checkReadOptions(options, 'scan')
     const more = after === undefined ? {} : { after }
     const fields = { type: 'scan', keyspace, prefix, limit, ...more, deadlineMs: toBeFilledIn }
     return this.#start('scan', keyspace, async call => {

@@ -2,9 +2,11 @@
 import { usageError } from '@synod/runtime/protocol'
 import { checkedCa, checkedOptions, checkUrls } from '../../client/options.ts'
 import { detached } from '../../client/tracing.ts'
+import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { Log } from '../../node/log/log.ts'
 import { type Actor, byType } from '../actors/definition.ts'
 import { type App, Application } from '../application.ts'
+import { startBackgroundWork } from '../build-phase.ts'
 import type { Outside } from '../environment.ts'
 import { outside as system } from '../join.ts'
 import { checkWorker, path } from '../join-options.ts'
@@ -90,7 +92,7 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
       spanAttributes: {},
       logger: log,
       warn: warningsTo(log, () => true),
-      started: new Promise(resolve => setImmediate(resolve)),
+      started: new Promise(resolve => startBackgroundWork(resolve)),
     })
     let closing: Promise<void> | undefined
     const close = (): Promise<void> => {
@@ -104,12 +106,24 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
   }
 }
 
+const checkOptionNames = warnOnUnknownOptions<ConnectionOptions>('connect', {
+  urls: true,
+  token: true,
+  actors: true,
+  sagas: true,
+  worker: true,
+  ca: true,
+  deadlineMs: true,
+  logger: true,
+})
+
 function checkOptions(options: ConnectionOptions): void {
   if (!Array.isArray(options?.urls) || !Array.isArray(options.actors)) {
     throw usageError(
       "use connect({ urls: ['http://127.0.0.1:3001'], token, actors: [] }); the key-value client is in synod/client",
     )
   }
+  checkOptionNames(options)
   checkUrls(options.urls)
   if (!options.token)
     throw usageError('connect needs a token: create one with synod token create NAME --write app')
