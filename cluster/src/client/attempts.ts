@@ -36,6 +36,8 @@ export interface Committer {
   readonly paces?: Pick<Paces, 'mustClaim' | 'hadTurn'> | undefined
   /** Reads the keys once nobody else is about to change them. Throws `Unavailable` at the deadline. */
   claim(keys: readonly OnKey[]): Promise<readonly Found[]>
+  /** Further keys to claim after this operation has failed. */
+  readonly contendedWith?: (failed: Operation) => readonly OnKey[]
   /** Lets others have the keys. */
   giveUp(keys: readonly OnKey[]): void
   /** A conflict has aborted an attempt. */
@@ -94,7 +96,10 @@ export async function untilCommitted<Result>(
         snapshot = await readAtOnce(operations, committer)
         continue
       }
-      const next = contendedIn(operations, failed)
+      const next = [
+        ...contendedIn(operations, failed),
+        ...(committer.contendedWith?.(last as Operation) ?? []),
+      ]
       // While further claims wait in one group, these would keep others waiting in another.
       if (next.some(key => !claimed.has(placeOf(key)))) giveUp()
       claim(next)

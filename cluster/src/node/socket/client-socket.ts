@@ -151,7 +151,9 @@ export class ClientSocket {
     const schema = application === undefined ? requestSchema : applicationRequestSchema
     const open = this.#door.node.edge.begin('invalid', this.#client, traceparent, this.#principal)
     try {
-      const request = (isPlainTransact(input) ? input : parse<unknown>(schema, input)) as SessionRequest
+      const request = (
+        isPlainTransact(input, application !== undefined) ? input : parse<unknown>(schema, input)
+      ) as SessionRequest
       describe(open, request)
       if (request.type === 'read' && request.claim !== undefined) this.#scopeClaim(request.claim)
       if (request.type === 'lookup') this.#shareSession(request.id)
