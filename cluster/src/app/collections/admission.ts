@@ -1,5 +1,6 @@
-/** [CO9, CO10] Checks a commit with entries before it is sent. It throws `Refused`, so that a batch is split. */
-import { defaultSessionLimits, type Operation } from '@synod/actors'
+/** [CO9, CO10, VR6] Checks a commit with entries or predicates before it is sent. It throws `Refused`, so that a batch is split. */
+import { defaultSessionLimits, type Operation, predicateLevel } from '@synod/actors'
+import { levels } from '@synod/runtime/host'
 import { Refused } from '../../client/errors.ts'
 import type { Caller, Outside } from '../environment.ts'
 import { needsLevelCheck } from '../schedules/timers.ts'
@@ -14,21 +15,27 @@ const pollMs = 50
 
 export function entryAdmission(outside: Outside, level: () => number): Admission {
   let waitEndsAt: number | undefined
-  const requireLevel = async ({ dueAt }: Caller, features = 'collections'): Promise<void> => {
+  const requireLevel = async (
+    { dueAt }: Caller,
+    features = 'collections',
+    needed = collectionLevel,
+  ): Promise<void> => {
     waitEndsAt ??= outside.nowMs() + levelWaitMs
-    while (level() < collectionLevel) {
+    while (level() < needed) {
       if (outside.nowMs() + 2 * pollMs >= Math.min(waitEndsAt, dueAt)) {
         throw new Refused(
           'unsupported',
           0,
-          `${features} need cluster version 3; no changes were applied. If this member has just joined, retry. ` +
-            'Otherwise upgrade all members to 0.3.0, and run: synod upgrade --confirm',
+          `${features} need cluster version ${needed}; no changes were applied. If this member has just joined, retry. ` +
+            `Otherwise upgrade all members to ${levels.find(one => one.level === needed)?.release}, and run: synod upgrade --confirm`,
         )
       }
       await outside.sleep(pollMs)
     }
   }
   return (operations, caller) => {
+    if (level() < predicateLevel && operations.some(one => 'predicate' in one))
+      return requireLevel(caller, 'validated takes', predicateLevel)
     let bytes = 0
     for (const operation of operations) {
       if (operation.op === 'put' && parseEntryKey(operation.key) !== undefined)

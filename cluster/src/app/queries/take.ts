@@ -36,6 +36,8 @@ export interface Wanted {
   read(row: string): Promise<readonly Found[]>
   /** One that has got the value in this transaction. */
   own(): Promise<string | undefined>
+  /** [VR3] Awaited before the reads from which an empty result follows. */
+  readonly track: (() => Promise<unknown>) | undefined
 }
 
 /** One call of `take`. */
@@ -203,6 +205,7 @@ export class Taking {
             otherIn(group.indexes.candidates(actor, index, value), row => isOver(search, row)),
           )
         : this.#choice(group, search, 'look')
+    if (search.track !== undefined) await search.track()
     for (let time = 0; time < 2; time++) {
       search.points = await this.#ports.catchUp()
       const others = await Promise.all(this.#ports.groups.all.map(otherOf))

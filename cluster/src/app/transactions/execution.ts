@@ -1,6 +1,13 @@
 /** The attempts of one transaction: the first reads locally, and later ones run in a batch or alone (SPEC.md). */
 import type { Operation, OperationResult } from '@synod/actors'
-import { type Ahead, type Attempt, type Found, type OnKey, untilCommitted } from '../../client/attempts.ts'
+import {
+  type Ahead,
+  type Attempt,
+  type Found,
+  isConflict,
+  type OnKey,
+  untilCommitted,
+} from '../../client/attempts.ts'
 import { type Bodies, type CallResult, resultOf } from '../../client/bodies.ts'
 import { DefiniteError, Refused } from '../../client/errors.ts'
 import type { ActorCalls } from '../actors/actor-calls.ts'
@@ -17,16 +24,15 @@ import { maxBodyWaitMs } from './round.ts'
 import type { Sequencer } from './sequencer.ts'
 import type { Store } from './store.ts'
 import { type DraftPorts, Drafts, type Transaction } from './transaction.ts'
+import { checksAtSnapshot, commitOperations, counterClaims, trackPredicate } from './validated-reads.ts'
 import type { RowOperation, WriteBatch } from './write-batch.ts'
 
-export interface Parts extends Pick<DraftPorts, 'groups' | 'registry'> {
+export interface Parts extends Pick<DraftPorts, 'groups' | 'registry' | 'level'> {
   readonly sagas: DraftPorts['sagas'] & Pick<SagaEngine, 'assign'>
   readonly store: Store
   readonly sequencer: Sequencer
   readonly cells: ActorCalls
   readonly bodies: Bodies
-  /** The cluster version. */
-  readonly level?: () => number
   catchUp(caller: Caller): Promise<Points>
 }
 
@@ -37,6 +43,8 @@ interface Run<Result> extends Attempt<CallResult<Result>> {
   readonly begun: readonly Assignment[]
   /** The operations, if they can be part of a batch. */
   readonly shareable: readonly RowOperation[] | undefined
+  /** [VR5] Checks that also validate the attempt if its operations have a conflict. */
+  readonly fallback: readonly Operation[] | undefined
   /** The time for which the body waited for anything but its reads. */
   readonly waitedMs: number
 }
@@ -56,6 +64,8 @@ class Execution<Result> {
   readonly #points = new Map<Group, number>()
   /** Rows from the leader. An attempt in a batch reuses them, so that the others need not wait for a read. */
   readonly #fetched = new Map<string, Found>()
+  /** The rows that were claimed for the next attempt. */
+  #claimed: ReadonlySet<string> | undefined
   #last: Run<Result> | undefined
   /** Whether the last attempt has read a row that may be stale or uncommitted. */
   #hasGuessed = false
@@ -108,20 +118,36 @@ class Execution<Result> {
       // A client's token may be read-only, so its checks must not be sent with writes.
       const canShare = operations === first?.shareable && operations.every(({ key }) => groups.of(key).isHere)
       const results = await this.#inTurn(hasClaims, () =>
-        canShare
-          ? store.commitAnywhere(operations, caller)
-          : store.commitAlone(operations, caller, hasClaims),
+        canShare ? store.commitAnywhere(operations, caller) : this.#commitOwn(operations, hasClaims),
       )
       this.#onCommitted(results)
       return results
     }
+    const committer = store.committer(caller)
+    const claim = (rows: readonly OnKey[]): Promise<readonly Found[]> => {
+      this.#claimed = new Set(rows.map(({ key }) => key))
+      return committer.claim(rows)
+    }
     try {
-      await untilCommitted(attempt, { ...store.committer(caller), commit }, contended)
+      await untilCommitted(attempt, { ...committer, commit, claim, contendedWith: counterClaims }, contended)
     } catch (error) {
       if (!(error instanceof Refused && this.#hasGuessed && first !== undefined)) throw error
       // [TB2] A stale row may have made the transaction too large.
       await this.#commitAlone([])
     }
+  }
+
+  #commitOwn(operations: readonly Operation[], hasClaims: boolean): Promise<readonly OperationResult[]> {
+    const { store } = this.#parts
+    const { operations: attempted, fallback } = this.#last as Run<Result>
+    const committed = store.commitAlone(operations, this.#caller, hasClaims)
+    if (fallback === undefined || operations !== attempted) return committed
+    return committed.catch((conflict: unknown) => {
+      if (!isConflict(conflict)) throw conflict
+      return store.commitAlone(fallback, this.#caller, hasClaims).catch((error: unknown) => {
+        throw isConflict(error) ? conflict : error
+      })
+    })
   }
 
   /** Transactions that wait for this one's claims may occupy the whole queue. */
@@ -155,8 +181,10 @@ class Execution<Result> {
   }
 
   async #attempt(ahead: Ahead, guess?: DraftPorts['guess']): Promise<Run<Result>> {
-    const { store, bodies, groups, sagas, registry } = this.#parts
+    const { store, bodies, groups, sagas, registry, level } = this.#parts
     const [caller, taking] = [this.#caller, this.#taking]
+    const claimed = this.#claimed
+    this.#claimed = undefined
     taking.end()
     this.#hasGuessed = false
     const startedMs = store.tickMs()
@@ -169,7 +197,8 @@ class Execution<Result> {
       this.#fetched.set((rows[0] as OnKey).key, found[0] as Found)
       return found
     }
-    const drafts = new Drafts({ read, guess, ahead, groups, taking, sagas, registry, caller })
+    const track: DraftPorts['track'] = predicate => trackPredicate(store, groups, predicate, caller)
+    const drafts = new Drafts({ read, guess, ahead, groups, taking, sagas, registry, caller, level, track })
     let used: readonly Draft[] = []
     const run = async (): Promise<Result> => {
       const value = await this.#body(drafts)
@@ -179,9 +208,11 @@ class Execution<Result> {
     const result = await bodies.run(run, caller.dueAt).finally(() => drafts.close())
     const changed = used.filter(draft => draft.isChanged)
     if (changed.length > 0) store.requireRoom(() => used.some(draft => draft.isLarger))
+    const operationsOf = (draft: Draft): readonly Operation[] =>
+      commitOperations(draft, level(), claimed?.has(draft.rowKey) === true)
     const operations =
       changed.length > 0
-        ? foldTombstoneChecks(used.flatMap(draft => draft.operations()))
+        ? foldTombstoneChecks(used.flatMap(operationsOf).concat(drafts.predicateChecks))
         : drafts.checks(used.length)
     // Of several actors, the first stands for all.
     if (caller.open !== undefined)
@@ -194,6 +225,7 @@ class Execution<Result> {
       changed,
       begun: drafts.begun,
       shareable: isShareable ? operations : undefined,
+      fallback: this.#last && checksAtSnapshot(operations, this.#last.operations, ahead),
       waitedMs,
     }
     return this.#last

@@ -1,19 +1,20 @@
 /** A transaction over actors: all of its changes are kept, or none. */
 
-import { defaultSessionLimits, type Operation } from '@synod/actors'
-import { usageError } from '@synod/runtime/protocol'
+import { defaultSessionLimits, type Operation, type Predicate, predicateLevel } from '@synod/actors'
+import { assert, usageError } from '@synod/runtime/protocol'
 import type { Ahead, Found, OnKey } from '../../client/attempts.ts'
+import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from '../actors/definition.ts'
 import { Draft } from '../actors/draft.ts'
-import { actorIn, checkKey, rowKey } from '../actors/keys.ts'
+import { actorIn, checkKey, keyspace, rowKey } from '../actors/keys.ts'
 import { refTo } from '../actors/ref.ts'
 import type { Registry } from '../actors/registry.ts'
 import type { Caller } from '../environment.ts'
 import { foldTombstoneChecks } from '../erasure/tombstones.ts'
 import type { Groups } from '../groups/groups.ts'
-import { type IndexKey, sameValue } from '../queries/encoding.ts'
-import { checkIndex } from '../queries/index-values.ts'
-import type { Taking } from '../queries/take.ts'
+import { encode, type IndexKey, sameValue } from '../queries/encoding.ts'
+import { checkIndex, positionIn } from '../queries/index-values.ts'
+import type { Taking, Wanted } from '../queries/take.ts'
 import type {
   RescheduleOptions,
   RunInput,
@@ -26,6 +27,22 @@ import type {
 import type { Assignment, SagaEngine } from '../sagas/engine.ts'
 import type { SignalOutcome } from '../sagas/waits.ts'
 import { foundIn, keptOf, rowsOf } from './store.ts'
+import { predicateOf } from './validated-reads.ts'
+
+/** The options of `take`. */
+export interface TakeOptions {
+  /**
+   * Makes an empty result serializable: if an actor gains the value before the commit, the transaction runs again.
+   * Needs cluster version 4. Default false.
+   */
+  readonly validate?: boolean | undefined
+}
+
+const checkTakeOptions = warnOnUnknownOptions<TakeOptions>(
+  'take',
+  { validate: true },
+  { serializable: 'validate' },
+)
 
 /** The parameter of a transaction body. It is valid until the body returns, so await every call. */
 export interface Transaction {
@@ -36,7 +53,7 @@ export interface Transaction {
    * the transactions that do so concurrently, one commits and the others run again.
    *
    * Resolves to undefined if no actor matched at some time during this attempt. With `replicas`, that time may differ
-   * between replication groups.
+   * between replication groups. With `validate: true`, the commit checks that there is still no match.
    *
    * @example
    * const courier = await tx.take(Courier, 'free', 'north')
@@ -48,6 +65,7 @@ export interface Transaction {
     actor: Type,
     index: Name,
     value: ValueOf<Type, Name>,
+    options?: TakeOptions,
   ): Promise<Taken<Type> | undefined>
   /**
    * Starts a saga if this transaction commits. The same key again does nothing until it expires, by default a day after
@@ -83,6 +101,10 @@ export interface DraftPorts {
   readonly registry: Registry
   readonly sagas: Pick<SagaEngine, 'start' | 'signal' | 'reschedule'>
   readonly caller: Caller
+  /** The cluster version. */
+  readonly level: () => number
+  /** [VR3] Resolves to the checks of the predicate. */
+  readonly track: (predicate: Predicate) => Promise<readonly Operation[]>
 }
 
 /** The actors that the body of a transaction has used. */
@@ -91,6 +113,9 @@ export class Drafts implements Transaction {
   readonly #drafts = new Map<string, Promise<Draft>>()
   readonly #taken = new Set<string>()
   readonly #checks: { readonly own: Operation[]; readonly counters: Operation[] } = { own: [], counters: [] }
+  readonly #withCounters: Draft[] = []
+  /** [VR3] One for each group and each value for which a validated `take` found nothing. */
+  readonly predicateChecks: Operation[] = []
   readonly begun: Assignment[] = []
   #hasEnded = false
   #usesTake = false
@@ -116,12 +141,31 @@ export class Drafts implements Transaction {
     given: Type,
     index: Name,
     value: ValueOf<Type, Name>,
+    options?: TakeOptions,
   ): Promise<Taken<Type> | undefined> {
     this.#refuseLate()
     const actor = this.#ports.registry.prefer(given)
     this.#usesTake = true
     checkIndex(actor, index, value)
-    const row = await this.#ports.taking.take({
+    checkTakeOptions(options)
+    const validate = options?.validate ?? false
+    if (typeof validate !== 'boolean') throw usageError('take: validate must be true or false')
+    const row = await (validate
+      ? this.#searchValidated(actor, index, value)
+      : this.#search(actor, index, value))
+    if (row === undefined) return undefined
+    const key = actorIn(row)?.key ?? ''
+    return { ...this.get(given, key), key } as unknown as Taken<Type>
+  }
+
+  #search(
+    actor: Actor,
+    index: string,
+    value: IndexKey,
+    track?: Wanted['track'],
+  ): Promise<string | undefined> {
+    return this.#ports.taking.take({
+      track,
       actor,
       index,
       value,
@@ -131,9 +175,39 @@ export class Drafts implements Transaction {
       read: one => this.#ports.read(rowsOf(actor, actorIn(one)?.key ?? '')),
       own: () => this.#ownWith(actor, index, value),
     })
-    if (row === undefined) return undefined
-    const key = actorIn(row)?.key ?? ''
-    return { ...this.get(given, key), key } as unknown as Taken<Type>
+  }
+
+  async #searchValidated(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
+    let checks: Promise<readonly Operation[]> | undefined
+    const track = (): Promise<readonly Operation[]> =>
+      (checks ??= this.#ports.track(predicateOf(actor, index, value)))
+    // [VR6] Fails whether or not an actor matches.
+    if (this.#ports.level() < predicateLevel) await track()
+    const row =
+      (await this.#takeAhead(actor, index, value)) ?? (await this.#search(actor, index, value, track))
+    if (row !== undefined) return row
+    assert(checks !== undefined, 'a search tracks its predicate before it finds nothing')
+    for (const check of await checks) {
+      // The first search of a value began tracking before it read, so its check covers later ones.
+      if (!this.predicateChecks.some(({ key }) => key === check.key)) this.predicateChecks.push(check)
+    }
+    return undefined
+  }
+
+  /** [VR5] A match among the rows that were read before the attempt. The index may no longer have it. */
+  async #takeAhead(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
+    for (const [place, found] of this.#ports.ahead) {
+      const row = place.slice(keyspace.length + 1)
+      const name = actorIn(row)
+      if (name?.type !== actor.type || this.#drafts.has(row)) continue
+      if (!positionIn(actor, index, { row, kept: keptOf(actor, [found]).row })?.startsWith(encode(value)))
+        continue
+      const draft = await this.#draftOf(actor, name.key)
+      if (this.#taken.has(row) || !sameValue(draft.valueIn(index), value)) continue
+      this.#taken.add(row)
+      return row
+    }
+    return undefined
   }
 
   /** Opens the actor as a replica knows it, if it has the value. A timer that is due may change it. */
@@ -147,6 +221,7 @@ export class Drafts implements Transaction {
     const draft = new Draft(actor, key, keptOf(actor, found), groups.of(row).now, groups.of(row).unique)
     if (!sameValue(draft.valueIn(index), value)) return false
     this.#check(rows, found)
+    if (rows.length > 1) this.#withCounters.push(draft)
     this.#drafts.set(row, Promise.resolve(draft))
     this.#taken.add(row)
     return true
@@ -199,9 +274,18 @@ export class Drafts implements Transaction {
     return Promise.all(this.#drafts.values())
   }
 
-  /** Of the rows that were read. Those of counters are left out, the last ones first, if there is no room for all. */
+  /** Of the rows that were read. Those of unvalidated counters are left out, the last ones first, if there is no room for all. */
   checks(least: number): readonly Operation[] {
     const { own, counters } = this.#checks
+    const validated = this.#withCounters.flatMap(draft => draft.counterChecks)
+    if (validated.length > 0 || this.predicateChecks.length > 0) {
+      const keys = new Set(validated.map(({ key }) => key))
+      const { required = [], optional = [] } = Object.groupBy(counters, ({ key }) =>
+        keys.has(key) ? 'required' : 'optional',
+      )
+      const checks = foldTombstoneChecks([...own, ...required, ...this.predicateChecks])
+      return [...checks, ...optional].slice(0, Math.max(checks.length, defaultSessionLimits.operations))
+    }
     const checks = foldTombstoneChecks([...own, ...counters])
     const folded = own.length + counters.length - checks.length
     return checks.slice(0, Math.max(least - folded, defaultSessionLimits.operations))
@@ -227,7 +311,9 @@ export class Drafts implements Transaction {
     const group = this.#ports.groups.of(rowKey(actor.type, key))
     // [AP17] Always yields, so that the body is awaiting the method, and appears in the stack of its error.
     await group.timeFor(kept.row, this.#ports.caller)
-    return new Draft(actor, key, kept, group.now, group.unique)
+    const draft = new Draft(actor, key, kept, group.now, group.unique)
+    if (rows.length > 1) this.#withCounters.push(draft)
+    return draft
   }
 
   #check(rows: readonly OnKey[], found: readonly Found[]): void {

@@ -1,6 +1,6 @@
 /** [VR1–VR5] The operations that validate counter reads and empty takes, and what writers add for their sake. */
 import { hash32, type Operation, type Predicate, predicateLevel, transactionLimits } from '@synod/actors'
-import type { OnKey } from '../../client/attempts.ts'
+import { type Ahead, type OnKey, placeOf } from '../../client/attempts.ts'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
 import type { Draft } from '../actors/draft.ts'
@@ -46,7 +46,7 @@ export async function trackPredicate(
   const trackIn = async (group: Group): Promise<Operation> => {
     // This row never exists. After a conflict, the transactions that want the same value claim it in turn.
     const key = `${nowhereIn(group, groups).key}/index of ${predicate.type}/${predicate.index}/${predicate.value}`
-    const [result] = await store.commit([{ op: 'get', keyspace, key, predicate }], caller)
+    const [result] = await store.commitAlone([{ op: 'get', keyspace, key, predicate }], caller, false)
     return {
       op: 'check',
       keyspace,
@@ -96,4 +96,26 @@ export function counterClaims(failed: Operation): readonly OnKey[] {
   const end = type.indexOf('#')
   if (failed.op !== 'check' || end < 0) return []
   return [rowKey(type.slice(0, end), key), failed.key].map(row => ({ keyspace, key: row }))
+}
+
+/**
+ * [VR5] Checks that validate a read-only attempt at the time of `snapshot`, however its rows have changed since. Undefined
+ * if there are none. `previous`: the attempt whose rows the snapshot holds. It found no other matches, so there were none
+ * at the time of the snapshot if its predicate checks still hold.
+ */
+export function checksAtSnapshot(
+  operations: readonly Operation[],
+  previous: readonly Operation[],
+  snapshot: Ahead,
+): readonly Operation[] | undefined {
+  if (previous.some(({ op }) => op !== 'check')) return undefined
+  const checks: Operation[] = []
+  for (const check of operations) {
+    const found = snapshot.get(placeOf(check))
+    if (check.op !== 'check' || found === undefined) return undefined
+    const earlier = check.predicate && previous.find(({ key }) => key === check.key)
+    if (earlier !== undefined) checks.push(earlier)
+    else if (found.version !== check.version) return undefined
+  }
+  return checks.length > 0 ? checks : undefined
 }

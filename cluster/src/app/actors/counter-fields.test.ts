@@ -1,0 +1,93 @@
+import { describe, expect, test } from 'vitest'
+import { z } from 'zod'
+import { collection } from '../collections/collection.ts'
+import { saga } from '../sagas/definition.ts'
+import { counter } from './counter.ts'
+import { actor, type Context } from './definition.ts'
+import { Draft } from './draft.ts'
+
+const state = () => ({ title: 'a', tickets: counter(500), saved: null as unknown })
+const withLog = () => ({ ...state(), log: collection<unknown>() })
+type State = ReturnType<typeof withLog>
+type Body = (show: State, context: Context) => unknown
+
+const Mail = saga({ type: 'mails', steps: { send: { call: async () => undefined } } })
+
+function open(definition: object): { draft: Draft; call(body: Body): unknown } {
+  const on = { call: (show: State, body: Body, context: Context): unknown => body(show, context) }
+  const Show = actor({ type: 'shows', state: withLog, on, ...definition })
+  const draft = new Draft(Show, 'a', { row: undefined, version: 0 }, () => ({
+    earliestMs: 0,
+    latestMs: 0,
+    wallMs: 0,
+  }))
+  return { draft, call: body => draft.run({ name: 'call', args: body }) }
+}
+
+describe.each<[string, (show: State) => object]>([
+  ['spread', show => ({ ...show })],
+  ['rest', ({ title, ...rest }) => ({ title, ...rest })],
+  ['Object.assign', show => Object.assign({}, show)],
+  ['Object.entries', show => Object.fromEntries(Object.entries(show))],
+  ['JSON', show => JSON.parse(JSON.stringify(show))],
+  ['structuredClone', show => structuredClone(show)],
+])('a copy by %s', (_, copy) => {
+  const expected = { title: 'a', tickets: 499, saved: null, log: 0 }
+
+  test.each([false, true])('[VR7] has numbers in a result, with alwaysStore: %s', alwaysStore => {
+    const { draft, call } = open({ alwaysStore })
+    const result = call(show => {
+      show.tickets.add(-1)
+      return { list: [copy(show), show], map: new Map([[1, copy(show)]]) }
+    })
+    expect(result).toStrictEqual({ list: [expected, expected], map: new Map([[1, expected]]) })
+    expect(draft.operations().filter(({ key }) => key.includes('#'))).toMatchObject([
+      { op: 'add', amount: -1 },
+    ])
+  })
+
+  test.each<[string, Body]>([
+    ['saga arguments', (show, { run }) => run(Mail, 'a', copy(show) as never)],
+    ['an entry', show => show.log.append(copy(show))],
+    ['a stored field', show => void Object.assign(show, { saved: [copy(show)] })],
+  ])('[VR7] has numbers in %s', (_, body) => {
+    const { draft, call } = open({})
+    call(show => show.tickets.add(-1))
+    call(body)
+    expect(JSON.stringify(structuredClone(draft.operations()))).toContain(
+      '{"title":"a","saved":null,"tickets":499,"log":0}',
+    )
+  })
+
+  test('[VR8] can be assigned back, in the same method or a later one', () => {
+    const { call } = open({ state })
+    call(show => {
+      const before = copy(show)
+      show.tickets.add(-1)
+      Object.assign(show, before, { title: 'b', saved: before })
+    })
+    call(show => show.tickets.add(-1))
+    expect(call(show => Object.assign(show, show.saved))).toEqual({ title: 'a', tickets: 498, saved: null })
+  })
+})
+
+test('[VR7] a copy that stays in its method neither reads a counter nor changes the actor', () => {
+  const { draft, call } = open({ alwaysStore: true })
+  call(show => ({ ...show }).title)
+  expect([draft.isDoubtful, draft.isChanged]).toEqual([false, false])
+})
+
+test('[VR7] a strict schema without the counters still accepts a stored copy', () => {
+  const saved = z.strictObject({ title: z.string(), saved: z.null() }).nullable()
+  const { call } = open({ state, schema: { state: z.strictObject({ title: z.string(), saved }) } })
+  call(show => void Object.assign(show, { saved: { ...show } }))
+  expect(call(show => show.saved)).toStrictEqual({ title: 'a', saved: null })
+})
+
+test('[VR8] other assignments, new counters and cycles are rejected', () => {
+  const { call } = open({})
+  for (const tickets of [7, counter(500), null])
+    expect(() => call(show => void Object.assign(show, { tickets }))).toThrow('use tickets.add')
+  expect(() => call(show => void Object.assign(show, { saved: counter() }))).toThrow('the state of shows')
+  expect(() => call(show => void Object.assign(show, { saved: show }))).toThrow('the state of shows')
+})
