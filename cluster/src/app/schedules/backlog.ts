@@ -19,10 +19,15 @@ function backlogError({ actor }: Draft): Unavailable {
 export class BacklogGate {
   #behind: Draft | undefined
   #isStalled = false
+  readonly #hasMethods: boolean
+
+  constructor(hasMethods: boolean) {
+    this.#hasMethods = hasMethods
+  }
 
   /** Whether the methods must not run on this draft. Call it in every attempt. */
   holds(draft: Draft): boolean {
-    this.#behind = draft.isBehind && !this.#isStalled ? draft : undefined
+    this.#behind = draft.isBehind && this.#hasMethods && !this.#isStalled ? draft : undefined
     return this.#behind !== undefined
   }
 
@@ -78,7 +83,7 @@ export class TransactionBacklogs {
 
   /** Resolves when the transaction can start again. Throws `error` unless a backlog has caused it. */
   async catchUp(error: unknown, cells: Pick<ActorCalls, 'call'>, caller: Caller): Promise<void> {
-    if (this.#behind.length === 0) throw error
+    if (this.#behind.length === 0 || !(error instanceof Unavailable)) throw error
     const waits = this.#behind.splice(0).map(async ({ actor, key, rowKey }) => {
       if (await cells.call(actor, key, awaitBacklog, caller)) this.#stalled.push(rowKey)
     })
