@@ -54,6 +54,7 @@ import type { ResultsOf, RunInput, RunOptions, Saga, Steps } from './sagas/defin
 import { SagaEngine } from './sagas/engine.ts'
 import type { OpenSaga } from './sagas/journal-index.ts'
 import { JournalStore } from './sagas/journal-store.ts'
+import { DropRecorder, type DropReport } from './schedules/dropped-runs.ts'
 import { transact } from './transactions/execution.ts'
 import { asBody, refuseInBody } from './transactions/nested-calls.ts'
 import { Sequencer } from './transactions/sequencer.ts'
@@ -118,6 +119,7 @@ export class Application {
   readonly #store: Store
   readonly #sequencer: Sequencer
   readonly #cells: ActorCalls
+  readonly #drops: DropRecorder
   readonly #groups: Groups
   readonly #registry: Registry
   readonly #sagas: SagaEngine
@@ -166,7 +168,11 @@ export class Application {
     this.define(actors, sagas)
     const limits = idempotencyLimits(idempotency)
     const { retentionMs } = limits
+    const send = async (dropped: DropReport): Promise<object | undefined> =>
+      this.#groups.asking?.round(this.#groups.all[0], { type: 'work', types: [], limit: 0, dropped })
+    this.#drops = new DropRecorder({ log: logger, outside, send: access && send })
     this.#responder = {
+      drops: this.#drops,
       outside,
       actors: this.#registry.actors,
       retentionMs,
@@ -192,7 +198,7 @@ export class Application {
     )
     this.#sequencer = new Sequencer(this.#store, level)
     this.#level = level
-    this.#cells = new ActorCalls(this.#store, groups, level)
+    this.#cells = new ActorCalls(this.#store, groups, level, this.#drops)
     this.#bodies = new Bodies(outside, this.#deadlineMs, bodyGraceMs)
     this.#cluster = cluster ?? this
     this.#calls = new CallRunner({
@@ -374,8 +380,13 @@ export class Application {
   }
 
   /** The sources of the application's metrics. @internal */
-  get monitored(): { readonly engine: SagaEngine; readonly retention: Retention; readonly groups: Groups } {
-    return { engine: this.#sagas, retention: this.#retention, groups: this.#groups }
+  get monitored(): {
+    readonly drops: DropRecorder
+    readonly engine: SagaEngine
+    readonly retention: Retention
+    readonly groups: Groups
+  } {
+    return { drops: this.#drops, engine: this.#sagas, retention: this.#retention, groups: this.#groups }
   }
 
   /** The unfinished sagas in the groups of this process. @internal */
@@ -407,6 +418,7 @@ export class Application {
       registry: this.#registry,
       cells: this.#cells,
       sequencer: this.#sequencer,
+      drops: this.#drops,
       bodies: this.#bodies,
       level: this.#level,
       groups: this.#groups,
@@ -541,7 +553,8 @@ export class Application {
     for (const { feed } of this.#groups.all) feed.end()
     const ended = this.#calls.end()
     await this.#sagas.leave()
-    return ended
+    await ended
+    await this.#drops.end()
   }
 
   /** Returns the time by which a call that begins now must end. */

@@ -5,7 +5,7 @@ import type { Application } from './application.ts'
 import type { Group } from './groups/groups.ts'
 import type { SagaCounters } from './sagas/engine.ts'
 
-export function applicationMetrics({ engine, retention, groups }: Application['monitored']): Metric[] {
+export function applicationMetrics({ drops, engine, retention, groups }: Application['monitored']): Metric[] {
   const local = groups.all.filter(({ isHere }) => isHere)
   const classes = local.flatMap(({ journals, now }) =>
     journals.classes().map(one => ({ ...one, stuck: journals.stuckCount(one, now().earliestMs) })),
@@ -48,6 +48,7 @@ export function applicationMetrics({ engine, retention, groups }: Application['m
       'Failed attempts of steps and compensations',
       events('failedAttempt'),
     ),
+    drops.metric,
     gauge(
       'synod_app_idempotency_keys',
       'Stored keys of sagas and once calls',

@@ -12,6 +12,8 @@ import { Pace } from '../../client/pace.ts'
 import { inSpan } from '../../client/tracing.ts'
 import { type Caller, callerOf, dueSecond } from '../environment.ts'
 import type { Group, Groups } from '../groups/groups.ts'
+import { BacklogGate } from '../schedules/backlog.ts'
+import type { DropRecorder } from '../schedules/dropped-runs.ts'
 import { countersOf, type Store } from '../transactions/store.ts'
 import { commitOperations, counterClaims } from '../transactions/validated-reads.ts'
 import { copyOf } from './copy.ts'
@@ -50,6 +52,7 @@ interface Batch {
   readonly actor: Actor
   readonly key: string
   readonly calls: readonly Call[]
+  readonly gate: BacklogGate
   /** Asks for all of them. */
   readonly caller: Caller
 }
@@ -68,6 +71,7 @@ const largeStates = { minBytes: 1_024, totalBytes: 8 << 20 } as const
 export class ActorCalls {
   readonly #store: Store
   readonly #groups: Groups
+  readonly #drops: DropRecorder
   readonly #level: () => number
   readonly #cells = new Map<string, Cell>()
   /** Higher while that many cells are busy. */
@@ -78,7 +82,8 @@ export class ActorCalls {
   /** The methods that changed their actor in their last call to a group elsewhere, like `seats.hold`. */
   readonly #changing = new Set<string>()
 
-  constructor(store: Store, groups: Groups, level: () => number) {
+  constructor(store: Store, groups: Groups, level: () => number, drops: DropRecorder) {
+    this.#drops = drops
     this.#level = level
     this.#store = store
     this.#groups = groups
@@ -178,7 +183,11 @@ export class ActorCalls {
   async #serve(cell: Cell, actor: Actor, key: string, calls: readonly Call[]): Promise<void> {
     try {
       const caller = callerOf(calls)
-      await this.#store.line.run(caller, () => this.#run({ cell, actor, key, calls, caller }))
+      const { line, outside } = this.#store
+      const gate = new BacklogGate(calls.some(({ method }) => method !== undefined))
+      const commit = (): Promise<void> =>
+        line.run(caller, () => this.#run({ cell, actor, key, calls, gate, caller }))
+      await gate.run(outside, caller.dueAt, commit, () => releaseScheduler(calls, cell.waiting))
     } catch (error) {
       cell.known = undefined
       if (!(error instanceof Refused) || calls.length === 1) {
@@ -225,6 +234,7 @@ export class ActorCalls {
     const { draft, ends } = await untilCommitted(attempt, ways, mustClaim ? [at] : [])
     if (remote !== undefined) this.#changing[draft.isChanged ? 'add' : 'delete'](remote)
     this.#keep(cell, draft, version)
+    this.#drops.record(draft)
     for (const { caller: own } of batch.calls) {
       if (own.open !== undefined) own.open.transaction = caller.open?.transaction
     }
@@ -245,11 +255,9 @@ export class ActorCalls {
     const time = cell.group.timeFor(kept.row, caller)
     if (time !== undefined) await time
     // Due timers fire here.
-    const draft = inSpan(
-      caller.spans?.[0],
-      () => new Draft(actor, key, kept, cell.group.now, cell.group.unique),
-    )
-    const ends = calls.map(call => endOf(draft, call))
+    const timerSpan = calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
+    const draft = new Draft(actor, key, kept, cell.group.now, cell.group.unique, timerSpan)
+    const ends = batch.gate.holds(draft) ? [] : calls.map(call => endOf(draft, call))
     const isChecked = draft.isChanged && !draft.isDoubtful
     // No commit would show that these answers are outdated.
     if (known !== undefined && !isChecked) {
@@ -295,13 +303,20 @@ function takeTogether(waiting: Call[]): readonly Call[] {
   return waiting.splice(0, later < 0 ? next.length : later)
 }
 
+/** [WT18] The scheduler must not wait for a backlog, because it drains the outbox that the backlog fills. */
+function releaseScheduler(calls: readonly Call[], waiting: Call[]): void {
+  const index = waiting.findIndex(({ method }) => method === undefined)
+  const queued = index < 0 ? [] : waiting.splice(index, 1)
+  for (const { method, resolve } of [...calls, ...queued]) if (method === undefined) resolve(undefined)
+}
+
 /** Runs the method now, and returns the function that tells its caller once the changes are kept. */
 function endOf(draft: Draft, { method, caller, context, resolve, reject }: Call): () => void {
   try {
     const answer =
       method === undefined
         ? draft.timerFailure
-        : context.runInAsyncScope(() => inSpan(caller.spans?.[0], () => draft.run(method)))
+        : context.runInAsyncScope(() => inSpan(caller.spans?.[0], () => draft.run(method, caller.spans?.[0])))
     return () => resolve(answer)
   } catch (error) {
     return () => reject(error)
