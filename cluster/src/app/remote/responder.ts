@@ -3,6 +3,7 @@ import type { Request } from '@synod/runtime/protocol'
 import type { Log } from '../../node/log/log.ts'
 import type { SessionNode } from '../environment.ts'
 import type { Group } from '../groups/groups.ts'
+import type { DropRecorder } from '../schedules/dropped-runs.ts'
 import { type AnswerPorts, answer } from './handlers.ts'
 import { type Answered, type AnyQuestion, deskOf } from './server.ts'
 
@@ -10,6 +11,7 @@ export interface ResponderPorts extends AnswerPorts {
   /** The node of this process. */
   readonly node: SessionNode
   readonly log: Log
+  readonly drops?: DropRecorder
 }
 
 const replyTimeoutMs = 1_000
@@ -32,12 +34,16 @@ export async function respond(
 async function responseTo(
   group: Group,
   question: AnyQuestion,
-  ports: AnswerPorts,
+  ports: ResponderPorts,
 ): Promise<Answered['answer']> {
   const { feed, replica, offers } = group
   // Without `replicas`, `isHere` is true even before the replica has its rows.
   if (feed.point === 0 || !replica.members.includes(replica.node)) return undefined
   if (question.type !== 'work') return await answer(group, question, ports)
+  if (replica.leads && 'dropped' in question) {
+    ports.drops?.receive(question.dropped)
+    return { items: [] }
+  }
   if (replica.leads && question.limit > 0) return await offers.poll(question)
   offers.announce(question.types)
   return undefined
