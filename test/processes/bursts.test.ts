@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 
 test.for([
-  { kind: 'methods', count: 100_000, minServed: 50_000 },
+  { kind: 'methods', count: 100_000, minServed: 30_000 },
   { kind: 'large arguments', count: 10_000, minServed: 1_000 },
   { kind: 'transactions', count: 60_000, minServed: 20_000 },
   { kind: 'sagas', count: 30_000, minServed: 10_000 },

@@ -1,5 +1,6 @@
 /** An application's way to its actors. */
 
+import { getHeapStatistics } from 'node:v8'
 import type { Attributes } from '@opentelemetry/api'
 import { newestLevel } from '@synod/runtime/host'
 import { milliseconds, type Request } from '@synod/runtime/protocol'
@@ -207,7 +208,11 @@ export class Application {
       spanAttributes,
       outside,
       deadlineMs: this.#deadlineMs,
-      heap: { limitBytes: oldLimitBytes(), usedBytes: oldUsedBytes },
+      heap: {
+        limitBytes: oldLimitBytes(),
+        usedBytes: () => getHeapStatistics().used_heap_size,
+        oldUsedBytes,
+      },
       begin: waitedMs => this.#begin(waitedMs),
     })
     const expireResult = (row: string): Promise<void> => this.#expireResult(row)

@@ -11,10 +11,11 @@ function setUp(limitBytes = 256 << 10) {
     timers.push(run)
     return () => undefined
   }
+  const usedBytes = () => state.heapShare * limitBytes
   const calls = new OpenCalls({
     outside: { nowMs: () => state.nowMs, schedule },
     deadlineMs: 1_000,
-    heap: { limitBytes, usedBytes: () => state.heapShare * limitBytes },
+    heap: { limitBytes, usedBytes, oldUsedBytes: usedBytes },
   })
   const ends = new Map<string, () => void>()
   return {
@@ -68,14 +69,20 @@ test('[CQ1, CX1] large arguments fill the reserve, and a waiting call keeps its 
   expect(await seen).toBe('own')
 })
 
-test('[CQ2] with a nearly full heap, only the reserve is admitted', async () => {
-  const { call, finish, started, state } = setUp()
-  state.heapShare = 0.9
+test.for([
+  { cause: 'large arguments', argumentBytes: 100_000, from: 0.3, to: 0.6, isRejected: true },
+  { cause: 'shared arguments', argumentBytes: 100_000, from: 0.6, to: 0.6, isRejected: false },
+  { cause: 'garbage', argumentBytes: 0, from: 0.3, to: 0.6, isRejected: false },
+  { cause: 'a heap with space', argumentBytes: 100_000, from: 0.1, to: 0.4, isRejected: false },
+])('[CQ2] $cause: rejection is $isRejected', async ({ argumentBytes, from, to, isRejected }) => {
+  const { calls, call, finish, state } = setUp()
+  state.heapShare = from
   for (const name of 'ab') void call(name)
-  await expect(call('c')).rejects.toThrow('no memory for more than 2 concurrent calls')
-  await finish('a')
-  void call('d')
-  expect(started()).toBe('abd')
+  void call('c', { argumentBytes })
+  state.heapShare = to
+  const outcome = calls.run(async () => 'served').catch(String)
+  for (const name of 'abc') await finish(name)
+  expect(await outcome).toMatch(isRejected ? 'no memory for more than 3 concurrent calls' : 'served')
 })
 
 test.for([

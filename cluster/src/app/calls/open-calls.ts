@@ -7,8 +7,8 @@ import type { Outside } from '../environment.ts'
 export interface OpenCallsPorts {
   readonly outside: Pick<Outside, 'nowMs' | 'schedule'>
   readonly deadlineMs: number
-  /** The old generation. Its usage includes garbage. */
-  readonly heap: { readonly limitBytes: number; usedBytes(): number }
+  /** The limit is that of the old generation. The usage includes garbage. */
+  readonly heap: { readonly limitBytes: number; usedBytes(): number; oldUsedBytes(): number }
 }
 
 export interface CallCost {
@@ -25,11 +25,18 @@ export function argumentBytesOf(args: unknown): number {
 /** Estimates for a running call: a transaction takes about 12 kB, and arguments are copied into drafts and messages. */
 const baseBytes = 16 << 10
 const argumentCopies = 8
+/** How much more a call takes when it runs than while it waits. */
+const runningFactor = 8
 /** Fractions of the heap limit. With more than 50 % of a 256 MB heap in use, V8 collects garbage continuously. */
-const shares = { reserved: 1 / 8, addedPerTick: 1 / 128, startBelow: 0.35, rejectAbove: 0.7 } as const
+const shares = {
+  reserved: 1 / 8,
+  addedPerTick: 1 / 128,
+  startBelow: 0.35,
+  maxWaiting: 1 / 4,
+  rejectAbove: 0.5,
+} as const
 const tickMs = 10
 const maxCalls = 100_000
-/** A waiting call takes about 1.5 kB. */
 const heapBytesPerCall = 5 << 10
 /** A call that started later would probably end with an unknown outcome. */
 const maxWaitShare = 0.9
@@ -44,7 +51,7 @@ interface Waiter {
 interface Lane {
   runningBytes: number
   /** Includes calls that have left the list and start in a microtask, which later calls must not overtake. */
-  waiting: number
+  waitingBytes: number
   first?: Waiter | undefined
   last?: Waiter | undefined
 }
@@ -53,11 +60,13 @@ type Call<Result> = (waitedMs: number) => Promise<Result>
 
 export class OpenCalls {
   readonly #ports: OpenCallsPorts
-  readonly #calls: Lane = { runningBytes: 0, waiting: 0 }
-  readonly #sagas: Lane = { runningBytes: 0, waiting: 0 }
+  readonly #calls: Lane = { runningBytes: 0, waitingBytes: 0 }
+  readonly #sagas: Lane = { runningBytes: 0, waitingBytes: 0 }
   readonly #ended = Promise.withResolvers<void>()
   readonly #maxCalls: number
   #count = 0
+  /** The lowest heap usage since calls began to wait. */
+  #minUsedBytes = 0
   #isOver = false
   #isTickScheduled = false
   /** Shared until the next tick, because an error takes more memory than a waiting call. */
@@ -72,9 +81,8 @@ export class OpenCalls {
     if (this.#isOver) return Promise.reject(unavailable('has left its cluster'))
     const lane = cost?.awaitsSaga ? this.#sagas : this.#calls
     const bytes = baseBytes + argumentCopies * (cost?.argumentBytes ?? 0)
-    const mustWait = lane.waiting > 0 || !this.#hasReserve(lane)
-    if (this.#count >= this.#maxCalls || (mustWait && this.#heapShare() > shares.rejectAbove))
-      return this.#reject()
+    const mustWait = lane.waitingBytes > 0 || !this.#hasReserve(lane)
+    if (this.#count >= this.#maxCalls || (mustWait && this.#isHeapFull())) return this.#reject()
     this.#count += 1
     if (mustWait) return this.#enqueue(lane, bytes, call)
     lane.runningBytes += bytes
@@ -103,14 +111,14 @@ export class OpenCalls {
   /** `then` preserves the caller's async context, and takes less memory than an async function. */
   #enqueue<Result>(lane: Lane, bytes: number, call: Call<Result>): Promise<Result> {
     this.#scheduleTick()
-    lane.waiting += 1
+    lane.waitingBytes += bytes
     return new Promise<number | Unavailable>(resume => {
       const waiter: Waiter = { bytes, sinceMs: this.#ports.outside.nowMs(), resume, next: undefined }
       if (lane.last === undefined) lane.first = waiter
       else lane.last.next = waiter
       lane.last = waiter
     }).then(waited => {
-      lane.waiting -= 1
+      lane.waitingBytes -= bytes
       if (typeof waited !== 'number') throw waited
       return this.#execute(lane, bytes, call, waited)
     })
@@ -155,9 +163,10 @@ export class OpenCalls {
   #tick(): void {
     this.#isTickScheduled = false
     this.#rejection = undefined
-    const extraShare = this.#heapShare() < shares.startBelow ? shares.addedPerTick : 0
+    const { heap } = this.#ports
+    const extraShare = heap.oldUsedBytes() < shares.startBelow * heap.limitBytes ? shares.addedPerTick : 0
     for (const lane of [this.#calls, this.#sagas]) {
-      this.#advance(lane, extraShare * this.#ports.heap.limitBytes)
+      this.#advance(lane, extraShare * heap.limitBytes)
       if (lane.first !== undefined) this.#scheduleTick()
     }
   }
@@ -166,9 +175,16 @@ export class OpenCalls {
     return runningBytes < shares.reserved * this.#ports.heap.limitBytes
   }
 
-  #heapShare(): number {
+  /** [CQ2] */
+  #isHeapFull(): boolean {
     const { heap } = this.#ports
-    return heap.usedBytes() / heap.limitBytes
+    const usedBytes = heap.usedBytes()
+    const estimatedBytes = (this.#calls.waitingBytes + this.#sagas.waitingBytes) / runningFactor
+    this.#minUsedBytes = estimatedBytes === 0 ? usedBytes : Math.min(this.#minUsedBytes, usedBytes)
+    const waitingBytes = Math.min(estimatedBytes, usedBytes - this.#minUsedBytes)
+    return (
+      waitingBytes > shares.maxWaiting * heap.limitBytes && usedBytes > shares.rejectAbove * heap.limitBytes
+    )
   }
 
   #onEnded(): void {
