@@ -109,7 +109,7 @@ export interface ApplicationPorts {
 const defaultDeadlineMs = 10_000
 /** More than the store waits for an answer after the deadline. */
 const bodyGraceMs = 600
-/** How long a list waits until this process has caught up. Then it asks the leader for everything. */
+/** How long a list waits until this process has caught up. Then it asks the other members. */
 const patienceMs = 1_000
 /** Of one attempt to check the initial states. It is short, because it can delay the exit of a process that has left. */
 const checkTimeoutMs = 2_000
@@ -128,6 +128,7 @@ export class Application {
   readonly #retention: Retention
   readonly #erasure: Omit<ErasurePorts, 'call' | 'sagas'>
   readonly #level: () => number
+  readonly #members: RemoteClient
   readonly #once: OnceActor
   readonly #deadlineMs: number
   /** What a call waits for, if not for the time. */
@@ -181,7 +182,8 @@ export class Application {
       log: logger,
     }
     this.#access = access
-    const asking = isPartial ? new RemoteClient(doors, this.#responder) : undefined
+    this.#members = new RemoteClient(doors, this.#responder)
+    const asking = isPartial ? this.#members : undefined
     const groups = new Groups(replicas, {
       outside,
       asking,
@@ -508,6 +510,7 @@ export class Application {
     return {
       store: this.#store,
       groups: this.#groups,
+      members: this.#members,
       catchUp: prefix => catchUp(this.#store, this.#groups, { ...caller, dueAt }, prefix),
     }
   }
@@ -517,7 +520,7 @@ export class Application {
    * slash, or `''` for the whole type.
    *
    * Throws `NewerState` if `keys` names one actor and newer code has written it, and `Unavailable` if this process
-   * cannot catch up to `after` in time. Throws a `RangeError` if a snapshot would not fit in memory.
+   * cannot catch up to `after` in time.
    */
   watch<On extends Methods, State extends object>(
     given: Actor<On, State>,
