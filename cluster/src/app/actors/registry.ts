@@ -2,6 +2,7 @@
 import { usageError } from '@synod/runtime/protocol'
 import { SynodError } from '../../client/errors.ts'
 import type { Saga } from '../sagas/definition.ts'
+import { isMinified, withoutVariableNames } from './bundled-source.ts'
 import type { Actor } from './definition.ts'
 
 /** Two different definitions have the same type, and would share their data. No changes were applied. */
@@ -64,10 +65,10 @@ export class Registry {
     if (current === undefined || this.#accepted.has(given)) return current as Type | undefined
     if (needsJoin(current, given)) return conflict(current, given)
     if (sourceOf(current) !== sourceOf(given)) {
-      if (!isEdit(current, given)) return conflict(current, given)
+      if (!isEdit(current, given) && !mayBeMinifiedCopy(current, given)) return conflict(current, given)
       this.#ports.warn(
         'SYNOD_DEFINITION_REPLACED',
-        `a definition of ${given.type} with different code replaced the one passed to join. This is expected after a hot reload; otherwise rename one of the types.`,
+        `a definition of ${given.type} with different code replaced the one passed to join. This is expected after a hot reload, or with several bundles; otherwise rename one of the types.`,
       )
     }
     this.#set(given)
@@ -107,7 +108,7 @@ function shapeOf(defined: Defined): Shape {
 function sourceOf(defined: Defined): string {
   const code = isActor(defined) ? { ...defined.definition, schema: undefined } : defined.steps
   return JSON.stringify([shapeOf(defined).fields, code], (_, part) =>
-    typeof part === 'function' ? String(part) : part,
+    typeof part === 'function' ? withoutVariableNames(String(part)) : part,
   )
 }
 
@@ -126,6 +127,16 @@ function isRelated(current: Defined, next: Defined): boolean {
 /** Without a `join` that declares the replacement, an actor must also come from the same file. */
 function isEdit(current: Defined, next: Defined): boolean {
   return isRelated(current, next) && shapeOf(current).file === shapeOf(next).file
+}
+
+/** [AP112] Minifiers also rewrite expressions, so only the names can be compared. */
+function mayBeMinifiedCopy(current: Defined, next: Defined): boolean {
+  if (!isActor(current) || !isActor(next)) return false
+  const namesOf = ({ definition: { version = 1, state, on, timers = {}, index = {} } }: Actor): string =>
+    JSON.stringify([version, ...[state(), on, timers, index].map(part => Object.keys(part))])
+  const hasMinifiedMethods = ({ definition }: Actor): boolean =>
+    Object.values(definition.on).some(method => isMinified(String(method)))
+  return namesOf(current) === namesOf(next) && [current, next].some(hasMinifiedMethods)
 }
 
 /** A dropped step or another initial value changes what existing callers get, so only `join` may introduce it. */
