@@ -34,9 +34,14 @@ export function isErrorOfClass(value: unknown, type: ErrorClass): boolean {
   return Object.hasOwn(type, 'code') && codes?.includes(type.code) === true
 }
 
+/** Also recognizes the errors of another realm. Under Jest, those include all errors of Node.js itself. */
+function isError(value: unknown): value is Error {
+  return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]'
+}
+
 /** Adds an error to the hierarchy without changing its class, on which programs may depend. A code that it has stays. */
 export function withCode<Thrown>(error: Thrown, code: string): Thrown {
-  if (error instanceof Error && !(lineage in error) && Object.isExtensible(error)) {
+  if (isError(error) && !(lineage in error) && Object.isExtensible(error)) {
     mark(error, 'code' in error ? error.code : code, [code, SynodError.code])
   }
   return error

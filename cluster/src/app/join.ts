@@ -136,6 +136,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
   let { server, logger, onFatal = throwLater } = options
   const log = withLogger(logTo(output, { node: config.node }), config.node, () => logger)
   const warn = warningsTo(log, () => logger !== undefined)
+  if ('clock' in setTimeout) warn('SYNOD_FAKE_TIMERS', fakeTimers)
   const admin = adminToken(config.secret)
   const acceptedAdmin = config.acceptedSecret && adminToken(config.acceptedSecret)
   const door = createNodeServer(config.node, { admin, acceptedAdmin, isClosed: true })
@@ -284,6 +285,10 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
   startBackgroundWork(started.resolve)
   return { app: joined, rejoin }
 }
+
+/** [AP117] The fake timers of Jest, Vitest and Sinon have a `clock` property. */
+const fakeTimers =
+  'fake timers are installed, so calls hang until they advance. Use real timers with join, or simulate({ faults: false }) for virtual time.'
 
 type Settings = Readonly<Record<string, unknown>>
 

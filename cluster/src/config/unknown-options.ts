@@ -34,8 +34,9 @@ export function warnOnUnknownOptions<Options>(
       if (reported.has(problem)) continue
       reported.add(problem)
       const meant = Object.hasOwn(synonyms, name) ? String(synonyms[name]) : shown
+      const hint = known.size === 0 ? 'it has no options' : suggestion(meant, [...known])
       const last = reported.size === maxWarnings ? ' (further unknown options are not reported)' : ''
-      printWarning('SYNOD_UNKNOWN_OPTION', `${problem}; ${suggestion(meant, [...known])}${last}`)
+      printWarning('SYNOD_UNKNOWN_OPTION', `${problem}; ${hint}${last}`)
     }
   }
 }

@@ -1,6 +1,7 @@
 /** Explains to users why a process cannot start, so that they can act on it. */
 import { accessSync, constants, mkdirSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
+import { types } from 'node:util'
 
 /** `stopped`: 128 + SIGINT. */
 export const exitCode = { fine: 0, failed: 1, usage: 2, fatal: 70, stopped: 130 } as const
@@ -15,8 +16,13 @@ export class Failure extends Error {
   }
 }
 
+/** Under Jest, the errors of Node.js belong to another realm. */
+function isError(value: unknown): value is Error {
+  return value instanceof Error || types.isNativeError(value)
+}
+
 export function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : ''
+  return isError(error) && 'code' in error ? String(error.code) : ''
 }
 
 const whyNot: Readonly<Record<string, string>> = {
@@ -37,7 +43,7 @@ const whyNot: Readonly<Record<string, string>> = {
  */
 export function systemProblem(error: unknown): string | undefined {
   const why = whyNot[codeOf(error)]
-  if (why === undefined || !(error instanceof Error && 'path' in error)) return undefined
+  if (why === undefined || !(isError(error) && 'path' in error)) return undefined
   return `${String(error.path)}: ${why}`
 }
 
@@ -57,7 +63,7 @@ export function writableFolder(path: string, mode = 0o700): void {
     makeFolder(resolve(path), mode)
     accessSync(path, constants.W_OK | constants.X_OK)
   } catch (error) {
-    const why = whyNoFolder[codeOf(error)] ?? (error instanceof Error ? error.message : String(error))
+    const why = whyNoFolder[codeOf(error)] ?? (isError(error) ? error.message : String(error))
     throw new Failure(`cannot use the data folder ${path}: ${why}; choose another folder with --data`)
   }
 }

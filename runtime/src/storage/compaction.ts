@@ -1,5 +1,6 @@
 /** [ST40] Returns the free pages of `node.db` to the file system, such as those of the state that an upgrade has moved out. */
-import Database from 'better-sqlite3'
+import type Database from 'better-sqlite3'
+import { isSqliteError } from './sqlite-error.ts'
 import type { StoreSpace } from './storage.ts'
 
 const minSpareBytes = 64 << 20
@@ -15,7 +16,7 @@ export function compactIfSparse(database: Database.Database, { usedBytes, spareB
     database.exec('VACUUM')
   } catch (error) {
     // The store is unchanged and usable, and the next open tries again.
-    if (!(error instanceof Database.SqliteError && error.code === 'SQLITE_FULL')) throw error
+    if (!(isSqliteError(error) && error.code === 'SQLITE_FULL')) throw error
   }
   database.pragma('wal_checkpoint(TRUNCATE)')
 }

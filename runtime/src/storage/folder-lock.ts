@@ -5,6 +5,7 @@
 import { join } from 'node:path'
 import Database from 'better-sqlite3'
 import { restrictToOwner } from './private-files.ts'
+import { isSqliteError } from './sqlite-error.ts'
 import { explained, lockWait_ms } from './sqlite-file.ts'
 
 /**
@@ -21,7 +22,7 @@ export function tryLockFolder(folder: string): (() => void) | undefined {
     return () => void database?.close()
   } catch (error) {
     database?.close()
-    if (error instanceof Database.SqliteError && error.code.startsWith('SQLITE_BUSY')) return undefined
+    if (isSqliteError(error) && error.code.startsWith('SQLITE_BUSY')) return undefined
     throw explained(error, file, 'locking it')
   }
 }

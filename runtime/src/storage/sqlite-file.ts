@@ -13,6 +13,7 @@ import { renewLog } from './left-log.ts'
 import { setAsideOrphanedState } from './orphaned-state.ts'
 import { restrictFolder, restrictToOwner } from './private-files.ts'
 import { findDamagedRows } from './sqlite-damage.ts'
+import { isSqliteError } from './sqlite-error.ts'
 import { StorageError, type StoreSpace } from './storage.ts'
 import { syncFolders } from './sync-folders.ts'
 import { reserveWal } from './wal-space.ts'
@@ -251,7 +252,7 @@ function prepareFolder(folder: string, file: string, options: OpenOptions): void
 
 /** Turns SQLite's errors into messages that name the file and the remedy. Returns any other error unchanged. */
 export function explained(error: unknown, file: string, doing: string): unknown {
-  if (!(error instanceof Database.SqliteError)) return error
+  if (!isSqliteError(error)) return error
   const { code } = error
   if (code.startsWith('SQLITE_NOTADB')) return notOurs(file, error)
   return new StorageError(`${file}: ${reason(code, error.message)} (while ${doing}; ${code})`, {

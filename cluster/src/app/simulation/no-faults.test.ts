@@ -40,6 +40,7 @@ test('[AP113] steps run once, and timeouts occur at their virtual time', async (
     steps: {
       reserve: {
         timeoutMs: 2_000,
+        backoff: { initialMs: 10 },
         call: (_args, _key, { signal }) => (record() === 1 ? sleep(dayMs, 0, { signal }) : 0),
       },
       paid: { wait: 'paid', timeoutMs: 30 * dayMs },

@@ -218,8 +218,7 @@ export class Process {
       outside.stir()
     })
     const actors = nodeActors({ node: this.node, map, machine })
-    const isQueried = this.#options.replicas !== undefined || this.#options.clients !== undefined
-    for (const actor of isQueried ? [...actors, desk] : actors) this.#sim.place(this.node, actor)
+    for (const actor of [...actors, desk]) this.#sim.place(this.node, actor)
   }
 }
 

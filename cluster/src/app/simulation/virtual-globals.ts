@@ -46,6 +46,11 @@ const timers: Readonly<Record<string, Virtual>> = {
     new VirtualTimer(world, () => run(...args), Math.max(1, ms ?? 1), true),
   setImmediate: (world, run: () => void, ...args: []) =>
     new VirtualTimer(world, () => run(...args), 0, false),
+  // The fake timers of a test runner would hold it back.
+  queueMicrotask: (world, run: () => void) =>
+    void Promise.resolve()
+      .then(run)
+      .catch(error => world.failed(error)),
   clearTimeout: clear,
   clearInterval: clear,
   clearImmediate: clear,
