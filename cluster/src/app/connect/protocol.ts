@@ -5,6 +5,7 @@ import type { CallAnswer } from '../../client/answers.ts'
 import type { Denied } from '../../client/retry-decision.ts'
 import type { IdempotencyLimits } from '../idempotency/records.ts'
 import type { Asked, Portion } from '../remote/server.ts'
+import type { DropReport } from '../schedules/dropped-runs.ts'
 import type { Change } from '../watch/change-feed.ts'
 
 /** From this cluster level on, all members serve clients. */
@@ -51,6 +52,8 @@ export interface WorkQuestion {
   readonly types: readonly string[]
   /** With 0, no member responds, so each one learns that the types have a worker. */
   readonly limit: number
+  /** [WT19] The leader counts these runs, and responds without work. 0.3.0 ignores them. */
+  readonly dropped?: DropReport
 }
 
 export interface WorkAnswer {
