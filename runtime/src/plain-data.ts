@@ -63,11 +63,15 @@ export interface Flaw {
 
 /**
  * Finds the reason why a value cannot be kept, or undefined. For `json`, keep the value that `withoutUndefined`
- * returns.
+ * returns. `levels`: the nesting limit.
  */
-export function flawOf(value: unknown, kind: DataKind): Flaw | undefined {
-  const flaw = flawIn(value, kind, kind === 'json' ? deepest : deepestData)
-  return flaw === tooDeep ? depthOf(value, kind) : flaw
+export function flawOf(
+  value: unknown,
+  kind: DataKind,
+  levels: number = kind === 'json' ? deepest : deepestData,
+): Flaw | undefined {
+  const flaw = flawIn(value, kind, levels)
+  return flaw === tooDeep ? depthOf(value, levels) : flaw
 }
 
 /** `value.items[3].when is a Date: use …` */
@@ -168,11 +172,10 @@ function whyNotPlain(value: object, kind: DataKind): string {
   return `${named}: use ${kind === 'json' ? 'a plain object' : 'plain data'} with its fields`
 }
 
-function depthOf(value: unknown, kind: DataKind): Flaw {
+function depthOf(value: unknown, levels: number): Flaw {
   const circle = circleIn(value, [])
   if (circle !== undefined)
     return { path: circle, why: 'refers to an object that contains it: use a name or an id' }
-  const levels = kind === 'json' ? deepest : deepestData
   return { path: [], why: `is nested deeper than ${levels} levels: make it flatter, or store it as text` }
 }
 

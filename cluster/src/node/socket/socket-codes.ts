@@ -14,6 +14,8 @@ export const socketLimits = {
   /** Requests in a frame, and the frame's bytes. */
   inFrame: 10_000,
   frameBytes: 4 * 1024 * 1024,
+  /** The nesting of an application's rows: the 64 levels of a state or an entry, and those of the row around it. */
+  rowLevels: 72,
 } as const
 
 /** WebSocket's own codes (RFC 6455 §7.4.1), sent by `ws` if the bytes below the messages are invalid. */
