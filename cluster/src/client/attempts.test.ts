@@ -52,6 +52,16 @@ test('[CL11] a second attempt claims the keys that it read and changes, and the 
   expect(seen).toEqual([[], ['found b', 'found c'], ['found b', 'found c', 'found a']])
 })
 
+test('[CL11] an attempt that was slow once does not end a transaction long before its deadline', async () => {
+  const { committer } = recorded([0])
+  let leftMs = 10_000
+  const attempt = async () => {
+    leftMs = 4_000
+    return { result: 'done', operations: [check('a'), put('a')] }
+  }
+  expect(await untilCommitted(attempt, { ...committer, leftMs: () => leftMs })).toBe('done')
+})
+
 test.each(['throws', 'ends without an operation'])(
   '[CL11] if the body %s, the claims are given up',
   async how => {

@@ -47,6 +47,8 @@ export interface Committer {
 }
 
 const nothing: Ahead = new Map()
+/** [CL11] A longer attempt may have waited for a failover, which says nothing about the next one. */
+const maxReserveMs = 250
 
 /** `contended`: keys to claim from the first attempt on. */
 export async function untilCommitted<Result>(
@@ -89,7 +91,7 @@ export async function untilCommitted<Result>(
       conflicts += 1
       committer.onConflict?.()
       last = operations[failed]
-      tookMs = leftMs - committer.leftMs()
+      tookMs = Math.min(leftMs - committer.leftMs(), maxReserveMs)
       if (operations.every(isCheck)) {
         giveUp()
         claimed.clear()
@@ -121,7 +123,7 @@ async function byPlace(keys: readonly OnKey[], found: Promise<readonly Found[]>)
     return new Map(keys.map((key, at) => [placeOf(key), values[at] as Found]))
   } catch (error) {
     // The values are too large to be read together. The body reads them one by one.
-    if (error instanceof DefiniteError && !(error instanceof Unavailable)) return nothing
+    if (isRejection(error)) return nothing
     throw error
   }
 }
@@ -141,6 +143,11 @@ async function reading<Result>(commit: Promise<Result>): Promise<Result> {
  */
 export function isConflict(error: unknown): error is Refused {
   return error instanceof Refused && (error.reason === 'checkFailed' || error.reason === 'outOfBounds')
+}
+
+/** Whether the content of a request caused the error. Nothing was applied, so its parts may be sent separately. */
+export function isRejection(error: unknown): error is DefiniteError {
+  return error instanceof DefiniteError && !(error instanceof Unavailable)
 }
 
 /** The position of the failed check, or undefined if the commit succeeded. */
