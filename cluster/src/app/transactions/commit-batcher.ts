@@ -5,7 +5,7 @@
  */
 import type { Operation, OperationResult } from '@synod/actors'
 import { isLongerThan } from '@synod/runtime/protocol'
-import { isConflict, type OnKey } from '../../client/attempts.ts'
+import { isConflict, isRejection, type OnKey } from '../../client/attempts.ts'
 import { DefiniteError, Refused } from '../../client/errors.ts'
 import { copyOf } from '../actors/copy.ts'
 import { type Caller, callerOf, dueSecond } from '../environment.ts'
@@ -85,13 +85,13 @@ export class CommitBatcher {
 
   /** A refusal means that nothing has happened. So the parts that it does not concern try again. */
   #fail(parts: readonly Part[], error: unknown): void {
-    if (!(error instanceof Refused) || parts.length === 1) {
+    if (!isRejection(error) || parts.length === 1) {
       for (const { reject } of parts) reject(parts.length === 1 ? error : copyOf(error))
       return
     }
     const refused = isConflict(error) ? partOf(parts, error.operation) : undefined
-    if (refused === undefined) {
-      // Together they may be too large.
+    if (refused === undefined || !isConflict(error)) {
+      // Together they may be too large, or one of them is not allowed.
       const half = Math.floor(parts.length / 2)
       this.#again(parts.slice(0, half), parts.slice(half))
       return

@@ -1,6 +1,5 @@
 /** [TB1] Concurrent reads of one group share a request, which costs much more than one more key in it. */
-import type { Found, OnKey } from '../../client/attempts.ts'
-import { DefiniteError, Unavailable } from '../../client/errors.ts'
+import { type Found, isRejection, type OnKey } from '../../client/attempts.ts'
 import { copyOf } from '../actors/copy.ts'
 import { type Caller, callerOf } from '../environment.ts'
 import { type Defer, type GroupOf, jointParts } from './commit-batcher.ts'
@@ -27,8 +26,7 @@ export function batchedReads(read: Read, groupOf: GroupOf, defer: Defer): Read {
       for (const { rows, resolve } of parts) resolve(found.splice(0, rows.length))
     } catch (error) {
       // The request was too large, or has stalled.
-      const mayWorkAlone =
-        parts.length > 1 && error instanceof DefiniteError && !(error instanceof Unavailable)
+      const mayWorkAlone = parts.length > 1 && isRejection(error)
       for (const part of parts) {
         if (mayWorkAlone) void together([part])
         else part.reject(copyOf(error))
