@@ -6,8 +6,14 @@
 import type { Operation } from '@synod/actors'
 import { sizeOf } from '@synod/actors'
 import { type AsyncContext, currentContext, inEmptyContext } from '../../client/async-context.ts'
-import { type Ahead, type Attempt, type Found, placeOf, untilCommitted } from '../../client/attempts.ts'
-import { Refused } from '../../client/errors.ts'
+import {
+  type Ahead,
+  type Attempt,
+  type Found,
+  isRejection,
+  placeOf,
+  untilCommitted,
+} from '../../client/attempts.ts'
 import { Pace } from '../../client/pace.ts'
 import { inSpan } from '../../client/tracing.ts'
 import { type Caller, callerOf, dueSecond } from '../environment.ts'
@@ -190,7 +196,7 @@ export class ActorCalls {
       await gate.run(outside, caller.dueAt, commit, () => releaseScheduler(calls, cell.waiting))
     } catch (error) {
       cell.known = undefined
-      if (!(error instanceof Refused) || calls.length === 1) {
+      if (!isRejection(error) || calls.length === 1) {
         for (const { reject } of calls) reject(calls.length === 1 ? error : copyOf(error))
         return
       }
