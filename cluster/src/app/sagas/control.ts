@@ -18,7 +18,10 @@ export interface SagaControl {
   cancel(saga: SagaType, key: string, reason?: string): Promise<SagaStatus>
   /** Runs the steps that are parked or waiting for a retry now. Parked steps get all their attempts again. */
   retry(saga: SagaType, key: string): Promise<SagaStatus>
-  /** Marks the parked compensations as skipped. Use it after you have settled them by other means. */
+  /**
+   * Marks the parked compensations as skipped. Use it after you have settled them by other means.
+   * In a final state, it waives an `onFailure` call that no process has the code for.
+   */
   skip(saga: SagaType, key: string): Promise<SagaStatus>
 }
 

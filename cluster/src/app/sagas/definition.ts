@@ -6,6 +6,7 @@ import { checkType } from '../actors/definition.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import type { Pool } from './concurrency.ts'
 import { type StepRecord, type StepSpec, sagaLimits, type Task, type WorkKind } from './journal.ts'
+import { checkSagaOptions, checkStepOptions, checkUndoOptions } from './option-names.ts'
 import type { SagaStatus } from './status.ts'
 
 /**
@@ -251,6 +252,7 @@ export function saga<const Of extends Steps>(
 ): Saga<Of> {
   const { type, steps, onFailure } = definition
   checkType(type)
+  checkSagaOptions(definition, `saga ${type}`)
   const specs = Object.entries<Step | WaitStep>(steps ?? {}).map(([name, step]) => specOf(type, name, step))
   if (specs.every(({ retired }) => retired)) throw usageError(`saga ${type}: it has no steps`)
   checkSignals(type, specs)
@@ -269,12 +271,14 @@ function specOf(type: string, name: string, step: Step | WaitStep): StepSpec {
   const where = `saga ${type}, step ${name}`
   // JavaScript reorders keys that look like integers.
   if (!/^[A-Za-z]/.test(name)) throw usageError(`${where}: the name must start with a letter`)
+  if (!isWait(step)) checkStepOptions(step, `step ${name} of saga ${type}`)
   const action = isWait(step) ? waitSpecOf(where, step) : workSpecOf(where, step)
   const { undo, when, retired, irreversible } = step
   if (when !== undefined && typeof when !== 'function')
     throw usageError(`${where}: \`when\` is not a function`)
   const spec = { name, ...action, retired, irreversible, ...(when && { hasCondition: true }) }
   if (undo === undefined) return spec
+  checkUndoOptions(undo, `the undo of step ${name} of saga ${type}`)
   const undoKind = checkWork(`${where}, undo`, undo)
   if (undoKind === 'change' && undo.concurrency !== undefined) {
     throw usageError(`${where}, undo: concurrency does not apply, because compensating changes run together`)

@@ -16,11 +16,12 @@ import { ConcurrencyLimiter } from './concurrency.ts'
 import { poolOf, type RescheduleOptions, type RunOptions, type Saga, workOf } from './definition.ts'
 import { messageOf } from './errors.ts'
 import { unixMsOf } from './evaluation.ts'
-import { isPlain, sagaLimits, type Task } from './journal.ts'
+import { awaitsReporter, hasIncident, isPlain, sagaLimits, type Task } from './journal.ts'
 import { needsLevel3 } from './journal-actor.ts'
 import { JournalClient } from './journal-client.ts'
 import { bufferedSignals, type StoredJournal, timerNames } from './journal-format.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
+import { checkRunOptions } from './option-names.ts'
 import { Outcomes } from './outcomes.ts'
 import { maxPayloadBytes, requireJson } from './results.ts'
 import { reschedule, sendSignal } from './signals.ts'
@@ -96,11 +97,13 @@ export class SagaEngine {
     requested: Saga,
     key: string,
     given: object = {},
-    { delayMs, withinMs, at }: RunOptions = {},
+    options: RunOptions = {},
     span?: CallSpan,
   ): Promise<Assignment> {
     const saga = this.#registry.require(requested)
     const { type, specs: definition } = saga
+    checkRunOptions(options)
+    const { delayMs, withinMs, at } = options
     for (const [name, ms] of Object.entries({ delayMs, withinMs })) {
       if (ms !== undefined) milliseconds(name, ms, { least: 0 })
     }
@@ -124,6 +127,7 @@ export class SagaEngine {
       id: owner,
       args,
       definition,
+      hasOnFailure: saga.onFailure !== undefined,
       delayMs,
       withinMs,
       atMs,
@@ -199,7 +203,7 @@ export class SagaEngine {
     const isLastResort = overdueMs('wake') > sagaLimits.definitionWaitMs
     const saga =
       this.#registry.sagas.get(name.type) ??
-      (isLastResort ? { type: name.type, steps: {}, specs: [] } : undefined)
+      (isLastResort && !awaitsReporter(journal) ? { type: name.type, steps: {}, specs: [] } : undefined)
     if (saga !== undefined) {
       this.assign(
         { saga, key: name.key, journal, owner: outside.unique(), sinceMs: outside.nowMs() },
@@ -289,13 +293,17 @@ export class SagaEngine {
     const { state, failure, waitingFor } = status
     const isParked = status.steps.some(step => step.isParked)
     // It completed with a wait, or was retried before its parking was reported.
-    if (failure === undefined && !isParked) return
-    if (failure !== undefined) this.#countersOf(type).failed += 1
-    if (isParked) this.#countersOf(type).parked += 1
+    if (!hasIncident(journal)) return
+    const isCounted = journal.isReportDeferred === true
+    if (failure !== undefined && !isCounted) this.#countersOf(type).failed += 1
+    if (isParked && !isCounted) this.#countersOf(type).parked += 1
     const fields = { saga: type, key, state }
     const texts = [
       ...(failure === undefined ? [] : [`failed at step ${failure.step}: ${failure.message}`]),
       ...(isParked ? [`is parked at ${waitingFor}`] : []),
+      ...(journal.lease?.isProvisional && journal.hasOnFailure
+        ? ['waits for a process that defines its onFailure']
+        : []),
     ]
     log(isParked ? 'error' : 'warn', `saga ${type} ${key} ${texts.join('; it ')}`, fields)
     try {

@@ -5,6 +5,7 @@ import type { Signal, StepSpec, Task } from './journal.ts'
 export interface Start {
   readonly args: Json
   readonly definition: readonly StepSpec[]
+  readonly hasOnFailure?: boolean | undefined
   readonly delayMs?: number | undefined
   readonly withinMs?: number | undefined
   readonly atMs?: number | undefined
@@ -22,8 +23,10 @@ export interface Fence {
 export interface Claim {
   readonly type: 'claim'
   readonly owner: string
-  /** The steps in the worker's code. */
+  /** The steps in the worker's code. Empty if it does not define the saga. */
   readonly definition: readonly StepSpec[]
+  /** [SG33] */
+  readonly hasOnFailure?: boolean | undefined
   /** [SG9] The only task for which the worker has capacity; null for none. Default: any. */
   readonly only?: Task | null
   /** [SG5] No other process has claimed the saga for a long time, so steps that this one lacks are parked. */
@@ -75,18 +78,28 @@ export type TaskOutcome =
   | { readonly type: 'compensated'; readonly steps: readonly string[] }
   | { readonly type: 'reported' }
 
+/** [SG21] An event that fails a saga unless it is too late for that. */
+export interface Abort {
+  /** The steps in the code of the process that applies the event, if it has them. */
+  readonly definition?: readonly StepSpec[] | undefined
+}
+
+export interface Cancel extends Abort {
+  readonly type: 'cancel'
+  readonly message: string
+  /** Sent by `erase`, so no operator has examined this saga. */
+  readonly isAutomatic?: boolean | undefined
+}
+
 /** [SG15] Operator or application. */
-export type SagaCommand =
-  | { readonly type: 'cancel'; readonly message: string }
-  | { readonly type: 'retry' }
-  | { readonly type: 'skip' }
+export type SagaCommand = Cancel | { readonly type: 'retry' } | { readonly type: 'skip' }
 
 export type SagaEvent =
   | Claim
   | (Fence & (TaskOutcome | { readonly type: 'renew' }))
   /** Worker: an abandoned attempt has returned. */
   | { readonly type: 'returned'; readonly attempt: number }
-  | { readonly type: SagaTimer }
+  | (Abort & { readonly type: SagaTimer })
   | { readonly type: 'signal'; readonly signal: Signal }
   | Reschedule
   | SagaCommand

@@ -4,8 +4,16 @@ import { type Json, sameJson, usageError, withCode } from '@synod/runtime/protoc
 import { Unavailable } from '../../client/errors.ts'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { type RecordSettings, replaceState } from '../idempotency/records.ts'
-import type { Claim, SagaEffects, SagaEvent, SagaTimer, Start } from './events.ts'
-import { isFinished, isPlain, isWaiting, type Journal, type Signal, sagaLimits } from './journal.ts'
+import type { Abort, Claim, SagaEffects, SagaEvent, SagaTimer, Start } from './events.ts'
+import {
+  isDeletable,
+  isFinished,
+  isPlain,
+  isWaiting,
+  type Journal,
+  type Signal,
+  sagaLimits,
+} from './journal.ts'
 import {
   bufferedSignals,
   decodeJournal,
@@ -50,7 +58,12 @@ export type JournalActor = Actor<{
   expireResult(state: object): void
 }>
 
-export function journalActor(type: string, settings: RecordSettings): JournalActor {
+/** `deployed`: the steps of this type in the code of this process. */
+export function journalActor(
+  type: string,
+  settings: RecordSettings,
+  deployed: () => Abort['definition'] = () => undefined,
+): JournalActor {
   const save = (state: object, journal: StoredJournal): void => {
     journal.revision += 1
     if (journal.trace !== undefined && isFinished(journal)) delete journal.trace
@@ -64,7 +77,9 @@ export function journalActor(type: string, settings: RecordSettings): JournalAct
   ): boolean => {
     const out = effectsOn(context, settings)
     const before = progressOf(journal)
-    if (first === undefined || !transition(journal, first, out)) return false
+    const isAbort = first?.type === 'cancel' || first?.type === 'deadline'
+    const leading = isAbort ? { ...first, definition: deployed() } : first
+    if (leading === undefined || !transition(journal, leading, out)) return false
     for (const event of others) transition(journal, event, out)
     if (journal.progressMs === undefined || progressOf(journal) !== before) {
       journal.progressMs = settings.nowMs(type, context.key)
@@ -86,7 +101,7 @@ export function journalActor(type: string, settings: RecordSettings): JournalAct
       [timerNames.wait]: onTimer('wait'),
       [timerNames.expire](state: object, { cancelTimer }: Context): void {
         const journal = decodeJournal(state)
-        if (journal !== undefined && !isFinished(journal)) return
+        if (journal !== undefined && !isDeletable(journal)) return
         replaceState(state, {})
         for (const name of Object.values(timerNames)) cancelTimer(name)
       },

@@ -21,7 +21,7 @@ export interface JournalStorePorts {
   readonly groups: Groups
   readonly settings: RecordSettings
   /** The steps of a saga type in the code of this process. */
-  definitionOf?(type: string): readonly StepSpec[] | undefined
+  definitionOf(type: string): readonly StepSpec[] | undefined
   get<On extends Methods>(actor: Actor<On>, key: string): Ref<On>
   /** Linearizable. Fires no timers. */
   read(row: string): Promise<Row | undefined>
@@ -44,7 +44,8 @@ export class JournalStore {
   }
 
   actor(type: string): JournalActor {
-    const actor = this.#actors.get(type) ?? journalActor(type, this.#ports.settings)
+    const actor =
+      this.#actors.get(type) ?? journalActor(type, this.#ports.settings, () => this.#ports.definitionOf(type))
     this.#actors.set(type, actor)
     return actor
   }

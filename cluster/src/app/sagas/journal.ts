@@ -35,7 +35,7 @@ export interface StepSpec {
   maxAttempts?: number | undefined
   maxUndoAttempts?: number | undefined
   /** [SG21] */
-  readonly irreversible?: boolean | undefined
+  irreversible?: boolean | undefined
   /** [SG5] It is added to no step list. */
   readonly retired?: boolean | undefined
 }
@@ -102,7 +102,7 @@ export interface Task {
 export interface Lease {
   readonly owner: string
   readonly task: Task
-  /** [SG7] An abandoned attempt was outstanding when this compensation started. */
+  /** The task must be repeated: a compensation during an abandoned attempt (SG7), or a report without `onFailure` (SG33). */
   readonly isProvisional?: true
 }
 
@@ -123,6 +123,8 @@ export interface Journal {
   startAtMs?: number | null | undefined
   args: Json
   steps: StepRecord[]
+  /** [SG5] The steps that the starting code had retired. Older code must not add them again. */
+  retiredSteps?: readonly string[] | undefined
   /** [SG17] False while only some steps are known, and only by name. */
   hasStepList: boolean
   /** [SG1] The fencing token. */
@@ -133,6 +135,10 @@ export interface Journal {
   failure: SagaFailure | null
   /** [SG14] How many more workers may try to deliver the report; 0 if there is nothing to report. */
   reportAttemptsLeft: number
+  /** [SG33] A process that started or claimed the saga has `onFailure`. */
+  hasOnFailure?: true | undefined
+  /** [SG33] The pending report was logged and counted, but not passed to `onFailure`. */
+  isReportDeferred?: true | undefined
 }
 
 /** The state of a saga. `completed` and `compensated` are final. */
@@ -168,6 +174,19 @@ function mayHaveHappened({ state }: StepRecord): boolean {
   return state === 'done' || state === 'inDoubt'
 }
 
+/** [SG21] The irreversible call that may have happened, according to the journal or to `definition`. */
+export function irreversibleCall(
+  { steps }: Journal,
+  definition: readonly StepSpec[] = [],
+): StepRecord | undefined {
+  return steps.find(
+    step =>
+      step.kind === 'call' &&
+      mayHaveHappened(step) &&
+      (step.irreversible || definition.some(({ name, irreversible }) => irreversible && name === step.name)),
+  )
+}
+
 export function sagaState(journal: Journal): SagaState {
   const steps = outstanding(journal)
   if (steps.length === 0) return journal.failure === null ? 'completed' : 'compensated'
@@ -183,6 +202,22 @@ export function isTerminal(journal: Journal): boolean {
 /** Terminal, and reported. Only the idempotency record is left. */
 export function isFinished(journal: Journal): boolean {
   return isTerminal(journal) && journal.reportAttemptsLeft === 0
+}
+
+/** [SG14] Whether the saga has failed, or has a parked step. */
+export function hasIncident({ failure, steps }: Journal): boolean {
+  return failure !== null || steps.some(({ parked }) => parked !== undefined)
+}
+
+/** [SG33] Only a deferred report is left, and no worker is delivering it. */
+export function awaitsReporter(journal: Journal): boolean {
+  const { isReportDeferred, isDue, reportAttemptsLeft } = journal
+  return isReportDeferred === true && isDue && reportAttemptsLeft > 0 && isTerminal(journal)
+}
+
+/** [SG33] Whether the journal may expire or be erased. */
+export function isDeletable(journal: Journal): boolean {
+  return isFinished(journal) || (awaitsReporter(journal) && !journal.hasOnFailure)
 }
 
 /** [SG12] What an outstanding step needs next. */

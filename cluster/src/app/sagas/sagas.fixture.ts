@@ -45,9 +45,9 @@ export class Service {
     for (const at of this.#processes.keys()) this.restart(at, typeof steps === 'function' ? steps(at) : steps)
   }
 
-  restart(at: number, steps: Steps | undefined): void {
+  restart(at: number, steps: Steps | undefined, hasOnFailure = true): void {
     if (this.apps[at] !== undefined) this.pause(at, hang())
-    const onFailure = (status: SagaStatus) => this.reports.push(status)
+    const onFailure = hasOnFailure ? (status: SagaStatus) => this.reports.push(status) : undefined
     const order = steps && (saga({ type: 'orders', steps: steps as never, onFailure }) as Saga)
     let app: Application | undefined
     const gate = async () => app && this.#pauses.get(app)

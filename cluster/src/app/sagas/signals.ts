@@ -10,6 +10,7 @@ import { unixMsOf } from './evaluation.ts'
 import { type Journal, sagaLimits, sagaState } from './journal.ts'
 import { digestOf, type Signalled } from './journal-actor.ts'
 import type { JournalStore } from './journal-store.ts'
+import { checkRescheduleOptions } from './option-names.ts'
 import { requireJson } from './results.ts'
 
 interface Target {
@@ -47,6 +48,7 @@ export async function reschedule(
   { tx, store, saga: { type }, key }: Target,
   options: RescheduleOptions,
 ): Promise<void> {
+  checkRescheduleOptions(options)
   const subject = `saga ${type} ${key}`
   const atMs = unixMsOf(`the option \`at\` for ${subject}`, options?.at)
   const journal = await tx.get(store.actor(type), key).read()

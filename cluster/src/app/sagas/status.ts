@@ -2,6 +2,7 @@
 import { type Json, withoutUndefined } from '@synod/runtime/protocol'
 import {
   actionFor,
+  awaitsReporter,
   isTerminal,
   isWaiting,
   outstanding,
@@ -41,7 +42,7 @@ export interface SagaStatus {
   readonly key: string
   /** `completed` and `compensated` are final. A `parked` saga waits for `retry`, `cancel` or `skip`. */
   readonly state: SagaState
-  /** What the saga waits for, like `charge: connection refused`. Missing in a final state. */
+  /** What the saga waits for, like `charge: connection refused`. Missing in a final state, unless `onFailure` is still due. */
   readonly waitingFor?: string
   /** The start date in Unix milliseconds, while the saga waits for it. */
   readonly at?: number
@@ -83,6 +84,8 @@ export function statusOf(type: string, key: string, journal: StoredJournal): Sag
 }
 
 export function waitingFor(journal: StoredJournal): string | undefined {
+  if (journal.hasOnFailure && awaitsReporter(journal))
+    return 'onFailure: waiting for a process that defines it'
   const steps = outstanding(journal)
   const step = steps.find(({ parked }) => parked !== undefined) ?? steps[0]
   if (step === undefined) return undefined

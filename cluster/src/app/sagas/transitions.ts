@@ -1,5 +1,8 @@
 /** The saga state machine (SPEC.md). Pure: time arrives as timer events, and user code runs elsewhere (worker.ts). */
+import { activeSteps, adopt } from './adoption.ts'
 import type {
+  Abort,
+  Cancel,
   Claim,
   Evaluated,
   Failed,
@@ -12,9 +15,11 @@ import type {
 } from './events.ts'
 import {
   actionFor,
+  awaitsReporter,
   copyJournal,
+  hasIncident,
+  irreversibleCall,
   isFinished,
-  isPlain,
   isTerminal,
   isWaiting,
   type Journal,
@@ -26,7 +31,6 @@ import {
   type SagaFailure,
   type Signal,
   type StepRecord,
-  type StepSpec,
   sagaLimits,
   stepNamed,
   supports,
@@ -35,7 +39,7 @@ import {
 import { advanceWaits, closeWaits, onReschedule, signalOutcome } from './waits.ts'
 
 export function startSaga(
-  { args, definition, delayMs, withinMs, atMs, signals }: Start,
+  { args, definition, hasOnFailure, delayMs, withinMs, atMs, signals }: Start,
   out: SagaEffects,
 ): Journal {
   out.setTimer('wake', delayMs ?? 0)
@@ -50,6 +54,9 @@ export function startSaga(
     failure: null,
     reportAttemptsLeft: 0,
   }
+  const retired = definition.filter(spec => spec.retired)
+  if (retired.length > 0) journal.retiredSteps = retired.map(({ name }) => name)
+  if (hasOnFailure) journal.hasOnFailure = true
   if (signals !== undefined) journal.signals = signals
   if (atMs !== undefined) {
     journal.startAtMs = atMs
@@ -67,7 +74,7 @@ export function transition(journal: Journal, event: SagaEvent, out: SagaEffects)
     case 'wake':
       return onWake(journal, out)
     case 'deadline':
-      return onDeadline(journal, out)
+      return onDeadline(journal, event, out)
     case 'wait':
       return onWaitTimer(journal, out)
     case 'signal':
@@ -75,7 +82,7 @@ export function transition(journal: Journal, event: SagaEvent, out: SagaEffects)
     case 'reschedule':
       return onReschedule(journal, event, out)
     case 'cancel':
-      return onAbort(journal, 'cancelled', event.message, out)
+      return onCancel(journal, event, out)
     case 'retry':
       return onRetry(journal, out)
     case 'skip':
@@ -148,17 +155,29 @@ function resume(journal: Journal, out: SagaEffects): true {
   return schedule(journal, out)
 }
 
-function onDeadline(journal: Journal, out: SagaEffects): boolean {
+function onDeadline(journal: Journal, { definition }: Abort, out: SagaEffects): boolean {
+  // [SG21]
+  if (irreversibleCall(journal, definition) !== undefined) return false
   const error = outstanding(journal)[0]?.error
   return onAbort(journal, 'deadline', `it did not end in time${error === undefined ? '' : `: ${error}`}`, out)
+}
+
+function onCancel(journal: Journal, { message, definition, isAutomatic }: Cancel, out: SagaEffects): boolean {
+  const call = irreversibleCall(journal, definition)
+  if (call !== undefined) {
+    // [SG21] A saga that lacks only a worker resumes without an operator.
+    const parked = outstanding(journal)[0]?.parked
+    if (isAutomatic || parked === undefined || parked === 'definition' || journal.failure !== null)
+      return false
+    // Otherwise the next claim would ask the operator again (SG32).
+    call.irreversible = true
+  }
+  return onAbort(journal, 'cancelled', message, out)
 }
 
 function onAbort(journal: Journal, cause: SagaFailure['cause'], message: string, out: SagaEffects): boolean {
   const [step] = outstanding(journal)
   if (journal.failure !== null || step === undefined) return false
-  // [SG21]
-  const isOperatorDecision = cause === 'cancelled' && step.parked !== undefined
-  if (step.irreversible && step.state === 'inDoubt' && !isOperatorDecision) return false
   if (isWaiting(journal)) out.cancelTimer('wait')
   fail(journal, step, cause, message)
   return schedule(journal, out)
@@ -176,6 +195,12 @@ function onRetry(journal: Journal, out: SagaEffects): boolean {
 }
 
 function onSkip(journal: Journal, out: SagaEffects): boolean {
+  // [SG33]
+  if (awaitsReporter(journal)) {
+    journal.lease = null
+    resetReport(journal, 0)
+    return schedule(journal, out)
+  }
   const steps = outstanding(journal).filter(({ parked }) => parked !== undefined)
   if (journal.failure === null || steps.length === 0) return false
   for (const step of steps) conclude(step, 'skipped')
@@ -195,18 +220,24 @@ function onReturned(journal: Journal, attempt: number, out: SagaEffects): boolea
 function onClaim(stored: Journal, claim: Claim, out: SagaEffects): boolean {
   if (!stored.isDue || stored.lease?.owner === claim.owner) return false
   const journal = copyJournal(stored)
-  if (journal.lease !== null) revokeLease(journal, journal.lease.task)
+  if (journal.lease !== null) revokeLease(journal, journal.lease)
+  if (claim.hasOnFailure) journal.hasOnFailure = true
   if (!isTerminal(journal)) adopt(journal, claim.definition)
+  if (journal.failure !== null) holdCompensations(journal, stored)
   enforceMaxAttempts(journal)
   for (const step of outstanding(journal)) {
     if (supports(claim.definition, journal, step)) {
-      if (step.parked === 'definition') clearErrors(step)
+      if (step.parked !== 'definition') continue
+      // [SG8] Its crashes still count: they may be why it had no worker.
+      delete step.parked
+      delete step.error
     } else if (claim.isLastResort === true && step.parked === undefined) {
       park(journal, step, 'definition', 'the deployed code does not define this step as the saga recorded it')
     }
   }
   const task = nextTask(journal)
   if (task?.steps.some(name => !supports(claim.definition, journal, stepNamed(journal, name)))) return false
+  if (task?.type === 'report' && journal.isReportDeferred && defersReport(journal, claim)) return false
   // [SG5] The timer must stay due, or a leader without the code would hide the saga from a process that has it.
   const needsOtherCode =
     task === undefined && outstanding(journal).some(({ parked }) => parked === 'definition')
@@ -215,7 +246,7 @@ function onClaim(stored: Journal, claim: Claim, out: SagaEffects): boolean {
   if (isTerminal(stored)) schedule(stored, out)
   else resume(stored, out)
   if (task !== undefined && (claim.only === undefined || isSameTask(task, claim.only))) {
-    grantLease(stored, claim.owner, task, out)
+    grantLease(stored, claim, task, out)
   }
   return true
 }
@@ -224,13 +255,22 @@ function isSameTask(task: Task, other: Task | null): boolean {
   return task.type === other?.type && task.steps[0] === other.steps[0]
 }
 
-function grantLease(journal: Journal, owner: string, task: Task, out: SagaEffects): void {
+/** [SG33] */
+function defersReport(journal: Journal, { definition, hasOnFailure, isLastResort }: Claim): boolean {
+  if (hasOnFailure || !hasIncident(journal)) return false
+  return definition.length === 0 || (journal.hasOnFailure === true && !isLastResort)
+}
+
+function grantLease(journal: Journal, claim: Claim, task: Task, out: SagaEffects): void {
   const step = task.type === 'report' ? undefined : stepNamed(journal, task.steps[0])
   // [SG4]
   if (task.type === 'execute' && step?.kind === 'call') step.state = 'inDoubt'
-  const isProvisional = task.type === 'compensate' && step?.undo === 'call' && step.abandoned !== undefined
+  const isProvisional =
+    task.type === 'report'
+      ? defersReport(journal, claim)
+      : task.type === 'compensate' && step?.undo === 'call' && step.abandoned !== undefined
   journal.attempt += 1
-  journal.lease = { owner, task, ...(isProvisional && { isProvisional }) }
+  journal.lease = { owner: claim.owner, task, ...(isProvisional && { isProvisional }) }
   extendLease(journal, out)
 }
 
@@ -241,9 +281,9 @@ function extendLease(journal: Journal, out: SagaEffects): true {
 }
 
 /** [SG8] */
-function revokeLease(journal: Journal, { type, steps }: Task): void {
+function revokeLease(journal: Journal, { task: { type, steps }, isProvisional }: Lease): void {
   journal.lease = null
-  if (type === 'report') journal.reportAttemptsLeft -= 1
+  if (type === 'report' && !isProvisional) journal.reportAttemptsLeft -= 1
   for (const step of outstanding(journal).filter(({ name }) => steps.includes(name))) {
     const kind = type === 'execute' ? step.kind : step.undo
     if (type === 'evaluate' || kind === 'change') increment(step, 'interruptions')
@@ -253,53 +293,6 @@ function revokeLease(journal: Journal, { type, steps }: Task): void {
       park(journal, step, 'crashes', `${step.error} ${step.crashes} times in a row`)
     }
   }
-}
-
-/** [SG5, SG17] Takes from the worker's code what may change while the saga runs. */
-function adopt(journal: Journal, definition: readonly StepSpec[]): void {
-  const specs = new Map(definition.map(spec => [spec.name, spec]))
-  if (!journal.hasStepList) {
-    // [SG28]
-    for (const { name, kind } of definition) if (kind === 'wait') specs.delete(name)
-    if (journal.steps.every(({ name }) => specs.has(name))) completeStepList(journal, specs)
-    return
-  }
-  if (journal.attempt === 0 && journal.steps.every(isPlain)) {
-    const steps = activeSteps(definition)
-    const keepsAll = journal.steps.every(({ name }) => steps.some(step => step.name === name))
-    if (keepsAll && steps.length > journal.steps.length && steps.every(isPlain)) journal.steps = steps
-  }
-  for (const step of journal.steps) {
-    const spec = specs.get(step.name)
-    if (spec === undefined || (spec.kind === 'wait') !== (step.kind === 'wait')) continue
-    // A compensation can be added, but not dropped: this worker may have the older code.
-    const undo = step.state === 'pending' ? (spec.undo ?? step.undo) : (step.undo ?? spec.undo)
-    const kind = step.state === 'pending' ? spec.kind : step.kind
-    const { byKey, maxAttempts, maxUndoAttempts } = spec
-    Object.assign(step, { kind, undo, byKey, maxAttempts, maxUndoAttempts })
-  }
-}
-
-function completeStepList(journal: Journal, specs: ReadonlyMap<string, StepSpec>): void {
-  const done = journal.steps.filter(({ state }) => state === 'done').map(({ name }) => name)
-  const names = [...specs.values()]
-    .filter(({ name, retired }) => !retired || journal.steps.some(step => step.name === name))
-    .map(({ name }) => name)
-  journal.steps = Array.from(new Set([...done, ...names]), name => {
-    const spec = specs.get(name) as StepSpec
-    const known = journal.steps.find(step => step.name === name)
-    if (known === undefined || (known.state === 'inDoubt' && spec.kind === 'change')) return pendingStep(spec)
-    return { ...known, ...spec, undo: spec.undo }
-  })
-  journal.hasStepList = true
-}
-
-function activeSteps(definition: readonly StepSpec[]): StepRecord[] {
-  return definition.filter(({ retired }) => !retired).map(pendingStep)
-}
-
-function pendingStep(spec: StepSpec): StepRecord {
-  return { ...spec, state: 'pending' }
 }
 
 function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, out: SagaEffects): boolean {
@@ -330,7 +323,8 @@ function onOutcome(journal: Journal, lease: Lease, outcome: TaskOutcome, out: Sa
       for (const one of steps) onCompensated(journal, one, endsTask && lease.isProvisional === true)
       break
     case 'reported':
-      journal.reportAttemptsLeft = 0
+      if (lease.isProvisional) journal.isReportDeferred = true
+      else resetReport(journal, 0)
       break
   }
   if (endsTask) journal.lease = null
@@ -407,7 +401,8 @@ function enforceMaxAttempts(journal: Journal): void {
     return step.parked === undefined && max !== undefined && (step[counter] ?? 0) >= max
   }
   for (const step of outstanding(journal).filter(isExhausted)) {
-    if (!step.irreversible) fail(journal, step, 'maxAttempts', `no attempts are left: ${step.error}`)
+    if (irreversibleCall(journal) === undefined)
+      fail(journal, step, 'maxAttempts', `no attempts are left: ${step.error}`)
   }
   for (const step of outstanding(journal).filter(isExhausted)) {
     const what = actionFor(journal, step) === 'execute' ? 'its outcome is unknown' : 'its compensation failed'
@@ -428,15 +423,34 @@ function fail(journal: Journal, step: StepRecord, cause: SagaFailure['cause'], m
   // An evaluation has no effect, so there is no need to wait for it.
   if (journal.lease?.task.type === 'evaluate') journal.lease = null
   closeWaits(journal)
-  journal.reportAttemptsLeft = sagaLimits.maxCrashes
+  resetReport(journal, sagaLimits.maxCrashes)
   delete step.backoffMs
   if (step.undo === undefined || actionFor(journal, step) === 'compensate') clearErrors(step)
+  // After an irreversible call, only an operator's cancellation gets here.
+  if (cause !== 'cancelled') holdCompensations(journal)
+}
+
+/** [SG32] For a failed saga. Compensations that were held or approved in the journal `before` stay as they are. */
+function holdCompensations(journal: Journal, before?: Journal): void {
+  const call = irreversibleCall(journal)
+  if (call === undefined) return
+  const decided = before !== undefined && irreversibleCall(before) !== undefined ? outstanding(before) : []
+  const message = `the irreversible step ${call.name} may have happened: skip the compensation, or run it with retry`
+  for (const step of outstanding(journal)) {
+    if (!decided.some(({ name }) => name === step.name)) park(journal, step, 'error', message)
+  }
 }
 
 function park(journal: Journal, step: StepRecord, cause: ParkCause, message: string): void {
   delete step.backoffMs
   Object.assign(step, { parked: cause, error: message })
-  journal.reportAttemptsLeft = sagaLimits.maxCrashes
+  resetReport(journal, sagaLimits.maxCrashes)
+}
+
+function resetReport(journal: Journal, attempts: number): void {
+  journal.reportAttemptsLeft = attempts
+  // Not deleted, because a claim copies its changes back with `Object.assign`.
+  if (journal.isReportDeferred) journal.isReportDeferred = undefined
 }
 
 function conclude(step: StepRecord, state: StepRecord['state']): void {

@@ -72,6 +72,34 @@ function check({ journal, timers, effects }: World): void {
   }
 }
 
+function explore(
+  definition: StepSpec[],
+  eventsOf: (world: World) => SagaEvent[],
+  checkWorld: (world: World) => void,
+): Map<string, World> {
+  const timers = { wake: false, wait: false, deadline: false }
+  const journal = startSaga({ args: {}, definition, atMs: 1, withinMs: 1 }, effectsOn(timers))
+  const worlds = new Map<string, World>([['', { journal, timers, effects: [] }]])
+  for (const world of worlds.values()) {
+    checkWorld(world)
+    for (const event of eventsOf(world)) {
+      const next = after(world, event)
+      if (next === undefined) continue
+      const { steps, failure, ...others } = next.journal
+      const records = steps.map(step => [
+        step.state,
+        step.isEvaluated,
+        step.atMs,
+        step.parked,
+        step.crashes,
+        step.irreversible,
+      ])
+      worlds.set(JSON.stringify([records, failure !== null, others, next.timers, next.effects]), next)
+    }
+  }
+  return worlds
+}
+
 test.each([false, true])(
   '[SG25] an accepted signal is used or compensated once (continue: %s)',
   continuesOnTimeout => {
@@ -88,25 +116,27 @@ test.each([false, true])(
       },
       { name: 'ship', kind: 'change', undo: 'change' },
     ]
-    const timers = { wake: false, wait: false, deadline: false }
-    const journal = startSaga({ args: {}, definition, atMs: 1, withinMs: 1 }, effectsOn(timers))
-    const worlds = new Map<string, World>([['', { journal, timers, effects: [] }]])
-    for (const world of worlds.values()) {
-      check(world)
-      for (const event of eventsIn(world, definition)) {
-        const next = after(world, event)
-        if (next === undefined) continue
-        const { steps, failure, ...others } = next.journal
-        const records = steps.map(step => [
-          step.state,
-          step.isEvaluated,
-          step.atMs,
-          step.parked,
-          step.crashes,
-        ])
-        worlds.set(JSON.stringify([records, failure !== null, others, next.timers, next.effects]), next)
-      }
-    }
+    const worlds = explore(definition, world => eventsIn(world, definition), check)
     expect(new Set(Array.from(worlds.values(), world => sagaState(world.journal))).size).toBe(6)
   },
 )
+
+test('[SG21, SG33] a saga that waits through a deployment is never both shipped and refunded', () => {
+  const paid: StepSpec = { name: 'paid', kind: 'wait', undo: 'change', signal: 'paid', waitTimeoutMs: 1 }
+  const ship: StepSpec = { name: 'ship', kind: 'call' }
+  const rated: StepSpec = { name: 'rated', kind: 'wait', signal: 'rated', waitTimeoutMs: 1 }
+  const deployed = [paid, { ...ship, irreversible: true }, { ...rated, retired: true }]
+  // No operator intervenes, and no worker is lost.
+  const eventsOf = (world: World): SagaEvent[] => [
+    ...eventsIn(world, deployed).filter(({ type }) => !['cancel', 'retry', 'claim'].includes(type)),
+    { type: 'cancel', message: '', isAutomatic: true },
+    { type: 'claim', owner: 'any', definition: deployed, hasOnFailure: true },
+    { type: 'claim', owner: 'any', definition: [], isLastResort: true },
+  ]
+  const worlds = explore([paid, ship, rated], eventsOf, ({ journal, timers }) => {
+    assert(timers.wake || !journal.isReportDeferred)
+    assert(journal.hasOnFailure || !isFinished(journal))
+  })
+  const effects = new Set(Array.from(worlds.values(), world => world.effects.join()))
+  expect(effects).toEqual(new Set(['', 'paid', 'paid,ship', 'paid,undo paid']))
+})

@@ -71,12 +71,14 @@ export class Worker {
   /** Never rejects. If it stops early, its lease expires, and another worker continues. */
   async run(isLastResort: boolean): Promise<void> {
     const { client } = this
+    // Other processes have had their time only for the task that was due at the start.
+    const overdueAttempt = isLastResort ? client.journal.attempt : undefined
     try {
       for (;;) {
         const { lease, attempt } = client.journal
         const fence = { owner: client.owner, attempt }
         if (lease !== null && client.holds(fence)) await this.#perform(lease.task, fence)
-        else if (!(await this.#claim(isLastResort))) return
+        else if (!(await this.#claim(attempt === overdueAttempt))) return
       }
     } catch (error) {
       this.#logError(error)
@@ -334,8 +336,8 @@ export class Worker {
   }
 }
 
-export function claimFor({ specs }: Saga, owner: string, isLastResort = false): Claim {
-  return { type: 'claim', owner, definition: specs, isLastResort }
+export function claimFor({ specs, onFailure }: Saga, owner: string, isLastResort = false): Claim {
+  return { type: 'claim', owner, definition: specs, hasOnFailure: onFailure !== undefined, isLastResort }
 }
 
 /** The change was not committed, for a reason that says nothing about the step. */
