@@ -15,3 +15,8 @@ test('[SG5] a process without a parked step does not hide the saga from one that
   const settled = model.settled && { settled: { ...model.settled, every: 1 } }
   expect(search({ ...model, ...settled }, { ...limits, depth: 4 }).broken).toBeUndefined()
 })
+
+test('[SG21, SG33, ER3] a member without the definition causes no refund, and loses no report', () => {
+  const { broken, missed, exhausted } = search(sagaModel('saga-no-definition'), limits)
+  expect({ broken, missed, exhausted }).toEqual({ broken: undefined, missed: [], exhausted: true })
+})

@@ -106,6 +106,14 @@ describe('sagas', () => {
     ['timerLost', 'saga-results', 'SG15'],
     ['rejectedClaimCounts', 'saga-small', 'SG1'],
     ['serviceForgetsKey', 'saga-small', 'SG11'],
+    ['eraseActsAsOperator', 'saga-irreversible', 'SG21'],
+    ['irreversibleDropped', 'saga-irreversible', 'SG21'],
+    ['retiredStepReturns', 'saga-irreversible', 'SG5'],
+    ['irreversibleNotAdopted', 'saga-irreversible-added', 'SG21'],
+    ['compensationNotHeld', 'saga-irreversible-added', 'SG21'],
+    ['missingDefinitionAllowsCancel', 'saga-no-definition', 'SG21'],
+    ['reportedWithoutDefinition', 'saga-no-definition', 'SG14'],
+    ['erasedBeforeReport', 'saga-no-definition', 'ER3'],
   ] as const
 
   test.each(found)('the planted bug %s is found in %s', { timeout }, (bug, name, rule) => {

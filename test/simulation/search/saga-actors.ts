@@ -13,7 +13,9 @@ import type {
   TaskOutcome,
 } from '../../../cluster/src/app/sagas/events.ts'
 import {
+  isTerminal,
   type Journal,
+  outstanding,
   type StepSpec,
   sagaLimits,
   stepNamed,
@@ -29,6 +31,8 @@ export interface Setup {
   readonly steps: readonly StepSpec[]
   /** The second worker runs this code from the start, and the first after it is deployed. */
   readonly deployed?: readonly StepSpec[]
+  /** A third process lacks the definition, and claims only as a last resort. */
+  readonly hasBareMember?: true
   readonly faults: readonly ServiceFault[]
   readonly maxFaults: number
   /** No result of a call can be stored. */
@@ -40,6 +44,7 @@ export interface Setup {
 export const storeAddress = address(nodeId('store'), 'store', 'saga')
 export const serviceAddress = address(nodeId('service'), 'service', 'saga')
 export const price = 10
+const cancellation = { type: 'cancel', message: 'cancelled' } as const
 
 /** What a worker knows from the response to its claim. */
 interface Grant {
@@ -94,6 +99,12 @@ export interface Store {
     | undefined
   unreported: string[]
   lostReports: number
+  /** Code that has an irreversible step has started or claimed the saga. */
+  knowsIrreversible: boolean
+  /** An operator has cancelled a saga that needed a decision, or has retried its parked compensations. */
+  isRefundApproved?: true
+  /** A compensation started with `knowsIrreversible`, and without approval. */
+  hasAutomaticRefund?: true
   violation?: 'rejectedEvent' | 'overlap' | 'crashLoop'
 }
 
@@ -138,17 +149,39 @@ function actorOf<State>(type: string, behavior: Behavior<State>): ActorType<Stat
   }
 }
 
-export function storeActor({ steps }: Setup, code: Implementation): ActorType<Store, Message, unknown> {
+export function storeActor(
+  { steps, deployed }: Setup,
+  code: Implementation,
+): ActorType<Store, Message, unknown> {
   return actorOf<Store>('store', {
     initial() {
       const timers = { wake: false, deadline: false, wait: false }
-      const journal = startSaga({ args: price, definition: steps, withinMs: 1 }, effectsOn(timers))
-      return { journal, timers, ledger: {}, holder: undefined, unreported: [], lostReports: 0 }
+      const journal = startSaga(
+        { args: price, definition: steps, hasOnFailure: true, withinMs: 1 },
+        effectsOn(timers),
+      )
+      return {
+        journal,
+        timers,
+        ledger: {},
+        holder: undefined,
+        unreported: [],
+        lostReports: 0,
+        knowsIrreversible: hasIrreversible(steps),
+      }
     },
     choices({ journal, timers, holder }) {
       const isRenewed = journal.lease !== null && holder?.status === 'live'
       const mayWake = timers.wake && !journal.isDue
-      const commands = { repeat: true, replay: true, cancel: true, retry: true, skip: true }
+      const commands = {
+        repeat: true,
+        replay: true,
+        cancel: true,
+        deployedCancel: true,
+        erase: true,
+        retry: true,
+        skip: true,
+      }
       return {
         wake: mayWake && !isRenewed,
         pause: mayWake && isRenewed,
@@ -163,10 +196,13 @@ export function storeActor({ steps }: Setup, code: Implementation): ActorType<St
           store.journal = code.restart(store.journal, args, effectsOn(store.timers))
         return
       }
+      if (choice === 'erase') return void apply(store, code, { ...cancellation, isAutomatic: true })
+      if (choice === 'deployedCancel')
+        return void apply(store, code, { ...cancellation, definition: deployed })
       if (choice === 'pause' && store.holder !== undefined) store.holder.status = 'paused'
       const type = (choice === 'pause' ? 'wake' : choice) as SagaTimer | 'cancel' | 'retry' | 'skip'
       if (type === 'wake' || type === 'deadline') store.timers[type] = false
-      apply(store, code, type === 'cancel' ? { type, message: 'cancelled' } : { type })
+      apply(store, code, type === 'cancel' ? cancellation : { type })
     },
     receive(store, message, from, out) {
       if (message.type === 'commit') onCommit(store, code, message)
@@ -211,10 +247,31 @@ function incidentsOf({ failure, steps }: Journal): string[] {
   return failure === null ? parked : ['failure', ...parked]
 }
 
+function hasIrreversible(definition: readonly StepSpec[]): boolean {
+  return definition.some(({ irreversible }) => irreversible)
+}
+
+function approvesRefund({ journal, knowsIrreversible }: Store, event: SagaEvent): boolean {
+  const needsDecision = outstanding(journal).some(
+    ({ parked }) => parked !== undefined && parked !== 'definition',
+  )
+  if (event.type === 'retry') return knowsIrreversible && needsDecision && journal.failure !== null
+  if (event.type !== 'cancel' || event.isAutomatic) return false
+  return needsDecision && (knowsIrreversible || hasIrreversible(event.definition ?? []))
+}
+
+function noteRefund(store: Store): void {
+  if (store.knowsIrreversible && !store.isRefundApproved) store.hasAutomaticRefund = true
+}
+
 function apply(store: Store, code: Implementation, event: SagaEvent): boolean {
   const snapshot = (): string => JSON.stringify([store.journal, store.timers])
   const [before, known] = [snapshot(), incidentsOf(store.journal)]
+  const isApproval = approvesRefund(store, event)
+  const waivesReport = event.type === 'skip' && isTerminal(store.journal)
   const isAccepted = code.transition(store.journal, event, effectsOn(store.timers))
+  if (isAccepted && waivesReport) store.unreported = []
+  if (isAccepted && isApproval) store.isRefundApproved = true
   if (!isAccepted && snapshot() !== before) store.violation = 'rejectedEvent'
   store.unreported = incidentsOf(store.journal).filter(
     one => !known.includes(one) || store.unreported.includes(one),
@@ -224,6 +281,7 @@ function apply(store: Store, code: Implementation, event: SagaEvent): boolean {
 
 function onClaim(store: Store, code: Implementation, claim: Claim): Grant | undefined {
   if (!apply(store, code, claim)) return undefined
+  store.knowsIrreversible ||= hasIrreversible(claim.definition)
   const { holder, journal } = store
   if (holder?.task.type === 'report') store.lostReports += 1
   else if (holder?.status === 'live') store.violation = 'overlap'
@@ -231,6 +289,7 @@ function onClaim(store: Store, code: Implementation, claim: Claim): Grant | unde
   if (journal.lease === null) return undefined
   const { attempt, steps } = journal
   const task = structuredClone(journal.lease.task)
+  if (task.type === 'compensate') noteRefund(store)
   const isRepeated = task.type !== 'report' && JSON.stringify(holder?.task) === JSON.stringify(task)
   const takeovers = isRepeated ? (holder?.takeovers ?? 0) + 1 : 0
   if (takeovers >= sagaLimits.maxCrashes) store.violation = 'crashLoop'
@@ -244,7 +303,7 @@ function onClaim(store: Store, code: Implementation, claim: Claim): Grant | unde
     isCall,
     amount: journal.args as number,
     rollback: changes.map(({ name }) => name),
-    incidents: task.type === 'report' ? incidentsOf(journal) : [],
+    incidents: task.type === 'report' && claim.hasOnFailure ? incidentsOf(journal) : [],
   }
 }
 
@@ -253,6 +312,7 @@ function onCommit(store: Store, code: Implementation, { grant, outcome, isRollba
   store.unreported = store.unreported.filter(one => !incidents.includes(one))
   if (!isRollback && store.holder?.attempt === fence.attempt) store.holder = undefined
   const isAccepted = apply(store, code, { ...outcome, ...fence })
+  if (isAccepted && isRollback) noteRefund(store)
   if (isCall && !isRollback) return
   // A change commits only with its event. Otherwise its worker records an interruption.
   if (!isAccepted) {
@@ -280,13 +340,15 @@ function success({ type, steps }: Task): TaskOutcome {
 
 const rejection: TaskOutcome = { type: 'rejected', message: 'rejected' }
 
+/** Without steps in `setup`, it is a member that lacks the definition. */
 export function workerActor(
   setup: Setup,
   name: string,
   isDeployed: boolean,
 ): ActorType<WorkerState, Message, unknown> {
+  const isBare = setup.steps.length === 0
   // Without faults, a last resort follows the claims of all workers. So only the last worker makes one while settling.
-  const lastResort = isDeployed ? 'lastResort' : 'earlyLastResort'
+  const lastResort = isBare ? 'bareClaim' : isDeployed ? 'lastResort' : 'earlyLastResort'
   return actorOf<WorkerState>('worker', {
     initial: () => ({ restarts: 0, isDeployed, grant: undefined, outcome: undefined }),
     choices({ grant, outcome, isDeployed }) {
@@ -295,8 +357,8 @@ export function workerActor(
       const isChanging = isBusy && !grant.isCall && grant.task.type !== 'report'
       const isForward = grant?.task.type === 'execute'
       return {
-        claim: !isBusy,
-        [lastResort]: !isBusy && setup.deployed !== undefined,
+        claim: !isBusy && !isBare,
+        [lastResort]: !isBusy && (isBare || setup.deployed !== undefined),
         deploy: !isBusy && !isDeployed && setup.deployed !== undefined,
         noCapacity: !isBusy,
         renew: isBusy,
@@ -320,6 +382,7 @@ export function workerActor(
           type: 'claim',
           owner: `${name}.${worker.restarts}`,
           definition: (worker.isDeployed && setup.deployed) || setup.steps,
+          hasOnFailure: !isBare,
           isLastResort: choice === lastResort,
           ...(choice === 'noCapacity' && { only: null }),
         })

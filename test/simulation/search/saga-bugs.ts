@@ -114,4 +114,36 @@ export const sagaBugs: Readonly<Record<string, Partial<Implementation>>> = {
     return event
   }),
   serviceForgetsKey: { forgetsKeys: true },
+  eraseActsAsOperator: before((_journal, event) =>
+    event.type === 'cancel' ? { ...event, isAutomatic: false } : event,
+  ),
+  irreversibleDropped: after(({ steps }, event) => {
+    if (event.type !== 'claim') return
+    for (const step of steps)
+      step.irreversible = event.definition.find(({ name }) => name === step.name)?.irreversible
+  }),
+  retiredStepReturns: before((journal, event) => {
+    if (event.type === 'claim') delete journal.retiredSteps
+    return event
+  }),
+  irreversibleNotAdopted: before((_journal, event) =>
+    event.type === 'claim'
+      ? { ...event, definition: event.definition.map(spec => ({ ...spec, irreversible: false })) }
+      : event,
+  ),
+  compensationNotHeld: after(({ steps }) => {
+    for (const step of steps) if (step.parked === 'error') delete step.parked
+  }),
+  missingDefinitionAllowsCancel: before((journal, event) => {
+    const [step] = outstanding(journal)
+    const isManual = event.type === 'cancel' && !event.isAutomatic
+    if (isManual && journal.failure === null && step?.parked === 'definition') step.parked = 'error'
+    return event
+  }),
+  reportedWithoutDefinition: before((_journal, event) =>
+    event.type === 'claim' ? { ...event, hasOnFailure: true } : event,
+  ),
+  erasedBeforeReport: after(journal => {
+    delete journal.hasOnFailure
+  }),
 }

@@ -3,6 +3,7 @@ import { deepStrictEqual } from 'node:assert'
 import { actorOf, address, nodeId } from '@synod/runtime/protocol'
 import type { SearchModel, SearchNode, World } from '@synod/runtime/simulation'
 import {
+  isDeletable,
   isFinished,
   isTerminal,
   outstanding,
@@ -43,8 +44,11 @@ const bonus: StepSpec = { ...hold, name: 'bonus' }
 const charge: StepSpec = { name: 'charge', kind: 'call', undo: 'call' }
 const ship: StepSpec = { name: 'ship', kind: 'change' }
 const email: StepSpec = { name: 'email', kind: 'call' }
+const deliver: StepSpec = { name: 'deliver', kind: 'call', maxAttempts: 1 }
+const irreversible: StepSpec = { ...deliver, irreversible: true }
 const faults = ['fail', 'noResponse', 'timeout'] as const
 const always = Number.POSITIVE_INFINITY
+const aborts = { 'store deadline': always, 'store cancel': always, 'store erase': always } as const
 
 export const sagaScenarios = {
   saga: {
@@ -136,6 +140,44 @@ export const sagaScenarios = {
     mayPark: { hold: 'crashes', charge: 'crashes' },
     goals: ['completed', 'refunded', 'parked', 'skipped'],
   },
+  'saga-irreversible': {
+    about:
+      'an irreversible call and a retired step, beside code that has neither option; cancel, deadline and erase',
+    steps: [hold, charge, irreversible, { ...ship, retired: true }],
+    deployed: [hold, charge, deliver, ship],
+    faults,
+    maxFaults: 1,
+    bounds: { ...aborts, 'store pause': 1, 'store retry': 1 },
+    mayPark: { deliver: 'maxAttempts' },
+    goals: ['completed', 'refunded', 'parked', 'an operator refunds a delivery'],
+  },
+  'saga-irreversible-added': {
+    about:
+      'a deployment that retires the last step and makes a call irreversible, and a member without the definition',
+    steps: [hold, deliver, ship],
+    deployed: [hold, irreversible, { ...ship, retired: true }],
+    hasBareMember: true,
+    faults,
+    maxFaults: 1,
+    bounds: {
+      ...aborts,
+      'store deployedCancel': always,
+      'worker bareClaim': 1,
+      'store retry': 1,
+      'store skip': always,
+    },
+    mayPark: { deliver: 'maxAttempts', hold: 'error' },
+    goals: ['completed', 'parked', 'skipped', 'an operator refunds a delivery', 'a report is deferred'],
+  },
+  'saga-no-definition': {
+    about: 'a member without the definition, an irreversible call, cancel and erase',
+    steps: [hold, { ...irreversible, maxAttempts: undefined }],
+    hasBareMember: true,
+    faults: ['noResponse'],
+    maxFaults: 1,
+    bounds: { ...aborts, 'worker bareClaim': 2 },
+    goals: ['completed', 'parked', 'a report is deferred'],
+  },
 } as const satisfies Record<string, Scenario>
 
 export type SagaModelName = keyof typeof sagaScenarios
@@ -175,6 +217,11 @@ const goals = {
   refunded: world => stateOf(world) === 'compensated' && accountsOf(world).charge?.refunded === price,
   parked: world => stateOf(world) === 'parked',
   skipped: world => storeOf(world).journal.steps.some(({ state }) => state === 'skipped'),
+  'a report is deferred': world => storeOf(world).journal.isReportDeferred === true,
+  'an operator refunds a delivery': world => {
+    const { hold, deliver } = accountsOf(world)
+    return storeOf(world).isRefundApproved === true && hold?.refunded === price && deliver?.charged === price
+  },
   'an added step runs': world => accountsOf(world).bonus !== undefined,
   'two workers run one call': world =>
     workersOf(world).every(({ grant }) => grant?.isCall && grant.task.type === 'execute'),
@@ -213,18 +260,27 @@ const rules: SearchModel<null>['rules'] = {
       check(accounts[name]?.charged === price && accounts[name].refunded === 0, accounts)
     }
   },
+  'SG21 only an operator refunds an irreversible call': world =>
+    check(!storeOf(world).hasAutomaticRefund || !serviceOf(world).accounts.deliver?.charged, storeOf(world)),
   'SG11 compensated means that nothing is left': world => {
     if (stateOf(world) === 'compensated') checkCompensated(world)
   },
 }
 
-/** An email cannot be compensated, and an operator is responsible for parked and skipped steps. */
+/** An email or a delivery cannot be compensated, and an operator is responsible for parked and skipped steps. */
 function checkCompensated(world: World<null>): void {
   const accounts = accountsOf(world)
   for (const [name, { charged, refunded }] of Object.entries(accounts)) {
     const step = storeOf(world).journal.steps.find(one => one.name === name)
     const isParked = step?.parked !== undefined && stateOf(world) === 'parked'
-    check(charged === refunded || name === email.name || step?.state === 'skipped' || isParked, accounts)
+    check(
+      charged === refunded ||
+        name === email.name ||
+        name === deliver.name ||
+        step?.state === 'skipped' ||
+        isParked,
+      accounts,
+    )
   }
 }
 
@@ -254,6 +310,13 @@ const turnRules = {
     check(
       unreported.length === 0 || journal.reportAttemptsLeft > 0 || lostReports >= sagaLimits.maxCrashes,
       unreported,
+    ),
+  ),
+  'ER3 a journal that may be deleted owes nothing': storeRule(({ journal, unreported, lostReports }) =>
+    check(
+      !isDeletable(journal) ||
+        (isTerminal(journal) && (unreported.length === 0 || lostReports >= sagaLimits.maxCrashes)),
+      journal,
     ),
   ),
   'SG15 an unfinished saga has a timer or is parked': storeRule(({ journal, timers }) =>
@@ -287,6 +350,8 @@ export function sagaModel(name: SagaModelName, planted?: string): SearchModel<nu
   const scenario: Scenario = sagaScenarios[name]
   const code = { ...correct, ...(planted === undefined ? {} : sagaBugs[planted]) }
   const timers = { ...scenario.bounds, ...Object.fromEntries(unbounded.map(choice => [choice, always])) }
+  const bareMember = workerActor({ steps: [], faults: [], maxFaults: 0 }, 'bare', false)
+  const retired = scenario.steps.filter(step => step.retired)
   return {
     name,
     about: scenario.about,
@@ -297,13 +362,23 @@ export function sagaModel(name: SagaModelName, planted?: string): SearchModel<nu
         node,
         actors: [{ type: workerActor(scenario, node, at > 0), name: 'saga' }],
       })),
+      ...(scenario.hasBareMember
+        ? [{ node: nodeId('bare'), actors: [{ type: bareMember, name: 'saga' }] }]
+        : []),
     ],
     inputs: [],
     bounds: { crashes: 0, losses: 0, copies: 0, timers },
     // A worker can pause before and after each exchange, which is equivalent to a slow message.
     isPrompt: ({ message }) => !('isDelayed' in (message as Message)),
     ghost: null,
-    rules,
+    rules: {
+      ...rules,
+      'SG5 a step that was retired at the start never runs': world =>
+        check(
+          retired.every(step => accountsOf(world)[step.name] === undefined),
+          retired,
+        ),
+    },
     turnRules,
     goals: Object.fromEntries(scenario.goals.map(goal => [goal, ({ after }) => goals[goal](after)])),
     settled: {

@@ -26,6 +26,9 @@ export const searched: readonly string[] = [
   'saga-results',
   'saga-abandoned',
   'saga-crashes',
+  'saga-irreversible',
+  'saga-irreversible-added',
+  'saga-no-definition',
 ]
 
 const atLeast0 = within(0, Number.MAX_SAFE_INTEGER)
