@@ -1,5 +1,6 @@
-/** The work that no caller asks for: due timers, sagas that resume, and cleanup. */
+/** The work that no caller asks for: due timers, sagas and erasures that resume, and cleanup. */
 import { usageError } from '@synod/runtime/protocol'
+import { detached } from '../client/tracing.ts'
 import type { Log } from '../node/log/log.ts'
 import type { ActorCalls } from './actors/actor-calls.ts'
 import type { TimerFailure } from './actors/draft.ts'
@@ -10,9 +11,11 @@ import { TimerScheduler } from './actors/timer-scheduler.ts'
 import type { CallRunner } from './calls/call-runner.ts'
 import { isMarkerKey } from './collections/format.ts'
 import { GarbageCollector } from './collections/garbage.ts'
-import { pollForWork } from './connect/work.ts'
+import { pollForWork, type WorkPollPorts } from './connect/work.ts'
 import type { Caller } from './environment.ts'
 import type { ErasurePorts } from './erasure/erase.ts'
+import { isErasureKey } from './erasure/marker-format.ts'
+import { ErasureResumer } from './erasure/resumption.ts'
 import type { Group, Groups } from './groups/groups.ts'
 import { type OnceActor, onceType } from './idempotency/once.ts'
 import type { Retention } from './idempotency/retention.ts'
@@ -34,7 +37,7 @@ export interface BackgroundPorts {
   readonly engine: SagaEngine
   readonly retention: Retention
   readonly once: OnceActor
-  readonly erasure?: Omit<ErasurePorts, 'call' | 'sagas'>
+  readonly erasure: Omit<ErasurePorts, 'call'>
   readonly log: Log
   /** Whether this process runs saga steps. */
   readonly isWorker: boolean
@@ -54,20 +57,22 @@ export class BackgroundWork {
 
   /** On a member. */
   schedule(group: Group, mayLead: boolean): void {
-    const { store, groups, calls, retention, log, begin } = this.#ports
+    const { store, groups, calls, retention, erasure, log, begin } = this.#ports
     const { feed, replica } = group
     const noChange = { op: 'check', ...nowhereIn(group, groups), version: 0 } as const
     const garbage = new GarbageCollector(store, batch => calls.admit('collect garbage', '', batch))
-    void new TimerScheduler({
+    const resumer = new ErasureResumer({ ...erasure, call: step => calls.admit('erase', '', step) })
+    const fire = (row: string): Promise<TimerFailure | undefined> => {
+      if (isMarkerKey(row)) return garbage.collect(row, () => mayLead && replica.leads)
+      return isErasureKey(row) ? resumer.onTimer(row) : this.#fireOrOffer(group, row)
+    }
+    const scheduler = new TimerScheduler({
       feed,
       outside: store.outside,
       now: group.now,
       leads: () => mayLead && replica.leads,
       log,
-      fire: row =>
-        isMarkerKey(row)
-          ? garbage.collect(row, () => mayLead && replica.leads)
-          : this.#fireOrOffer(group, row),
+      fire,
       writeTime: async () => store.commit([noChange], { dueAt: await begin() }),
       look: () => {
         group.offers.expire()
@@ -75,14 +80,15 @@ export class BackgroundWork {
         if (groups.asking !== undefined) feed.notice()
         if (mayLead && replica.leads) void retention.trim(group)
       },
-    }).run()
+    })
+    void detached(() => scheduler.run())
   }
 
   /** In a client. */
   poll(group: Group): void {
     const { store, groups, registry, engine, log, begin } = this.#ports
     const { actors, sagas } = registry
-    void pollForWork(group, {
+    const ports: WorkPollPorts = {
       remote: groups.asking as RemoteClient,
       outside: store.outside,
       log,
@@ -92,7 +98,8 @@ export class BackgroundWork {
         await group.timeFor(kept, { dueAt: await begin() })
         return this.#fire(row, kept)
       },
-    })
+    }
+    void detached(() => pollForWork(group, ports))
   }
 
   /** [CN6] A row that stays due is offered too, because a client may have newer code or free capacity. */

@@ -2,6 +2,7 @@
 import { actorIn, keyspace as actorKeyspace } from '../app/actors/keys.ts'
 import { isRow } from '../app/actors/row.ts'
 import { isMarkerKey, parseEntryKey } from '../app/collections/format.ts'
+import { isErasureKey } from '../app/erasure/marker-format.ts'
 import { onceType } from '../app/idempotency/once.ts'
 import { isJournalState } from '../app/sagas/journal-format.ts'
 import type { Copies } from '../backup/copies.ts'
@@ -57,7 +58,8 @@ export async function* exportLines(copies: Copies, options: ExportOptions = {}):
   let rows = 0
   for (const { keyspace, key, value, version } of rowsIn(copies, header.keyspaces)) {
     const actor = isApplication && keyspace === actorKeyspace ? actorNameOf(key) : undefined
-    if (actor !== undefined && (isMarkerKey(key) || isLibraryRecord(actor, value))) continue
+    if (actor !== undefined && (isMarkerKey(key) || isErasureKey(key) || isLibraryRecord(actor, value)))
+      continue
     rows++
     yield { type: 'row', keyspace, key, actor, value, version }
   }

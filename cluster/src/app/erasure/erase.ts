@@ -2,22 +2,17 @@
 import { inspect } from 'node:util'
 import type { Operation } from '@synod/actors'
 import { usageError } from '@synod/runtime/protocol'
-import { type Attempt, untilCommitted } from '../../client/attempts.ts'
+import type { Attempt } from '../../client/attempts.ts'
 import { DefiniteError, IndefiniteError } from '../../client/errors.ts'
-import type { Log } from '../../node/log/log.ts'
-import { actorIn, checkKey, keyspace } from '../actors/keys.ts'
-import { isRow } from '../actors/row.ts'
+import { checkKey, keyspace } from '../actors/keys.ts'
 import type { Caller } from '../environment.ts'
-import type { Groups } from '../groups/groups.ts'
-import { onceType, type RecordSettings } from '../idempotency/records.ts'
-import type { SagaControl } from '../sagas/control.ts'
-import { SagaCommandRejected } from '../sagas/errors.ts'
-import { isFinished, type Journal } from '../sagas/journal.ts'
-import { timerNames } from '../sagas/journal-format.ts'
-import type { JournalStore, SagaName } from '../sagas/journal-store.ts'
-import type { Store } from '../transactions/store.ts'
+import type { RecordSettings } from '../idempotency/records.ts'
+import { awaitsReporter } from '../sagas/journal.ts'
+import type { JournalStore } from '../sagas/journal-store.ts'
 import { ErasureBlocked, ErasureIncomplete } from './errors.ts'
-import { tombstoneWrites } from './tombstones.ts'
+import { ErasureMarker, type MarkerPorts, Superseded } from './marker.ts'
+import type { ErasurePhase } from './marker-format.ts'
+import { deletionOf, hasOpenSaga, isAuxiliary, type Page, scanTenant, type TenantRow } from './tenant-rows.ts'
 
 /** The options of `erase`. */
 export interface EraseOptions {
@@ -31,38 +26,18 @@ export interface EraseResult {
   readonly rows: number
 }
 
-export interface ErasurePorts {
-  readonly store: Store
-  readonly groups: Groups
+export interface ErasurePorts extends MarkerPorts {
   readonly settings: RecordSettings
-  readonly sagas: Pick<SagaControl, 'cancel'>
-  readonly journals?: JournalStore
-  readonly log?: Log
-  level?(): number
-  clusterId?(): string | undefined
+  readonly journals: JournalStore
   /** Runs one step as a call with its own timeout. */
   call<Result>(step: (caller: Caller) => Promise<Result>): Promise<Result>
 }
 
-/** A record takes two of the 1,000 operations of a transaction. */
-const maxBatchRows = 250
 const maxPasses = 8
 const pollMs = 100
-
-interface TenantRow extends SagaName {
-  readonly row: string
-  readonly version: number
-  readonly journal: Journal | undefined
-  /** The sagas that the actor has requested with `context.run`, and that have not started. */
-  readonly requested: readonly SagaName[]
-  readonly expiresAtMs: number | undefined
-}
-
-interface Page {
-  readonly rows: readonly TenantRow[]
-  /** The seek key of the next page, if there is one. */
-  readonly next: string | undefined
-}
+/** How long a resumed erasure polls for sagas before it backs off. */
+const resumedWaitMs = 5_000
+const busyTenant = 'the tenant is still being written to'
 
 export async function erase(
   ports: ErasurePorts,
@@ -81,48 +56,106 @@ export async function erase(
       `the options of erase are ${inspect(options)}: only cancelSagas, a boolean, is supported`,
     )
   }
-  return await new Erasure(ports, prefix, cancelSagas).run()
+  return await new Erasure(ports, prefix, new ErasureMarker(ports, prefix), cancelSagas).run()
 }
 
-class Erasure {
+export class Erasure {
   readonly #ports: ErasurePorts
   readonly #prefix: string
+  readonly #marker: ErasureMarker
   readonly #cancelsSagas: boolean
+  #isResumed = false
   #deletedRows = 0
   #hasCancelled = false
   #sagaWaits = 0
 
-  constructor(ports: ErasurePorts, prefix: string, cancelsSagas: boolean) {
+  constructor(ports: ErasurePorts, prefix: string, marker: ErasureMarker, cancelsSagas: boolean) {
     this.#ports = ports
     this.#prefix = prefix
+    this.#marker = marker
     this.#cancelsSagas = cancelsSagas
   }
 
+  /** For a call of `erase`. */
   async run(): Promise<EraseResult> {
     await this.#ports.call(caller => this.#requireLevel(caller))
     try {
-      for (let pass = 0; pass < maxPasses; pass++) {
-        if (await this.#pass()) return { rows: this.#deletedRows }
-      }
+      if (await this.#eraseOrWithdraw()) return { rows: this.#deletedRows }
     } catch (error) {
-      const isAccurate =
-        error instanceof ErasureBlocked || (!this.#hasCancelled && !(error instanceof IndefiniteError))
-      if (isAccurate && this.#deletedRows === 0) throw error
-      throw this.#incomplete(
-        error instanceof ErasureBlocked ? 'a saga started meanwhile' : 'it was interrupted',
-        error,
-      )
+      const isBlocked = error instanceof ErasureBlocked
+      const isAccurate = isBlocked || (!this.#hasCancelled && !(error instanceof IndefiniteError))
+      if (isAccurate && this.#deletedRows === 0 && !(isBlocked && this.#marker.isPending)) throw error
+      throw this.#incomplete(isBlocked ? unfinished(error.sagas) : 'it was interrupted', error)
     }
-    throw this.#incomplete('the tenant is still being written to')
+    throw this.#incomplete(busyTenant)
   }
 
-  /** [ER4] Resolves to whether the tenant is empty afterwards. */
-  async #pass(): Promise<boolean> {
-    await this.#awaitAllSagas()
-    await this.#eachPage((after, caller) => this.#deleteBatch(after, caller, row => !isAuxiliary(row)))
-    await this.#eachPage((after, caller) => this.#deleteBatch(after, caller, isAuxiliary))
-    const { rows } = await this.#ports.call(caller => this.#scan(undefined, caller))
-    return rows.length === 0
+  /** [ER9] For a member that has taken over the marker. It logs the outcome, because there is no caller. */
+  async resume(): Promise<void> {
+    const { log } = this.#ports
+    const subject = `the resumed erasure of ${this.#prefix}`
+    this.#isResumed = true
+    try {
+      if (!(await this.#erase())) return log('error', this.#incomplete(busyTenant).message)
+    } catch (error) {
+      if (error instanceof ErasureBlocked)
+        return log('warn', `${subject} will be retried, because ${unfinished(error.sagas)}`)
+      if (!(error instanceof Superseded)) throw error
+    }
+    log('info', `${subject} has ended; it deleted ${this.#deletedRows} rows`)
+  }
+
+  async #eraseOrWithdraw(): Promise<boolean> {
+    try {
+      return await this.#erase().catch(async (error: unknown) => {
+        if (error instanceof ErasureBlocked) await this.#withdraw()
+        throw error
+      })
+    } catch (error) {
+      if (!(error instanceof Superseded)) throw error
+      return await this.#verify()
+    }
+  }
+
+  /** Resolves to whether the tenant is empty. In either case the marker is gone: a tenant in use is not erased forever. */
+  async #erase(): Promise<boolean> {
+    for (let pass = 1; ; pass++) {
+      await this.#awaitAllSagas()
+      await this.#eachPage((after, caller) => this.#deleteBatch(after, caller, row => !isAuxiliary(row)))
+      await this.#eachPage((after, caller) => this.#deleteBatch(after, caller, isAuxiliary))
+      const isEmpty = await this.#ports.call(caller => this.#finish(caller, pass === maxPasses))
+      if (isEmpty || pass === maxPasses) return isEmpty
+    }
+  }
+
+  /** [ER4] Resolves to whether the tenant is empty. */
+  #finish(caller: Caller, isLastPass: boolean): Promise<boolean> {
+    return this.#marker.commit(caller, async () => {
+      const { rows, isWhole } = await this.#scan(undefined, caller)
+      const isEmpty = isWhole && rows.length === 0
+      return { result: isEmpty, operations: isEmpty || isLastPass ? this.#marker.delete() : [] }
+    })
+  }
+
+  /** [ER11] A call without `cancelSagas` can be blocked where the recorded erasure is not. */
+  async #withdraw(): Promise<void> {
+    const marker = this.#marker
+    if (!this.#cancelsSagas || !marker.isPending) return
+    await this.#ports.call(caller =>
+      marker.update(caller, () => (marker.state?.phase === 'cancelling' ? marker.delete() : [])),
+    )
+  }
+
+  /** [ER10] Finds out how another process ended the erasure, without changing anything. Resolves like `#erase`. */
+  async #verify(): Promise<boolean> {
+    let isEmpty = true
+    await this.#eachPage(async (after, caller) => {
+      const page = await scanTenant(this.#ports, this.#prefix, after, caller)
+      if (page.rows.some(hasOpenSaga)) throw this.#blocked(page.rows.filter(hasOpenSaga))
+      isEmpty &&= page.rows.length === 0
+      return page
+    })
+    return isEmpty
   }
 
   /** [ER6] A process that has just started needs a few seconds to learn the level. */
@@ -146,26 +179,41 @@ class Erasure {
 
   /** Resolves to a page without unfinished sagas. */
   async #awaitSagas(after: string | undefined, caller: Caller): Promise<Page> {
+    const resumedDueAt = this.#ports.store.outside.nowMs() + resumedWaitMs
+    const dueAt = this.#isResumed ? Math.min(caller.dueAt, resumedDueAt) : caller.dueAt
     for (;;) {
-      const page = await this.#scan(after, caller)
+      await this.#marker.renew(caller)
+      const page = await this.#marker.commit(caller, () => this.#prepareCancellation(after, caller))
       const open = page.rows.filter(hasOpenSaga)
       if (open.length === 0) return page
       this.#sagaWaits += 1
-      const running = open.filter(({ journal }) => journal?.failure === null)
+      const running = open.filter(isRunning)
       if (running.length > 0 && !this.#cancelsSagas) throw this.#blocked(open)
       await Promise.all(running.map(saga => this.#cancel(saga)))
-      if (!(await this.#pause(caller))) throw this.#blocked(open)
+      if (!(await this.#pause({ dueAt }))) throw this.#blocked(open)
     }
   }
 
-  async #cancel(saga: SagaName): Promise<void> {
+  /** [ER9] Reads a page, and records the erasure if it is about to cancel a saga. */
+  async #prepareCancellation(after: string | undefined, caller: Caller): Promise<Attempt<Page>> {
+    const page = await this.#scan(after, caller)
+    const { state, isHeld, isPending } = this.#marker
+    const saga = page.rows.find(isRunning)
+    if (saga === undefined || !this.#cancelsSagas || (isHeld && isPending))
+      return { result: page, operations: [] }
+    const writes = this.#record(
+      this.#deletedRows > 0 || state?.phase === 'deleting' ? 'deleting' : 'cancelling',
+    )
+    // [ER10] Without this check, a delayed commit could start an erasure after the tenant was erased and reopened.
+    const check: Operation = { op: 'check', keyspace, key: saga.row, version: saga.version }
+    return { result: page, operations: writes.length === 0 ? [] : [...writes, check] }
+  }
+
+  /** The journal ignores the event if the saga has completed or is irreversible. The next scan shows which. */
+  async #cancel({ type, key, journal }: TenantRow): Promise<void> {
     this.#hasCancelled = true
-    try {
-      await this.#ports.sagas.cancel(saga, saga.key, 'its tenant is being erased')
-    } catch (error) {
-      // The saga has completed, or is past its irreversible step. The next scan shows which.
-      if (!(error instanceof SagaCommandRejected)) throw error
-    }
+    const events = [{ type: 'cancel', message: 'its tenant is being erased', isAutomatic: true }] as const
+    await this.#ports.call(() => this.#ports.journals.apply({ type, key }, { id: journal?.id ?? '', events }))
   }
 
   /** [ER2] */
@@ -174,24 +222,36 @@ class Erasure {
     caller: Caller,
     selects: (row: TenantRow) => boolean,
   ): Promise<Page> {
-    const attempt = async (): Promise<Attempt<Page>> => {
-      const page = await this.#awaitSagas(after, caller)
-      const rows = page.rows.filter(selects)
-      return { result: { ...page, rows }, operations: rows.flatMap(row => this.#deletionOf(row)) }
+    const attempt = async (): Promise<Attempt<Page | undefined>> => {
+      const page = await this.#nextBatch(after, caller)
+      if (page.rows.some(hasOpenSaga)) return { result: undefined, operations: [] }
+      const rows = page.isWhole ? page.rows : page.rows.filter(selects)
+      const operations = rows.flatMap(row => deletionOf(row, this.#ports.settings))
+      if (rows.length > 0) operations.push(...this.#record(page.isWhole ? 'emptied' : 'deleting'))
+      return { result: { ...page, rows }, operations }
     }
-    const deleted = await untilCommitted(attempt, this.#ports.store.committer(caller))
-    this.#deletedRows += deleted.rows.length
-    return deleted
+    await this.#marker.renew(caller)
+    for (;;) {
+      const deleted = await this.#marker.commit(caller, attempt)
+      this.#deletedRows += deleted?.rows.length ?? 0
+      if (deleted !== undefined) return deleted
+      await this.#awaitSagas(after, caller)
+    }
   }
 
-  #deletionOf({ row, version, type, key, journal, expiresAtMs }: TenantRow): Operation[] {
-    const deletion: Operation = { op: 'delete', keyspace, key: row, version }
-    if (journal === undefined && type !== onceType) return [deletion]
-    const { settings } = this.#ports
-    return [
-      deletion,
-      ...tombstoneWrites(type, key, expiresAtMs ?? settings.nowMs(type, key) + settings.retentionMs),
-    ]
+  /** [ER10] The last page is read from the start if possible, so that its batch knows that it empties the tenant. */
+  async #nextBatch(after: string | undefined, caller: Caller): Promise<Page> {
+    const page = await this.#scan(after, caller)
+    if (page.isWhole || page.next !== undefined) return page
+    const first = await this.#scan(undefined, caller)
+    return first.isWhole && !first.rows.some(hasOpenSaga) ? first : page
+  }
+
+  #record(phase: ErasurePhase): Operation[] {
+    const marker = this.#marker
+    if (phase === 'emptied' && this.#isResumed) return marker.delete()
+    const cancelSagas = this.#cancelsSagas || (marker.isPending && marker.state?.cancelSagas === true)
+    return marker.put({ phase, cancelSagas })
   }
 
   /** Resolves to the number of pages. */
@@ -203,24 +263,13 @@ class Erasure {
     }
   }
 
+  /** [ER10] Reads the marker no earlier than the rows. So they were written before the erasure ended. */
   async #scan(after: string | undefined, caller: Caller): Promise<Page> {
-    const { store, groups } = this.#ports
-    const { journals } = groups.of(this.#prefix)
-    const { entries, more } = await store.scan(this.#prefix, after, caller, maxBatchRows)
-    const rows = entries.map(({ key: row, value, version }): TenantRow => {
-      const name = actorIn(row) as SagaName
-      // A collection entry can have any shape, including that of a journal.
-      const stored = !isAuxiliary(name) && isRow(value) ? value : undefined
-      return {
-        ...name,
-        row,
-        version,
-        journal: journals.decode(row, stored),
-        requested: stored?.outbox ?? [],
-        expiresAtMs: stored?.timers?.[timerNames.expire],
-      }
-    })
-    return { rows, next: more ? entries.at(-1)?.key : undefined }
+    const page = await scanTenant(this.#ports, this.#prefix, after, caller)
+    if (page.isWhole) this.#marker.observe(page.marker)
+    else await this.#marker.read(caller)
+    if (this.#isResumed && !this.#marker.isPending) throw new Superseded()
+    return page
   }
 
   /** Resolves to false if too little time is left for another request. */
@@ -234,12 +283,16 @@ class Erasure {
     const sagas = open
       .flatMap(row => (row.journal === undefined ? row.requested : [row]))
       .map(({ type, key }) => ({ type, key }))
+    const journal = open[0]?.journal
+    const action =
+      journal !== undefined && awaitsReporter(journal)
+        ? 'start a worker that has its onFailure, or waive that with skip'
+        : 'wait for it, or resolve it if it is parked'
     const remedy = this.#cancelsSagas
       ? 'Cancellations stay in effect'
       : 'To cancel running sagas, set cancelSagas: true'
     return new ErasureBlocked(
-      `${this.#prefix} was not erased, because saga ${sagas[0]?.type} ${sagas[0]?.key} has not finished: ` +
-        `wait for it, or resolve it if it is parked, and erase again. ${remedy}`,
+      `${this.#prefix} was not erased, because ${unfinished(sagas)}: ${action}, and erase again. ${remedy}`,
       sagas,
     )
   }
@@ -247,17 +300,18 @@ class Erasure {
   #incomplete(reason: string, cause?: unknown): ErasureIncomplete {
     return new ErasureIncomplete(
       `the erasure of ${this.#prefix} is incomplete, because ${reason}; at least ${this.#deletedRows} rows were deleted. ` +
-        "Stop the tenant's requests, and erase again",
+        (this.#marker.isPending
+          ? 'It resumes automatically: keep the tenant closed until another call of erase resolves'
+          : "Stop the tenant's requests, and erase again"),
       cause,
     )
   }
 }
 
-/** Counters and collection entries. */
-function isAuxiliary({ type }: SagaName): boolean {
-  return type.includes('#')
+function isRunning(row: TenantRow): boolean {
+  return row.journal?.failure === null && hasOpenSaga(row)
 }
 
-function hasOpenSaga({ journal, requested }: TenantRow): boolean {
-  return journal === undefined ? requested.length > 0 : !isFinished(journal)
+function unfinished([saga]: ErasureBlocked['sagas']): string {
+  return `saga ${saga?.type} ${saga?.key} has not finished`
 }

@@ -1,7 +1,7 @@
 /** The errors of erasure. */
 import { DefiniteError, IndefiniteError, SynodError } from '../../client/errors.ts'
 
-/** The tenant has unfinished sagas. Nothing was erased. */
+/** The tenant has unfinished sagas. Nothing was erased, and nothing will be. */
 export class ErasureBlocked extends DefiniteError {
   static override readonly code: string = 'SYNOD_ERASURE_BLOCKED'
   override readonly name = 'ErasureBlocked'
@@ -14,7 +14,10 @@ export class ErasureBlocked extends DefiniteError {
   }
 }
 
-/** A part of the tenant may have been erased, or its sagas cancelled. Call `erase` again to finish. */
+/**
+ * A part of the tenant may have been erased, or its sagas cancelled. An interrupted erasure resumes automatically;
+ * call `erase` again to make sure that it has finished.
+ */
 export class ErasureIncomplete extends IndefiniteError {
   static override readonly code: string = 'SYNOD_ERASURE_INCOMPLETE'
 

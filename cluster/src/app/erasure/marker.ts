@@ -1,0 +1,155 @@
+/** [ER9, ER10] One eraser's access to the marker of its tenant. Each write is conditional on the version last read. */
+import type { Operation } from '@synod/actors'
+import { type Attempt, type Found, untilCommitted } from '../../client/attempts.ts'
+import { Refused } from '../../client/errors.ts'
+import type { Log } from '../../node/log/log.ts'
+import { keyspace } from '../actors/keys.ts'
+import type { Caller } from '../environment.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import type { Store } from '../transactions/store.ts'
+import { type ErasureRow, erasureKey } from './marker-format.ts'
+
+export interface MarkerPorts {
+  readonly store: Store
+  readonly groups: Groups
+  readonly log: Log
+  level(): number
+  clusterId(): string | undefined
+}
+
+/** Another process has ended the erasure that this one was working on. */
+export class Superseded extends Error {}
+
+type MarkerState = ErasureRow['state']
+
+const markerLevel = 4
+/** The lease doubles with each resumption, so that a blocked erasure backs off. */
+const leaseMs = { first: 10_000, max: 60_000 } as const
+const renewIntervalMs = 3_000
+
+export class ErasureMarker {
+  readonly #ports: MarkerPorts
+  readonly #key: string
+  readonly #group: Group
+  /** That of the first marker that this eraser read or wrote. */
+  #id: string | undefined
+  #row: ErasureRow | undefined
+  #version = 0
+  #writtenMs: number | undefined
+  #isStorageFull = false
+
+  constructor(ports: MarkerPorts, prefix: string) {
+    this.#ports = ports
+    this.#key = erasureKey(prefix)
+    this.#group = ports.groups.of(prefix)
+  }
+
+  /** As last read or written. */
+  get state(): MarkerState | undefined {
+    return this.#row?.state
+  }
+
+  /** Whether a member would delete further rows. */
+  get isPending(): boolean {
+    return this.state !== undefined && this.state.phase !== 'emptied'
+  }
+
+  get isDue(): boolean {
+    return this.#row !== undefined && this.#row.timers.resume <= this.#group.now().earliestMs
+  }
+
+  /** Whether this eraser has written the marker, and so renews its lease. */
+  get isHeld(): boolean {
+    return this.#writtenMs !== undefined
+  }
+
+  /** Throws `Superseded`. */
+  async read(caller: Caller): Promise<void> {
+    const [found] = await this.#ports.store.readRows([{ keyspace, key: this.#key }], caller)
+    this.observe(found)
+  }
+
+  /** Accepts the result of a linearizable read. Throws `Superseded`. */
+  observe(found: Found | undefined): void {
+    this.#version = found?.version ?? 0
+    this.#row = this.#version === 0 ? undefined : (found?.value as ErasureRow)
+    this.#id ??= this.state?.id
+    if (this.#id !== this.state?.id) throw new Superseded()
+  }
+
+  /** Creates or updates the marker, and renews its lease. */
+  put(changes: Partial<MarkerState>): Operation[] {
+    const { store, level, clusterId } = this.#ports
+    const target = { keyspace, key: this.#key, version: this.#version }
+    if (this.state === undefined && level() < markerLevel) return []
+    if (this.#isStorageFull) return [{ op: 'check', ...target }]
+    const state: MarkerState = {
+      ...(this.state ?? {
+        id: store.outside.unique(),
+        phase: 'cancelling',
+        cancelSagas: false,
+        resumptions: 0,
+      }),
+      ...changes,
+      clusterId: clusterId() ?? '',
+    }
+    const durationMs = Math.min(leaseMs.first * 2 ** state.resumptions, leaseMs.max)
+    const value: ErasureRow = {
+      state,
+      timers: { resume: Math.ceil(this.#group.now().latestMs) + durationMs },
+    }
+    return [{ op: 'put', ...target, value }]
+  }
+
+  delete(): Operation[] {
+    return this.state === undefined
+      ? []
+      : [{ op: 'delete', keyspace, key: this.#key, version: this.#version }]
+  }
+
+  /** Repeats `attempt` until its operations commit. It must read the marker before it uses `put` or `delete`. */
+  async commit<Result>(caller: Caller, attempt: () => Promise<Attempt<Result>>): Promise<Result> {
+    const { store, log } = this.#ports
+    let write: Operation | undefined
+    const run = async (): Promise<Attempt<Result>> => {
+      const next = await attempt()
+      write = next.operations.find(({ key }) => key === this.#key)
+      return next
+    }
+    await this.#group.timeFor(undefined, caller)
+    try {
+      const result = await untilCommitted(run, store.committer(caller))
+      if (write?.op === 'delete') this.#row = undefined
+      if (write?.op === 'put') {
+        this.#row = write.value as ErasureRow
+        this.#id = this.#row.state.id
+        this.#writtenMs = store.outside.nowMs()
+      }
+      return result
+    } catch (error) {
+      const isFull = error instanceof Refused && error.message.includes('insufficient storage')
+      if (!isFull || write?.op !== 'put') throw error
+      // A full cluster accepts only deletions from a client, and erasing is a way to free space.
+      this.#isStorageFull = true
+      log('warn', 'the cluster is too full to record an erasure: if it is interrupted, erase again')
+      return await this.commit(caller, attempt)
+    }
+  }
+
+  /** Reads the marker, and commits the operations that `change` returns. */
+  update(caller: Caller, change: () => Operation[]): Promise<void> {
+    return this.commit(caller, async () => {
+      await this.read(caller)
+      return { result: undefined, operations: change() }
+    })
+  }
+
+  async renew(caller: Caller): Promise<void> {
+    if (
+      this.#writtenMs === undefined ||
+      this.#ports.store.outside.nowMs() < this.#writtenMs + renewIntervalMs
+    )
+      return
+    await this.update(caller, () => this.put({}))
+  }
+}

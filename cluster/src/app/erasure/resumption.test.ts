@@ -1,0 +1,160 @@
+/** Erasures whose client stops at some request. The members have no definitions. */
+import { type Application as Outside, Simulation } from '@synod/runtime/simulation'
+import { expect, test } from 'vitest'
+import type { Application } from '../application.ts'
+import { type Saga, saga } from '../sagas/definition.ts'
+import { Ledger } from '../sagas/sagas.fixture.ts'
+import { immortal, nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
+import type { EraseOptions } from './erase.ts'
+import { ErasureBlocked, ErasureIncomplete } from './errors.ts'
+import { type ErasurePhase, type ErasureRow, erasureKey } from './marker-format.ts'
+
+const Order: Saga = saga({
+  type: 'orders',
+  steps: { charge: { call: () => 1, undo: { call: () => 1 } }, paid: { wait: 'paid' } },
+})
+
+function clusterOf(sim: Simulation, outside: Outside, options: Partial<ProcessOptions>) {
+  const logs: string[] = []
+  const code: ProcessOptions = {
+    actors: [],
+    clients: 1,
+    deadlineMs: 2_000,
+    logger: (_, line) => void logs.push(line),
+    ...options,
+  }
+  const members = sim.nodes.map(node => new Process({ sim, node, outside, asleepMs: () => 0 }, code))
+  const connect = (own: Partial<ProcessOptions> = {}, life = immortal): Application =>
+    (members[0] as Process).connect(members, life, () => false, own)
+  const app = connect({ actors: [Ledger], worker: false, deadlineMs: 60_000 })
+  const phase = (prefix = 'acme/'): ErasurePhase | undefined =>
+    members
+      .flatMap(({ replicas }) => replicas)
+      .map(({ feed }) => feed.kept(erasureKey(prefix))?.row as ErasureRow | undefined)
+      .find(row => row !== undefined)?.state.phase
+  return {
+    app,
+    logs,
+    connect,
+    phase,
+    sleep: (ms: number) => outside.sleep(ms),
+    count: async (prefix = 'acme/') => (await app.list(Ledger, prefix)).length,
+    fill: (length: number, prefix = 'acme/') =>
+      app.transaction(tx =>
+        Promise.all(Array.from({ length }, (_, at) => tx.get(Ledger, prefix + at).append('x'))),
+      ),
+    /** Leaves a saga that cannot be compensated until a worker connects. */
+    async startOrder(): Promise<void> {
+      const worker = connect({ sagas: [Order] })
+      await worker.transaction(tx => tx.run(Order, 'acme/order'))
+      await worker.end()
+    },
+    /** Freezes an eraser at its first request in this phase. Resolves to the function that lets it finish. */
+    async freezeIn(
+      at: ErasurePhase,
+      prefix = 'acme/',
+      eraseOptions?: EraseOptions,
+    ): Promise<() => Promise<unknown>> {
+      const [frozen, thawed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+      let gate: Promise<void> | undefined
+      const sending = async <T>(send: () => Promise<T>): Promise<T> => {
+        if (phase(prefix) === at) gate = thawed.promise
+        if (gate !== undefined) frozen.resolve()
+        await gate
+        return await send()
+      }
+      const client = connect(
+        { deadlineMs: 60_000 },
+        { sending, hears: promise => promise.finally(() => gate) },
+      )
+      const outcome = client.erase(prefix, eraseOptions).catch(error => error)
+      await frozen.promise
+      return () => {
+        thawed.resolve()
+        return outcome
+      }
+    },
+    async untilEnded(prefix = 'acme/'): Promise<void> {
+      while (phase(prefix) !== undefined) await outside.sleep(100)
+    },
+  }
+}
+
+function play(
+  options: Partial<ProcessOptions>,
+  program: (cluster: ReturnType<typeof clusterOf>) => Promise<void>,
+) {
+  const sim = new Simulation({ seed: 1, nodes: nodesFor(options.replicas) })
+  return sim.play(outside => program(clusterOf(sim, outside, options)), { maxMs: 120_000 })
+}
+
+const cancel = { cancelSagas: true }
+
+test.each([undefined, 3])(
+  '[ER9, ER10] members finish an erasure, and its client then deletes no more (replicas: %s)',
+  replicas =>
+    play({ replicas }, async ({ fill, count, freezeIn, untilEnded, logs }) => {
+      await fill(260)
+      const thaw = await freezeIn('deleting')
+      expect(await count()).toBe(10)
+      await untilEnded()
+      expect(await count()).toBe(0)
+      expect(logs.filter(line => line.includes('resuming'))).toEqual([
+        'resuming the interrupted erasure of acme/',
+      ])
+      await fill(100)
+      expect(await thaw()).toBeInstanceOf(ErasureIncomplete)
+      expect(await count()).toBe(100)
+    }),
+)
+
+test('[ER10] members delete nothing after the batch that emptied the tenant', () =>
+  play({}, async ({ fill, count, freezeIn, untilEnded }) => {
+    await fill(260)
+    await freezeIn('emptied')
+    expect(await count()).toBe(0)
+    await fill(1)
+    await untilEnded()
+    expect(await count()).toBe(1)
+  }))
+
+test('[ER9, ER11] an erasure that was cancelling sagas stays pending until they are compensated', () =>
+  play({}, async ({ connect, fill, count, startOrder, freezeIn, untilEnded, logs, sleep }) => {
+    await Promise.all([fill(1), startOrder()])
+    await freezeIn('cancelling', 'acme/', cancel)
+    await expect(connect().erase('acme/')).rejects.toThrow('resumes automatically')
+    while (!logs.some(line => line.includes('saga orders acme/order has not finished'))) await sleep(100)
+    expect(await count()).toBe(1)
+    connect({ sagas: [Order] })
+    await untilEnded()
+    expect(await count()).toBe(0)
+  }))
+
+test('[ER11] blocked erasures renew their marker while they wait, and leave none', () =>
+  play({ deadlineMs: 12_000 }, async ({ connect, startOrder, phase, logs, sleep }) => {
+    await startOrder()
+    const erase = () => expect(connect().erase('acme/', cancel)).rejects.toThrow(ErasureBlocked)
+    await Promise.all([erase(), sleep(11_000).then(erase)])
+    await sleep(500)
+    expect(phase()).toBeUndefined()
+    expect(logs.join()).not.toContain('resuming')
+  }))
+
+test('[ER12] a cluster with another ID resumes only the erasures that have deleted rows', () =>
+  play({ clusterId: () => 'restored' }, async ({ app, fill, count, startOrder, freezeIn, untilEnded }) => {
+    await Promise.all([fill(1), fill(260, 'globex/'), startOrder()])
+    await Promise.all([freezeIn('cancelling', 'acme/', cancel), freezeIn('deleting', 'globex/')])
+    await Promise.all([untilEnded(), untilEnded('globex/')])
+    expect([await count(), await count('globex/')]).toEqual([1, 0])
+    expect(await app.sagas.status(Order, 'acme/order')).toMatchObject({ state: 'waiting' })
+  }))
+
+test('[ER9] below cluster version 4, an erasure writes no marker', () =>
+  play({ level: () => 3 }, async ({ app, connect, startOrder, phase, sleep }) => {
+    await startOrder()
+    const erased = app.erase('acme/', cancel)
+    await sleep(500)
+    expect(phase()).toBeUndefined()
+    connect({ sagas: [Order] })
+    expect(await erased).toEqual({ rows: 1 })
+  }))

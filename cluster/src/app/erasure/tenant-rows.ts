@@ -1,0 +1,83 @@
+/** Reads the rows of a tenant in pages, and builds their deletions. */
+import type { Operation } from '@synod/actors'
+import type { Found } from '../../client/attempts.ts'
+import { actorIn, keyspace } from '../actors/keys.ts'
+import { isRow } from '../actors/row.ts'
+import type { Caller } from '../environment.ts'
+import type { Groups } from '../groups/groups.ts'
+import { onceType, type RecordSettings } from '../idempotency/records.ts'
+import { isDeletable } from '../sagas/journal.ts'
+import { type StoredJournal, timerNames } from '../sagas/journal-format.ts'
+import type { SagaName } from '../sagas/journal-store.ts'
+import type { Store } from '../transactions/store.ts'
+import { erasureKey } from './marker-format.ts'
+import { tombstoneWrites } from './tombstones.ts'
+
+/** A record takes two of the 1,000 operations of a transaction. */
+const maxBatchRows = 250
+
+export interface TenantRow extends SagaName {
+  readonly row: string
+  readonly version: number
+  readonly journal: StoredJournal | undefined
+  /** The sagas that the actor has requested with `context.run`, and that have not started. */
+  readonly requested: readonly SagaName[]
+  readonly expiresAtMs: number | undefined
+}
+
+export interface Page {
+  readonly rows: readonly TenantRow[]
+  /** The marker of the erasure, if it is on this page. It is not one of `rows`. */
+  readonly marker: Found | undefined
+  /** Whether the tenant has no other page. */
+  readonly isWhole: boolean
+  /** The seek key of the next page, if there is one. */
+  readonly next: string | undefined
+}
+
+export async function scanTenant(
+  { store, groups }: { readonly store: Store; readonly groups: Groups },
+  prefix: string,
+  after: string | undefined,
+  caller: Caller,
+): Promise<Page> {
+  const { journals } = groups.of(prefix)
+  const { entries, more } = await store.scan(prefix, after, caller, maxBatchRows)
+  const marker = entries.find(({ key }) => key === erasureKey(prefix))
+  const others = entries.filter(entry => entry !== marker)
+  const rows = others.map(({ key: row, value, version }): TenantRow => {
+    const name = actorIn(row) as SagaName
+    // A collection entry can have any shape, including that of a journal.
+    const stored = !isAuxiliary(name) && isRow(value) ? value : undefined
+    return {
+      ...name,
+      row,
+      version,
+      journal: journals.decode(row, stored),
+      requested: stored?.outbox ?? [],
+      expiresAtMs: stored?.timers?.[timerNames.expire],
+    }
+  })
+  return { rows, marker, isWhole: after === undefined && !more, next: more ? entries.at(-1)?.key : undefined }
+}
+
+export function deletionOf(
+  { row, version, type, key, journal, expiresAtMs }: TenantRow,
+  settings: RecordSettings,
+): Operation[] {
+  const deletion: Operation = { op: 'delete', keyspace, key: row, version }
+  if (journal === undefined && type !== onceType) return [deletion]
+  return [
+    deletion,
+    ...tombstoneWrites(type, key, expiresAtMs ?? settings.nowMs(type, key) + settings.retentionMs),
+  ]
+}
+
+/** Counters and collection entries. */
+export function isAuxiliary({ type }: SagaName): boolean {
+  return type.includes('#')
+}
+
+export function hasOpenSaga({ journal, requested }: TenantRow): boolean {
+  return journal === undefined ? requested.length > 0 : !isDeletable(journal)
+}
