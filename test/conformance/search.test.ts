@@ -107,7 +107,7 @@ describe('sagas', () => {
     ['rejectedClaimCounts', 'saga-small', 'SG1'],
     ['serviceForgetsKey', 'saga-small', 'SG11'],
     ['eraseActsAsOperator', 'saga-irreversible', 'SG21'],
-    ['irreversibleDropped', 'saga-irreversible', 'SG21'],
+    ['irreversibleDropped', 'saga-irreversible', 'SG19'],
     ['retiredStepReturns', 'saga-irreversible', 'SG5'],
     ['irreversibleNotAdopted', 'saga-irreversible-added', 'SG21'],
     ['compensationNotHeld', 'saga-irreversible-added', 'SG21'],

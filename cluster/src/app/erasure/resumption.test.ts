@@ -29,7 +29,7 @@ function clusterOf(sim: Simulation, outside: Outside, options: Partial<ProcessOp
   const app = connect({ actors: [Ledger], worker: false, deadlineMs: 60_000 })
   const phase = (prefix = 'acme/'): ErasurePhase | undefined =>
     members
-      .flatMap(({ replicas }) => replicas)
+      .flatMap(({ replicas }) => replicas.filter(({ leads }) => leads))
       .map(({ feed }) => feed.kept(erasureKey(prefix))?.row as ErasureRow | undefined)
       .find(row => row !== undefined)?.state.phase
   return {
