@@ -1,6 +1,6 @@
 /** The work that no caller asks for: due timers, sagas and erasures that resume, and cleanup. */
 import { usageError } from '@synod/runtime/protocol'
-import { detached } from '../client/tracing.ts'
+import { detached, inSpan } from '../client/tracing.ts'
 import type { Log } from '../node/log/log.ts'
 import type { ActorCalls } from './actors/actor-calls.ts'
 import type { TimerFailure } from './actors/draft.ts'
@@ -23,7 +23,8 @@ import { nowhereIn } from './queries/catch-up.ts'
 import type { RemoteClient } from './remote/client.ts'
 import type { SagaEngine } from './sagas/engine.ts'
 import { timerNames } from './sagas/journal-format.ts'
-import { drainOutbox } from './schedules/outbox.ts'
+import { restoredSpan } from './sagas/step-spans.ts'
+import { drainOutbox, type OutboxPorts } from './schedules/outbox.ts'
 import { dueTimers } from './schedules/timers.ts'
 import type { Store } from './transactions/store.ts'
 import type { Transaction } from './transactions/transaction.ts'
@@ -132,8 +133,12 @@ export class BackgroundWork {
     if (type === onceType) return await calls.admit(`${type} timer`, key, fire)
     const { feed, now } = groups.of(row)
     const kept = offered ?? feed.kept(row)?.row
-    const transaction = <Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result> =>
-      calls.run(`${type} outbox`, key, transact(body))
+    const transaction: OutboxPorts['transaction'] = (body, trace) => {
+      const parent = trace && restoredSpan(trace)
+      // A process without an SDK has no span of its own, and passes the trace on.
+      const traced = (caller: Caller): Caller => ({ ...caller, spans: caller.spans ?? (parent && [parent]) })
+      return inSpan(parent, () => calls.run(`${type} outbox`, key, caller => transact(body)(traced(caller))))
+    }
     const ports = { sagas: registry.sagas, log, transaction }
     const failure = kept?.outbox && (await drainOutbox(ports, actor, key, kept.outbox))
     if (kept?.outbox !== undefined && dueTimers(kept, now).length === 0) return failure

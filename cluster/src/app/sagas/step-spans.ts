@@ -9,7 +9,7 @@ import {
   SpanKind,
   trace,
 } from '@opentelemetry/api'
-import { type CallSpan, callerTrace, isTracing, linkTo, startSpan } from '../../client/tracing.ts'
+import { CallSpan, callerTrace, isTracing, linkTo, startSpan } from '../../client/tracing.ts'
 import { stepNamed, type Task } from './journal.ts'
 import type { StoredJournal, StoredTrace } from './journal-format.ts'
 
@@ -35,6 +35,12 @@ export function spanContextOf({ traceparent, tracestate }: StoredTrace): SpanCon
   const [, traceId = '', spanId = '', flags] = traceparent.split('-')
   const state = tracestate !== undefined && { traceState: createTraceState(tracestate) }
   return { traceId, spanId, traceFlags: Number(flags), isRemote: true, ...state }
+}
+
+/** The inverse of `storedTraceOf`. The span records nothing, and needs no SDK. */
+export function restoredSpan(stored: StoredTrace): CallSpan {
+  const span = trace.wrapSpanContext(spanContextOf(stored))
+  return new CallSpan(span, trace.setSpan(ROOT_CONTEXT, span).setValue(depthKey, stored.depth))
 }
 
 export interface StepOrigin {
