@@ -1,0 +1,89 @@
+/**
+ * [OQ15] The normal form of a function: the decision tree of the operations that it applies to its arguments, found by
+ * symbolic execution. It has no variable names or control-flow syntax. Captured constants appear as their values, and
+ * helpers are inlined. Equal forms imply equal results, but equivalent functions can have different forms.
+ *
+ * Digests of the form are stored and sent, so a change to it causes rebuilds, and scans during an upgrade.
+ */
+import { type AnyFunction, capturedScopes } from './captured.ts'
+import { describeConstant, digest, isPrimitive, standardGlobals } from './constants.ts'
+import { invoke } from './interpreter.ts'
+import { type Analysis, Closure, Path, PathEnd, Symbolic, unsupported } from './path.ts'
+import { isNative, parseFunction } from './syntax.ts'
+
+/** The digest, or the reason why there is none. */
+export type NormalForm =
+  | { readonly digest: string; readonly obstacle?: undefined }
+  | { readonly digest?: undefined; readonly obstacle: string }
+
+/** The number of paths can be exponential. */
+const maxSteps = 100_000
+const maxCallbackLevels = 8
+
+/** Parameters beyond `arity` are undefined. Of the application's code, only getters of captured objects run. */
+export function normalForm(target: AnyFunction, arity: number): NormalForm {
+  const analysis = new FunctionAnalysis()
+  try {
+    return { digest: analysis.digestOf(analysis.closureOf(target), 0, arity) }
+  } catch (error) {
+    return { obstacle: error instanceof Error ? error.message : String(error) }
+  }
+}
+
+class FunctionAnalysis implements Analysis {
+  readonly #closures = new Map<AnyFunction, Closure>()
+  readonly #constants = new Map<unknown, string>()
+  #steps = 0
+
+  step(): void {
+    if (++this.#steps > maxSteps) unsupported('too many branches')
+  }
+
+  closureOf(target: AnyFunction): Closure {
+    if (isNative(target)) unsupported('a native or bound function')
+    let scopes: ReturnType<typeof capturedScopes> | undefined
+    const captured = (name: string): unknown => {
+      scopes ??= capturedScopes(target)
+      const scope = scopes.find(one => Object.hasOwn(one, name))
+      if (scope !== undefined) return scope[name]
+      if (standardGlobals.has(name)) return new Symbolic(name)
+      return name in globalThis ? Reflect.get(globalThis, name) : unsupported(`${name}, which cannot be read`)
+    }
+    const closure =
+      this.#closures.get(target) ?? new Closure(parseFunction(target), { variables: new Map(), captured })
+    this.#closures.set(target, closure)
+    return closure
+  }
+
+  describe(value: unknown, level: number): string {
+    if (value instanceof Symbolic)
+      return value.term ?? unsupported('`this`, `arguments` or a captured counter')
+    if (value instanceof Closure) return `function ${this.digestOf(value, level + 1)}`
+    const describeOther = (other: unknown): string =>
+      typeof other === 'function'
+        ? this.describe(this.closureOf(other as AnyFunction), level)
+        : unsupported('a symbol or an instance of a class')
+    if (isPrimitive(value) || typeof value === 'function') return describeConstant(value, describeOther)
+    const text = this.#constants.get(value) ?? `constant ${digest(describeConstant(value, describeOther))}`
+    this.#constants.set(value, text)
+    return text
+  }
+
+  digestOf(closure: Closure, level: number, arity = closure.syntax.params.length): string {
+    if (level > maxCallbackLevels) unsupported('recursion')
+    const args = Array.from({ length: arity }, (_, at) => new Symbolic(`$${level}.${at}`))
+    // Each path runs from the start, so the interpreter never copies its state.
+    const explore = (choices: readonly boolean[]): string => {
+      const path = new Path(this, level, choices)
+      try {
+        return path.end('return', [invoke({ path, depth: 0 }, closure, args)])
+      } catch (end) {
+        if (!(end instanceof PathEnd)) throw end
+        if (end.condition === undefined) return path.text
+        const [yes, no] = [explore([...choices, true]), explore([...choices, false])]
+        return path.text + (yes === no ? yes : digest(`if(${end.condition}){${yes}}{${no}}`))
+      }
+    }
+    return digest(explore([]))
+  }
+}
