@@ -20,6 +20,8 @@ export interface IndexDefinition<Row = unknown> {
   readonly table: string
   /** A stored index with another fingerprint is rebuilt. */
   readonly fingerprint: string
+  /** Whether an index that was stored with this other fingerprint can be kept. */
+  accepts?(stored: string): boolean
   /** Whether the fingerprint determines all results. Otherwise each row's position is stored, and there is no tally. */
   readonly pure: boolean
   /** The results do not depend on the row's value, so updates are skipped. */
@@ -136,7 +138,10 @@ function indexFor(indexes: Indexes, definition: IndexDefinition): Index {
     ({ definition: one }) => one.name === name && one.table === table && one.pure === pure,
   )
   if (old?.definition === definition) return old
-  if (old?.definition.fingerprint === fingerprint) {
+  if (
+    old &&
+    (old.definition.fingerprint === fingerprint || definition.accepts?.(old.definition.fingerprint))
+  ) {
     return { ...old, definition, revalidation: undefined }
   }
   // Stored positions allow a rebuild in place, which writes only the entries that differ.

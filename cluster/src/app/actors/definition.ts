@@ -1,5 +1,8 @@
 /** Defines actors for applications: plain state, and synchronous methods that change it. */
 import { type Nothing, type Synchronous, usageError } from '@synod/runtime/protocol'
+import { suggestion } from '../../config/nearest.ts'
+import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { warnOnce } from '../../config/warnings.ts'
 import type { Collection } from '../collections/collection.ts'
 import type { IndexKey } from '../queries/encoding.ts'
 import type { ArgsOf, Saga, Steps } from '../sagas/definition.ts'
@@ -100,10 +103,15 @@ export interface Definition<
   >
   /**
    * Secondary indexes for `find` and `take`. Each function must depend only on the state and key. Each member stores
-   * its own indexes, and rebuilds one when the source text of its function changes.
+   * its own indexes, and rebuilds one when its function changes, or a constant or helper that the function uses.
    */
   readonly index?: Index & IndexFunctions<State>
-  /** By index; default 1. Raise it to rebuild an index after changing a constant or helper that its function uses. */
+  /**
+   * By index: an identity of 1 to 100 characters, for a function that Synod does not recognize after bundling. Functions
+   * with the same ID are assumed to be equal, so change the ID whenever the results change.
+   */
+  readonly indexIds?: Readonly<Record<string, string>>
+  /** By index; default 1. Raise it to rebuild an index after a change that Synod cannot detect, as in a class instance. */
   readonly indexVersions?: Readonly<Record<string, number>>
   /**
    * The schema version of the state. Calls to an actor that was stored with a higher version throw `NewerState`.
@@ -218,6 +226,33 @@ export type Taken<Type extends Actor> = Omit<Ref<Phantom<Type>['on']>, 'key'> & 
   readonly key: string
 }
 
+type AnyDefinition = Actor['definition']
+
+const checkDefinition = warnOnUnknownOptions<AnyDefinition>(
+  'actor',
+  {
+    type: true,
+    state: true,
+    alwaysStore: true,
+    initialStateRevision: true,
+    on: true,
+    timers: true,
+    index: true,
+    indexIds: true,
+    indexVersions: true,
+    version: true,
+    schema: true,
+    migrate: true,
+  },
+  { methods: 'on', handlers: 'on', indices: 'index', initialState: 'state', migrations: 'migrate' },
+)
+const checkSchemas = warnOnUnknownOptions<NonNullable<AnyDefinition['schema']>>(
+  'schema',
+  { state: true, args: true, entries: true },
+  { arguments: 'args' },
+)
+
+const maxIndexIdLength = 100
 const typeForm = /^[A-Za-z][\w.-]{0,62}$/
 
 /**
@@ -245,6 +280,7 @@ export function actor<
 ): Actor<On, State, Index> {
   const { type, state, on, timers = {}, index = {} } = definition
   checkType(type)
+  warnOnUnknownNames(definition as unknown as AnyDefinition)
   for (const [name, part] of Object.entries({ state, ...on, ...timers, ...index })) {
     if (typeof part !== 'function') throw usageError(`actor type ${type}: ${name} is not a function`)
   }
@@ -254,7 +290,38 @@ export function actor<
     throw usageError(`actor type ${type}: initialStateRevision must be an integer of at least 1`)
   }
   checkIndexVersions(type, Object.keys(index), definition.indexVersions)
+  checkIndexIds(type, Object.keys(index), definition.indexIds)
   return { type, definition: definition as unknown as Actor['definition'], file: definingFile() }
+}
+
+/** [AP110] */
+function warnOnUnknownNames(definition: AnyDefinition): void {
+  const { type, on, schema } = definition
+  checkDefinition(definition, `actor type ${type}`)
+  if (schema && '~standard' in Object(schema))
+    warnOnce('SYNOD_UNKNOWN_OPTION', `actor type ${type} ignores its schema; did you mean { state: schema }?`)
+  else checkSchemas(schema, `schema of actor type ${type}`)
+  const methodNames = Object.keys(on ?? {})
+  for (const name of Object.keys(schema?.args ?? {})) {
+    if (methodNames.includes(name)) continue
+    const problem = `schema.args of actor type ${type} ignores the unknown method ${JSON.stringify(name)}`
+    warnOnce('SYNOD_UNKNOWN_OPTION', `${problem}; ${suggestion(name, methodNames)}`)
+  }
+}
+
+function checkIndexIds(type: string, names: readonly string[], ids: unknown = {}): void {
+  if (typeof ids !== 'object' || ids === null)
+    throw usageError(`actor type ${type}: indexIds must be an object, like { ${names[0] ?? 'name'}: 'v1' }`)
+  for (const [name, id] of Object.entries(ids)) {
+    if (!names.includes(name))
+      throw usageError(
+        `actor type ${type}: indexIds names ${name}, which is not an index; ${suggestion(name, names)}`,
+      )
+    if (typeof id !== 'string' || id === '' || id.length > maxIndexIdLength)
+      throw usageError(
+        `actor type ${type}: indexIds.${name} must be a string of 1 to ${maxIndexIdLength} characters`,
+      )
+  }
 }
 
 function checkIndexVersions(type: string, names: readonly string[], versions: unknown = {}): void {

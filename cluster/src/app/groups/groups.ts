@@ -9,6 +9,7 @@ import type { Caller, Outside } from '../environment.ts'
 import { RecordIndex } from '../idempotency/record-index.ts'
 import { Choices, type Share } from '../queries/choices.ts'
 import { Indexes } from '../queries/indexes.ts'
+import { ScanCounters } from '../queries/scan-reports.ts'
 import type { RemoteClient } from '../remote/client.ts'
 import { JournalIndex } from '../sagas/journal-index.ts'
 import type { ChangeFeed } from '../watch/change-feed.ts'
@@ -33,6 +34,7 @@ export class Group {
   readonly replica: Replica
   readonly feed: ChangeFeed
   readonly indexes: Indexes
+  readonly scans = new ScanCounters()
   readonly choices: Choices
   readonly journals: JournalIndex
   readonly records: RecordIndex

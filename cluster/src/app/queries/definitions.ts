@@ -1,9 +1,10 @@
 /** The stored indexes of an application's replica: the keys of each type, and the application's own (AP38, AP54). */
-import { createHash } from 'node:crypto'
+
 import type { IndexDefinition } from '@synod/actors'
 import type { Actor } from '../actors/definition.ts'
 import { actorIn } from '../actors/keys.ts'
 import { onceType } from '../idempotency/records.ts'
+import { storedFingerprint } from '../index-identity/identity.ts'
 import { systemIndexes } from '../system-indexes.ts'
 import { afterElements } from './encoding.ts'
 import { keyOf, positionIn } from './index-values.ts'
@@ -47,7 +48,7 @@ export class IndexDefinitions {
     return this.#all
   }
 
-  /** Adds or replaces the indexes of a type. It runs no application code. */
+  /** Adds or replaces the indexes of a type. It calls none of the type's functions. */
   define(actor: Actor): void {
     if (this.#types.get(actor.type)?.actor === actor) return
     const own = Object.keys(actor.definition.index ?? {}).map(name => applicationIndex(actor, name))
@@ -58,15 +59,17 @@ export class IndexDefinitions {
 
 function applicationIndex(actor: Actor, name: string): IndexDefinition {
   const { type } = actor
+  const { fingerprint, accepts } = storedFingerprint(actor, name)
   return {
     ...rowIndex({
       name: storedName(type, name),
-      version: fingerprintOf(actor, name),
+      version: fingerprint,
       position(row, kept) {
         const position = positionIn(actor, name, { row, kept })
         return position === null ? unknownPrefix + keyOf(row) : position
       },
     }),
+    accepts,
     pure: false,
     // It runs for every write of every type, so it allocates nothing.
     covers(item) {
@@ -75,13 +78,4 @@ function applicationIndex(actor: Actor, name: string): IndexDefinition {
       return isType && item.startsWith(namePrefix)
     },
   }
-}
-
-/** [OQ9] The source of `state` stands for the initial state, whose value may differ in each evaluation. */
-function fingerprintOf({ definition }: Actor, name: string): string {
-  const { index, indexVersions, version = 1, migrate, state, initialStateRevision = 1 } = definition
-  const parts = [index?.[name], indexVersions?.[name] ?? 1, version, migrate, state, initialStateRevision]
-  return createHash('sha256')
-    .update(JSON.stringify(parts.map(String)))
-    .digest('base64url')
 }

@@ -9,16 +9,32 @@ import type { Change, ChangeFeed } from '../watch/change-feed.ts'
 import type { Candidates } from './choices.ts'
 import { keyIndex, storedName, unknownPrefix } from './definitions.ts'
 import { encode, type IndexKey, keyAt } from './encoding.ts'
+import { keyOf } from './index-values.ts'
 import { type Keys, keysUnder, mapped } from './key-ranges.ts'
 import { namePrefix } from './row-index.ts'
 import { inRowOrder } from './row-order.ts'
-import { type Entry, firstRows, maxUnknown, type Seek, type SeekPage } from './seek.ts'
+import {
+  type Entry,
+  firstRows,
+  type Interval,
+  maxUnknown,
+  rowRangeOf,
+  type Seek,
+  type SeekPage,
+} from './seek.ts'
 import { Validation } from './validation.ts'
 
 /** An index of the application. Where it is undefined, the index of keys is meant. */
 export interface NamedIndex {
   readonly actor: Actor
   readonly index: string
+}
+
+/** What a read needs: an index, or only the rows. */
+type Needs = NamedIndex | undefined | 'rows'
+
+export function needsOfList(interval: Interval): Needs {
+  return rowRangeOf('', interval) && 'rows'
 }
 
 /** Why an index cannot be read yet. */
@@ -49,11 +65,7 @@ export class Indexes {
    * [OQ11] Calls `read` once the index is usable, synchronously if possible. Rejects with `Unavailable` after `dueAt`.
    * The other methods may only be called within `read`.
    */
-  whenReady<Result>(
-    wanted: NamedIndex | undefined,
-    dueAt: number,
-    read: () => Result,
-  ): Result | Promise<Result> {
+  whenReady<Result>(wanted: Needs, dueAt: number, read: () => Result): Result | Promise<Result> {
     const { point } = this.#feed
     const attempt = (): Delay | { readonly result: Result } => {
       try {
@@ -76,7 +88,9 @@ export class Indexes {
       }
       return outcome.result
     }
-    return 'result' in outcome ? outcome.result : retry().finally(wanted && this.#enqueue(wanted.actor))
+    return 'result' in outcome
+      ? outcome.result
+      : retry().finally(typeof wanted === 'object' ? this.#enqueue(wanted.actor) : undefined)
   }
 
   /** Returns the function that ends the wait. */
@@ -87,9 +101,9 @@ export class Indexes {
     return () => queue.delete(query)
   }
 
-  #delay(wanted: NamedIndex | undefined, point: number): Delay | undefined {
+  #delay(wanted: Needs, point: number): Delay | undefined {
     const feed = this.#feed
-    if (wanted !== undefined) {
+    if (typeof wanted === 'object') {
       const { actor } = wanted
       const [oldest = wanted] = this.#waiting.get(actor.type) ?? []
       if (oldest.actor !== actor)
@@ -100,6 +114,7 @@ export class Indexes {
     // A replica that has restarted or left its group must not respond with an older state.
     if (keys === undefined || feed.isRebuilding || feed.point < point)
       return { reason: 'the replica is catching up', retryMs: pollMs }
+    if (wanted === 'rows') return undefined
     if (!keys.isReady) return building('the index of actor keys', keys)
     if (wanted === undefined) return undefined
     const { actor, index: name } = wanted
@@ -157,12 +172,18 @@ export class Indexes {
 
   /** A page of the actors of a type, in key order. */
   seekKeys(type: string, seek: Seek): SeekPage {
-    const entries = mapped(this.#keys(type, seek), key => this.#entry(type, key, key))
-    return { ...firstRows(entries, seek.limit), unknown: [] }
+    const range = rowRangeOf(type, seek)
+    const entries = range
+      ? mapped(this.#feed.rows(range.prefix, range.after), change => ({
+          ...change,
+          position: keyOf(change.row),
+        }))
+      : mapped(this.#keys(type, seek), key => this.#entry(type, key, key))
+    return { ...firstRows(entries, seek.limit, seek.maxBytes), unknown: [] }
   }
 
   /** A page of an index. */
-  seek(actor: Actor, name: string, { exact, from, to, reverse, limit }: Seek): SeekPage {
+  seek(actor: Actor, name: string, { exact, from, to, reverse, limit, maxBytes }: Seek): SeekPage {
     const index = this.#index(actor, name)
     const end = to === undefined || to > unknownPrefix ? unknownPrefix : to
     const positions =
@@ -177,7 +198,10 @@ export class Indexes {
             key => exact + key,
           )
     const entries = mapped(positions, position => this.#entry(actor.type, keyAt(position), position))
-    return { ...firstRows(entries, limit), unknown: exact === undefined ? this.unknown(actor, name) : [] }
+    return {
+      ...firstRows(entries, limit, maxBytes),
+      unknown: exact === undefined ? this.unknown(actor, name) : [],
+    }
   }
 
   /** The actors of a type, in row order. */

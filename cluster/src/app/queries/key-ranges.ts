@@ -3,7 +3,7 @@ import { endOfPrefix, type IndexReader, type IndexScan } from '@synod/actors'
 
 export type Keys = Generator<string, undefined>
 
-export function* mapped<To>(items: Iterable<string>, map: (item: string) => To): Generator<To, undefined> {
+export function* mapped<From, To>(items: Iterable<From>, map: (item: From) => To): Generator<To, undefined> {
   for (const item of items) yield map(item)
 }
 

@@ -1,16 +1,14 @@
 /** Lists actors page by page. Without `maxAgeMs`, a list includes every acknowledged change. */
-import { sizeOf } from '@synod/actors'
-import { type Json, rangeError, usageError } from '@synod/runtime/protocol'
+import { rangeError, usageError } from '@synod/runtime/protocol'
 import { ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
+import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { Actor, Methods, StateOf } from '../actors/definition.ts'
-import { actorIn } from '../actors/keys.ts'
 import type { Caller } from '../environment.ts'
-import { encode } from './encoding.ts'
-import { valueIn } from './index-values.ts'
 import { findQuery, listQuery, type Query } from './query.ts'
-import { type Listed, Readable, type Unreadable } from './readable.ts'
-import { beyond, contains, maxPageBytes } from './seek.ts'
-import { type ListPorts, sourceFor } from './sources.ts'
+import type { Listed, Unreadable } from './readable.ts'
+import { maxPageBytes } from './seek.ts'
+import { inOrder, longestList } from './selection.ts'
+import { type ListPorts, select } from './sources.ts'
 
 /** Order, pagination and staleness for `list` and `find`. */
 export interface ListOptions extends ReadOptions {
@@ -32,7 +30,11 @@ export interface Listing<State> extends ReadonlyArray<Listed<State>> {
   readonly ageMs?: number
 }
 
-const longestList = 10_000
+const checkNames = warnOnUnknownOptions<ListOptions>(
+  'list',
+  { maxAgeMs: true, reverse: true, after: true, limit: true },
+  { cursor: 'after', next: 'after', offset: 'after', descending: 'reverse', pageSize: 'limit' },
+)
 
 /** Throws a `RangeError` if there are too many actors for a list without a `limit`, or if their states are too large. */
 export async function list<On extends Methods, State extends object>(
@@ -42,7 +44,8 @@ export async function list<On extends Methods, State extends object>(
   options: ListOptions,
   caller: Caller,
 ): Promise<Listing<State>> {
-  return run(ports, new Readable(actor), listQuery(actor, prefix, options), options, caller)
+  checkNames(options)
+  return run(ports, listQuery(actor, prefix, options), options, caller)
 }
 
 /** The same for the actors that match a value or a range of an index. */
@@ -54,56 +57,44 @@ export async function find<Type extends Actor>(
   options: ListOptions,
   caller: Caller,
 ): Promise<Listing<StateOf<Type>>> {
-  const query = findQuery(actor, name, match, options)
-  const found = new Readable(actor as Actor<Methods, StateOf<Type>>, false, change => {
-    const value = valueIn(actor, name, change)
-    // A function that reads a clock or a variable may no longer give the indexed value.
-    return value !== undefined && contains(query.interval, encode(value) + actorIn(change.row)?.key)
-  })
-  return run(ports, found, query, options, caller)
+  checkNames(options, 'find')
+  return run(ports, findQuery(actor, name, match, options), options, caller)
 }
 
 async function run<State extends object>(
   ports: ListPorts,
-  found: Readable<State>,
   query: Query,
   options: ListOptions,
   caller: Caller,
 ): Promise<Listing<State>> {
   checkOptions(options)
   const { type } = query.actor
-  const { states, unreadable } = found
   const { limit = longestList + 1 } = options
   const bound = ageBoundOf(options)
-  const source = await sourceFor(ports, query, { bound, hasLimit: options.limit !== undefined }, caller)
-  let { interval } = query
+  const { selections, ageMs } = await select(ports, { query, limit, bound, caller })
+  const states: Listed<State>[] = []
+  const unreadable = selections.flatMap(({ unknown }) => unknown)
   let bytes = 0
-  let skipped = 0
-  for (;;) {
-    // Pages grow with the skipped rows, so that a short list does not request them one by one.
-    const pending = source.seek({
-      ...interval,
-      limit: limit - states.length + Math.min(skipped, longestList),
-    })
-    const { entries, unknown, more } = pending instanceof Promise ? await pending : pending
-    if (interval === query.interval) for (const change of unknown) found.add(change)
-    for (const entry of entries) {
-      if (found.add(entry)) bytes += sizeOf(entry.kept as unknown as Json)
-      else skipped += 1
-      if (unreadable.length > longestList) throw tooManyUnreadable(type, unreadable)
-      if (states.length > longestList) throw tooMany(type, query.prefix)
-      if (bytes > maxPageBytes) throw tooLarge(states.length - 1)
-      if (states.length >= limit) return listing(found, bound && source.ageMs, query.cursorAt(entry.position))
-    }
-    const last = entries.at(-1)
-    if (!more || last === undefined) return listing(found, bound && source.ageMs)
-    interval = beyond(interval, last.position)
+  // A selection that omits rows reaches one of these limits on its own.
+  for (const { position, result, size } of inOrder(
+    selections.flatMap(({ items }) => items),
+    query.interval,
+  )) {
+    if ('state' in result) states.push(result as Listed<State>)
+    else unreadable.push(result)
+    bytes += size
+    if (unreadable.length > longestList) throw tooManyUnreadable(type, unreadable)
+    if (states.length > longestList) throw tooMany(type, query.prefix)
+    if (bytes > maxPageBytes) throw tooLarge(states.length - 1)
+    if (states.length >= limit) return listing(states, unreadable, bound && ageMs, query.cursorAt(position))
   }
+  return listing(states, unreadable, bound && ageMs)
 }
 
 /** Programs compare and print lists, so the additional properties are not enumerable. */
 function listing<State extends object>(
-  { states, unreadable }: Readable<State>,
+  states: readonly Listed<State>[],
+  unreadable: readonly Unreadable[],
   ageMs: number | undefined,
   next?: string,
 ): Listing<State> {

@@ -220,13 +220,13 @@ test('[OQ6] queries match the model if members ignore seek, as 0.2.0 does', () =
   return fiveGroups(matchesModel)
 })
 
-test('[OQ6] a caller that cannot catch up selects the page from a scan', () =>
+test('[OQ6] a caller that cannot catch up reads from another member', () =>
   oneGroup(async ({ apps: [app] }) => {
     await fill(
       app,
       Object.fromEntries(Array.from({ length: 1_010 }, (_, at) => [`a/${1_000 + at}`, at % 1_000])),
     )
-    vi.spyOn(ChangeFeed.prototype, 'point', 'get').mockReturnValue(0)
+    vi.spyOn(app.monitored.groups.all[0].feed, 'point', 'get').mockReturnValue(0)
     expect(keysOf(await app.find(Item, 'value', { gt: 0 }, { limit: 3 }))).toEqual([
       'a/1001',
       'a/2001',
@@ -235,8 +235,9 @@ test('[OQ6] a caller that cannot catch up selects the page from a scan', () =>
     expect(keysOf(await app.list(Item, 'a/', { reverse: true, limit: 2 }))).toEqual(['a/2009', 'a/2008'])
   }))
 
-test('[OQ6] the order is that of the caller if the same source text gives members other values', () => {
-  const scaled = (by: number) => variant({ index: { value: (item: { value: number }) => item.value * by } })
+test('[OQ6] the order is that of the caller if the same ID gives members other values', () => {
+  const scaled = (by: number) =>
+    variant({ index: { value: (item: { value: number }) => item.value * by }, indexIds: { value: 'scaled' } })
   const [Own, Other] = [scaled(1), scaled(-1)]
   return playGroups(
     at => [at === 0 ? Own : Other],

@@ -5,7 +5,7 @@ import { actorIn, checkKey } from '../actors/keys.ts'
 import type { Change } from '../watch/change-feed.ts'
 import { afterElements, encode, encodeElements, type IndexKey, invalidValue, keyAt } from './encoding.ts'
 import { checkIndex, checkIndexName, positionIn } from './index-values.ts'
-import { beyond, type Interval, intersect } from './seek.ts'
+import { beyond, type Interval, intersect, keysWithPrefix } from './seek.ts'
 
 type Leading<Value> = Value extends readonly [...infer Rest, unknown]
   ? Readonly<Value> | Leading<Rest>
@@ -56,8 +56,7 @@ export function listQuery(actor: Actor, prefix: string, { after, reverse = false
     throw usageError(`the prefix of a list must end with a slash, like ${prefix}/, or be '' for all ${type}`)
   }
   if (after !== undefined) checkKey(type, after)
-  // `0` is the character after the slash.
-  const all = { from: prefix, to: prefix === '' ? undefined : `${prefix.slice(0, -1)}0`, reverse }
+  const all = keysWithPrefix(prefix, reverse)
   return { actor, prefix, interval: after === undefined ? all : beyond(all, after), cursorAt: key => key }
 }
 

@@ -1,5 +1,6 @@
 /** Reads the stored state of one actor, without running a method or a timer. */
 import { ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
+import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { Counter } from '../actors/counter.ts'
 import type { Actor, Methods } from '../actors/definition.ts'
 import { checkKey, rowKey } from '../actors/keys.ts'
@@ -16,6 +17,8 @@ export interface ReadResult<State> {
   readonly ageMs: number
 }
 
+const checkOptions = warnOnUnknownOptions<ReadOptions>('read', { maxAgeMs: true })
+
 export async function readState<On extends Methods, State extends object>(
   store: Store,
   actor: Actor<On, State>,
@@ -24,6 +27,7 @@ export async function readState<On extends Methods, State extends object>(
   caller: Caller,
 ): Promise<ReadResult<State>> {
   checkKey(actor.type, key)
+  checkOptions(options)
   const { row, counters, ageMs } = await store.readWithin(actor, key, ageBoundOf(options), caller)
   const values = [...firstState(actor).counters].map(([name, initial]) => {
     const value = counters?.[name] ?? initial.value

@@ -1,5 +1,5 @@
 /** The states of several actors, as lists and subscriptions tell them. One that cannot be read hides no other. */
-import type { Actor, Methods, WithoutCounters } from '../actors/definition.ts'
+import type { Actor, WithoutCounters } from '../actors/definition.ts'
 import { actorIn } from '../actors/keys.ts'
 import { stateOf } from '../actors/row.ts'
 import type { Change } from '../watch/change-feed.ts'
@@ -20,35 +20,11 @@ export interface Unreadable {
   readonly reason: string
 }
 
-export class Readable<State extends object> {
-  readonly states: Listed<State>[] = []
-  readonly unreadable: Unreadable[] = []
-  readonly #actor: Actor<Methods, State>
-  readonly #isOne: boolean
-  readonly #has: (change: Change) => boolean
+/** Throws if the state cannot be read. */
+export function listed<State>(actor: Actor, { row, kept }: Change): Listed<State> {
+  return { key: actorIn(row)?.key ?? '', state: stateOf(actor, row, kept) as WithoutCounters<State> }
+}
 
-  /**
-   * `isOne`: there is only one actor. Then the error is thrown. `has`: whether an actor belongs there. It throws if nobody
-   * can tell.
-   */
-  constructor(actor: Actor<Methods, State>, isOne = false, has: (change: Change) => boolean = () => true) {
-    this.#actor = actor
-    this.#isOne = isOne
-    this.#has = has
-  }
-
-  /** Returns whether it belongs there and could be read. */
-  add(change: Change): boolean {
-    const { row, kept } = change
-    const key = actorIn(row)?.key ?? ''
-    try {
-      if (!this.#has(change)) return false
-      this.states.push({ key, state: stateOf(this.#actor, row, kept) as WithoutCounters<State> })
-      return true
-    } catch (error) {
-      if (this.#isOne) throw error
-      this.unreadable.push({ key, reason: error instanceof Error ? error.message : String(error) })
-      return false
-    }
-  }
+export function unreadable({ row }: Change, error: unknown): Unreadable {
+  return { key: actorIn(row)?.key ?? '', reason: error instanceof Error ? error.message : String(error) }
 }

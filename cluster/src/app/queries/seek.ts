@@ -1,6 +1,7 @@
 /** The paged interface to an ordered index. A request holds all of its state, so no iterator outlives an event. */
 import { sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
+import { rowKey } from '../actors/keys.ts'
 import type { Change } from '../watch/change-feed.ts'
 
 /** An interval of positions (encoding.ts), with a direction. In a list, a position is the actor's key. */
@@ -16,6 +17,8 @@ export interface Interval {
 
 export interface Seek extends Interval {
   readonly limit: number
+  /** At most `maxPageBytes`, the default. 0.3.0 ignores it. */
+  readonly maxBytes?: number
 }
 
 export interface Entry extends Change {
@@ -31,6 +34,8 @@ export interface SeekPage {
 }
 
 export const maxPageBytes = 32 << 20
+/** Of one request in a longer read. It bounds the memory of the member, and how long its event loop is blocked. */
+export const batchBytes = 2 << 20
 export const maxUnknown = 100
 
 export function contains({ from, to }: Interval, position: string): boolean {
@@ -50,29 +55,42 @@ export function beyond<Of extends Interval>(interval: Of, position: string): Of 
   return interval.reverse ? intersect(interval, '', position) : intersect(interval, `${position}\0`)
 }
 
+/** The part up to and including a position. */
+export function through(interval: Interval, position: string): Interval {
+  return interval.reverse ? intersect(interval, position) : intersect(interval, '', `${position}\0`)
+}
+
 /** A page ends with the row that reaches a limit, so it is empty only if there are no rows. */
 export function firstRows<Of extends Change>(
   rows: Iterable<Of>,
   limit: number,
+  maxBytes: number = maxPageBytes,
 ): { readonly entries: Of[]; readonly more: boolean } {
   const entries: Of[] = []
   let bytes = 0
   for (const row of rows) {
     entries.push(row)
     bytes += sizeOf(row.kept as unknown as Json)
-    if (entries.length >= limit || bytes > maxPageBytes) return { entries, more: true }
+    if (entries.length >= limit || bytes > Math.min(maxBytes, maxPageBytes)) return { entries, more: true }
   }
   return { entries, more: false }
 }
 
-/** Merges pages of disjoint sets of rows. Nothing is known beyond the end of a truncated one. */
-export function mergePages(pages: readonly SeekPage[], { reverse, limit }: Seek): SeekPage {
-  const ends = new Set(pages.filter(({ more }) => more).map(({ entries }) => entries.at(-1)))
-  const all = pages.flatMap(({ entries }) => entries).sort((a, b) => (a.position < b.position ? -1 : 1))
-  if (reverse) all.reverse()
-  const end = all.findIndex(entry => ends.has(entry))
+/** The keys that start with a prefix, which is empty or ends with a slash. `0` is the character after the slash. */
+export function keysWithPrefix(prefix: string, reverse = false): Interval {
+  return { from: prefix, to: prefix === '' ? undefined : `${prefix.slice(0, -1)}0`, reverse }
+}
+
+/** The rows of an ascending list with a prefix, for which row order is key order. Undefined for any other list. */
+export function rowRangeOf(
+  type: string,
+  { from, to, reverse }: Interval,
+): { readonly prefix: string; readonly after: string | undefined } | undefined {
+  if (reverse || to === undefined || from >= to) return undefined
+  const prefix = `${to.slice(0, -1)}/`
+  // A list starts at its prefix, or at a key followed by U+0000.
   return {
-    ...firstRows(all, end < 0 ? limit : Math.min(limit, end + 1)),
-    unknown: pages.flatMap(({ unknown }) => unknown),
+    prefix: rowKey(type, prefix),
+    after: from === prefix ? undefined : rowKey(type, from.slice(0, -1)),
   }
 }

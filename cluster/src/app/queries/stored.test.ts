@@ -8,16 +8,26 @@ import type { Application } from '../application.ts'
 import { answer } from '../remote/handlers.ts'
 import { indexId, indexName } from '../remote/protocol.ts'
 import { ChangeFeed } from '../watch/change-feed.ts'
-import { maxSnapshotBytes, snapshotLimits } from '../watch/range.ts'
 import { IndexDefinitions } from './definitions.ts'
 import { inRowOrder } from './row-order.ts'
 import { validationLimits } from './validation.ts'
 
-const above = (limit: number, changes: object = {}) =>
+/** Hides a constant from the identity of an index. */
+class Threshold {
+  readonly #limit: number
+  constructor(limit: number) {
+    this.#limit = limit
+  }
+  isBelow(n: number): boolean {
+    return this.#limit < n
+  }
+}
+
+const above = (limit: number, changes: object = {}, threshold = new Threshold(limit)) =>
   actor({
     type: 'items',
     state: () => ({ n: -1, tags: [] as string[] }),
-    index: { above: item => item.n > limit },
+    index: { above: item => threshold.isBelow(item.n) },
     on: {
       set(item, n: number) {
         item.n = n
@@ -48,11 +58,10 @@ function stall(apps: readonly Application[]) {
   }
 }
 
-const defaults = [{ ...validationLimits }, { ...snapshotLimits }]
+const defaults = { ...validationLimits }
 afterEach(() => {
   vi.restoreAllMocks()
-  Object.assign(validationLimits, defaults[0])
-  Object.assign(snapshotLimits, defaults[1])
+  Object.assign(validationLimits, defaults)
 })
 
 test('[OQ6] keys are converted to row order from any cursor', () => {
@@ -235,25 +244,6 @@ test('[OQ11] with partitioned data, queries use a member whose index is ready', 
       expect(await answer(app.monitored.groups.all[0], released, ports as never)).toBeUndefined()
     },
   ))
-
-test.each([1, 5])(
-  '[OQ12] with %i groups, a snapshot that is too large throws, and can be omitted',
-  groups => {
-    const program = async ({ apps: [app] }: { apps: readonly [Application, ...Application[]] }) => {
-      const prefix = `${keyIn(2)}/`
-      await fill(app, 20, prefix)
-      await app.find(Item, 'above', true)
-      snapshotLimits.overheadBytes = maxSnapshotBytes() / 10
-      for (const keys of ['', prefix])
-        await expect(next(app.watch(Item, keys))).rejects.toThrow('pass { snapshot: false }')
-      const updates = app.watch(Item, '', { snapshot: false })
-      expect(await next(updates)).toMatchObject({ isSnapshot: true, actors: [] })
-      await app.get(Item, 'new').set(1)
-      expect(await next(updates)).toMatchObject({ isSnapshot: false, actors: [{ key: 'new' }] })
-    }
-    return groups === 1 ? play([Item], program) : playGroups(() => [Item], program)
-  },
-)
 
 test('[OQ13] [AP52] among many matches, concurrent takes spread out and rarely conflict', () =>
   play([Item], async ({ apps }) => {

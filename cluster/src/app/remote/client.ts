@@ -4,14 +4,17 @@ import { Unavailable } from '../../client/errors.ts'
 import type { WorkAnswer } from '../connect/protocol.ts'
 import type { Caller, SessionNode } from '../environment.ts'
 import type { Group } from '../groups/groups.ts'
+import { ScanLog } from '../queries/scan-reports.ts'
 import { CallQueue } from '../transactions/call-queue.ts'
-import { type AnswerPorts, answer } from './handlers.ts'
+import { answer } from './handlers.ts'
 import { type Answers, mostWaitMs, type NotReady } from './protocol.ts'
+import type { ResponderPorts } from './responder.ts'
 import { type AnyQuestion, type Asked, deskOf, type Portion } from './server.ts'
 
 /** `askedAt`: by the clock of this process. */
 export type Told<Asks extends AnyQuestion> = (Answers & { readonly work: WorkAnswer })[Asks['type']] & {
   readonly askedAt: number
+  readonly member: NodeId
 }
 
 export interface RoundOptions<Asks extends AnyQuestion> {
@@ -19,6 +22,8 @@ export interface RoundOptions<Asks extends AnyQuestion> {
   readonly isGood?: (told: Told<Asks>) => boolean
   /** Begins so many members after the one that has answered last. */
   readonly turn?: number
+  /** Asks this member before all others. */
+  readonly prefer?: NodeId | undefined
   /** If it passes while the members' indexes are not ready, the round throws `Unavailable` with their progress. */
   readonly dueAt?: number
 }
@@ -33,15 +38,17 @@ const lastRoundMs = 100
 const mostWaiting = 5_000
 
 export class RemoteClient {
+  readonly scans: ScanLog
   readonly #doors: readonly SessionNode[]
-  readonly #ports: AnswerPorts
+  readonly #ports: ResponderPorts
   readonly #last = new Map<Group, NodeId>()
   /** For questions that wait for a change at another process. */
   readonly #line: CallQueue
   #door = 0
 
   /** `doors`: the first one is the node of this process. */
-  constructor(doors: readonly SessionNode[], ports: AnswerPorts) {
+  constructor(doors: readonly SessionNode[], ports: ResponderPorts) {
+    this.scans = new ScanLog(ports.log, ports.outside)
     this.#doors = doors
     this.#ports = ports
     this.#line = new CallQueue(ports.outside.nowMs, mostWaiting)
@@ -72,13 +79,14 @@ export class RemoteClient {
   async round<Asks extends AnyQuestion>(
     group: Group,
     question: Asks,
-    { isGood = () => true, turn = 0, dueAt = Number.POSITIVE_INFINITY }: RoundOptions<Asks> = {},
+    { isGood = () => true, turn = 0, prefer, dueAt = Number.POSITIVE_INFINITY }: RoundOptions<Asks> = {},
   ): Promise<Told<Asks> | undefined> {
     const { outside } = this.#ports
     const sent = { ...(question as AnyQuestion), acceptsNotReady: true } as const
     let last: Told<Asks> | undefined
     let notReady: string | undefined
-    for (const member of this.#order(group, turn)) {
+    const order = this.#order(group, turn)
+    for (const member of prefer === undefined ? order : new Set([prefer, ...order])) {
       const askedAt = outside.nowMs()
       if (askedAt > dueAt) break
       const got = await (member === group.replica.node && sent.type !== 'work'
@@ -89,7 +97,7 @@ export class RemoteClient {
         notReady = `${member}: ${(got as NotReady).notReady}`
         continue
       }
-      last = { ...got, askedAt } as Told<Asks>
+      last = { ...got, askedAt, member } as Told<Asks>
       if (!isGood(last)) continue
       this.#last.set(group, member)
       return last

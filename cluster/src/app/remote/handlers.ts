@@ -1,21 +1,25 @@
 /** Answers questions about a group from the replica in this process: those of other processes, and its own. */
-import { sizeOf } from '@synod/actors'
+import { type ScanAnswer, sizeOf } from '@synod/actors'
 import { type Json, StorageError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
-import { actorIn } from '../actors/keys.ts'
-import type { Outside } from '../environment.ts'
+import { actorIn, keyspace } from '../actors/keys.ts'
+import type { Outside, SessionNode } from '../environment.ts'
 import type { Group } from '../groups/groups.ts'
+import { identityOf, isSameIndex } from '../index-identity/identity.ts'
 import { catchUpMs } from '../queries/catch-up.ts'
-import type { NamedIndex } from '../queries/indexes.ts'
+import { type NamedIndex, needsOfList } from '../queries/indexes.ts'
+import type { Mismatch } from '../queries/scan-reports.ts'
+import { batchBytes } from '../queries/seek.ts'
 import { otherIn } from '../queries/take.ts'
-import { rowsOf } from '../transactions/store.ts'
-import { type Change, type ChangeFeed, mostKept } from '../watch/change-feed.ts'
+import { countersOf, rowsOf } from '../transactions/store.ts'
+import type { Change, ChangeFeed } from '../watch/change-feed.ts'
 import type { LogPosition } from '../watch/cursor.ts'
 import { maxSnapshotBytes, type Range, rangeOf, snapshotRows } from '../watch/range.ts'
 import {
   type Answers,
   type AnyAnswer,
+  type Barrier,
   type IndexId,
   indexId,
   mostWaitMs,
@@ -25,6 +29,8 @@ import {
 
 export interface AnswerPorts {
   readonly outside: Outside
+  /** The node of this process. */
+  readonly node: SessionNode
   /** Of idempotency keys. */
   readonly retentionMs: number
   /** By type. */
@@ -43,6 +49,7 @@ export async function answer(
   const { feed } = group
   if (question.type === 'changes') return changes(group, question, ports.outside)
   if (question.type === 'time') return time(group, ports)
+  if (question.type === 'snapshot' && question.barrier) return afterBarrier(group, question.barrier, ports)
   await reach(group, question.point, mostWaitMs, ports.outside)
   if (!group.isHere || feed.isRebuilding || feed.point < question.point) return undefined
   const respond = (): AnyAnswer | undefined => read(group, question, ports)
@@ -52,13 +59,38 @@ export async function answer(
       return respond()
     // A reload may replace the definition meanwhile.
     const wanted = indexFor(question, ports)
-    return await group.indexes.whenReady(wanted, dueAt, () =>
+    const isList = question.type === 'page' && question.seek && !question.seek.index
+    return await group.indexes.whenReady(isList ? needsOfList(question.seek) : wanted, dueAt, () =>
       indexFor(question, ports)?.actor === wanted?.actor ? respond() : undefined,
     )
   } catch (error) {
     if (!(error instanceof Unavailable || error instanceof StorageError)) throw error
     return question.acceptsNotReady && { notReady: error.message }
   }
+}
+
+async function afterBarrier(
+  group: Group,
+  { prefix, maxAgeMs }: Barrier,
+  { node }: AnswerPorts,
+): Promise<Answers['snapshot'] | undefined> {
+  const { feed } = group
+  const { contents } = feed
+  if (typeof prefix !== 'string' || !(maxAgeMs >= 0)) return undefined
+  const request = {
+    type: 'scan',
+    keyspace,
+    prefix,
+    after: `${prefix}\uffff`,
+    limit: 1,
+    maxAgeMs: Number(maxAgeMs),
+    deadlineMs: mostWaitMs,
+  }
+  const reply = await node.ask(node.session, request, mostWaitMs)
+  const scanned = reply.outcome === 'answered' ? (reply.result as ScanAnswer) : undefined
+  if (scanned?.status !== 'ok' || !scanned.local || !group.isHere || feed.contents !== contents)
+    return undefined
+  return { items: [], place: placeIn(feed), point: feed.point, ageMs: scanned.ageMs ?? 0 }
 }
 
 function indexFor(question: Question, ports: AnswerPorts): NamedIndex | undefined {
@@ -150,12 +182,26 @@ function quietUntil(feed: ChangeFeed, range: Range, late: Promise<void>): Promis
 }
 
 /** Undefined if this process has no such index, or another one. */
-function actorWith({ type, name, code }: IndexId, { actors }: AnswerPorts): Actor | undefined {
-  const actor = actors.get(type)
-  return actor && indexId(actor, name).code === code ? actor : undefined
+function actorWith(id: IndexId, ports: AnswerPorts): Actor | undefined {
+  const { name, identity, counters, code } = id
+  const actor = definingActor(id, ports)
+  if (actor === undefined) return undefined
+  const isSame = identity
+    ? counters === countersOf(actor).join() && isSameIndex(identity, identityOf(actor, name).identity)
+    : code === indexId(actor, name).code
+  return isSame ? actor : undefined
 }
 
-/** Undefined if the request has no `seek`, or if this process lacks its index. */
+function definingActor({ type, name }: IndexId, { actors }: AnswerPorts): Actor | undefined {
+  const actor = actors.get(type)
+  return Object.hasOwn(actor?.definition.index ?? {}, name) ? actor : undefined
+}
+
+function mismatchOf(id: IndexId, ports: AnswerPorts): Mismatch {
+  return definingActor(id, ports) === undefined ? 'index_missing' : 'index_differs'
+}
+
+/** Undefined if the request has no `seek`. */
 function orderedPage(
   { indexes }: Group,
   { of, seek }: Of<'page'>,
@@ -164,12 +210,19 @@ function orderedPage(
   if (seek === undefined) return undefined
   const { index } = seek
   const actor = index && actorWith(index, ports)
+  if (index && actor === undefined) return { items: [], more: true, mismatch: mismatchOf(index, ports) }
   const found = index ? actor && indexes.seek(actor, index.name, seek) : indexes.seekKeys(of, seek)
   return found && { items: [...found.entries, ...found.unknown], more: found.more, isOrdered: true }
 }
 
-function page(group: Group, { of, index, after, limit }: Of<'page'>, ports: AnswerPorts): Answers['page'] {
+function page(
+  group: Group,
+  { of, index, after, limit, scan }: Of<'page'>,
+  ports: AnswerPorts,
+): Answers['page'] {
   const actor = index && actorWith(index, ports)
+  if (after === undefined && actor === undefined)
+    group.scans.count(of, scan ?? { index: index?.name ?? '', cause: 'old_release' })
   const rows =
     index && actor
       ? group.indexes.find(actor, index.name, index.value, after)
@@ -177,7 +230,7 @@ function page(group: Group, { of, index, after, limit }: Of<'page'>, ports: Answ
   const items: Change[] = []
   let bytes = 0
   for (const change of rows) {
-    if (items.length >= limit || bytes > mostKept.bytes) return { items, more: true }
+    if (items.length >= limit || bytes > batchBytes) return { items, more: true }
     items.push(change)
     bytes += sizeOf(change.kept as unknown as Json)
   }
@@ -187,7 +240,7 @@ function page(group: Group, { of, index, after, limit }: Of<'page'>, ports: Answ
 function choice(group: Group, { index, known, how }: Of<'choice'>, ports: AnswerPorts): Answers['choice'] {
   const { feed, indexes, choices } = group
   const actor = actorWith(index, ports)
-  if (actor === undefined) return { status: 'otherCode' }
+  if (actor === undefined) return { status: 'otherCode', mismatch: mismatchOf(index, ports) }
   const rows = indexes.candidates(actor, index.name, index.value)
   const left = new Set(known)
   const isKnown = (row: string) => left.has(row)

@@ -3,7 +3,9 @@ import { hash32 } from '@synod/actors'
 import type { Found } from '../../client/attempts.ts'
 import type { Actor } from '../actors/definition.ts'
 import type { ClusterTime } from '../groups/cluster-clock.ts'
+import { type IndexIdentity, identityOf } from '../index-identity/identity.ts'
 import type { IndexKey } from '../queries/encoding.ts'
+import type { Mismatch, ScanNotice } from '../queries/scan-reports.ts'
 import type { Seek } from '../queries/seek.ts'
 import { countersOf } from '../transactions/store.ts'
 import type { Change, Commit } from '../watch/change-feed.ts'
@@ -13,7 +15,11 @@ import type { RangeName } from '../watch/range.ts'
 export interface IndexId {
   readonly type: string
   readonly name: string
-  /** [AP74] The member may run other code, with another index of this name. */
+  /** [AP74] The member may run other code, with another index of this name. 0.3.0 neither sends nor observes it. */
+  readonly identity?: IndexIdentity
+  /** The names of the type's counters. It is sent with `identity`. */
+  readonly counters?: string
+  /** A hash of the source text, which 0.3.0 compares instead. */
   readonly code: number
 }
 
@@ -32,6 +38,8 @@ export function indexId(actor: Actor, name: string): IndexId {
   return {
     type: actor.type,
     name,
+    identity: identityOf(actor, name).identity,
+    counters: countersOf(actor).join(),
     code: hash32(`${version} ${countersOf(actor)} ${index?.[name]}${keyed}${versioned}${revised}`),
   }
 }
@@ -51,6 +59,12 @@ export interface NotReady {
   readonly notReady: string
 }
 
+export interface Barrier {
+  /** Of rows in the group. */
+  readonly prefix: string
+  readonly maxAgeMs: number
+}
+
 type Query =
   | { readonly type: 'time' }
   /** All rows of a subscription, at one moment. */
@@ -60,6 +74,8 @@ type Query =
       readonly point: number
       /** 0 requests no rows. 0.2.0 neither sends nor observes it. */
       readonly maxBytes?: number
+      /** [OQ20] The member first makes this follower read, and responds only if its replica serves it. 0.3.0 ignores it. */
+      readonly barrier?: Barrier
     }
   /** What has happened to them since. The member waits so long for the first change. */
   | {
@@ -77,6 +93,8 @@ type Query =
       readonly limit: number
       /** Requests a page in key or index order instead. 0.2.0 ignores it. */
       readonly seek?: Seek & { readonly index: IndexId | undefined }
+      /** [OQ18] Why the caller scans the type. */
+      readonly scan?: ScanNotice | undefined
       readonly point: number
     }
   /** Any row of an index but the `known` ones. `look`: nobody takes it. `bold`: also one that others may have chosen. */
@@ -96,6 +114,8 @@ export interface Answers {
     readonly items: readonly Change[]
     /** The limit that the rows exceed. There are no items then. */
     readonly exceededBytes?: number
+    /** Of the replica, if the member has observed `barrier`. */
+    readonly ageMs?: number
     readonly place: LogPosition
     readonly point: number
   }
@@ -107,12 +127,14 @@ export interface Answers {
     readonly more: boolean
     /** The member has served `seek`. Items without a position have unknown index values. */
     readonly isOrdered?: true
+    /** Why it has not. 0.3.0 gives no reason. */
+    readonly mismatch?: Mismatch
   }
   readonly choice: /** `found`: the row, and those of its counters. */
     | { readonly status: 'chosen'; readonly row: string; readonly found: readonly Found[] }
     /** `unknown`: a row whose value the member cannot tell. */
     | { readonly status: 'none'; readonly unknown: Change | undefined }
-    | { readonly status: 'otherCode' }
+    | { readonly status: 'otherCode'; readonly mismatch?: Mismatch }
 }
 
 export type Of<Type extends Question['type']> = Extract<Question, { readonly type: Type }>

@@ -1,15 +1,12 @@
 /** Responds to the questions that other members and clients send to this member. */
 import type { Request } from '@synod/runtime/protocol'
 import type { Log } from '../../node/log/log.ts'
-import type { SessionNode } from '../environment.ts'
 import type { Group } from '../groups/groups.ts'
 import type { DropRecorder } from '../schedules/dropped-runs.ts'
 import { type AnswerPorts, answer } from './handlers.ts'
 import { type Answered, type AnyQuestion, deskOf } from './server.ts'
 
 export interface ResponderPorts extends AnswerPorts {
-  /** The node of this process. */
-  readonly node: SessionNode
   readonly log: Log
   readonly drops?: DropRecorder
 }

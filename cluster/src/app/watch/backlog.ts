@@ -10,6 +10,7 @@ export class Backlog<Kept extends Commit = Commit> implements Follower {
   #needsSnapshot = true
   #isClosed = false
   #hasEnded = false
+  #absorb: ((changes: readonly Change[]) => boolean) | undefined
   #wake = () => {}
   #unfollow = () => {}
 
@@ -39,11 +40,25 @@ export class Backlog<Kept extends Commit = Commit> implements Follower {
     for (const commit of commits) this.changed(commit)
   }
 
+  /** While a snapshot is in progress, it receives the changes. `absorb` returns false if it must start again. */
+  divert(absorb: ((changes: readonly Change[]) => boolean) | undefined): void {
+    this.#absorb = absorb
+  }
+
+  /** The point of the last commit that it has seen. */
+  get position(): number {
+    return this.#position
+  }
+
   changed(commit: Kept): void {
     // After a restart, the replica applies older commands again.
     if (commit.point <= this.#position || this.#needsSnapshot) return
     this.#position = commit.point
     if (!commit.changes.some(this.#isWatched)) return
+    if (this.#absorb !== undefined) {
+      if (!this.#absorb(commit.changes.filter(this.#isWatched))) this.#forget()
+      return
+    }
     this.#commits.push(commit)
     this.#bytes += commit.size
     // A slow reader gets the present states instead.
@@ -59,6 +74,7 @@ export class Backlog<Kept extends Commit = Commit> implements Follower {
 
   #forget(): void {
     this.#needsSnapshot = true
+    this.#absorb = undefined
     this.#commits = []
     this.#bytes = 0
   }

@@ -3,6 +3,7 @@
  * in the group's history, and the digest of that history. So a place in the history of other data is recognised. A
  * subscription over several groups names a place in each, with commas between them. The text fits into a header.
  */
+import { hash32 } from '@synod/actors'
 import { keyspace } from '../actors/keys.ts'
 
 export interface LogPosition {
@@ -41,4 +42,18 @@ export function placesOf(after: unknown, groups: number): ReadonlyMap<string, Lo
 /** Where there is one group. Undefined: it is no place. */
 export function placeOf(after: unknown): LogPosition | undefined {
   return placesOf(after, 1).get(firstGroup)
+}
+
+/** [AP106] The cursor within a snapshot that has delivered the keys below `nextKey`. For 0.3.0 it is invalid. */
+export function partialCursor(cursor: string, nextKey: string): string {
+  const text = `${cursor.replaceAll(':', '_')}~${Buffer.from(nextKey).toString('base64url')}`
+  // A damaged key would skip actors.
+  return `${text}~${hash32(text).toString(16)}`
+}
+
+/** Separates the key from a partial cursor. Any other value is returned unchanged. */
+export function splitCursor(given: unknown): { readonly after: unknown; readonly nextKey?: string } {
+  const [places = '', key = ''] = typeof given === 'string' ? given.split('~', 2) : []
+  const [after, nextKey] = [places.replaceAll('_', ':'), Buffer.from(key, 'base64url').toString()]
+  return partialCursor(after, nextKey) === given ? { after, nextKey } : { after: given }
 }

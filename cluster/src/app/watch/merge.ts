@@ -6,12 +6,15 @@
 import { rowKey } from '../actors/keys.ts'
 import type { Outside } from '../environment.ts'
 import type { Group, Groups } from '../groups/groups.ts'
+import { changesSince, seekRequest } from '../queries/pages.ts'
+import type { Entry } from '../queries/seek.ts'
 import type { RemoteClient } from '../remote/client.ts'
 import { type Answers, mostWaitMs } from '../remote/protocol.ts'
 import type { Backlog } from './backlog.ts'
 import type { Change, Commit } from './change-feed.ts'
 import { cursorOf, type LogPosition, placesOf } from './cursor.ts'
-import { type RangeName, snapshotTooLarge } from './range.ts'
+import type { RangeName } from './range.ts'
+import type { Snapshot } from './snapshot.ts'
 
 export interface MergePorts {
   readonly groups: Groups
@@ -35,6 +38,8 @@ interface Position {
   point: number
   /** The same for the cursor, which needs the digest of the history. */
   place: LogPosition
+  /** The loop that follows the group's changes, if one may run. */
+  follower?: object | undefined
 }
 
 type Changes = Answers['changes']
@@ -60,6 +65,14 @@ export class Merge {
     this.#groups = range.keys === '' ? groups.all : [groups.of(rowKey(range.type, range.keys))]
   }
 
+  get groupCount(): number {
+    return this.#groups.length
+  }
+
+  groupOf(row: string): number {
+    return this.#groups.indexOf(this.#ports.groups.of(row))
+  }
+
   /** Goes on after a cursor, if all groups remember its places. Otherwise the backlog needs a snapshot. */
   async resume(after: unknown): Promise<void> {
     const places = placesOf(after, this.#ports.groups.all.length)
@@ -83,24 +96,43 @@ export class Merge {
     })
   }
 
-  /** The present rows, after which the backlog goes on. Undefined if the subscription ends first. */
-  async snapshot(maxBytes: number): Promise<Step | undefined> {
+  /** Takes the present position of each group, and its rows if they fit in one response. */
+  async start(snapshot: Snapshot): Promise<void> {
     const ask = async (group: Group, at: number) => {
       const question = {
         type: 'snapshot',
         range: this.#range,
-        maxBytes: maxBytes / this.#groups.length,
+        maxBytes: snapshot.batchBytes,
         point: this.#positions[at]?.point ?? 0,
       } as const
       const told = await this.#until(turn => this.#ports.asking.round(group, question, { turn }))
-      if (told?.exceededBytes !== undefined) throw snapshotTooLarge(this.#range, told.exceededBytes)
-      return told && { ...told, group, items: maxBytes === 0 ? [] : told.items }
+      return told && { ...told, group }
     }
     const all = (await Promise.all(this.#groups.map(ask))).filter(told => told !== undefined)
-    if (all.length < this.#groups.length) return undefined
-    const changes = all.flatMap(({ items }) => items).sort((one, other) => (one.row < other.row ? -1 : 1))
+    if (all.length < this.#groups.length) return
+    for (const [at, { items, exceededBytes }] of all.entries())
+      if (exceededBytes === undefined) snapshot.addAll(at, items)
     this.#begin(all.map(({ group, point, place }) => ({ group, point, place })))
-    return this.#step(changes)
+  }
+
+  /** Adds a batch of rows to the snapshot, unless the members fail. */
+  async extend(snapshot: Snapshot): Promise<void> {
+    const { asking, outside } = this.#ports
+    const { at, seek } = snapshot.nextRead()
+    const position = this.#positions[at] as Position
+    const { group, point } = position
+    // The snapshot would discard changes to the rows of this batch if they arrived before it.
+    position.follower = undefined
+    const request = seekRequest(this.#range.type, { ...seek, index: undefined }, point)
+    const page = await asking.round(group, request, { isGood: ({ isOrdered }) => isOrdered === true })
+    const changes = page && (await changesSince(asking, group, this.#range, point, page.member))
+    if (!this.#isCurrent(position)) return
+    const isUsable = page?.isOrdered && changes?.status === 'ok' && changes.member === page.member
+    if (isUsable) snapshot.addBatch(at, page.items as readonly Entry[], page.more)
+    // 0.2.0 cannot seek, but sends a whole snapshot.
+    this.#take(position, page && !page.isOrdered ? { status: 'forgotten' } : changes)
+    void this.#follow(position)
+    if (!isUsable) await outside.sleep(pauseMs)
   }
 
   async #until<Result>(round: (turn: number) => Promise<Result | undefined>): Promise<Result | undefined> {
@@ -120,10 +152,14 @@ export class Merge {
     }
   }
 
+  #isCurrent(position: Position): boolean {
+    return this.#positions.includes(position) && !this.#backlog.needsSnapshot && !this.#backlog.isClosed
+  }
+
   async #follow(position: Position): Promise<void> {
     const { outside } = this.#ports
-    const goesOn = () =>
-      this.#positions.includes(position) && !this.#backlog.needsSnapshot && !this.#backlog.isClosed
+    const goesOn = (): boolean => position.follower === goesOn && this.#isCurrent(position)
+    position.follower = goesOn
     // A member that tells nothing may be cut off from the others.
     for (let turn = 0; goesOn(); ) {
       const askedAt = outside.nowMs()
@@ -146,12 +182,12 @@ export class Merge {
     if (told?.status !== 'ok') return
     for (const commit of told.items) {
       advance(position, commit)
-      this.#backlog.changed({ ...commit, ...this.#step(commit.changes), point: ++this.#count })
+      this.#backlog.changed({ ...commit, ...this.step(commit.changes), point: ++this.#count })
     }
     advance(position, told.place)
   }
 
-  #step(changes: readonly Change[]): Step {
+  step(changes: readonly Change[]): Step {
     const positions = this.#positions
     const cursor = positions.map(({ group, place }) => cursorOf(place, group.name)).join(',')
     return { changes, cursor, sum: positions.reduce((sum, { point }) => sum + point, 0) }

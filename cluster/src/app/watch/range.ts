@@ -2,7 +2,7 @@
 
 import { getHeapStatistics } from 'node:v8'
 import { sizeOf } from '@synod/actors'
-import { type Json, rangeError } from '@synod/runtime/protocol'
+import type { Json } from '@synod/runtime/protocol'
 import { actorIn, rowKey } from '../actors/keys.ts'
 import type { Group } from '../groups/groups.ts'
 import type { Change } from './change-feed.ts'
@@ -38,7 +38,7 @@ export function rangeOf({ type, keys }: RangeName): Range {
   }
 }
 
-/** [OQ12] A snapshot is in memory twice, as rows and as states, and objects are larger than their JSON. */
+/** [OQ12] An update is in memory twice, as rows and as states, and objects are larger than their JSON. */
 export const snapshotLimits = { heapShare: 1 / 16, overheadBytes: 200 }
 
 let heapBytes: number | undefined
@@ -53,19 +53,17 @@ export function snapshotRows(group: Group, name: RangeName, maxBytes: number): C
   const { overheadBytes } = snapshotLimits
   if (maxBytes === 0) return []
   if (name.keys === '' && group.indexes.count(name.type) * overheadBytes > maxBytes) return undefined
+  const { isOne, now } = rangeOf(name)
   const rows: Change[] = []
   let bytes = 0
-  for (const change of rangeOf(name).now(group)) {
-    bytes += overheadBytes + change.row.length + sizeOf(change.kept as unknown as Json)
-    if (bytes > maxBytes) return undefined
+  for (const change of now(group)) {
+    bytes += snapshotBytes(change)
+    if (bytes > maxBytes && !isOne) return undefined
     rows.push(change)
   }
   return rows
 }
 
-export function snapshotTooLarge({ type, keys }: RangeName, maxBytes: number): RangeError {
-  return rangeError(
-    `the snapshot of ${type}${keys && ` with the prefix ${keys}`} exceeds ${Math.ceil(maxBytes / 2 ** 20)} MB in one ` +
-      'replication group: watch a longer prefix, or pass { snapshot: false } and read the actors with list',
-  )
+export function snapshotBytes({ row, kept }: Change): number {
+  return snapshotLimits.overheadBytes + row.length + sizeOf(kept as unknown as Json)
 }

@@ -1,16 +1,15 @@
 /** Subscriptions: the present state of some actors, and then every change, in order and without gaps. */
 
-import { StorageError } from '@synod/runtime/protocol'
+import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { Actor, Methods } from '../actors/definition.ts'
-import type { Outside } from '../environment.ts'
-import type { Group } from '../groups/groups.ts'
-import { keyIndex } from '../queries/definitions.ts'
-import { type Listed, Readable, type Unreadable } from '../queries/readable.ts'
+import { type Listed, listed, type Unreadable, unreadable } from '../queries/readable.ts'
 import { Backlog } from './backlog.ts'
-import type { Change, Commit } from './change-feed.ts'
-import { cursorOf, type LogPosition, placeOf } from './cursor.ts'
+import type { Change, ChangeFeed, Commit } from './change-feed.ts'
+import { cursorOf, partialCursor, splitCursor } from './cursor.ts'
+import { LocalSource, type WatchPorts } from './local-source.ts'
 import { Merge, type MergePorts, type Step } from './merge.ts'
-import { maxSnapshotBytes, type RangeName, rangeOf, snapshotRows, snapshotTooLarge } from './range.ts'
+import { type RangeName, rangeOf } from './range.ts'
+import { type GroupNumbers, Snapshot } from './snapshot.ts'
 
 /** The options of `watch`. */
 export interface WatchOptions {
@@ -20,15 +19,15 @@ export interface WatchOptions {
    */
   readonly after?: string | number | undefined
   /**
-   * With false, an update with `isSnapshot` has no actors: read them with `list` then. Use it if the actors do not fit in
-   * memory. Default: true.
+   * With false, an update with `isSnapshot` has no actors: read those that you need with `list` then.
+   * Default: true.
    */
   readonly snapshot?: boolean | undefined
   /** Ends the subscription, even while it waits for a change. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** A snapshot, or the changes of one commit in one replication group. Concurrent calls may share a commit. */
+/** A snapshot, a part of one, or the changes of one commit in one replication group. Concurrent calls may share a commit. */
 export interface Update<State> {
   /** The changed actors, with their new states. A deleted actor has its initial state. */
   readonly actors: readonly Listed<State>[]
@@ -38,15 +37,20 @@ export interface Update<State> {
    */
   readonly unreadable: readonly Unreadable[]
   /**
-   * Whether this update has all matching stored actors, and replaces earlier updates. A snapshot is sent at the
-   * start, and when missed changes are no longer retained.
+   * Whether this update replaces all earlier ones. It has all matching stored actors, unless `isPartial` is set. A
+   * snapshot is sent at the start, and when missed changes are no longer retained.
    */
   readonly isSnapshot: boolean
+  /**
+   * Present if the snapshot continues in the next update, because it exceeds 1/16 of the heap limit. The first update
+   * without this property completes the snapshot.
+   */
+  readonly isPartial?: true
   /** An opaque position, safe to use in an HTTP header. Pass it as `after` to resume on any process. */
   readonly cursor: string
   /**
    * The position as a number. Prefer `cursor`: a number cannot detect that the data was replaced, and cannot resume a
-   * subscription over several replication groups.
+   * subscription over several replication groups. It is -1 in a partial update.
    */
   readonly point: number
 }
@@ -54,82 +58,49 @@ export interface Update<State> {
 /** Ends those that a program has dropped without a word. */
 const dropped = new FinalizationRegistry<Pick<Backlog, 'ended'>>(backlog => backlog.ended())
 
-export interface WatchPorts {
-  readonly group: Group
-  readonly outside: Outside
-  /** Resolves when the replica in this process has every change that was acknowledged before. */
-  catchUp(): Promise<unknown>
+const checkOptions = warnOnUnknownOptions<WatchOptions>(
+  'watch',
+  { after: true, snapshot: true, signal: true },
+  { cursor: 'after', since: 'after', from: 'after' },
+)
+
+/** Where a subscription reads: the local replica, or the members of its groups. Changes go to the backlog. */
+interface Source extends GroupNumbers {
+  /** If that is impossible, the backlog still needs a snapshot. */
+  resume(after: unknown): Promise<void> | undefined
+  /** The backlog continues from the present position, unless this must be tried again. */
+  start(snapshot: Snapshot): Promise<void> | undefined
+  extend(snapshot: Snapshot): Promise<void>
+  /** These changes, with the position that the backlog has reached. */
+  step(changes: readonly Change[]): Step
 }
 
-const snapshotRetryMs = 50
+interface Subscription<Kept extends Commit> {
+  readonly actor: Actor
+  readonly name: RangeName
+  readonly feed: Pick<ChangeFeed, 'follow'>
+  readonly backlog: Backlog<Kept>
+  readonly source: Source
+  stepOf(commit: Kept): Step
+}
 
 export function watch<State extends object, On extends Methods>(
-  { group, outside, catchUp }: WatchPorts,
+  ports: WatchPorts,
   actor: Actor<On, State>,
   keys: string,
-  { after, signal, snapshot = true }: WatchOptions,
+  options: WatchOptions,
 ): AsyncGenerator<Update<State>, void, undefined> {
-  const { feed } = group
+  checkOptions(options)
   const name: RangeName = { type: actor.type, keys }
-  const range = rangeOf(name)
-  const backlog = new Backlog(range.has)
-  const told = (changes: Iterable<Change>, isSnapshot: boolean, place: LogPosition, point = place.point) => {
-    return {
-      ...statesIn(actor, changes, range.isOne, isSnapshot),
-      isSnapshot,
-      cursor: cursorOf(place),
-      point,
-    }
-  }
-  async function* tell(): AsyncGenerator<Update<State>, void, undefined> {
-    try {
-      backlog.follow(feed, signal)
-      const place = placeOf(after)
-      // After a restart, this process may be behind that place. If it is of other data, nobody ever gets there.
-      if (place !== undefined && place.point > feed.point) {
-        await Promise.race([catchUp(), backlog.more()])
-        if (backlog.isClosed) return
-      }
-      const known = place && feed.after(place)
-      if (known !== undefined) backlog.goOn(place?.point ?? 0, known)
-      while (!backlog.hasEnded) {
-        const commit = backlog.take()
-        if (commit !== undefined) yield told(commit.changes.filter(range.has), false, commit)
-        else if (backlog.needsSnapshot) {
-          const { point, place } = feed
-          const rows = snapshot ? localSnapshot(group, name) : []
-          if (rows !== undefined) {
-            backlog.goOn(point)
-            // The generator must not retain the rows.
-            yield told(rows.splice(0), true, place, point)
-          } else if (backlog.isClosed) return
-          else await Promise.race([outside.sleep(snapshotRetryMs), backlog.more()])
-        } else if (backlog.isClosed) return
-        else await backlog.more()
-      }
-    } finally {
-      backlog.ended()
-    }
-  }
-  return ending(tell(), backlog)
-}
-
-/** Undefined if the replica cannot provide it yet. */
-function localSnapshot(group: Group, name: RangeName): Change[] | undefined {
-  const { feed } = group
-  if (feed.isRebuilding) return undefined
-  // The node is waiting for its peers. This is the state at point 0, and another snapshot follows.
-  if (name.keys === '' && feed.contents === undefined) return []
-  if (name.keys === '' && feed.index(keyIndex.name) === undefined) return undefined
-  try {
-    const rows = snapshotRows(group, name, maxSnapshotBytes())
-    if (rows === undefined) throw snapshotTooLarge(name, maxSnapshotBytes())
-    return rows
-  } catch (error) {
-    // The host has seen it too, and restarts the replica or ends the node.
-    if (error instanceof StorageError) return undefined
-    throw error
-  }
+  const { has } = rangeOf(name)
+  const backlog = new Backlog(has)
+  const source = new LocalSource(ports, name, backlog)
+  const stepOf = (commit: Commit): Step => ({
+    changes: commit.changes.filter(has),
+    cursor: cursorOf(commit),
+    sum: commit.point,
+  })
+  return ending(updatesOf({ actor, name, feed: ports.group.feed, backlog, source, stepOf }, options), backlog)
 }
 
 /** The same where the members of the groups are asked. `lasts`: it goes on while the application leaves. */
@@ -137,47 +108,82 @@ export function watchGroups<State extends object, On extends Methods>(
   ports: MergePorts,
   actor: Actor<On, State>,
   keys: string,
-  { after, signal, snapshot = true, lasts = false }: WatchOptions & { readonly lasts?: boolean },
+  { lasts = false, ...options }: WatchOptions & { readonly lasts?: boolean },
 ): AsyncGenerator<Update<State>, void, undefined> {
+  checkOptions(options)
   const name: RangeName = { type: actor.type, keys }
-  const { has, isOne } = rangeOf(name)
-  const backlog = new Backlog<Commit & Step>(has)
-  const merge = new Merge(ports, name, backlog)
-  const told = ({ changes, cursor, sum }: Step, isSnapshot: boolean) => {
-    return { ...statesIn(actor, changes, isOne, isSnapshot), isSnapshot, cursor, point: sum }
-  }
+  const backlog = new Backlog<Commit & Step>(rangeOf(name).has)
+  const source = new Merge(ports, name, backlog)
   const follow = () =>
     ports.groups.all[0].feed.follow({ changed() {}, skipped() {}, ended: () => lasts || backlog.ended() })
-  async function* tell(): AsyncGenerator<Update<State>, void, undefined> {
-    try {
-      backlog.follow({ follow }, signal)
-      if (!backlog.hasEnded) await Promise.race([merge.resume(after), backlog.more()])
-      while (!backlog.hasEnded) {
-        const step = backlog.take()
-        if (step !== undefined) yield told(step, false)
-        else if (backlog.isClosed) return
-        else if (backlog.needsSnapshot) {
-          const all = await Promise.race([merge.snapshot(snapshot ? maxSnapshotBytes() : 0), backlog.more()])
-          if (all !== undefined) yield told(all, true)
-        } else await backlog.more()
-      }
-    } finally {
-      backlog.ended()
-    }
-  }
-  return ending(tell(), backlog)
+  return ending(
+    updatesOf({ actor, name, feed: { follow }, backlog, source, stepOf: step => step }, options),
+    backlog,
+  )
 }
 
-function statesIn<State extends object>(
-  actor: Actor<Methods, State>,
-  changes: Iterable<Change>,
-  isOne: boolean,
-  isSnapshot: boolean,
-) {
-  const found = new Readable(actor, isOne)
-  for (const change of changes) found.add(change)
-  if (isSnapshot) found.states.sort((one, other) => (one.key < other.key ? -1 : 1))
-  return { actors: found.states, unreadable: found.unreadable }
+async function* updatesOf<State, Kept extends Commit>(
+  { actor, name, feed, backlog, source, stepOf }: Subscription<Kept>,
+  { after: given, signal, snapshot: hasRows = true }: WatchOptions,
+): AsyncGenerator<Update<State>, void, undefined> {
+  const { isOne } = rangeOf(name)
+  let snapshot: Snapshot | undefined
+  const begin = (nextKey?: string): Snapshot => {
+    const next = new Snapshot(name, source, hasRows, nextKey)
+    backlog.divert(changes => next.absorb(changes))
+    snapshot = next
+    return next
+  }
+  // A separate function, so that the suspended generator retains no rows.
+  const nextPart = (of: Snapshot): Update<State> => {
+    const { changes, isFirst, nextKey } = of.take()
+    const update = { ...updateOf<State>(actor, source.step(changes), isOne), isSnapshot: isFirst }
+    // A number cannot name a position within a snapshot, so resuming from it must start a new one.
+    if (nextKey !== undefined)
+      return { ...update, isPartial: true, cursor: partialCursor(update.cursor, nextKey), point: -1 }
+    backlog.divert(undefined)
+    snapshot = undefined
+    return update
+  }
+  try {
+    backlog.follow(feed, signal)
+    const { after, nextKey } = splitCursor(given)
+    const isResumable = nextKey === undefined || (hasRows && !isOne && nextKey.startsWith(name.keys))
+    if (nextKey !== undefined) begin(nextKey)
+    let pending = backlog.hasEnded || !isResumable ? undefined : source.resume(after)
+    for (;;) {
+      if (pending !== undefined) {
+        await Promise.race([pending, backlog.more()])
+        if (backlog.isClosed) return
+        pending = undefined
+      }
+      if (backlog.hasEnded) return
+      const commit = backlog.take()
+      if (commit !== undefined) yield updateOf(actor, stepOf(commit), isOne)
+      else if (backlog.needsSnapshot) pending = source.start(begin())
+      else if (snapshot?.hasPart) yield nextPart(snapshot)
+      else if (backlog.isClosed) return
+      else if (snapshot !== undefined) pending = source.extend(snapshot)
+      else await backlog.more()
+    }
+  } finally {
+    backlog.ended()
+  }
+}
+
+/** [AP39] */
+function updateOf<State>(actor: Actor, { changes, cursor, sum }: Step, isOne: boolean): Update<State> {
+  const actors: Listed<State>[] = []
+  const omitted: Unreadable[] = []
+  for (const change of changes) {
+    try {
+      actors.push(listed(actor, change))
+    } catch (error) {
+      if (isOne) throw error
+      omitted.push(unreadable(change, error))
+    }
+  }
+  return { actors, unreadable: omitted, isSnapshot: false, cursor, point: sum }
 }
 
 function ending<Told>(

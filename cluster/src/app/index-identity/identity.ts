@@ -1,0 +1,105 @@
+/** [OQ9, OQ15 to OQ17] Decides whether two definitions, of different processes or deployments, have the same index. */
+import { createHash } from 'node:crypto'
+import type { Actor } from '../actors/definition.ts'
+import type { AnyFunction } from './captured.ts'
+import { digest } from './constants.ts'
+import { normalForm } from './normal-form.ts'
+import { sourceDigest } from './source-digest.ts'
+
+/** It is sent and stored. */
+export interface IndexIdentity {
+  /** `version`, `initialStateRevision` and the entry of `indexVersions`. */
+  readonly versions: string
+  /** The entry of `indexIds`. */
+  readonly declared: string | undefined
+  readonly normalForm: string | undefined
+  readonly source: string
+}
+
+export interface IdentifiedIndex {
+  readonly identity: IndexIdentity
+  /** Indexes with equal keys are the same. */
+  readonly key: string
+  /** Why the function has no normal form. */
+  readonly obstacle: string | undefined
+}
+
+/** It is computed at its first use, because a program may set captured variables after `join`. The index must exist. */
+export const identityOf: PerIndex<IdentifiedIndex> = cached(identify)
+
+export const storedFingerprint: PerIndex<Fingerprint> = cached(fingerprintOf)
+
+type PerIndex<Result> = (actor: Actor, name: string) => Result
+
+function cached<Result>(compute: PerIndex<Result>): PerIndex<Result> {
+  const byActor = new WeakMap<Actor, Map<string, Result>>()
+  return (actor, name) => {
+    const known = byActor.get(actor)?.get(name)
+    if (known !== undefined) return known
+    const result = compute(actor, name)
+    byActor.set(actor, new Map(byActor.get(actor)).set(name, result))
+    return result
+  }
+}
+
+function identify({ definition }: Actor, name: string): IdentifiedIndex {
+  const { index, indexIds = {}, indexVersions, version = 1, initialStateRevision = 1 } = definition
+  const target = index?.[name] as AnyFunction
+  // [OQ8]
+  const form = normalForm(target, target.length === 1 ? 1 : 2)
+  const identity = {
+    versions: `${version} ${initialStateRevision} ${indexVersions?.[name] ?? 1}`,
+    declared: Object.hasOwn(indexIds, name) ? indexIds[name] : undefined,
+    normalForm: form.digest,
+    source: sourceDigest(target),
+  }
+  const key = digest(`${identity.versions} ${identity.declared ?? identity.normalForm ?? identity.source}`)
+  return { identity, key, obstacle: form.obstacle }
+}
+
+/** The strongest evidence that both have decides. */
+export function isSameIndex(a: IndexIdentity, b: IndexIdentity): boolean {
+  const evidence = (['declared', 'normalForm'] as const).find(kind => a[kind] && b[kind]) ?? 'source'
+  return a.versions === b.versions && a[evidence] === b[evidence]
+}
+
+interface StoredIdentity extends IndexIdentity {
+  /** For `state` and `migrate`. One equal digest suffices, because `state` may capture the time of the start. */
+  readonly inputs: readonly { readonly normalForm: string | undefined; readonly text: string }[]
+}
+
+export interface Fingerprint {
+  readonly fingerprint: string
+  accepts(stored: string): boolean
+}
+
+function fingerprintOf(actor: Actor, name: string): Fingerprint {
+  const { state, migrate } = actor.definition
+  const inputs = [state, migrate].map(input => ({
+    normalForm: input && normalForm(input, 2).digest,
+    text: digest(String(input)),
+  }))
+  const own: StoredIdentity = { ...identify(actor, name).identity, inputs }
+  return {
+    fingerprint: JSON.stringify(own),
+    accepts(stored) {
+      if (!stored.startsWith('{')) return stored === textFingerprint(actor, name)
+      const other: StoredIdentity = JSON.parse(stored)
+      const hasSameInputs = inputs.every(({ normalForm, text }, at) => {
+        const before = other.inputs[at]
+        if (text === before?.text) return true
+        return normalForm === undefined ? own.declared !== undefined : normalForm === before?.normalForm
+      })
+      return hasSameInputs && isSameIndex(own, other)
+    },
+  }
+}
+
+/** As 0.3.0 stores it. */
+function textFingerprint({ definition }: Actor, name: string): string {
+  const { index, indexVersions, version = 1, migrate, state, initialStateRevision = 1 } = definition
+  const parts = [index?.[name], indexVersions?.[name] ?? 1, version, migrate, state, initialStateRevision]
+  return createHash('sha256')
+    .update(JSON.stringify(parts.map(String)))
+    .digest('base64url')
+}

@@ -1,0 +1,73 @@
+/** Runs a query on the members of one group: with their index if they have the caller's, and otherwise as a scan. */
+import type { Caller } from '../environment.ts'
+import type { RemoteClient } from '../remote/client.ts'
+import { indexId, indexName } from '../remote/protocol.ts'
+import { GroupReader, type ReadTarget } from './pages.ts'
+import { positionOf, type Query } from './query.ts'
+import type { ScanCause } from './scan-reports.ts'
+import { batchBytes, type Entry, maxPageBytes } from './seek.ts'
+import { Selection } from './selection.ts'
+
+export interface PageRequest {
+  readonly query: Query
+  readonly limit: number
+  readonly caller: Caller
+}
+
+/** The rows of one request of a scan. */
+export const scanRows = 1_000
+
+export async function selectRemotely(
+  members: RemoteClient,
+  target: ReadTarget,
+  { query, limit, caller }: PageRequest,
+): Promise<Selection> {
+  const { actor, prefix, index, value } = query
+  const reader = new GroupReader(members, target, { type: actor.type, keys: prefix }, caller)
+  const outcome = await seekAll(reader, query, limit, batchBytes)
+  if (outcome instanceof Selection) return outcome
+  // Members of 0.2.0 can at least filter by a single value.
+  const canFilter =
+    outcome === 'old_release' && index !== undefined && value !== undefined && typeof value !== 'object'
+  const request = {
+    of: actor.type,
+    index: canFilter ? indexName(actor, index, value) : undefined,
+    after: undefined,
+    limit: scanRows,
+    scan: members.scans.report(actor, index, outcome),
+  }
+  let selection = new Selection(query, limit)
+  do {
+    for await (const { rows, isFirst } of reader.scan(request)) {
+      if (isFirst) selection = new Selection(query, limit)
+      selection.apply(rows)
+    }
+  } while (!selection.isSufficient)
+  return selection
+}
+
+async function seekAll(
+  reader: GroupReader,
+  query: Query,
+  limit: number,
+  maxBytes: number,
+): Promise<Selection | ScanCause> {
+  const index = query.index === undefined ? undefined : indexId(query.actor, query.index)
+  const selection = new Selection(query, limit)
+  for (let isFirst = true; isFirst || !selection.isSufficient; isFirst = false) {
+    const { items, more, isOrdered, mismatch } = await reader.seek({ ...selection.nextSeek(maxBytes), index })
+    if (!isOrdered) return mismatch ?? 'old_release'
+    if (items.some(item => positionOf(query, item) !== (item.position ?? null))) return 'values_differ'
+    selection.addPage({
+      entries: items.filter((item): item is Entry => item.position !== undefined),
+      unknown: items.filter(item => item.position === undefined),
+      more,
+    })
+    if (isFirst && selection.isSufficient) break
+    const changes = await reader.changes()
+    // The writers may be faster than this reader. A single response needs no changes.
+    if (changes === undefined) return seekAll(reader, query, limit, maxPageBytes)
+    selection.apply(changes)
+  }
+  return selection
+}
