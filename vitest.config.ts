@@ -10,6 +10,7 @@ const include = ['{runtime,actors,cluster,dashboard,bench,test}/**/*.test.ts']
 const exclude = [
   '**/node_modules/**',
   'test/{processes,releases}/**',
+  'test/contract/runs/**',
   'test/e2e/**',
   'test/simulation/**',
   'cluster/examples/new-app/**',

@@ -8,7 +8,7 @@ import type { SeedRange } from './simulation.ts'
 import { root } from './stage.ts'
 
 export type SuiteName = 'ci' | 'all'
-export type VitestStage = 'unit' | 'processes' | 'releases' | 'packages' | 'operators' | 'chaos'
+export type VitestStage = 'unit' | 'contract' | 'processes' | 'releases' | 'packages' | 'operators' | 'chaos'
 
 /** Unit test files that only the full suite runs: searches over many seeds or states, and many cluster starts. */
 export const slowUnitFiles: readonly string[] = [
@@ -53,6 +53,7 @@ export function filesOf(suite: SuiteName): Readonly<Record<VitestStage, readonly
   if (suite === 'ci') {
     return {
       unit: unit.filter(file => !slowUnitFiles.includes(file)),
+      contract: named('contract/runs', ['pairwise']),
       processes: named('processes', ['lifecycle', 'access', 'host-process']),
       releases: named('releases', ['exports', 'folders', 'backups', 'rolling']),
       packages: named('processes', ['built-packages']),
@@ -64,7 +65,16 @@ export function filesOf(suite: SuiteName): Readonly<Record<VitestStage, readonly
   const chaos = named('processes', ['chaos', 'stories', 'bytes'])
   const operators = find(['test/processes/operators-*.test.ts'])
   const processes = find(['test/processes/**/*.test.ts'], [...packages, ...operators, ...chaos])
-  return { unit, processes, releases: find(['test/releases/**/*.test.ts']), packages, operators, chaos }
+  const contract = find(['test/contract/runs/*.test.ts'])
+  return {
+    unit,
+    contract,
+    processes,
+    releases: find(['test/releases/**/*.test.ts']),
+    packages,
+    operators,
+    chaos,
+  }
 }
 
 const freshSeeds = 100

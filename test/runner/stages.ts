@@ -31,6 +31,10 @@ export function stagesOf(suite: SuiteName): readonly Stage[] {
     { name: 'types', run: checkTypes },
     { name: 'unit', run: withPages(context => vitest(context, unit)) },
     { name: 'simulation', run: context => simulate(context, seedRangesOf(suite, context.seed)) },
+    {
+      name: 'contract',
+      run: context => vitest(context, { config: 'test/contract/vitest.config.ts', files: files.contract }),
+    },
     onClusters('processes', 'processes'),
     {
       name: 'operators',

@@ -1,0 +1,68 @@
+/** What the files in `cases/` use. They run in the deployment's processes, so they assert with `node:assert`. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Application, JoinOptions } from '@synod/cluster/app'
+import type { Client } from '@synod/cluster/client'
+import { type Handlers, openChannel, type Request } from './channel.ts'
+import type { Variant } from './matrix.ts'
+
+/** Available in both processes. */
+export interface TaskContext {
+  readonly app: Application
+  /** `synod/client`, with the variant's token. */
+  readonly db: Client
+}
+
+export interface CaseContext extends TaskContext {
+  /** A second caller of the same kind. Unlike `app`, it runs saga steps if the workers are of that kind. */
+  readonly other: Application
+  readonly variant: Variant
+  /** The warnings and errors that this process has logged. */
+  readonly warnings: readonly string[]
+}
+
+/** All cases of a deployment run concurrently, so each needs its own keys. */
+export interface Feature extends Pick<JoinOptions, 'actors' | 'sagas'> {
+  readonly cases: Readonly<Record<string, (context: CaseContext) => Promise<void>>>
+  /** For `inBackend`. */
+  readonly tasks?: Readonly<Record<string, (context: TaskContext, ...args: never[]) => Promise<unknown>>>
+}
+
+export const handlers: Handlers = {}
+const request: Request = openChannel(process, handlers)
+
+/** Runs a task in the other process. */
+export const inBackend: Request = (task, ...args) => request('backend', `task ${task}`, ...args)
+
+/** Calls a service that a case provides, from any process. Saga steps use it for their side effects. */
+export const callService: Request = (name, ...args) => request('callers', `service ${name}`, ...args)
+
+export function provideService(name: string, handler: Handlers[string]): void {
+  handlers[`service ${name}`] = handler
+}
+
+/** The timeout of the case limits the wait. */
+export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
+  for (let ms = 100; !(await condition()); ms = Math.min(1.5 * ms, 1_000)) await sleep(ms)
+}
+
+export function range(length: number): number[] {
+  return Array.from({ length }, (_, index) => index)
+}
+
+export function sorted(numbers: readonly number[]): number[] {
+  return numbers.toSorted((one, other) => one - other)
+}
+
+/** Runs `loops` concurrent loops of `rounds` calls each, and returns all results. */
+export async function repeat<Result>(
+  loops: number,
+  rounds: number,
+  call: () => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = []
+  const loop = async (): Promise<void> => {
+    for (const _ of range(rounds)) results.push(await call())
+  }
+  await Promise.all(range(loops).map(loop))
+  return results
+}

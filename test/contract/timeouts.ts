@@ -1,0 +1,71 @@
+/** [DC3] The product's recovery timeouts, raised beyond the time that a case may take. */
+import type { Patch } from './patches.ts'
+
+export const caseTimeoutMs = 120_000
+/** Some timeouts are a half or a quarter of the call's deadline. */
+export const deadlineMs = 600_000
+export const raisedMs = 240_000
+
+/** A global that a host sets when all groups have leaders. */
+export const startedFlag = 'synodContractHasStarted'
+
+/** By file: the names of numeric constants, or `constant.field`. */
+const timeouts: Readonly<Record<string, readonly string[]>> = {
+  // Claims and reservations
+  'actors/src/transactions/leader/state.ts': [
+    'claimMs',
+    'claimBeforeOlderMs',
+    'readPatienceMs',
+    'abandonedMs',
+    'inDoubtMs',
+  ],
+  'cluster/src/app/transactions/round.ts': ['claimTimeoutMs', 'maxSharedWaitMs'],
+  'cluster/src/app/transactions/sequencer.ts': ['stalledMs'],
+  'cluster/src/app/queries/choices.ts': ['lentMs'],
+  // Leases and background work
+  'cluster/src/app/sagas/journal.ts': ['leaseMs', 'definitionWaitMs'],
+  'cluster/src/app/actors/timer-scheduler.ts': ['lateMs'],
+  'cluster/src/app/background.ts': ['offerAfterMs'],
+  'cluster/src/app/connect/work.ts': ['presenceMs', 'resendMs.first', 'resendMs.max'],
+  // Requests
+  'cluster/src/app/application.ts': ['patienceMs'],
+  'cluster/src/app/transactions/store.ts': ['maxSharedMs', 'releaseTimeoutMs'],
+  'cluster/src/app/connect/member-pool.ts': ['handshakeTimeoutMs'],
+  'cluster/src/app/connect/remote-node.ts': ['firstAttemptMs'],
+  'cluster/src/app/remote/client.ts': ['travelMs'],
+  'cluster/src/app/remote/protocol.ts': ['mostWaitMs'],
+  'cluster/src/app/remote/responder.ts': ['replyTimeoutMs'],
+  'cluster/src/app/remote/server.ts': ['longLimits.waitMs'],
+  'cluster/src/client/routes.ts': ['askMs'],
+  // Failure detection. An election or a new connection would drop claims and repeat requests.
+  'actors/src/replicated/log-tuning.ts': ['handOverMs'],
+  'actors/src/paxos/leading.ts': ['silenceTicks'],
+  'cluster/src/client/connection.ts': ['silenceMs.most'],
+  'runtime/src/mesh/options.ts': ['handshakeMs', 'silenceMs', 'phi'],
+}
+
+export const raisedTimeouts: readonly Patch[] = [
+  ...Object.entries(timeouts).flatMap(([file, names]) =>
+    names.map(name => ({
+      file,
+      pattern: String.raw`(?<=\b${name.replace('.', String.raw` = \{[^}]*\b`)}(?::| =) )\d[\d_]*`,
+      replacement: String(raisedMs),
+    })),
+  ),
+  // The election timeout of a follower that has heard a leader. The first election needs the others.
+  {
+    file: 'actors/src/paxos/election.ts',
+    pattern: 'state, electionMinMs, electionMaxMs',
+    replacement: `state, ${raisedMs}, ${raisedMs}`,
+  },
+  // Retransmission by sessions and by two-phase commit. A starting cluster reconnects, and so loses messages.
+  {
+    file: 'actors/src/answer-times.ts',
+    pattern: 'return (?=Math.min.firstMs)',
+    replacement: `return globalThis.${startedFlag} ? ${raisedMs} : `,
+  },
+  // A member must accept the raised timeouts of its clients.
+  { file: 'cluster/src/app/connect/client-service.ts', pattern: '60_000', replacement: String(deadlineMs) },
+  // A worker finds a new leader only when its poll ends.
+  { file: 'cluster/src/app/connect/work.ts', pattern: 'mostWaitMs(?=, resolve)', replacement: '1_000' },
+]
