@@ -15,6 +15,8 @@ const longest = [
     'collector',
     'own-service',
     'launcher',
+    'lifecycle',
+    'operators-fixed',
   ],
   ...[
     'mixed',

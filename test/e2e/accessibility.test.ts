@@ -18,7 +18,7 @@ test.beforeAll(({ cluster }) => cluster.run('order', 'demo'))
 
 for (const [name, path] of Object.entries(pages)) {
   for (const colorScheme of ['light', 'dark'] as const) {
-    const tag = colorScheme === 'light' ? ['@ci'] : []
+    const tag = name === 'Live' && colorScheme === 'light' ? ['@ci'] : []
     test(`${name} can be read and used by everybody (${colorScheme})`, { tag }, async ({ page }) => {
       await page.emulateMedia({ colorScheme })
       await page.goto(path)

@@ -31,6 +31,12 @@ test('[CI4] the selection of the CI suite names only files that exist', () => {
   expect(named.filter(file => !testFiles.includes(file))).toEqual([])
 })
 
+test('[CI4] the CI suite has a stage for its selected files, and no empty one', () => {
+  const stages = stagesOf('ci').map(({ name }) => name)
+  for (const [name, files] of Object.entries(filesOf('ci')))
+    expect(stages.includes(name), name).toBe(files.length > 0)
+})
+
 test('[CI5] the full suite simulates new histories every day, and the CI suite the same ones', () => {
   const today = seedOfDate(new Date('2027-01-30T23:59:59Z'))
   const tomorrow = seedOfDate(new Date('2027-01-31T00:00:00Z'))

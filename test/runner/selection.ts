@@ -12,38 +12,52 @@ export type VitestStage = 'unit' | 'contract' | 'processes' | 'releases' | 'pack
 
 /** Unit test files that only the full suite runs: searches over many seeds or states, and many cluster starts. */
 export const slowUnitFiles: readonly string[] = [
+  'actors/examples/replicated-counter.test.ts',
   'actors/src/paxos/paxos.random.test.ts',
   'actors/src/transactions/transactions.random.test.ts',
   'cluster/examples/billing/billing.test.ts',
   'cluster/examples/booking/booking.test.ts',
   'cluster/examples/delivery/delivery.test.ts',
-  'cluster/src/app/groups/groups-joined.test.ts',
+  'cluster/src/app/backup.test.ts',
   'cluster/src/app/collections/collections-simulated.test.ts',
   'cluster/src/app/connect/cluster.test.ts',
+  'cluster/src/app/damaged-folder.test.ts',
   'cluster/src/app/erasure/files.test.ts',
   'cluster/src/app/erasure/large-transactions.test.ts',
-  'cluster/src/app/sagas/waits-downtime.test.ts',
+  'cluster/src/app/groups/groups-joined.test.ts',
   'cluster/src/app/queries/take-simulated.test.ts',
+  'cluster/src/app/sagas/waits-downtime.test.ts',
   'cluster/src/app/sagas/waits-simulated.test.ts',
   'cluster/src/app/schedules/dates-simulated.test.ts',
-  'cluster/src/app/transactions/serializable-simulated.test.ts',
   'cluster/src/app/simulation/step-faults.test.ts',
   'cluster/src/app/single-founder.test.ts',
   'cluster/src/app/timelines.test.ts',
+  'cluster/src/app/transactions/serializable-simulated.test.ts',
+  'cluster/src/app/transactions/validated-simulated.test.ts',
+  'cluster/src/backup/restore-points.test.ts',
   'cluster/src/lab/commit.test.ts',
   'cluster/src/lab/deepening.test.ts',
   'cluster/src/lab/replication.test.ts',
+  'cluster/src/lab/synod.test.ts',
   'cluster/src/launcher/dashboard.test.ts',
   'cluster/src/launcher/launcher.test.ts',
   'cluster/src/launcher/port.test.ts',
+  'cluster/src/node/socket/large-answers.test.ts',
+  'dashboard/server/traces/portions.test.ts',
   'dashboard/web/score/simulated.test.ts',
-  'runtime/src/storage/compaction.test.ts',
+  'runtime/src/node/escalation.test.ts',
   'runtime/src/state/sqlite-process.test.ts',
+  'runtime/src/storage/compaction.test.ts',
+  'runtime/src/storage/damaged-turn.test.ts',
+  'runtime/src/storage/left-log.test.ts',
+  'runtime/src/storage/sqlite-mixture.test.ts',
+  'runtime/src/storage/sqlite-names.test.ts',
   'test/conformance/lab.test.ts',
   'test/conformance/search.test.ts',
   'test/conformance/simulated-recording.test.ts',
-  'test/conformance/trace-truth.test.ts',
+  'test/conformance/simulated-traces.test.ts',
   'test/conformance/simulation.test.ts',
+  'test/conformance/trace-truth.test.ts',
   'test/conformance/waits.test.ts',
   // Needs a C compiler.
   'test/runner/slowdown.test.ts',
@@ -54,10 +68,17 @@ export function filesOf(suite: SuiteName): Readonly<Record<VitestStage, readonly
     return {
       unit: unit.filter(file => !slowUnitFiles.includes(file)),
       contract: named('contract/runs', ['pairwise']),
-      processes: named('processes', ['lifecycle', 'access', 'host-process']),
+      // One stage, so that the others run while the lifecycle test waits for its cluster.
+      processes: named('processes', [
+        'lifecycle',
+        'operators-fixed',
+        'built-packages',
+        'access',
+        'host-process',
+      ]),
       releases: named('releases', ['exports', 'folders', 'backups', 'rolling']),
-      packages: named('processes', ['built-packages']),
-      operators: named('processes', ['operators-fixed']),
+      packages: [],
+      operators: [],
       chaos: [],
     }
   }
@@ -81,7 +102,7 @@ const freshSeeds = 100
 
 /** The seeds of each simulation suite. The fresh ranges of two test seeds do not overlap. */
 export function seedRangesOf(suite: SuiteName, seed: number): readonly SeedRange[] {
-  if (suite === 'ci') return [{ from: 1, seeds: 25 }]
+  if (suite === 'ci') return [{ from: 1, seeds: 10 }]
   return [
     { from: 1, seeds: 300 },
     { from: seed * freshSeeds, seeds: freshSeeds },

@@ -22,11 +22,10 @@ export function stagesOf(suite: SuiteName): readonly Stage[] {
       if (name === 'releases')
         for (const commit of isCi ? [latestRelease] : Object.keys(releases)) await ensureCommit(commit)
       const config = `test/${folder}/vitest.config.ts`
-      const args = isCi && name !== 'releases' ? ['--maxWorkers=1'] : []
-      return vitest(context, { config, files: files[name], args })
+      return vitest(context, { config, files: files[name] })
     }),
   })
-  return [
+  const stages: readonly Stage[] = [
     { name: 'lint', run: context => tool(context, 'biome', ['check', '--error-on-warnings', '.']) },
     { name: 'types', run: checkTypes },
     { name: 'unit', run: withPages(context => vitest(context, unit)) },
@@ -42,7 +41,7 @@ export function stagesOf(suite: SuiteName): readonly Stage[] {
     },
     onClusters('releases', 'releases'),
     onClusters('packages', 'processes'),
-    ...(isCi ? [] : [onClusters('chaos', 'processes')]),
+    onClusters('chaos', 'processes'),
     {
       name: 'browser',
       run: async context => {
@@ -52,6 +51,7 @@ export function stagesOf(suite: SuiteName): readonly Stage[] {
       },
     },
   ]
+  return stages.filter(({ name }) => !isCi || files[name as VitestStage]?.length !== 0)
 }
 
 /** The dashboard's pages run in browsers, so they have their own compiler settings. */
