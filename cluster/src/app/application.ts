@@ -338,7 +338,9 @@ export class Application {
    * again, so it must have no side effects. If it throws, no changes are applied.
    */
   transaction<Result>(body: (tx: Transaction) => Promise<Result>): Promise<Result> {
-    return withCallSite(() => this.#calls.run('transaction', '', this.#transact(body)))
+    return withCallSite(() =>
+      this.#calls.run('transaction', '', this.#transact(body), { kind: 'transaction' }),
+    )
   }
 
   /**
@@ -356,7 +358,7 @@ export class Application {
       this.#sagas.assign({ ...started, isAwaited: true })
       return (await this.#sagas.outcomes.of({ type: saga.type, key }, started.journal)) as ResultsOf<Saga<Of>>
     }
-    const cost = { argumentBytes: argumentBytesOf(args), awaitsSaga: true }
+    const cost = { argumentBytes: argumentBytesOf(args), kind: 'saga' } as const
     return withCallSite(() => this.#calls.run(saga.type, key, run, cost, `${saga.type} run`))
   }
 
@@ -369,7 +371,7 @@ export class Application {
    */
   once<Result>(key: string, body: (tx: Transaction) => Promise<Result>): Promise<Result> {
     const attempt = this.#transact(tx => runOnce(tx, this.#once, key, body))
-    return withCallSite(() => this.#calls.run('once', key, attempt))
+    return withCallSite(() => this.#calls.run('once', key, attempt, { kind: 'transaction' }))
   }
 
   /**

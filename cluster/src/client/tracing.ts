@@ -52,12 +52,6 @@ export function detached<Result>(run: () => Result): Result {
   return inEmptyContext(isTracing() ? () => withContext(ROOT_CONTEXT, run) : run)
 }
 
-/** [CX2] Like `detached`, but the active span stays active. */
-export function withoutCallerContext<Result>(run: () => Result): Result {
-  const span = trace.getSpan(activeContext())
-  return inEmptyContext(span === undefined ? run : () => withContext(trace.setSpan(ROOT_CONTEXT, span), run))
-}
-
 /** Runs `run` with `span` as the active span, if there is one. */
 export function inSpan<Result>(span: CallSpan | undefined, run: () => Result): Result {
   return span === undefined ? run() : withContext(span.context, run)
@@ -82,14 +76,26 @@ export function startSpan(
 }
 
 /** Runs `call` in a new span, which ends with it. */
-export async function traceCall<Result>(
+export function traceCall<Result>(
   name: string,
   options: SpanOptions,
   call: (span?: CallSpan) => Promise<Result>,
 ): Promise<Result> {
   const span = startSpan(name, options)
   try {
-    return await inSpan(span, () => call(span))
+    return endWith(
+      span,
+      inSpan(span, () => call(span)),
+    )
+  } catch (error) {
+    return endWith(span, Promise.reject(error))
+  }
+}
+
+/** Does not hold the call, whose arguments may be large. */
+async function endWith<Result>(span: CallSpan | undefined, result: Promise<Result>): Promise<Result> {
+  try {
+    return await result
   } catch (error) {
     span?.fail(error)
     throw error

@@ -4,9 +4,18 @@
 const stacks = new WeakMap<Error, string>()
 
 /** The caller is looked up when the call has failed, because it still waits. So calls that succeed pay nothing. */
-export async function withCallSite<Result>(call: () => Promise<Result>): Promise<Result> {
+export function withCallSite<Result>(call: () => Promise<Result>): Promise<Result> {
   try {
-    return await call()
+    return awaitCall(call())
+  } catch (error) {
+    return Promise.reject(error)
+  }
+}
+
+/** [CQ2] Holds only the promise, so that the arguments of a rejected call are freed while a burst continues. */
+async function awaitCall<Result>(result: Promise<Result>): Promise<Result> {
+  try {
+    return await result
   } catch (error) {
     if (error instanceof Error) addCaller(error)
     throw error
@@ -15,7 +24,7 @@ export async function withCallSite<Result>(call: () => Promise<Result>): Promise
 
 function addCaller(error: Error): void {
   const site: { readonly stack?: string } = {}
-  Error.captureStackTrace(site, withCallSite)
+  Error.captureStackTrace(site, awaitCall)
   const { stack } = error
   // Programs can replace how stacks are written.
   if (typeof stack !== 'string' || typeof site.stack !== 'string') return

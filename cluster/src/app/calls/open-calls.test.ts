@@ -117,7 +117,7 @@ test('[CQ3] the wait counts toward the deadline, and a shutdown awaits waiting c
 
 test('[CQ4] calls that wait for sagas do not block other calls', () => {
   const { call, started } = setUp()
-  for (const name of 'abc') void call(name, { awaitsSaga: true })
+  for (const name of 'abc') void call(name, { kind: 'saga' })
   void call('d')
-  expect(started()).toBe('abd')
+  expect(started()).toBe('ad')
 })

@@ -13,8 +13,8 @@ export interface OpenCallsPorts {
 
 export interface CallCost {
   readonly argumentBytes?: number
-  /** The call waits for a saga, which may depend on later calls. */
-  readonly awaitsSaga?: boolean
+  /** Both take twice the memory of other calls. A saga may depend on later calls. */
+  readonly kind?: 'transaction' | 'saga'
 }
 
 /** Arguments that are not JSON count as empty. */
@@ -22,7 +22,7 @@ export function argumentBytesOf(args: unknown): number {
   return isPlainJson(args) ? sizeOf(args as Json) : 0
 }
 
-/** Estimates for a running call: a transaction takes about 12 kB, and arguments are copied into drafts and messages. */
+/** Estimates for a running call: a method call takes about 7 kB, and its arguments are copied into drafts and messages. */
 const baseBytes = 16 << 10
 const argumentCopies = 8
 /** How much more a call takes when it runs than while it waits. */
@@ -63,7 +63,6 @@ export class OpenCalls {
   readonly #calls: Lane = { runningBytes: 0, waitingBytes: 0 }
   readonly #sagas: Lane = { runningBytes: 0, waitingBytes: 0 }
   readonly #ended = Promise.withResolvers<void>()
-  readonly #maxCalls: number
   #count = 0
   /** The lowest heap usage since calls began to wait. */
   #minUsedBytes = 0
@@ -74,15 +73,16 @@ export class OpenCalls {
 
   constructor(ports: OpenCallsPorts) {
     this.#ports = ports
-    this.#maxCalls = Math.min(maxCalls, Math.floor(ports.heap.limitBytes / heapBytesPerCall))
   }
 
   run<Result>(call: Call<Result>, cost?: CallCost): Promise<Result> {
     if (this.#isOver) return Promise.reject(unavailable('has left its cluster'))
-    const lane = cost?.awaitsSaga ? this.#sagas : this.#calls
-    const bytes = baseBytes + argumentCopies * (cost?.argumentBytes ?? 0)
+    const lane = cost?.kind === 'saga' ? this.#sagas : this.#calls
+    const weight = cost?.kind === undefined ? 1 : 2
+    const limit = Math.min(maxCalls, Math.floor(this.#ports.heap.limitBytes / heapBytesPerCall / weight))
+    const bytes = weight * baseBytes + argumentCopies * (cost?.argumentBytes ?? 0)
     const mustWait = lane.waitingBytes > 0 || !this.#hasReserve(lane)
-    if (this.#count >= this.#maxCalls || (mustWait && this.#isHeapFull())) return this.#reject()
+    if (this.#count >= limit || (mustWait && this.#isHeapFull())) return this.#reject()
     this.#count += 1
     if (mustWait) return this.#enqueue(lane, bytes, call)
     lane.runningBytes += bytes
