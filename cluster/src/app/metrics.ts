@@ -3,6 +3,7 @@ import { unfinishedStates } from '../node/admin/saga-messages.ts'
 import { counter, gauge, type Metric, type Sample } from '../node/metrics/metric.ts'
 import type { Application } from './application.ts'
 import type { Group } from './groups/groups.ts'
+import { scanMetric } from './queries/scan-reports.ts'
 import type { SagaCounters } from './sagas/engine.ts'
 
 export function applicationMetrics({ drops, engine, retention, groups }: Application['monitored']): Metric[] {
@@ -49,6 +50,7 @@ export function applicationMetrics({ drops, engine, retention, groups }: Applica
       events('failedAttempt'),
     ),
     drops.metric,
+    scanMetric(groups.all),
     gauge(
       'synod_app_idempotency_keys',
       'Stored keys of sagas and once calls',
