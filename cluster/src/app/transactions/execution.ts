@@ -20,6 +20,8 @@ import type { Group } from '../groups/groups.ts'
 import type { Points } from '../queries/catch-up.ts'
 import { Taking } from '../queries/take.ts'
 import type { Assignment, SagaEngine } from '../sagas/engine.ts'
+import { TransactionBacklogs } from '../schedules/backlog.ts'
+import type { DropRecorder } from '../schedules/dropped-runs.ts'
 import { maxBodyWaitMs } from './round.ts'
 import type { Sequencer } from './sequencer.ts'
 import type { Store } from './store.ts'
@@ -32,6 +34,7 @@ export interface Parts extends Pick<DraftPorts, 'groups' | 'registry' | 'level'>
   readonly store: Store
   readonly sequencer: Sequencer
   readonly cells: ActorCalls
+  readonly drops?: DropRecorder
   readonly bodies: Bodies
   catchUp(caller: Caller): Promise<Points>
 }
@@ -52,13 +55,21 @@ interface Run<Result> extends Attempt<CallResult<Result>> {
 const nothing: Ahead = new Map()
 
 /** Runs `body` until it commits without a conflict, or until the caller's deadline. */
-export function transact<Result>(parts: Parts, body: Body<Result>, caller: Caller): Promise<Result> {
-  return new Execution(parts, body, caller).run()
+export async function transact<Result>(parts: Parts, body: Body<Result>, caller: Caller): Promise<Result> {
+  const backlogs = new TransactionBacklogs()
+  for (;;) {
+    try {
+      return await new Execution(parts, body, caller, backlogs).run()
+    } catch (error) {
+      await backlogs.catchUp(error, parts.cells, caller)
+    }
+  }
 }
 
 class Execution<Result> {
   readonly #parts: Parts
   readonly #body: Body<Result>
+  readonly #backlogs: TransactionBacklogs
   readonly #caller: Caller
   readonly #taking: Taking
   readonly #points = new Map<Group, number>()
@@ -70,10 +81,11 @@ class Execution<Result> {
   /** Whether the last attempt has read a row that may be stale or uncommitted. */
   #hasGuessed = false
 
-  constructor(parts: Parts, body: Body<Result>, caller: Caller) {
+  constructor(parts: Parts, body: Body<Result>, caller: Caller, backlogs: TransactionBacklogs) {
     const { groups, store, catchUp } = parts
     this.#parts = parts
     this.#body = body
+    this.#backlogs = backlogs
     this.#caller = caller
     this.#taking = new Taking({ groups, outside: store.outside, caller, catchUp: () => catchUp(caller) })
   }
@@ -198,7 +210,21 @@ class Execution<Result> {
       return found
     }
     const track: DraftPorts['track'] = predicate => trackPredicate(store, groups, predicate, caller)
-    const drafts = new Drafts({ read, guess, ahead, groups, taking, sagas, registry, caller, level, track })
+    const backlogs = this.#backlogs
+    backlogs.beginAttempt()
+    const drafts = new Drafts({
+      backlogs,
+      read,
+      guess,
+      ahead,
+      groups,
+      taking,
+      sagas,
+      registry,
+      caller,
+      level,
+      track,
+    })
     let used: readonly Draft[] = []
     const run = async (): Promise<Result> => {
       const value = await this.#body(drafts)
@@ -206,6 +232,7 @@ class Execution<Result> {
       return value
     }
     const result = await bodies.run(run, caller.dueAt).finally(() => drafts.close())
+    backlogs.endAttempt()
     const changed = used.filter(draft => draft.isChanged)
     if (changed.length > 0) store.requireRoom(() => used.some(draft => draft.isLarger))
     const operationsOf = (draft: Draft): readonly Operation[] =>
@@ -246,6 +273,7 @@ class Execution<Result> {
       }
     }
     for (const draft of changed) {
+      this.#parts.drops?.record(draft)
       if (!replaced.has(draft.rowKey)) cells.changed(draft, points.get(groups.of(draft.rowKey)) ?? 0)
     }
   }

@@ -1,7 +1,7 @@
 /** [TB4–TB6] One batch of transactions: claims their rows, runs them in sequence, and commits them together. */
 import type { OperationResult } from '@synod/actors'
-import { type Committer, isConflict, type OnKey } from '../../client/attempts.ts'
-import { DefiniteError, IndefiniteError, Refused, Unavailable } from '../../client/errors.ts'
+import { type Committer, isConflict, isRejection, type OnKey } from '../../client/attempts.ts'
+import { DefiniteError, IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { copyOf } from '../actors/copy.ts'
 import { keyspace } from '../actors/keys.ts'
 import { type Caller, callerOf } from '../environment.ts'
@@ -191,7 +191,7 @@ export class Round {
 
 function fail(member: Member, error: unknown): void {
   const isReadOnly = member.operations.every(({ op }) => op === 'check')
-  if (error instanceof Refused) runAlone(member)
+  if (isRejection(error)) runAlone(member)
   else if (error instanceof IndefiniteError && isReadOnly) {
     member.reject(
       new Unavailable('the reads of the transaction could not be validated in time; no changes were applied'),

@@ -26,6 +26,7 @@ import type {
 } from '../sagas/definition.ts'
 import type { Assignment, SagaEngine } from '../sagas/engine.ts'
 import type { SignalOutcome } from '../sagas/waits.ts'
+import type { TransactionBacklogs } from '../schedules/backlog.ts'
 import { foundIn, keptOf, rowsOf } from './store.ts'
 import { predicateOf } from './validated-reads.ts'
 
@@ -101,6 +102,7 @@ export interface DraftPorts {
   readonly registry: Registry
   readonly sagas: Pick<SagaEngine, 'start' | 'signal' | 'reschedule'>
   readonly caller: Caller
+  readonly backlogs: TransactionBacklogs
   /** The cluster version. */
   readonly level: () => number
   /** [VR3] Resolves to the checks of the predicate. */
@@ -131,7 +133,7 @@ export class Drafts implements Transaction {
       actor,
       async method => {
         this.#refuseLate()
-        return (await this.#draftOf(actor, key)).run(method)
+        return (await this.#draftOf(actor, key)).run(method, this.#ports.caller.spans?.[0])
       },
       given,
     )
@@ -219,6 +221,7 @@ export class Drafts implements Transaction {
     const isNewer = (claimed?.[0]?.version ?? 0) > (known[0]?.version ?? 0)
     const found = isNewer && claimed !== undefined ? claimed : known
     const draft = new Draft(actor, key, keptOf(actor, found), groups.of(row).now, groups.of(row).unique)
+    this.#ports.backlogs.admit(draft)
     if (!sameValue(draft.valueIn(index), value)) return false
     this.#check(rows, found)
     if (rows.length > 1) this.#withCounters.push(draft)
@@ -311,7 +314,7 @@ export class Drafts implements Transaction {
     const group = this.#ports.groups.of(rowKey(actor.type, key))
     // [AP17] Always yields, so that the body is awaiting the method, and appears in the stack of its error.
     await group.timeFor(kept.row, this.#ports.caller)
-    const draft = new Draft(actor, key, kept, group.now, group.unique)
+    const draft = this.#ports.backlogs.admit(new Draft(actor, key, kept, group.now, group.unique))
     if (rows.length > 1) this.#withCounters.push(draft)
     return draft
   }

@@ -17,16 +17,20 @@ const integer = z.int({
   error: ({ input }) => (input === undefined ? undefined : 'must be an integer between −(2^53−1) and 2^53−1'),
 })
 // This check comes first, because zod's check for JSON recurses once per level, without a limit.
-const json = z
-  .unknown()
-  .superRefine((input, context) => {
-    // A missing value gets the same message as every other missing field.
-    const flaw = input === undefined ? undefined : flawOf(input, 'json')
-    if (flaw !== undefined) context.addIssue({ code: 'custom', message: flaw.why, path: flaw.path })
-  })
-  .transform(input => (isPlainJson(input) ? input : withoutUndefined(input)))
-  .pipe(z.json())
-const value = json.refine(input => input !== null, 'must not be null: delete the key instead')
+const jsonWithin = (levels?: number) =>
+  z
+    .unknown()
+    .superRefine((input, context) => {
+      // A missing value gets the same message as every other missing field.
+      const flaw = input === undefined ? undefined : flawOf(input, 'json', levels)
+      if (flaw !== undefined) context.addIssue({ code: 'custom', message: flaw.why, path: flaw.path })
+    })
+    .transform(input => (isPlainJson(input, levels) ? input : withoutUndefined(input)))
+    .pipe(z.json())
+const valueWithin = (levels?: number) =>
+  jsonWithin(levels).refine(input => input !== null, 'must not be null: delete the key instead')
+const json = jsonWithin()
+const value = valueWithin()
 const on = { keyspace: name, key }
 const external = z.boolean().optional()
 const version = z.int().min(0).optional()
@@ -87,6 +91,8 @@ export const operationsSchema = z
 
 /** The rows of an application's actors may have keys of any length that the store accepts. */
 export const rowKeySchema = text.max(transactionLimits.keyLength)
+/** The 64 levels of a state or an entry, and those of the row around it. */
+export const rowLevels = 72
 const hash = z.int().min(0)
 const predicate = z
   .strictObject({ type: text.max(256).regex(/^[^/]+$/), index: hash, value: hash })
@@ -95,6 +101,7 @@ const rowFields: Partial<Record<Operation['op'], z.ZodRawShape>> = {
   get: { predicate },
   check: { predicate },
   put: {
+    value: valueWithin(rowLevels),
     unlessExists: rowKeySchema.optional(),
     labels: z
       .array(hash)
