@@ -185,7 +185,8 @@ export class Taking {
     search.unknown.set(group, told.status === 'none' ? told.unknown : undefined)
     if (told.status === 'none') return undefined
     // No member has this index, so this process looks at all actors of the type.
-    const all = { of: actor.type, index: undefined, after: undefined, limit: rowsOnPage }
+    const scan = asking.scans.report(actor, index, told.mismatch)
+    const all = { of: actor.type, index: undefined, after: undefined, limit: rowsOnPage, scan }
     for await (const page of pagesIn(asking, new Map([[group, point]]), all, caller)) {
       const fitting = page.filter(
         change => !tried.has(change.row) && !isOver(search, change.row) && fits(search, change),

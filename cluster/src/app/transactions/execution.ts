@@ -26,7 +26,13 @@ import { maxBodyWaitMs } from './round.ts'
 import type { Sequencer } from './sequencer.ts'
 import type { Store } from './store.ts'
 import { type DraftPorts, Drafts, type Transaction } from './transaction.ts'
-import { checksAtSnapshot, commitOperations, counterClaims, trackPredicate } from './validated-reads.ts'
+import {
+  checksAtSnapshot,
+  commitOperations,
+  counterClaims,
+  trackPredicate,
+  withPredicates,
+} from './validated-reads.ts'
 import type { RowOperation, WriteBatch } from './write-batch.ts'
 
 export interface Parts extends Pick<DraftPorts, 'groups' | 'registry' | 'level'> {
@@ -135,13 +141,16 @@ class Execution<Result> {
       this.#onCommitted(results)
       return results
     }
+    // [VR2] All of them: a transaction that has claimed a counter without its actor would yield to itself.
+    const contendedWith = (): readonly OnKey[] =>
+      (this.#last as Run<Result>).operations.flatMap(counterClaims)
     const committer = store.committer(caller)
     const claim = (rows: readonly OnKey[]): Promise<readonly Found[]> => {
       this.#claimed = new Set(rows.map(({ key }) => key))
       return committer.claim(rows)
     }
     try {
-      await untilCommitted(attempt, { ...committer, commit, claim, contendedWith: counterClaims }, contended)
+      await untilCommitted(attempt, { ...committer, commit, claim, contendedWith }, contended)
     } catch (error) {
       if (!(error instanceof Refused && this.#hasGuessed && first !== undefined)) throw error
       // [TB2] A stale row may have made the transaction too large.
@@ -239,7 +248,7 @@ class Execution<Result> {
       commitOperations(draft, level(), claimed?.has(draft.rowKey) === true)
     const operations =
       changed.length > 0
-        ? foldTombstoneChecks(used.flatMap(operationsOf).concat(drafts.predicateChecks))
+        ? foldTombstoneChecks(withPredicates(groups, drafts.predicateChecks, used.flatMap(operationsOf)))
         : drafts.checks(used.length)
     // Of several actors, the first stands for all.
     if (caller.open !== undefined)

@@ -104,15 +104,31 @@ describe.each<[string, (program: Program) => Promise<void>]>([
       expect(attempts).toBeGreaterThan(1)
     }))
 
-  test('[VR3] concurrent transactions create exactly the missing actors', () =>
+  test('[VR3] [VR9] concurrent transactions create exactly the missing actors', () =>
     run(async ({ apps }) => {
       const hire = (app: App, at: number): Promise<void> =>
         app.transaction(async tx => {
           if (!((await takeFree(tx)) && (await takeFree(tx))))
             await tx.get(Courier, `c${at}`).start({ zone: 'north' })
         })
+      const commit = vi.spyOn(Store.prototype, 'commitAlone')
       await Promise.all([...apps, ...apps].map(hire))
+      const [[first, ...others] = []] =
+        commit.mock.calls.find(([all]) => all.some(({ op }) => op === 'put')) ?? []
+      expect(others).toContainEqual({ op: 'delete', keyspace: 'app', key: first?.key })
       expect(await apps[0].find(Courier, 'free', 'north')).toHaveLength(2)
+    }))
+
+  test('[VR2] transactions that read two counters and add to one all commit, in some order', () =>
+    run(async ({ apps }) => {
+      const total = (app: App, at: number): Promise<number> =>
+        app.transaction(async tx => {
+          const sum = (await tx.get(Stock, keyIn(0)).exact()) + (await tx.get(Stock, keyIn(1)).exact())
+          await tx.get(Stock, keyIn(at % 2)).add()
+          return sum
+        })
+      const sums = await Promise.all([...apps, ...apps, ...apps].map(total))
+      expect(sums.toSorted((a, b) => a - b)).toEqual(sums.map((_, at) => at))
     }))
 
   test('[VR3] a plain call that creates a match restarts a body that has thrown', () =>

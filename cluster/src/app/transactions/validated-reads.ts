@@ -1,5 +1,12 @@
 /** [VR1–VR5] The operations that validate counter reads and empty takes, and what writers add for their sake. */
-import { hash32, type Operation, type Predicate, predicateLevel, transactionLimits } from '@synod/actors'
+import {
+  hash32,
+  labelIn,
+  type Operation,
+  type Predicate,
+  predicateLevel,
+  transactionLimits,
+} from '@synod/actors'
 import { type Ahead, type OnKey, placeOf } from '../../client/attempts.ts'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
@@ -8,10 +15,10 @@ import { actorIn, keyspace, rowKey } from '../actors/keys.ts'
 import type { Row } from '../actors/row.ts'
 import type { Caller } from '../environment.ts'
 import type { Group, Groups } from '../groups/groups.ts'
+import { identityOf } from '../index-identity/identity.ts'
 import { nowhereIn } from '../queries/catch-up.ts'
 import { encode, type IndexKey } from '../queries/encoding.ts'
 import { keyOf, positionIn } from '../queries/index-values.ts'
-import { indexId } from '../remote/protocol.ts'
 import { countersOf, type Store } from './store.ts'
 
 const hashesByActor = new WeakMap<Actor, ReadonlyMap<string, number>>()
@@ -22,7 +29,7 @@ function indexHashes(actor: Actor): ReadonlyMap<string, number> {
   if (known !== undefined) return known
   const names = Object.keys(actor.definition.index ?? {})
   const hashes = new Map(
-    names.map(name => [name, hashOf(`${actor.type} ${name} ${indexId(actor, name).code}`)]),
+    names.map(name => [name, hashOf(`${actor.type} ${name} ${identityOf(actor, name).key}`)]),
   )
   hashesByActor.set(actor, hashes)
   return hashes
@@ -36,6 +43,34 @@ export function predicateOf(actor: Actor, index: string, value: IndexKey): Predi
   return { type: actor.type, index: indexHashes(actor).get(index) as number, value: hashOf(encode(value)) }
 }
 
+/** This row never exists. It selects a group, and can be locked and claimed. */
+function predicateRow(groups: Groups, group: Group, { type, index, value }: Predicate): string {
+  return `${nowhereIn(group, groups).key}/index of ${type}/${index}/${value}`
+}
+
+/**
+ * [VR9] Adds the predicate checks of a transaction that writes. They come first, so that the first group coordinates. There,
+ * an empty delete locks each value that the transaction gives to an actor in one of the checked indexes.
+ */
+export function withPredicates(
+  groups: Groups,
+  checks: readonly Operation[],
+  writes: readonly Operation[],
+): readonly Operation[] {
+  if (checks.length === 0) return writes
+  const predicates = checks.flatMap(check => (check.op === 'check' && check.predicate) || [])
+  const rows = new Set<string>()
+  for (const [index, type] of new Map(predicates.map(one => [one.index, one.type]))) {
+    for (const write of writes) {
+      const value = write.op === 'put' && labelIn(write.labels, index)
+      if (value) rows.add(predicateRow(groups, groups.all[0], { type, index, value }))
+    }
+  }
+  const fits = checks.length + writes.length + rows.size <= transactionLimits.operations
+  const locks = fits ? Array.from(rows, (key): Operation => ({ op: 'delete', keyspace, key })) : []
+  return [...checks, ...locks, ...writes]
+}
+
 /** [TX43] Makes every group track the predicate. Returns checks that fail if an actor may have satisfied it since. */
 export async function trackPredicate(
   store: Store,
@@ -44,8 +79,7 @@ export async function trackPredicate(
   caller: Caller,
 ): Promise<readonly Operation[]> {
   const trackIn = async (group: Group): Promise<Operation> => {
-    // This row never exists. After a conflict, the transactions that want the same value claim it in turn.
-    const key = `${nowhereIn(group, groups).key}/index of ${predicate.type}/${predicate.index}/${predicate.value}`
+    const key = predicateRow(groups, group, predicate)
     const [result] = await store.commitAlone([{ op: 'get', keyspace, key, predicate }], caller, false)
     return {
       op: 'check',
@@ -90,12 +124,12 @@ function labelsOf(actor: Actor, row: string, kept: Row): number[] {
   return labels
 }
 
-/** [VR2] The rows to claim if `failed` was the check of a counter: the actor's own, and the counter's. */
-export function counterClaims(failed: Operation): readonly OnKey[] {
-  const { type = '', key = '' } = actorIn(failed.key) ?? {}
+/** [VR2] The rows that a retry claims for the check of a counter: the actor's own, and the counter's. */
+export function counterClaims(check: Operation): readonly OnKey[] {
+  const { type = '', key = '' } = actorIn(check.key) ?? {}
   const end = type.indexOf('#')
-  if (failed.op !== 'check' || end < 0) return []
-  return [rowKey(type.slice(0, end), key), failed.key].map(row => ({ keyspace, key: row }))
+  if (check.op !== 'check' || end < 0) return []
+  return [rowKey(type.slice(0, end), key), check.key].map(row => ({ keyspace, key: row }))
 }
 
 /**

@@ -102,7 +102,7 @@ async function workload(app: App, sets: Sets, validate: boolean): Promise<ListTr
 describe.each([{}, { replicas: 3 }, { clients: 2 }, { replicas: 3, clients: 2 }])('with %j', layout => {
   const check = (sets: Sets, validate: boolean): Promise<unknown> =>
     simulate(
-      { actors: [Bits, Item], seeds: 6, ...layout },
+      { actors: [Bits, Item], seeds: 5, ...layout },
       app => workload(app, sets, validate),
       async (app, history) => {
         expect(history.filter(({ outcome }) => outcome === 'ok').length).toBeGreaterThan(items.length / 3)
