@@ -18,7 +18,7 @@ export function nowhereIn({ replica }: Group, { all }: Groups) {
 
 /** Changes nothing, and returns its place in the history of the group. */
 export async function mark(store: Store, groups: Groups, group: Group, caller: Caller): Promise<number> {
-  const [written] = await store.commit([{ op: 'delete', ...nowhereIn(group, groups) }], caller)
+  const [written] = await store.commit([{ op: 'delete', ...nowhereIn(group, groups), version: 0 }], caller)
   return written !== undefined && 'version' in written ? written.version : 0
 }
 
