@@ -220,7 +220,9 @@ function evaluate(context: Context, node: Node): unknown {
       return needsRight(path, node.operator, left) ? value(node.right) : left
     }
     case 'UnaryExpression':
-      return unary(path, node.operator, value(node.argument))
+      return node.operator === 'delete'
+        ? path.emit('delete', changedProperty(context, node.argument))
+        : unary(path, node.operator, value(node.argument))
     case 'BinaryExpression':
       return binary(path, node.operator, value(node.left), value(node.right))
     case 'AssignmentExpression':
@@ -277,7 +279,7 @@ function evaluateCall(context: Context, node: Syntax.CallExpression): unknown {
     return path.emit('call', [value, object, ...args])
   const target = value as AnyFunction | Closure
   if (typeof target === 'function') {
-    if (mutatingMethods.has(key)) unsupported('a captured object that it changes')
+    if (isNative(target) && mutatingMethods.has(key)) unsupported('a captured object that it changes')
     if (isNative(target))
       return key === undefined
         ? unsupported('a native or bound function')
@@ -302,6 +304,11 @@ function evaluateAssignment(
     assign(context, node.argument, after)
     return node.prefix ? after : before
   }
+  if (node.operator === '=' && node.left.type === 'MemberExpression') {
+    const operands = [...changedProperty(context, node.left), evaluate(context, node.right)]
+    path.emit('set', operands)
+    return operands.at(-1)
+  }
   const operator = node.operator.slice(0, -1)
   const isLogical = ['&&', '||', '??'].includes(operator)
   const before = operator === '' ? undefined : evaluate(context, node.left)
@@ -310,6 +317,14 @@ function evaluateAssignment(
   const after = operator === '' || isLogical ? right : binary(path, operator, before, right)
   assign(context, node.left, after)
   return after
+}
+
+function changedProperty(context: Context, node: Node): [object: Symbolic, key: unknown] {
+  if (node.type !== 'MemberExpression') return unsupported(`the syntax ${node.type}`)
+  const object = evaluate(context, node.object)
+  return object instanceof Symbolic
+    ? [object, keyOf(context, node)]
+    : unsupported('a captured object that it changes')
 }
 
 function assign(context: Context, target: Node, value: unknown): void {
@@ -338,7 +353,7 @@ function assign(context: Context, target: Node, value: unknown): void {
       break
     }
     default:
-      unsupported(target.type === 'RestElement' ? 'a rest element' : 'an assignment to a property')
+      unsupported(target.type === 'RestElement' ? 'a rest element' : 'an update of a property')
   }
 }
 

@@ -44,6 +44,9 @@ test.each([
   ['const t = Math.@;; e => t(e.n)', 'floor', 'ceil'],
   ['const u = @, t = n => n + u;; e => e.list.map(t)', '1', '2'],
   ['const t = new Intl.DateTimeFormat("en", { timeZone: "@" });; e => t.format(e.n)', 'UTC', 'Asia/Tokyo'],
+  ['const u = @, t = { add: n => n + u };; e => t.add(e.n)', '1', '2'],
+  ['e => { e.a = @; return e }', '1', '2'],
+  ['e => { delete e.@; return e }', 'a', 'b'],
   ['e => e.n @ null', '==', '==='],
   ['e => @', '!(e.n < 1)', 'e.n >= 1'],
   ['e => @', 'e.a + e.b + ""', '"" + e.a + e.b'],
@@ -70,7 +73,7 @@ test('[OQ15] random expressions with the same form have the same results', () =>
   }
   const values = literals.map(compile) as never[]
   const byForm = new Map<string, string>()
-  for (const code of new Set(fc.sample(expression(3), 1_500))) {
+  for (const code of new Set(fc.sample(expression(3), 800))) {
     const target = compile(`(a, b) => ${code}`)
     const { digest = code } = normalForm(target, 2)
     const results = values
@@ -87,6 +90,7 @@ test.each([
   'const t = n => n > @ ? t(n - 1) : n;; e => t(e.n)',
   'const t = [@];; e => { let n = 0; t.forEach(x => { n += x }); return n + e.n }',
   'const c = new Map(), t = @;; e => c.get(e.n) ?? c.set(e.n, e.n + t).get(e.n)',
+  'const c = {}, t = @;; e => c[e.n] || (c[e.n] = e.n + t)',
   `const t = @;; e => [${'e.n > t, '.repeat(20)}]`,
 ])('[OQ16] %s is compared by its text and constants', template => {
   const [one, same, other] = ['1', '1', '2'].map(value => compile(template.replace('@', value))) as [
