@@ -30,6 +30,7 @@ import type { readEntries } from '../../cluster/src/app/collections/entries.ts'
 import type { EntryRow, Marker } from '../../cluster/src/app/collections/format.ts'
 import type { connect } from '../../cluster/src/app/connect/connect.ts'
 import type { ClientRequest, MemberResponse, WorkAnswer } from '../../cluster/src/app/connect/protocol.ts'
+import type { ErasureRow } from '../../cluster/src/app/erasure/marker-format.ts'
 import type { OnceRecord } from '../../cluster/src/app/idempotency/once.ts'
 import type { recordIndex } from '../../cluster/src/app/idempotency/record-index.ts'
 import type { join } from '../../cluster/src/app/join.ts'
@@ -110,6 +111,7 @@ export interface DeclaredTypes {
   'library answer': Answers | { work: WorkAnswer } | NotReady
   'library collection entry': EntryRow
   'library collection marker': Marker
+  'library erasure marker': ErasureRow
   'library idempotency record': OnceRecord
   'library initial state': InitialStateRecord
   'library saga journal': StoredJournal

@@ -1,10 +1,12 @@
 /** Erasures whose client stops at some request. The members have no definitions. */
 import { type Application as Outside, Simulation } from '@synod/runtime/simulation'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { Refused } from '../../client/errors.ts'
 import type { Application } from '../application.ts'
 import { type Saga, saga } from '../sagas/definition.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 import { immortal, nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
+import { Store } from '../transactions/store.ts'
 import type { EraseOptions } from './erase.ts'
 import { ErasureBlocked, ErasureIncomplete } from './errors.ts'
 import { type ErasurePhase, type ErasureRow, erasureKey } from './marker-format.ts'
@@ -157,4 +159,22 @@ test('[ER9] below cluster version 4, an erasure writes no marker', () =>
     expect(phase()).toBeUndefined()
     connect({ sagas: [Order] })
     expect(await erased).toEqual({ rows: 1 })
+  }))
+
+test('[ER9] a client erases without a marker while the cluster is full', () =>
+  play({}, async ({ app, fill, logs }) => {
+    await fill(2)
+    const { commitAlone } = Store.prototype
+    const full = vi.spyOn(Store.prototype, 'commitAlone').mockImplementation(async function (
+      this: Store,
+      operations,
+      ...rest
+    ) {
+      if (operations.some(({ op }) => op === 'put'))
+        throw new Refused('tooLarge', 0, 'insufficient storage: n1 is full')
+      return await commitAlone.call(this, operations, ...rest)
+    })
+    onTestFinished(() => full.mockRestore())
+    expect(await app.erase('acme/')).toEqual({ rows: 2 })
+    expect(logs.join()).toContain('too full to record an erasure')
   }))
