@@ -24,6 +24,7 @@ import { actor } from '../../cluster/src/app/actors/definition.ts'
 import { keyspace } from '../../cluster/src/app/actors/keys.ts'
 import { sortable } from '../../cluster/src/app/actors/timer-index.ts'
 import { entryKey, entryPrefix, markerKey } from '../../cluster/src/app/collections/format.ts'
+import { erasureKey } from '../../cluster/src/app/erasure/marker-format.ts'
 import { tombstoneWrites } from '../../cluster/src/app/erasure/tombstones.ts'
 import { onceType } from '../../cluster/src/app/idempotency/records.ts'
 import { path as libraryPath } from '../../cluster/src/app/join-options.ts'
@@ -134,6 +135,7 @@ function keys(): Record<string, unknown> {
     'sample index key': encodeElements(['a', 1, true]),
     'sample index key with escapes': Buffer.from(encodeElements(['\0😀', -1.5, false])),
     'sample index names': [storedName('carts', 'byUser'), ...placementIndexes(shard).map(({ name }) => name)],
+    'sample key of an erasure marker': erasureKey('acme/'),
     'sample key of a collection entry': entryKey(entryPrefix('carts', 'acme/7', 'items'), head, 7),
     'sample key of a collection marker': markerKey('acme/7', head),
     'sample key of a library actor': rowsOf(Cart, 'acme/7').map(({ key }) => key),

@@ -126,7 +126,7 @@ export class Application {
   readonly #sagas: SagaEngine
   readonly #journals: JournalStore
   readonly #retention: Retention
-  readonly #erasure: Omit<ErasurePorts, 'call' | 'sagas'>
+  readonly #erasure: Omit<ErasurePorts, 'call'>
   readonly #level: () => number
   readonly #members: RemoteClient
   readonly #once: OnceActor
@@ -384,8 +384,7 @@ export class Application {
   erase(prefix: string, options?: EraseOptions): Promise<EraseResult> {
     const call = <Result>(step: (caller: Caller) => Promise<Result>): Promise<Result> =>
       this.#calls.run('erase', '', step)
-    const ports = { ...this.#erasure, sagas: this.sagas }
-    return withCallSite(() => erase({ ...ports, call }, prefix, options))
+    return withCallSite(() => erase({ ...this.#erasure, call }, prefix, options))
   }
 
   /** The sources of the application's metrics. @internal */
