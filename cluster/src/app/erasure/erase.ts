@@ -68,6 +68,8 @@ export class Erasure {
   #deletedRows = 0
   #hasCancelled = false
   #sagaWaits = 0
+  /** The IDs of the journals that it last waited for. */
+  #awaited: readonly string[] = []
 
   constructor(ports: ErasurePorts, prefix: string, marker: ErasureMarker, cancelsSagas: boolean) {
     this.#ports = ports
@@ -82,6 +84,11 @@ export class Erasure {
     try {
       if (await this.#eraseOrWithdraw()) return { rows: this.#deletedRows }
     } catch (error) {
+      if (error instanceof Superseded) {
+        throw new ErasureIncomplete(
+          `another process ended the erasure of ${this.#prefix}, and the tenant has rows: erase again, unless it was reopened`,
+        )
+      }
       const isBlocked = error instanceof ErasureBlocked
       const isAccurate = isBlocked || (!this.#hasCancelled && !(error instanceof IndefiniteError))
       if (isAccurate && this.#deletedRows === 0 && !(isBlocked && this.#marker.isPending)) throw error
@@ -113,7 +120,8 @@ export class Erasure {
       })
     } catch (error) {
       if (!(error instanceof Superseded)) throw error
-      return await this.#verify()
+      if (await this.#verify()) return true
+      throw error
     }
   }
 
@@ -151,7 +159,11 @@ export class Erasure {
     let isEmpty = true
     await this.#eachPage(async (after, caller) => {
       const page = await scanTenant(this.#ports, this.#prefix, after, caller)
-      if (page.rows.some(hasOpenSaga)) throw this.#blocked(page.rows.filter(hasOpenSaga))
+      // Any other saga may have started after the erasure completed.
+      const open = page.rows.filter(
+        row => hasOpenSaga(row) && this.#awaited.some(id => id === row.journal?.id),
+      )
+      if (open.length > 0) throw this.#blocked(open)
       isEmpty &&= page.rows.length === 0
       return page
     })
@@ -187,6 +199,7 @@ export class Erasure {
       const open = page.rows.filter(hasOpenSaga)
       if (open.length === 0) return page
       this.#sagaWaits += 1
+      this.#awaited = open.flatMap(({ journal }) => journal?.id ?? [])
       const running = open.filter(isRunning)
       if (running.length > 0 && !this.#cancelsSagas) throw this.#blocked(open)
       await Promise.all(running.map(saga => this.#cancel(saga)))

@@ -178,3 +178,14 @@ test('[ER9] a client erases without a marker while the cluster is full', () =>
     expect(await app.erase('acme/')).toEqual({ rows: 2 })
     expect(logs.join()).toContain('too full to record an erasure')
   }))
+
+test('[ER10] a paused eraser neither cancels the sagas of a reopened tenant, nor reports that nothing was erased', () =>
+  play({}, async ({ connect, startOrder, freezeIn }) => {
+    await startOrder()
+    const thaw = await freezeIn('cancelling', 'acme/', cancel)
+    const worker = connect({ sagas: [Order] })
+    await worker.erase('acme/', cancel)
+    await worker.transaction(tx => tx.run(Order, 'acme/new'))
+    expect(await thaw()).toBeInstanceOf(ErasureIncomplete)
+    expect(await worker.sagas.status(Order, 'acme/new')).not.toHaveProperty('failure')
+  }))
