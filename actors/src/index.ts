@@ -1,4 +1,4 @@
-export { labelIn, type Predicate } from './concurrency/predicates.ts'
+export type { Predicate } from './concurrency/predicates.ts'
 export { type ActorToSpawn, learner, paxosGroupActors } from './deprecated.ts'
 export { type Exact, exact, plus } from './exact.ts'
 export {

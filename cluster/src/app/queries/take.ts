@@ -80,8 +80,10 @@ export class Taking {
       ends: this.#ends,
     }
     const groups = this.#order()
+    // Others wait for the claims of a validated retry, so it must not wait for them.
+    const isUrgent = wanted.track !== undefined && wanted.ahead.size > 0
     for (let round = 0; round <= boldRound; round++) {
-      const isBold = round === boldRound
+      const isBold = isUrgent || round === boldRound
       for (const group of groups) {
         const row = this.#isNear(group, search)
           ? await this.#here(group, search, isBold)
@@ -90,7 +92,7 @@ export class Taking {
       }
       search.tried.clear()
       // The last round ends at a moment at which it has tried all that a group has left.
-      if (isBold || !(await this.#settles(search))) break
+      if (round === boldRound || !(await this.#settles(search))) break
     }
     const row = await own()
     if (row !== undefined) return row

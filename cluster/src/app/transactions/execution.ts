@@ -26,13 +26,7 @@ import { maxBodyWaitMs } from './round.ts'
 import type { Sequencer } from './sequencer.ts'
 import type { Store } from './store.ts'
 import { type DraftPorts, Drafts, type Transaction } from './transaction.ts'
-import {
-  checksAtSnapshot,
-  commitOperations,
-  counterClaims,
-  trackPredicate,
-  withPredicates,
-} from './validated-reads.ts'
+import { checksAtSnapshot, commitOperations, counterClaims, trackPredicate } from './validated-reads.ts'
 import type { RowOperation, WriteBatch } from './write-batch.ts'
 
 export interface Parts extends Pick<DraftPorts, 'groups' | 'registry' | 'level'> {
@@ -248,7 +242,7 @@ class Execution<Result> {
       commitOperations(draft, level(), claimed?.has(draft.rowKey) === true)
     const operations =
       changed.length > 0
-        ? foldTombstoneChecks(withPredicates(groups, drafts.predicateChecks, used.flatMap(operationsOf)))
+        ? foldTombstoneChecks(used.flatMap(operationsOf).concat(drafts.predicateChecks))
         : drafts.checks(used.length)
     // Of several actors, the first stands for all.
     if (caller.open !== undefined)

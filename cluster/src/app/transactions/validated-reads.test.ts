@@ -104,18 +104,14 @@ describe.each<[string, (program: Program) => Promise<void>]>([
       expect(attempts).toBeGreaterThan(1)
     }))
 
-  test('[VR3] [VR9] concurrent transactions create exactly the missing actors', () =>
+  test('[VR3] concurrent transactions create exactly the missing actors', () =>
     run(async ({ apps }) => {
       const hire = (app: App, at: number): Promise<void> =>
         app.transaction(async tx => {
           if (!((await takeFree(tx)) && (await takeFree(tx))))
             await tx.get(Courier, `c${at}`).start({ zone: 'north' })
         })
-      const commit = vi.spyOn(Store.prototype, 'commitAlone')
       await Promise.all([...apps, ...apps].map(hire))
-      const [[first, ...others] = []] =
-        commit.mock.calls.find(([all]) => all.some(({ op }) => op === 'put')) ?? []
-      expect(others).toContainEqual({ op: 'delete', keyspace: 'app', key: first?.key })
       expect(await apps[0].find(Courier, 'free', 'north')).toHaveLength(2)
     }))
 

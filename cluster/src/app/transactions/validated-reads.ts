@@ -1,12 +1,5 @@
 /** [VR1–VR5] The operations that validate counter reads and empty takes, and what writers add for their sake. */
-import {
-  hash32,
-  labelIn,
-  type Operation,
-  type Predicate,
-  predicateLevel,
-  transactionLimits,
-} from '@synod/actors'
+import { hash32, type Operation, type Predicate, predicateLevel, transactionLimits } from '@synod/actors'
 import { type Ahead, type OnKey, placeOf } from '../../client/attempts.ts'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Actor } from '../actors/definition.ts'
@@ -46,29 +39,6 @@ export function predicateOf(actor: Actor, index: string, value: IndexKey): Predi
 /** This row never exists. It selects a group, and can be locked and claimed. */
 function predicateRow(groups: Groups, group: Group, { type, index, value }: Predicate): string {
   return `${nowhereIn(group, groups).key}/index of ${type}/${index}/${value}`
-}
-
-/**
- * [VR9] Adds the predicate checks of a transaction that writes. They come first, so that the first group coordinates. There,
- * an empty delete locks each value that the transaction gives to an actor in one of the checked indexes.
- */
-export function withPredicates(
-  groups: Groups,
-  checks: readonly Operation[],
-  writes: readonly Operation[],
-): readonly Operation[] {
-  if (checks.length === 0) return writes
-  const predicates = checks.flatMap(check => (check.op === 'check' && check.predicate) || [])
-  const rows = new Set<string>()
-  for (const [index, type] of new Map(predicates.map(one => [one.index, one.type]))) {
-    for (const write of writes) {
-      const value = write.op === 'put' && labelIn(write.labels, index)
-      if (value) rows.add(predicateRow(groups, groups.all[0], { type, index, value }))
-    }
-  }
-  const fits = checks.length + writes.length + rows.size <= transactionLimits.operations
-  const locks = fits ? Array.from(rows, (key): Operation => ({ op: 'delete', keyspace, key })) : []
-  return [...checks, ...locks, ...writes]
 }
 
 /** [TX43] Makes every group track the predicate. Returns checks that fail if an actor may have satisfied it since. */

@@ -100,12 +100,12 @@ async function workload(app: App, sets: Sets, validate: boolean): Promise<ListTr
 }
 
 describe.each([{}, { replicas: 3 }, { clients: 2 }, { replicas: 3, clients: 2 }])('with %j', layout => {
-  const check = (sets: Sets, validate: boolean): Promise<unknown> =>
+  const check = (sets: Sets, validate: boolean, outcomes: string[] = []): Promise<unknown> =>
     simulate(
       { actors: [Bits, Item], seeds: 5, ...layout },
       app => workload(app, sets, validate),
       async (app, history) => {
-        expect(history.filter(({ outcome }) => outcome === 'ok').length).toBeGreaterThan(items.length / 3)
+        outcomes.push(...history.map(({ outcome }) => outcome))
         const txn = await app.transaction(tx => readSteps(sets, tx, names, true))
         history.push({ client: 'final', call: 1_000, return: 1_001, outcome: 'ok', txn })
         const checked = checkSerializability(history)
@@ -117,7 +117,9 @@ describe.each([{}, { replicas: 3 }, { clients: 2 }, { replicas: 3, clients: 2 }]
     ['[VR1] counter reads', counters],
     ['[VR3] takes', takes],
   ])('%s are strictly serializable under faults only if validated', async (_, sets) => {
-    await check(sets, true)
+    const outcomes: string[] = []
+    await check(sets, true, outcomes)
+    expect(outcomes.filter(outcome => outcome === 'ok').length).toBeGreaterThan(outcomes.length / 2)
     await expect(check(sets, false)).rejects.toThrow('not serializable')
   })
 })
