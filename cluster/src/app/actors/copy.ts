@@ -3,7 +3,7 @@ import { types } from 'node:util'
 import { isPlainJson, withoutUndefined } from '@synod/runtime/protocol'
 import { Collection } from '../collections/collection.ts'
 import { Counter } from './counter.ts'
-import { counterBehind } from './counter-fields.ts'
+import { descriptorForCopy } from './counter-fields.ts'
 import { isField, numberOf } from './field-values.ts'
 
 /**
@@ -50,11 +50,8 @@ function copyWithin(value: unknown, copies: Map<object, object>): unknown {
   }
   if (types.isSet(value)) for (const part of value) (copy as typeof value).add(copyWithin(part, copies))
   for (const name of Reflect.ownKeys(value)) {
-    const own = Object.getOwnPropertyDescriptor(value, name) as PropertyDescriptor
-    const counter = counterBehind(own)
-    const field = counter === undefined ? own : { value: counter, enumerable: true }
-    // The state of an actor hides its counters.
-    if (field.value instanceof Counter) field.enumerable = true
+    const field = descriptorForCopy(value, name)
+    if (field === undefined) continue
     if ('value' in field) field.value = copyWithin(field.value, copies)
     Object.defineProperty(copy, name, field)
   }

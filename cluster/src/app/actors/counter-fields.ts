@@ -5,25 +5,55 @@ import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
 import { isField, withNumbers } from './field-values.ts'
 
-const counterKey = Symbol('counter')
-
-/** `stored`: the state before the method. */
-export function defineCounter(state: object, name: string, counter: Counter, stored: Json | undefined): void {
-  const get = (): Counter => counter
-  get[counterKey] = counter
-  const set = (value: unknown): void => {
-    const isCopy =
-      typeof value === 'number'
-        ? counter.hasReported(value) || hasCopy(stored, name, value) || value === counter.value
-        : value === counter || (isField(value) && !(value instanceof Counter))
-    if (!isCopy) throw usageError(`${name} is a counter, and cannot be assigned: use ${name}.add`)
-  }
-  Object.defineProperty(state, name, { get, set, enumerable: true, configurable: true })
+interface Binding {
+  readonly counter: Counter
+  /** The state before the method. */
+  readonly stored: Json | undefined
 }
 
-/** The counter behind a property that `defineCounter` has created. */
-export function counterBehind({ get }: PropertyDescriptor): Counter | undefined {
-  return get && Reflect.get(get, counterKey)
+interface Accessor {
+  /** The non-enumerable property of a state that holds the binding. */
+  readonly slot: symbol
+  readonly descriptor: PropertyDescriptor
+}
+
+/** By counter name. New functions for each call would make V8 store every state as a dictionary. */
+const accessors = new Map<string | symbol, Accessor>()
+
+function createAccessor(name: string): Accessor {
+  const slot = Symbol(name)
+  const descriptor: PropertyDescriptor = {
+    enumerable: true,
+    configurable: true,
+    get(this: Record<symbol, Binding>): Counter | undefined {
+      return this[slot]?.counter
+    },
+    set(this: Record<symbol, Binding>, value: unknown): void {
+      if (!isCopy(value, name, this[slot] as Binding))
+        throw usageError(`${name} is a counter, and cannot be assigned: use ${name}.add`)
+    },
+  }
+  accessors.set(name, { slot, descriptor })
+  return { slot, descriptor }
+}
+
+export function defineCounter(state: object, name: string, counter: Counter, stored: Json | undefined): void {
+  const { slot, descriptor } = accessors.get(name) ?? createAccessor(name)
+  Object.defineProperty(state, slot, { value: { counter, stored } })
+  Object.defineProperty(state, name, descriptor)
+}
+
+/** An own property as a copy should have it: a counter's accessor becomes data, and its slot is omitted. */
+export function descriptorForCopy(owner: object, name: string | symbol): PropertyDescriptor | undefined {
+  if (typeof name === 'symbol' && accessors.get(name.description ?? '')?.slot === name) return undefined
+  const own = Object.getOwnPropertyDescriptor(owner, name)
+  const isCounter = own?.get !== undefined && own.get === accessors.get(name)?.descriptor.get
+  return isCounter ? { value: Reflect.get(owner, name), enumerable: true } : own
+}
+
+function isCopy(value: unknown, name: string, { counter, stored }: Binding): boolean {
+  if (typeof value !== 'number') return value === counter || (isField(value) && !(value instanceof Counter))
+  return counter.hasReported(value) || hasCopy(stored, name, value) || value === counter.value
 }
 
 function hasCopy(stored: unknown, name: string, value: number): boolean {
@@ -35,6 +65,12 @@ function hasCopy(stored: unknown, name: string, value: number): boolean {
 export function rowFields(actor: Actor, state: object, counters: ReadonlyMap<string, Counter>): object {
   const collections = collectionsOf(actor)
   if (counters.size === 0 && collections.length === 0) return state
-  const fields = Object.entries(state).filter(([name]) => !counters.has(name) && !collections.includes(name))
-  return withNumbers(Object.fromEntries(fields), actor.definition.schema?.state)
+  const fields: Record<string, unknown> = {}
+  for (const name of Object.keys(state)) {
+    if (counters.has(name) || collections.includes(name)) continue
+    // An assignment would set the prototype. The caller's JSON check rejects this name.
+    if (name === '__proto__') return { [name]: null }
+    fields[name] = (state as typeof fields)[name]
+  }
+  return withNumbers(fields, actor.definition.schema?.state)
 }

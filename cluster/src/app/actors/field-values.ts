@@ -9,7 +9,7 @@ const maxDepth = 500
 
 /** Gives a counter or collection of a running method the own properties by which its clones are recognized. */
 export function markField(field: object, property: 'value' | 'length'): void {
-  Reflect.set(field, tag, property)
+  ;(field as Record<string, unknown>)[tag] = property
   Object.defineProperty(field, property, accessors[property])
 }
 

@@ -9,6 +9,7 @@ import { Courier } from '../queries/courier.fixture.ts'
 import { Process } from '../simulation/process.ts'
 import { Store } from './store.ts'
 import type { Transaction } from './transaction.ts'
+import { predicateOf } from './validated-reads.ts'
 
 const Stock = actor({
   type: 'stock',
@@ -233,3 +234,7 @@ test('[VR6] [AP110] take, counter and collection report wrong options', () =>
     expect(warn).toHaveBeenLastCalledWith(expect.stringContaining('collection ignores its argument'))
     await expect(take({ validate: 'yes' })).rejects.toThrow('validate must be true or false')
   }))
+
+test('[VR4] the label of a value is stable, because releases compare each other’s labels', () => {
+  expect(predicateOf(Courier, 'free', ['north', 1, true]).value).toBe(2140685638)
+})

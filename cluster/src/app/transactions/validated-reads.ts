@@ -77,9 +77,9 @@ export function commitOperations(draft: Draft, level: number, isClaimed: boolean
   const isIndexed = actor.definition.index !== undefined
   if (level < predicateLevel || !(isIndexed || countersOf(actor).length > 0)) return operations
   return operations.map((operation): Operation => {
-    if (operation.op === 'add' && !isClaimed) return { ...operation, yields: true }
+    if (operation.op === 'add' && !isClaimed) return { yields: true, ...operation }
     if (operation.op !== 'put' || operation.key !== draft.rowKey || !isIndexed) return operation
-    return { ...operation, labels: labelsOf(actor, operation.key, operation.value as unknown as Row) }
+    return { labels: labelsOf(actor, operation.key, operation.value as unknown as Row), ...operation }
   })
 }
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { isPlainTransact } from './plain-request.ts'
-import { requestSchema } from './socket-frame.ts'
+import { applicationRequestSchema, requestSchema } from './socket-frame.ts'
 
 const oddText = fc.oneof(
   fc.string({ maxLength: 4 }),
@@ -97,3 +97,12 @@ test.each([
 ])('[GW8] %s is left to the schema', (_what, change) => {
   expect(isPlainTransact({ ...plain, operations: [{ ...put, ...change }] })).toBe(false)
 })
+
+test.each([[[]], [[7, 0]], [[7, -1]], [['7']], [7], [new Array(130).fill(1)]])(
+  '[GW8] labels are recognised as the schemas do (%#)',
+  labels => {
+    const request = { ...plain, operations: [{ ...put, labels }] }
+    expect(isPlainTransact(request)).toBe(false)
+    expect(isPlainTransact(request, true)).toBe(applicationRequestSchema.safeParse(request).success)
+  },
+)
