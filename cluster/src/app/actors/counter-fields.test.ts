@@ -34,7 +34,7 @@ describe.each<[string, (show: State) => object]>([
 ])('a copy by %s', (_, copy) => {
   const expected = { title: 'a', tickets: 499, saved: null, log: 0 }
 
-  test.each([false, true])('[VR7] has numbers in a result, with alwaysStore: %s', alwaysStore => {
+  test.each([false, true])('[VD7] has numbers in a result, with alwaysStore: %s', alwaysStore => {
     const { draft, call } = open({ alwaysStore })
     const result = call(show => {
       show.tickets.add(-1)
@@ -50,7 +50,7 @@ describe.each<[string, (show: State) => object]>([
     ['saga arguments', (show, { run }) => run(Mail, 'a', copy(show) as never)],
     ['an entry', show => show.log.append(copy(show))],
     ['a stored field', show => void Object.assign(show, { saved: [copy(show)] })],
-  ])('[VR7] has numbers in %s', (_, body) => {
+  ])('[VD7] has numbers in %s', (_, body) => {
     const { draft, call } = open({})
     call(show => show.tickets.add(-1))
     call(body)
@@ -59,7 +59,7 @@ describe.each<[string, (show: State) => object]>([
     )
   })
 
-  test('[VR8] can be assigned back, in the same method or a later one', () => {
+  test('[VD8] can be assigned back, in the same method or a later one', () => {
     const { call } = open({ state })
     call(show => {
       const before = copy(show)
@@ -71,20 +71,20 @@ describe.each<[string, (show: State) => object]>([
   })
 })
 
-test('[VR7] a copy that stays in its method neither reads a counter nor changes the actor', () => {
+test('[VD7] a copy that stays in its method neither reads a counter nor changes the actor', () => {
   const { draft, call } = open({ alwaysStore: true })
   call(show => ({ ...show }).title)
   expect([draft.isDoubtful, draft.isChanged]).toEqual([false, false])
 })
 
-test('[VR7] a strict schema without the counters still accepts a stored copy', () => {
+test('[VD7] a strict schema without the counters still accepts a stored copy', () => {
   const saved = z.strictObject({ title: z.string(), saved: z.null() }).nullable()
   const { call } = open({ state, schema: { state: z.strictObject({ title: z.string(), saved }) } })
   call(show => void Object.assign(show, { saved: { ...show } }))
   expect(call(show => show.saved)).toStrictEqual({ title: 'a', saved: null })
 })
 
-test('[VR8] other assignments, new counters and cycles are rejected', () => {
+test('[VD8] other assignments, new counters and cycles are rejected', () => {
   const { call } = open({})
   for (const tickets of [7, counter(500), null])
     expect(() => call(show => void Object.assign(show, { tickets }))).toThrow('use tickets.add')

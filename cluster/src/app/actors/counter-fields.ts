@@ -1,4 +1,4 @@
-/** [VR7, VR8] Adds the counters to the state that a method sees, and removes them from the state that is stored. */
+/** [VD7, VD8] Adds the counters to the state that a method sees, and removes them from the state that is stored. */
 import { type Json, usageError } from '@synod/runtime/protocol'
 import { collectionsOf } from '../collections/fields.ts'
 import { Counter } from './counter.ts'

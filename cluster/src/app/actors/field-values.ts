@@ -1,4 +1,4 @@
-/** [VR7] Counters and collections become numbers when a copy of the state leaves its method. */
+/** [VD7] Counters and collections become numbers when a copy of the state leaves its method. */
 import { isPlainJson } from '@synod/runtime/protocol'
 import { checked, Invalid, type Schema } from './schema.ts'
 

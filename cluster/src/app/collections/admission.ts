@@ -1,4 +1,4 @@
-/** [CO9, CO10, VR6] Checks a commit with entries or predicates before it is sent. It throws `Refused`, so that a batch is split. */
+/** [CO9, CO10, VD6] Checks a commit with entries or predicates before it is sent. It throws `Refused`, so that a batch is split. */
 import { defaultSessionLimits, type Operation, predicateLevel } from '@synod/actors'
 import { levels } from '@synod/runtime/host'
 import { Refused } from '../../client/errors.ts'

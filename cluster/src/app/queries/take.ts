@@ -36,7 +36,7 @@ export interface Wanted {
   read(row: string): Promise<readonly Found[]>
   /** One that has got the value in this transaction. */
   own(): Promise<string | undefined>
-  /** [VR3] Awaited before the reads from which an empty result follows. */
+  /** [VD3] Awaited before the reads from which an empty result follows. */
   readonly track: (() => Promise<unknown>) | undefined
 }
 

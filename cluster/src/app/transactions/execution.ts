@@ -46,7 +46,7 @@ interface Run<Result> extends Attempt<CallResult<Result>> {
   readonly begun: readonly Assignment[]
   /** The operations, if they can be part of a batch. */
   readonly shareable: readonly RowOperation[] | undefined
-  /** [VR5] Checks that also validate the attempt if its operations have a conflict. */
+  /** [VD5] Checks that also validate the attempt if its operations have a conflict. */
   readonly fallback: readonly Operation[] | undefined
   /** The time for which the body waited for anything but its reads. */
   readonly waitedMs: number
@@ -135,7 +135,7 @@ class Execution<Result> {
       this.#onCommitted(results)
       return results
     }
-    // [VR2] All of them: a transaction that has claimed a counter without its actor would yield to itself.
+    // [VD2] All of them: a transaction that has claimed a counter without its actor would yield to itself.
     const contendedWith = (): readonly OnKey[] =>
       (this.#last as Run<Result>).operations.flatMap(counterClaims)
     const committer = store.committer(caller)

@@ -105,7 +105,7 @@ export interface DraftPorts {
   readonly backlogs: TransactionBacklogs
   /** The cluster version. */
   readonly level: () => number
-  /** [VR3] Resolves to the checks of the predicate. */
+  /** [VD3] Resolves to the checks of the predicate. */
   readonly track: (predicate: Predicate) => Promise<readonly Operation[]>
 }
 
@@ -116,7 +116,7 @@ export class Drafts implements Transaction {
   readonly #taken = new Set<string>()
   readonly #checks: { readonly own: Operation[]; readonly counters: Operation[] } = { own: [], counters: [] }
   readonly #withCounters: Draft[] = []
-  /** [VR3] One for each group and each value for which a validated `take` found nothing. */
+  /** [VD3] One for each group and each value for which a validated `take` found nothing. */
   readonly predicateChecks: Operation[] = []
   readonly begun: Assignment[] = []
   #hasEnded = false
@@ -183,7 +183,7 @@ export class Drafts implements Transaction {
     let checks: Promise<readonly Operation[]> | undefined
     const track = (): Promise<readonly Operation[]> =>
       (checks ??= this.#ports.track(predicateOf(actor, index, value)))
-    // [VR6] Fails whether or not an actor matches.
+    // [VD6] Fails whether or not an actor matches.
     if (this.#ports.level() < predicateLevel) await track()
     const row =
       (await this.#takeAhead(actor, index, value)) ?? (await this.#search(actor, index, value, track))
@@ -196,7 +196,7 @@ export class Drafts implements Transaction {
     return undefined
   }
 
-  /** [VR5] A match among the rows that were read before the attempt. The index may no longer have it. */
+  /** [VD5] A match among the rows that were read before the attempt. The index may no longer have it. */
   async #takeAhead(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
     for (const [place, found] of this.#ports.ahead) {
       const row = place.slice(keyspace.length + 1)

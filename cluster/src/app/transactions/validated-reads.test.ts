@@ -73,7 +73,7 @@ describe.each<[string, (program: Program) => Promise<void>]>([
   ['one group', program => play(actors, program)],
   ['five groups', program => playGroups(() => actors, program)],
 ])('with %s', (_, run) => {
-  test('[VR1] concurrent calls read distinct values, and a read before an error is validated', () =>
+  test('[VD1] concurrent calls read distinct values, and a read before an error is validated', () =>
     run(async ({ apps }) => {
       const values = await Promise.all([...apps, ...apps].map(app => app.get(Stock, 'a').next()))
       expect(values.toSorted((a, b) => a - b)).toEqual(values.map((_, at) => at + 1))
@@ -86,7 +86,7 @@ describe.each<[string, (program: Program) => Promise<void>]>([
       expect(await apps[0].get(Stock, 'c').exact()).toBe(0)
     }))
 
-  test('[VR2] [TX46] a slow reader commits while calls and transactions keep adding', () =>
+  test('[VD2] [TX46] a slow reader commits while calls and transactions keep adding', () =>
     run(async ({ apps: [a, b, c], outside }) => {
       const add = async (tx: Transaction): Promise<void> => {
         await tx.get(Stock, keyIn(1)).add()
@@ -105,7 +105,7 @@ describe.each<[string, (program: Program) => Promise<void>]>([
       expect(attempts).toBeGreaterThan(1)
     }))
 
-  test('[VR3] concurrent transactions create exactly the missing actors', () =>
+  test('[VD3] concurrent transactions create exactly the missing actors', () =>
     run(async ({ apps }) => {
       const hire = (app: App, at: number): Promise<void> =>
         app.transaction(async tx => {
@@ -116,7 +116,7 @@ describe.each<[string, (program: Program) => Promise<void>]>([
       expect(await apps[0].find(Courier, 'free', 'north')).toHaveLength(2)
     }))
 
-  test('[VR2] transactions that read two counters and add to one all commit, in some order', () =>
+  test('[VD2] transactions that read two counters and add to one all commit, in some order', () =>
     run(async ({ apps }) => {
       const total = (app: App, at: number): Promise<number> =>
         app.transaction(async tx => {
@@ -128,14 +128,14 @@ describe.each<[string, (program: Program) => Promise<void>]>([
       expect(sums.toSorted((a, b) => a - b)).toEqual(sums.map((_, at) => at))
     }))
 
-  test('[VR3] a plain call that creates a match restarts a body that has thrown', () =>
+  test('[VD3] a plain call that creates a match restarts a body that has thrown', () =>
     run(async ({ apps: [a, b] }) => {
       const body = async (tx: Transaction): Promise<string> =>
         (await takeFree(tx))?.key ?? Promise.reject(new Error('none'))
       expect(await interrupted(a, body, () => b.get(Courier, 'ann').start({ zone: 'north' }))).toBe('ann')
     }))
 
-  test('[VR4] writes with other values cause no retry', () =>
+  test('[VD4] writes with other values cause no retry', () =>
     run(async ({ apps }) => {
       const move = (tx: Pick<Transaction, 'get'>, round: number) =>
         tx.get(Courier, 'hot').start({ zone: `south${round}` })
@@ -152,7 +152,7 @@ describe.each<[string, (program: Program) => Promise<void>]>([
       expect(attempts).toBe(apps.length)
     }))
 
-  test('[VR5] a read-only transaction finishes although its actor keeps changing', () =>
+  test('[VD5] a read-only transaction finishes although its actor keeps changing', () =>
     run(async ({ apps: [a, b] }) => {
       let attempts = 0
       await during([() => b.get(Stock, 'a').add()], () =>
@@ -165,7 +165,7 @@ describe.each<[string, (program: Program) => Promise<void>]>([
     }))
 })
 
-test('[VR5] a retry takes a match of its snapshot that has since left the index', () =>
+test('[VD5] a retry takes a match of its snapshot that has since left the index', () =>
   play(actors, async ({ apps: [a, b], outside }) => {
     const ann = b.get(Courier, 'ann')
     await ann.start({ zone: 'north' })
@@ -191,7 +191,7 @@ test('[VR5] a retry takes a match of its snapshot that has since left the index'
   }))
 
 test.each([{}, { free: (): string => 'elsewhere' }])(
-  '[VR4] a match is detected if its writer has the indexes %o',
+  '[VD4] a match is detected if its writer has the indexes %o',
   index => {
     const Other = actor({ ...Courier.definition, index } as never) as Actor as typeof Courier
     return play(
@@ -205,7 +205,7 @@ test.each([{}, { free: (): string => 'elsewhere' }])(
   },
 )
 
-test('[VR6] below cluster version 4, only a validated take is rejected', () => {
+test('[VD6] below cluster version 4, only a validated take is rejected', () => {
   const sim = new Simulation({ seed: 1, nodes: ['n1'] })
   const commit = vi.spyOn(Store.prototype, 'commitAlone')
   let level = 3
@@ -223,7 +223,7 @@ test('[VR6] below cluster version 4, only a validated take is rejected', () => {
   })
 })
 
-test('[VR6] [AP110] take, counter and collection report wrong options', () =>
+test('[VD6] [AP110] take, counter and collection report wrong options', () =>
   play(actors, async ({ apps: [app] }) => {
     const warn = vi.spyOn(console, 'warn').mockReturnValue()
     const take = (options: object) => app.transaction(tx => tx.take(Courier, 'free', 'north', options))
@@ -235,6 +235,6 @@ test('[VR6] [AP110] take, counter and collection report wrong options', () =>
     await expect(take({ validate: 'yes' })).rejects.toThrow('validate must be true or false')
   }))
 
-test('[VR4] the label of a value is stable, because releases compare each other’s labels', () => {
+test('[VD4] the label of a value is stable, because releases compare each other’s labels', () => {
   expect(predicateOf(Courier, 'free', ['north', 1, true]).value).toBe(2140685638)
 })

@@ -1,4 +1,4 @@
-/** [VR1–VR5] The operations that validate counter reads and empty takes, and what writers add for their sake. */
+/** [VD1–VD5] The operations that validate counter reads and empty takes, and what writers add for their sake. */
 import { hash32, type Operation, type Predicate, predicateLevel, transactionLimits } from '@synod/actors'
 import { type Ahead, type OnKey, placeOf } from '../../client/attempts.ts'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
@@ -68,7 +68,7 @@ export async function trackPredicate(
 }
 
 /**
- * The operations of a draft, with index labels (VR4) and adds that yield to validated readers (VR2). `isClaimed`: the
+ * The operations of a draft, with index labels (VD4) and adds that yield to validated readers (VD2). `isClaimed`: the
  * caller has claimed the actor's row.
  */
 export function commitOperations(draft: Draft, level: number, isClaimed: boolean): readonly Operation[] {
@@ -94,7 +94,7 @@ function labelsOf(actor: Actor, row: string, kept: Row): number[] {
   return labels
 }
 
-/** [VR2] The rows that a retry claims for the check of a counter: the actor's own, and the counter's. */
+/** [VD2] The rows that a retry claims for the check of a counter: the actor's own, and the counter's. */
 export function counterClaims(check: Operation): readonly OnKey[] {
   const { type = '', key = '' } = actorIn(check.key) ?? {}
   const end = type.indexOf('#')
@@ -103,7 +103,7 @@ export function counterClaims(check: Operation): readonly OnKey[] {
 }
 
 /**
- * [VR5] Checks that validate a read-only attempt at the time of `snapshot`, however its rows have changed since. Undefined
+ * [VD5] Checks that validate a read-only attempt at the time of `snapshot`, however its rows have changed since. Undefined
  * if there are none. `previous`: the attempt whose rows the snapshot holds. It found no other matches, so there were none
  * at the time of the snapshot if its predicate checks still hold.
  */

@@ -114,8 +114,8 @@ describe.each([{}, { replicas: 3 }, { clients: 2 }, { replicas: 3, clients: 2 }]
     )
 
   test.each([
-    ['[VR1] counter reads', counters],
-    ['[VR3] takes', takes],
+    ['[VD1] counter reads', counters],
+    ['[VD3] takes', takes],
   ])('%s are strictly serializable under faults only if validated', async (_, sets) => {
     const outcomes: string[] = []
     await check(sets, true, outcomes)
