@@ -1,51 +1,15 @@
-import { epochMs, type Application as Outside, Simulation } from '@synod/runtime/simulation'
+import { epochMs } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
 import { actor } from '../actors/definition.ts'
-import type { Application } from '../application.ts'
-import { Process, type ProcessOptions } from '../simulation/process.ts'
-import { day, Ledger, Plan, plans, Renewal } from './plans.fixture.ts'
+import { saga } from '../sagas/definition.ts'
+import { play } from './cluster.fixture.ts'
+import { day, Ledger, Plan, Renewal } from './plans.fixture.ts'
 
 const OldPlan = actor({
   type: 'plans',
   state: () => ({ fired: [] as number[] }),
   on: { touch: plan => plan.fired.push(0), fired: plan => plan.fired },
 })
-
-function cluster(sim: Simulation, outside: Outside, code: Partial<ProcessOptions>) {
-  let aheadMs = epochMs
-  const log: string[] = []
-  const wallMs = () => aheadMs + outside.nowMs()
-  const options = { ...plans, logger: (_: string, line: string) => void log.push(line), ...code }
-  const processes = sim.nodes.map(
-    node => new Process({ sim, node, outside, wallMs, asleepMs: () => 0 }, options),
-  )
-  const app = processes[0]?.application as Application
-  /** Moves the wall clock, and then lets virtual time pass. */
-  const jump = (ms: number, thenMs = 1_500) => {
-    aheadMs += ms
-    return outside.sleep(thenMs)
-  }
-  const fired = async (key = 'a') => (await app.read(Plan, key)).state.fired
-  return {
-    sim,
-    processes,
-    app,
-    log,
-    wallMs,
-    jump,
-    fired,
-    plan: app.get(Plan, 'a'),
-    ledger: app.get(Ledger, 'a'),
-  }
-}
-
-function play(
-  program: (world: ReturnType<typeof cluster>) => Promise<void>,
-  code: Partial<ProcessOptions> = {},
-) {
-  const sim = new Simulation({ seed: 1, nodes: ['n1', 'n2', 'n3'] })
-  return sim.play(outside => program(cluster(sim, outside, code)))
-}
 
 test('[WT1, WT3] a date can be moved, cancelled or replaced by a delay, which ignores jumps', () =>
   play(async ({ app, plan, jump, fired }) => {
@@ -106,6 +70,28 @@ test('[WT8, WT9] requests are bounded and survive deletion, and a reused key is 
     expect(log).toEqual([expect.stringContaining('other arguments')])
     expect(JSON.stringify(await app.list(Plan, ''))).not.toContain('fired')
   }))
+
+test('[WT9] a request that fails does not block those that share its transaction', () => {
+  const Unknown = saga({ type: 'unknown', steps: { send: { call: async () => null } } })
+  const Sender = actor({
+    type: 'senders',
+    state: () => ({}),
+    on: {
+      send(_state, _, { run }) {
+        run(Unknown, 'a')
+        run(Renewal, 'a', { plan: 'a', date: 'today' })
+      },
+    },
+  })
+  return play(
+    async ({ app, ledger, jump }) => {
+      await app.get(Sender, 'a').send()
+      await jump(0, 500)
+      expect(await ledger.dates()).toEqual(['today'])
+    },
+    { actors: [Sender, Ledger] },
+  )
+})
 
 test('[WT9] old code keeps dates and requests until a follower has the new code', () =>
   play(

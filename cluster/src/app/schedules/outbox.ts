@@ -22,6 +22,9 @@ export interface OutboxPorts {
 
 type Outbox = Actor<{ take(state: object, request: SagaRequest): SagaRequest | undefined }>
 
+/** Calls wait while a backlog of runs fills the outbox (WT18), so requests share transactions. */
+const maxBatchSize = 25
+
 /** `requests` may be outdated. Resolves to the first failure, and throws if the cluster is unavailable. */
 export async function drainOutbox(
   { sagas, log, transaction }: OutboxPorts,
@@ -32,26 +35,48 @@ export async function drainOutbox(
   const definition = { ...actor.definition, on: { take: (): void => undefined } }
   const outbox: Outbox = { type: actor.type, definition, isInternal: true, isOutbox: true }
   let failure: TimerFailure | undefined
-  for (const request of requests) {
-    const name = `${request.type} ${request.key}`
+  const batches = batchesOf(requests)
+  for (let batch = batches.shift(); batch !== undefined; batch = batches.shift()) {
+    const [first] = batch
     try {
-      const saga = sagas.get(request.type)
-      if (saga === undefined) throw usageError(`saga ${request.type} is not registered: add it to \`sagas\``)
-      const rejection = await transaction(
-        async tx => start(tx, saga, await tx.get(outbox, key).take(request)),
-        request.trace,
-      )
-      if (rejection === undefined) continue
-      log('error', `${actor.type} ${key} did not start saga ${name}: ${rejection}`, {
-        actor: actor.type,
-        key,
-      })
+      const starts = batch.map(request => ({ request, saga: sagaFor(request, sagas) }))
+      const rejections = await transaction(async tx => {
+        const reasons: string[] = []
+        for (const { request, saga } of starts) {
+          const reason = await start(tx, saga, await tx.get(outbox, key).take(request))
+          if (reason !== undefined) reasons.push(`${request.type} ${request.key}: ${reason}`)
+        }
+        return reasons
+      }, first.trace)
+      for (const rejection of rejections)
+        log('error', `${actor.type} ${key} did not start saga ${rejection}`, { actor: actor.type, key })
     } catch (error) {
-      if (error instanceof Unavailable || error instanceof IndefiniteError) throw error
-      failure ??= { timer: `run(${name})`, error }
+      if (batch.length > 1) batches.unshift(...batch.map((request): Batch => [request]))
+      else if (error instanceof Unavailable || error instanceof IndefiniteError) throw error
+      else failure ??= { timer: `run(${first.type} ${first.key})`, error }
     }
   }
   return failure
+}
+
+type Batch = [SagaRequest, ...SagaRequest[]]
+
+/** Groups consecutive requests of the same span. */
+function batchesOf(requests: readonly SagaRequest[]): Batch[] {
+  const batches: Batch[] = []
+  for (const request of requests) {
+    const last = batches.at(-1)
+    const hasSameSpan = last?.[0].trace?.traceparent === request.trace?.traceparent
+    if (last !== undefined && last.length < maxBatchSize && hasSameSpan) last.push(request)
+    else batches.push([request])
+  }
+  return batches
+}
+
+function sagaFor({ type }: SagaRequest, sagas: OutboxPorts['sagas']): Saga {
+  const saga = sagas.get(type)
+  if (saga === undefined) throw usageError(`saga ${type} is not registered: add it to \`sagas\``)
+  return saga
 }
 
 /** Resolves to the reason if the saga must never start. */
