@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, test } from 'vitest'
 import { mark, registerSdk, request } from '../../client/tracing.fixture.ts'
 import { actor } from '../actors/definition.ts'
+import { rowKey } from '../actors/keys.ts'
 import type { Application } from '../application.ts'
 import { collection } from '../collections/collection.ts'
 import { applicationMetrics } from '../metrics.ts'
@@ -72,9 +73,27 @@ test.each([
   }, code),
 )
 
+test('[WT8, WT18] with several groups, a backlog starts every saga although the leader crashes', () =>
+  play(
+    async ({ sim, app, processes, jump }) => {
+      await app.get(Rental, 'a').start({ kind: 'mail' })
+      const groupOf = ({ application }: Process) => application.monitored.groups.of(rowKey('rentals', 'a'))
+      const remote = (processes.find(one => !groupOf(one).isHere) as Process).application
+      await jump(60 * day, 0)
+      const stopped = stops.transaction(remote)
+      await jump(0, 20)
+      sim.crash(processes.find(one => groupOf(one).replica.leads)?.node as string)
+      expect(await stopped).toBe(60)
+      await jump(0, 5_000)
+      for (let run = 1; run <= 60; run++)
+        await expect(remote.run(Mail, `${run}`, { to: 'other' })).rejects.toThrow('other arguments')
+    },
+    { ...code, replicas: 3, deadlineMs: 60_000 },
+  ))
+
 test('[WT18] calls keep their order, and the deadline loses no run, through a client without a worker', () =>
   play(async ({ connect, jump }) => {
-    const [client, hasty] = [10_000, 40].map(deadlineMs =>
+    const [client, hasty] = [10_000, 20].map(deadlineMs =>
       connect({ ...code, worker: false, deadlineMs }),
     ) as [Application, Application]
     await client.get(Rental, 'a').start({})

@@ -1,7 +1,7 @@
-/** Three simulated members whose wall clock a test can move. */
+/** Simulated members whose wall clock a test can move. */
 import { epochMs, type Application as Outside, Simulation } from '@synod/runtime/simulation'
 import type { Application } from '../application.ts'
-import { immortal, Process, type ProcessOptions } from '../simulation/process.ts'
+import { immortal, nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
 import { Ledger, Plan, plans } from './plans.fixture.ts'
 
 function cluster(sim: Simulation, outside: Outside, code: Partial<ProcessOptions>) {
@@ -38,6 +38,6 @@ export function play(
   program: (world: ReturnType<typeof cluster>) => Promise<void>,
   code: Partial<ProcessOptions> = {},
 ) {
-  const sim = new Simulation({ seed: 1, nodes: ['n1', 'n2', 'n3'] })
+  const sim = new Simulation({ seed: 1, nodes: nodesFor(code.replicas) })
   return sim.play(outside => program(cluster(sim, outside, code)))
 }
