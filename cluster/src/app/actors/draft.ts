@@ -98,7 +98,7 @@ export class Draft {
   #pass: TimerPass | undefined
   #dropped: readonly DroppedRuns[] = []
   #isDoubtful = false
-  /** [VR1] The counters whose `validatedValue` was read. */
+  /** [VD1] The counters whose `validatedValue` was read. */
   #validated: Set<string> | undefined
 
   /** Fires the due timers. `timerSpan` is given if the scheduler has asked for that. */
@@ -276,7 +276,7 @@ export class Draft {
     return this.#isRowChanged && sizeOfRow(this.#row) > sizeOfRow(this.#kept.row)
   }
 
-  /** [VR1] Checks that the validated counters still have the values that were read. */
+  /** [VD1] Checks that the validated counters still have the values that were read. */
   get counterChecks(): readonly Operation[] {
     return Array.from(this.#validated ?? [], (name): Operation => {
       const value = this.#counted(name)

@@ -119,17 +119,16 @@ test.each([
   ),
 )
 
-test.each(['members', 'clients'])('[WT19, AP102] dropped runs count once, with racing calls on %s', where =>
+test.each(['members', 'clients'])('[WT19] dropped runs count once, with racing calls on %s', where =>
   play(
     async ({ processes, connect, jump, log }) => {
       const apps = processes.map(({ application }) => (where === 'members' ? application : connect(code)))
       const first = apps[0] as Application
       await first.get(Rental, 'a').start({ missed: 'once' })
       await jump(10 * day, 0)
-      const texts = user.run('ann', () =>
+      await Promise.all(
         apps.flatMap(app => [app.transaction(tx => tx.get(Rental, 'a').text()), app.get(Rental, 'a').text()]),
       )
-      expect((await Promise.all(texts)).join('')).toBe('')
       await jump(0, 3_000)
       expect(log).toEqual([expect.stringContaining('timer bill of rentals a dropped 9 missed runs')])
       expect(droppedIn(processes)).toEqual([{ labels: { type: 'rentals', reason: 'coalesced' }, value: 9 }])
@@ -177,3 +176,13 @@ test('[WT20, AP102] a saga of a timer is in the trace of that timer, never in th
     'rentals timer > rentals outbox > mails.send > tenant',
   ])
 })
+
+test('[AP102, WT19] a transaction fires timers outside its async context, and reports their dropped runs', () =>
+  play(async ({ processes, connect, jump }) => {
+    const client = connect({ ...code, worker: false })
+    await client.get(Rental, 'a').start({ missed: 'once' })
+    await jump(3 * day)
+    expect(await user.run('ann', () => client.transaction(tx => tx.get(Rental, 'a').text()))).toBe('')
+    await client.end()
+    expect(droppedIn(processes)).toMatchObject([{ value: 2 }])
+  }, onClients))
