@@ -57,6 +57,17 @@ test('[OQ19] a read restarts if the changes between its requests are lost', () =
     expect(total(await connect().list(Account, 'a/'))).toBe(12)
   }))
 
+test('[OQ19] a scan fills its page although writes keep deleting the first actors', () =>
+  deploy({}, async ({ members: [writer], connect }) => {
+    const keys = numbered('a/', 1_700)
+    await open(writer, keys)
+    interleave(() => {
+      const first = keys.splice(0, 150)
+      return writer.transaction(tx => Promise.all(first.map(key => tx.get(Account, key).add(-1))))
+    })
+    expect(await connect({ actors: [Reversed] }).find(Reversed, 'balance', -1, { limit: 5 })).toHaveLength(5)
+  }))
+
 test('[OQ19] a page that skips unreadable actors is full, and one snapshot', () =>
   deploy({}, async ({ members: [writer], connect }) => {
     const Newer = accountWith({ version: 2 })

@@ -37,13 +37,13 @@ export async function selectRemotely(
     scan: members.scans.report(actor, index, outcome),
   }
   let selection = new Selection(query, limit)
-  do {
+  for (let attempt = 0; ; attempt++) {
     for await (const { rows, isFirst } of reader.scan(request)) {
-      if (isFirst) selection = new Selection(query, limit)
+      if (isFirst) selection = new Selection(query, limit, attempt)
       selection.apply(rows)
     }
-  } while (!selection.isSufficient)
-  return selection
+    if (selection.isSufficient) return selection
+  }
 }
 
 async function seekAll(

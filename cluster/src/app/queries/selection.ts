@@ -32,12 +32,13 @@ export function inOrder(items: Item[], { reverse }: Interval): Item[] {
   return items.sort((a, b) => (a.position < b.position === reverse ? 1 : -1))
 }
 
-/** Kept beyond the page, to replace the rows that concurrent writes remove from it. */
-const reserve = { rows: longestList, bytes: maxPageBytes / 2 } as const
+/** Kept beyond the page, to replace the rows that concurrent writes remove from it. Each attempt keeps more rows. */
+const reserve = { rows: 100, growth: 10, maxRows: longestList, bytes: maxPageBytes / 4 } as const
 
 export class Selection {
   readonly #query: Query
   readonly #limit: number
+  readonly #reserveRows: number
   /** By row. */
   readonly #items = new Map<string, Item>()
   readonly #unknown = new Map<string, Unreadable>()
@@ -48,7 +49,8 @@ export class Selection {
   /** The number of entries in all pages. */
   #entries = 0
 
-  constructor(query: Query, limit: number) {
+  constructor(query: Query, limit: number, attempt = 0) {
+    this.#reserveRows = Math.min(reserve.rows * reserve.growth ** attempt, reserve.maxRows)
     this.#query = query
     this.#limit = limit
   }
@@ -96,9 +98,9 @@ export class Selection {
       if (position === null || (position !== undefined && contains(covered, position)))
         this.#add(change, position)
     }
-    if (!this.#exceeds(reserve.rows, reserve.bytes)) return
+    if (!this.#exceeds(this.#reserveRows, reserve.bytes)) return
     const items = inOrder(this.items, interval)
-    while (this.#exceeds(reserve.rows, reserve.bytes)) this.#remove((items.pop() as Item).row)
+    while (this.#exceeds(this.#reserveRows, reserve.bytes)) this.#remove((items.pop() as Item).row)
     this.#end = items.at(-1)?.position
   }
 
