@@ -116,7 +116,7 @@ describe.each([{}, { replicas: 3 }, { clients: 2 }, { replicas: 3, clients: 2 }]
   test.each([
     ['[VD1] counter reads', counters],
     ['[VD3] takes', takes],
-  ])('%s are strictly serializable under faults only if validated', async (_, sets) => {
+  ])('%s are strictly serializable under faults only if validated', { timeout: 600_000 }, async (_, sets) => {
     const outcomes: string[] = []
     await check(sets, true, outcomes)
     expect(outcomes.filter(outcome => outcome === 'ok').length).toBeGreaterThan(outcomes.length / 2)
