@@ -69,7 +69,10 @@ async function openOnFirstUse(open: () => Promise<Joined>): Promise<Joined> {
     ...deferredApp(member),
     ready: Promise.resolve(),
     backup: deferredMethod(member, 'backup'),
-    leave: async options => (await opening)?.leave(options),
+    async leave(options) {
+      checkLeaveOptions(options)
+      await (await opening)?.leave(options)
+    },
   }
 }
 
