@@ -46,14 +46,15 @@ const timers: Readonly<Record<string, Virtual>> = {
     new VirtualTimer(world, () => run(...args), Math.max(1, ms ?? 1), true),
   setImmediate: (world, run: () => void, ...args: []) =>
     new VirtualTimer(world, () => run(...args), 0, false),
-  // The fake timers of a test runner would hold it back.
-  queueMicrotask: (world, run: () => void) =>
-    void Promise.resolve()
-      .then(run)
-      .catch(error => world.failed(error)),
   clearTimeout: clear,
   clearInterval: clear,
   clearImmediate: clear,
+}
+
+function microtask(world: VirtualWorld, run: () => void, ...args: []): void {
+  Promise.resolve()
+    .then(() => run(...args))
+    .catch(error => world.failed(error))
 }
 
 function clear(_world: VirtualWorld, timer: unknown): void {
@@ -108,6 +109,9 @@ function uuid(world: VirtualWorld): string {
 function replaceAll(): () => void {
   const restores = [
     ...replace(globalThis, timers),
+    // [AP117] The fake timers of a test runner would hold these callbacks back.
+    ...('clock' in queueMicrotask ? replace(globalThis, { queueMicrotask: microtask }) : []),
+    ...('clock' in process.nextTick ? replace(process, { nextTick: microtask }) : []),
     ...replace(promises, awaited),
     ...replace(performance, { now: world => world.nowMs() }),
     ...replace(AbortSignal, { timeout: timeoutSignal }),
