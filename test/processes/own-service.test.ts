@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { keptMap } from '../../cluster/src/config/kept-map.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { main, root, until } from './cluster.fixture.ts'
@@ -109,11 +110,11 @@ function save(text: string): void {
 
 async function command(line: string): Promise<void> {
   const [, variable, value] = /^export (\w+)='(.*)'$/.exec(line) ?? []
-  const [, server] = /^node server\.ts (\w+) &$/.exec(line) ?? []
+  const [, file = '', server] = /^node (\w+\.ts) (\w+) &$/.exec(line) ?? []
   const [, dashboard] = /^npx synod (dashboard .*) &$/.exec(line) ?? []
   if (variable !== undefined) env[variable] = value
   else if (line === 'kill -9 %1') await stop('n1', 'SIGKILL')
-  else if (server !== undefined) await start(server)
+  else if (server !== undefined) await startFile(file, server)
   else if (dashboard !== undefined) await showDashboard(dashboard.split(' '))
   else {
     const [text = '', expected] = line.split(/ +# /)
@@ -134,10 +135,12 @@ function launch(name: string, ...args: readonly string[]): void {
 }
 
 /** Resolves when the process takes requests, like a reader who starts it and then types the next command. */
-async function start(name: string): Promise<void> {
-  launch(name, 'server.ts', name)
+async function startFile(file: string, name: string): Promise<void> {
+  launch(name, file, name)
   await until(`${name} listens`, () => fetch(`${url(name)}/_synod/healthz`).then(({ ok }) => ok))
 }
+
+const start = (name: string): Promise<void> => startFile('server.ts', name)
 
 async function showDashboard(options: readonly string[]): Promise<void> {
   launch('n5', main, ...options, '--port', new URL(url('n5')).port)
@@ -240,7 +243,26 @@ test('a lost disk is filled by the others, and a backup brings back everything',
   await Promise.all(names.map(start))
   expect(await get('n1', '/add?user=cem')).toBe(before)
   await ready(...names)
+  await follow('tutorial/three-processes', ({ title }) => title === 'Monitor the service')
+})
+
+test('[AP116] one process with data grows to three, which then tolerate its failure', async () => {
+  await Promise.all(names.map(name => stop(name, 'SIGTERM')))
+  const server = readFileSync(join(folder, 'server.ts'), 'utf8')
+  writeFileSync(join(folder, 'mistake.ts'), server.replace(/data: .*/, "data: 'data/first',"))
+  await expect(command('node mistake.ts n1')).rejects.toThrow(
+    "members: { n1: 'host:port' }, and add the others with later: { n2: 'host:port', n3: 'host:port' }",
+  )
   await follow('tutorial/three-processes')
+  const groups = () => Object.values(keptMap(join(folder, 'data/first-n2'))?.present?.groups ?? {})
+  await expect.poll(() => Math.min(...groups().map(({ members }) => members.length))).toBe(3)
+  await stop('n1', 'SIGKILL')
+  await expect.poll(() => get('n2', '/')).toBe('200\n')
+})
+
+test('[AP115] of the node:cluster workers that start together, one joins, and the others are told to connect', async () => {
+  const outcomes = (await runWithGuide('workers.fixture.mjs')).trim().split('\n').sort()
+  expect(outcomes).toEqual(['100', ...Array(3).fill(expect.stringMatching(/in use by another.*connect\(/))])
 })
 
 test('every code block has been used, and all files compile', async () => {
