@@ -5,6 +5,7 @@ import { Collection } from '../collections/collection.ts'
 import { Counter } from './counter.ts'
 import { descriptorForCopy } from './counter-fields.ts'
 import { isField, numberOf } from './field-values.ts'
+import { cloneInRealm } from './realm.ts'
 
 /**
  * A copy of any value, with the classes of its parts. Functions stay as they are, and so do objects with private fields
@@ -30,7 +31,7 @@ export function answerOf(answer: unknown, hasHandles: boolean): unknown {
   // Most methods that change something return nothing.
   if (answer === undefined) return undefined
   const told = hasHandles ? copyWithin(answer, new Map()) : answer
-  return isPlainJson(told) ? withoutUndefined(told) : structuredClone(told)
+  return isPlainJson(told) ? withoutUndefined(told) : cloneInRealm(told)
 }
 
 /** `copies`: of the objects that were met before. Objects may refer to each other. */
