@@ -1,5 +1,4 @@
 /** [AP117] Under Jest, `structuredClone` creates objects of the outer realm, which fail a test's `instanceof`. */
-import { types } from 'node:util'
 
 const isForeign = Object.getPrototypeOf(structuredClone({})) !== Object.prototype
 
@@ -10,13 +9,18 @@ export function cloneInRealm<Value>(value: Value): Value {
   return clone
 }
 
+function isLocal(value: unknown): boolean {
+  return value === Object.prototype || value instanceof Object
+}
+
 function adopt(value: unknown): void {
-  if (typeof value !== 'object' || value === null || value instanceof Object) return
+  if (typeof value !== 'object' || value === null || isLocal(value)) return
   const local: unknown = Reflect.get(globalThis, Object.getPrototypeOf(value).constructor.name)?.prototype
   // The classes of Node.js, such as `Blob`, are shared between the realms.
-  if (!(local === Object.prototype || local instanceof Object)) return
-  Object.setPrototypeOf(value, local)
+  if (!isLocal(local)) return
+  Object.setPrototypeOf(value, local as object)
   if (ArrayBuffer.isView(value)) return
-  const parts = types.isMap(value) || types.isSet(value) ? [...value.entries()].flat() : Object.values(value)
+  const parts =
+    value instanceof Map || value instanceof Set ? [...value.entries()].flat() : Object.values(value)
   for (const part of parts) adopt(part)
 }
