@@ -20,6 +20,7 @@ export function onRead(
   if ('misplaced' in groups)
     return say(context, asker, { type: 'read', status: 'refused', detail: groups.detail })
   if (keys.length === 0) return say(context, asker, { type: 'read', status: 'ok', values: [] })
+  if (request.claim?.over) withdrawClaim(context, request.claim.holder)
   const number = takeNumber(state)
   const ask: ReadAsk = {
     kind: 'read',
@@ -38,6 +39,13 @@ export function onRead(
   }
   state.asks.set(number, ask)
   askGroups(context, ask, groups)
+}
+
+/** [EX16] The holder's pending reads continue without their claim. */
+function withdrawClaim({ state }: SessionContext, holder: string): void {
+  for (const ask of state.asks.values()) {
+    if (ask.kind === 'read' && ask.claim?.holder === holder && !ask.claim.over) ask.claim = undefined
+  }
 }
 
 /** [EX16] Asks all groups at once. Claims wait in one group after the other, in the order of their names. */

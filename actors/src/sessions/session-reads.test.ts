@@ -151,6 +151,14 @@ describe('reads, scans and bulks', () => {
     expect(sentOf(ended)).toHaveLength(3)
   })
 
+  it('[EX16] a read claims no further group after its release', () => {
+    const claim = { holder: 'h', triedMs: 20 }
+    const { to, message } = only(sentOf(actor.request(read([k0, k1], { claim }))))
+    actor.request(read([k0, k1], { claim: { ...claim, over: true } }))
+    const next = only(sentOf(actor.message(to, groups.answer(to, message as Submit))))
+    expect(next.message).not.toHaveProperty('claim')
+  })
+
   it("[EX15] an answer to a request from an earlier life is nobody's", () => {
     const read: SessionRequest = { type: 'read', keys: [{ keyspace: 'kv', key: k0 }], deadlineMs: 10_000 }
     const asked = only(sentOf(actor.request(read)))

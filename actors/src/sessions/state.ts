@@ -95,7 +95,7 @@ export type ReadAsk = AskBase & {
   /** Of the parts read so far. Undefined without `maxAgeMs`. */
   staleness: Staleness | undefined
   /** `sinceAt`: when the caller began to try. */
-  readonly claim: (Pick<Claim, 'holder' | 'over'> & { readonly sinceAt: number }) | undefined
+  claim: (Pick<Claim, 'holder' | 'over'> & { readonly sinceAt: number }) | undefined
   /** [EX16] Groups that are asked after the present one, with the positions of their keys. */
   readonly later: (readonly [group: string, positions: readonly number[]])[]
   /** By position; undefined until the value has been read. */

@@ -7,6 +7,7 @@ import type { Log } from '../../node/log/log.ts'
 import type { Outside } from '../environment.ts'
 import { AccessDenied } from './errors.ts'
 import { type ClientRequest, clientLevel, type MemberInfo, type MemberResponse } from './protocol.ts'
+import { StallDetector } from './stall-detector.ts'
 
 /** One connection. It never reconnects or repeats a request. */
 export interface Link {
@@ -26,6 +27,7 @@ export interface PoolPorts {
 /** A connection that has passed its handshake. */
 export interface Member {
   readonly link: Link
+  readonly stalls: StallDetector
   info: MemberInfo
   /** The consecutive handshakes in which it was isolated. */
   isolations: number
@@ -42,6 +44,8 @@ interface Endpoint {
   readonly url: string
   link?: Link
   member?: Member | undefined
+  /** The member that it has reached last. */
+  node?: NodeId
   problem?: Problem | undefined
   /** Ends the pause before the next refresh. */
   wake?: () => void
@@ -133,6 +137,13 @@ export class MemberPool {
     return healthy[Math.floor(this.#ports.outside.random() * healthy.length)]
   }
 
+  /** [CN13] Whether this client has lost contact with a member, but not with another replica of the group. */
+  shouldSkip(node: NodeId, group: string): boolean {
+    const live = this.#connected().flatMap(({ stalls, info }) => (stalls.isSilent ? [] : [info]))
+    if (live.some(info => info.node === node) || !this.#endpoints.some(one => one.node === node)) return false
+    return live.some(info => !info.isIsolated && this.membersOf(group).includes(info.node))
+  }
+
   report(member: Member, hasSucceeded: boolean): void {
     if (hasSucceeded) {
       member.failures = undefined
@@ -158,7 +169,9 @@ export class MemberPool {
   #healthy(): Member[] {
     const sinceMs = this.#ports.outside.nowMs() - avoidMs
     const failedMs = ({ failures }: Member): number => failures?.lastMs ?? sinceMs
-    const connected = this.#connected()
+    const all = this.#connected()
+    const responsive = all.filter(({ stalls }) => !stalls.isSilent)
+    const connected = responsive.length > 0 ? responsive : all
     const healthy = connected.filter(member => !member.info.isIsolated && failedMs(member) <= sinceMs)
     return healthy.length > 0 ? healthy : connected.sort((a, b) => failedMs(a) - failedMs(b)).slice(0, 1)
   }
@@ -184,7 +197,9 @@ export class MemberPool {
     endpoint.problem = problemWith(endpoint.url, response, this.#first)
     if (response.type === 'member' && endpoint.problem === undefined) {
       if (endpoint.member?.link === link) endpoint.member.info = response
-      else endpoint.member = { link, info: response, isolations: 0 }
+      else endpoint.member = { link, info: response, isolations: 0, stalls: this.#stallDetector(endpoint) }
+      endpoint.member.stalls.onResponse(response)
+      endpoint.node = response.node
       endpoint.member.isolations = response.isIsolated ? endpoint.member.isolations + 1 : 0
       if (endpoint.member.isolations * refreshMs >= redialMs) link.close()
       this.#latest = { info: response, atMs: this.#ports.outside.nowMs() }
@@ -201,6 +216,20 @@ export class MemberPool {
       this.#ready.resolve()
     } else if (this.access.aborted) this.#access = new AbortController()
     this.#logState()
+  }
+
+  #stallDetector(endpoint: Endpoint): StallDetector {
+    return new StallDetector({
+      outside: this.#ports.outside,
+      probe: () => {
+        for (const { member, wake } of this.#endpoints) if (member !== undefined) wake?.()
+      },
+      isIsolated: () => endpoint.member?.info.isIsolated === true,
+      hasAlternative: sinceMs =>
+        this.#connected().some(
+          one => one !== endpoint.member && !one.info.isIsolated && one.stalls.heardMs >= sinceMs,
+        ),
+    })
   }
 
   /** [CN11] */

@@ -136,6 +136,59 @@ test('[CN1] a client learns of a finalized upgrade from any member', async () =>
   expect(level?.()).toBe(4)
 })
 
+/** Two members, of which the first is preferred. `fault` replaces its responses after the first handshake. */
+async function withFaultyMember(fault: (request: ClientRequest) => object | undefined) {
+  const nodes = ['n1', 'n2'].map(nodeId)
+  const groups = [{ name: 'app.0', shards: [], members: nodes, isLeader: false }]
+  const received: ClientRequest[][] = [[], []]
+  const pool = poolOf(['a', 'b'], (request, at, ms) => {
+    const count = received[at]?.push(request)
+    if (at === 0 && count !== 1) return fault(request) ?? outside.sleep(ms).then(() => lost)
+    if (request.type === 'app.hello') return { ...info, groups, node: nodes[at] }
+    return request.type === 'read' ? { type: 'read', status: 'ok', values: [] } : committed
+  })
+  const store = new Store(clientPorts(pool, await pool.ready(1_000), outside).doors, outside)
+  return { pool, store, received }
+}
+
+test.each([
+  ['frozen', undefined],
+  ['partitioned', { ...info, isIsolated: true }],
+])('[CN13] a commit leaves a %s member within a short deadline', async (_, handshake) => {
+  const { store } = await withFaultyMember(({ type }) => (type === 'app.hello' ? handshake : undefined))
+  const end = store.commitAlone([], { dueAt: Date.now() + 1_000 }, false).catch(String)
+  await vi.advanceTimersByTimeAsync(2_000)
+  expect(await end).toEqual([])
+})
+
+test('[CN13] a request stays with a slow member that responds to handshakes', async () => {
+  const { store, received } = await withFaultyMember(({ type }) =>
+    type === 'app.hello' ? info : outside.sleep(2_000).then(() => committed),
+  )
+  const end = store.commitAlone([], { dueAt: Date.now() + 10_000 }, false)
+  await vi.advanceTimersByTimeAsync(3_000)
+  expect(await end).toEqual([])
+  expect(received.flat().filter(({ type }) => type === 'transact')).toHaveLength(1)
+})
+
+test('[CN13] [CN14] a frozen member gets the release of an abandoned claim, and no queries until it resumes', async () => {
+  const thaw = Promise.withResolvers<object>()
+  const { pool, store, received } = await withFaultyMember(({ type }) =>
+    type === 'app.hello' ? thaw.promise : undefined,
+  )
+  const end = store.committer({ dueAt: Date.now() + 10_000 }).claim([{ keyspace: 'app', key: 'a' }])
+  await vi.advanceTimersByTimeAsync(3_000)
+  await end
+  expect(received[0]?.flatMap(one => (one.type === 'read' ? [one.claim?.over] : []))).toEqual([
+    undefined,
+    true,
+  ])
+  expect(pool.shouldSkip(info.node, 'app.0')).toBe(true)
+  thaw.resolve({ ...pool.latest, node: info.node })
+  await vi.advanceTimersByTimeAsync(1)
+  expect(pool.shouldSkip(info.node, 'app.0')).toBe(false)
+})
+
 test('[CN4] old members and unfinished upgrades are reported', async () => {
   expect(await commit(['a'], () => failed('invalid'))).toMatch(
     /Unavailable.*a: .*upgrade it to release 0.3.0/,

@@ -11,7 +11,7 @@ import { Replica } from '../groups/replicas.ts'
 import type { Asked } from '../remote/server.ts'
 import type { SessionEndpoint } from '../transactions/session-client.ts'
 import type { MemberPool } from './member-pool.ts'
-import type { MemberInfo } from './protocol.ts'
+import type { MemberInfo, MemberResponse } from './protocol.ts'
 
 /** Not a valid member name. */
 const clientNode = '(client)' as NodeId
@@ -62,25 +62,47 @@ class RemoteNode implements SessionEndpoint {
     timeoutMs: number,
     _open?: unknown,
     span?: CallSpan,
+    isRetry = false,
   ): Promise<Answer> {
     if (to === this.session)
-      return { outcome: 'answered', result: await this.#execute(message as SessionRequest, span) }
-    const forward = { type: 'app.forward', to: nodeOf(to), message: message as Asked } as const
-    const response = await this.#pool.forNode(forward.to)?.link.request(forward, timeoutMs)
+      return { outcome: 'answered', result: await this.#execute(message as SessionRequest, span, isRetry) }
+    const response = await this.#forward(nodeOf(to), message as Asked, timeoutMs)
     return response?.type === 'forwarded'
       ? { outcome: 'answered', result: response.portion }
       : { outcome: 'timeout' }
   }
 
+  /** Undefined if the query was not sent. */
+  async #forward(to: NodeId, message: Asked, timeoutMs: number): Promise<MemberResponse | undefined> {
+    const kind = 'question' in message ? message.question.type : undefined
+    // Only the leader has work.
+    if ('group' in message && kind !== 'work' && this.#pool.shouldSkip(to, message.group)) return undefined
+    const member = this.#pool.forNode(to)
+    if (member === undefined) return undefined
+    const pending = member.link.request({ type: 'app.forward', to, message }, timeoutMs)
+    // Calls wait for the time. Other queries may be long polls.
+    return await (kind === 'time' ? member.stalls.race(pending) : pending)
+  }
+
   /** One attempt. A failure makes the pool prefer another member for the next one. */
-  async #execute(request: SessionRequest, span: CallSpan | undefined): Promise<CallAnswer | Denied> {
+  async #execute(
+    request: SessionRequest,
+    span: CallSpan | undefined,
+    isRetry: boolean,
+  ): Promise<CallAnswer | Denied> {
     const pool = this.#pool
     if (pool.access.aborted) return { type: 'denied', detail: pool.access.reason.message }
     const member = pool.forRow(firstRow(request))
     if (member === undefined) return { type: 'noAnswer', sent: false, trouble: pool.problems }
     if (request.type === 'transact' && !member.info.canWrite) return { type: 'denied', detail: readOnly }
-    const response = (await member.link.request(request, request.deadlineMs, span)) as CallAnswer | Denied
+    const pending = member.link.request(request, request.deadlineMs, span)
+    // On a slow network, a large request makes every member look stalled.
+    const response = (await (isRetry ? pending : member.stalls.race(pending))) as CallAnswer | Denied
     pool.report(member, retryDecision(response, false) === 'final')
+    if (response.type === 'noAnswer' && request.type === 'read' && request.claim && !request.claim.over) {
+      // [CN14]
+      void member.link.request({ ...request, claim: { ...request.claim, over: true } }, request.deadlineMs)
+    }
     return response
   }
 }

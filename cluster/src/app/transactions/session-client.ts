@@ -9,6 +9,8 @@ import type { Caller, Outside, SessionNode } from '../environment.ts'
 export interface SessionEndpoint extends SessionNode {
   /** Set if another attempt may reach another member. The timeout doubles when an attempt has used it. */
   readonly firstAttemptMs?: number
+  /** [CN13] `isRetry`: an earlier attempt of this request has failed. */
+  ask(...request: [...Parameters<SessionNode['ask']>, isRetry?: boolean]): Promise<Answer>
   /** No further attempt can succeed. */
   readonly isClosed?: boolean
 }
@@ -55,7 +57,14 @@ export class SessionClient {
     while (sentAt < endsAt) {
       const node = this.#node
       const request = requestFor(Math.min(attemptMs, endsAt - sentAt))
-      const answer = await node.ask(node.session, request, dueAt - sentAt + graceMs, open, spans?.[0])
+      const answer = await node.ask(
+        node.session,
+        request,
+        dueAt - sentAt + graceMs,
+        open,
+        spans?.[0],
+        last !== notSent,
+      )
       last = responseOf(answer)
       const decision = retryDecision(last, isInDoubt)
       if (decision === 'final') break
