@@ -62,6 +62,20 @@ test('[CL11] an attempt that was slow once does not end a transaction long befor
   expect(await untilCommitted(attempt, { ...committer, leftMs: () => leftMs })).toBe('done')
 })
 
+test.each([true, false])(
+  '[CL20] claims are released after a conflict if they span groups: %s',
+  async spans => {
+    const { told, committer } = recorded([1])
+    const operations = ['a', 'b'].map(key => ({ ...put(key), version: 1 }))
+    await untilCommitted(
+      async () => ({ result: 0, operations }),
+      { ...committer, spansGroups: () => spans },
+      operations,
+    )
+    expect(told[2]).toBe(`${spans ? 'give up' : 'claim'} kv/a kv/b`)
+  },
+)
+
 test.each(['throws', 'ends without an operation'])(
   '[CL11] if the body %s, the claims are given up',
   async how => {

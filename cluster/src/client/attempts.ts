@@ -38,6 +38,8 @@ export interface Committer {
   claim(keys: readonly OnKey[]): Promise<readonly Found[]>
   /** Further keys to claim after this operation has failed. */
   readonly contendedWith?: (failed: Operation) => readonly OnKey[]
+  /** [CL20] Whether the keys may lie in several groups. */
+  readonly spansGroups?: (keys: readonly OnKey[]) => boolean
   /** Lets others have the keys. */
   giveUp(keys: readonly OnKey[]): void
   /** A conflict has aborted an attempt. */
@@ -103,7 +105,7 @@ export async function untilCommitted<Result>(
         ...(committer.contendedWith?.(last as Operation) ?? []),
       ]
       // While further claims wait in one group, these would keep others waiting in another.
-      if (next.some(key => !claimed.has(placeOf(key)))) giveUp()
+      if (next.some(key => !claimed.has(placeOf(key))) || committer.spansGroups?.(keys)) giveUp()
       claim(next)
     }
   } finally {

@@ -241,6 +241,7 @@ export class Client {
       commit: (operations, hasClaims) =>
         this.#run(operations, call, allOf, undefined, hasClaims ? this.#turns : this.#session),
       paces: this.#paces,
+      spansGroups: keys => this.#routes.spansGroups(keys),
       onConflict: () => call.span?.retry('conflict'),
       leftMs: () => call.until - performance.now(),
       claim: async keys => (await this.#readAll(keys, call, claim())).values,

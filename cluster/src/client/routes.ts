@@ -6,6 +6,7 @@
 import { hasLeft, locate, type NodeAddress, type RoutesAnswer, type ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { urlOfMember } from '../config/endpoint.ts'
+import type { OnKey } from './attempts.ts'
 import { Connection } from './connection.ts'
 import { requestOf, toBeFilledIn } from './request.ts'
 
@@ -65,6 +66,13 @@ export class Routes {
     this.#askWhenDue()
     const group = this.#map === undefined ? undefined : locate(this.#map, keyspace, key)?.group
     return group === undefined ? this.anywhere : this.#toGroup(group)
+  }
+
+  /** Whether the keys may lie in several groups. A client with one URL has no shard map. */
+  spansGroups(keys: readonly OnKey[]): boolean {
+    const map = this.#map
+    if (map === undefined) return keys.length > 1
+    return new Set(keys.map(({ keyspace, key }) => locate(map, keyspace, key)?.group)).size > 1
   }
 
   /** [CL19] A connection for a request that these have failed. */

@@ -23,6 +23,8 @@ export interface Member {
   operations: readonly RowOperation[]
   /** Runs the body after the transactions in `batch`. Resolves to undefined if this attempt cannot share a commit. */
   rerun(batch: WriteBatch): Promise<readonly RowOperation[] | undefined>
+  /** [TB13] Starts the queries for the clocks that `rerun` would otherwise wait for. */
+  readonly refreshClocks?: (() => readonly Promise<void>[]) | undefined
   resolve(outcome: Outcome): void
   reject(error: unknown): void
 }
@@ -82,6 +84,8 @@ export class Round {
       const batch = await this.#claim()
       if (batch === undefined) return
       retryUntilMs = Math.min(retryUntilMs, outside.nowMs() + maxRetryMs)
+      const queries = this.#members.flatMap(({ refreshClocks }) => refreshClocks?.() ?? [])
+      if (queries.length > 0) await this.#awaitClocks(queries)
       await this.#fill(batch)
       if (this.#members.length === 0 || (await this.#commit(batch))) return
     }
@@ -101,10 +105,18 @@ export class Round {
         this.#deferred.unshift(...this.#members)
         return undefined
       }
-      // The cause, such as an unavailable group, may concern only some members. Their own reads will report it.
-      for (const { resolve } of this.#members) resolve({ contended: [] })
+      // The cause, such as an unavailable group, may concern only some members. Their own claims will report it.
+      for (const member of this.#members) runAlone(member)
       return undefined
     }
+  }
+
+  /** [TB13] A body that still lacks a clock afterwards runs alone, and reports the error. */
+  async #awaitClocks(queries: readonly Promise<void>[]): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const cancel = this.#ports.store.outside.schedule(maxSharedWaitMs, resolve)
+    await Promise.race([Promise.allSettled(queries), promise])
+    cancel()
   }
 
   /** Leaves in `#members` those that are part of the batch. */
@@ -172,8 +184,8 @@ export class Round {
     } catch (error) {
       if (!isConflict(error)) throw error
       const { key } = operations[error.operation] as RowOperation
-      // Waiting for a further claim while holding these could deadlock across groups.
-      if (!this.#keys.has(key)) this.#release()
+      // [CL20] Waiting for a further or released claim while holding these could deadlock across groups.
+      if (!this.#keys.has(key) || this.#ports.store.spansGroups(rowsAt(this.#keys))) this.#release()
       this.#keys.add(key)
       return false
     } finally {

@@ -18,6 +18,8 @@ const limits = {
   hotRows: 10_000,
   /** How long a row is claimed after a conflict. */
   hotMs: 500,
+  /** [TB14] The same while rounds are slow. */
+  maxHotMs: 3_000,
   /** After this time, a commit or round no longer delays others on its rows. */
   stalledMs: 1_000,
   pollMs: 50,
@@ -46,6 +48,8 @@ export class Sequencer {
   #version = 0
   /** A moving average over the recent transactions. */
   #contendedShare = 0
+  /** A moving average of the duration of rounds. */
+  #roundMs = 0
   #separateUntilMs = 0
 
   constructor(store: Store, level: () => number) {
@@ -58,11 +62,12 @@ export class Sequencer {
     operations: readonly RowOperation[],
     caller: Caller,
     rerun: Member['rerun'],
+    refreshClocks?: Member['refreshClocks'],
   ): Promise<Outcome> {
     const store = this.#store
     const keys = writtenKeys(operations)
     const nowMs = store.outside.nowMs()
-    const isContended = keys.some(key => this.#busy.has(key) || (this.#hotUntilMs.get(key) ?? 0) > nowMs)
+    const isContended = keys.some(key => this.#busy.has(key) || this.#isHot(key, nowMs))
     this.#contendedShare += (Number(isContended) - this.#contendedShare) / 64
     const joinsBatch = isContended || (this.#busy.has(anyRow) && this.#combines(nowMs))
     if (!joinsBatch && !store.paces.mustClaim(operations)) {
@@ -80,6 +85,11 @@ export class Sequencer {
         release()
       }
     }
+    if (store.spansGroups(operations)) {
+      // [TB14]
+      const read = operations.filter(({ op, key }) => op === 'check' && this.#isHot(key, nowMs))
+      for (const { key } of read) if (!keys.includes(key)) keys.push(key)
+    }
     const context = new AsyncResource('synod.transaction')
     return new Promise((resolve, reject) => {
       this.#queue.push({
@@ -88,10 +98,15 @@ export class Sequencer {
         operations,
         resolve,
         reject,
+        refreshClocks,
         rerun: batch => context.runInAsyncScope(rerun, undefined, batch),
       })
       this.#schedule()
     })
+  }
+
+  #isHot(key: string, nowMs: number): boolean {
+    return (this.#hotUntilMs.get(key) ?? 0) > nowMs
   }
 
   /** [TB8] A long queue fills its batches anyway, and needs them to run in parallel. */
@@ -110,7 +125,10 @@ export class Sequencer {
 
   readonly #markHot = (key: string): void => {
     if (this.#hotUntilMs.size >= limits.hotRows) this.#hotUntilMs.clear()
-    this.#hotUntilMs.set(key, this.#store.outside.nowMs() + limits.hotMs)
+    this.#hotUntilMs.set(
+      key,
+      this.#store.outside.nowMs() + Math.min(limits.hotMs + 4 * this.#roundMs, limits.maxHotMs),
+    )
   }
 
   #reserve(keys: readonly string[], forMs: number = limits.stalledMs): () => void {
@@ -166,7 +184,9 @@ export class Sequencer {
       onContended: this.#markHot,
       onStalled: isCombined ? this.#separate : undefined,
     }
+    const startedMs = this.#store.outside.nowMs()
     this.#queue.unshift(...(await new Round(members, ports).run()))
+    this.#roundMs += (this.#store.outside.nowMs() - startedMs - this.#roundMs) / 4
     releaseAny()
     release()
   }

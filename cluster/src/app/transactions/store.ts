@@ -156,6 +156,7 @@ export class Store {
       commit: (operations, hasClaims) =>
         hasClaims ? this.commitAlone(operations, caller, true) : this.commit(operations, caller),
       paces: this.paces,
+      spansGroups: keys => this.spansGroups(keys),
       claim: keys => this.#claiming.run(caller, () => this.read(keys, caller, () => how(keys))),
       giveUp: keys => {
         // If this is lost, the claims end by themselves.
@@ -235,8 +236,13 @@ export class Store {
 
   /** Like `commit`, but the rows may lie in several groups. */
   commitAnywhere(operations: readonly Operation[], caller: Caller): Promise<readonly OperationResult[]> {
-    const groups = new Set(operations.map(({ key }) => this.#groupOf(key)))
-    return groups.size === 1 ? this.commit(operations, caller) : this.commitAlone(operations, caller, false)
+    return this.spansGroups(operations)
+      ? this.commitAlone(operations, caller, false)
+      : this.commit(operations, caller)
+  }
+
+  spansGroups(rows: readonly OnKey[]): boolean {
+    return !this.hasOneGroup && new Set(rows.map(({ key }) => this.#groupOf(key))).size > 1
   }
 
   /** In a transaction of its own. `hasClaims`: others wait for it. */
