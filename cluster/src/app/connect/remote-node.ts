@@ -10,6 +10,7 @@ import type { Outside } from '../environment.ts'
 import { Replica } from '../groups/replicas.ts'
 import type { Asked } from '../remote/server.ts'
 import type { SessionEndpoint } from '../transactions/session-client.ts'
+import { AccessDenied } from './errors.ts'
 import type { MemberPool } from './member-pool.ts'
 import type { MemberInfo, MemberResponse } from './protocol.ts'
 
@@ -45,6 +46,7 @@ export function clientPorts(pool: MemberPool, info: MemberInfo, outside: Outside
 class RemoteNode implements SessionEndpoint {
   /** A partitioned member accepts requests that it cannot complete. */
   readonly firstAttemptMs = 2_500
+  readonly isRemote = true
   readonly session: Address = address(nodeId('any'), 'session', 'main')
   readonly #pool: MemberPool
 
@@ -81,7 +83,10 @@ class RemoteNode implements SessionEndpoint {
     if (member === undefined) return undefined
     const pending = member.link.request({ type: 'app.forward', to, message }, timeoutMs)
     // Calls wait for the time. Other queries may be long polls.
-    return await (kind === 'time' ? member.stalls.race(pending) : pending)
+    const response = await (kind === 'time' ? member.stalls.race(pending) : pending)
+    // [CN5] Every member would deny it.
+    if (response.type === 'denied' && kind === 'choice') throw new AccessDenied(readOnly)
+    return response
   }
 
   /** One attempt. A failure makes the pool prefer another member for the next one. */
@@ -94,7 +99,7 @@ class RemoteNode implements SessionEndpoint {
     if (pool.access.aborted) return { type: 'denied', detail: pool.access.reason.message }
     const member = pool.forRow(firstRow(request))
     if (member === undefined) return { type: 'noAnswer', sent: false, trouble: pool.problems }
-    if (request.type === 'transact' && !member.info.canWrite) return { type: 'denied', detail: readOnly }
+    if (!member.info.canWrite && isWrite(request)) return { type: 'denied', detail: readOnly }
     const pending = member.link.request(request, request.deadlineMs, span)
     // On a slow network, a large request makes every member look stalled.
     const response = (await (isRetry ? pending : member.stalls.race(pending))) as CallAnswer | Denied
@@ -109,6 +114,10 @@ class RemoteNode implements SessionEndpoint {
 
 export const readOnly =
   'the token lacks write permission on keyspace app: use synod token create NAME --write app; no changes were applied'
+
+function isWrite(request: SessionRequest): boolean {
+  return request.type === 'transact' && request.operations.some(({ op }) => op !== 'check' && op !== 'get')
+}
 
 function firstRow(request: SessionRequest): string {
   if ('operations' in request) return request.operations[0]?.key ?? ''
