@@ -3,6 +3,7 @@
  * bytes or a node's answer are suspicious.
  */
 import { flawOf, flawText, type Json, withoutUndefined } from '@synod/runtime/protocol'
+import { socketLimits } from '../node/socket/socket-codes.ts'
 import type { CallAnswer } from './answers.ts'
 import { DefiniteError } from './errors.ts'
 import type { Request } from './request.ts'
@@ -12,13 +13,18 @@ export interface Fields {
   readonly operations?: readonly unknown[]
   readonly [name: string]: unknown
 }
-type Values = { readonly value?: unknown; readonly equals?: unknown } | null | undefined
+type Values =
+  | { readonly keyspace?: unknown; readonly value?: unknown; readonly equals?: unknown }
+  | null
+  | undefined
 
 export function flawIn(fields: Fields, names: readonly string[] | undefined): string | undefined {
   for (const [index, operation] of fields.operations?.entries() ?? []) {
-    const { value, equals } = (operation as Values) ?? {}
+    const { keyspace, value, equals } = (operation as Values) ?? {}
     const field = equals === undefined ? 'value' : 'equals'
-    const flaw = value === undefined && equals === undefined ? undefined : flawOf(equals ?? value, 'json')
+    const levels = keyspace === 'app' ? socketLimits.rowLevels : undefined
+    const flaw =
+      value === undefined && equals === undefined ? undefined : flawOf(equals ?? value, 'json', levels)
     if (flaw !== undefined) return flawText(names?.[index] ?? `operations[${index}].${field}`, flaw)
   }
   // Keys, names and numbers. The node's own error says more about them.

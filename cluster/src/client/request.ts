@@ -8,6 +8,12 @@ import { socketLimits } from '../node/socket/socket-codes.ts'
 import { DefiniteError } from './errors.ts'
 import { type Fields, flawIn } from './flaw.ts'
 import type { Session } from './session.ts'
+import {
+  checkOperationCount,
+  checkValueSizes,
+  maxUncheckedBytes,
+  transactionTooLarge,
+} from './size-limits.ts'
 import type { CallSpan } from './tracing.ts'
 
 export interface Request {
@@ -41,7 +47,14 @@ export function requestOf(
 ): Request {
   const bytes = encodeKept(fields) ?? encodeDoubtful(fields, names)
   const request: Request = { fields, names, bytes, trace, session, span }
+  const { operations } = fields
+  if (Array.isArray(operations)) {
+    checkOperationCount(operations)
+    if (bytes.length > maxUncheckedBytes) checkValueSizes(operations)
+  }
   if (spaceOf(request) <= mostBytes) return request
+  if (operations !== undefined)
+    throw transactionTooLarge(headBytes.frame + spaceOf(request), socketLimits.frameBytes)
   const limit = `the limit is ${socketLimits.frameBytes}`
   throw new DefiniteError(`invalid: a request of ${bytes.length} bytes; ${limit}`)
 }

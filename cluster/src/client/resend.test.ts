@@ -149,11 +149,23 @@ test('many large values go in frames that a node accepts; a value that is too la
   const tooMuch = client?.run(
     ['a', 'b', 'c', 'd', 'e'].map(key => ({ op: 'put', keyspace: 'kv', key, value })),
   )
-  await expect(tooMuch).rejects.toThrow(/a request of 5\d+ bytes; the limit is 4194304/)
+  await expect(tooMuch).rejects.toThrow(/the transaction has 5\d+ bytes, and the limit is 4194304/)
   await expect(tooMuch).rejects.toBeInstanceOf(DefiniteError)
   expect(new Set(await Promise.all(puts))).toEqual(new Set([3]))
   expect(largest).toBeGreaterThan(1_000_000)
   expect(largest).toBeLessThanOrEqual(socketLimits.frameBytes)
+})
+
+test('[CL21] an oversized value and too many operations are not sent', async () => {
+  const asked = await serve(60_000, committed)
+  const tooLarge = (text: string) => ({ reason: 'tooLarge', message: expect.stringContaining(text) })
+  await expect(client?.put('kv', 'a', Array(120_000).fill(0))).rejects.toMatchObject(
+    tooLarge('kv/a has 1080002 bytes'),
+  )
+  await expect(client?.run(Array(1_001).fill({ op: 'get', keyspace: 'kv', key: 'a' }))).rejects.toMatchObject(
+    tooLarge('1001 operations'),
+  )
+  expect(asked).toEqual([])
 })
 
 test('a request that cannot be sent uses no number of the session', async () => {

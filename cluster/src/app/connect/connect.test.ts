@@ -82,7 +82,11 @@ test('[CN1] long keys, large results, claims and sagas pass the socket', async (
   const keys = [1, 2, 3, 4, 5].map(number => `large/${number}`)
   const note = 'x'.repeat(900_000)
   const together = app.transaction(tx => Promise.all(keys.map(one => tx.get(Wallet, one).annotate({ note }))))
-  await expect(together).rejects.toMatchObject({ name: 'Refused', reason: 'tooLarge' })
+  await expect(together).rejects.toMatchObject({
+    name: 'Refused',
+    reason: 'tooLarge',
+    message: expect.stringMatching(/^the transaction has 450\d{4} bytes, and the limit is 4194304/),
+  })
   for (const one of keys) await app.get(Wallet, one).annotate({ note })
   expect((await next(app.watch(Wallet, 'large/'))).actors).toHaveLength(5)
   await app.erase('large/')
@@ -115,6 +119,55 @@ test('[CN5] a token needs permission on the keyspace', async () => {
   expect(await link.request(forward({ type: 'work', types: [], limit: 1 }), 60_000)).toMatchObject({
     type: 'denied',
   })
+})
+
+test('[CN5] a read-only token fails only the calls that write, and at once', async () => {
+  const app = await open({ token: await tokens('PUT', 'audit', { read: ['app'] }) })
+  await member.get(Wallet, 'audited').add()
+  const wallet = app.get(Wallet, 'audited')
+  const calls = [
+    wallet.balance(),
+    wallet.add(),
+    wallet.balance(),
+    app.transaction(tx => tx.get(Wallet, 'audited').add()),
+    app.transaction(
+      async tx => (await tx.get(Wallet, 'audited').balance()) + (await tx.get(Wallet, 'none').balance()),
+    ),
+    app.transaction(tx => tx.take(Wallet, 'funded', 'yes')),
+  ]
+  const denied = 'AccessDenied'
+  expect(await Promise.all(calls.map(call => call.catch(({ name }) => name)))).toEqual([
+    1,
+    denied,
+    1,
+    denied,
+    1,
+    denied,
+  ])
+})
+
+test('[CL21] members and clients have the same limits on a state, which fail no other call', async () => {
+  // The replacement character makes the client validate the whole frame.
+  const nested = (levels: number): unknown => (levels === 0 ? '\ufffd' : [nested(levels - 1)])
+  const notes = ['small', nested(63), nested(64), 'x'.repeat(2 ** 20), 'small'] as string[]
+  const outcomes = (app: Pick<Joined, 'get' | 'erase'>) =>
+    Promise.all(
+      notes.map((note, at) =>
+        app
+          .get(Wallet, `limits/${at}`)
+          .annotate({ note })
+          .then(() => 'ok', String),
+      ),
+    ).finally(() => app.erase('limits/'))
+  const expected = [
+    'ok',
+    'ok',
+    'TypeError.*deeper than 64',
+    'Refused.* has 1048\\d+ bytes, and the limit is 1048576',
+    'ok',
+  ]
+  for (const app of [member, await open()])
+    expect(await outcomes(app)).toEqual(expected.map(pattern => expect.stringMatching(`^${pattern}`)))
 })
 
 test('[CN5] a read-only client gets a snapshot for a cursor of other data', async () => {

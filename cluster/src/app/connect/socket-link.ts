@@ -1,8 +1,8 @@
 /** A link over the client socket of a member. */
 import { Connection } from '../../client/connection.ts'
+import { Refused } from '../../client/errors.ts'
 import { type Request, requestOf, toBeFilledIn } from '../../client/request.ts'
 import { type CallSpan, callerTrace } from '../../client/tracing.ts'
-import { mostOperations } from '../../node/edge/operations.ts'
 import { messageOf } from '../sagas/errors.ts'
 import type { Link } from './member-pool.ts'
 import type { ClientRequest, MemberResponse } from './protocol.ts'
@@ -50,12 +50,6 @@ export class SocketLink implements Link {
 
 /** Returns the rejection if the request exceeds a limit of the socket. */
 function encode(request: ClientRequest, span: CallSpan | undefined): Request | MemberResponse {
-  const rejected = (detail: string): MemberResponse =>
-    request.type === 'transact'
-      ? { type: 'transacted', outcome: { status: 'refused', reason: 'tooLarge', operation: 0, detail } }
-      : { type: 'failed', status: 'invalid', detail }
-  if (request.type === 'transact' && request.operations.length > mostOperations)
-    return rejected(`${request.operations.length} operations: a transaction may have ${mostOperations}`)
   // The deadline must be the last field.
   const { deadlineMs: _, ...fields } = { deadlineMs: 0, ...request }
   try {
@@ -67,6 +61,11 @@ function encode(request: ClientRequest, span: CallSpan | undefined): Request | M
       span,
     )
   } catch (error) {
-    return rejected(`a client cannot send this request (${messageOf(error)}); no changes were applied`)
+    if (error instanceof Refused) {
+      const { reason, operation, message: detail } = error
+      return { type: 'transacted', outcome: { status: 'refused', reason, operation, detail } }
+    }
+    const detail = `a client cannot send this request (${messageOf(error)}); no changes were applied`
+    return { type: 'failed', status: 'invalid', detail }
   }
 }

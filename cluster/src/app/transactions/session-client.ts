@@ -11,6 +11,8 @@ export interface SessionEndpoint extends SessionNode {
   readonly firstAttemptMs?: number
   /** [CN13] `isRetry`: an earlier attempt of this request has failed. */
   ask(...request: [...Parameters<SessionNode['ask']>, isRetry?: boolean]): Promise<Answer>
+  /** Its connections limit the bytes of a commit, to less than a log entry holds. */
+  readonly isRemote?: boolean
   /** No further attempt can succeed. */
   readonly isClosed?: boolean
 }
@@ -30,6 +32,10 @@ export class SessionClient {
   constructor(nodes: readonly SessionEndpoint[], outside: Outside) {
     this.#nodes = nodes
     this.#outside = outside
+  }
+
+  get isRemote(): boolean {
+    return this.#node.isRemote === true
   }
 
   /** Returns a function that says whether all requests since this call have gone to the first node. */

@@ -6,6 +6,7 @@ import { Refused, Unavailable } from '../../client/errors.ts'
 import { Paces } from '../../client/pace.ts'
 import type { AgeBound } from '../../client/read-options.ts'
 import { Session } from '../../client/session.ts'
+import { checkLogEntries, checkOperationCount, checkValueSizes } from '../../client/size-limits.ts'
 import type { RetryReason } from '../../client/tracing.ts'
 import { leaves } from '../../node/fullness/growth.ts'
 import type { Actor } from '../actors/definition.ts'
@@ -254,6 +255,9 @@ export class Store {
   ): Promise<readonly OperationResult[]> {
     const admitted = this.#admit(operations, caller)
     if (admitted !== undefined) await admitted
+    checkOperationCount(operations)
+    const valueBytes = checkValueSizes(operations)
+    if (!this.#client.isRemote) checkLogEntries(operations, valueBytes, this.#groupOf)
     const session = hasClaims ? this.#turns : this.#session
     const id = session.next()
     const { firstIncomplete } = session

@@ -14,7 +14,7 @@ export const socketLimits = {
   /** Requests in a frame, and the frame's bytes. */
   inFrame: 10_000,
   frameBytes: 4 * 1024 * 1024,
-  /** The nesting of an application's rows: the 64 levels of a state or an entry, and those of the row around it. */
+  /** `rowLevels` of ../edge/operations.ts, for clients, which must not load its schemas. */
   rowLevels: 72,
 } as const
 
