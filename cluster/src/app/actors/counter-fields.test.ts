@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { collection } from '../collections/collection.ts'
 import { saga } from '../sagas/definition.ts'
@@ -90,4 +90,28 @@ test('[VD8] other assignments, new counters and cycles are rejected', () => {
     expect(() => call(show => void Object.assign(show, { tickets }))).toThrow('use tickets.add')
   expect(() => call(show => void Object.assign(show, { saved: counter() }))).toThrow('the state of shows')
   expect(() => call(show => void Object.assign(show, { saved: show }))).toThrow('the state of shows')
+})
+
+test('[VD7] data that resembles a counter is stored and returned unchanged', () => {
+  const { call } = open({})
+  const saved = { 'synod.field': 'value', value: 1 }
+  call(show => void Object.assign(show, { saved }))
+  expect(call(show => show.saved)).toStrictEqual(saved)
+})
+
+test('[VD8] a caller can save a copy whose counter has changed since, but cannot set the counter', () => {
+  const warn = vi.spyOn(console, 'warn').mockReturnValue()
+  onTestFinished(() => warn.mockRestore())
+  const on = {
+    form: (show: State) => ({ ...show }),
+    sell: (show: State) => show.tickets.add(-1),
+    save: (show: State, form: object) => Object.assign(show, form),
+  }
+  const { draft } = open({ state, on })
+  const run = (name: string, args?: object) => draft.run({ name, args }) as object
+  const form = run('form')
+  run('sell')
+  expect(run('save', { ...form, title: 'b' })).toEqual({ title: 'b', tickets: 499, saved: null })
+  expect(String(warn.mock.calls)).toContain('SYNOD_COUNTER_ASSIGNED')
+  expect(() => run('save', { tickets: 7 })).toThrow('use tickets.add')
 })

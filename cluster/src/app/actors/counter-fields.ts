@@ -1,5 +1,6 @@
 /** [VD7, VD8] Adds the counters to the state that a method sees, and removes them from the state that is stored. */
 import { type Json, usageError } from '@synod/runtime/protocol'
+import { warnOnce } from '../../config/warnings.ts'
 import { collectionsOf } from '../collections/fields.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
@@ -9,6 +10,7 @@ interface Binding {
   readonly counter: Counter
   /** The state before the method. */
   readonly stored: Json | undefined
+  readonly args: unknown
 }
 
 interface Accessor {
@@ -29,17 +31,23 @@ function createAccessor(name: string): Accessor {
       return this[slot]?.counter
     },
     set(this: Record<symbol, Binding>, value: unknown): void {
-      if (!isCopy(value, name, this[slot] as Binding))
+      const binding = this[slot] as Binding
+      if (isCopy(value, name, binding)) return
+      if (!isReturnedCopy(value, name, this, binding.args))
         throw usageError(`${name} is a counter, and cannot be assigned: use ${name}.add`)
+      warnOnce(
+        'SYNOD_COUNTER_ASSIGNED',
+        `a method assigned a copy of the state with another value of the counter ${name}. That value was ignored: only ${name}.add changes it.`,
+      )
     },
   }
   accessors.set(name, { slot, descriptor })
   return { slot, descriptor }
 }
 
-export function defineCounter(state: object, name: string, counter: Counter, stored: Json | undefined): void {
+export function defineCounter(state: object, name: string, binding: Binding): void {
   const { slot, descriptor } = accessors.get(name) ?? createAccessor(name)
-  Object.defineProperty(state, slot, { value: { counter, stored } })
+  Object.defineProperty(state, slot, { value: binding })
   Object.defineProperty(state, name, descriptor)
 }
 
@@ -54,6 +62,17 @@ export function descriptorForCopy(owner: object, name: string | symbol): Propert
 function isCopy(value: unknown, name: string, { counter, stored }: Binding): boolean {
   if (typeof value !== 'number') return value === counter || (isField(value) && !(value instanceof Counter))
   return counter.hasReported(value) || hasCopy(stored, name, value) || value === counter.value
+}
+
+/** Whether the arguments, or one of their fields, are a whole state with this value: the caller has read it earlier. */
+function isReturnedCopy(value: unknown, name: string, state: object, args: unknown): boolean {
+  const fields = Object.keys(state).filter(field => !isField(Reflect.get(state, field)))
+  const candidates: object[] = [args, ...Object.values(args ?? {})].map(Object)
+  return (
+    typeof value === 'number' &&
+    fields.length > 0 &&
+    candidates.some(copy => Reflect.get(copy, name) === value && fields.every(field => field in copy))
+  )
 }
 
 function hasCopy(stored: unknown, name: string, value: number): boolean {

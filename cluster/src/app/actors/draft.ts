@@ -54,6 +54,7 @@ interface Run {
 interface RunOptions {
   /** [WT20] The parent of the sagas that it requests. */
   readonly span?: CallSpan | undefined
+  readonly args?: unknown
   readonly isTimer?: boolean
   readonly appended?: AppendTotals
 }
@@ -217,7 +218,7 @@ export class Draft {
     // A schema may return what it was given, or something that it returns to others, too.
     const given = form === undefined ? own : copyOf(checked(form, own, `the arguments of ${name}`))
     const before = this.#row
-    const result = this.#atomically({ span }, run => {
+    const result = this.#atomically({ span, args }, run => {
       const answer = synchronous(
         this.#observed(run, () => method(run.state, given as never, run.context)),
         'method ',
@@ -460,13 +461,13 @@ export class Draft {
     for (const name of names) valueIn(this.actor, name, { row: this.rowKey, kept: row })
   }
 
-  #begin({ appended, span }: RunOptions): Run {
+  #begin({ appended, args, span }: RunOptions): Run {
     const state = withoutUndefined(this.#row?.state ?? this.#first) as object
     const counters = new Map<string, Counter>()
     for (const [name, sum] of this.#sums) {
       const value = sum.counter.from(totalOf(sum))
       counters.set(name, value)
-      defineCounter(state, name, value, this.#row?.state)
+      defineCounter(state, name, { counter: value, stored: this.#row?.state, args })
     }
     const agenda = new Agenda(this.#row, this.#now, this.actor.isInternal)
     const { type } = this.actor

@@ -36,7 +36,7 @@ export function capturedScopes(target: AnyFunction): readonly Variables[] {
   try {
     main[Symbol.for(exchangeName)] = exchange
     const { result } = post<Runtime.EvaluateReturnType>('Runtime.evaluate', {
-      expression: `${exchangeCode}.target`,
+      expression: `(${exchangeCode}).target`,
     })
     const { internalProperties } = post<Runtime.GetPropertiesReturnType>('Runtime.getProperties', {
       objectId: result.objectId,
