@@ -1,9 +1,14 @@
 /** What the files in `cases/` use. They run in the deployment's processes, so they assert with `node:assert`. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Application, JoinOptions } from '@synod/cluster/app'
+import type { Application, Connected, JoinOptions } from '@synod/cluster/app'
 import type { Client } from '@synod/cluster/client'
 import { type Handlers, openChannel, type Request } from './channel.ts'
 import type { Variant } from './matrix.ts'
+
+export interface Warning {
+  readonly message: string
+  readonly code: unknown
+}
 
 /** Available in both processes. */
 export interface TaskContext {
@@ -17,18 +22,24 @@ export interface CaseContext extends TaskContext {
   readonly other: Application
   readonly variant: Variant
   /** The warnings and errors that this process has logged. */
-  readonly warnings: readonly string[]
+  readonly warnings: readonly Warning[]
+  /** Connects a further client. Where tokens are scoped, it has only `--read app`. */
+  connectReader(): Promise<Connected>
 }
+
+export type Case = (context: CaseContext) => Promise<void>
 
 /** All cases of a deployment run concurrently, so each needs its own keys. */
 export interface Feature extends Pick<JoinOptions, 'actors' | 'sagas'> {
-  readonly cases: Readonly<Record<string, (context: CaseContext) => Promise<void>>>
+  readonly cases: Readonly<Record<string, Case>>
+  /** Only the full suite runs them. */
+  readonly slowCases?: Readonly<Record<string, Case>>
   /** For `inBackend`. */
   readonly tasks?: Readonly<Record<string, (context: TaskContext, ...args: never[]) => Promise<unknown>>>
 }
 
 export const handlers: Handlers = {}
-const request: Request = openChannel(process, handlers)
+export const request: Request = openChannel(process, handlers)
 
 /** Runs a task in the other process. */
 export const inBackend: Request = (task, ...args) => request('backend', `task ${task}`, ...args)

@@ -12,6 +12,7 @@ import type { Host, Program } from './program.ts'
 import { caseTimeoutMs } from './timeouts.ts'
 
 const secret = 'the secret of the contract suite'
+let tokenCount = 0
 
 export class Deployment {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'synod-contract-'))
@@ -20,10 +21,12 @@ export class Deployment {
   readonly #backend: Host
   readonly #watchdogs = new Set<NodeJS.Timeout>()
   #started: Promise<void> | undefined
+  #urls: readonly string[] = []
   #hasFailed = false
 
   constructor(program: Program, variant: Variant) {
     const relay = {
+      readAccess: async () => ({ urls: this.#urls, token: await this.#token('read') }),
       callers: (name: string, ...args: unknown[]) => this.#callers.request(name, ...args),
       backend: (name: string, ...args: unknown[]) => this.#backend.request(name, ...args),
     }
@@ -46,15 +49,22 @@ export class Deployment {
   }
 
   async #start(): Promise<void> {
-    const { caller, workers, token } = this.#variant
+    const { caller, workers } = this.#variant
     const roles: Role[] = ['caller', caller === workers ? 'worker' : 'caller']
     const urls = await this.#startMembers(caller === 'member' ? roles : [])
-    const credential = token === 'operator' ? adminToken(secret) : await createToken(urls[0] as string)
+    this.#urls = urls
+    const credential = await this.#token('write')
     await Promise.all([
       this.#callers.request('connect', caller === 'client' ? roles : [], urls, credential),
       this.#backend.request('connect', workers === 'client' ? ['worker'] : [], urls, credential),
     ])
     await Promise.all([this.#callers.request('endStartup'), this.#backend.request('endStartup')])
+  }
+
+  async #token(access: 'read' | 'write'): Promise<string> {
+    return this.#variant.token === 'operator'
+      ? adminToken(secret)
+      : await createToken(this.#urls[0] as string, access)
   }
 
   /** Returns their URLs. */
@@ -110,14 +120,13 @@ export class Deployment {
   }
 }
 
-/** As `synod token create NAME --write app`. A new cluster rejects it until it has agreed on its version. */
-function createToken(url: string): Promise<string> {
-  let attempt = 0
+/** As `synod token create`. A new cluster rejects it until it has agreed on its version. */
+function createToken(url: string, access: 'read' | 'write'): Promise<string> {
   return vi.waitFor(async () => {
-    const response = await fetch(`${url}/admin/tokens/web${++attempt}`, {
+    const response = await fetch(`${url}/admin/tokens/${access}${++tokenCount}`, {
       method: 'PUT',
       headers: { authorization: `Bearer ${adminToken(secret)}`, 'content-type': 'application/json' },
-      body: JSON.stringify({ write: ['app'] }),
+      body: JSON.stringify({ [access]: ['app'] }),
     })
     const text = await response.text()
     assert(response.ok, text)

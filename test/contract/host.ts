@@ -2,9 +2,16 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
-import { type Application, connect, type JoinOptions, join } from '@synod/cluster/app'
+import {
+  type Application,
+  type Connected,
+  type ConnectionOptions,
+  connect,
+  type JoinOptions,
+  join,
+} from '@synod/cluster/app'
 import { type Client, connect as connectStore } from '@synod/cluster/client'
-import { handlers, type TaskContext, until } from './case.ts'
+import { type Case, handlers, request, type TaskContext, until, type Warning } from './case.ts'
 import { Account } from './cases/calls.ts'
 import { features } from './cases/index.ts'
 import type { Variant } from './matrix.ts'
@@ -17,25 +24,36 @@ const definitions = {
   actors: Object.values(features).flatMap(({ actors }) => actors),
   sagas: Object.values(features).flatMap(({ sagas = [] }) => sagas),
 }
-const cases = new Map(
-  Object.entries(features).flatMap(([feature, { cases }]) =>
-    Object.entries(cases).map(([title, run]) => [`${feature}: ${title}`, run]),
-  ),
-)
 /** Those that have the definitions. */
 const apps: Application[] = []
 const ready: Promise<void>[] = []
-const warnings: string[] = []
+const warnings: Warning[] = []
 const links = new Set<string>()
 let db: Client | undefined
+
+function casesByTitle(withSlowCases: boolean): ReadonlyMap<string, Case> {
+  return new Map(
+    Object.entries(features).flatMap(([feature, { cases, slowCases }]) =>
+      Object.entries({ ...cases, ...(withSlowCases && slowCases) }).map(([title, run]) => [
+        `${feature}: ${title}`,
+        run,
+      ]),
+    ),
+  )
+}
+
+async function connectReader(): Promise<Connected> {
+  const access = await request<Pick<ConnectionOptions, 'urls' | 'token'>>('readAccess')
+  return connect({ ...access, ...optionsFor('caller') })
+}
 
 function info(message: string, { node, peer }: Record<string, unknown>): void {
   if (message === 'peer reachable') links.add(`${node} ${peer}`)
   if (message === 'peer unreachable') links.delete(`${node} ${peer}`)
 }
 
-function warn(message: string): void {
-  warnings.push(message)
+function warn(message: string, { code }: Record<string, unknown>): void {
+  warnings.push({ message, code })
   console.error(message)
 }
 
@@ -53,7 +71,7 @@ function taskContext(): TaskContext {
 }
 
 Object.assign(handlers, {
-  titles: (): string[] => [...cases.keys()],
+  titles: (withSlowCases: boolean): string[] => [...casesByTitle(withSlowCases).keys()],
   async join(role: Role, port: number, options: Omit<JoinOptions, 'actors'>): Promise<void> {
     const server = createServer((_, response) => response.writeHead(404).end())
     const app = await join({ ...options, ...optionsFor(role), server })
@@ -73,9 +91,9 @@ Object.assign(handlers, {
     Reflect.set(globalThis, startedFlag, true)
   },
   run(title: string, variant: Variant): Promise<void> {
-    const [run, other] = [cases.get(title), apps[1]]
+    const [run, other] = [casesByTitle(true).get(title), apps[1]]
     assert(run && other, `cannot run the case "${title}"`)
-    return run({ ...taskContext(), other, variant, warnings })
+    return run({ ...taskContext(), other, variant, warnings, connectReader })
   },
 })
 

@@ -1,5 +1,4 @@
 /** Declares a test for each case in each variant. */
-import assert from 'node:assert/strict'
 import { afterAll, beforeAll, describe, test } from 'vitest'
 import { Deployment } from './deployment.ts'
 import { nameOf, type Variant } from './matrix.ts'
@@ -8,15 +7,20 @@ import { raisedTimeouts } from './timeouts.ts'
 
 const concurrentDeployments = 2
 
-export async function describeContract(rules: string, variants: readonly Variant[]): Promise<void> {
+export async function describeContract(
+  rules: string,
+  variants: readonly Variant[],
+  { withSlowCases }: { readonly withSlowCases: boolean },
+): Promise<void> {
   const program = await buildProgram(raisedTimeouts)
   afterAll(program.remove)
   const host = program.start('bundle')
   const titles = await host
-    .request<string[]>('titles')
+    .request<string[]>('titles', withSlowCases)
     .finally(host.kill)
-    .catch(() => [])
-  assert(titles.length > 0, `the cases did not load: ${host.output()}`)
+    .catch((cause: unknown) => {
+      throw new Error(`the cases did not load: ${host.output()}`, { cause })
+    })
   const running = new Set<Promise<void>>()
   for (const variant of variants) {
     describe.concurrent(`${rules} ${nameOf(variant)}`, () => {

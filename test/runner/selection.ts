@@ -25,6 +25,7 @@ export const slowUnitFiles: readonly string[] = [
   'cluster/src/app/erasure/files.test.ts',
   'cluster/src/app/erasure/large-transactions.test.ts',
   'cluster/src/app/groups/groups-joined.test.ts',
+  'cluster/src/app/queries/page-snapshot.test.ts',
   'cluster/src/app/queries/take-simulated.test.ts',
   'cluster/src/app/sagas/waits-downtime.test.ts',
   'cluster/src/app/sagas/waits-simulated.test.ts',

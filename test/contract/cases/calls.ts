@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { actor, DefiniteError, Invalid, type Schema } from '@synod/cluster/app'
+import { actor, DefiniteError, Invalid, Refused, type Schema } from '@synod/cluster/app'
 import { type Feature, inBackend, range, repeat, sorted, type TaskContext } from '../case.ts'
 
 export class Overdrawn extends Error {}
@@ -22,8 +22,6 @@ export const Account = actor({
 
 const notNull: Schema = {
   '~standard': {
-    version: 1,
-    vendor: 'test',
     validate(input) {
       const value = input as { value: unknown }
       return value.value === null ? { issues: [{ message: 'is null' }] } : { value }
@@ -96,6 +94,22 @@ export const calls: Feature = {
       assert.deepEqual((await other.read(Account, 'read', { maxAgeMs: 0 })).state, { cents: 7 })
       const { state, ageMs } = await other.read(Account, 'never-stored', { maxAgeMs: 5_000 })
       assert.deepEqual([state, ageMs <= 5_000], [{ cents: 0 }, true])
+    },
+  },
+  slowCases: {
+    async 'a burst of calls is queued, not rejected'({ app }) {
+      assert.deepEqual(
+        sorted(await repeat(2_000, 1, () => app.get(Account, 'burst').add({ cents: 1 }))),
+        range(2_000),
+      )
+    },
+    async 'an oversized transaction is rejected with a definite error'({ app }) {
+      const value = 'x'.repeat(1_000_000)
+      const oversized = app.transaction(tx =>
+        Promise.all(range(20).map(index => tx.get(Note, `oversized/${index}`).set({ value }))),
+      )
+      await assert.rejects(oversized, Refused)
+      assert.equal((await app.list(Note, 'oversized/')).length, 0)
     },
   },
 }

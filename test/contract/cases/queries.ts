@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
-import { type Application, actor } from '@synod/cluster/app'
+import { AccessDenied, type Application, actor } from '@synod/cluster/app'
 import { type Feature, inBackend, range, repeat, type TaskContext } from '../case.ts'
+import { Account } from './calls.ts'
 
 const Courier = actor({
   type: 'couriers',
@@ -18,19 +19,16 @@ const Courier = actor({
   },
 })
 
-/** The keys for which this process has run the index function of `User`. */
-const indexedKeys = new Set<string>()
+/** The minifier renames it. */
+function normalize(email: string): string {
+  return email.trim().toLowerCase()
+}
 
 const User = actor({
   type: 'users',
   alwaysStore: true,
   state: () => ({ email: '' }),
-  index: {
-    email(user, key) {
-      indexedKeys.add(key)
-      return user.email
-    },
-  },
+  index: { email: user => normalize(user.email) },
   on: { set: (user, fields: { email: string }) => void Object.assign(user, fields) },
 })
 
@@ -83,21 +81,14 @@ export const queries: Feature = {
       const ranked = await other.find(Courier, 'ranked', { prefix: ['north'], gte: 2 }, { limit: 3 })
       assert.deepEqual(keysOf(ranked), ['north4', 'north3', 'north2'])
     },
-    async 'find uses the index if the members define it'({ app, variant, warnings }) {
-      await app.transaction(tx =>
-        Promise.all(
-          range(200).map(index => tx.get(User, `u${index}`).set({ email: `${index}@example.org` })),
-        ),
-      )
-      indexedKeys.clear()
-      assert.deepEqual(keysOf(await app.find(User, 'email', '7@example.org')), ['u7'])
-      if (variant.workers === 'client') return
-      assert.deepEqual(
-        warnings.filter(message => /\busers\b/.test(message)),
-        [],
-      )
-      // A member also runs the function to maintain its own index.
-      if (variant.caller === 'client') assert(indexedKeys.size < 200, 'the client scanned all actors')
+    async 'find uses the index if the members define it, and warns otherwise'({ app, variant, warnings }) {
+      await app.get(User, 'ann').set({ email: 'Ann@example.org' })
+      assert.deepEqual(keysOf(await app.find(User, 'email', 'ann@example.org')), ['ann'])
+      assert.deepEqual(keysOf(await app.find(Courier, 'free', 'nowhere')), [])
+      assert.deepEqual(keysOf(await app.find(Courier, 'ranked', { prefix: ['nowhere'] })), [])
+      const scans = warnings.filter(({ code }) => code === 'SYNOD_QUERY_SCAN')
+      if (variant.workers === 'member') assert.deepEqual(scans, [])
+      else if (variant.caller === 'client') assert.notDeepEqual(scans, [])
     },
     async 'take gives each actor to one of several processes'({ app, other }) {
       const keys = await hire(app, 'east', 7)
@@ -116,6 +107,37 @@ export const queries: Feature = {
       })
       await assert.rejects(aborted, /too far/)
       assert.deepEqual((await takeCouriers({ app: other }, 'west')).sort(), ['none', 'none', 'west0'])
+    },
+    async 'a token that may only read is sufficient for queries'({ app, variant, connectReader }) {
+      const [keys, reader] = await Promise.all([hire(app, 'south/', 2), connectReader()])
+      assert.deepEqual(keysOf(await reader.list(Courier, 'south/')), keys)
+      assert.deepEqual(keysOf(await reader.find(Courier, 'free', 'south/')), keys)
+      const balances = reader.transaction(tx =>
+        Promise.all(['audit-a', 'audit-b'].map(key => tx.get(Account, key).balance())),
+      )
+      assert.deepEqual(await balances, [0, 0])
+      if (variant.token === 'scoped')
+        await assert.rejects(takeCouriers({ app: reader }, 'south/'), AccessDenied)
+      await reader.close()
+    },
+  },
+  slowCases: {
+    async 'a page of more than 1,000 actors never shows half a transaction'({ app, other }) {
+      const keys = range(1_100).map(index => `bank/${1_000 + index}`)
+      for (const part of [keys.slice(0, 550), keys.slice(550)])
+        await app.transaction(tx => Promise.all(part.map(key => tx.get(Account, key).add({ cents: 100 }))))
+      const transfers = repeat(1, 12, () =>
+        other.transaction(async tx => {
+          await tx.get(Account, 'bank/1000').add({ cents: -1 })
+          await tx.get(Account, 'bank/2099').add({ cents: 1 })
+        }),
+      )
+      const [pages] = await Promise.all([repeat(1, 6, () => app.list(Account, 'bank/')), transfers])
+      for (const page of pages)
+        assert.equal(
+          page.reduce((sum, { state }) => sum + state.cents, 0),
+          110_000,
+        )
     },
   },
 }
