@@ -12,13 +12,7 @@ export const startedFlag = 'synodContractHasStarted'
 /** By file: the names of numeric constants, or `constant.field`. */
 const timeouts: Readonly<Record<string, readonly string[]>> = {
   // Claims and reservations
-  'actors/src/transactions/leader/state.ts': [
-    'claimMs',
-    'claimBeforeOlderMs',
-    'readPatienceMs',
-    'abandonedMs',
-    'inDoubtMs',
-  ],
+  'actors/src/transactions/leader/state.ts': ['claimMs', 'claimBeforeOlderMs', 'readPatienceMs'],
   'cluster/src/app/transactions/round.ts': ['claimTimeoutMs', 'maxSharedWaitMs'],
   'cluster/src/app/transactions/sequencer.ts': ['stalledMs'],
   'cluster/src/app/queries/choices.ts': ['lentMs'],
@@ -27,6 +21,7 @@ const timeouts: Readonly<Record<string, readonly string[]>> = {
   'cluster/src/app/actors/timer-scheduler.ts': ['lateMs'],
   'cluster/src/app/background.ts': ['offerAfterMs'],
   'cluster/src/app/connect/work.ts': ['presenceMs', 'resendMs.first', 'resendMs.max'],
+  'cluster/src/app/erasure/marker.ts': ['leaseMs.first', 'leaseMs.max'],
   // Requests
   'cluster/src/app/application.ts': ['patienceMs'],
   'cluster/src/app/transactions/store.ts': ['maxSharedMs', 'releaseTimeoutMs'],
@@ -37,6 +32,7 @@ const timeouts: Readonly<Record<string, readonly string[]>> = {
   'cluster/src/app/remote/responder.ts': ['replyTimeoutMs'],
   'cluster/src/app/remote/server.ts': ['longLimits.waitMs'],
   'cluster/src/client/routes.ts': ['askMs'],
+  'cluster/src/node/tokens/routes.ts': ['changeTimeoutMs'],
   // Failure detection. An election or a new connection would drop claims and repeat requests.
   'actors/src/replicated/log-tuning.ts': ['handOverMs'],
   'actors/src/paxos/leading.ts': ['silenceTicks'],
@@ -58,11 +54,17 @@ export const raisedTimeouts: readonly Patch[] = [
     pattern: 'state, electionMinMs, electionMaxMs',
     replacement: `state, ${raisedMs}, ${raisedMs}`,
   },
-  // Retransmission by sessions and by two-phase commit. A starting cluster reconnects, and so loses messages.
+  // Retransmission by sessions. A starting cluster reconnects, and so loses messages.
   {
-    file: 'actors/src/answer-times.ts',
-    pattern: 'return (?=Math.min.firstMs)',
-    replacement: `return globalThis.${startedFlag} ? ${raisedMs} : `,
+    file: 'actors/src/sessions/calls.ts',
+    pattern: String.raw`plainMs\(call\.silent, patience\)`,
+    replacement: `(globalThis.${startedFlag} ? ${raisedMs} : $&)`,
+  },
+  // The acknowledgement of a new token
+  {
+    file: 'cluster/src/node/tokens/token-sync.ts',
+    pattern: '(?<=update, )timeoutMs',
+    replacement: String(raisedMs),
   },
   // A member must accept the raised timeouts of its clients.
   { file: 'cluster/src/app/connect/client-service.ts', pattern: '60_000', replacement: String(deadlineMs) },

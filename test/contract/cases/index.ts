@@ -9,6 +9,7 @@ import { sagas } from './sagas.ts'
 import { store } from './store.ts'
 import { timers } from './timers.ts'
 import { transactions } from './transactions.ts'
+import { validated } from './validated.ts'
 import { watch } from './watch.ts'
 
 export const features: Readonly<Record<string, Feature>> = {
@@ -22,5 +23,6 @@ export const features: Readonly<Record<string, Feature>> = {
   store,
   timers,
   transactions,
+  validated,
   watch,
 }

@@ -17,10 +17,12 @@ async function next<State>(updates: AsyncGenerator<Update<State>, void>): Promis
 }
 
 /** A snapshot may come from a replica that lags. The missing change then follows it. */
-async function firstWithActors<State>(updates: AsyncGenerator<Update<State>, void>): Promise<Update<State>> {
+async function firstWithBalance<State extends { cents: number }>(
+  updates: AsyncGenerator<Update<State>, void>,
+): Promise<Update<State>> {
   const snapshot = await next(updates)
   assert(snapshot.isSnapshot)
-  return snapshot.actors.length > 0 ? snapshot : next(updates)
+  return snapshot.actors.some(({ state }) => state.cents > 0) ? snapshot : next(updates)
 }
 
 export const watch: Feature = {
@@ -30,7 +32,9 @@ export const watch: Feature = {
       const keys = ['watched/a', 'watched/b']
       await other.get(Account, 'watched/old').add({ cents: 1 })
       const updates = app.watch(Account, 'watched/')
-      assert.deepEqual((await firstWithActors(updates)).actors, [{ key: 'watched/old', state: { cents: 1 } }])
+      assert.deepEqual((await firstWithBalance(updates)).actors, [
+        { key: 'watched/old', state: { cents: 1 } },
+      ])
       await other.transaction(tx => Promise.all(keys.map(key => tx.get(Account, key).add({ cents: 2 }))))
       assert.deepEqual((await next(updates)).actors.map(({ key }) => key).sort(), keys)
       await other.get(Account, 'watched/old').close()
@@ -40,7 +44,7 @@ export const watch: Feature = {
     async 'another caller resumes from a cursor, until its signal aborts'({ app, other }) {
       await app.get(Account, 'resumed').add({ cents: 1 })
       const first = app.watch(Account, 'resumed')
-      const { cursor } = await firstWithActors(first)
+      const { cursor } = await firstWithBalance(first)
       await first.return()
       await app.get(Account, 'resumed').add({ cents: 1 })
       const controller = new AbortController()
