@@ -83,7 +83,14 @@ export function filesOf(suite: SuiteName): Readonly<Record<VitestStage, readonly
       chaos: [],
     }
   }
-  const packages = named('processes', ['built-packages', 'packages', 'from-git', 'opentelemetry'])
+  const packages = named('processes', [
+    'built-packages',
+    'packages',
+    'from-git',
+    'opentelemetry',
+    'nextjs',
+    'jest',
+  ])
   const chaos = named('processes', ['chaos', 'stories', 'bytes'])
   const operators = find(['test/processes/operators-*.test.ts'])
   const processes = find(['test/processes/**/*.test.ts'], [...packages, ...operators, ...chaos])
