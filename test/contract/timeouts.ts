@@ -36,6 +36,7 @@ const timeouts: Readonly<Record<string, readonly string[]>> = {
   // Failure detection. An election or a new connection would drop claims and repeat requests.
   'actors/src/replicated/log-tuning.ts': ['handOverMs'],
   'actors/src/paxos/leading.ts': ['silenceTicks'],
+  'cluster/src/app/connect/stall-detector.ts': ['probeMs'],
   'cluster/src/client/connection.ts': ['silenceMs.most'],
   'runtime/src/mesh/options.ts': ['handshakeMs', 'silenceMs', 'phi'],
 }
