@@ -22,7 +22,7 @@ import { Taking } from '../queries/take.ts'
 import type { Assignment, SagaEngine } from '../sagas/engine.ts'
 import { TransactionBacklogs } from '../schedules/backlog.ts'
 import type { DropRecorder } from '../schedules/dropped-runs.ts'
-import { maxBodyWaitMs } from './round.ts'
+import { type Member, maxBodyWaitMs } from './round.ts'
 import type { Sequencer } from './sequencer.ts'
 import type { Store } from './store.ts'
 import { type DraftPorts, Drafts, type Transaction } from './transaction.ts'
@@ -106,10 +106,16 @@ class Execution<Result> {
   }
 
   async #commitShared(operations: readonly RowOperation[]): Promise<void> {
-    const outcome = await this.#parts.sequencer.commit(operations, this.#caller, async batch => {
+    const { sequencer, groups } = this.#parts
+    const rerun: Member['rerun'] = async batch => {
       this.#caller.spans?.[0]?.retry('conflict')
       return (await this.#speculate(batch))?.shareable
-    })
+    }
+    const refreshClocks = (): Promise<void>[] =>
+      [...new Set(operations.map(({ key }) => groups.of(key)))].flatMap(
+        group => group.timeFor(undefined, this.#caller) ?? [],
+      )
+    const outcome = await sequencer.commit(operations, this.#caller, rerun, groups.asking && refreshClocks)
     if ('results' in outcome) this.#onCommitted(outcome.results)
     else await this.#commitAlone(outcome.contended)
   }
@@ -212,10 +218,17 @@ class Execution<Result> {
       this.#fetched.set((rows[0] as OnKey).key, found[0] as Found)
       return found
     }
+    const timeFor: DraftPorts['timeFor'] = (group, row) => {
+      const sentMs = store.tickMs()
+      return group.timeFor(row, caller)?.then(() => {
+        readMs += store.tickMs() - sentMs
+      })
+    }
     const track: DraftPorts['track'] = predicate => trackPredicate(store, groups, predicate, caller)
     const backlogs = this.#backlogs
     backlogs.beginAttempt()
     const drafts = new Drafts({
+      timeFor,
       backlogs,
       read,
       guess,

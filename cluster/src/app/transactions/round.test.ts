@@ -6,6 +6,7 @@ import { type Cluster, keyIn, play, playGroups } from '../app.fixture.ts'
 import type { App } from '../application.ts'
 import { Chat, numbers, readAll } from '../collections/chat.fixture.ts'
 import { Courier } from '../queries/courier.fixture.ts'
+import { RemoteClient } from '../remote/client.ts'
 import { saga } from '../sagas/definition.ts'
 import { Store } from './store.ts'
 import type { Transaction } from './transaction.ts'
@@ -219,5 +220,61 @@ test('[TB11] a shared commit outlasts an outage that ends before its deadline', 
       await outside.sleep(4_000)
       for (const node of ['n4', 'n5']) sim.restart(node)
       expect(await results).toEqual([1, 1])
+    },
+  ))
+
+test('[TB13] slow queries for the clock do not dissolve a batch', () =>
+  playGroups(
+    () => [Cell],
+    async ({ apps: [app], outside }) => {
+      const key = keyIn(1, 'hot')
+      await app.read(Cell, key)
+      const [{ round }, { read }] = [RemoteClient.prototype, Store.prototype]
+      vi.spyOn(RemoteClient.prototype, 'round').mockImplementation(async function (
+        this: RemoteClient,
+        ...args
+      ) {
+        await outside.sleep(50)
+        return round.apply(this, args)
+      })
+      // The clock goes stale while the claim waits.
+      vi.spyOn(Store.prototype, 'read').mockImplementation(async function (this: Store, keys, caller, how) {
+        if (how !== undefined) await outside.sleep(1_100)
+        return read.call(this, keys, caller, how)
+      })
+      const commits = vi.spyOn(Store.prototype, 'commitAlone')
+      expect(await Promise.all([1, 2, 3, 4].map(() => next(app, key)))).toEqual([1, 2, 3, 4])
+      expect(commits.mock.calls.filter(([[first]]) => first?.key.includes('hot'))).toHaveLength(2)
+    },
+  ))
+
+test('[TB14] [CL20] a batch across groups claims a contended row that it reads, and releases all after a conflict', () =>
+  playGroups(
+    () => [Cell],
+    async ({ apps: [app, other] }) => {
+      const [written, read] = [keyIn(1, 'written'), keyIn(2, 'read')]
+      await Promise.all([next(app, written), next(other, read)])
+      const { commitAlone } = Store.prototype
+      let conflicts = 2
+      vi.spyOn(Store.prototype, 'commitAlone').mockImplementation(async function (this: Store, ...args) {
+        const [[first, second], caller] = args
+        if (first !== undefined && second !== undefined && conflicts-- > 0) {
+          const put = { op: 'put', keyspace: 'app', key: first.key, value: { state: { n: 0 } } } as const
+          await commitAlone.call(this, [put], caller, false)
+        }
+        return commitAlone.apply(this, args)
+      })
+      const reads = vi.spyOn(Store.prototype, 'read')
+      const claims = () =>
+        reads.mock.calls.splice(0).flatMap(([keys, , how]) => {
+          const claim = how?.().claim
+          return claim === undefined ? [] : `${claim.over ? 'release' : 'claim'} ${keys.length}`
+        })
+      const copy = () =>
+        app.transaction(async tx => [await tx.get(Cell, read).value(), await tx.get(Cell, written).next()])
+      await copy()
+      expect(claims().slice(0, 3)).toEqual(['claim 2', 'release 2', 'claim 2'])
+      await Promise.all([copy(), copy()])
+      expect(claims()).toEqual(['claim 2'])
     },
   ))

@@ -9,9 +9,10 @@ import { Draft } from '../actors/draft.ts'
 import { actorIn, checkKey, keyspace, rowKey } from '../actors/keys.ts'
 import { refTo } from '../actors/ref.ts'
 import type { Registry } from '../actors/registry.ts'
+import type { Row } from '../actors/row.ts'
 import type { Caller } from '../environment.ts'
 import { foldTombstoneChecks } from '../erasure/tombstones.ts'
-import type { Groups } from '../groups/groups.ts'
+import type { Group, Groups } from '../groups/groups.ts'
 import { encode, type IndexKey, sameValue } from '../queries/encoding.ts'
 import { checkIndex, positionIn } from '../queries/index-values.ts'
 import type { Taking, Wanted } from '../queries/take.ts'
@@ -94,6 +95,8 @@ type ReadRows = (rows: readonly OnKey[]) => Promise<readonly Found[]>
 
 export interface DraftPorts {
   readonly read: ReadRows
+  /** [TB13] `Group.timeFor`, counted as a read. */
+  readonly timeFor: (group: Group, row: Row | undefined) => Promise<void> | undefined
   /** [TB2] The row of an actor without a request. It may be stale, so the commit must validate it. */
   readonly guess: ((actor: Actor, row: string) => Found | undefined) | undefined
   readonly ahead: Ahead
@@ -313,7 +316,7 @@ export class Drafts implements Transaction {
     const kept = keptOf(actor, found)
     const group = this.#ports.groups.of(rowKey(actor.type, key))
     // [AP17] Always yields, so that the body is awaiting the method, and appears in the stack of its error.
-    await group.timeFor(kept.row, this.#ports.caller)
+    await this.#ports.timeFor(group, kept.row)
     const draft = this.#ports.backlogs.admit(new Draft(actor, key, kept, group.now, group.unique))
     if (rows.length > 1) this.#withCounters.push(draft)
     return draft
