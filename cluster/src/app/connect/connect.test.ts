@@ -228,6 +228,10 @@ test('[CN8] a member survives malformed requests', async () => {
   expect(await (await open()).get(Wallet, 'alive').add()).toBe(1)
 })
 
+test('[CN8] a query that cannot be sent fails with the reason', async () => {
+  await expect((await open()).watch(Wallet, '\ud800').next()).rejects.toThrow('surrogate')
+})
+
 test('[CN9] a script exits after close, and after a failed connect', async () => {
   const script = `
     import { connect } from './connect.ts'

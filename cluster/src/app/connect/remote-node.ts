@@ -3,6 +3,7 @@ import type { SessionRequest } from '@synod/actors'
 import type { Answer } from '@synod/runtime/host'
 import { type Address, address, type NodeId, nodeId, nodeOf } from '@synod/runtime/protocol'
 import type { CallAnswer } from '../../client/answers.ts'
+import { DefiniteError } from '../../client/errors.ts'
 import { type Denied, retryDecision } from '../../client/retry-decision.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import type { ApplicationPorts } from '../application.ts'
@@ -84,8 +85,7 @@ class RemoteNode implements SessionEndpoint {
     const pending = member.link.request({ type: 'app.forward', to, message }, timeoutMs)
     // Calls wait for the time. Other queries may be long polls.
     const response = await (kind === 'time' ? member.stalls.race(pending) : pending)
-    // [CN5] Every member would deny it.
-    if (response.type === 'denied' && kind === 'choice') throw new AccessDenied(readOnly)
+    if (kind === 'choice' || kind === 'page' || kind === 'snapshot') throwRejection(response)
     return response
   }
 
@@ -114,6 +114,12 @@ class RemoteNode implements SessionEndpoint {
 
 export const readOnly =
   'the token lacks write permission on keyspace app: use synod token create NAME --write app; no changes were applied'
+
+/** [CN5, CN8] For a query that has a caller. Every member would reject it, so a retry could only time out. */
+function throwRejection(response: MemberResponse): void {
+  if (response.type === 'denied') throw new AccessDenied(readOnly)
+  if (response.type === 'failed' && response.status === 'invalid') throw new DefiniteError(response.detail)
+}
 
 function isWrite(request: SessionRequest): boolean {
   return request.type === 'transact' && request.operations.some(({ op }) => op !== 'check' && op !== 'get')
