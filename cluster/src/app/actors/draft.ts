@@ -189,6 +189,10 @@ export class Draft {
     return this.#pass?.isBehind ?? false
   }
 
+  get lagMs(): number {
+    return this.#pass?.lagMs ?? 0
+  }
+
   get isOutboxBusy(): boolean {
     return isOutboxBusy(this.#row)
   }

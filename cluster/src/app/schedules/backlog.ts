@@ -8,6 +8,8 @@ import type { Caller, Outside } from '../environment.ts'
 export const awaitBacklog: Method = { name: '', args: undefined }
 
 const pauseMs = { first: 10, max: 200 } as const
+/** A call that has queued for most of its deadline must not mistake a short pause for a stall. */
+const minStallMs = 500
 
 function backlogError({ actor }: Draft): Unavailable {
   return new Unavailable(
@@ -34,7 +36,8 @@ export class BacklogGate {
   /** Repeats `commit` until the methods have run. Calls `onHeld` after each commit without them. */
   async run(outside: Outside, dueAt: number, commit: () => Promise<void>, onHeld: () => void): Promise<void> {
     let progressAt = outside.nowMs()
-    const stallMs = (dueAt - progressAt) / 2
+    let minLagMs: number | undefined
+    const stallMs = Math.max((dueAt - progressAt) / 2, minStallMs)
     for (let waitMs: number = pauseMs.first; ; ) {
       const startedAt = outside.nowMs()
       try {
@@ -51,7 +54,9 @@ export class BacklogGate {
       const nowMs = outside.nowMs()
       // A commit that is cut short would end in an indefinite error.
       if (nowMs + 2 * (nowMs - startedAt) + waitMs >= dueAt) throw backlogError(draft)
-      if (draft.isChanged) progressAt = nowMs
+      // A commit alone is no progress: runs may come due faster than they fire.
+      minLagMs ??= draft.lagMs
+      if (draft.lagMs < minLagMs) [minLagMs, progressAt] = [draft.lagMs, nowMs]
       this.#isStalled = nowMs - progressAt > stallMs
       const mustPause = !draft.isChanged || draft.isOutboxBusy
       if (mustPause) await outside.sleep(waitMs)

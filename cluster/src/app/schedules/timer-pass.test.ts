@@ -3,7 +3,9 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { actor, type Context, type TimerContext } from '../actors/definition.ts'
 import { Draft } from '../actors/draft.ts'
 import type { Kept } from '../actors/row.ts'
+import type { Outside } from '../environment.ts'
 import type { TimerDue } from './agenda.ts'
+import { BacklogGate } from './backlog.ts'
 import { Renewal } from './plans.fixture.ts'
 
 const startMs = Date.UTC(2020, 0)
@@ -158,4 +160,42 @@ test('[WT7] unknown options of a timer and of a saga request are reported', () =
   expect(() => subject({ a: { cron: '@daily', mised: 'all' } as never })).toThrow('did you mean "missed"?')
   subject({}).commit(0, ({ run }) => Reflect.apply(run, undefined, [Renewal, 'k', {}, { delayMs: 5 }]))
   expect(warn.mock.calls.flat()).toEqual([expect.stringContaining('"delayMs"')])
+})
+
+/** Resolves when a method may run. The call begins at second 100. */
+function passGate(
+  { commit }: ReturnType<typeof subject>,
+  deadlineMs: number,
+  commitMs: number,
+): Promise<void> {
+  let nowMs = 100_000
+  const sleep = async (ms: number): Promise<void> => {
+    nowMs += ms
+  }
+  const gate = new BacklogGate(true)
+  const attempt = (): Promise<void> => {
+    gate.holds(commit(nowMs / 1_000))
+    return sleep(commitMs)
+  }
+  return gate.run({ nowMs: () => nowMs, sleep } as Outside, nowMs + deadlineMs, attempt, () => undefined)
+}
+
+const fillOutbox: Handler = ({ run }, runs) => {
+  for (let n = 0; n < 60; n++) run(Renewal, `${runs}/${n}`, {} as never)
+}
+
+test('[WT18] runs that come due faster than they fire do not lock their actor', async () => {
+  const a: Handler = ({ timer, scheduledAtMs }) => timer('a', { at: scheduledAtMs + 1 })
+  await expect(passGate(subject({ a: at(99) }, { a }), 7_500, 1_000)).resolves.toBeUndefined()
+})
+
+test('[WT18] neither does a full outbox while another timer keeps firing', async () => {
+  const b: Handler = ({ timer }) => timer('b', 200)
+  const stalled = subject({ a: every(1, 'once'), b: 200 }, { a: fillOutbox, b })
+  stalled.commit(1)
+  await expect(passGate(stalled, 10_000, 100)).resolves.toBeUndefined()
+})
+
+test('[WT18] a call with little time left does not overtake runs that wait for the outbox', async () => {
+  await expect(passGate(subject({ a: every(1) }, { a: fillOutbox }), 650, 10)).rejects.toThrow('still firing')
 })

@@ -54,6 +54,7 @@ export class TimerPass {
   readonly #latest = new Map<DateTimer, number>()
   #left: readonly Due[] = []
   #isBehind = false
+  #lagMs = 0
 
   constructor(ports: TimerPassPorts) {
     this.#ports = ports
@@ -66,12 +67,18 @@ export class TimerPass {
     return this.#isBehind
   }
 
+  /** [WT18] How late the timer is at which the pass stopped. */
+  get lagMs(): number {
+    return this.#lagMs
+  }
+
   /** `continues`: past a timer that throws. */
   run(continues: boolean): void {
     for (let repeats = 0; ; ) {
       this.#left = this.#due()
       const next = this.#left.find(({ name }) => this.#canFire(name))
       if (next === undefined || (this.failures.length > 0 && !continues)) return
+      this.#lagMs = this.#firstLateMs(next.timer)
       if (this.#fired.has(next.name)) {
         const isFull = ++repeats > repeatLimits.runs || this.#isExhausted
         this.#isBehind =
