@@ -7,7 +7,7 @@ import { sortable, sortableLength } from '../actors/timer-index.ts'
 import { onceType } from '../idempotency/records.ts'
 import { rowIndex } from '../queries/row-index.ts'
 import type { ChangeFeed } from '../watch/change-feed.ts'
-import { isTerminal, outstanding, type SagaState, sagaState } from './journal.ts'
+import { awaitsReporter, isTerminal, outstanding, type SagaState, sagaState } from './journal.ts'
 import { decodeJournal, isJournalState, type StoredJournal, timerNames } from './journal-format.ts'
 import { stalledMs, stalledSinceMs, waitingFor } from './status.ts'
 
@@ -39,18 +39,18 @@ const maxCountedEntries = 5_000
 /** [SG30] Positions are `type/state/`, the time of the last progress, and the row. */
 export const journalIndex: IndexDefinition = rowIndex({
   name: 'sagas',
-  version: 1,
+  version: 2,
   position(row, kept) {
     const journal = unfinishedIn(row, kept)
     if (journal === undefined) return undefined
-    const state = sagaState(journal)
+    const state = listedState(journal)
     const isPartlyParked = state !== 'parked' && hasParkedStep(journal)
     const sinceMs = isPartlyParked ? 0 : 1 + stalledSinceMs(journal, kept.timers?.[timerNames.wake])
     return `${actorIn(row)?.type}/${state}/${sortable(sinceMs)}${row}`
   },
   tally(row, kept) {
     const journal = unfinishedIn(row, kept)
-    return journal && [[`${actorIn(row)?.type}/${sagaState(journal)}`, 1]]
+    return journal && [[`${actorIn(row)?.type}/${listedState(journal)}`, 1]]
   },
 })
 
@@ -167,7 +167,13 @@ function unfinishedIn(row: string, kept: Row): StoredJournal | undefined {
   if (!isRow(kept) || !isJournalState(kept.state as object) || (actorIn(row)?.type ?? onceType) === onceType)
     return undefined
   const journal = decodeJournal(kept.state as object)
-  return journal === undefined || isTerminal(journal) ? undefined : journal
+  if (journal === undefined) return undefined
+  return !isTerminal(journal) || (journal.hasOnFailure && awaitsReporter(journal)) ? journal : undefined
+}
+
+/** [SG33] A saga in a final state is listed only while it waits for a process with its `onFailure`. */
+function listedState(journal: StoredJournal): SagaState {
+  return isTerminal(journal) ? 'waiting' : sagaState(journal)
 }
 
 function hasParkedStep(journal: StoredJournal): boolean {
