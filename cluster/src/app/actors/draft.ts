@@ -33,7 +33,7 @@ import {
   type Row,
   rowOf,
 } from './row.ts'
-import { checked, requireNoNewIssue } from './schema.ts'
+import { checked, requireNoNewIssue, requireRepair } from './schema.ts'
 
 export interface Method {
   readonly name: string
@@ -383,6 +383,7 @@ export class Draft {
     if (isStored(this.#row) && !isAssigned && sameJson(state, before)) return
     const [copy, what] = [withoutUndefined(state), `the state of ${this.actor.type}`]
     if (isTimer) requireNoNewIssue(schema, copy, () => withoutUndefined(before), what)
+    else if (isStored(this.#row)) requireRepair(schema, copy, () => withoutUndefined(before), what)
     else checked(schema, copy, what)
   }
 

@@ -61,3 +61,34 @@ test.each([
     [New],
   )
 })
+
+test('[AP100, AP101] invalid fields can be repaired one by one, and a timer can move an invalid element', () => {
+  const contacts = (more: object) =>
+    actor({
+      type: 'contacts',
+      state: () => ({ email: '', queue: [] as string[] }),
+      timers: { pop: ({ queue }) => void queue.shift() },
+      on: {
+        update: (contact, fields: object) => Object.assign(contact, fields),
+        popSoon: (_contact, _, { timer }) => timer('pop', 0),
+      },
+      ...more,
+    })
+  const state = z.object({ email: z.email(), queue: z.array(z.email()) })
+  const [Old, New, email] = [contacts({}), contacts({ schema: { state } }), 'a@example.org']
+  return play(
+    [Old],
+    async ({ apps: [old, app] }) => {
+      await old.get(Old, 'a').update({ queue: [email, 'bad'] })
+      await old.end()
+      const ann = app.get(New, 'a')
+      await expect(ann.update({ email, queue: [email, 'worse'] })).rejects.toThrow(Invalid)
+      await ann.update({ email })
+      await ann.popSoon()
+      expect(await ann.update({})).toEqual({ email, queue: ['bad'] })
+      await expect(ann.update({ email: 'bad', queue: [] })).rejects.toThrow(Invalid)
+      expect(await ann.update({ queue: [] })).toEqual({ email, queue: [] })
+    },
+    [New],
+  )
+})

@@ -49,9 +49,21 @@ export function checked(schema: Schema | undefined, value: unknown, what: string
 export function requireNoNewIssue(schema: Schema, value: unknown, before: () => unknown, what: string): void {
   const { issues = [] } = validate(schema, value, what)
   if (issues.length === 0) return
-  const known = new Set(validate(schema, before(), what).issues?.map(issue => placeOf(issue, what)))
-  const added = issues.find(issue => !known.has(placeOf(issue, what)))
+  const known = new Set(validate(schema, before(), what).issues?.map(fieldOf))
+  const added = issues.find(issue => !known.has(fieldOf(issue)))
   if (added !== undefined) throw invalid(added, what)
+}
+
+/** [AP100] Like `checked`, but accepts a partial repair: fewer issues, all with values that were already invalid. */
+export function requireRepair(schema: Schema, value: unknown, before: () => unknown, what: string): void {
+  const { issues = [] } = validate(schema, value, what)
+  if (issues.length === 0) return
+  const previous = before()
+  const { issues: earlier = [] } = validate(schema, previous, what)
+  const known = new Set(earlier.map(issue => identityOf(issue, previous)))
+  const added = issues.find(issue => !known.has(identityOf(issue, value)))
+  const rejected = added ?? (issues.length < earlier.length ? undefined : issues[0])
+  if (rejected !== undefined) throw invalid(rejected, what)
 }
 
 function validate(schema: Schema, value: unknown, what: string): Validated {
@@ -61,11 +73,20 @@ function validate(schema: Schema, value: unknown, what: string): Validated {
   return result
 }
 
-function placeOf({ path = [] }: Issue, what: string): string {
-  const keys = path.map(step => (typeof step === 'object' ? step.key : step))
-  return placeAt(keys, what)
+function keysOf({ path = [] }: Issue): PropertyKey[] {
+  return path.map(step => (typeof step === 'object' ? step.key : step))
+}
+
+/** The path without array indexes, because elements can move. */
+function fieldOf(issue: Issue): string {
+  return JSON.stringify(keysOf(issue).map(key => (typeof key === 'number' ? 0 : key)))
+}
+
+/** The field and its invalid value. */
+function identityOf(issue: Issue, state: unknown): string {
+  return fieldOf(issue) + JSON.stringify(keysOf(issue).reduce((part, key) => Object(part)[key], state))
 }
 
 function invalid(issue: Issue, what: string): Invalid {
-  return new Invalid(`${placeOf(issue, what)}: ${issue.message}`)
+  return new Invalid(`${placeAt(keysOf(issue), what)}: ${issue.message}`)
 }
