@@ -26,7 +26,7 @@ export function entryAdmission(outside: Outside, level: () => number): Admission
         throw new Refused(
           'unsupported',
           0,
-          `${features} need cluster version ${needed}; no changes were applied. If this member has just joined, retry. ` +
+          `${features} need cluster version ${needed}; no changes were applied. If this member has just joined, or the upgrade was just finalized, retry. ` +
             `Otherwise upgrade all members to ${levels.find(one => one.level === needed)?.release}, and run: synod upgrade --confirm`,
         )
       }
