@@ -1,9 +1,12 @@
 /** Describes the values that a function captures, in the same way in every process. */
 import crypto from 'node:crypto'
 import path from 'node:path'
-import { types } from 'node:util'
+import querystring from 'node:querystring'
+import url from 'node:url'
+import util, { types } from 'node:util'
 import { counter } from '../actors/counter.ts'
 import { collection } from '../collections/collection.ts'
+import { onlyReads } from './syntax.ts'
 
 /** Their names identify them. */
 export const standardGlobals: ReadonlySet<string> = new Set(
@@ -30,10 +33,11 @@ let libraryNames: ReadonlyMap<unknown, string> | undefined
 /** The name of a function whose implementation may differ between versions of Node.js or Synod. */
 export function libraryName(value: unknown): string | undefined {
   libraryNames ??= new Map(
-    Object.entries({ crypto, path, Math, synod: { counter, collection } }).flatMap(([library, exports]) =>
-      Object.entries(Object.getOwnPropertyDescriptors(exports))
-        .filter(([, { value }]) => typeof value === 'function')
-        .map(([name, { value }]) => [value, `${library}.${name}`] as const),
+    Object.entries({ crypto, path, querystring, url, util, Math, synod: { counter, collection } }).flatMap(
+      ([library, exports]) =>
+        Object.entries(Object.getOwnPropertyDescriptors(exports))
+          .filter(([, { value }]) => typeof value === 'function')
+          .map(([name, { value }]) => [value, `${library}.${name}`] as const),
     ),
   )
   return libraryNames.get(value)
@@ -60,7 +64,7 @@ export function describeConstant(root: unknown, describeOther: (value: unknown) 
     if (typeof value === 'symbol' || typeof value === 'function')
       return libraryName(value) ?? describeOther(value)
     if (isPrimitive(value)) return Object.is(value, -0) ? '-0' : String(value)
-    const kind: string = Object.getPrototypeOf(value)?.constructor?.name ?? 'Object'
+    const kind = kindOf(value)
     const parts = partsOf(value as object, kind)
     return parts === undefined
       ? describeOther(value)
@@ -69,9 +73,22 @@ export function describeConstant(root: unknown, describeOther: (value: unknown) 
   return describe(root, 0)
 }
 
+export function kindOf(value: unknown): string {
+  return value === globalThis ? 'global' : (Object.getPrototypeOf(value)?.constructor?.name ?? 'Object')
+}
+
+/** A getter that may have effects is described instead of called: the application may never use it. */
+function propertiesOf(object: object): unknown[] {
+  const own = Object.getOwnPropertyNames(object).flatMap(name => {
+    const getter = Object.getOwnPropertyDescriptor(object, name)?.get
+    return getter === undefined || onlyReads(getter) ? [name, Reflect.get(object, name)] : [[name], getter]
+  })
+  const prototype: object | null = Object.getPrototypeOf(object)
+  return prototype === null || Object.hasOwn(prototype, 'isPrototypeOf') ? own : [...own, prototype]
+}
+
 function partsOf(value: object, kind: string): Iterable<unknown> | undefined {
-  if (kind === 'Object')
-    return Object.getOwnPropertyNames(value).flatMap(name => [name, Reflect.get(value, name)])
+  if (kind === 'Object') return propertiesOf(value)
   if (['Array', 'Set', 'Map'].includes(kind) || types.isTypedArray(value)) return value as Iterable<unknown>
   if (types.isRegExp(value)) return [value.source, value.flags]
   if (types.isDate(value)) return [value.getTime()]

@@ -11,6 +11,7 @@ import {
   isFunction,
   isNative,
   sourceOf,
+  varNames,
   walk,
 } from './syntax.ts'
 
@@ -62,10 +63,6 @@ function ownNodes({ frame }: Context, root: Node): Node[] {
       return node
     },
   )
-}
-
-function varNames(node: Node): string[] {
-  return node.type === 'VariableDeclaration' && node.kind === 'var' ? boundNames(node) : []
 }
 
 function declare(context: Context, names: readonly string[], value?: unknown): Context {

@@ -9,7 +9,7 @@ import { type AnyFunction, capturedScopes } from './captured.ts'
 import { describeConstant, digest, isPrimitive, standardGlobals } from './constants.ts'
 import { invoke } from './interpreter.ts'
 import { type Analysis, Closure, Path, PathEnd, Symbolic, unsupported } from './path.ts'
-import { isNative, parseFunction } from './syntax.ts'
+import { assignedCaptures, isNative, parseFunction } from './syntax.ts'
 
 /** The digest, or the reason why there is none. */
 export type NormalForm =
@@ -19,6 +19,8 @@ export type NormalForm =
 /** The number of paths can be exponential. */
 const maxSteps = 100_000
 const maxCallbackLevels = 8
+/** A longer string is hashed once, instead of on every path. */
+const maxInlineLength = 1_000
 
 /** Parameters beyond `arity` are undefined. Of the application's code, only getters of captured objects run. */
 export function normalForm(target: AnyFunction, arity: number): NormalForm {
@@ -41,16 +43,21 @@ class FunctionAnalysis implements Analysis {
 
   closureOf(target: AnyFunction): Closure {
     if (isNative(target)) unsupported('a native or bound function')
+    const known = this.#closures.get(target)
+    if (known !== undefined) return known
+    const syntax = parseFunction(target)
+    const assigned = assignedCaptures(syntax)
     let scopes: ReturnType<typeof capturedScopes> | undefined
     const captured = (name: string): unknown => {
+      // With lazy initialization, the form would depend on whether the function has run.
+      if (assigned.includes(name)) unsupported('an assignment to a captured variable')
       scopes ??= capturedScopes(target)
       const scope = scopes.find(one => Object.hasOwn(one, name))
       if (scope !== undefined) return scope[name]
       if (standardGlobals.has(name)) return new Symbolic(name)
       return name in globalThis ? Reflect.get(globalThis, name) : unsupported(`${name}, which cannot be read`)
     }
-    const closure =
-      this.#closures.get(target) ?? new Closure(parseFunction(target), { variables: new Map(), captured })
+    const closure = new Closure(syntax, { variables: new Map(), captured })
     this.#closures.set(target, closure)
     return closure
   }
@@ -63,7 +70,8 @@ class FunctionAnalysis implements Analysis {
       typeof other === 'function'
         ? this.describe(this.closureOf(other as AnyFunction), level)
         : unsupported('a symbol or an instance of a class')
-    if (isPrimitive(value) || typeof value === 'function') return describeConstant(value, describeOther)
+    const isShort = typeof value === 'string' ? value.length <= maxInlineLength : isPrimitive(value)
+    if (isShort || typeof value === 'function') return describeConstant(value, describeOther)
     const text = this.#constants.get(value) ?? `constant ${digest(describeConstant(value, describeOther))}`
     this.#constants.set(value, text)
     return text

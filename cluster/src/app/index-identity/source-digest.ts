@@ -1,16 +1,26 @@
 /** [OQ16] Identifies a function that has no normal form: by its source text, and by what it captures. */
 import type { AnyNode } from 'acorn'
 import { type AnyFunction, capturedScopes } from './captured.ts'
-import { describeConstant, digest, isPrimitive, mutatingMethods, standardGlobals } from './constants.ts'
 import {
+  describeConstant,
+  digest,
+  isPrimitive,
+  kindOf,
+  mutatingMethods,
+  standardGlobals,
+} from './constants.ts'
+import {
+  assignedCaptures,
   assignmentTarget,
   boundNames,
-  isFunction,
   isNative,
+  type NamePath,
   parseFunction,
   pathOf,
+  type ScopedNode,
   sourceOf,
   walk,
+  walkScopes,
 } from './syntax.ts'
 
 const maxFunctions = 50
@@ -18,6 +28,7 @@ const opaque = '?'
 
 export function sourceDigest(root: AnyFunction): string {
   const functions = new Set([root])
+  const receivers = new Map<unknown, unknown>()
   const mutated = new Set<string>()
   const captured: { readonly variable: string; readonly text: string }[] = []
   const describeOther = (value: unknown): string => {
@@ -28,20 +39,19 @@ export function sourceDigest(root: AnyFunction): string {
   for (const target of functions) {
     const syntax = ifInspectable(() => parseFunction(target))
     if (syntax === undefined) continue
-    const nodes = [...walk(syntax)]
-    const locals = new Set(nodes.flatMap(declaredNames))
-    for (const name of nodes.flatMap(mutatedNames)) if (!locals.has(name)) mutated.add(name)
     let scopes: ReturnType<typeof capturedScopes> | undefined
-    for (const node of walk(syntax, one => pathOf(one) === undefined)) {
-      const path = pathOf(node)
-      if (path === undefined) continue
+    const read = (path: NamePath): unknown => {
+      scopes ??= [{ this: receivers.get(target) }, ...capturedScopes(target)]
+      return valueAt(scopes.find(one => Object.hasOwn(one, path[0])) ?? globalThis, path, receivers)
+    }
+    const nodes = [...walkScopes(syntax)]
+    for (const name of assignedCaptures(syntax)) mutated.add(name)
+    for (const scoped of nodes)
+      for (const name of mutatedNames(scoped, read)) if (isCaptured(name, scoped)) mutated.add(name)
+    for (const path of nodes.flatMap(capturedPaths)) {
       const [variable] = path
-      if (locals.has(variable) || mutated.has(variable) || standardGlobals.has(variable)) continue
-      const text = ifInspectable(() => {
-        scopes ??= capturedScopes(target)
-        const scope = scopes.find(one => Object.hasOwn(one, variable)) ?? globalThis
-        return digest(describeConstant(valueAt(scope, path), describeOther))
-      })
+      if (mutated.has(variable)) continue
+      const text = ifInspectable(() => digest(describeConstant(read(path), describeOther)))
       captured.push({ variable, text: text ?? opaque })
     }
   }
@@ -58,29 +68,57 @@ function ifInspectable<Result>(inspect: () => Result): Result | undefined {
   }
 }
 
-/** For a built-in method, as in `statuses.includes`, it returns the receiver. */
-function valueAt(scope: object, [variable, ...names]: readonly [string, ...string[]]): unknown {
+/** For a built-in method, as in `statuses.includes`, it returns the receiver. It records those of other methods. */
+function valueAt(scope: object, [variable, ...names]: NamePath, receivers: Map<unknown, unknown>): unknown {
   let value = Reflect.get(scope, variable)
   for (const name of names) {
     if (isPrimitive(value) || (typeof value[name] === 'function' && isNative(value[name]))) break
+    if (typeof value[name] === 'function' && kindOf(value) === 'Object') receivers.set(value[name], value)
     value = value[name]
   }
   return value
 }
 
-function declaredNames(node: AnyNode): string[] {
-  if (isFunction(node)) return [node.id, ...node.params].flatMap(boundNames)
-  if (node.type === 'CatchClause') return boundNames(node.param)
-  return node.type === 'VariableDeclaration' ? boundNames(node) : []
+function isCaptured(name: string, { locals }: ScopedNode): boolean {
+  return !locals.includes(name) && !standardGlobals.has(name)
 }
 
-function mutatedNames(node: AnyNode): string[] {
-  const isMutation =
-    node.type === 'CallExpression' &&
-    node.callee.type === 'MemberExpression' &&
-    mutatingMethods.has(pathOf(node.callee)?.at(-1))
-  let target: AnyNode | undefined = isMutation ? node.callee : assignmentTarget(node)
-  while (target?.type === 'MemberExpression' || target?.type === 'CallExpression')
-    target = target.type === 'MemberExpression' ? target.object : target.callee
-  return boundNames(target)
+/** `const { max } = settings` reads only `settings.max`. */
+function capturedPaths(scoped: ScopedNode): NamePath[] {
+  const { node, parent } = scoped
+  const path = pathOf(node)
+  if (path === undefined || !isCaptured(path[0], scoped)) return []
+  if (parent?.type !== 'VariableDeclarator' || parent.id.type !== 'ObjectPattern') return [path]
+  return parent.id.properties.map(one =>
+    one.type === 'Property' && !one.computed && one.key.type === 'Identifier'
+      ? [...path, one.key.name]
+      : path,
+  )
+}
+
+/** The variables whose objects a node changes, directly or as the arguments of a helper. */
+function mutatedNames(scoped: ScopedNode, read: (path: NamePath) => unknown): string[] {
+  const { node } = scoped
+  if (node.type !== 'CallExpression') return directlyMutated(node)
+  const [path] = capturedPaths({ ...scoped, node: node.callee, parent: node })
+  const helper = path && ifInspectable(() => parseFunction(read(path) as AnyFunction))
+  if (path === undefined || helper === undefined) return directlyMutated(node)
+  // `money.add` of a module or a plain object is a helper, whereas `cache.add` of an instance changes it.
+  const isPlain = kindOf(read([path[0], ...path.slice(1, -1)])) === 'Object'
+  const names = [...walk(helper)].flatMap(directlyMutated)
+  return node.arguments
+    .filter((_, at) => boundNames(helper.params[at]).some(name => names.includes(name)))
+    .flatMap(variableOf)
+    .concat(isPlain ? [] : directlyMutated(node))
+}
+
+function directlyMutated(node: AnyNode): string[] {
+  const isMutation = node.type === 'CallExpression' && mutatingMethods.has(pathOf(node.callee)?.at(-1))
+  const target = isMutation ? node.callee : assignmentTarget(node)
+  return target?.type === 'MemberExpression' ? variableOf(target) : []
+}
+
+function variableOf(node: AnyNode): string[] {
+  if (node.type === 'MemberExpression') return variableOf(node.object)
+  return node.type === 'CallExpression' ? variableOf(node.callee) : [...(pathOf(node) ?? [])]
 }

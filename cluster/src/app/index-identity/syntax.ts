@@ -33,11 +33,57 @@ export function isFunction(node: AnyNode): node is FunctionSyntax {
 /** A node and its descendants, except the names of properties. */
 export function* walk(node: AnyNode, enters: (node: AnyNode) => boolean = () => true): Generator<AnyNode> {
   yield node
-  if (!enters(node)) return
+  if (enters(node)) for (const child of childrenOf(node)) yield* walk(child, enters)
+}
+
+function* childrenOf(node: AnyNode): Generator<AnyNode> {
   for (const [field, value] of Object.entries(node)) {
     if ((field === 'key' || field === 'property') && !('computed' in node && node.computed)) continue
-    for (const child of [value].flat()) if (typeof child?.type === 'string') yield* walk(child, enters)
+    for (const child of [value].flat()) if (typeof child?.type === 'string') yield child
   }
+}
+
+export interface ScopedNode {
+  readonly node: AnyNode
+  readonly parent: AnyNode | undefined
+  /** The variables in scope that are declared within the root. */
+  readonly locals: readonly string[]
+}
+
+/** Like `walk`, but it does not enter a path (`pathOf`). */
+export function* walkScopes(node: AnyNode, outer?: ScopedNode): Generator<ScopedNode> {
+  const scoped = { node, parent: outer?.node, locals: [...(outer?.locals ?? []), ...declaredIn(node)] }
+  yield scoped
+  if (pathOf(node) === undefined) for (const child of childrenOf(node)) yield* walkScopes(child, scoped)
+}
+
+function declaredIn(node: AnyNode): string[] {
+  if (isFunction(node)) {
+    const hoisted = [...walk(node.body, one => !isFunction(one))].flatMap(varNames)
+    return [node.id, ...node.params].flatMap(boundNames).concat(hoisted)
+  }
+  if (node.type === 'CatchClause') return boundNames(node.param)
+  return [...childrenOf(node)].flatMap(child => {
+    if (child.type === 'FunctionDeclaration') return boundNames(child.id)
+    return child.type === 'VariableDeclaration' ? boundNames(child) : []
+  })
+}
+
+/** The captured variables that a function assigns. */
+export function assignedCaptures(syntax: FunctionSyntax): string[] {
+  return [...walkScopes(syntax)].flatMap(({ node, locals }) =>
+    boundNames(assignmentTarget(node)).filter(name => !locals.includes(name)),
+  )
+}
+
+/** Whether it has no calls or assignments, like the getter that a bundler generates for an export. */
+export function onlyReads(getter: AnyFunction): boolean {
+  const effect = /^(Call|New|Import|TaggedTemplate|Assignment|Update)Expression$/
+  return !isNative(getter) && ![...walk(parseFunction(getter))].some(({ type }) => effect.test(type))
+}
+
+export function varNames(node: AnyNode): string[] {
+  return node.type === 'VariableDeclaration' && node.kind === 'var' ? boundNames(node) : []
 }
 
 /** The variables that a pattern or a declaration binds. */
@@ -65,9 +111,12 @@ export function assignmentTarget(node: AnyNode): AnyNode | undefined {
   return node.type === 'UpdateExpression' ? node.argument : undefined
 }
 
+export type NamePath = readonly [variable: string, ...properties: string[]]
+
 /** `settings.limits.max` as its three names. Undefined for any other kind of expression. */
-export function pathOf(node: AnyNode): [string, ...string[]] | undefined {
+export function pathOf(node: AnyNode): NamePath | undefined {
   if (node.type === 'Identifier') return [node.name]
+  if (node.type === 'ThisExpression') return ['this']
   if (node.type !== 'MemberExpression' || node.computed || node.property.type !== 'Identifier')
     return undefined
   const path = pathOf(node.object)
