@@ -1,6 +1,7 @@
 /** [DC3] The product's recovery timeouts, raised beyond the time that a case may take. */
 import type { Patch } from './patches.ts'
 
+/** Counts from the last case that passed in the same deployment. */
 export const caseTimeoutMs = 120_000
 /** Some timeouts are a half or a quarter of the call's deadline. */
 export const deadlineMs = 600_000
