@@ -36,6 +36,7 @@ import { configOf, type JoinOptions, path, restoreOf } from './join-options.ts'
 import { type Warn, warningsTo, withLogger } from './logger.ts'
 import { mount } from './mount.ts'
 import { AlreadyJoined, claimFolder, ownerOf } from './open-folders.ts'
+import { releasableTimers } from './releasable-timers.ts'
 import { remoteServer } from './remote/server.ts'
 import { messageOf } from './sagas/errors.ts'
 import { WallClock } from './schedules/wall-clock.ts'
@@ -134,6 +135,8 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
   const first = mapOf(config)
   refuseOtherLayout(config.data, first)
   requireInitialMembers(config.data, first)
+  const timers = releasableTimers(outside)
+  resources.add(timers.releaseTimers)
   const output = new LogOutput(config.logFile)
   resources.add(() => output.close())
   let { server, logger, onFatal = throwLater } = options
@@ -194,7 +197,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
     actors,
     sagas,
     doors,
-    outside,
+    outside: timers.outside,
     replicas,
     isPartial,
     worker: options.worker,

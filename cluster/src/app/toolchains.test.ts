@@ -55,3 +55,23 @@ test('[AP117] an error from another realm keeps its code, and joins the hierarch
   expect(codeOf(error)).toBe('ENOENT')
   expect(withCode(error, 'SYNOD_OPERATION_FAILED')).toBeInstanceOf(SynodError)
 })
+
+test('[AP118] after leave, no timer keeps the process alive', async () => {
+  const running = new Set<NodeJS.Timeout>()
+  const { setTimeout: start, clearTimeout: clear } = globalThis
+  vi.spyOn(globalThis, 'setTimeout').mockImplementation((run, ms, ...args) => {
+    const timer: NodeJS.Timeout = start(() => {
+      running.delete(timer)
+      run(...args)
+    }, ms)
+    running.add(timer)
+    return timer
+  })
+  vi.spyOn(globalThis, 'clearTimeout').mockImplementation(timer => {
+    running.delete(timer as NodeJS.Timeout)
+    clear(timer)
+  })
+  const app = await join({ actors: [Shelf], data, deadlineMs: 60_000 })
+  await app.transaction(tx => tx.get(Shelf, 'a').refillIn({ ms: 600_000 })).finally(() => app.leave())
+  expect([...running].filter(timer => timer.hasRef())).toEqual([])
+})

@@ -13,9 +13,16 @@ function isLocal(value: unknown): boolean {
   return value === Object.prototype || value instanceof Object
 }
 
+/** Fake timers replace `Date` with a subclass. */
+function builtInPrototype(name: string): unknown {
+  let prototype = Reflect.get(globalThis, name)?.prototype
+  while (prototype && prototype.constructor.name !== name) prototype = Object.getPrototypeOf(prototype)
+  return prototype
+}
+
 function adopt(value: unknown): void {
   if (typeof value !== 'object' || value === null || isLocal(value)) return
-  const local: unknown = Reflect.get(globalThis, Object.getPrototypeOf(value).constructor.name)?.prototype
+  const local = builtInPrototype(Object.getPrototypeOf(value).constructor.name)
   // The classes of Node.js, such as `Blob`, are shared between the realms.
   if (!isLocal(local)) return
   Object.setPrototypeOf(value, local as object)

@@ -1,0 +1,29 @@
+import type { Outside } from './environment.ts'
+
+/** [CN9, AP118] Released timers still fire, so that background loops end, but they do not keep the process alive. */
+export function releasableTimers<System extends Outside>(
+  system: System,
+): { readonly outside: System; releaseTimers(): void } {
+  const timers = new Set<NodeJS.Timeout>()
+  let isReleased = false
+  const schedule = (ms: number, run: () => void): (() => void) => {
+    const fire = (): void => {
+      timers.delete(timer)
+      run()
+    }
+    const timer = setTimeout(fire, Math.min(ms, 2 ** 31 - 1))
+    if (isReleased) timer.unref()
+    timers.add(timer)
+    return () => {
+      timers.delete(timer)
+      clearTimeout(timer)
+    }
+  }
+  return {
+    outside: { ...system, schedule, sleep: ms => new Promise(resolve => schedule(ms, resolve)) },
+    releaseTimers(): void {
+      isReleased = true
+      for (const timer of timers) timer.unref()
+    },
+  }
+}
