@@ -7,7 +7,7 @@ import { DefiniteError, IndefiniteError } from '../../client/errors.ts'
 import { checkKey, keyspace } from '../actors/keys.ts'
 import type { Caller } from '../environment.ts'
 import type { RecordSettings } from '../idempotency/records.ts'
-import { awaitsReporter } from '../sagas/journal.ts'
+import { awaitsReporter, isTerminal } from '../sagas/journal.ts'
 import type { JournalStore } from '../sagas/journal-store.ts'
 import { ErasureBlocked, ErasureIncomplete } from './errors.ts'
 import { ErasureMarker, type MarkerPorts, Superseded } from './marker.ts'
@@ -296,11 +296,7 @@ export class Erasure {
     const sagas = open
       .flatMap(row => (row.journal === undefined ? row.requested : [row]))
       .map(({ type, key }) => ({ type, key }))
-    const journal = open[0]?.journal
-    const action =
-      journal !== undefined && awaitsReporter(journal)
-        ? 'start a worker that has its onFailure, or waive that with skip'
-        : 'wait for it, or resolve it if it is parked'
+    const action = adviceFor(open[0]?.journal)
     const remedy = this.#cancelsSagas
       ? 'Cancellations stay in effect'
       : 'To cancel running sagas, set cancelSagas: true'
@@ -323,6 +319,13 @@ export class Erasure {
 
 function isRunning(row: TenantRow): boolean {
   return row.journal?.failure === null && hasOpenSaga(row)
+}
+
+function adviceFor(journal: TenantRow['journal']): string {
+  if (journal === undefined || !isTerminal(journal)) return 'wait for it, or resolve it if it is parked'
+  return awaitsReporter(journal)
+    ? 'start a worker that has its onFailure, or waive that with skip'
+    : 'wait until its outcome is reported, or start a worker that defines it'
 }
 
 function unfinished([saga]: ErasureBlocked['sagas']): string {

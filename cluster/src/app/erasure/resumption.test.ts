@@ -189,3 +189,56 @@ test('[ER10] a paused eraser neither cancels the sagas of a reopened tenant, nor
     expect(await thaw()).toBeInstanceOf(ErasureIncomplete)
     expect(await worker.sagas.status(Order, 'acme/new')).not.toHaveProperty('failure')
   }))
+
+test('[ER10] a paused eraser does not join a later erasure', () =>
+  play({}, async ({ app, fill, count, freezeIn }) => {
+    await fill(251)
+    const thaw = await freezeIn('deleting')
+    await app.erase('acme/')
+    await fill(251)
+    await freezeIn('deleting')
+    expect(await thaw()).toBeInstanceOf(ErasureIncomplete)
+    expect(await count()).toBe(1)
+  }))
+
+test('[ER10] a delayed first commit leaves no marker in a tenant that has been erased', () =>
+  play({}, async ({ connect, startOrder, phase }) => {
+    await startOrder()
+    const { commitAlone } = Store.prototype
+    const delayed = vi.spyOn(Store.prototype, 'commitAlone')
+    onTestFinished(() => delayed.mockRestore())
+    delayed.mockImplementationOnce(async function (this: Store, ...args) {
+      await connect({ sagas: [Order] }).erase('acme/', cancel)
+      await Promise.allSettled([commitAlone.apply(this, args)])
+      throw new Error('crashed')
+    })
+    await expect(connect({ deadlineMs: 60_000 }).erase('acme/', cancel)).rejects.toThrow('crashed')
+    expect(phase()).toBeUndefined()
+  }))
+
+test('[ER3, ER9] a resumed erasure cancels no saga without cancelSagas', () =>
+  play({}, async ({ app, fill, startOrder, freezeIn, logs, sleep }) => {
+    await fill(251)
+    await freezeIn('deleting')
+    await startOrder()
+    while (!logs.some(line => line.includes('has not finished'))) await sleep(100)
+    expect(await app.sagas.status(Order, 'acme/order')).not.toHaveProperty('failure')
+  }))
+
+test('[ER4, ER9] an erasure that gives up on a busy tenant leaves no marker', () =>
+  play({}, async ({ connect, fill, phase }) => {
+    let writes = 0
+    const sending = <T>(send: () => Promise<T>): Promise<T> => fill(1, `acme/${writes++}-`).then(send)
+    await expect(connect({}, { ...immortal, sending }).erase('acme/')).rejects.toThrow(
+      'still being written to',
+    )
+    expect(phase()).toBeUndefined()
+  }))
+
+test('[ER3] an erasure that waits for the report of a failure asks for a worker', () =>
+  play({}, async ({ connect }) => {
+    const Invoice: Saga = saga({ type: 'invoices', steps: { paid: { wait: 'paid' } } })
+    const client = connect({ sagas: [Invoice], worker: false })
+    await client.transaction(tx => tx.run(Invoice, 'acme/1'))
+    await expect(client.erase('acme/', cancel)).rejects.toThrow('start a worker')
+  }))
