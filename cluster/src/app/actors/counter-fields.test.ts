@@ -24,6 +24,19 @@ function open(definition: object): { draft: Draft; call(body: Body): unknown } {
   return { draft, call: body => draft.run({ name: 'call', args: body }) }
 }
 
+function recursiveCopy(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value
+  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, recursiveCopy(part)]))
+}
+
+/** Like `cloneDeep` of Lodash, it keeps prototypes, and shares objects of unknown kinds. */
+function libraryCopy(value: object): object {
+  if (Object.prototype.toString.call(value) !== '[object Object]') return value
+  const copy = Object.create(Object.getPrototypeOf(value))
+  for (const [name, part] of Object.entries(value)) copy[name] = libraryCopy(part)
+  return copy
+}
+
 describe.each<[string, (show: State) => object]>([
   ['spread', show => ({ ...show })],
   ['rest', ({ title, ...rest }) => ({ title, ...rest })],
@@ -31,6 +44,8 @@ describe.each<[string, (show: State) => object]>([
   ['Object.entries', show => Object.fromEntries(Object.entries(show))],
   ['JSON', show => JSON.parse(JSON.stringify(show))],
   ['structuredClone', show => structuredClone(show)],
+  ['a recursive function', show => recursiveCopy(show) as object],
+  ['a library', libraryCopy],
 ])('a copy by %s', (_, copy) => {
   const expected = { title: 'a', tickets: 499, saved: null, log: 0 }
 

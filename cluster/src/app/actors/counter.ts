@@ -43,6 +43,8 @@ export class Counter {
 
   static {
     Object.defineProperty(Counter.prototype, brand, { value: true })
+    // [VD7] Cloning libraries then share it, instead of making a copy that lacks the private fields.
+    Object.defineProperty(Counter.prototype, Symbol.toStringTag, { value: 'Counter' })
   }
 
   /** Also recognizes the counters of another copy of the package. @internal */

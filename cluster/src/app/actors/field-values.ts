@@ -1,18 +1,18 @@
 /** [VD7] Counters and collections become numbers when a copy of the state leaves its method. */
-import { types } from 'node:util'
 import { isPlainJson } from '@synod/runtime/protocol'
 import { checked, Invalid, type Schema } from './schema.ts'
 
-/** A string key, because `structuredClone` drops symbols and prototypes. Its value names the property with the number. */
+/**
+ * A string key, because clones drop symbols and prototypes. Its value is undefined, so that an application's JSON with the
+ * same key is not mistaken for a field.
+ */
 const tag = 'synod.field'
-/** Boxed, so that an application's JSON with the same key is not mistaken for a field. */
-const tagValues = { value: Object('value'), length: Object('length') } as const
 /** Deeper than any value that can be stored. */
 const maxDepth = 500
 
 /** Gives a counter or collection of a running method the own properties by which its clones are recognized. */
 export function markField(field: object, property: 'value' | 'length'): void {
-  ;(field as Record<string, unknown>)[tag] = tagValues[property]
+  ;(field as Record<string, unknown>)[tag] = undefined
   Object.defineProperty(field, property, accessors[property])
 }
 
@@ -29,11 +29,11 @@ function inherited(property: string): PropertyDescriptor {
 
 /** Whether this is a counter or collection of a running method, or a clone of one. */
 export function isField(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && tag in value && types.isStringObject(value[tag])
+  return typeof value === 'object' && value !== null && tag in value && value[tag] === undefined
 }
 
 export function numberOf(field: Readonly<Record<string, unknown>>): unknown {
-  return field[String(field[tag])]
+  return 'value' in field ? field.value : field.length
 }
 
 /** Replaces the counters and collections in a value that is to be stored. Returns `value` itself if it has none. */
@@ -41,11 +41,7 @@ export function withNumbers<Value>(value: Value, schema?: Schema): Value {
   const converted = replaceFields(value, numberOf, [])
   if (converted === value || schema === undefined || accepts(schema, converted)) return converted as Value
   // Up to 0.3.0, copies had no counters, and a strict schema may rely on that.
-  const omitted = replaceFields(
-    value,
-    field => (String(field[tag]) === 'value' ? undefined : numberOf(field)),
-    [],
-  )
+  const omitted = replaceFields(value, field => ('value' in field ? undefined : numberOf(field)), [])
   return (accepts(schema, omitted) ? omitted : converted) as Value
 }
 

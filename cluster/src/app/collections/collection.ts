@@ -18,6 +18,8 @@ export class Collection<Entry = unknown> {
 
   static {
     Object.defineProperty(Collection.prototype, brand, { value: true })
+    // [VD7] Cloning libraries then share it, instead of making a copy that lacks the private fields.
+    Object.defineProperty(Collection.prototype, Symbol.toStringTag, { value: 'Collection' })
   }
 
   /** Also recognizes the collections of another copy of the package. @internal */
