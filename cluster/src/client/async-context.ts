@@ -4,8 +4,15 @@ import { type AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 /** The values of all storages at one point of a program. */
 export type AsyncContext = Pick<AsyncResource, 'runInAsyncScope'>
 
+class ContextResource extends AsyncResource {
+  /** Leak detectors such as Jest's otherwise report the resource as an open handle. */
+  hasRef(): boolean {
+    return false
+  }
+}
+
 export function currentContext(): AsyncContext {
-  return new AsyncResource('synod')
+  return new ContextResource('synod')
 }
 
 /** The descriptions of the symbols under which a resource holds its context in different versions of Node.js. */
