@@ -7,10 +7,10 @@ import type { Log } from '../../node/log/log.ts'
 import { type Actor, byType } from '../actors/definition.ts'
 import { type App, Application } from '../application.ts'
 import { startBackgroundWork } from '../build-phase.ts'
-import type { Outside } from '../environment.ts'
 import { outside as system } from '../join.ts'
 import { checkWorker, path } from '../join-options.ts'
 import { checkLogger, type Logger, type PinoLogger, warningsTo, withLogger } from '../logger.ts'
+import { releasableTimers } from '../releasable-timers.ts'
 import type { Saga } from '../sagas/definition.ts'
 import { AccessDenied } from './errors.ts'
 import { MemberPool } from './member-pool.ts'
@@ -73,7 +73,7 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
   const urls = options.urls.map(mountUrl)
   const { deadlineMs } = checkedOptions(urls, { token, deadlineMs: options.deadlineMs ?? 10_000 })
   const ca = checkedCa(urls, { ca: options.ca })
-  const { outside, releaseTimers } = releasableTimers()
+  const { outside, releaseTimers } = releasableTimers(system)
   const log = withLogger(logger === undefined ? logToStandardError : () => undefined, 'client', () => logger)
   const pool = new MemberPool({ urls, outside, log, dial: url => new SocketLink(url, token, ca) })
   const release = (): void => {
@@ -141,30 +141,4 @@ function mountUrl(url: string): string {
 
 const logToStandardError: Log = (level, message) => {
   if (level !== 'debug' && level !== 'info') console.warn(`synod: ${message}`)
-}
-
-/** [CN9] Released timers still fire, so that background loops end, but they do not keep the process alive. */
-function releasableTimers(): { readonly outside: Outside; releaseTimers(): void } {
-  const timers = new Set<NodeJS.Timeout>()
-  let isReleased = false
-  const schedule = (ms: number, run: () => void): (() => void) => {
-    const fire = (): void => {
-      timers.delete(timer)
-      run()
-    }
-    const timer = setTimeout(fire, Math.min(ms, 2 ** 31 - 1))
-    if (isReleased) timer.unref()
-    timers.add(timer)
-    return () => {
-      timers.delete(timer)
-      clearTimeout(timer)
-    }
-  }
-  return {
-    outside: { ...system, schedule, sleep: ms => new Promise(resolve => schedule(ms, resolve)) },
-    releaseTimers(): void {
-      isReleased = true
-      for (const timer of timers) timer.unref()
-    },
-  }
 }
