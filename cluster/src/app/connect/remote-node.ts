@@ -6,6 +6,7 @@ import type { CallAnswer } from '../../client/answers.ts'
 import { DefiniteError } from '../../client/errors.ts'
 import { type Denied, retryDecision } from '../../client/retry-decision.ts'
 import type { CallSpan } from '../../client/tracing.ts'
+import { permissionFor } from '../../node/edge/permissions.ts'
 import type { ApplicationPorts } from '../application.ts'
 import type { Outside } from '../environment.ts'
 import { Replica } from '../groups/replicas.ts'
@@ -122,7 +123,7 @@ function throwRejection(response: MemberResponse): void {
 }
 
 function isWrite(request: SessionRequest): boolean {
-  return request.type === 'transact' && request.operations.some(({ op }) => op !== 'check' && op !== 'get')
+  return request.type === 'transact' && request.operations.some(one => permissionFor(one)[0] === 'write')
 }
 
 function firstRow(request: SessionRequest): string {

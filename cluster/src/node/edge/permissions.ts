@@ -55,8 +55,11 @@ function startsWithAnchor(request: Extract<SessionRequest, { type: 'transact' }>
   return first.key === anchorKey(first.keyspace, id).key
 }
 
-function permissionFor({ op, keyspace }: Operation): Permission {
-  return [op === 'get' || op === 'scan' || op === 'check' ? 'read' : 'write', keyspace]
+export function permissionFor(operation: Operation): Permission {
+  const { op, keyspace } = operation
+  // [TX45] Tracking a predicate can evict those of other callers.
+  const isRead = op === 'get' ? operation.predicate === undefined : op === 'scan' || op === 'check'
+  return [isRead ? 'read' : 'write', keyspace]
 }
 
 /** What a shop request accesses outside the keyspace of its service. */
