@@ -17,9 +17,9 @@ async function next<State>(updates: AsyncGenerator<Update<State>, void>): Promis
 }
 
 /** A snapshot may come from a replica that lags. The missing change then follows it. */
-async function firstWithBalance<State extends { cents: number }>(
-  updates: AsyncGenerator<Update<State>, void>,
-): Promise<Update<State>> {
+async function firstWithBalance(
+  updates: AsyncGenerator<Update<{ cents: number }>, void>,
+): Promise<Update<{ cents: number }>> {
   const snapshot = await next(updates)
   assert(snapshot.isSnapshot)
   return snapshot.actors.some(({ state }) => state.cents > 0) ? snapshot : next(updates)
