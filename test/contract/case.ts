@@ -18,7 +18,7 @@ export interface TaskContext {
 }
 
 export interface CaseContext extends TaskContext {
-  /** A second caller of the same kind. It runs saga steps if the workers are of that kind; as a client, `app` never does. */
+  /** A second caller of the same kind. It runs saga steps if the workers are of that kind; `app` never does. */
   readonly other: Application
   readonly variant: Variant
   /** The warnings and errors that this process has logged. */

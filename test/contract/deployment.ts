@@ -50,9 +50,7 @@ export class Deployment {
 
   async #start(): Promise<void> {
     const { caller, workers } = this.#variant
-    const other: Role = caller === workers ? 'worker' : 'caller'
-    // A leader with `worker: false` passes sagas only to clients; other members wait for a timeout (AP20).
-    const roles: Role[] = [caller === 'member' ? other : 'caller', other]
+    const roles: Role[] = ['caller', caller === workers ? 'worker' : 'caller']
     const urls = await this.#startMembers(caller === 'member' ? roles : [])
     this.#urls = urls
     const credential = await this.#token('write')

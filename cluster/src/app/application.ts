@@ -174,6 +174,7 @@ export class Application {
       this.#groups.asking?.round(this.#groups.all[0], { type: 'work', types: [], limit: 0, dropped })
     this.#drops = new DropRecorder({ log: logger, outside, send: access && send })
     this.#responder = {
+      onWorkerWanted: (group, type) => background.onWorkerWanted(group, type),
       drops: this.#drops,
       outside,
       actors: this.#registry.actors,
@@ -251,6 +252,8 @@ export class Application {
       clusterId,
     }
     const background = new BackgroundWork({
+      node: this.#responder.node,
+      remote: this.#members,
       store: this.#store,
       groups,
       registry: this.#registry,

@@ -11,8 +11,9 @@ import { TimerScheduler } from './actors/timer-scheduler.ts'
 import type { CallRunner } from './calls/call-runner.ts'
 import { isMarkerKey } from './collections/format.ts'
 import { GarbageCollector } from './collections/garbage.ts'
+import { MemberWorkers } from './connect/member-workers.ts'
 import { pollForWork, type WorkPollPorts } from './connect/work.ts'
-import type { Caller } from './environment.ts'
+import type { Caller, SessionNode } from './environment.ts'
 import type { ErasurePorts } from './erasure/erase.ts'
 import { isErasureKey } from './erasure/marker-format.ts'
 import { ErasureResumer } from './erasure/resumption.ts'
@@ -32,6 +33,8 @@ import type { Transaction } from './transactions/transaction.ts'
 export interface BackgroundPorts {
   readonly store: Store
   readonly groups: Groups
+  readonly node: SessionNode
+  readonly remote: RemoteClient
   readonly registry: Registry
   readonly calls: CallRunner
   readonly cells: ActorCalls
@@ -51,9 +54,22 @@ const offerAfterMs = 1_000
 
 export class BackgroundWork {
   readonly #ports: BackgroundPorts
+  readonly #memberWorkers: MemberWorkers
+  #hasStarted = false
 
   constructor(ports: BackgroundPorts) {
+    const {
+      node,
+      groups,
+      store: { outside },
+    } = ports
     this.#ports = ports
+    this.#memberWorkers = new MemberWorkers({
+      node,
+      groups,
+      outside,
+      poll: (group, types) => this.#poll(group, types),
+    })
   }
 
   /** On a member. */
@@ -82,18 +98,29 @@ export class BackgroundWork {
         if (mayLead && replica.leads) void retention.trim(group)
       },
     })
+    this.#hasStarted = true
     void detached(() => scheduler.run())
   }
 
   /** In a client. */
   poll(group: Group): void {
-    const { store, groups, registry, engine, log, begin } = this.#ports
-    const { actors, sagas } = registry
+    const { actors, sagas } = this.#ports.registry
+    this.#poll(group, () => [...sagas.keys(), ...actors.keys()])
+  }
+
+  /** [CN15] */
+  onWorkerWanted(group: Group, type: string): void {
+    const { isWorker, registry } = this.#ports
+    if (this.#hasStarted && isWorker && registry.sagas.has(type)) this.#memberWorkers.accept(group, type)
+  }
+
+  #poll(group: Group, types: WorkPollPorts['types']): void {
+    const { store, remote, engine, log, begin } = this.#ports
     const ports: WorkPollPorts = {
-      remote: groups.asking as RemoteClient,
+      remote,
       outside: store.outside,
       log,
-      types: () => [...sagas.keys(), ...actors.keys()],
+      types,
       activeSagas: () => engine.activeCount,
       fire: async ({ row, kept }) => {
         await group.timeFor(kept, { dueAt: await begin() })
@@ -111,6 +138,13 @@ export class BackgroundWork {
     const { actors, sagas } = registry
     const runsHere = type === onceType || actors.has(type) || (isWorker && sagas.has(type))
     const isOverdue = group.now().earliestMs - firstDue(kept, group.now()) > offerAfterMs
+    if (
+      !runsHere &&
+      group.replica.leads &&
+      group.journals.isJournal(row, kept) &&
+      dueTimers(kept, group.now).includes(timerNames.wake)
+    )
+      this.#memberWorkers.invite(group, type)
     const hasClient = (!runsHere || isOverdue) && group.offers.offer(type, row)
     if (runsHere || !hasClient) return await this.#fire(row)
     // The other timers of a saga need no application code. Its wake timer would park it while the clients are busy.

@@ -122,14 +122,14 @@ export interface WorkPollPorts {
   fire(change: Change): Promise<TimerFailure | undefined>
 }
 
-/** The client's side. Runs until the application ends, and never rejects. */
+/** The worker's side. Runs until the application ends or has no types, and never rejects. */
 export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<void> {
   const { remote, outside, log } = ports
   let hasEnded = false
   const ended = (): void => {
     hasEnded = true
   }
-  group.feed.follow({ changed() {}, skipped() {}, ended })
+  const unfollow = group.feed.follow({ changed() {}, skipped() {}, ended })
   const fire = async (change: Change): Promise<void> => {
     const failure = await ports.fire(change).catch((error: unknown) => ({ error }))
     if (failure === undefined || hasEnded) return
@@ -141,7 +141,7 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
   }
   for (let announceAt = outside.nowMs(); !hasEnded; ) {
     const types = ports.types()
-    if (types.length === 0) return
+    if (types.length === 0) return unfollow()
     if (outside.nowMs() >= announceAt) {
       announceAt = outside.nowMs() + announceMs
       void remote.round(group, { type: 'work', types, limit: 0 })

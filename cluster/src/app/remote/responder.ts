@@ -9,6 +9,7 @@ import { type Answered, type AnyQuestion, deskOf } from './server.ts'
 export interface ResponderPorts extends AnswerPorts {
   readonly log: Log
   readonly drops?: DropRecorder
+  readonly onWorkerWanted?: (group: Group, type: string) => void
 }
 
 const replyTimeoutMs = 1_000
@@ -34,6 +35,8 @@ async function responseTo(
   ports: ResponderPorts,
 ): Promise<Answered['answer']> {
   const { feed, replica, offers } = group
+  if (question.type === 'work' && question.wanted !== undefined)
+    ports.onWorkerWanted?.(group, question.wanted)
   // Without `replicas`, `isHere` is true even before the replica has its rows.
   if (feed.point === 0 || !replica.members.includes(replica.node)) return undefined
   if (question.type !== 'work') return await answer(group, question, ports)

@@ -1,0 +1,45 @@
+import { Simulation } from '@synod/runtime/simulation'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { keyIn, play } from '../app.fixture.ts'
+import { saga } from '../sagas/definition.ts'
+import { nodesFor, Process } from '../simulation/process.ts'
+import { WorkOffers } from './work.ts'
+
+const Job = saga({ type: 'jobs', steps: { work: { call: async () => 1 } } })
+
+test.each([1, 3])('[CN15] a member runs a saga if %i replicas of its group are not workers', count => {
+  const poll = vi.spyOn(WorkOffers.prototype, 'poll')
+  onTestFinished(() => poll.mockRestore())
+  const sim = new Simulation({ seed: 1, nodes: nodesFor(3) })
+  return sim.play(async outside => {
+    const [first] = sim.nodes.map(
+      (node, at) =>
+        new Process(
+          { sim, node, outside, asleepMs: () => 0 },
+          { actors: [], sagas: [Job], replicas: 3, worker: at >= count },
+        ),
+    )
+    const app = (first as Process).application
+    for (const key of [keyIn(0, 'first'), keyIn(0, 'after-idle')]) {
+      await app.transaction(tx => tx.run(Job, key))
+      await outside.sleep(2_000)
+      expect(await app.sagas.status(Job, key)).toMatchObject({ state: 'completed' })
+      await outside.sleep(11_000)
+      poll.mockClear()
+      await outside.sleep(2_000)
+      expect(poll).not.toHaveBeenCalled()
+    }
+  })
+})
+
+test('[CN15] a member runs a saga that the leader of the only group does not define', () =>
+  play(
+    [],
+    async ({ outside, apps: [, , app] }) => {
+      await app.transaction(tx => tx.run(Job, 'a', {}, { delayMs: 100 }))
+      await outside.sleep(2_000)
+      expect(await app.sagas.status(Job, 'a')).toMatchObject({ state: 'completed' })
+    },
+    [],
+    process => (process === 2 ? [Job] : []),
+  ))
