@@ -3,6 +3,7 @@
  * sent again. Its last field is the remaining time for the node. In a transaction, the field before is the first number
  * of its session that has no answer. Both are written at each sending.
  */
+import type { Operation } from '@synod/actors'
 import { encode, encodeKept } from '@synod/runtime/protocol'
 import { socketLimits } from '../node/socket/socket-codes.ts'
 import { DefiniteError } from './errors.ts'
@@ -49,14 +50,23 @@ export function requestOf(
   const request: Request = { fields, names, bytes, trace, session, span }
   const { operations } = fields
   if (Array.isArray(operations)) {
-    checkOperationCount(operations)
+    checkFrameLimits(request, operations)
     if (bytes.length > maxUncheckedBytes) checkValueSizes(operations)
   }
   if (spaceOf(request) <= mostBytes) return request
-  if (operations !== undefined)
-    throw transactionTooLarge(headBytes.frame + spaceOf(request), socketLimits.frameBytes)
   const limit = `the limit is ${socketLimits.frameBytes}`
   throw new DefiniteError(`invalid: a request of ${bytes.length} bytes; ${limit}`)
+}
+
+/** [CL21] Only the key-value client passes a session. Its code for these errors is `SYNOD_DEFINITE`, and codes are stable. */
+function checkFrameLimits(request: Request, operations: readonly Operation[]): void {
+  try {
+    checkOperationCount(operations)
+    if (spaceOf(request) > mostBytes)
+      throw transactionTooLarge(headBytes.frame + spaceOf(request), socketLimits.frameBytes)
+  } catch (error) {
+    throw request.session === undefined ? error : new DefiniteError(`invalid: ${(error as Error).message}`)
+  }
 }
 
 /** A suspicious value may still be fine, for example an object without a prototype. */

@@ -163,8 +163,9 @@ test('[CL21] an oversized value and too many operations are not sent', async () 
     tooLarge('kv/a has 1080002 bytes'),
   )
   await expect(client?.run(Array(1_001).fill({ op: 'get', keyspace: 'kv', key: 'a' }))).rejects.toMatchObject(
-    tooLarge('1001 operations'),
+    { code: 'SYNOD_DEFINITE', message: expect.stringContaining('1001 operations') },
   )
+  await expect(client?.put('kv', 'a', 'v'.repeat(5e6))).rejects.toMatchObject({ code: 'SYNOD_DEFINITE' })
   expect(asked).toEqual([])
 })
 
