@@ -1,7 +1,13 @@
 /** One client on `/client`: its requests in progress, and the memory that they use. */
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import { type RoutesAnswer, type SessionAnswer, type SessionRequest, sizeOf } from '@synod/actors'
+import {
+  type RoutesAnswer,
+  type SessionAnswer,
+  type SessionRequest,
+  sizeOf,
+  transactionLimits,
+} from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import type { WebSocket } from 'ws'
 import { smallBytes } from '../bounds/room.ts'
@@ -80,6 +86,7 @@ export class ClientSocket {
       ask: (read, deadlineMs) => this.#askRead(read, deadlineMs),
       overdue: read => this.#answer(read.number, noRoom(read), read.open),
       buffered: () => socket.bufferedAmount,
+      hasSlowStart: door.node.application !== undefined,
     })
     this.#frames = new AnswerFrames(socket, door.node.memory.pace, this.#reads.next)
     socket.on('message', (data: Buffer) => {
@@ -240,7 +247,9 @@ export class ClientSocket {
 
   #onRead(read: Read, answer: SessionAnswer): void {
     const bytes = bytesRead(answer)
-    if (!this.#reads.admits(read, bytes)) return
+    const isTooLarge =
+      answer.type === 'read' && answer.status === 'refused' && answer.detail.endsWith('read fewer at once')
+    if (!this.#reads.admits(read, bytes, isTooLarge ? transactionLimits.resultBytes : bytes)) return
     if (bytes <= smallBytes) this.#answer(read.number, answer, read.open, bytes)
     else {
       this.#settled()

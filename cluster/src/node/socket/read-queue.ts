@@ -26,8 +26,12 @@ export interface Read {
 export const windowBytes = 8 * 1024 * 1024
 /** `first`: the estimate before any answer. `least`: the smallest estimate, for an answer without values. */
 const guessBytes = { first: 64 * 1024, least: 64 } as const
+/** How many keys may be requested before the next response, or before this time has passed. */
+const slowStart = { keys: 64, waitMs: 20 } as const
 
 export interface ReadPorts {
+  /** For an application, whose clients batch the reads of actors of any size. */
+  readonly hasSlowStart?: boolean
   readonly room: Room
   ask(read: Read, deadlineMs: number): void
   /** Called when the deadline passed before there was room. */
@@ -42,6 +46,8 @@ export class ReadQueue {
   #expected: number = guessBytes.first
   /** The room that this client uses, including reservations for answers to come. */
   #held = 0
+  #keysSinceResponse = 0
+  #timer: NodeJS.Timeout | undefined
   #asking = false
   #isRefused = false
   #stopped = false
@@ -59,12 +65,14 @@ export class ReadQueue {
 
   /**
    * The answer is there and has `bytes` bytes. Returns false if it finds no room: then the read waits to run again.
+   * `readBytes`: larger if the read was rejected for its size.
    */
-  admits(read: Read, bytes: number): boolean {
+  admits(read: Read, bytes: number, readBytes: number = bytes): boolean {
     // The client is gone, so nobody will read it.
     if (this.#stopped) return true
     this.#release(read.kept)
-    this.#expected = Math.max(bytes, Math.floor(this.#expected * 0.9), guessBytes.least)
+    this.#keysSinceResponse = 0
+    this.#expected = Math.max(readBytes, Math.floor(this.#expected * 0.9), guessBytes.least)
     const fits = bytes <= smallBytes || this.#fits(bytes)
     if (!fits) {
       read.wasAnswered = true
@@ -123,11 +131,24 @@ export class ReadQueue {
   }
 
   #keepRoom(read: Read): boolean {
+    if (this.#keysSinceResponse >= slowStart.keys) {
+      this.#timer ??= setTimeout(this.#onNoResponse, slowStart.waitMs).unref()
+      return false
+    }
     const bytes = this.#expected
     const waiting = this.#held + this.#ports.buffered()
     if ((waiting > 0 && waiting + bytes > windowBytes) || !this.#take(bytes)) return false
     read.kept = bytes
+    if (this.#ports.hasSlowStart && read.request.type === 'read')
+      this.#keysSinceResponse += read.request.keys.length
     return true
+  }
+
+  /** Reads that wait for a lock or a leader must not block the others. */
+  readonly #onNoResponse = (): void => {
+    this.#timer = undefined
+    this.#keysSinceResponse = 0
+    this.next()
   }
 
   #fits(bytes: number): boolean {
