@@ -121,3 +121,14 @@ test('[CQ4] calls that wait for sagas do not block other calls', () => {
   void call('d')
   expect(started()).toBe('ad')
 })
+
+test('[CQ4] long sagas do not starve later ones that fit into the heap', async () => {
+  const { call, tick, started, state } = setUp()
+  state.heapShare = 0.4
+  for (const name of 'ab') void call(name, { kind: 'saga' })
+  await tick()
+  expect(started()).toBe('ab')
+  for (const name of 'cde') void call(name, { kind: 'saga' })
+  await tick()
+  expect(started()).toBe('ab')
+})

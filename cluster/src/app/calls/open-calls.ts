@@ -32,6 +32,7 @@ const shares = {
   reserved: 1 / 8,
   addedPerTick: 1 / 128,
   startBelow: 0.35,
+  allSagasFitBelow: 0.75,
   maxWaiting: 1 / 4,
   rejectAbove: 0.5,
 } as const
@@ -164,9 +165,12 @@ export class OpenCalls {
     this.#isTickScheduled = false
     this.#rejection = undefined
     const { heap } = this.#ports
-    const extraShare = heap.oldUsedBytes() < shares.startBelow * heap.limitBytes ? shares.addedPerTick : 0
+    const usedBytes = heap.oldUsedBytes()
     for (const lane of [this.#calls, this.#sagas]) {
-      this.#advance(lane, extraShare * heap.limitBytes)
+      const hasSpace =
+        usedBytes < shares.startBelow * heap.limitBytes ||
+        (lane === this.#sagas && usedBytes + lane.waitingBytes < shares.allSagasFitBelow * heap.limitBytes)
+      this.#advance(lane, hasSpace ? shares.addedPerTick * heap.limitBytes : 0)
       if (lane.first !== undefined) this.#scheduleTick()
     }
   }
