@@ -21,14 +21,26 @@ export function errorForCaller(
   { origin = current, ...method }: CalledMethod,
   scratch: (origin: Actor) => Pick<Draft, 'run'>,
 ): unknown {
-  if (origin === current || origin.isInternal || !hasApplicationClass(error)) return error
+  if (origin === current || origin.isInternal) return error
+  const type = applicationClassOf(error)
+  if (type === undefined) return error
   try {
     scratch(origin).run(method)
   } catch (own) {
-    if (hasApplicationClass(own) && isCopyOfClass(own.constructor, error.constructor))
-      return withFieldsOf(error, own)
+    const ownType = applicationClassOf(own)
+    if (
+      ownType !== undefined &&
+      isCopyOfClass(ownType, type) &&
+      hasApplicationClass(own) === hasApplicationClass(error)
+    )
+      return withFieldsOf(error as object, own as object)
   }
   return error
+}
+
+/** The class of the error, or else that of its cause. */
+function applicationClassOf(thrown: unknown): { readonly name: string } | undefined {
+  return [thrown, (thrown as Error | null | undefined)?.cause].find(hasApplicationClass)?.constructor
 }
 
 /** Built-in classes are shared, and Synod's own recognize their copies (AP93). */

@@ -32,6 +32,15 @@ test('[AP111] each bundle receives its own error class, in shared commits and tr
   })
 })
 
+test("[AP111] the cause of a built-in error has the caller's class", async () => {
+  const wrapping = source.replace("new SoldOut('sold out')", "new Error('failed', { cause: new SoldOut() })")
+  const { Seat, SoldOut } = load(wrapping)
+  await play([Seat], async ({ apps: [app] }) => {
+    await app.get(load(wrapping, 'page.js').Seat, 'a').sell()
+    await expect(app.get(Seat, 'a').sell()).rejects.toMatchObject({ cause: expect.any(SoldOut) })
+  })
+})
+
 test('[AP111] after a reload, the new code decides the outcome for a stale module', async () => {
   const old = load(source)
   await play([old.Seat], async ({ apps: [app] }) => {
