@@ -16,6 +16,7 @@ import {
 } from '../../client/attempts.ts'
 import { Pace } from '../../client/pace.ts'
 import { inSpan } from '../../client/tracing.ts'
+import { LargeStateQueues } from '../calls/large-states.ts'
 import { type Caller, callerOf, dueSecond } from '../environment.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { BacklogGate } from '../schedules/backlog.ts'
@@ -79,6 +80,7 @@ export class ActorCalls {
   readonly #groups: Groups
   readonly #drops: DropRecorder
   readonly #level: () => number
+  readonly #queues: LargeStateQueues
   readonly #cells = new Map<string, Cell>()
   /** Higher while that many cells are busy. */
   #maxCells = cellLimits.known
@@ -92,6 +94,7 @@ export class ActorCalls {
     this.#drops = drops
     this.#level = level
     this.#store = store
+    this.#queues = new LargeStateQueues(store.outside.nowMs)
     this.#groups = groups
     for (const { feed } of groups.all) {
       feed.follow({
@@ -192,7 +195,7 @@ export class ActorCalls {
       const { line, outside } = this.#store
       const gate = new BacklogGate(calls.some(({ method }) => method !== undefined))
       const commit = (): Promise<void> =>
-        line.run(caller, () => this.#run({ cell, actor, key, calls, gate, caller }))
+        line.run(caller, () => this.#start({ cell, actor, key, calls, gate, caller }))
       await gate.run(outside, caller.dueAt, commit, () => releaseScheduler(calls, cell.waiting))
     } catch (error) {
       cell.known = undefined
@@ -207,10 +210,22 @@ export class ActorCalls {
     }
   }
 
-  async #run(batch: Batch): Promise<void> {
+  /** [CQ5] A batch that waits must not hold its state, so it loads the state again. */
+  #start(batch: Batch): Promise<void> {
+    const row = rowKey(batch.actor.type, batch.key)
+    const known = this.#known(batch.cell, row)
+    const { group } = batch.cell
+    const stored = known ?? (group.isHere ? group.feed.kept(row) : undefined)
+    const queue = this.#queues.forSize(sizeOf(stored?.row?.state ?? null))
+    return queue === undefined
+      ? this.#run(batch, known)
+      : queue.run(batch.caller, () => this.#run(batch, this.#known(batch.cell, row)))
+  }
+
+  async #run(batch: Batch, initial: Kept | undefined): Promise<void> {
     const { cell, actor, key, caller } = batch
     const at = { keyspace, key: rowKey(actor.type, key) }
-    let known = this.#known(cell, at.key)
+    let known = initial
     const before = known?.version
     let version = 0
     const committer = this.#store.committer(caller)
