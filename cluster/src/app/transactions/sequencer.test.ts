@@ -124,7 +124,7 @@ test('[TB4] transactions on a hot row share commits, and keep their async contex
 
 test.each<[string, (tx: Transaction) => Promise<unknown>, string]>([
   ['throws', () => Promise.reject(new Error('declined')), 'declined'],
-  ['is too large', tx => tx.get(Cell, 'hot').fill(2 << 20), 'larger than'],
+  ['is too large', tx => tx.get(Cell, 'hot').fill(2 << 20), 'the limit is 1048576'],
   ['never ends', () => new Promise(() => {}), 'exceeded its deadline'],
 ])('[TB5] a transaction that %s in a batch fails alone', (_, misbehave, message) =>
   play([Cell], async ({ apps: [app], outside }) => {
