@@ -110,8 +110,12 @@ export class BackgroundWork {
 
   /** [CN15] */
   onWorkerWanted(group: Group, type: string): void {
+    if (this.#hasStarted && this.#runs(type)) this.#memberWorkers.accept(group, type)
+  }
+
+  #runs(type: string): boolean {
     const { isWorker, registry } = this.#ports
-    if (this.#hasStarted && isWorker && registry.sagas.has(type)) this.#memberWorkers.accept(group, type)
+    return type === onceType || registry.actors.has(type) || (isWorker && registry.sagas.has(type))
   }
 
   #poll(group: Group, types: WorkPollPorts['types']): void {
@@ -132,19 +136,13 @@ export class BackgroundWork {
 
   /** [CN6] A row that stays due is offered too, because a client may have newer code or free capacity. */
   async #fireOrOffer(group: Group, row: string): Promise<TimerFailure | undefined> {
-    const { registry, isWorker } = this.#ports
     const { type = '' } = actorIn(row) ?? {}
     const kept = group.feed.kept(row)?.row
-    const { actors, sagas } = registry
-    const runsHere = type === onceType || actors.has(type) || (isWorker && sagas.has(type))
+    const runsHere = this.#runs(type)
     const isOverdue = group.now().earliestMs - firstDue(kept, group.now()) > offerAfterMs
-    if (
-      !runsHere &&
-      group.replica.leads &&
-      group.journals.isJournal(row, kept) &&
-      dueTimers(kept, group.now).includes(timerNames.wake)
-    )
-      this.#memberWorkers.invite(group, type)
+    const needsCode = (): boolean =>
+      !group.journals.isJournal(row, kept) || dueTimers(kept, group.now).includes(timerNames.wake)
+    if (!runsHere && group.replica.leads && needsCode()) this.#memberWorkers.invite(group, type)
     const hasClient = (!runsHere || isOverdue) && group.offers.offer(type, row)
     if (runsHere || !hasClient) return await this.#fire(row)
     // The other timers of a saga need no application code. Its wake timer would park it while the clients are busy.

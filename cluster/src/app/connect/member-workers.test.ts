@@ -1,6 +1,6 @@
 import { Simulation } from '@synod/runtime/simulation'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { keyIn, play } from '../app.fixture.ts'
+import { keyIn, play, playGroups, Shelf } from '../app.fixture.ts'
 import { saga } from '../sagas/definition.ts'
 import { nodesFor, Process } from '../simulation/process.ts'
 import { WorkOffers } from './work.ts'
@@ -42,4 +42,14 @@ test('[CN15] a member runs a saga that the leader of the only group does not def
     },
     [],
     process => (process === 2 ? [Job] : []),
+  ))
+
+test('[CN15] a member fires the timer of an actor that no replica of its group defines', () =>
+  playGroups(
+    process => (process === 4 ? [Shelf] : []),
+    async ({ outside, apps: [, , , , app] }) => {
+      await app.get(Shelf, keyIn(0)).closeIn({ ms: 100 })
+      await outside.sleep(5_000)
+      expect(await app.read(Shelf, keyIn(0))).toMatchObject({ state: { left: 0 } })
+    },
   ))

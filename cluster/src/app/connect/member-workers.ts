@@ -1,4 +1,4 @@
-/** [CN15] Lets members poll for the sagas that the leader of a group does not run, as clients do. */
+/** [CN15] Lets members poll for the sagas and timers that the leader of a group does not run, as clients do. */
 import type { Outside, SessionNode } from '../environment.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { type Asked, deskOf } from '../remote/server.ts'
@@ -27,7 +27,7 @@ export class MemberWorkers {
     this.#ports = ports
   }
 
-  /** On the leader. It is repeated while a saga stays due, so an invitation may be lost. */
+  /** On the leader. It is repeated while a row stays due, so an invitation may be lost. */
   invite(group: Group, type: string): void {
     const { node, groups, outside } = this.#ports
     if (outside.nowMs() >= this.#clearAtMs) {

@@ -54,7 +54,7 @@ export interface WorkQuestion {
   readonly limit: number
   /** [WT19] The leader counts these runs, and responds without work. 0.3.0 ignores them. */
   readonly dropped?: DropReport
-  /** [CN15] From the leader to another member: a saga type to poll for. 0.3.0 ignores it. */
+  /** [CN15] From the leader to another member: a type to poll for. 0.3.0 ignores it. */
   readonly wanted?: string
 }
 
