@@ -9,6 +9,7 @@ test.for([
   { kind: 'methods', count: 100_000, minServed: 30_000 },
   { kind: 'large arguments', count: 10_000, minServed: 1_000 },
   { kind: 'transactions', count: 60_000, minServed: 20_000 },
+  { kind: 'transactions on large states', count: 600, minServed: 600 },
   { kind: 'sagas', count: 30_000, minServed: 10_000 },
 ])(
   '[CQ1, CQ2] a 256 MB heap survives $count concurrent $kind, and rejected ones have no effect',

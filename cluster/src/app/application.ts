@@ -30,6 +30,7 @@ import { BackgroundWork } from './background.ts'
 import type { CallLog } from './calls/call-log.ts'
 import { CallRunner } from './calls/call-runner.ts'
 import { withCallSite } from './calls/call-site.ts'
+import { LargeStateQueues } from './calls/large-states.ts'
 import { argumentBytesOf } from './calls/open-calls.ts'
 import { entryAdmission } from './collections/admission.ts'
 import { type EntriesOptions, type EntryPage, readEntries } from './collections/entries.ts'
@@ -129,6 +130,7 @@ export class Application {
   readonly #erasure: Omit<ErasurePorts, 'call'>
   readonly #level: () => number
   readonly #members: RemoteClient
+  readonly #largeStates: LargeStateQueues
   readonly #once: OnceActor
   readonly #deadlineMs: number
   /** What a call waits for, if not for the time. */
@@ -203,6 +205,7 @@ export class Application {
     this.#sequencer = new Sequencer(this.#store, level)
     this.#level = level
     this.#cells = new ActorCalls(this.#store, groups, level, this.#drops)
+    this.#largeStates = new LargeStateQueues(outside.nowMs, 'transactions')
     this.#bodies = new Bodies(outside, this.#deadlineMs, bodyGraceMs)
     this.#cluster = cluster ?? this
     this.#calls = new CallRunner({
@@ -431,6 +434,7 @@ export class Application {
       sequencer: this.#sequencer,
       drops: this.#drops,
       bodies: this.#bodies,
+      largeStates: this.#largeStates,
       level: this.#level,
       groups: this.#groups,
       catchUp: (caller: Caller) => this.#catchUp(caller),

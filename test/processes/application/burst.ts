@@ -7,6 +7,15 @@ const Counter = actor({
   state: () => ({ n: 0 }),
   on: { add: (counter, _note: string) => ++counter.n },
 })
+const Ledger = actor({
+  type: 'ledgers',
+  state: () => ({ lines: [] as { at: number; text: string }[] }),
+  on: {
+    extend(ledger, length: number) {
+      for (let at = 0; at < length; at++) ledger.lines.push({ at, text: `line ${at} `.repeat(4) })
+    },
+  },
+})
 const Job = saga({
   type: 'jobs',
   steps: {
@@ -14,14 +23,21 @@ const Job = saga({
     add: { call: ({ key }: { key: string }): Promise<number> => app.get(Counter, key).add('') },
   },
 })
-const app = await join({ actors: [Counter], sagas: [Job], data, deadlineMs: 600_000 })
+const app = await join({ actors: [Counter, Ledger], sagas: [Job], data, deadlineMs: 600_000 })
 const kinds: Record<string, (key: string) => Promise<unknown>> = {
   methods: key => app.get(Counter, key).add(''),
   'large arguments': key => app.get(Counter, key).add(Buffer.alloc(50_000, key).toString()),
   transactions: key => app.once(key, tx => tx.get(Counter, key).add('')),
+  'transactions on large states': key =>
+    app.transaction(async tx => {
+      await tx.get(Ledger, key).extend(1)
+      await tx.get(Counter, key).add('')
+    }),
   sagas: key => app.run(Job, key, { key }),
 }
 await app.get(Counter, 'warm-up').add('')
+if (kind.endsWith('large states'))
+  for (let at = 0; at < Number(count); at++) await app.get(Ledger, `k/${at}`).extend(2_800)
 const results = await Promise.allSettled(
   Array.from({ length: Number(count) }, (_, at) => kinds[kind]?.(`k/${at}`)),
 )

@@ -94,7 +94,7 @@ export class ActorCalls {
     this.#drops = drops
     this.#level = level
     this.#store = store
-    this.#queues = new LargeStateQueues(store.outside.nowMs)
+    this.#queues = new LargeStateQueues(store.outside.nowMs, 'calls')
     this.#groups = groups
     for (const { feed } of groups.all) {
       feed.follow({

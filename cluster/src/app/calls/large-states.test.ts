@@ -26,3 +26,32 @@ test('[CQ5] few large actors are in use at once, and small ones do not wait for 
     expect(started).toBe('abecd')
   })
 })
+
+test('[CQ6] few transactions hold large actors at once, and all finish, also after errors and conflicts', () => {
+  const File = actor({
+    type: 'files',
+    state: () => ({ text: '' }),
+    on: { append: (file, text: string) => (file.text += text).length },
+  })
+  return play([File], async ({ apps: [app], outside }) => {
+    const keys = [...'abcdefghijkl']
+    for (const key of keys) await app.get(File, key).append('x'.repeat(100_000))
+    const holders = new Set<string>()
+    let peak = 0
+    const results = keys.map(key =>
+      app
+        .transaction(async tx => {
+          await tx.get(File, key).append('1')
+          peak = Math.max(peak, holders.add(key).size)
+          await outside.sleep(10)
+          await Promise.all(['a', 'b'].map(other => tx.get(File, other).append('2')))
+          if (key > 'f') throw new Error('declined')
+        })
+        .catch(String)
+        .finally(() => holders.delete(key)),
+    )
+    expect(await Promise.all(results)).toEqual(keys.map(key => (key > 'f' ? 'Error: declined' : undefined)))
+    expect(peak).toBeLessThanOrEqual(5)
+    expect(await app.get(File, 'a').append('')).toBe(100_007)
+  })
+})

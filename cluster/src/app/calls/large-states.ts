@@ -1,16 +1,19 @@
-/** [CQ5] Limits how many large actors are in use at once. Their size is not known when a call is admitted. */
+/** [CQ5, CQ6] Limits how many large actors are in use at once. Their size is not known when a call is admitted. */
 import { oldLimitBytes } from '../../node/fullness/heap-limit.ts'
+import type { Caller } from '../environment.ts'
 import { CallQueue } from '../transactions/call-queue.ts'
 
 const minBytes = 8 << 10
-/** For each size class. A call holds several copies of a state. */
-const heapShare = 1 / 64
+/** For each size class. A call holds several copies of a state, and a transaction may wait for other services. */
+const heapShares = { calls: 1 / 64, transactions: 1 / 16 } as const
 
 export class LargeStateQueues {
   readonly #nowMs: () => number
+  readonly #heapShare: number
   readonly #queues = new Map<number, CallQueue>()
 
-  constructor(nowMs: () => number) {
+  constructor(nowMs: () => number, kind: keyof typeof heapShares) {
+    this.#heapShare = heapShares[kind]
     this.#nowMs = nowMs
   }
 
@@ -20,8 +23,54 @@ export class LargeStateQueues {
     const classBytes = 2 ** Math.ceil(Math.log2(bytes))
     const queue =
       this.#queues.get(classBytes) ??
-      new CallQueue(this.#nowMs, Math.ceil((heapShare * oldLimitBytes()) / classBytes))
+      new CallQueue(this.#nowMs, Math.ceil((this.#heapShare * oldLimitBytes()) / classBytes))
     this.#queues.set(classBytes, queue)
     return queue
+  }
+}
+
+/** [CQ6] The places of one transaction. It takes them in ascending order of size, so transactions cannot deadlock. */
+export class StateReservation {
+  readonly #queues: LargeStateQueues
+  readonly #caller: Caller
+  #bytes = 0
+  #largest: CallQueue | undefined
+  #pending: Promise<void> | undefined
+  #released: PromiseWithResolvers<void> | undefined
+  #isReleased = false
+
+  constructor(queues: LargeStateQueues, caller: Caller) {
+    this.#queues = queues
+    this.#caller = caller
+  }
+
+  /** Returns a promise if the transaction must wait before it holds this many further bytes. */
+  add(bytes: number): Promise<void> | undefined {
+    this.#bytes += bytes
+    return this.#acquire()
+  }
+
+  release(): void {
+    this.#isReleased = true
+    this.#released?.resolve()
+  }
+
+  #acquire(): Promise<void> | undefined {
+    if (this.#pending !== undefined) return this.#pending.then(() => this.#acquire())
+    const queue = this.#queues.forSize(this.#bytes)
+    if (queue === undefined || queue === this.#largest || this.#isReleased) return undefined
+    this.#largest = queue
+    this.#released ??= Promise.withResolvers()
+    const released = this.#released.promise
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    this.#pending = promise
+    // A queue with a free place calls this synchronously.
+    const hold = (): Promise<void> => {
+      this.#pending = undefined
+      resolve()
+      return released
+    }
+    queue.run(this.#caller, hold).catch(reject)
+    return this.#pending
   }
 }

@@ -1,5 +1,5 @@
 /** The attempts of one transaction: the first reads locally, and later ones run in a batch or alone (SPEC.md). */
-import type { Operation, OperationResult } from '@synod/actors'
+import { type Operation, type OperationResult, sizeOf } from '@synod/actors'
 import {
   type Ahead,
   type Attempt,
@@ -14,6 +14,7 @@ import type { ActorCalls } from '../actors/actor-calls.ts'
 import type { Actor } from '../actors/definition.ts'
 import type { Draft } from '../actors/draft.ts'
 import { actorIn } from '../actors/keys.ts'
+import { type LargeStateQueues, StateReservation } from '../calls/large-states.ts'
 import type { Caller } from '../environment.ts'
 import { foldTombstoneChecks, needsLeaderRead } from '../erasure/tombstones.ts'
 import type { Group } from '../groups/groups.ts'
@@ -36,6 +37,7 @@ export interface Parts extends Pick<DraftPorts, 'groups' | 'registry' | 'level'>
   readonly cells: ActorCalls
   readonly drops?: DropRecorder
   readonly bodies: Bodies
+  readonly largeStates: LargeStateQueues
   catchUp(caller: Caller): Promise<Points>
 }
 
@@ -72,6 +74,7 @@ class Execution<Result> {
   readonly #backlogs: TransactionBacklogs
   readonly #caller: Caller
   readonly #taking: Taking
+  readonly #reservation: StateReservation
   readonly #points = new Map<Group, number>()
   /** Rows from the leader. An attempt in a batch reuses them, so that the others need not wait for a read. */
   readonly #fetched = new Map<string, Found>()
@@ -87,6 +90,7 @@ class Execution<Result> {
     this.#body = body
     this.#backlogs = backlogs
     this.#caller = caller
+    this.#reservation = new StateReservation(parts.largeStates, caller)
     this.#taking = new Taking({ groups, outside: store.outside, caller, catchUp: () => catchUp(caller) })
   }
 
@@ -101,6 +105,7 @@ class Execution<Result> {
       for (const one of begun) this.#parts.sagas.assign(one)
       return value
     } finally {
+      this.#reservation.release()
       this.#taking.end(this.#points)
     }
   }
@@ -224,11 +229,23 @@ class Execution<Result> {
         readMs += store.tickMs() - sentMs
       })
     }
+    const reserve: DraftPorts['reserve'] = (row, found) => {
+      // Other transactions wait for a retry, because of its claims or its batch.
+      if (this.#last !== undefined) return undefined
+      const reserved = this.#reservation.add(sizeOf(found?.value ?? null))
+      if (reserved === undefined) return undefined
+      this.#fetched.delete(row)
+      const sinceMs = store.tickMs()
+      return reserved.then(() => {
+        readMs += store.tickMs() - sinceMs
+      })
+    }
     const track: DraftPorts['track'] = predicate => trackPredicate(store, groups, predicate, caller)
     const backlogs = this.#backlogs
     backlogs.beginAttempt()
     const drafts = new Drafts({
       timeFor,
+      reserve,
       backlogs,
       read,
       guess,

@@ -99,6 +99,8 @@ export interface DraftPorts {
   readonly timeFor: (group: Group, row: Row | undefined) => Promise<void> | undefined
   /** [TB2] The row of an actor without a request. It may be stale, so the commit must validate it. */
   readonly guess: ((actor: Actor, row: string) => Found | undefined) | undefined
+  /** [CQ6] Returns a promise if the transaction must wait for memory, without holding the row. */
+  readonly reserve: (row: string, found: Found | undefined) => Promise<void> | undefined
   readonly ahead: Ahead
   readonly groups: Groups
   readonly taking: Taking
@@ -306,12 +308,14 @@ export class Drafts implements Transaction {
     return draft
   }
 
-  async #open(actor: Actor, key: string): Promise<Draft> {
+  async #open(actor: Actor, key: string, isReserved = false): Promise<Draft> {
     const rows = rowsOf(actor, key)
-    const { ahead, guess, read } = this.#ports
+    const { ahead, guess, read, reserve } = this.#ports
     const canGuess = rows.length === 1 && this.#checks.own.length < maxGuessedRows
     const guessed = canGuess ? guess?.(actor, (rows[0] as OnKey).key) : undefined
     const found = guessed === undefined ? (foundIn(ahead, rows) ?? (await read(rows))) : [guessed]
+    const reserved = isReserved ? undefined : reserve((rows[0] as OnKey).key, found[0])
+    if (reserved !== undefined) return reserved.then(() => this.#open(actor, key, true))
     this.#check(rows, found)
     const kept = keptOf(actor, found)
     const group = this.#ports.groups.of(rowKey(actor.type, key))
