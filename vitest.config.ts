@@ -16,9 +16,9 @@ const exclude = [
   'cluster/examples/new-app/**',
 ]
 export const unitFiles: readonly string[] = globSync(include, { cwd: root, exclude }).sort()
-/** Mocked and reloaded modules would leak into the other files of a shared process. */
+/** Mocked and reloaded modules would leak into the other files of a shared process, and a warning is printed once per process. */
 const isolated = unitFiles.filter(file =>
-  /vi\.(mock|doMock|resetModules)\(/.test(readFileSync(join(root, file), 'utf8')),
+  /vi\.(mock|doMock|resetModules)\(|spyOn\(console, 'warn'/.test(readFileSync(join(root, file), 'utf8')),
 )
 
 export default defineConfig({

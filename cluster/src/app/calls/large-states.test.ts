@@ -31,7 +31,12 @@ test('[CQ6] few transactions hold large actors at once, and all finish, also aft
   const File = actor({
     type: 'files',
     state: () => ({ text: '' }),
-    on: { append: (file, text: string) => (file.text += text).length },
+    on: {
+      append(file, text: string) {
+        file.text += text
+        return file.text.length
+      },
+    },
   })
   return play([File], async ({ apps: [app], outside }) => {
     const keys = [...'abcdefghijkl']
