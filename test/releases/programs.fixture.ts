@@ -132,7 +132,7 @@ export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]
     for (const line of asking) {
       const output = typed(here(line, order.order_id))
       // [LV5] A release can take a backup of a later cluster level, but must not interpret it.
-      if (line === 'verify shop.synod' && clusterVersion < newestLevel)
+      if ((line === 'verify shop.synod' || line.startsWith('export ')) && clusterVersion < newestLevel)
         await expect(output).rejects.toThrow('needs Synod 0.4.0')
       // An overloaded machine makes the cluster degraded.
       else if (line === 'status --check')
