@@ -1,10 +1,11 @@
+import { ChurnMap } from '@synod/runtime/protocol'
 import type { Outside } from './environment.ts'
 
 /** [CN9, AP118] Released timers still fire, so that background loops end, but they do not keep the process alive. */
 export function releasableTimers<System extends Outside>(
   system: System,
 ): { readonly outside: System; releaseTimers(): void } {
-  const timers = new Set<NodeJS.Timeout>()
+  const timers = new ChurnMap<NodeJS.Timeout, true>()
   let isReleased = false
   const schedule = (ms: number, run: () => void): (() => void) => {
     const fire = (): void => {
@@ -13,7 +14,7 @@ export function releasableTimers<System extends Outside>(
     }
     const timer = setTimeout(fire, Math.min(ms, 2 ** 31 - 1))
     if (isReleased) timer.unref()
-    timers.add(timer)
+    timers.set(timer, true)
     return () => {
       timers.delete(timer)
       clearTimeout(timer)
@@ -23,7 +24,7 @@ export function releasableTimers<System extends Outside>(
     outside: { ...system, schedule, sleep: ms => new Promise(resolve => schedule(ms, resolve)) },
     releaseTimers(): void {
       isReleased = true
-      for (const timer of timers) timer.unref()
+      for (const timer of timers.keys()) timer.unref()
     },
   }
 }
