@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { startOrders } from '../../cluster/src/app/admin.fixture.ts'
+import { actor, connect as connectApp } from '../../cluster/src/app/index.ts'
 import { connect } from '../../cluster/src/client/index.ts'
 import { ensureServer } from '../server-package.ts'
 import { RealCluster, root, until } from './cluster.fixture.ts'
@@ -40,14 +41,40 @@ afterAll(async () => {
 
 const textOf = async (url: string) => (await fetch(url)).text()
 
+const Reminder = actor({
+  type: 'reminders',
+  state: () => ({ isSent: false }),
+  index: { isSent: reminder => reminder.isSent },
+  timers: { send: () => undefined },
+  on: { start: (_reminder, _args, { timer }) => timer('send', { cron: '* * * * * *' }) },
+})
+
 async function applicationMetrics() {
   const orders = await startOrders()
   try {
     await orders.park('7')
-    const response = await fetch(`${orders.url}/metrics`, {
-      headers: { authorization: `Bearer ${orders.token}` },
+    const { url, token } = orders
+    const scrape = async () =>
+      (await fetch(`${url}/metrics`, { headers: { authorization: `Bearer ${token}` } })).text()
+    // The member lacks this type, so a query scans, and the schedule misses runs until the next call.
+    const client = await connectApp({
+      urls: [url],
+      token,
+      actors: [Reminder],
+      worker: false,
+      deadlineMs: 60_000,
     })
-    return (await response.text()).match(/^(# \w+ )?synod_(sagas|app_).*\n/gm)?.join('') ?? ''
+    try {
+      await client.get(Reminder, 'a').start()
+      const missedAt = Date.now() + 4_000
+      await client.find(Reminder, 'isSent', false)
+      await until('several runs are due', () => Date.now() > missedAt)
+      await client.get(Reminder, 'a').start()
+      await until('the member counts them', async () => (await scrape()).includes('runs_dropped_total{'))
+    } finally {
+      await client.close()
+    }
+    return (await scrape()).match(/^(# \w+ )?synod_(sagas|app_).*\n/gm)?.join('') ?? ''
   } finally {
     await orders.stop()
   }
