@@ -72,8 +72,17 @@ export function writableFolder(path: string, mode = 0o700): void {
  * Creates folders one by one: on file systems without user folders (`/proc`), Node's recursive `mkdir` never returns.
  */
 function makeFolder(path: string, mode: number): void {
-  if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return
+  if (isFolder(path)) return
   const above = dirname(path)
   if (above !== path) makeFolder(above, mode)
-  mkdirSync(path, mode)
+  try {
+    mkdirSync(path, mode)
+  } catch (error) {
+    // Another process may have created it since the check.
+    if (codeOf(error) !== 'EEXIST' || !isFolder(path)) throw error
+  }
+}
+
+function isFolder(path: string): boolean {
+  return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true
 }
