@@ -2,6 +2,9 @@
 export { crc32 } from 'node:zlib'
 export * from './actor.ts'
 export * from './address.ts'
+export type * from './budget/activities.ts'
+export { activitiesOf, Budget, type BudgetPorts } from './budget/budget.ts'
+export { type HeapShares, heapShares } from './budget/heap-shares.ts'
 export {
   ChurnMap,
   /** @deprecated The earlier name of `ChurnMap`. */

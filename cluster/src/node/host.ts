@@ -24,6 +24,7 @@ export interface HostedNode extends Pick<Served, 'calls' | 'backups' | 'part' | 
   /** The latest that this node knows. */
   readonly map: () => ShardMap
   readonly noRoom: FullnessWatch['noRoom']
+  readonly budget: FullnessWatch['budget']
   /** Resolves when the node takes part. */
   readonly whenReady: Promise<void>
   /**
@@ -101,6 +102,7 @@ export async function startHost(
     calls,
     part,
     noRoom: fullness.noRoom,
+    budget: fullness.budget,
     backups,
     whenReady: running.whenReady,
     hasHeardLeader,

@@ -3,7 +3,7 @@
  */
 import { frontDoor, type GroupConfig, type GroupFigures } from '@synod/actors'
 import type { RunningNode, StoreSpace } from '@synod/runtime/host'
-import { address, type Figures, type NodeId } from '@synod/runtime/protocol'
+import { address, Budget, heapShares, type Figures, type NodeId } from '@synod/runtime/protocol'
 import type { ClusterLevel } from '../level/level.ts'
 import type { EventRing } from '../log/event-ring.ts'
 import type { Log } from '../log/log.ts'
@@ -59,6 +59,14 @@ export class FullnessWatch {
     name: 'main',
     config: () => ({ ...this.#own, level: this.#watched.level.told() }),
   }
+  readonly budget: Budget = new Budget({
+    heapBytes: () => heapShares(this.#heap.limitBytes).backgroundBytes,
+    diskBytes: priority => {
+      const { freeBytes, untouchedBytes } = this.#own.disk
+      return freeBytes - (priority === 'reclaim' ? 0 : untouchedBytes)
+    },
+    nowMs: () => performance.now(),
+  })
   readonly #watched: WatchedNode
   readonly #heap = new HeapGauge(() => totalOf(this.#figures(), 'cacheBytes', 'dirtyBytes'))
   readonly #disk: DiskGauge
