@@ -103,6 +103,11 @@ export interface SnapshotChunk {
   readonly count: number
   readonly from?: number
   readonly of?: number
+  /**
+   * Set if the snapshot is a block stream: its approximate size. Then `entries` holds one part of that stream, `offset`
+   * counts parts, and `total` is a lower bound until the last part.
+   */
+  readonly blockBytes?: number
 }
 
 export const replicaMessages: Messages[string] = {

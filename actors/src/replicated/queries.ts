@@ -33,6 +33,10 @@ export interface ChunkAsked {
   readonly offset: number
   /** The number of bytes of a long entry that have already arrived. */
   readonly from?: number
+  /** The reader accepts the blocks of a checkpoint. It still gets rows below cluster version 4. */
+  readonly blocks?: true
+  /** Limits the size of the response, for slow links. Earlier releases ignore it. */
+  readonly maxBytes?: number
 }
 
 export type CutAnswer =
