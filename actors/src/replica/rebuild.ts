@@ -112,3 +112,8 @@ export function endRebuild(state: ReplicaState, out: Outbox): void {
   for (const name of state.rebuild?.retained ?? []) writeState(out, { remove: name })
   state.rebuild = undefined
 }
+
+/** The log is truncated, and the group has no other member. */
+export function onNoSource(state: ReplicaState, rebuild: Rebuild): void {
+  throw noSourceError(state.place.group, rebuild)
+}
