@@ -108,6 +108,8 @@ export interface SnapshotChunk {
    * counts parts, and `total` is a lower bound until the last part.
    */
   readonly blockBytes?: number
+  /** With the first chunk of a block stream for a backup: the encoded index catalog, if the file has one. */
+  readonly catalog?: Uint8Array
 }
 
 export const replicaMessages: Messages[string] = {
