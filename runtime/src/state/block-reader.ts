@@ -2,7 +2,7 @@
  * Reads a state file through one SQLite connection. SQLite only locates blocks: every result is proved by their
  * checksums and fence keys (DF20). Each read is one statement, so it sees one commit.
  */
-import type { Database, Statement } from 'better-sqlite3'
+import type { Database } from 'better-sqlite3'
 import {
   covers,
   decodeBlock,
@@ -11,23 +11,25 @@ import {
   keyBytes,
   maxKey,
   noBytes,
+  StaleBlocks,
   type StoredBlock,
 } from './block.ts'
-import { type Head, readHead } from './sqlite-schema.ts'
+import { BlockSource } from './block-stream.ts'
+import { type BlockLookup, type Head, hasChecksumTable, readHead, selectBlocks } from './sqlite-schema.ts'
 import type { PageRequest, StatePage, StateReader } from './state-files.ts'
-
-export class StaleBlocks extends InvalidData {}
 
 export class BlockReader implements StateReader {
   readonly database: Database
-  readonly #covering: Statement<[Buffer]>
-  readonly #ascending: Statement<[Buffer]>
-  readonly #descending: Statement<[Buffer]>
+  /** As of the construction. */
+  readonly hasChecksums: boolean
+  readonly #covering: BlockLookup
+  readonly #ascending: BlockLookup
+  readonly #descending: BlockLookup
 
   constructor(database: Database) {
     this.database = database
-    const select = (where: string): Statement<[Buffer]> =>
-      database.prepare<[Buffer]>(`SELECT data FROM blocks WHERE ${where}`).pluck()
+    this.hasChecksums = hasChecksumTable(database)
+    const select = (where: string): BlockLookup => selectBlocks(database, this.hasChecksums, where)
     this.#covering = select('low <= ? ORDER BY low DESC LIMIT 1')
     this.#ascending = select('low >= (SELECT max(low) FROM blocks WHERE low <= ?) ORDER BY low')
     this.#descending = select('low < ? ORDER BY low DESC')
@@ -35,8 +37,9 @@ export class BlockReader implements StateReader {
 
   get(key: string): Uint8Array | undefined {
     const wanted = keyBytes(key)
-    const data = this.#covering.get(wanted) as Buffer<ArrayBuffer>
-    const block = decodeBlock(data)
+    const row = this.#covering.get(wanted)
+    const block = decodeBlock(row?.[0], row?.[1])
+    const data = block.data as Buffer<ArrayBuffer>
     if (!covers(block, wanted)) throw missingBlock()
     const entry = new EntryCursor(block.entries)
     let order = -1
@@ -82,7 +85,7 @@ export class BlockReader implements StateReader {
       head.scrubKey = block.high
       bytes += block.entries.length + block.high.length
     }
-    if (head.scrubDigest !== head.digest) throw new StaleBlocks('its blocks belong to different commits')
+    if (head.scrubDigest !== head.digest) throw new StaleBlocks()
     head.scrubKey = noBytes
     head.scrubDigest = 0
     return true
@@ -93,10 +96,16 @@ export class BlockReader implements StateReader {
     this.scrub({ ...readHead(this.database), scrubKey: noBytes, scrubDigest: 0 }, Number.POSITIVE_INFINITY)
   }
 
+  /** The connection must stay on its current commit. */
+  source(): BlockSource {
+    const { digest } = readHead(this.database)
+    return new BlockSource({ digest, blocksFrom: fence => this.#blocksUp(fence, maxKey) })
+  }
+
   *#blocksUp(low: Buffer, high: Buffer): Generator<StoredBlock> {
     let fence: Buffer | undefined
-    for (const data of this.#ascending.iterate(low)) {
-      const block = decodeBlock(data)
+    for (const [data, checksum] of this.#ascending.iterate(low)) {
+      const block = decodeBlock(data, checksum)
       if (!(fence ? block.low.equals(fence) : covers(block, low))) break
       yield block
       fence = block.high
@@ -107,8 +116,8 @@ export class BlockReader implements StateReader {
 
   *#blocksDown(low: Buffer, high: Buffer): Generator<StoredBlock> {
     let fence: Buffer | undefined
-    for (const data of this.#descending.iterate(high)) {
-      const block = decodeBlock(data)
+    for (const [data, checksum] of this.#descending.iterate(high)) {
+      const block = decodeBlock(data, checksum)
       if (!(fence ? block.high.equals(fence) : block.high.compare(high) >= 0)) break
       yield block
       fence = block.low

@@ -6,22 +6,30 @@ import {
   covers,
   decodeBlock,
   encodeBlock,
+  InvalidData,
   keyBytes,
   largeEntryBytes,
   maxKey,
   mergeBytes,
   mergeEntries,
+  noBytes,
   type StoredBlock,
   splitBlock,
 } from './block.ts'
-import { missingBlock } from './block-reader.ts'
-import { encodeHead, type Head, readHead } from './sqlite-schema.ts'
+import { BlockReader, missingBlock } from './block-reader.ts'
+import { importMarker, importPosition, parseBlocks, type StreamPosition } from './block-stream.ts'
+import {
+  type BlockLookup,
+  encodeHead,
+  type Head,
+  hasChecksumTable,
+  readHead,
+  selectBlocks,
+} from './sqlite-schema.ts'
 import type { StateBatch } from './state-files.ts'
 
 /** A block that shrinks below this size is merged with its neighbours. */
 const minBlockBytes = 1_024
-
-type Lookup = Statement<[Buffer], [id: number, data: unknown]>
 
 interface BlockRow extends StoredBlock {
   readonly id: number
@@ -31,30 +39,44 @@ export class BlockWriter {
   /** Includes the open transaction. */
   head: Head
   readonly #database: Database
-  readonly #covering: Lookup
-  readonly #preceding: Lookup
+  readonly #covering: BlockLookup
+  readonly #preceding: BlockLookup
   readonly #insert: Statement<[Buffer, Buffer]>
   readonly #update: Statement<[Buffer, number]>
   readonly #delete: Statement<[number]>
   readonly #updateHead: Statement<[Buffer]>
+  readonly #setChecksum: Statement<[number, number]> | undefined
+  readonly #deleteChecksum: Statement<[number]> | undefined
+  /** Includes the open transaction. */
+  #importing: StreamPosition | undefined
 
   constructor(database: Database) {
     this.#database = database
     // [DF25] A freed page must keep neither erased values nor an old block with a valid checksum.
     database.pragma('secure_delete = ON')
     this.head = readHead(database)
-    const last = (where: string): Lookup =>
-      database.prepare(`SELECT id, data FROM blocks WHERE ${where} ORDER BY low DESC LIMIT 1`).raw() as Lookup
+    const hasChecksums = hasChecksumTable(database)
+    const last = (where: string): BlockLookup =>
+      selectBlocks(database, hasChecksums, `${where} ORDER BY low DESC LIMIT 1`)
     this.#covering = last('low <= ?')
     this.#preceding = last('low < ?')
     this.#insert = database.prepare('INSERT INTO blocks (low, data) VALUES (?, ?)')
     this.#update = database.prepare('UPDATE blocks SET data = ? WHERE id = ?')
     this.#delete = database.prepare('DELETE FROM blocks WHERE id = ?')
     this.#updateHead = database.prepare('UPDATE head SET data = ?')
+    if (!hasChecksums) return
+    this.#setChecksum = database.prepare('REPLACE INTO checksums VALUES (?, ?)')
+    this.#deleteChecksum = database.prepare('DELETE FROM checksums WHERE id = ?')
+  }
+
+  get isImporting(): boolean {
+    return this.#importing?.isComplete === false
   }
 
   write(batch: StateBatch): void {
     if (!this.#database.inTransaction) this.#database.exec('BEGIN IMMEDIATE')
+    if (batch.blocks) this.#import(batch.blocks)
+    if (this.isImporting && batch.keys.length > 0) throw missingBlock()
     let block: BlockRow | undefined
     let changes: Change[] = []
     let bytes = 0
@@ -78,9 +100,23 @@ export class BlockWriter {
   }
 
   rollBack(): void {
+    this.#importing = undefined
     if (!this.#database.inTransaction) return
     this.#database.exec('ROLLBACK')
     this.head = readHead(this.#database)
+  }
+
+  /** [DF11] Until the import is complete, a block with the marker covers the keys that are still missing. */
+  #import(bytes: Uint8Array): void {
+    const before = this.#importing ?? importPosition(new BlockReader(this.#database))
+    if (before === undefined) throw new InvalidData('data follows its last block')
+    if (!before.isComplete) this.#remove(this.#blockOf(before.fence))
+    const after = parseBlocks(before, bytes, ({ low, data }) => this.#store(low, data))
+    this.#importing = after
+    if (after.isComplete) return
+    const low = after.fence
+    const entries = mergeEntries(noBytes, [{ key: low, value: importMarker(after) }])
+    this.#store(low, encodeBlock({ low, high: maxKey, entries }))
   }
 
   #change(old: BlockRow, changes: readonly Change[]): void {
@@ -114,15 +150,21 @@ export class BlockWriter {
   /** The first block starts where `old` does, so it takes over the row and leaves the index unchanged. */
   #replace(old: BlockRow, blocks: readonly Block[]): void {
     this.#addToDigests(old.low, -old.checksum)
-    for (const block of blocks) {
-      const data = encodeBlock(block)
-      expectOneRow(block === blocks[0] ? this.#update.run(data, old.id) : this.#insert.run(block.low, data))
-      this.#addToDigests(block.low, data.readUInt32LE(0))
-    }
+    for (const block of blocks)
+      this.#store(block.low, encodeBlock(block), block === blocks[0] ? old.id : undefined)
+  }
+
+  #store(low: Buffer, data: Buffer, id?: number): void {
+    const result = id === undefined ? this.#insert.run(low, data) : this.#update.run(data, id)
+    expectOneRow(result)
+    const checksum = data.readUInt32LE(0)
+    this.#setChecksum?.run(id ?? Number(result.lastInsertRowid), checksum)
+    this.#addToDigests(low, checksum)
   }
 
   #remove({ id, low, checksum }: BlockRow): void {
     expectOneRow(this.#delete.run(id))
+    this.#deleteChecksum?.run(id)
     this.#addToDigests(low, -checksum)
   }
 
@@ -139,11 +181,11 @@ export class BlockWriter {
   }
 }
 
-function readRow(lookup: Lookup, key: Buffer): BlockRow {
+function readRow(lookup: BlockLookup, key: Buffer): BlockRow {
   const row = lookup.get(key)
   if (row === undefined) throw missingBlock()
-  const { low, high, entries, checksum } = decodeBlock(row[1])
-  return { low, high, entries, checksum, id: row[0] }
+  const { low, high, entries, checksum, data } = decodeBlock(row[0], row[1])
+  return { low, high, entries, checksum, data, id: row[2] }
 }
 
 function concatenate(first: Block, second: Block): Block {

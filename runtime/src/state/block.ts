@@ -21,6 +21,8 @@ export interface Block {
 
 export interface StoredBlock extends Block {
   readonly checksum: number
+  /** The whole encoded block. */
+  readonly data: Buffer
 }
 
 export interface Change {
@@ -30,6 +32,13 @@ export interface Change {
 
 /** The contents of a file contradict its checksums or its format. */
 export class InvalidData extends Error {}
+
+/** A lost disk write has left an old block with a valid checksum. */
+export class StaleBlocks extends InvalidData {
+  constructor() {
+    super('its blocks belong to different commits')
+  }
+}
 
 /** The bytes sort like the UTF-16 code units of `key`. */
 export function keyBytes(key: string): Buffer {
@@ -68,9 +77,11 @@ export function encodeBlock({ low, high, entries }: Block): Buffer {
   return seal(data.subarray(0, start + entries.length))
 }
 
-export function decodeBlock(data: unknown): StoredBlock {
+/** `expectedChecksum` is the block's entry in the checksum table, if it has one (DF32). */
+export function decodeBlock(data: unknown, expectedChecksum: unknown = null): StoredBlock {
   if (data === undefined) throw new InvalidData('a block is missing')
   if (!isSealed(data)) throw new InvalidData('the checksum of a block does not match')
+  if (expectedChecksum !== null && expectedChecksum !== data.readUInt32LE(0)) throw new StaleBlocks()
   const fences = new EntryCursor(data)
   fences.seek(4)
   return {
@@ -78,6 +89,7 @@ export function decodeBlock(data: unknown): StoredBlock {
     high: data.subarray(fences.valueStart, fences.end),
     entries: data.subarray(fences.end),
     checksum: data.readUInt32LE(0),
+    data,
   }
 }
 

@@ -3,10 +3,17 @@
  * reference to the files, so the model checker can copy and hash an actor's state that holds them.
  */
 import { assert } from '../actor.ts'
+import type { Activities } from '../budget/activities.ts'
 import { StorageError } from '../storage/storage.ts'
+import { InvalidData } from './block.ts'
+import { type ImportTarget, streamOf, withoutBlocks } from './memory-blocks.ts'
 import { type Contents, emptyContents, readPage, readValue, withBatches } from './memory-contents.ts'
 import {
+  type BlockChunk,
+  type BlockStream,
+  barrierBatch,
   type HostedStateFiles,
+  isBarrier,
   type PageRequest,
   type StateBatch,
   type StateBudget,
@@ -28,7 +35,7 @@ export interface MemoryDisk {
   removed?(name: string): void
 }
 
-export interface MemoryFileData {
+export interface MemoryFileData extends ImportTarget {
   contents: Contents
   uncommitted: readonly StateBatch[]
   corruption: 'latent' | 'detected' | undefined
@@ -45,9 +52,10 @@ export const defaultMemoryBudget: StateBudget = Object.freeze({ cacheBytes: 32 <
 
 export class MemoryStateFiles implements HostedStateFiles {
   disk: MemoryDisk = {}
+  activities: Activities | undefined
   readonly #budget = { ...defaultMemoryBudget }
   readonly #files = new Map<string, MemoryFileData>()
-  readonly #snapshots = new Set<MemorySnapshot>()
+  readonly #snapshots = new Set<MemoryPin>()
   #queue: QueuedWrite[] = []
   #isScheduled = false
   #readsUntilError = Number.POSITIVE_INFINITY
@@ -97,9 +105,13 @@ export class MemoryStateFiles implements HostedStateFiles {
 
   reset(onError?: (error: StorageError) => void): void {
     this.#onError = onError
+    this.activities?.releaseAll()
     this.#queue = []
     this.closeSnapshots()
-    for (const file of this.#files.values()) file.uncommitted = []
+    for (const file of this.#files.values()) {
+      file.uncommitted = []
+      file.importing &&= undefined
+    }
   }
 
   write(name: string, batch: StateBatch, done: () => void): void {
@@ -160,6 +172,15 @@ export class MemoryStateFiles implements HostedStateFiles {
   }
 
   /** For handles. */
+  stream(name: string): BlockStream {
+    if (this.#queue.some(write => write.name === name && write.batch.commit))
+      this.writeSync(name, barrierBatch)
+    const stream = new MemoryStream(this, name, this.#file(name).contents)
+    this.#snapshots.add(stream)
+    return stream
+  }
+
+  /** For handles. */
   pin(name: string): StateSnapshot {
     const snapshot = new MemorySnapshot(this, name, this.#file(name).contents)
     this.#snapshots.add(snapshot)
@@ -167,8 +188,8 @@ export class MemoryStateFiles implements HostedStateFiles {
   }
 
   /** For handles. */
-  unpin(snapshot: StateSnapshot): void {
-    this.#snapshots.delete(snapshot as MemorySnapshot)
+  unpin(snapshot: StateSnapshot | Pick<BlockStream, 'release'>): void {
+    this.#snapshots.delete(snapshot as MemoryPin)
   }
 
   #schedule(): void {
@@ -192,12 +213,26 @@ export class MemoryStateFiles implements HostedStateFiles {
 
   #perform(name: string, batch: StateBatch): StorageError | undefined {
     assert(batch.keys.length === batch.values.length, 'a batch has a value for each key')
-    const file = this.#file(name)
-    const error = file.corruption === undefined ? this.disk.writeError?.(name, batch) : checksumError(name)
-    if (error !== undefined) {
-      this.#queue = this.#queue.filter(write => write.name !== name)
-      return this.#report(name, error)
+    if (isBarrier(batch)) {
+      for (const pin of this.#snapshots)
+        if (pin instanceof MemoryStream && pin.name === name) pin.finishReads()
+      return undefined
     }
+    const file = this.#file(name)
+    let error = file.corruption === undefined ? this.disk.writeError?.(name, batch) : checksumError(name)
+    try {
+      if (error === undefined) this.#append(name, withoutBlocks(file, batch))
+    } catch (cause) {
+      if (!(cause instanceof InvalidData)) throw cause
+      error = checksumError(name)
+    }
+    if (error === undefined) return undefined
+    this.#queue = this.#queue.filter(write => write.name !== name)
+    return this.#report(name, error)
+  }
+
+  #append(name: string, batch: StateBatch): void {
+    const file = this.#file(name)
     // A value may be a view of a much larger buffer.
     const values = batch.values.map(value => value && new Uint8Array(value))
     const batches = [...file.uncommitted, { keys: [...batch.keys], values, commit: batch.commit }]
@@ -206,7 +241,6 @@ export class MemoryStateFiles implements HostedStateFiles {
       file.contents = withBatches(file.contents, batches)
       this.disk.committed?.(name, batches)
     }
-    return undefined
   }
 
   #report(name: string, error: StorageError): StorageError {
@@ -247,12 +281,16 @@ class MemoryFile implements StateFile {
     return this.files.pin(this.name)
   }
 
+  stream(): BlockStream {
+    return this.files.stream(this.name)
+  }
+
   writeSync(batch: StateBatch): void {
     this.files.writeSync(this.name, batch)
   }
 }
 
-class MemorySnapshot implements StateSnapshot {
+class MemoryPin {
   readonly files: MemoryStateFiles
   readonly name: string
   contents: Contents | undefined
@@ -267,22 +305,56 @@ class MemorySnapshot implements StateSnapshot {
     return this.contents === undefined
   }
 
-  get(key: string): Uint8Array | undefined {
-    return readValue(this.read(), key)
-  }
-
-  page(request: PageRequest): StatePage {
-    return readPage(this.read(), request)
-  }
-
   release(): void {
     this.contents = undefined
     this.files.unpin(this)
   }
 
-  read(): Contents {
+  pinned(): Contents {
     if (this.contents === undefined) throw new Error(`a snapshot of state file ${this.name} is closed`)
     this.files.read(this.name)
     return this.contents
+  }
+}
+
+class MemorySnapshot extends MemoryPin implements StateSnapshot {
+  get(key: string): Uint8Array | undefined {
+    return readValue(this.pinned(), key)
+  }
+
+  page(request: PageRequest): StatePage {
+    return readPage(this.pinned(), request)
+  }
+}
+
+class MemoryStream extends MemoryPin implements BlockStream {
+  /** Whether each requested read has finished. */
+  readonly reads = new Map<string, boolean>()
+
+  get estimatedBytes(): number {
+    return streamOf(this.contents ?? emptyContents).length
+  }
+
+  read(offset: number, maxBytes: number): BlockChunk | undefined {
+    const stream = streamOf(this.pinned())
+    const request = `${offset}+${maxBytes}`
+    if (!this.hasFinished(request)) return undefined
+    this.reads.delete(request)
+    return { data: stream.subarray(offset, offset + maxBytes), isLast: offset + maxBytes >= stream.length }
+  }
+
+  verify(): boolean {
+    this.pinned()
+    return this.hasFinished('verify')
+  }
+
+  finishReads(): void {
+    for (const request of this.reads.keys()) this.reads.set(request, true)
+  }
+
+  hasFinished(request: string): boolean {
+    if (this.files.disk.schedule === undefined || this.reads.get(request)) return true
+    this.reads.set(request, false)
+    return false
   }
 }

@@ -1,10 +1,12 @@
 import { readFileSync, renameSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import Sqlite from 'better-sqlite3'
 import { expect, test } from 'vitest'
 import { seededRandom } from '../simulation/random.ts'
 import { batchOf, newFolder, numbered, type Row, rowsOf, start, textOf } from './sqlite.fixture.ts'
 import { pageBytes } from './sqlite-schema.ts'
 import { openStateFile } from './sqlite-standalone.ts'
 import { writeMarker } from './sqlite-sync-marker.ts'
+import { bytesOf, loaded } from './state-files.contract.ts'
 import { StateCorrupt, type StateReader } from './state-files.ts'
 
 const flipsPerPage = Number(process.env.SYNOD_PROPERTY_RUNS ?? 100) / 50
@@ -108,6 +110,61 @@ test.for([false, true])(
     expect(rowsOf(files.create('a'))).toEqual([])
   },
 )
+
+test.for(['read', 'verify'])('[DF10] a stream with a stale block never ends (%s)', async how => {
+  const { directory, folder, path } = withLostWrite()
+  directory.close()
+  const standalone = openStateFile(path, 'read')
+  expect(() => standalone.stream().read(0, 1 << 20)).toThrow('different commits')
+  standalone.close()
+  const { files, failed } = start(folder)
+  const stream = files.open('a').stream()
+  const ended =
+    how === 'read' ? bytesOf(files, 'a', stream, 9_000) : loaded(files, 'a', () => stream.verify())
+  expect(await Promise.race([ended, failed])).toBeInstanceOf(StateCorrupt)
+})
+
+test('[DF32] no read returns a stale row after the loss of any one page write', () => {
+  const folder = newFolder()
+  const changed = older.map(
+    ([key], at): Row => [key, at % 30 < 9 ? undefined : 'new'.repeat(at % 7 ? 150 : 900)],
+  )
+  // The first commit is of an earlier cluster version, and so has no table entries.
+  const versions = [older, newer, changed]
+  const images = versions.map(rows => {
+    const { files, directory, path } = start(folder)
+    directory.level = rows === older ? 3 : 4
+    const file = rows === older ? files.create('a') : files.open('a')
+    file.writeSync(batchOf(rows))
+    directory.close()
+    return readFileSync(path)
+  })
+  expect(images.map(image => image.includes('checksums'))).toEqual([false, true, true])
+  for (const version of [1, 2]) {
+    const [before, after] = images.slice(version - 1) as [Buffer, Buffer]
+    let detected = 0
+    for (let offset = 0; offset < Math.min(before.length, after.length); offset += pageBytes) {
+      const { files, directory, path } = start(folder)
+      writeFileSync(path, Buffer.from(after).fill(before.subarray(offset), offset, offset + pageBytes))
+      detects(() => (detected += Number(checkReads(files.open('a'), versions[version] as Row[]))))
+      directory.close()
+    }
+    expect(detected).toBeGreaterThan(5)
+  }
+})
+
+test('[DF32] an open file checks reads as soon as the cluster version has risen', async () => {
+  const { files, directory, path, write } = start(undefined, { walCheckpointBytes: 1 })
+  const file = files.create('a')
+  await write(batchOf(older))
+  const other = new Sqlite(path)
+  const stale = other.prepare('SELECT data, id FROM blocks ORDER BY low DESC').get()
+  directory.level = 4
+  await write(batchOf(newer))
+  other.prepare('UPDATE blocks SET data = :data WHERE id = :id').run(stale)
+  other.close()
+  expect(() => rowsOf(file)).toThrow('different commits')
+})
 
 test('[DF21] a file with a stale block stays rejected after a restart, until an intact one replaces it', async () => {
   const { files, failed, directory, folder, path } = withLostWrite()

@@ -1,8 +1,11 @@
 /** The limits of a node's state files. */
 import { getHeapStatistics } from 'node:v8'
+import type { Budget } from '../budget/budget.ts'
+import { heapShares } from '../budget/heap-shares.ts'
 import type { StateBudget } from './state-files.ts'
 
 export interface StateLimits {
+  readonly budget?: Budget | undefined
   /** The limit of V8's old generation. */
   readonly heapBytes: number
   /** SQLite's caches of all files together. The operating system caches the files, too. */
@@ -39,5 +42,6 @@ export function defaultStateLimits(): StateLimits {
 
 /** The budget of all actors of a node together. */
 export function nodeStateBudget(heapBytes: number): StateBudget {
-  return { cacheBytes: Math.min(heapBytes / 6, 512 * mb), dirtyBytes: Math.min(heapBytes / 12, 64 * mb) }
+  const { cacheBytes, dirtyBytes } = heapShares(heapBytes)
+  return { cacheBytes, dirtyBytes }
 }

@@ -1,7 +1,7 @@
 /** The tables of a state file, and the meaning of SQLite's errors for it. */
 import { accessSync } from 'node:fs'
 import { dirname } from 'node:path'
-import type { Database } from 'better-sqlite3'
+import type { Database, Statement } from 'better-sqlite3'
 import { StorageError } from '../storage/storage.ts'
 import { syncFolder } from '../storage/sync-folders.ts'
 import { encodeBlock, InvalidData, isSealed, maxKey, noBytes, seal } from './block.ts'
@@ -17,6 +17,24 @@ const schema = [
   'CREATE TABLE blocks (id INTEGER PRIMARY KEY, low BLOB NOT NULL, data BLOB NOT NULL)',
   'CREATE UNIQUE INDEX blocks_by_key ON blocks (low)',
 ].join(';')
+
+/** [DF32] The expected checksums of blocks, on other pages than the blocks. */
+export const checksumTable = 'CREATE TABLE checksums (id INTEGER PRIMARY KEY, checksum INTEGER NOT NULL)'
+/** Earlier releases take a file with that table for corrupt. */
+export const checksumTableLevel = 4
+
+export function hasChecksumTable(database: Database): boolean {
+  return database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'checksums'").get() !== undefined
+}
+
+export type BlockLookup = Statement<[Buffer], [data: unknown, expectedChecksum: unknown, id: number]>
+
+export function selectBlocks(database: Database, hasChecksums: boolean, where: string): BlockLookup {
+  const source = hasChecksums
+    ? 'checksum, id FROM blocks LEFT JOIN checksums USING (id)'
+    : 'NULL, id FROM blocks'
+  return database.prepare(`SELECT data, ${source} WHERE ${where}`).raw() as BlockLookup
+}
 
 /** The row that every commit writes. */
 export interface Head {
@@ -41,7 +59,8 @@ export function createSchema(database: Database): void {
 export function prepareConnection(database: Database, cacheBytes: number): void {
   database.pragma('cell_size_check = ON')
   const found = database.prepare('SELECT sql FROM sqlite_schema').pluck().all()
-  if (found.join(';') !== schema) throw new InvalidData('its schema is invalid')
+  if (found.filter(sql => sql !== checksumTable).join(';') !== schema)
+    throw new InvalidData('its schema is invalid')
   limitPageCache(database, cacheBytes)
 }
 

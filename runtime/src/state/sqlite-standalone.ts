@@ -8,13 +8,21 @@ import { BlockWriter } from './block-writer.ts'
 import { deleteFile, emptyImage, openReader, recoverFile } from './sqlite-lifecycle.ts'
 import { prepareConnection, stateError, withStateErrors } from './sqlite-schema.ts'
 import { markerPath } from './sqlite-sync-marker.ts'
-import type { StateFile } from './state-files.ts'
+import { fileSpace } from './sqlite-writer.ts'
+import type { BlockChunk, BlockStream, StateFile } from './state-files.ts'
 
 /** Reads also see uncommitted batches. */
 export interface StandaloneStateFile extends StateFile {
   /** Checks all blocks against the digest of the last commit. Throws `StateCorrupt`. */
   verify(): void
+  /** Write nothing while the stream is in use. */
+  stream(): StandaloneStream
   close(): void
+}
+
+/** Each call blocks until it has a result. */
+export interface StandaloneStream extends BlockStream {
+  read(offset: number, maxBytes: number): BlockChunk
 }
 
 /**
@@ -40,6 +48,22 @@ export function openStateFile(path: string, mode: StateFileMode): StandaloneStat
     get: key => read(() => reader.get(key)),
     page: request => read(() => reader.page(request)),
     verify: () => read(() => reader.verify()),
+    stream(): StandaloneStream {
+      const source = read(() => reader.source())
+      const stream = {
+        estimatedBytes: read(() => fileSpace(reader.database).usedBytes),
+        isClosed: false,
+        read: (offset: number, maxBytes: number): BlockChunk => read(() => source.read(offset, maxBytes)),
+        verify(): boolean {
+          read(() => reader.verify())
+          return true
+        },
+        release(): void {
+          stream.isClosed = true
+        },
+      }
+      return stream
+    },
     snapshot(): never {
       throw new Error(`${path}: a standalone state file has no snapshots`)
     },

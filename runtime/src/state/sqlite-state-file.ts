@@ -2,10 +2,11 @@
 import { statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { StorageError, type StoreSpace } from '../storage/storage.ts'
-import type { BlockReader } from './block-reader.ts'
+import { BlockReader } from './block-reader.ts'
 import { openReader, recoverFile } from './sqlite-lifecycle.ts'
 import type { StateLimits } from './sqlite-limits.ts'
-import { limitPageCache, readHead, stateError } from './sqlite-schema.ts'
+import { checksumTableLevel, limitPageCache, readHead, stateError } from './sqlite-schema.ts'
+import { SqliteStream, type StreamHost } from './sqlite-stream.ts'
 import {
   fileSpace,
   packBatch,
@@ -14,6 +15,8 @@ import {
   type WriterResponse,
 } from './sqlite-writer.ts'
 import {
+  type BlockStream,
+  isBarrier,
   type PageRequest,
   type StateBatch,
   StateCorrupt,
@@ -26,6 +29,8 @@ import { backgroundWriter, localWriter, type WriterClient } from './worker-clien
 export interface FileSettings {
   readonly limits: StateLimits
   readonly readOnly: boolean
+  /** The cluster version, which can rise. */
+  readonly level: number
 }
 
 /** A smaller write-ahead log never closes snapshots for lack of disk space. */
@@ -42,14 +47,19 @@ export class SqliteStateFile implements StateFile {
   scrubDueMs = 0
   readonly #settings: FileSettings
   readonly #report: (error: StorageError) => void
-  readonly #reader: BlockReader
+  #reader: BlockReader
   readonly #snapshots = new Set<BlockReader>()
+  readonly #streams = new Set<SqliteStream>()
   readonly #writerOptions: WriterOptions
   #writer: WriterClient
   /** The callbacks of unfinished writes. */
   readonly #completions = new Set<() => void>()
   #pendingRequests = 0
   #isInTransaction = false
+  /** The writer may hold part of a block, even between transactions. */
+  #isImporting = false
+  /** The last commit may have added the checksum table. */
+  #isReaderOutdated = false
   #isClosed = false
   #pageCacheBytes = 0
 
@@ -94,32 +104,44 @@ export class SqliteStateFile implements StateFile {
       release: () => {
         if (!this.#snapshots.delete(reader)) return
         reader.database.close()
-        // Otherwise an idle file would keep the log that has grown meanwhile.
-        if (!this.#isInTransaction && !this.#writer.isLocal) this.#send(this.#checkpointRequest())
+        this.#snapshotReleased()
       },
     }
   }
 
+  stream(): BlockStream {
+    this.#use(() => this.#moveWriterToBackground())
+    const host: StreamHost = {
+      send: (request, succeeded) => this.#send(request, succeeded),
+      released: () => {
+        this.#streams.delete(stream)
+        this.#snapshotReleased()
+      },
+    }
+    const stream = new SqliteStream(host, this.space.usedBytes)
+    this.#streams.add(stream)
+    return stream
+  }
+
   writeSync(batch: StateBatch): void {
     this.#checkWritable()
-    this.#isInTransaction = !batch.commit
-    this.#call({ type: 'write', batch: packBatch(batch), mayBuffer: false })
+    this.#call(this.#beginWrite(batch, false))
     if (batch.commit) this.#call(this.#checkpointRequest())
   }
 
   write(batch: StateBatch, done: () => void): void {
-    this.#checkWritable()
+    if (isBarrier(batch)) this.#checkOpen()
+    else this.#checkWritable()
     if (this.failure) {
       this.#report(this.failure)
       return
     }
     this.#moveWriterToBackground()
     // A snapshot may have blocked the last checkpoint.
-    if (!this.#isInTransaction) this.#send(this.#checkpointRequest())
-    this.#isInTransaction = !batch.commit
+    if (!this.#isInTransaction && !isBarrier(batch)) this.#send(this.#checkpointRequest())
     const completion = (): void => done()
     this.#completions.add(completion)
-    this.#send({ type: 'write', batch: packBatch(batch), mayBuffer: !this.#writer.isLocal }, () => {
+    this.#send(this.#beginWrite(batch, !this.#writer.isLocal), () => {
       if (this.#completions.delete(completion)) completion()
     })
     if (batch.commit) this.#send(this.#checkpointRequest(), ({ walBytes = 0 }) => this.#limitWal(walBytes))
@@ -142,10 +164,11 @@ export class SqliteStateFile implements StateFile {
   /** Waits for submitted commits, and discards other batches, callbacks and snapshots. */
   reset(): void {
     this.#closeSnapshots()
-    if (this.#isInTransaction || this.#completions.size > 0)
+    if (this.#isInTransaction || this.#isImporting || this.#completions.size > 0)
       this.#record(this.#writer.call({ type: 'rollBack' }))
     this.#completions.clear()
     this.#isInTransaction = false
+    this.#isImporting = false
   }
 
   /**
@@ -175,10 +198,29 @@ export class SqliteStateFile implements StateFile {
     } else this.#writer.send({ type: 'close', isLast: false }, finish)
   }
 
+  #beginWrite(batch: StateBatch, mayBuffer: boolean): WriterRequest {
+    if (isBarrier(batch)) return { type: 'barrier' }
+    this.#isInTransaction = !batch.commit
+    this.#isImporting = batch.keys.length === 0 && (this.#isImporting || batch.blocks !== undefined)
+    return { type: 'write', batch: packBatch(batch), mayBuffer, level: this.#settings.level }
+  }
+
+  /** Otherwise an idle file would keep the log that has grown meanwhile. */
+  #snapshotReleased(): void {
+    if (!this.#isInTransaction && !this.#writer.isLocal && !this.#settings.readOnly)
+      this.#send(this.#checkpointRequest())
+  }
+
+  get #hasSnapshots(): boolean {
+    return this.#snapshots.size + this.#streams.size > 0
+  }
+
   #use<T>(work: () => T): T {
     this.#checkOpen()
     try {
       if (this.failure) throw this.failure
+      if (this.#isReaderOutdated) this.#reader = new BlockReader(this.#reader.database)
+      this.#isReaderOutdated = false
       return work()
     } catch (cause) {
       const error = stateError(cause, this.path)
@@ -213,6 +255,7 @@ export class SqliteStateFile implements StateFile {
   /** A node that is starting writes on its own thread. A transaction ends on the connection that began it. */
   #moveWriterToBackground(): void {
     if (!this.#writer.isLocal || this.#isInTransaction || this.#completions.size > 0) return
+    if (this.#isImporting || this.#streams.size > 0) return
     const writer = backgroundWriter(this.#writerOptions)
     if (writer === undefined) return
     this.#writer.call({ type: 'close', isLast: false })
@@ -239,18 +282,21 @@ export class SqliteStateFile implements StateFile {
   }
 
   #record({ error, space }: WriterResponse): void {
-    if (space) this.space = space
+    if (space) {
+      this.space = space
+      this.#isReaderOutdated = !this.#reader.hasChecksums && this.#settings.level >= checksumTableLevel
+    }
     if (error) this.failure ??= new (error.isCorrupt ? StateCorrupt : StorageError)(error.message)
   }
 
   #checkpointRequest(): WriterRequest {
     const minBytes = this.#settings.limits.walCheckpointBytes
-    return { type: 'checkpoint', minBytes, hasSnapshots: this.#snapshots.size > 0 }
+    return { type: 'checkpoint', minBytes, hasSnapshots: this.#hasSnapshots }
   }
 
   /** [DF26] While a snapshot is open, SQLite can only append to the write-ahead log. */
   #limitWal(walBytes: number): void {
-    if (this.#snapshots.size === 0) return
+    if (!this.#hasSnapshots) return
     try {
       const isTooLong = walBytes > Math.max(this.#settings.limits.maxWalBytes, 2 * this.space.usedBytes)
       if (isTooLong || (walBytes > smallWalBytes && walBytes > freeBytes(this.path))) this.#closeSnapshots()
@@ -262,6 +308,8 @@ export class SqliteStateFile implements StateFile {
   #closeSnapshots(): void {
     for (const { database } of this.#snapshots) database.close()
     this.#snapshots.clear()
+    for (const stream of this.#streams) stream.close()
+    this.#streams.clear()
   }
 }
 

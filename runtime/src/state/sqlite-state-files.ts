@@ -1,6 +1,8 @@
 /** The state files in a node's data folder: which actor owns them, their memory budgets, and the scrub's pace. */
 import { resolve } from 'node:path'
 import type { ActorId } from '../address.ts'
+import type { Activities } from '../budget/activities.ts'
+import { oldestLevel } from '../levels.ts'
 import { StorageError, type StoreSpace } from '../storage/storage.ts'
 import {
   createFile,
@@ -19,6 +21,8 @@ export class StateDirectory implements FileSettings {
   readonly dataFolder: string
   readonly limits: StateLimits
   readonly readOnly: boolean
+  /** The cluster version. */
+  level: number = oldestLevel
   isClosed = false
   /** Called before a background commit is submitted. An error fails that commit. */
   beforeCommit: (() => void) | undefined
@@ -91,6 +95,7 @@ export class StateDirectory implements FileSettings {
 
 class ActorFiles implements HostedStateFiles {
   readonly budget: { cacheBytes: number; dirtyBytes: number }
+  readonly activities: Activities | undefined
   /** Defined while the actor runs. */
   onError: ((error: StorageError) => void) | undefined
   readonly #directory: StateDirectory
@@ -102,6 +107,7 @@ class ActorFiles implements HostedStateFiles {
   constructor(directory: StateDirectory, actor: ActorId) {
     this.#directory = directory
     this.#actor = actor
+    this.activities = directory.limits.budget?.of(actor)
     this.budget = { ...nodeStateBudget(directory.limits.heapBytes) }
   }
 
@@ -161,6 +167,7 @@ class ActorFiles implements HostedStateFiles {
   reset(onError?: (error: StorageError) => void): void {
     for (const file of this.#open.values()) file.reset()
     this.onError = onError
+    this.activities?.releaseAll()
     this.#directory.divideBudget()
   }
 
@@ -169,6 +176,7 @@ class ActorFiles implements HostedStateFiles {
     for (const file of this.#open.values()) file.close({ mergesWal: true })
     this.#open.clear()
     this.onError = undefined
+    this.activities?.releaseAll()
   }
 
   #finishRemoval(name: string): void {

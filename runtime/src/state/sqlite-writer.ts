@@ -5,14 +5,31 @@
 import { existsSync, rmSync } from 'node:fs'
 import type Sqlite from 'better-sqlite3'
 import { StorageError, type StoreSpace } from '../storage/storage.ts'
-import { BlockReader, StaleBlocks } from './block-reader.ts'
+import { StaleBlocks } from './block.ts'
+import { BlockReader } from './block-reader.ts'
+import type { BlockSource } from './block-stream.ts'
 import { BlockWriter } from './block-writer.ts'
-import { pageBytes, prepareConnection, stateError } from './sqlite-schema.ts'
+import {
+  checksumTable,
+  checksumTableLevel,
+  pageBytes,
+  prepareConnection,
+  stateError,
+} from './sqlite-schema.ts'
 import { markerPath, writeMarker } from './sqlite-sync-marker.ts'
-import { type StateBatch, StateCorrupt } from './state-files.ts'
+import { type BlockChunk, type StateBatch, StateCorrupt } from './state-files.ts'
 
 export type WriterRequest =
-  | { readonly type: 'write'; readonly batch: PackedBatch; readonly mayBuffer: boolean }
+  | {
+      readonly type: 'write'
+      readonly batch: PackedBatch
+      readonly mayBuffer: boolean
+      readonly level: number
+    }
+  | { readonly type: 'barrier' }
+  /** Opens, checks or closes a block stream, on a connection of its own. */
+  | { readonly type: 'pin' | 'verify' | 'unpin'; readonly stream: number }
+  | { readonly type: 'read'; readonly stream: number; readonly offset: number; readonly maxBytes: number }
   | { readonly type: 'rollBack' }
   /** Copies the write-ahead log into the file, if it has at least `minBytes`. */
   | { readonly type: 'checkpoint'; readonly minBytes: number; readonly hasSnapshots: boolean }
@@ -26,8 +43,9 @@ export interface WriterResponse {
   readonly space?: StoreSpace
   /** After a checkpoint. */
   readonly walBytes?: number
-  /** After the last step of a scrub. */
+  /** After the last step of a scrub, or of the check of a stream. */
   readonly isScrubbed?: boolean
+  readonly chunk?: BlockChunk
 }
 
 /** A batch whose values are in one transferable buffer. A length of -1 deletes the key. */
@@ -35,17 +53,21 @@ export interface PackedBatch {
   readonly keys: readonly string[]
   readonly lengths: readonly number[]
   readonly data: ArrayBuffer
+  /** A view of `data`, after the values. */
+  readonly blocks: Uint8Array | undefined
   readonly commit: boolean
 }
 
-export function packBatch({ keys, values, commit }: StateBatch): PackedBatch {
-  const data = new Uint8Array(values.reduce((sum, value) => sum + (value?.length ?? 0), 0))
+export function packBatch({ keys, values, commit, blocks }: StateBatch): PackedBatch {
+  const data = new Uint8Array(values.reduce((sum, value) => sum + (value?.length ?? 0), blocks?.length ?? 0))
   let at = 0
   for (const value of values) {
     if (value) data.set(value, at)
     at += value?.length ?? 0
   }
-  return { keys, lengths: values.map(value => value?.length ?? -1), data: data.buffer, commit }
+  if (blocks) data.set(blocks, at)
+  const lengths = values.map(value => value?.length ?? -1)
+  return { keys, lengths, data: data.buffer, blocks: blocks && data.subarray(at), commit }
 }
 
 function unpackBatches(batches: readonly PackedBatch[], commit: boolean): StateBatch {
@@ -57,7 +79,7 @@ function unpackBatches(batches: readonly PackedBatch[], commit: boolean): StateB
       at += Math.max(length, 0)
     }
   }
-  return { keys: batches.flatMap(({ keys }) => keys), values, commit }
+  return { keys: batches.flatMap(({ keys }) => keys), values, commit, blocks: batches.at(-1)?.blocks }
 }
 
 export interface WriterOptions {
@@ -92,6 +114,7 @@ export class FileWriter {
   readonly #sqlite: typeof Sqlite
   readonly #options: WriterOptions
   #connection: Connection | undefined
+  readonly #streams = new Map<number, { readonly database: Sqlite.Database; readonly source: BlockSource }>()
   #buffered: PackedBatch[] = []
   #bufferedBytes = 0
   /** Answers all later requests. Otherwise a queued batch could commit half of a transaction. */
@@ -104,19 +127,44 @@ export class FileWriter {
 
   execute(request: WriterRequest): WriterResponse {
     try {
-      return this.#failure ?? this.#execute(request)
+      return this.#failure ?? this.#markingStaleBlocks(request)
     } catch (cause) {
       const error = stateError(cause, this.#options.path)
       this.#failure = { error: { message: error.message, isCorrupt: error instanceof StateCorrupt } }
       this.#connection?.database.close()
+      this.#closeStreams()
       return this.#failure
+    }
+  }
+
+  /** [DF21] */
+  #markingStaleBlocks(request: WriterRequest): WriterResponse {
+    try {
+      return this.#execute(request)
+    } catch (error) {
+      if (error instanceof StaleBlocks)
+        writeMarker(this.#options.path, { commits: 0, isComplete: false, hasStaleBlocks: true })
+      throw error
     }
   }
 
   #execute(request: WriterRequest): WriterResponse {
     switch (request.type) {
       case 'write':
-        return this.#write(request.batch, request.mayBuffer)
+        if (request.level >= checksumTableLevel) this.#addChecksumTable()
+        return this.#write(request.batch, request.mayBuffer && request.batch.blocks === undefined)
+      case 'barrier':
+        return {}
+      case 'pin':
+        return this.#pin(request.stream)
+      case 'read':
+        return { chunk: this.#source(request.stream).read(request.offset, request.maxBytes) }
+      case 'verify':
+        return { isScrubbed: this.#source(request.stream).verifyStep() }
+      case 'unpin':
+        this.#streams.get(request.stream)?.database.close()
+        this.#streams.delete(request.stream)
+        return {}
       case 'rollBack':
         this.#takeBuffered()
         this.#connection?.writer.rollBack()
@@ -128,6 +176,37 @@ export class FileWriter {
       case 'close':
         return this.#close(request.isLast)
     }
+  }
+
+  /** [DF32] Between two transactions. */
+  #addChecksumTable(): void {
+    const { database, reader, writer } = this.#connect()
+    if (reader.hasChecksums || database.inTransaction || writer.isImporting) return
+    database.exec(checksumTable)
+    this.#connection = { database, writer: new BlockWriter(database), reader: new BlockReader(database) }
+  }
+
+  #pin(stream: number): WriterResponse {
+    const database = new this.#sqlite(this.#options.path, { readonly: true })
+    try {
+      prepareConnection(database, pageCacheBytes)
+      this.#streams.set(stream, { database, source: new BlockReader(database.exec('BEGIN')).source() })
+      return {}
+    } catch (error) {
+      database.close()
+      throw error
+    }
+  }
+
+  #source(stream: number): BlockSource {
+    const source = this.#streams.get(stream)?.source
+    if (source === undefined) throw new Error('the block stream is closed')
+    return source
+  }
+
+  #closeStreams(): void {
+    for (const { database } of this.#streams.values()) database.close()
+    this.#streams.clear()
   }
 
   #write(batch: PackedBatch, mayBuffer: boolean): WriterResponse {
@@ -185,15 +264,9 @@ export class FileWriter {
 
   #scrub(maxBytes: number): WriterResponse {
     const { database, writer, reader } = this.#connect()
-    try {
-      const isScrubbed = reader.scrub(writer.head, maxBytes)
-      database.pragma('shrink_memory')
-      return { isScrubbed }
-    } catch (error) {
-      if (error instanceof StaleBlocks)
-        writeMarker(this.#options.path, { commits: 0, isComplete: false, hasStaleBlocks: true })
-      throw error
-    }
+    const isScrubbed = reader.scrub(writer.head, maxBytes)
+    database.pragma('shrink_memory')
+    return { isScrubbed }
   }
 
   #close(isLast: boolean): WriterResponse {

@@ -1,7 +1,10 @@
 /** The tests that every implementation of state files must pass. */
 import { describe, expect, it } from 'vitest'
 import { seededRandom } from '../simulation/random.ts'
+import { importedBytes } from './block-stream.ts'
 import {
+  type BlockStream,
+  barrierBatch,
   type HostedStateFiles,
   type PageRequest,
   type StateBatch,
@@ -44,6 +47,36 @@ export function contentsOf(reader: StateReader) {
 function written(files: HostedStateFiles, name: string, batch: StateBatch) {
   return new Promise<void>(resolve => files.write(name, batch, resolve))
 }
+
+/** Repeats a call on a stream of this file until it has a result. */
+export async function loaded<T>(
+  files: HostedStateFiles,
+  name: string,
+  call: () => T | undefined | false,
+): Promise<T> {
+  for (let result = call(); ; result = call()) {
+    if (result) return result
+    await written(files, name, barrierBatch)
+  }
+}
+
+export async function bytesOf(files: HostedStateFiles, name: string, stream: BlockStream, maxBytes = 50_000) {
+  const parts: Uint8Array[] = []
+  for (;;) {
+    const { data, isLast } = await loaded(files, name, () => stream.read(parts.length * maxBytes, maxBytes))
+    parts.push(data)
+    if (isLast) return Buffer.concat(parts)
+  }
+}
+
+function blocksOf(blocks: Uint8Array, commit = true): StateBatch {
+  return { keys: [], values: [], blocks, commit }
+}
+
+/** Small entries, and some that span several chunks. */
+const mixedRows = Object.fromEntries(
+  Array.from({ length: 200 }, (_, at) => [`é${at}`, `${at} `.repeat(at % 50 === 7 ? 100_000 : 50)]),
+)
 
 function started(files: HostedStateFiles) {
   files.reset(error => expect.unreachable(error.message))
@@ -135,6 +168,75 @@ export function stateFilesContract(name: string, make: () => FilesUnderTest): vo
       const after = started(reopen())
       expect(after.names().toSorted()).toEqual(['1', '2'])
       expect([contentsOf(after.open('1')), contentsOf(after.open('2'))]).toEqual([{}, { a: '2' }])
+    })
+
+    it('[DF10] a stream keeps the last submitted commit, and repeats any range', async () => {
+      const files = started(make().files)
+      const file = files.create('1')
+      void written(files, '1', batchOf(mixedRows))
+      void written(files, '1', batchOf({ é1: 'later' }, false))
+      const stream = file.stream()
+      await written(files, '1', batchOf({ é2: undefined }))
+      const bytes = await bytesOf(files, '1', stream)
+      for (const offset of [1_100_000, 3, bytes.length - 9_000, 0, bytes.length - 1, bytes.length + 1]) {
+        const { data, isLast } = await loaded(files, '1', () => stream.read(offset, 9_000))
+        expect(bytes.subarray(offset, offset + 9_000).equals(data)).toBe(true)
+        expect(isLast).toBe(offset + 9_000 >= bytes.length)
+      }
+      await loaded(files, '1', () => stream.verify())
+      files.create('2').writeSync(blocksOf(bytes))
+      expect(contentsOf(files.open('2'))).toEqual(mixedRows)
+      started(files)
+      expect(stream.isClosed).toBe(true)
+    })
+
+    it('[DF11] an import takes any boundaries, and continues after restarts', async () => {
+      const { files: first, reopen } = make()
+      let files = started(first)
+      files.create('1').writeSync(batchOf(mixedRows))
+      const bytes = await bytesOf(files, '1', files.open('1').stream())
+      const random = seededRandom(1)
+      files.create('2')
+      const resumedAt = new Set<number>()
+      for (let offset = 0, step = 1; offset < bytes.length; step++) {
+        const end = offset + random.pick([1, 2, 5, 3_000, 200_000])
+        await written(files, '2', blocksOf(bytes.subarray(offset, end), random.chance(0.5)))
+        offset = end
+        if (step % 10 > 0) continue
+        files = started(step % 20 ? files : reopen())
+        offset = importedBytes(files.open('2')) ?? bytes.length
+        resumedAt.add(offset)
+      }
+      await written(files, '2', batchOf({ z: 'added' }))
+      expect(resumedAt.size).toBeGreaterThan(2)
+      expect(contentsOf(files.open('2'))).toEqual({ ...mixedRows, z: 'added' })
+      expect(importedBytes(files.open('2'))).toBeUndefined()
+      const copy = files.open('2').stream()
+      await loaded(files, '2', () => copy.verify())
+    })
+
+    it('[DF11] an import rejects a stream that is damaged, short, long or of two commits', async () => {
+      const { files } = make()
+      const file = files.create('1')
+      const streams: Buffer[] = []
+      for (const letter of 'ab') {
+        file.writeSync(batchOf({ a: letter.repeat(3_500), b: letter.repeat(3_500) }))
+        streams.push(await bytesOf(files, '1', file.stream()))
+      }
+      const [older, newer] = streams as [Buffer, Buffer]
+      const second = older.indexOf('aaaa') + 3_501
+      const boundary = (at = 0): number => (at >= second - 2 ? at : boundary(at + 4 + older.readUInt32LE(at)))
+      for (const bytes of [
+        Buffer.from(newer).fill(1, 2_000, 2_001),
+        newer.subarray(0, -1),
+        newer.subarray(boundary()),
+        Buffer.concat([newer, newer]),
+        Buffer.concat([older.subarray(0, boundary()), newer.subarray(boundary())]),
+      ]) {
+        expect(() => files.create('2').writeSync({ ...batchOf({ z: '' }), blocks: bytes })).toThrow(
+          StateCorrupt,
+        )
+      }
     })
 
     it('[DF7] a removed file completes no more writes', async () => {

@@ -2,6 +2,7 @@
  * State files: ordered maps from strings to bytes that can exceed memory. The host provides them to an actor: SQLite in
  * production, memory in the simulator. Reads are synchronous, and writes are effects (SPEC.md).
  */
+import type { Activities } from '../budget/activities.ts'
 import { StorageError } from '../storage/storage.ts'
 
 /** Keys are ordered by UTF-16 code units. `from` is included and `to` is excluded, in either direction. */
@@ -34,6 +35,26 @@ export interface StateSnapshot extends StateReader {
   release(): void
 }
 
+export interface BlockChunk {
+  readonly data: Uint8Array
+  readonly isLast: boolean
+}
+
+/**
+ * [DF10] One commit of a file, as bytes that carry their own checksums and digest. The host reads them in the
+ * background. A call without a result is repeated once a write of `barrierBatch` has completed.
+ */
+export interface BlockStream {
+  readonly estimatedBytes: number
+  /** As for a snapshot. */
+  readonly isClosed: boolean
+  /** Exactly `maxBytes`, unless the stream ends. Undefined while the chunk is being read. */
+  read(offset: number, maxBytes: number): BlockChunk | undefined
+  /** True once all blocks match the digest. Each call checks some more. */
+  verify(): boolean
+  release(): void
+}
+
 /** Part of a transaction. A later change of a key wins. Sorted keys are faster. */
 export interface StateBatch {
   readonly keys: readonly string[]
@@ -41,12 +62,23 @@ export interface StateBatch {
   readonly values: readonly (Uint8Array | undefined)[]
   /** Atomically and durably commits this batch and all since the last commit. */
   readonly commit: boolean
+  /** [DF11] The next bytes of a block stream, for a new file. Keys may be written only once it is complete. */
+  readonly blocks?: Uint8Array | undefined
+}
+
+/** Changes nothing, and completes after all earlier reads of the file's block streams. */
+export const barrierBatch: StateBatch = Object.freeze({ keys: [], values: [], commit: false })
+
+export function isBarrier({ keys, commit, blocks }: StateBatch): boolean {
+  return keys.length === 0 && !commit && blocks === undefined
 }
 
 /** A commit becomes visible as a whole, at some time between its last batch and its completion event. */
 export interface StateFile extends StateReader {
   readonly name: string
   snapshot(): StateSnapshot
+  /** Pins the last commit that has been submitted to the host. */
+  stream(): BlockStream
   /** Blocks until the batch is written. For `start`, and for tools that run without a node. */
   writeSync(batch: StateBatch): void
 }
@@ -64,6 +96,8 @@ export interface StateBudget {
 export interface StateFiles {
   /** Always the same object. */
   readonly budget: StateBudget
+  /** The actor's part of the node's budget; see `activitiesOf`. */
+  readonly activities?: Activities | undefined
   names(): readonly string[]
   /** Throws `StateCorrupt` if the file is missing or invalid. */
   open(name: string): StateFile
