@@ -71,7 +71,7 @@ export function exceedsDirtyBudget({ checkpoint, host, files }: ReplicaState, sh
   )
 }
 
-function beginCheckpoint(state: ReplicaState, machine: StateMachine, out: Outbox): void {
+export function beginCheckpoint(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   const { host, unflushed } = state
   const hasChanges = host.applied > 0 && (unflushed.slots > 0 || host.store.dirty > 0)
   if (state.checkpoint !== undefined || !hasChanges || hasUnwritableRow(state)) return
@@ -96,7 +96,7 @@ export function pointerTo(
   { name, id }: FileWriter,
 ): StatePointer {
   const group = machine.groupIn?.(new StoreReader(host.store), place.group)
-  return { name, id, applied: host.applied, ...(group && { group }) }
+  return { name, id, ...positionOf(host), ...(group && { group }) }
 }
 
 export function writeSlice(state: ReplicaState, out: Outbox): void {
