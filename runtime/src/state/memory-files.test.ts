@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { MemoryStateFiles } from './memory-files.ts'
-import { batchOf, stateFilesContract } from './state-files.contract.ts'
+import { batchOf, contentsOf, stateFilesContract } from './state-files.contract.ts'
 import { StateCorrupt } from './state-files.ts'
 
 stateFilesContract('memory', () => {
@@ -22,4 +22,16 @@ it('[DF8] failed reads and writes are reported, and a corrupt file cannot be ope
   files.write('1', batchOf({ a: '1' }), () => reported.push('done'))
   expect(() => files.open('1')).toThrow(StateCorrupt)
   expect(reported).toEqual(['StorageError', 'StateCorrupt', 'StateCorrupt'])
+})
+
+it('[DF10] a dropped write shows in snapshots, and ends a stream with an error', () => {
+  const files = new MemoryStateFiles()
+  const file = files.create('1')
+  file.writeSync(batchOf({ a: 'old' }))
+  files.dropWrites('1', 'a')
+  file.writeSync(batchOf({ a: 'new' }))
+  expect([contentsOf(file), contentsOf(file.snapshot())]).toEqual([{ a: 'new' }, { a: 'old' }])
+  const stream = file.stream()
+  expect(stream.read(0, 4)?.isLast).toBe(false)
+  expect(() => stream.read(4, 100)).toThrow(StateCorrupt)
 })

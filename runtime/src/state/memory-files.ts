@@ -39,6 +39,8 @@ export interface MemoryFileData extends ImportTarget {
   contents: Contents
   uncommitted: readonly StateBatch[]
   corruption: 'latent' | 'detected' | undefined
+  /** The entries whose later writes the disk has dropped. */
+  stale?: StateBatch
 }
 
 interface QueuedWrite {
@@ -132,10 +134,19 @@ export class MemoryStateFiles implements HostedStateFiles {
     this.#file(name).corruption ??= 'latent'
   }
 
+  /**
+   * The disk drops all further writes of an entry. The cache hides this from ordinary reads, but snapshots and streams
+   * return the old value, and only the digest shows that.
+   */
+  dropWrites(name: string, key: string): void {
+    const file = this.#file(name)
+    file.stale ??= { keys: [key], values: [readValue(file.contents, key)], commit: true }
+  }
+
   /** Reports corrupt files that nobody has read yet. */
   scrub(): void {
-    for (const [name, { corruption }] of this.#files) {
-      if (corruption === 'latent') this.#report(name, checksumError(name))
+    for (const [name, { corruption, stale }] of this.#files) {
+      if (corruption === 'latent' || (stale && !corruption)) this.#report(name, checksumError(name))
     }
   }
 
@@ -175,14 +186,15 @@ export class MemoryStateFiles implements HostedStateFiles {
   stream(name: string): BlockStream {
     if (this.#queue.some(write => write.name === name && write.batch.commit))
       this.writeSync(name, barrierBatch)
-    const stream = new MemoryStream(this, name, this.#file(name).contents)
+    const stream = new MemoryStream(this, name, this.#onDisk(name))
+    stream.matchesDigest = this.#file(name).stale === undefined
     this.#snapshots.add(stream)
     return stream
   }
 
   /** For handles. */
   pin(name: string): StateSnapshot {
-    const snapshot = new MemorySnapshot(this, name, this.#file(name).contents)
+    const snapshot = new MemorySnapshot(this, name, this.#onDisk(name))
     this.#snapshots.add(snapshot)
     return snapshot
   }
@@ -190,6 +202,11 @@ export class MemoryStateFiles implements HostedStateFiles {
   /** For handles. */
   unpin(snapshot: StateSnapshot | Pick<BlockStream, 'release'>): void {
     this.#snapshots.delete(snapshot as MemoryPin)
+  }
+
+  #onDisk(name: string): Contents {
+    const { contents, stale } = this.#file(name)
+    return stale ? withBatches(contents, [stale]) : contents
   }
 
   #schedule(): void {
@@ -328,6 +345,7 @@ class MemorySnapshot extends MemoryPin implements StateSnapshot {
 }
 
 class MemoryStream extends MemoryPin implements BlockStream {
+  matchesDigest = true
   /** Whether each requested read has finished. */
   readonly reads = new Map<string, boolean>()
 
@@ -340,12 +358,21 @@ class MemoryStream extends MemoryPin implements BlockStream {
     const request = `${offset}+${maxBytes}`
     if (!this.hasFinished(request)) return undefined
     this.reads.delete(request)
-    return { data: stream.subarray(offset, offset + maxBytes), isLast: offset + maxBytes >= stream.length }
+    const isLast = offset + maxBytes >= stream.length
+    if (isLast) this.checkDigest()
+    return { data: stream.subarray(offset, offset + maxBytes), isLast }
   }
 
   verify(): boolean {
     this.pinned()
-    return this.hasFinished('verify')
+    if (!this.hasFinished('verify')) return false
+    this.checkDigest()
+    return true
+  }
+
+  checkDigest(): void {
+    if (!this.matchesDigest) this.files.corrupt(this.name)
+    this.pinned()
   }
 
   finishReads(): void {
