@@ -52,6 +52,14 @@ groups:
       - alert: NoRoom
         expr: synod_full > 0
         annotations: { summary: "{{ $labels.node }} rejects new data: a node is low on memory or disk" }
+      - alert: PausedForDisk
+        expr: synod_background_paused{resource="disk"} > 0
+        for: 5s
+        annotations: { summary: "background work on {{ $labels.node }} is paused for lack of disk space" }
+      - alert: PausedForMemory
+        expr: synod_background_paused{resource="heap"} > 0
+        for: 5m
+        annotations: { summary: "background work on {{ $labels.node }} is waiting for memory" }
       - alert: NodeSlow
         expr: >
           synod_queue_delay_seconds > 0.05

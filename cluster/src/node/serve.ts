@@ -145,6 +145,7 @@ export function serve(
   const health = new HealthMonitor(() => [
     ...metrics.monitored(running),
     ...admission.metrics(),
+    ...fullness.metrics(),
     ...tlsMetrics(door.tls?.status()),
     ...(application?.metrics() ?? []),
   ])

@@ -56,6 +56,8 @@ const expressions: Record<AlertName, string> = {
   RequestsFailing: 'synod_requests_failing > $T',
   Overloaded: 'rate(synod_admission_refused_total[$W]) > $T',
   NoRoom: 'synod_full > $T',
+  PausedForDisk: 'synod_background_paused{resource="disk"} > $T',
+  PausedForMemory: 'synod_background_paused{resource="heap"} > $T',
   NodeSlow: `synod_queue_delay_seconds > $T and synod_queue_delay_seconds >= ${slowFactor} * scalar(min(synod_queue_delay_seconds))`,
   ReplicaLagging: 'synod_group_lag_seconds > $T',
   SlowDisk: `histogram_quantile(${commitQuantile}, sum by (node, le) (rate(synod_commit_duration_seconds_bucket[$W]))) > $T`,
@@ -107,6 +109,8 @@ const monitored: Record<MonitoredAlert, (value: number, seconds: number) => read
     }),
   ],
   Overloaded: (value, seconds) => [metric('synod_admission_refused_total', value * seconds)],
+  PausedForDisk: value => [metric('synod_background_paused', value, { resource: 'disk' })],
+  PausedForMemory: value => [metric('synod_background_paused', value, { resource: 'heap' })],
   SlowDisk: (value, seconds) => {
     const commits = new Histogram(shortBounds)
     for (let count = 0; count < 10 * seconds; count++) commits.record(count % 50 === 0 ? value * 1_000 : 1)

@@ -37,6 +37,16 @@ const warnings: Readonly<Record<Warning, Describe>> = {
     `${nodes} rejected new sagas or once calls in the last ${IdempotencyKeysRejected.windowSeconds / 60} minutes.`,
     'Raise idempotency.maxKeys.',
   ],
+  PausedForDisk: nodes => [
+    'Background work is paused.',
+    `There is not enough disk space for it on ${nodes}.`,
+    'Free some space or delete data; the work resumes automatically. synod status lists it.',
+  ],
+  PausedForMemory: nodes => [
+    'Background work is waiting for memory.',
+    `The memory budget of ${nodes} has been exhausted for over ${healthRules.PausedForMemory.forSeconds / 60} minutes.`,
+    'Raise --max-old-space-size, or add workers. synod status lists the work.',
+  ],
   Overloaded: nodes => [
     'The cluster is overloaded.',
     `${nodes} repeatedly rejected requests.`,

@@ -13,6 +13,14 @@ export interface NodeProcess extends Partial<ResourceUsage> {
   readonly pid?: number
   readonly uptimeMs?: number
   readonly heap?: { readonly usedBytes: number; readonly limitBytes: number }
+  readonly activities?: readonly Activity[]
+}
+
+interface Activity {
+  readonly name: string
+  readonly owner: string
+  readonly detail: string
+  readonly paused: object | null
 }
 
 export interface NodeHistory {
@@ -32,6 +40,7 @@ interface Status {
   readonly fullness?: {
     readonly heap: NonNullable<NodeProcess['heap']>
     readonly disk: { readonly freeBytes: number }
+    readonly activities?: readonly Activity[]
   }
 }
 
@@ -109,5 +118,6 @@ async function readProcess(
     rssBytes: memoryBytes,
     ...(release !== undefined && { release }),
     ...(fullness && { heap: fullness.heap, freeBytes: fullness.disk.freeBytes }),
+    ...(fullness?.activities && { activities: fullness.activities }),
   }
 }

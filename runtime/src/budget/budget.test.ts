@@ -50,18 +50,21 @@ test('[BG3] work that frees space displaces other work', () => {
   expect(work.reserve('checkpoint', { diskBytes: 110, priority: 'reclaim' })).toBe(true)
 })
 
-test.each(['diskBytes', 'heapBytes'])('[BG4] a paused activity keeps its place for %s while it retries', resource => {
-  const { host, work } = setUp()
-  const all = { [resource]: 100 }
-  work.reserve('first', all)
-  work.progress('first', { done: 1, unit: 'rows' })
-  expect(work.reserve('second', all)).toBe(false)
-  expect(work.reserve('first', all)).toBe(true)
-  work.release('first')
-  expect(work.reserve('first', { [resource]: 1 })).toBe(false)
-  host.nowMs = 5_001
-  expect(work.reserve('first', { [resource]: 1 })).toBe(true)
-})
+test.each(['diskBytes', 'heapBytes'])(
+  '[BG4] a paused activity keeps its place for %s while it retries',
+  resource => {
+    const { host, work } = setUp()
+    const all = { [resource]: 100 }
+    work.reserve('first', all)
+    work.progress('first', { done: 1, unit: 'rows' })
+    expect(work.reserve('second', all)).toBe(false)
+    expect(work.reserve('first', all)).toBe(true)
+    work.release('first')
+    expect(work.reserve('first', { [resource]: 1 })).toBe(false)
+    host.nowMs = 5_001
+    expect(work.reserve('first', { [resource]: 1 })).toBe(true)
+  },
+)
 
 test('[BG4] an activity that exceeds the disk blocks no other', () => {
   const { work } = setUp()

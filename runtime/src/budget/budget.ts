@@ -152,7 +152,8 @@ export class Budget {
   #status({ name, owner, startedMs, need, progress, pause }: Entry): ActivityStatus {
     const nowMs = this.#nowMs()
     const { diskBytes, heapBytes } = pause === undefined ? need : noNeed
-    const paused = pause === undefined ? null : { ...pause.shortage, forMs: Math.round(nowMs - pause.sinceMs) }
+    const paused =
+      pause === undefined ? null : { ...pause.shortage, forMs: Math.round(nowMs - pause.sinceMs) }
     return { name, owner, elapsedMs: Math.round(nowMs - startedMs), diskBytes, heapBytes, progress, paused }
   }
 
@@ -166,7 +167,9 @@ export class Budget {
 }
 
 /** The activities of the actor that has these state files. Under a host without a budget, they never pause. */
-export function activitiesOf(files: { readonly activities?: Activities | undefined } | undefined): Activities {
+export function activitiesOf(
+  files: { readonly activities?: Activities | undefined } | undefined,
+): Activities {
   return files?.activities ?? new Budget().of('')
 }
 

@@ -6,6 +6,7 @@ import { overviewOf } from '../../admin-client/observer.ts'
 import { clusterLine } from '../../config/command.ts'
 import type { ClusterView } from '../../launcher/http.ts'
 import type { StuckSaga } from '../../node/admin/admin.ts'
+import { activityTitle } from '../../node/fullness/activity-text.ts'
 import type { FullnessStatus } from '../../node/fullness/watch.ts'
 import { inMb, ofLimit } from '../../node/fullness/words.ts'
 import type { TlsStatus } from '../../node/metrics/tls-metrics.ts'
@@ -172,6 +173,11 @@ export const status = look<LookOptions & { readonly check?: true }, Seen>({
       ...(seen.backup === null ? [] : [`backup   ${seen.backup}`]),
       ...(dashboard === null ? [] : [`dashboard ${dashboard}`]),
       ...(refusal === undefined ? [] : [`full     writes that add data are rejected: ${refusal}`]),
+      ...Object.entries(fullness).flatMap(([id, { activities = [] }]) =>
+        activities.map(activity =>
+          printable(`work     ${id}: ${activityTitle(activity)}: ${activity.detail}`),
+        ),
+      ),
       ...(seen.canRollBack
         ? [`upgrade  not finalized; see: ${clusterLine('upgrade', ...sameCluster(options))}`]
         : []),

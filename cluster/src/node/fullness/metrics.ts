@@ -1,5 +1,6 @@
 /** The metrics about how full a node is, for `/metrics`. */
-import { counter, gauge, type Metric } from '../metrics/metric.ts'
+import type { ActivityStatus } from '@synod/runtime/protocol'
+import { counter, gauge, type Metric, type Sample } from '../metrics/metric.ts'
 import type { Fullness } from './judgement.ts'
 
 export function fullnessMetrics(
@@ -26,5 +27,30 @@ export function fullnessMetrics(
     ),
     gauge('synod_full', '1 while requests that would store more data are rejected, else 0', refuses ? 1 : 0),
     counter('synod_full_refused_total', 'Requests rejected for lack of memory or disk space', refused),
+  ]
+}
+
+export function activityMetrics(all: readonly ActivityStatus[]): readonly Metric[] {
+  const byResource = (amountOf: (activity: ActivityStatus, resource: 'disk' | 'heap') => number): Sample[] =>
+    (['disk', 'heap'] as const).map(resource => ({
+      labels: { resource },
+      value: all.reduce((sum, activity) => sum + amountOf(activity, resource), 0),
+    }))
+  return [
+    gauge(
+      'synod_background_running',
+      'Running background activities',
+      all.filter(({ paused }) => paused === null).length,
+    ),
+    gauge(
+      'synod_background_paused',
+      'Background activities that wait for the resource',
+      byResource(({ paused }, resource) => Number(paused?.lacks === resource)),
+    ),
+    gauge(
+      'synod_background_reserved_bytes',
+      'Bytes reserved by background activities',
+      byResource((activity, resource) => activity[`${resource}Bytes`]),
+    ),
   ]
 }

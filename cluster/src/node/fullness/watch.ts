@@ -3,11 +3,13 @@
  */
 import { frontDoor, type GroupConfig, type GroupFigures } from '@synod/actors'
 import type { RunningNode, StoreSpace } from '@synod/runtime/host'
-import { address, Budget, heapShares, type Figures, type NodeId } from '@synod/runtime/protocol'
+import { address, Budget, type Figures, heapShares, type NodeId } from '@synod/runtime/protocol'
 import type { ClusterLevel } from '../level/level.ts'
 import type { EventRing } from '../log/event-ring.ts'
 import type { Log } from '../log/log.ts'
 import type { Metric } from '../metrics/metric.ts'
+import { ActivityLog } from './activity-log.ts'
+import { type DescribedActivity, listedActivities } from './activity-text.ts'
 import { DiskGauge, noData } from './disk-gauge.ts'
 import { type ClientRequest, leaves, leftBy, rowsOfBatch } from './growth.ts'
 import { HeapGauge } from './heap-gauge.ts'
@@ -20,7 +22,7 @@ import {
   residentHeap,
   verdictOn,
 } from './judgement.ts'
-import { fullnessMetrics } from './metrics.ts'
+import { activityMetrics, fullnessMetrics } from './metrics.ts'
 import { type Answered, question, teller } from './teller.ts'
 import { noRoomForBatch, refusal } from './words.ts'
 
@@ -50,6 +52,8 @@ type Running = Pick<RunningNode, 'request' | 'tell' | 'turn' | 'space' | 'kernel
 export interface FullnessStatus extends Fullness {
   /** The reason why requests that would store more data are refused, or null if they are not. */
   readonly refusal: string | null
+  /** Missing before 0.4.0. */
+  readonly activities?: readonly DescribedActivity[]
 }
 
 export class FullnessWatch {
@@ -66,7 +70,12 @@ export class FullnessWatch {
       return freeBytes - (priority === 'reclaim' ? 0 : untouchedBytes)
     },
     nowMs: () => performance.now(),
+    onProgress: activity => this.#activityLog.observe(activity),
+    onEnd: (activity, failure) => this.#activityLog.onEnd(activity, failure),
   })
+  readonly #activityLog: ActivityLog
+  /** It also runs while the node recovers. */
+  readonly #activityTimer: NodeJS.Timeout
   readonly #watched: WatchedNode
   readonly #heap = new HeapGauge(() => totalOf(this.#figures(), 'cacheBytes', 'dirtyBytes'))
   readonly #disk: DiskGauge
@@ -93,6 +102,10 @@ export class FullnessWatch {
       refuses: refusesNone,
       lacks: null,
     }
+    this.#activityLog = new ActivityLog(watched.log)
+    this.#activityTimer = setInterval(() => {
+      for (const activity of this.budget.activities()) this.#activityLog.observe(activity)
+    }, everyMs).unref()
   }
 
   /** Call it once the data is loaded. */
@@ -104,6 +117,7 @@ export class FullnessWatch {
 
   stop(): void {
     clearInterval(this.#timer)
+    clearInterval(this.#activityTimer)
     this.#heap.stop()
   }
 
@@ -126,11 +140,18 @@ export class FullnessWatch {
   }
 
   told(): FullnessStatus {
-    return { ...this.#own, refusal: this.#refusal ?? null }
+    return {
+      ...this.#own,
+      refusal: this.#refusal ?? null,
+      activities: listedActivities(this.budget.activities()),
+    }
   }
 
   metrics(): readonly Metric[] {
-    return fullnessMetrics(this.#own, this.#refusal !== undefined, this.#refused)
+    return [
+      ...fullnessMetrics(this.#own, this.#refusal !== undefined, this.#refused),
+      ...activityMetrics(this.budget.activities()),
+    ]
   }
 
   #look(running: Running): void {

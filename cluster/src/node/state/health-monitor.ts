@@ -28,6 +28,8 @@ interface Query {
 const expressions = {
   LeadersChangeOften: ({ read, range }) => increase(range(read('synod_group_leader_changes_total', 'group'))),
   Overloaded: ({ read, range }) => increase(range(read('synod_admission_refused_total'))),
+  PausedForDisk: ({ read }) => read('synod_background_paused', undefined, { resource: 'disk' }),
+  PausedForMemory: ({ read }) => read('synod_background_paused', undefined, { resource: 'heap' }),
   SlowDisk: ({ read, range }) => quantileBound(increase(range(read('synod_commit_duration_seconds', 'le')))),
   ActorFailed: ({ read, range }) => increase(range(read('synod_actor_failures_total'))),
   ClockOff: ({ read }) => mapped(read('synod_link_clock_offset_seconds', 'peer'), Math.abs),

@@ -24,6 +24,8 @@ export const healthRules = {
   RequestsFailing: { threshold: 0, forSeconds: 60 },
   Overloaded: { threshold: 0, forSeconds: 60, windowSeconds: 60 },
   NoRoom: { threshold: 0, forSeconds: 0 },
+  PausedForDisk: { threshold: 0, forSeconds: 5 },
+  PausedForMemory: { threshold: 0, forSeconds: 300 },
   NodeSlow: { threshold: 0.05, forSeconds: 60 },
   ReplicaLagging: { threshold: 2, forSeconds: 60 },
   SlowDisk: { threshold: 0.1, forSeconds: 300, windowSeconds: 60 },

@@ -15,6 +15,7 @@ import { Seen } from '../../parts/seen.tsx'
 import { Sign } from '../../parts/sign.tsx'
 import { nodeItems } from '../live/map/items.ts'
 import { Condition, othersIn } from '../live/map/node-box.tsx'
+import { Activities } from './activities.tsx'
 import { bytesText, dateTimeText, percentText, unknown, uptimeText } from './format.ts'
 import { History } from './history.tsx'
 import { Links, type NodeProps, Replicas } from './replication.tsx'
@@ -48,6 +49,7 @@ export function NodePage(props: NodeProps): ReactNode {
         ) : (
           <LiveOnly title="Version and uptime are shown only for the present." />
         )}
+        {isLive && <Activities nodes={[{ id, ...processes.value?.[id] }]} />}
       </section>
       <History node={id} />
       <div className="grid grid-cols-1 gap-x-10 gap-y-5 min-[900px]:grid-cols-2">

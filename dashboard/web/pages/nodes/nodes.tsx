@@ -10,6 +10,7 @@ import { Problem } from '../../parts/panel.tsx'
 import { Seen } from '../../parts/seen.tsx'
 import { type Column, Table } from '../../parts/table.tsx'
 import { Placement } from '../live/map/placement.tsx'
+import { Activities } from './activities.tsx'
 import { bytesText, percentText, unknown, uptimeText } from './format.ts'
 import { NodePage, NodeState } from './node.tsx'
 import { NodeLink } from './replication.tsx'
@@ -73,6 +74,7 @@ function NodeList({ overview }: { readonly overview: Overview }): ReactNode {
       <Seen news={news} reading="Loading resource usage">
         {() => <Table label="Nodes" columns={columns} sections={[{ rows }]} idOf={({ id }) => id} />}
       </Seen>
+      <Activities nodes={rows} />
       <h2 className="mt-8 mb-2 font-semibold">Replica placement</h2>
       <Placement overview={overview} />
     </>
