@@ -155,8 +155,8 @@ export async function untilFine(
     `the cluster is healthy ${when}`,
     async () => {
       overview = await overviewOf(found)
-      // Failing backups and alerts do not make a restart unsafe, and a restart may be their remedy.
-      const { backup: _backup, alerts: _alerts, verdict, ...availability } = overview
+      // Failing backups, alerts and checks do not make a restart unsafe, and a restart may be their remedy.
+      const { backup: _backup, alerts: _alerts, proof: _proof, verdict, ...availability } = overview
       return (
         verdict.level === 'fine' || verdictOf(withoutReadReplicas(availability, restarted)).level === 'fine'
       )

@@ -134,6 +134,8 @@ export interface Learned {
   readonly isBootstrapping?: boolean
   /** The cluster ID that this node proposed during bootstrap (LV8). Only `keptMap` returns it. */
   readonly proposedId?: string
+  /** The unresolved mismatch between replicas (VF13). Only `keptMap` returns it. */
+  readonly mismatch?: { readonly id: string; readonly detail: string; readonly sinceMs: number }
   readonly held?: number
   readonly written?: number
   /** The latest map, once the cluster has another than its first one. */

@@ -5,6 +5,7 @@
 
 import type { NodeNow } from '../node/state/node-now.ts'
 import type { Finding } from '../verify/finding.ts'
+import { recordComparison, type Send } from '../verify/mismatch.ts'
 import type { Download } from '../verify/online.ts'
 import type { Cluster } from '../verify/snapshot.ts'
 import type { Verification, VerifyOptions } from '../verify/verify.ts'
@@ -15,6 +16,8 @@ import { Rest } from './rest.ts'
 
 export interface Verifier {
   get(url: string, timeoutMs: number): Promise<unknown>
+  /** [VF13] Without it, results are not recorded on the nodes. */
+  readonly recording?: { readonly send: Send; warn(message: string): void }
   /** `verifyCluster`. It is loaded with the first proof. */
   readonly verify?: (cluster: Cluster, options: VerifyOptions) => Promise<Verification>
   /** Without it, money and goods are checked only in an idle cluster. */
@@ -49,13 +52,17 @@ export class Proof {
   /** Since when changes have waited for the full check of an idle cluster. */
   #uncheckedSince: number | undefined
   #isRunning = false
+  /** The nodes that had a recorded mismatch when they last responded. */
+  #recordedOn: readonly string[] = []
 
   constructor(verifier: Verifier) {
     this.#verifier = verifier
   }
 
   get hasFailed(): boolean {
-    return this.#difference !== undefined || this.#view.violatedMs !== undefined
+    return (
+      this.#recordedOn.length > 0 || this.#difference !== undefined || this.#view.violatedMs !== undefined
+    )
   }
 
   /** [OV32] `poll` must lead to a call of `look`. */
@@ -74,7 +81,8 @@ export class Proof {
   /** Takes what the nodes have just told, and returns what is known by now. */
   look(nodes: readonly NodeTold[]): ProofView {
     const answers = nodes.flatMap(({ now }) => (now === undefined ? [] : [now]))
-    this.#compare(answers)
+    this.#compare(nodes, answers)
+    this.#followRecords(nodes)
     this.#rest.look(answers)
     if (answers.length > 0) this.#startIfDue(nodes)
     const unchecked = this.#view.atMs === undefined ? 0 : this.#rest.commands - this.#provedCommands
@@ -92,6 +100,9 @@ export class Proof {
     if (this.#isRunning) return
     if (this.#proved === this.#happened) {
       this.#uncheckedSince = undefined
+      // A replica can rebuild its file without a command or a restart.
+      if (this.#recordedOn.length > 0 && now >= Math.max(this.#nextAt, this.#nextOnlineAt))
+        void this.#checkOnline(nodes)
       return
     }
     this.#uncheckedSince ??= now
@@ -107,7 +118,9 @@ export class Proof {
     try {
       const verify = this.#verifier.verifyOnline ?? (await import('../verify/online.ts')).verifyOnline
       const download = rowsIn(nodes) <= online.maxCutRows ? this.#verifier.download : undefined
-      this.#take(await verify(this.#cluster(nodes), download), true, commands, beganMs)
+      const findings = await verify(this.#cluster(nodes), download)
+      await this.#record(nodes, findings)
+      this.#take(findings, true, commands, beganMs)
     } catch (error) {
       this.#take([{ check: 'replicas', verdict: 'unknown', detail: String(error) }], true, commands)
     }
@@ -115,10 +128,34 @@ export class Proof {
     this.#isRunning = false
   }
 
-  #compare(answers: readonly NodeNow[]): void {
+  /** [VF13] `nodes`: their responses before the check started. */
+  async #record(nodes: readonly NodeTold[], findings: readonly Finding[]): Promise<void> {
+    const { recording } = this.#verifier
+    if (recording === undefined) return
+    const checked = nodes.flatMap(({ id, url, now }) =>
+      now ? [{ id, url, mismatchId: now.mismatch?.id }] : [],
+    )
+    for (const warning of await recordComparison(checked, findings, recording.send)) recording.warn(warning)
+  }
+
+  /** [VF13] When another check has cleared the record, this one's results are obsolete. */
+  #followRecords(nodes: readonly NodeTold[]): void {
+    const before = this.#recordedOn
+    this.#recordedOn = nodes
+      .filter(({ id, now }) => (now ? now.mismatch : before.includes(id)))
+      .map(({ id }) => id)
+    if (before.length === 0 || this.#recordedOn.length > 0) return
+    this.#proved = ''
+    const failed = allChecks.filter(check => this.#view.checks[check] === 'violated')
+    if (failed.length === 1 && failed[0] === 'replicas equal') this.#view = { checks: checksOf([]) }
+  }
+
+  #compare(nodes: readonly NodeTold[], answers: readonly NodeNow[]): void {
     const { difference, equal } = compareLogs(answers)
-    if (difference !== undefined) this.#difference ??= { detail: difference, violatedMs: Date.now() }
-    else if (equal === 'all') this.#difference = undefined
+    if (difference !== undefined && this.#difference === undefined) {
+      this.#difference = { detail: difference, violatedMs: Date.now() }
+      void this.#record(nodes, [{ check: 'replicas', verdict: 'violated', detail: difference }])
+    } else if (equal === 'all') this.#difference = undefined
     if (equal !== 'none') this.#view = { ...this.#view, comparedMs: Date.now() }
   }
 
@@ -134,6 +171,7 @@ export class Proof {
       const options = { patienceMs: 0, rows, stillForMs: ledForMs }
       const verify = this.#verifier.verify ?? (await import('../verify/verify.ts')).verifyCluster
       const found = await verify(this.#cluster(nodes, moves), options)
+      await this.#record(nodes, found.findings)
       if (found.verdict !== 'unknown' || this.#rest.moves === moves)
         this.#take(found.findings, rows, commands)
       if (found.verdict !== 'unknown') this.#proved = happened

@@ -8,6 +8,8 @@ export interface Finding {
   readonly detail: string
   /** The counterexample, or the evidence for the proof. */
   readonly evidence?: unknown
+  /** Of `replicas`: their states were not compared. */
+  readonly logsOnly?: true
   /** Of `conservation`: each measure of which something has come in. */
   readonly measures?: Readonly<Record<string, CheckVerdict>>
 }

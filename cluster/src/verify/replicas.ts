@@ -13,12 +13,9 @@ const check = 'replicas'
 
 export function checkReplicas(groups: readonly GroupView[]): Finding {
   const views = groups.map(withReadReplicas)
-  const doubts = silence(views)
-  for (const view of views) {
-    const different = findDifference(view)
-    if (different !== undefined) return different
-    doubts.push(...doubtsOf(view))
-  }
+  const different = findDifferences(views)
+  if (different !== undefined) return different
+  const doubts = [...silence(views), ...views.flatMap(doubtsOf)]
   if (doubts.length > 0) return { check, verdict: 'unknown', detail: doubts.join('; ') }
   const members = views.reduce((sum, { audits }) => sum + audits.length, 0)
   return {
@@ -66,12 +63,23 @@ async function auditAtCommonSlot(
 
 /** [VF9] The fallback for a busy cluster whose states cannot be compared. */
 export function checkLogs(views: readonly GroupView[]): Finding {
-  const different = views.flatMap(view => findDifference(view) ?? [])[0]
+  const different = findDifferences(views)
   if (different !== undefined) return different
   const doubts = silence(views)
   if (doubts.length > 0) return { check, verdict: 'unknown', detail: doubts.join('; ') }
   const members = views.reduce((sum, { audits }) => sum + audits.length, 0)
-  return { check, verdict: 'ok', detail: `${views.length} groups, ${members} replicas: equal logs` }
+  return {
+    check,
+    verdict: 'ok',
+    detail: `${views.length} groups, ${members} replicas: equal logs`,
+    logsOnly: true,
+  }
+}
+
+/** [VF14] Names every group, because a node can be wrong in one and hold the only correct copy of another. */
+function findDifferences(views: readonly GroupView[]): Finding | undefined {
+  const all = views.flatMap(view => findDifference(view) ?? [])
+  return all[0] && { ...all[0], detail: all.map(({ detail }) => detail).join('; ') }
 }
 
 function findDifference(view: GroupView): Finding | undefined {
@@ -89,23 +97,19 @@ function findDifference(view: GroupView): Finding | undefined {
       )
     }
     if (left.applied === right.applied && areDifferent(left.stateHash, right.stateHash)) {
-      const text = `their states differ after the same slot ${left.applied}${outliersText(view, left.applied)}`
+      const text = `their states differ after the same slot ${left.applied} (${variantsText(view, left.applied)})`
       return differ(group, left, right, text, stateOf(left), stateOf(right))
     }
   }
   return undefined
 }
 
-/** Tells the operator which replica to replace. Empty if no majority of the members agrees. */
-function outliersText({ members, audits }: GroupView, slot: number): string {
+/** [VF14] Which replicas agree with each other. That does not show which of them are correct. */
+function variantsText({ audits }: GroupView, slot: number): string {
   const hashed = audits.filter(({ applied, stateHash }) => applied === slot && stateHash !== null)
-  const alike = [...Map.groupBy(hashed, ({ stateHash }) => stateHash).values()]
-  const majority = alike.find(
-    equal => 2 * equal.filter(({ node }) => members.includes(node)).length > members.length,
-  )
-  if (majority === undefined) return ''
-  const nodes = hashed.filter(audit => !majority.includes(audit)).map(({ node }) => node)
-  return `; ${nodes.join(' and ')} ${nodes.length === 1 ? 'differs' : 'differ'} from the majority`
+  const variants = [...Map.groupBy(hashed, ({ stateHash }) => stateHash).values()]
+  const nodes = variants.map(equal => equal.map(({ node }) => node).join(' and '))
+  return `one state on ${nodes.join(', another on ')}`
 }
 
 function areDifferent(left: string | null, right: string | null): boolean {

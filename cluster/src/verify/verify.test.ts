@@ -52,12 +52,17 @@ test('[VF1] states that differ after the same slot are a violation', () => {
 })
 
 test.each([
-  ['baa', /slot 7; n1 differs from the majority$/],
-  ['aabac', /slot 7; n3 and n5 differ from the majority$/],
-  ['abc', /slot 7$/],
-])('[VF1] the replicas that differ from a majority are named (%s)', (hashes, detail) => {
+  ['baa', /slot 7 \(one state on n1, another on n2 and n3\)$/],
+  ['aabac', /\(one state on n1 and n2 and n4, another on n3, another on n5\)$/],
+])('[VF14] the replicas that agree are named, and none is blamed (%s)', (hashes, detail) => {
   const audits = [...hashes].map((stateHash, at) => member(`n${at + 1}`, { stateHash }))
   expect(checkReplicas([view(audits, { members: audits.map(({ node }) => node) })]).detail).toMatch(detail)
+})
+
+test('[VF14] every group with a mismatch is named', () => {
+  const audits = [member('n1'), member('n2', { stateHash: 'other' })]
+  const views = ['a.0', 'b.0'].map(group => view(audits, { group }))
+  expect(checkReplicas(views).detail).toMatch(/^group a.0 .*; group b.0 /)
 })
 
 test('[VF11] a node of an earlier release, which blocks while it hashes, is asked only once', async () => {
@@ -342,7 +347,7 @@ test('[VF1] a read replica is compared with the voters', () => {
   const readReplicas = { audits: [member('n4', { stateHash: 'bb' })], silent: [] }
   expect(checkReplicas([view(voters, { readReplicas })])).toMatchObject({
     verdict: 'violated',
-    detail: expect.stringContaining('n4 differs from the majority'),
+    detail: expect.stringContaining('another on n4'),
   })
 })
 

@@ -89,10 +89,9 @@ async function lookUnderTraffic(
 ): Promise<Finding[]> {
   const map = await shardMap(cluster)
   const states = await compareStates(cluster, map)
-  return [
-    states.verdict === 'unknown' ? checkLogs(await lookAtLogs(cluster, map)) : states,
-    ...(await judgeCut()),
-  ]
+  const replicas = states.verdict === 'unknown' ? checkLogs(await lookAtLogs(cluster, map)) : states
+  // A backup of a corrupt replica can fail, which must not hide the mismatch.
+  return replicas.verdict === 'violated' ? [replicas] : [replicas, ...(await judgeCut())]
 }
 
 async function look(

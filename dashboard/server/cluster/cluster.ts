@@ -7,6 +7,8 @@ import { type AnswerOrProblem, askNode, getJson } from './ask-node.ts'
 import { askLauncher } from './launcher.ts'
 import { Nodes } from './nodes.ts'
 
+const recordTimeoutMs = 10_000
+
 export class Cluster {
   /** The URL of the launcher's API. */
   readonly launcher: string | undefined
@@ -18,6 +20,8 @@ export class Cluster {
   readonly #nodes: Nodes
   readonly #observer: ClusterObserver
   readonly #proof: Proof | undefined
+  #onCheckError: ((error: Error) => void) | undefined
+  #hasReachedNode = false
 
   constructor(
     { launcher, nodes }: Pick<DashboardSettings, 'launcher' | 'nodes'>,
@@ -32,7 +36,15 @@ export class Cluster {
     const get = (url: string, timeoutMs: number) => getJson(url, adminToken, timeoutMs)
     const download = (url: string, signal: AbortSignal): Promise<Response> =>
       fetch(url, { headers: { Authorization: `Bearer ${adminToken}` }, signal })
-    this.#proof = saved === undefined ? new Proof({ get, download }) : undefined
+    const send = (method: string, url: string, body?: object): Promise<Response> =>
+      fetch(url, {
+        method,
+        headers: { Authorization: `Bearer ${adminToken}`, 'Content-Type': 'application/json' },
+        body: body === undefined ? null : JSON.stringify(body),
+        signal: AbortSignal.timeout(recordTimeoutMs),
+      })
+    const recording = { send, warn: (message: string): void => this.#onCheckError?.(new Error(message)) }
+    this.#proof = saved === undefined ? new Proof({ get, download, recording }) : undefined
     this.#observer = new ClusterObserver({ nodes, launcher, get, ...(this.#proof && { proof: this.#proof }) })
   }
 
@@ -54,11 +66,16 @@ export class Cluster {
 
   /** [OV30] The failed consistency check, if any. Reading it keeps the checks running, so that a repair clears it. */
   async failedCheck(): Promise<ProofView | undefined> {
-    return this.#proof?.hasFailed === true ? (await this.overview()).proof : undefined
+    // [VF13] The nodes may have recorded a mismatch before this process started.
+    if (this.#proof === undefined || (this.#hasReachedNode && !this.#proof.hasFailed)) return undefined
+    const { nodes, proof } = await this.overview()
+    this.#hasReachedNode ||= Object.values(nodes).some(({ state }) => state === 'ready')
+    return proof
   }
 
   /** [OV32] Runs until the process exits. */
   startUnattendedChecks(onError: (error: Error) => void): void {
+    this.#onCheckError = onError
     void this.#proof?.runUnattended(() => this.overview(), onError)
   }
 

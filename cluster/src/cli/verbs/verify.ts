@@ -1,18 +1,22 @@
 /** `cluster verify`: proves from the data and from histories that nothing was lost. */
 import { resolve } from 'node:path'
+import { askAll } from '../../admin-client/ask-nodes.ts'
 import {
   type FoundCluster,
   findCluster,
   getJson,
+  request,
   type WhereOptions,
   whereOptions,
 } from '../../admin-client/find-cluster.ts'
 import { atHelp } from '../../admin-client/paths.ts'
 import { momentText } from '../../backup/moment-time.ts'
+import type { NodeNow } from '../../node/state/node-now.ts'
 import { codeOf, exitCode, Failure } from '../../process/failure.ts'
 import { BadHistory } from '../../verify/checkers/history.ts'
 import { type CheckVerdict, type Finding, worst } from '../../verify/finding.ts'
 import { verifyHistory } from '../../verify/history-file.ts'
+import { mismatchRemedy, recordComparison, type Send } from '../../verify/mismatch.ts'
 import { verifyCluster } from '../../verify/verify.ts'
 import { moment, within } from '../arguments.ts'
 import { colour, duration, errorColour, print, printable, printError, printJson } from '../output.ts'
@@ -113,7 +117,11 @@ async function ofBackup(path: string, { at, timeline }: Options): Promise<Judged
 async function data(options: Options): Promise<Judged> {
   const found = await findCluster(options)
   const { nodes, token } = found
-  return verifyCluster(
+  const before = (await askAll<NodeNow>(found, '/now')).map(node => ({
+    ...node,
+    mismatchId: 'answer' in node ? node.answer.mismatch?.id : undefined,
+  }))
+  const result = await verifyCluster(
     { nodes, get: (url, withinMs) => getJson(url, token, withinMs) },
     {
       patienceMs: options.wait * 1_000,
@@ -124,6 +132,10 @@ async function data(options: Options): Promise<Judged> {
       },
     },
   )
+  const send: Send = (method, url, body) => request(url, { method, body, token })
+  for (const warning of await recordComparison(before, result.findings, send))
+    printError(`warning: ${warning}`)
+  return result
 }
 
 async function judgeCut(found: FoundCluster): Promise<readonly Finding[]> {
@@ -164,5 +176,7 @@ function report(findings: readonly Finding[], verdict: CheckVerdict, tookMs: num
   )
   const counterexample = findings.find(finding => finding.verdict === 'violated')?.evidence
   const shown = counterexample === undefined ? [] : ['', JSON.stringify(counterexample, null, 2)]
+  if (findings.some(one => one.check === 'replicas' && one.verdict === 'violated'))
+    shown.push('', mismatchRemedy)
   return [...lines, ...shown, '', `${paint[verdict](said[verdict])} in ${duration(tookMs)}`].join('\n')
 }

@@ -21,6 +21,8 @@ const viewSchema = z.object({
   at: addressSchema,
   /** The receiver's address, as the sender knows it. */
   receiverAt: addressSchema.optional(),
+  /** See `DiscoveryPorts`. */
+  later: z.array(z.string()).readonly().optional(),
   epoch: z.int(),
   /** Only for a receiver that has reported a lower epoch. */
   map: z.custom<ShardMap>().optional(),
@@ -32,6 +34,8 @@ export type DiscoveryNode = Pick<RunningNode, 'exchange' | 'isDuplicate' | 'link
 
 export interface DiscoveryPorts {
   readonly self: Member
+  /** [ME19] The names under `later` in this node's configuration, unless a launcher maintains it. */
+  readonly later?: readonly string[] | undefined
   readonly present: Pick<PresentMap, 'now' | 'nodes' | 'configured' | 'adopt'>
   readonly agreement: Agreement
   clusterId(): ClusterId | undefined
@@ -60,6 +64,7 @@ export class Discovery {
   /** Peers that have received the address of this process. */
   readonly #informed = new Set<string>()
   readonly #claims = new Map<string, AddressClaim>()
+  readonly #laterByPeer = new Map<string, View['later']>()
   #hasAskedConfigured = false
   #hasReportedForeign = false
   #discovered: ClusterId | undefined
@@ -73,6 +78,11 @@ export class Discovery {
   /** The stored id, or else that of the cluster whose map this node has adopted. */
   get clusterId(): ClusterId | undefined {
     return this.#ports.clusterId() ?? this.#discovered
+  }
+
+  /** [ME19] The `later` of a node, as of the last exchange with it. */
+  laterOf(node: string): readonly string[] | undefined {
+    return node === this.#ports.self.id ? this.#ports.later : this.#laterByPeer.get(node)
   }
 
   async begin(node: DiscoveryNode): Promise<void> {
@@ -91,7 +101,7 @@ export class Discovery {
     if (node === undefined) return
     const { present, self } = this.#ports
     const known = present.nodes()
-    for (const peers of [this.#claims, this.#informed])
+    for (const peers of [this.#claims, this.#informed, this.#laterByPeer])
       for (const id of peers.keys()) if (!known.some(member => member.id === id)) peers.delete(id)
     const isLinked = (id: string): boolean =>
       node.links().some(link => link.peer === id && link.state === 'connected')
@@ -154,6 +164,7 @@ export class Discovery {
       cluster: this.clusterId,
       at: addressOf(self),
       receiverAt: receiver && addressOf(receiver),
+      later: this.#ports.later,
       epoch: map.epoch,
       map: peerEpoch < map.epoch ? map : undefined,
     } satisfies View)
@@ -176,6 +187,7 @@ export class Discovery {
       present.adopt(map)
     }
     if (peer === self.id) return view
+    this.#laterByPeer.set(peer, view.later)
     if (receiverAt !== undefined && !isSameAddress(receiverAt, self))
       this.#registered = { id: self.id, ...receiverAt }
     const isNewProcess = this.#claims.get(peer)?.process !== process

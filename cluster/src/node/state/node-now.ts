@@ -40,10 +40,28 @@ export interface NodeNow {
   readonly links: Readonly<Record<string, LinkNow>>
   /** The health rules whose condition holds on this node. Absent before 0.3.0. */
   readonly alerts?: readonly ActiveAlert[]
+  readonly mismatch?: Mismatch | undefined
+  readonly unlisted?: UnlistedNow | undefined
   /** For how long the queueing delay has been above `slowWaitMs`. */
   readonly slowForMs?: number
   /** The figures of the last second, by section (recording/NOTES.md). */
   readonly second: Readonly<Record<string, Readonly<Record<string, Json>>>>
+}
+
+/** [VF13] A consistency check has found different replicas, and none has found them equal since. */
+export interface Mismatch {
+  /** Changes with each report. */
+  readonly id: string
+  readonly detail: string
+  /** The Unix time of the first report. */
+  readonly sinceMs: number
+}
+
+/** [ME19] The only founding member can create a second cluster, because its configuration omits `members`. */
+export interface UnlistedNow {
+  readonly founder: string
+  readonly members: readonly string[]
+  readonly remedy: string
 }
 
 export interface KnownNode {

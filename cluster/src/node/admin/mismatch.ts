@@ -1,0 +1,22 @@
+/** `/admin/mismatch`: consistency checks report and clear a mismatch between replicas (../../verify/SPEC.md, VF13). */
+import { Hono } from 'hono'
+import { z } from 'zod'
+import { jsonBody } from '../edge/body.ts'
+import { parse } from '../edge/parse.ts'
+import { problem } from '../edge/problem.ts'
+import type { MismatchRecord } from '../state/mismatch-record.ts'
+
+const schema = z.object({ detail: z.string().min(1) })
+
+export function mismatchRoutes(record: Pick<MismatchRecord, 'set' | 'clear'>): Hono {
+  return new Hono()
+    .put('/', async c => {
+      record.set(parse(schema, await jsonBody(c)).detail)
+      return c.body(null, 204)
+    })
+    .delete('/:id', c =>
+      record.clear(c.req.param('id'))
+        ? c.body(null, 204)
+        : problem(c, 409, 'refused', 'another check has reported a mismatch since; run verify again'),
+    )
+}

@@ -1,0 +1,24 @@
+/** The health status of a cluster whose founder can create a second one (../node/members/SPEC.md, ME19). */
+import type { NodeNow, UnlistedNow } from '../node/state/node-now.ts'
+import { listed } from '../recording/words.ts'
+import type { Verdict } from './overview.ts'
+
+type WithUnlisted = { readonly unlisted?: UnlistedNow }
+
+export function unlistedOf(answers: readonly NodeNow[]): WithUnlisted {
+  const [unlisted] = answers.flatMap(answer => answer.unlisted ?? [])
+  return unlisted === undefined ? {} : { unlisted }
+}
+
+export function unlistedMembers({ unlisted }: WithUnlisted): Verdict | undefined {
+  if (unlisted === undefined) return undefined
+  const { founder, members, remedy } = unlisted
+  return {
+    trouble: 'alert',
+    level: 'warn',
+    headline: `${founder} can create a second cluster.`,
+    reason: `Its configuration does not list ${listed(members)}, which risks a split brain after a disk loss.`,
+    requests: remedy,
+    wayOut: [],
+  }
+}
