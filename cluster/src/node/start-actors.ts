@@ -158,7 +158,7 @@ export async function startActors(
       bootstrap.initialize(store) ??
       awaitedPeerWithData(folder, store),
     openStorage: () => {
-      storage = openStore(config, log, { state: { heapBytes: oldLimitBytes() } })
+      storage = openStore(config, log, { state: { heapBytes: oldLimitBytes(), budget: fullness.budget } })
       return storage
     },
     asked: () => present.asked,
