@@ -35,6 +35,41 @@ export function detached(value: unknown): Detached {
   return { value: decode(Uint8Array.prototype.slice.call(encoded)), bytes: 400 + 4 * encoded.length }
 }
 
+/** The estimate of `detached` for a JSON value, without the copy. */
+export function heapSizeOf(value: unknown): number {
+  if (typeof value === 'string') return stringBytes(value)
+  if (typeof value === 'number') return (value | 0) === value ? 0 : 16
+  if (typeof value !== 'object' || value === null) return 0
+  let bytes = 0
+  if (Array.isArray(value)) {
+    for (const item of value) bytes += heapSizeOf(item)
+    return bytes + arrayBytes(value.length)
+  }
+  let count = 0
+  for (const name in value) {
+    bytes += nameBytes(name) + heapSizeOf((value as Record<string, unknown>)[name])
+    count++
+  }
+  return bytes + objectBytes(count)
+}
+
+function stringBytes(text: string): number {
+  return text.length < minSliceLength ? 32 : 56 + (twoByteUnit.test(text) ? 2 : 1) * text.length
+}
+
+function arrayBytes(length: number): number {
+  return 48 + 8 * length
+}
+
+/** Not 0 for a probable ID, whose string and hidden class no other row shares. */
+function nameBytes(name: string): number {
+  return name.length > 15 || isDigit(name, name.length - 1) ? 80 + name.length : 0
+}
+
+function objectBytes(fields: number): number {
+  return 48 + fields * (fields > maxFastFields ? 72 : 16)
+}
+
 /** A flat string, which V8 compares faster than a slice. */
 export function detachedName(name: string): string {
   return name.length < minSliceLength ? name : [name.slice(0, 1), name.slice(1)].join('')
@@ -64,18 +99,15 @@ function copyOf(value: unknown, size: Detached, depth: number): unknown {
 function copyOfString(text: string, size: Detached): string | typeof notPlain {
   if (!text.isWellFormed()) return notPlain
   const { length } = text
-  if (length < minSliceLength) {
-    size.bytes += 32
-    return text
-  }
-  size.bytes += 56 + (twoByteUnit.test(text) ? 2 * length : length)
+  size.bytes += stringBytes(text)
+  if (length < minSliceLength) return text
   // Slicing flattens the concatenation into new memory.
   return length > maxSliceLength ? text : ` ${text}`.slice(1)
 }
 
 function copyOfArray(items: readonly unknown[], size: Detached, depth: number): unknown {
   const copy = [...items]
-  size.bytes += 48 + 8 * copy.length
+  size.bytes += arrayBytes(copy.length)
   for (let at = 0; at < copy.length; at++) {
     const item = copyOf(copy[at], size, depth)
     if (item === notPlain) return notPlain
@@ -94,13 +126,12 @@ function copyOfObject(fields: object, size: Detached, depth: number): unknown {
     const field = copyOf(copy[name], size, depth)
     if (field === notPlain) return notPlain
     copy[name] = field
-    // Probably an ID, whose string and hidden class no other row shares.
-    if (name.length > 15 || isDigit(name, name.length - 1)) size.bytes += 80 + name.length
+    size.bytes += nameBytes(name)
     // Integer names come first.
     if (count++ === 0) hasIndexes = isDigit(name, 0)
   }
   if (hasIndexes) makeSparse(copy)
-  size.bytes += 48 + count * (count > maxFastFields ? 72 : 16)
+  size.bytes += objectBytes(count)
   return copy
 }
 
