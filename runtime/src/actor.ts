@@ -66,9 +66,12 @@ export interface Outbox<Message = unknown> {
   readonly level?: number
   /**
    * Delivers at most once, and unordered across peers. A message is lost when the peer is unreachable or full, so
-   * protocols send again.
+   * protocols send again. Give the copies of a possibly large message the same `dedupKey`: the host then drops a copy
+   * while the previous one may still be in transit.
    */
-  send(to: Address, message: Message): void
+  send(to: Address, message: Message, dedupKey?: string | number): void
+  /** Use the function `linkTimeoutMs`. */
+  linkTimeoutMs?(node: NodeId): number
   /** Answers a request. A second reply to the same request is ignored. */
   reply(request: Request, result: unknown): void
   /**
@@ -103,6 +106,14 @@ export interface Outbox<Message = unknown> {
    * stands for a missing value, undefined for one that is too long to be told.
    */
   changed?(transaction: string, key: string, before: Json | undefined, after: Json | undefined): void
+}
+
+/**
+ * For how long the link to `node` can explain a missing message. It grows while data is queued and moving in either
+ * direction, and is about 0 on a fast link or a dead one. Compare it with the time waited whenever a timeout expires.
+ */
+export function linkTimeoutMs(out: Pick<Outbox, 'linkTimeoutMs'>, node: NodeId | undefined): number {
+  return node === undefined ? 0 : (out.linkTimeoutMs?.(node) ?? 0)
 }
 
 /** The size limit of an encoded row. SQLite, as `better-sqlite3` sets it up, takes 512 MiB including the names. */

@@ -283,6 +283,7 @@ const cells: Readonly<Record<string, readonly string[]>> = {
     'runtime/src/address.ts',
     'runtime/src/levels.ts',
     'runtime/src/churn-map.ts',
+    'runtime/src/length.ts',
     'runtime/src/state/state-files.ts',
     'runtime/src/storage/storage.ts',
   ],

@@ -3,13 +3,14 @@
  * drops them because the actor threw. One object serves all events.
  */
 import { assert, type Json, type KeyRange, type Outbox, type Request } from '../actor.ts'
-import type { Address } from '../address.ts'
+import type { Address, NodeId } from '../address.ts'
 import { newestLevel } from '../levels.ts'
 import type { StateEffect } from '../state/state-files.ts'
 import type { Write } from '../storage/storage.ts'
 import type { Cell } from './cell.ts'
 import { deepFreeze } from './freeze.ts'
 import type { KernelPorts } from './ports.ts'
+import { RecentSends, type RecentSendsPorts } from './recent-sends.ts'
 
 export interface Note {
   readonly actor: Address
@@ -26,7 +27,8 @@ export interface TimerChange {
   readonly delayMs: number | undefined
 }
 
-type OutboxPorts = Pick<KernelPorts, 'random' | 'level' | 'recorder' | 'freeze' | 'storage'>
+type OutboxPorts = Pick<KernelPorts, 'random' | 'level' | 'recorder' | 'freeze' | 'storage'> &
+  RecentSendsPorts
 
 const nothing = Object.freeze({})
 
@@ -42,10 +44,12 @@ export class EffectBuffer implements Outbox {
   #cell: Cell | undefined = undefined
   readonly #ports: OutboxPorts
   readonly #freeze: boolean
+  readonly #recentSends: RecentSends
   readonly #recorder: OutboxPorts['recorder']
 
   constructor(ports: OutboxPorts) {
     this.#ports = ports
+    this.#recentSends = new RecentSends(ports)
     this.#freeze = ports.freeze === true
     this.#recorder = ports.recorder
   }
@@ -85,8 +89,14 @@ export class EffectBuffer implements Outbox {
     empty(this.stateEffects)
   }
 
-  send(to: Address, message: unknown): void {
+  linkTimeoutMs(node: NodeId): number {
+    return this.#ports.linkTimeoutMs?.(node) ?? 0
+  }
+
+  send(to: Address, message: unknown, dedupKey?: string | number): void {
     if (this.#cell === undefined) this.#owner()
+    if (dedupKey !== undefined && this.#recentSends.isDuplicate(this.#owner().address, to, message, dedupKey))
+      return
     if (this.#freeze) deepFreeze(message)
     this.sendTo.push(to)
     this.sendMessage.push(message)

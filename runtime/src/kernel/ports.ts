@@ -162,6 +162,8 @@ export interface KernelPorts {
    * writes nothing sends all in one piece.
    */
   transmit(peer: NodeId, envelopes: readonly Envelope[], early: boolean): void
+  /** See `linkTimeoutMs` in ../actor.ts. Missing: links have no delay. */
+  linkTimeoutMs?(peer: NodeId): number
   /** The host's sightings of its peers since the last call. They go into the turn's commit (amnesia rule). */
   sightings?(): ReadonlyMap<NodeId, Sighting> | undefined
   /** There is work, or a nearer timer: the host should run a turn at `nextTurnAt()`. */

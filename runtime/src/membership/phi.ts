@@ -37,6 +37,12 @@ export class PhiAccrual {
     this.#lastSignAt = nowMs
   }
 
+  /** A heartbeat that queued behind data. Its interval says nothing about the next silence. */
+  delayedHeartbeat(nowMs: number): void {
+    this.#lastHeartbeatAt = nowMs
+    this.#lastSignAt = nowMs
+  }
+
   signOfLife(nowMs: number): void {
     if (this.#lastSignAt !== undefined) this.#lastSignAt = nowMs
   }

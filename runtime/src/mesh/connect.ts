@@ -1,6 +1,7 @@
 /** Opens every outgoing connection of the mesh, and names the cause of a TLS failure. */
 import type { IncomingMessage } from 'node:http'
 import type { Agent } from 'node:https'
+import type { Duplex } from 'node:stream'
 import { type ClientOptions, WebSocket } from 'ws'
 import { describeTlsError } from './tls-errors.ts'
 
@@ -12,6 +13,9 @@ export interface Target {
 
 const maxRejectionLength = 2_048
 
+/** The byte stream below each WebSocket. It shows the progress of a frame that is still arriving. */
+export const transports = new WeakMap<WebSocket, Duplex>()
+
 /** `onFailure` is called at most once, before the socket's `close` event. */
 export function connect(
   { url, tlsAgent }: Target,
@@ -22,6 +26,7 @@ export function connect(
     tlsAgent === undefined
       ? new WebSocket(url, options)
       : new WebSocket(url.replace(/^ws:/, 'wss:'), { ...options, agent: tlsAgent })
+  socket.once('upgrade', response => transports.set(socket, response.socket))
   let hasFailed = false
   const fail = (reason: string): void => {
     if (!hasFailed) onFailure(reason)

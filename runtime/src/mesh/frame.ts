@@ -30,7 +30,13 @@ export interface HeartbeatFrame extends Claim {
   readonly stampMs: number
   /** The sender's wall clock, in a pong. Earlier releases do not send it. */
   readonly wallMs?: number
+  /** In a ping. Earlier releases neither send nor read it. */
+  readonly purpose?: PingPurpose
 }
+
+/** `suspicion` is the heartbeat of a node that does not hear its peer. A `probe` follows a large write (MS50). */
+export type PingPurpose = (typeof pingPurposes)[number]
+const pingPurposes = ['heartbeat', 'suspicion', 'probe'] as const
 
 export interface PieceFrame extends Claim, Piece {
   readonly kind: 'piece'
@@ -72,8 +78,9 @@ export function encodeEnvelopes(claim: Claim, envelopes: readonly Envelope[]): U
   return encode(fields)
 }
 
-export function encodePing({ incarnation, turn }: Claim, stampMs: number): Uint8Array {
-  return encode([pingKind, incarnation, turn, stampMs])
+export function encodePing({ incarnation, turn }: Claim, stampMs: number, purpose?: PingPurpose): Uint8Array {
+  const fields = [pingKind, incarnation, turn, stampMs]
+  return encode(purpose === undefined ? fields : [...fields, undefined, pingPurposes.indexOf(purpose)])
 }
 
 export function encodePong({ incarnation, turn }: Claim, stampMs: number, wallMs: number): Uint8Array {
@@ -98,10 +105,12 @@ export function decodeFrame(bytes: Uint8Array, peer: NodeId, self: NodeId): Mesh
       return { kind: 'envelopes', incarnation, turn, envelopes: readEnvelopes(fields, peer, self) }
     case pingKind:
     case pongKind: {
-      const [, , , stampMs, wallMs] = fields
+      const [, , , stampMs, wallMs, purposeIndex] = fields
       if (!isTime(stampMs)) throw new FrameError('no time stamp')
       if (wallMs !== undefined && !isTime(wallMs)) throw new FrameError('no wall clock')
       const heartbeat = { kind: kind === pingKind ? 'ping' : 'pong', incarnation, turn, stampMs } as const
+      const purpose = isCount(purposeIndex) ? pingPurposes[purposeIndex] : undefined
+      if (purpose !== undefined) return { ...heartbeat, purpose }
       return wallMs === undefined ? heartbeat : { ...heartbeat, wallMs }
     }
     case pieceKind: {

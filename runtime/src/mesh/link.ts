@@ -8,6 +8,7 @@ import type { Envelope } from '../kernel/ports.ts'
 import { isLongerThan } from '../length.ts'
 import { position } from '../recorder/layout.ts'
 import { type CloseName, closeCodes, reasonText } from './close-codes.ts'
+import { transports } from './connect.ts'
 import type { Arriving } from './envelope.ts'
 import {
   type Claim,
@@ -17,9 +18,11 @@ import {
   encodePing,
   encodePong,
   type MeshFrame,
+  type PingPurpose,
 } from './frame.ts'
 import { FrameError } from './frame-error.ts'
 import type { Met } from './handshake.ts'
+import { LinkDelay } from './link-delay.ts'
 import type { Lost, MeshLimits, MeshPorts } from './options.ts'
 import { PeerClock } from './peer-clock.ts'
 import { ArrivingPieces, LeavingPieces } from './pieces.ts'
@@ -45,6 +48,8 @@ export class Link {
   readonly number: number
   rttMs: number | undefined
   readonly clock = new PeerClock()
+  readonly delay = new LinkDelay()
+  /** When the last bytes arrived, even if they completed no frame. */
   lastHeardAt: number
   readonly closed: Promise<void>
   /** The reason why this side closed the link. */
@@ -83,6 +88,11 @@ export class Link {
     )
     this.#arriving = new ArrivingPieces(limits.messageBytes)
     this.lastHeardAt = ports.monotonicMs()
+    // Runs before the listener of the WebSocket, which emits the frames that these bytes complete.
+    transports.get(socket)?.prependListener('data', () => {
+      this.lastHeardAt = ports.monotonicMs()
+      this.delay.onBytes(this.lastHeardAt)
+    })
     socket.on('message', (data, isBinary) => this.#hear(data, isBinary))
     this.closed = new Promise(resolve => socket.once('close', () => resolve()))
   }
@@ -105,11 +115,19 @@ export class Link {
       from += part.length
       this.#sendPart(part, claim)
     }
+    if (this.delay.needsProbe) this.ping('probe')
   }
 
-  ping(): void {
+  /** Whether a message is in transit that pings overtake (MS18). */
+  get hasPieces(): boolean {
+    return this.#leaving.bytes > 0 || this.#arriving.isIncomplete
+  }
+
+  ping(purpose: PingPurpose = 'heartbeat'): void {
     if (this.closedFor !== undefined || this.#isFull) return
-    this.#write(encodePing(this.#ports.claim(), this.#ports.monotonicMs()))
+    const nowMs = this.#ports.monotonicMs()
+    this.#write(encodePing(this.#ports.claim(), nowMs, purpose))
+    this.delay.onPingSent(nowMs)
   }
 
   pong(stampMs: number): void {
@@ -218,12 +236,14 @@ export class Link {
   /** A failed write is lost with its link, which reports the failure by closing. */
   #write(bytes: Uint8Array, then?: (error?: Error | null) => void): void {
     this.#traffic.sentBytes += bytes.length
+    this.delay.onWrite(bytes.length)
     this.#socket.send(bytes, then)
   }
 
   #hear(data: RawData, isBinary: boolean): void {
     if (this.closedFor !== undefined) return
     this.lastHeardAt = this.#ports.monotonicMs()
+    this.delay.onFrame(this.lastHeardAt)
     try {
       const frame = this.#read(data, isBinary)
       this.#receive(frame)

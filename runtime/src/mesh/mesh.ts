@@ -13,6 +13,7 @@ import type { NodeId } from '../address.ts'
 import type { Envelope } from '../kernel/ports.ts'
 import { termsFit } from './agreement.ts'
 import { closeCodes, Refusal } from './close-codes.ts'
+import { transports } from './connect.ts'
 import { acceptExchange, type ExchangeMessage, exchangeQuery, requestExchange } from './exchange.ts'
 import { greet } from './greeting.ts'
 import { Handshake, type Party } from './handshake.ts'
@@ -131,6 +132,11 @@ export class Mesh {
     for (const peer of this.#peers.values()) peer.ping()
   }
 
+  /** [MS50] */
+  timeoutMs(peer: NodeId): number {
+    return this.#peers.get(peer)?.timeoutMs() ?? 0
+  }
+
   connected(peer: NodeId): boolean {
     return this.#peers.get(peer)?.connected === true
   }
@@ -161,6 +167,7 @@ export class Mesh {
 
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     this.#sockets.handleUpgrade(request, socket, head, accepted => {
+      transports.set(accepted, socket)
       this.#makeRoom()
       accepted.on('error', error =>
         this.#ports.log('debug', 'mesh connection failed', { error: error.message }),

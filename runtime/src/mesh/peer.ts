@@ -78,6 +78,14 @@ export class Peer {
     this.#link?.ping()
   }
 
+  /** [MS50] */
+  timeoutMs(): number {
+    const link = this.#link
+    if (link === undefined || !this.#reachable) return 0
+    const nowMs = this.#ports.monotonicMs()
+    return this.isCut(nowMs) ? 0 : link.delay.timeoutMs(link.lastHeardAt, nowMs)
+  }
+
   /** [MS24] */
   get isMissed(): boolean {
     return !this.#hasLeft || (this.dials && this.#tries < mostTries)
@@ -183,9 +191,13 @@ export class Peer {
       this.#reverseDialWhenDue()
       return
     }
-    this.#link.ping()
+    const nowMs = this.#ports.monotonicMs()
+    if (stalled || !this.#reachable) this.#link.delay.onStall(nowMs)
+    this.#link.ping(this.#reachable ? 'heartbeat' : 'suspicion')
     if (stalled) return
-    const silentMs = this.#ports.monotonicMs() - this.#link.lastHeardAt
+    const { faults, node } = this.#ports
+    if (faults?.cuts(this.id, node, nowMs) !== true) this.#phi.signOfLife(this.#link.lastHeardAt)
+    const silentMs = nowMs - this.#link.lastHeardAt
     if (silentMs > this.#limits.silenceMs) {
       this.#link.close('silent', `silent for ${Math.round(silentMs)} ms: is the node or its network stuck?`)
     }
@@ -243,10 +255,15 @@ export class Peer {
     const admitted = this.#ports.claimed(link.peer, frame)
     switch (frame.kind) {
       case 'ping':
-        this.#phi.heartbeat(nowMs)
+        if (frame.purpose !== 'probe') {
+          if (!link.delay.delaysHeartbeats(nowMs, this.#limits.heartbeatMs)) this.#phi.heartbeat(nowMs)
+          else this.#phi.delayedHeartbeat(nowMs)
+          link.delay.onHeartbeat(frame.purpose === 'heartbeat')
+        }
         link.pong(frame.stampMs)
         return
       case 'pong':
+        if (!link.hasPieces) link.delay.onPong(frame.stampMs, nowMs)
         this.#recordRoundTrip(link, frame.stampMs, frame.wallMs)
         if (!this.#ports.confirmed(link.peer, frame, frame.stampMs)) {
           link.close(

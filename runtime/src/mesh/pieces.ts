@@ -67,6 +67,10 @@ export class ArrivingPieces {
     this.#mostBytes = mostBytes
   }
 
+  get isIncomplete(): boolean {
+    return this.#message !== undefined
+  }
+
   /** Returns the whole message with its last piece. Throws `FrameError`. */
   add({ at, of, bytes }: Piece): Uint8Array | undefined {
     if (of > this.#mostBytes) {

@@ -209,6 +209,7 @@ export class ProductionNode implements RunningNode {
       random: Math.random,
       level: () => this.writtenLevel,
       transmit: (peer, envelopes) => this.#mesh.transmit(peer, envelopes),
+      linkTimeoutMs: peer => this.#mesh.timeoutMs(peer),
       sightings: () => this.#memory.sightings.takeNews(),
       wake: this.#loop.wake,
       ...(observer && { observer }),

@@ -11,6 +11,7 @@ import type { NodeId } from '../address.ts'
 import { FaultPlane } from '../faults/plane.ts'
 import { type Envelope, messageType } from '../kernel/ports.ts'
 import type { Life, Testimony } from '../membership/witnesses.ts'
+import { Transmitter } from './bandwidth.ts'
 import type { Random } from './random.ts'
 import type { Recording } from './recording.ts'
 import type { Scheduler } from './scheduler.ts'
@@ -26,6 +27,8 @@ export interface Weather {
   readonly duplicate: number
   /** The chance that a message is held back, for up to 50 times the longest delay. */
   readonly reorder: number
+  /** The bandwidth of each direction of each link: 2,000 is 16 Mbit/s. Default: unlimited. */
+  readonly bytesPerMs?: number
 }
 export const fairWeather: Weather = { minDelayMs: 0.1, maxDelayMs: 1, loss: 0, duplicate: 0, reorder: 0 }
 
@@ -78,12 +81,14 @@ export class Network {
   readonly #clogs = new Map<number, (() => void)[]>()
   /** When the last frame in order arrives, per direction. */
   readonly #lastArrival: number[]
+  readonly #transmitters: readonly Transmitter[]
 
   constructor(ports: NetworkPorts, weather: Weather) {
     this.#ports = ports
     this.#weather = weather
     this.#index = new Map(ports.nodes.map((node, index) => [node, index]))
     this.#lastArrival = ports.nodes.flatMap(() => ports.nodes.map(() => 0))
+    this.#transmitters = this.#lastArrival.map(() => new Transmitter(ports.scheduler))
   }
 
   get weather(): Weather {
@@ -94,8 +99,49 @@ export class Network {
     this.#weather = weather
   }
 
-  /** Loses everything sent from one node to the other from now on. Messages in flight still arrive. */
+  /** Sets the bandwidth of one direction, for frames sent from now on. Undefined: that of the weather. */
+  limit(from: NodeId, to: NodeId, bytesPerMs: number | undefined): void {
+    this.#transmitter(from, to).bytesPerMs = bytesPerMs
+  }
+
+  /** The encoded size of the messages sent so far, by default between all nodes. */
+  sentBytes({ from, to }: { readonly from?: NodeId; readonly to?: NodeId } = {}): number {
+    const { nodes } = this.#ports
+    let bytes = 0
+    for (const sender of from === undefined ? nodes : [from])
+      for (const receiver of to === undefined ? nodes : [to])
+        bytes += this.#transmitter(sender, receiver).sentBytes
+    return bytes
+  }
+
+  /** What the mesh would estimate (MS50). It is 0 without a bandwidth limit, so that delays still provoke retries. */
+  timeoutMs(node: NodeId, peer: NodeId): number {
+    if (node === peer || !this.#index.has(peer) || this.isSilent(node, peer) || this.isSilent(peer, node))
+      return 0
+    const isLimited = Number.isFinite(Math.min(this.#bytesPerMs(node, peer), this.#bytesPerMs(peer, node)))
+    const queueingMs = this.#transmitter(node, peer).timeoutMs() + this.#transmitter(peer, node).timeoutMs()
+    return queueingMs + (isLimited ? 4 * this.#weather.minDelayMs : 0)
+  }
+
+  /** Loses the frames that wait for bandwidth on the links of a node. */
+  disconnect(node: NodeId): void {
+    for (const peer of this.#ports.nodes) {
+      this.#transmitter(node, peer).reset()
+      this.#transmitter(peer, node).reset()
+    }
+  }
+
+  #transmitter(from: NodeId, to: NodeId): Transmitter {
+    return this.#transmitters[this.#direction(from, to)] as Transmitter
+  }
+
+  #bytesPerMs(from: NodeId, to: NodeId): number {
+    return this.#transmitter(from, to).bytesPerMs ?? this.#weather.bytesPerMs ?? Number.POSITIVE_INFINITY
+  }
+
+  /** Loses everything that one node has not yet transmitted to the other. Messages in flight still arrive. */
   cut(from: NodeId, to: NodeId): void {
+    this.#transmitter(from, to).reset()
     this.#cuts.add(this.#direction(from, to))
   }
 
@@ -151,6 +197,18 @@ export class Network {
       if (trace.written) this.#write('lose', from, to, envelopes, 'cut')
       return
     }
+    this.#transmitter(from, to).send(bytes.length, this.#bytesPerMs(from, to), isTransmitted => {
+      if (isTransmitted) this.#propagate(from, to, direction, frame, bytes)
+      else {
+        recording?.lost(to, envelopes, 'unreachable')
+        if (trace.written) this.#write('lose', from, to, envelopes, 'unreachable')
+      }
+    })
+  }
+
+  #propagate(from: NodeId, to: NodeId, direction: number, frame: TurnFrame, bytes: Uint8Array): void {
+    const { trace } = this.#ports
+    const { envelopes } = frame
     const weather = this.#weather
     if (weather.loss === 0 && weather.duplicate === 0 && weather.reorder === 0 && !this.faults.active) {
       if (trace.written) this.#write('send', from, to, envelopes)

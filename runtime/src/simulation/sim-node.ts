@@ -66,6 +66,7 @@ export class SimNode {
   #outgoing: { peer: NodeId; envelopes: readonly Envelope[] }[] = []
   #answers: (() => void)[] = []
   readonly #inbox: PausedInbox
+  readonly #suspects = new Set<NodeId>()
 
   constructor(world: World, id: NodeId, index: number) {
     this.id = id
@@ -124,6 +125,8 @@ export class SimNode {
     this.#world.recording?.note(this.id, 'ended', { why })
     this.#membership.clear()
     this.#inbox.clear()
+    this.#suspects.clear()
+    this.#world.network.disconnect(this.id)
     this.#endLife()
     this.#world.changed()
   }
@@ -194,6 +197,8 @@ export class SimNode {
   }
 
   peer(node: NodeId, reachable: boolean): void {
+    if (reachable) this.#suspects.delete(node)
+    else this.#suspects.add(node)
     this.kernel?.peer(node, reachable)
   }
 
@@ -296,6 +301,7 @@ export class SimNode {
         if (!early) this.#outgoing.push({ peer, envelopes })
         else this.#transmitLinked(peer, this.storage.turn(), envelopes)
       },
+      linkTimeoutMs: peer => (this.#suspects.has(peer) ? 0 : this.#world.network.timeoutMs(this.id, peer)),
       sightings: () => this.#membership.news(),
       wake: () => {
         if (!this.#inTurn) this.#schedule()
