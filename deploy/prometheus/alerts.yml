@@ -7,6 +7,14 @@ groups:
         expr: synod_consistency_check_failed > 0
         annotations:
           summary: "the consistency check failed ({{ $labels.check }}); run `synod verify`"
+      - alert: ReplicasDiffer
+        expr: max by (job) (synod_replica_mismatch) > 0
+        annotations:
+          summary: "replicas differ; see `synod status` before you delete or replace any"
+      - alert: MembersUnlisted
+        expr: max by (job) (synod_unlisted_members) > 0
+        annotations:
+          summary: "the founding member can create a second cluster after a disk loss; see `synod status`"
       - alert: NodeDown
         expr: up{job="synod"} == 0
         for: 30s

@@ -6,4 +6,7 @@ import { enableCompileCache } from 'node:module'
 // Before anything else is loaded, so that the next start of this code is faster.
 enableCompileCache()
 const { runNode } = await import('./process.ts')
-await runNode(process.argv[2] ?? 'node.yaml', process.cwd(), { begin: process.argv[3] === '--begin' })
+await runNode(process.argv[2] ?? 'node.yaml', process.cwd(), {
+  begin: process.argv[3] === '--begin',
+  hasLauncher: true,
+})

@@ -35,9 +35,11 @@ import { serveClients } from './socket/socket.ts'
 import type { StartedActors } from './start-actors.ts'
 import { startBackups } from './start-backups.ts'
 import { HealthMonitor } from './state/health-monitor.ts'
+import { MismatchRecord } from './state/mismatch-record.ts'
 import type { KnownNode } from './state/node-now.ts'
 import { Now } from './state/now.ts'
 import { Readiness } from './state/readiness.ts'
+import { UnlistedMembers } from './state/unlisted-members.ts'
 import type { TokenService } from './tokens/token-service.ts'
 
 export interface Logs {
@@ -149,11 +151,18 @@ export function serve(
     ...tlsMetrics(door.tls?.status()),
     ...(application?.metrics() ?? []),
   ])
+  const mismatch = new MismatchRecord(config.data, log)
+  const unlisted = new UnlistedMembers(config, {
+    map: ports.map,
+    laterOf: id => actors.discovery.laterOf(id),
+    log,
+  })
   tape.begin(running, metrics, admission, () => {
     const state = now.look()
     // [ND21] Readiness must not depend on how often it is probed.
     readiness.whyNot(state.groups)
     health.tick(state)
+    unlisted.check()
     return state
   })
   const edge = new Edge(recordings.recorder, request => recordings.ended(request))
@@ -203,6 +212,8 @@ export function serve(
       ...admission.metrics(),
       ...tlsMetrics(door.tls?.status()),
       ...health.metrics(now.look()),
+      mismatch.metric(),
+      unlisted.metric(),
       ...memory.metrics(),
       ...fullness.metrics(),
       ...recorderMetrics(recordings),
@@ -220,7 +231,14 @@ export function serve(
     tokens,
     anchors: node.anchors,
     cluster,
-    now: () => ({ ...now.look(), alerts: health.active(), ...(door.tls && { tls: door.tls.status() }) }),
+    now: () => ({
+      ...now.look(),
+      alerts: health.active(),
+      mismatch: mismatch.current,
+      unlisted: unlisted.check(),
+      ...(door.tls && { tls: door.tls.status() }),
+    }),
+    mismatch,
     next: () => planner.next(),
     logLines: async () => recentLines(await output.tail(), [...secrets, config.token]),
     events,

@@ -47,6 +47,8 @@ export type ActorParts = Pick<NodeOptions, 'openStorage' | 'begin' | 'port' | 't
   readonly beside?: readonly Placement[] | undefined
   /** [LV2] Confirms an upgrade in advance. */
   readonly finalizeUpgrade?: boolean | undefined
+  /** [ME19] Whether a launcher rewrites the configuration at each start. */
+  readonly hasLauncher?: boolean
   readonly hopeless?: WatchOptions['hopeless']
 }
 
@@ -62,6 +64,7 @@ export interface StartedActors {
   /** With which the cluster began. */
   readonly map: ShardMap
   readonly present: PresentMap
+  readonly discovery: Pick<Discovery, 'laterOf'>
   /** The replica sets that the node serves. */
   readonly registers: ShardMap['registers']
   readonly agreement: NodeAgreement
@@ -80,7 +83,7 @@ export async function startActors(
   config: NodeConfig,
   records: Records,
   { server, log, onFatal }: ActorPorts,
-  { changes, beside = [], hopeless, finalizeUpgrade, ...parts }: ActorParts,
+  { changes, beside = [], hopeless, finalizeUpgrade, hasLauncher, ...parts }: ActorParts,
 ): Promise<StartedActors> {
   const { data, events, metrics, recording } = records
   const { folder, isNew, map } = data
@@ -129,6 +132,7 @@ export async function startActors(
   )
   const discovery: Discovery = new Discovery({
     self,
+    later: hasLauncher ? undefined : (config.later ?? []).map(({ id }) => id),
     present,
     agreement,
     clusterId: () => level.told().identity,
@@ -206,7 +210,7 @@ export async function startActors(
     if (hasFailed) storage?.close()
   }
   const timeline = (): Timeline | undefined => bootstrap.timeline()
-  return { running, timeline, records, map, present, registers, agreement, level, fullness, stop }
+  return { running, timeline, records, map, present, discovery, registers, agreement, level, fullness, stop }
 }
 
 /** How many members are on this node's machine, by their addresses. */

@@ -44,6 +44,8 @@ const stale = (time: string, interval: string) =>
 /** What each health rule computes, in PromQL. `$T` is its threshold, and `$W` its window. */
 const expressions: Record<AlertName, string> = {
   ConsistencyCheckFailed: 'synod_consistency_check_failed > $T',
+  ReplicasDiffer: 'max by (job) (synod_replica_mismatch) > $T',
+  MembersUnlisted: 'max by (job) (synod_unlisted_members) > $T',
   NodeDown: 'up{job="synod"} == $T',
   NodeNotReady: 'synod_starting > $T',
   NoNodesDiscovered: 'absent(up{job="synod"})',
@@ -163,6 +165,10 @@ const measured = {
   NodeSlow: value => ({ now: { slowForMs: 60_000, second: { node: { waitMs: value * 1_000 } } } }),
   ReplicaLagging: value => ({ member: { behindForMs: value * 1_000 } }),
   RequestsFailing: value => ({ now: { second: { requests: { 'PUT /kv': { unknown: Math.ceil(value) } } } } }),
+  ReplicasDiffer: value => ({ now: value > 0 ? { mismatch: { id: 'a', detail: 'kv.0', sinceMs: 0 } } : {} }),
+  MembersUnlisted: value => ({
+    now: value > 0 ? { unlisted: { founder: 'n1', members: ['n2'], remedy: '' } } : {},
+  }),
   NodeNotReady: value => ({ now: { ready: value === 0 } }),
   NoRoom: value => ({ now: value > 0 ? { full: 'the disk is full' } : {} }),
 } satisfies Partial<Record<AlertName, (value: number) => Changes>>

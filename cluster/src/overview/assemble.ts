@@ -9,7 +9,9 @@ import type { FaultView, Judged, LinkView, NodeState, NodeView, Overview, ProofV
 import { progressOf } from './progress.ts'
 import { replicaSetsOf } from './replica-sets.ts'
 import { waitsLong } from './slow.ts'
+import { unlistedOf } from './unlisted.ts'
 import { verdictOf } from './verdict.ts'
+import { proofOf } from './violations.ts'
 import { undoOf } from './ways-out.ts'
 
 /** In the order of the configuration. */
@@ -58,7 +60,8 @@ export function overviewOf(told: ClusterAnswers): Overview {
     faults: faultsOf(told),
     faultsAllowed: launcher?.faultsAllowed ?? answers.some(({ faultsAllowed }) => faultsAllowed),
     figures: figuresOf(answers, groups),
-    ...(proof && { proof }),
+    ...proofOf(answers, proof),
+    ...unlistedOf(answers),
     ...backupOf(answers, atMs),
     ...alertsOf(answers),
     ...wayBackOf(answers),

@@ -3,7 +3,7 @@
  * short merge patch (RFC 7396). Times are Unix milliseconds. Nothing here needs Node.js.
  */
 import type { FaultOrderInput } from '../launcher/fault-requests.ts'
-import type { ReplicaSetView } from '../node/state/node-now.ts'
+import type { ReplicaSetView, UnlistedNow } from '../node/state/node-now.ts'
 
 export interface Overview {
   /** The id of the cluster. */
@@ -24,6 +24,7 @@ export interface Overview {
   readonly figures: FiguresView
   /** Absent until somebody has looked. */
   readonly proof?: ProofView
+  readonly unlisted?: UnlistedNow
   /** Absent if the cluster makes no backups by itself. */
   readonly backup?: BackupView
   /** The alerts that fire on the nodes, by name, except those about backups. Absent if there are none. */

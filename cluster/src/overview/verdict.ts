@@ -13,6 +13,7 @@ import { downNodes, missing, separationOf } from './missing.ts'
 import type { GroupView, Judged, NodeView, Verdict } from './overview.ts'
 import { canRead, canWrite, spareIn, sumOfVotes, votesFor } from './replica-sets.ts'
 import { slowNode } from './slow.ts'
+import { unlistedMembers } from './unlisted.ts'
 import { violated } from './violations.ts'
 import { waysOut } from './ways-out.ts'
 
@@ -27,7 +28,15 @@ export function verdictOf(all: Judged): Verdict {
   for (const judge of judges) {
     const verdict = judge(overview)
     if (verdict === undefined) continue
-    const independent = [full(overview), failingBackups(overview), ...alertVerdicts(overview)]
+    const independent = [
+      full(overview),
+      failingBackups(overview),
+      ...alertVerdicts(overview),
+      unlistedMembers(overview),
+    ]
+    // A violation can last for days, and must not hide an outage.
+    if (judge === violated)
+      independent.unshift(unavailable(overview) ?? leaderless(overview) ?? down(overview))
     const also = independent.flatMap(other => other?.headline ?? []).filter(text => text !== verdict.headline)
     return also.length === 0 ? verdict : { ...verdict, also }
   }
@@ -387,6 +396,7 @@ const judges: readonly Judge[] = [
   slow,
   unreachableNodes,
   overview => alertVerdicts(overview)[0],
+  unlistedMembers,
 ]
 
 function since(times: readonly (number | undefined)[]): { readonly atMs?: number } {

@@ -56,6 +56,8 @@ interface Seen {
   readonly backup: string | null
   /** Present until an upgrade is finalized. */
   readonly canRollBack?: true
+  /** [ME19] */
+  readonly unlisted?: Overview['unlisted']
   /** Between nodes with different configurations. */
   readonly disagreements: readonly string[]
   /** The nodes whose wall clock is wrong. */
@@ -122,6 +124,7 @@ export const status = look<LookOptions & { readonly check?: true }, Seen>({
       ),
       backup: lastBackup(overview),
       ...(overview.wayBack && { canRollBack: true }),
+      unlisted: overview.unlisted,
       disagreements: disagreementsIn(links),
       clocks: clocksApart(links),
       secret: Object.fromEntries(
@@ -182,6 +185,9 @@ export const status = look<LookOptions & { readonly check?: true }, Seen>({
         ? [`upgrade  not finalized; see: ${clusterLine('upgrade', ...sameCluster(options))}`]
         : []),
       ...seen.sagas.map(text => `saga     ${text}`),
+      ...(seen.unlisted && seen.unlisted.remedy !== verdict.requests
+        ? [`config   ${seen.unlisted.remedy}`]
+        : []),
       ...seen.disagreements.map(text => `mismatch ${text}`),
       ...seen.tls.map(text => `tls      ${text}`),
       ...secretLines(seen.secret).map(text => `secret   ${text}`),

@@ -35,6 +35,7 @@ import { switchBalance, tellBalance } from '../shards/balance.ts'
 import { mergeShards, splitShard } from '../shards/bounds.ts'
 import { moveShard } from '../shards/move.ts'
 import type { ShardsPorts } from '../shards/ports.ts'
+import type { MismatchRecord } from '../state/mismatch-record.ts'
 import type { NodeNow } from '../state/node-now.ts'
 import { type TokenPorts, tokenRoutes } from '../tokens/routes.ts'
 import { Audits, auditAtSlot } from './audit.ts'
@@ -44,6 +45,7 @@ import { faultRoutes } from './faults.ts'
 import { toJson } from './json.ts'
 import { moveLead } from './leads.ts'
 import { changeLevel } from './level.ts'
+import { mismatchRoutes } from './mismatch.ts'
 import { actorRows } from './purposes.ts'
 import { findRequests } from './recorded-requests.ts'
 import { type RecordingSource, sendBlocks, sendRecording, switchRecording } from './recording.ts'
@@ -92,6 +94,7 @@ export interface AdminOptions
   readonly next: () => Step | undefined
   /** The node's step in a rotation of the cluster secret. */
   readonly secret?: () => unknown
+  readonly mismatch: Pick<MismatchRecord, 'set' | 'clear'>
   readonly events: EventSource
   readonly logLines: () => Promise<readonly LogLine[]>
   readonly fullness: () => FullnessStatus
@@ -144,6 +147,7 @@ export function adminApp(options: AdminOptions): Hono {
   app.get('/versions/:set', c => versions(c, options))
   const audits = new Audits()
   app.get('/audit/:group', c => auditGroup(c, options, audits))
+  app.route('/mismatch', mismatchRoutes(options.mismatch))
   app.get('/log/:group', c => log(c, options))
   // Only a leader knows the transactions in flight. Another member answers `notLeader` with the leader it knows.
   app.get('/txns/:group', c => askGroup(c, options, { type: 'transactions' }))

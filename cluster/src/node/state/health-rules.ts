@@ -14,6 +14,8 @@ export interface HealthRule {
 
 export const healthRules = {
   ConsistencyCheckFailed: { threshold: 0, forSeconds: 0 },
+  ReplicasDiffer: { threshold: 0, forSeconds: 0 },
+  MembersUnlisted: { threshold: 0, forSeconds: 0 },
   NodeDown: { threshold: 0, forSeconds: 30 },
   NodeNotReady: { threshold: 0, forSeconds: 300 },
   NoNodesDiscovered: { threshold: 0, forSeconds: 60 },
