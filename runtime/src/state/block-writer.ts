@@ -30,6 +30,8 @@ import type { StateBatch } from './state-files.ts'
 
 /** A block that shrinks below this size is merged with its neighbours. */
 const minBlockBytes = 1_024
+/** How much a commit examines for blocks that the checksum table lacks. */
+const listingLimits = { blocks: 4_096, bytes: 16 << 20 }
 
 interface BlockRow extends StoredBlock {
   readonly id: number
@@ -49,6 +51,8 @@ export class BlockWriter {
   readonly #deleteChecksum: Statement<[number]> | undefined
   /** Includes the open transaction. */
   #importing: StreamPosition | undefined
+  /** The checksum table has all blocks up to this ID. Undefined if it is complete, or absent. */
+  #listedTo: number | undefined
 
   constructor(database: Database) {
     this.#database = database
@@ -65,6 +69,7 @@ export class BlockWriter {
     this.#delete = database.prepare('DELETE FROM blocks WHERE id = ?')
     this.#updateHead = database.prepare('UPDATE head SET data = ?')
     if (!hasChecksums) return
+    this.#listedTo = 0
     this.#setChecksum = database.prepare('REPLACE INTO checksums VALUES (?, ?)')
     this.#deleteChecksum = database.prepare('DELETE FROM checksums WHERE id = ?')
   }
@@ -94,6 +99,7 @@ export class BlockWriter {
     }
     if (block) this.#change(block, changes)
     if (!batch.commit) return
+    if (this.#listedTo !== undefined) this.#listedTo = this.#listOlderBlocks(this.#listedTo)
     this.head.commits += 1
     expectOneRow(this.#updateHead.run(encodeHead(this.head)))
     this.#database.exec('COMMIT')
@@ -104,6 +110,23 @@ export class BlockWriter {
     if (!this.#database.inTransaction) return
     this.#database.exec('ROLLBACK')
     this.head = readHead(this.#database)
+  }
+
+  /** [DF54] Returns the next value of `#listedTo`. */
+  #listOlderBlocks(after: number): number | undefined {
+    const select = (sql: string): Statement<number[]> => this.#database.prepare<number[]>(sql).pluck()
+    const end = Math.min(after + listingLimits.blocks, Number(select('SELECT max(id) FROM blocks').get()))
+    const listed = new Set(select('SELECT id FROM checksums WHERE id > ? AND id <= ?').all(after, end))
+    const block = select('SELECT data FROM blocks WHERE id = ?')
+    let id = after
+    for (let bytes = 0; id < end && bytes < listingLimits.bytes; ) {
+      const found = listed.has(++id) ? undefined : block.get(id)
+      if (found === undefined) continue
+      const { checksum, data } = decodeBlock(found)
+      this.#setChecksum?.run(id, checksum)
+      bytes += data.length
+    }
+    return id > after ? id : undefined
   }
 
   /** [DF11] Until the import is complete, a block with the marker covers the keys that are still missing. */
@@ -131,18 +154,18 @@ export class BlockWriter {
   #mergeWithNeighbours(old: BlockRow, block: Block): void {
     let row = old
     let merged = block
-    const next = old.high.equals(maxKey) ? undefined : this.#blockOf(old.high)
-    if (next && next.entries.length <= largeEntryBytes) {
+    while (merged.entries.length < minBlockBytes && !merged.high.equals(maxKey)) {
+      const next = this.#blockOf(merged.high)
+      if (next.entries.length > largeEntryBytes) break
       merged = concatenate(merged, next)
       this.#remove(next)
     }
-    if (merged.entries.length < minBlockBytes && old.low.length > 0) {
-      const previous = readRow(this.#preceding, old.low)
-      if (previous.entries.length <= largeEntryBytes) {
-        merged = concatenate(previous, merged)
-        this.#remove(old)
-        row = previous
-      }
+    while (merged.entries.length < minBlockBytes && merged.low.length > 0) {
+      const previous = readRow(this.#preceding, merged.low)
+      if (previous.entries.length > largeEntryBytes) break
+      merged = concatenate(previous, merged)
+      this.#remove(row)
+      row = previous
     }
     this.#replace(row, splitBlock(merged, false))
   }

@@ -203,6 +203,27 @@ export const largeEntryBytes = 16_384
 
 /** Splits a block into blocks of about a page: full ones if more appends are likely, otherwise equal ones. */
 export function splitBlock(block: Block, isAppend: boolean): Block[] {
+  if (block.low[0] === block.high[0]) return splitBySize(block, isAppend)
+  return splitByFirstByte(block).flatMap(part => splitBySize(part, isAppend))
+}
+
+/** [DF54] A fence must be valid UTF-8, so only ASCII bytes begin a block. */
+function splitByFirstByte({ low, high, entries }: Block): Block[] {
+  const blocks: Block[] = []
+  let [fence, start, previous] = [low, 0, low[0]]
+  for (const entry = new EntryCursor(entries); entry.next(); ) {
+    const first = entry.keyStart < entry.valueStart ? entries[entry.keyStart] : undefined
+    if (first !== undefined && previous !== undefined && first !== previous && first < 0x80) {
+      blocks.push({ low: fence, high: Buffer.of(first), entries: entries.subarray(start, entry.start) })
+      fence = Buffer.of(first)
+      start = entry.start
+    }
+    previous = first
+  }
+  return [...blocks, { low: fence, high, entries: entries.subarray(start) }]
+}
+
+function splitBySize(block: Block, isAppend: boolean): Block[] {
   const { entries } = block
   if (entries.length + 2 * block.low.length + block.high.length <= rowBytes) return [block]
   const targetBytes = isAppend || entries.length > 2 * rowBytes ? rowBytes : entries.length / 2
