@@ -40,6 +40,12 @@ interface BlockRow extends StoredBlock {
 export class BlockWriter {
   /** Includes the open transaction. */
   head: Head
+  /** [DF25] Zeroed pages pass through the write-ahead log, so a transaction zeroes only this much. */
+  maxZeroedBytes: number = Number.POSITIVE_INFINITY
+  /** The owner resets it once it has truncated the free pages. */
+  hasUnzeroedPages = false
+  #freedBytes = 0
+  #committedImport: StreamPosition | undefined
   readonly #database: Database
   readonly #covering: BlockLookup
   readonly #preceding: BlockLookup
@@ -56,8 +62,6 @@ export class BlockWriter {
 
   constructor(database: Database) {
     this.#database = database
-    // [DF25] A freed page must keep neither erased values nor an old block with a valid checksum.
-    database.pragma('secure_delete = ON')
     this.head = readHead(database)
     const hasChecksums = hasChecksumTable(database)
     const last = (where: string): BlockLookup =>
@@ -79,7 +83,7 @@ export class BlockWriter {
   }
 
   write(batch: StateBatch): void {
-    if (!this.#database.inTransaction) this.#database.exec('BEGIN IMMEDIATE')
+    if (!this.#database.inTransaction) this.#begin()
     if (batch.blocks) this.#import(batch.blocks)
     if (this.isImporting && batch.keys.length > 0) throw missingBlock()
     let block: BlockRow | undefined
@@ -103,13 +107,34 @@ export class BlockWriter {
     this.head.commits += 1
     expectOneRow(this.#updateHead.run(encodeHead(this.head)))
     this.#database.exec('COMMIT')
+    this.#committedImport = this.#importing
   }
 
   rollBack(): void {
     this.#importing = undefined
-    if (!this.#database.inTransaction) return
-    this.#database.exec('ROLLBACK')
+    this.#committedImport = undefined
+    if (this.#database.inTransaction) this.rewind()
+  }
+
+  /** Returns to the last commit, also after a full disk, so that the same batches can be written again. */
+  rewind(): void {
+    if (this.#database.inTransaction) this.#database.exec('ROLLBACK')
     this.head = readHead(this.#database)
+    this.#importing = this.#committedImport
+  }
+
+  #begin(): void {
+    // [DF25] A freed page must keep neither erased values nor an old block with a valid checksum.
+    this.#database.exec('PRAGMA secure_delete = ON; BEGIN IMMEDIATE')
+    this.#freedBytes = 0
+  }
+
+  #countFreed(bytes: number): void {
+    if (this.#freedBytes > this.maxZeroedBytes) return
+    this.#freedBytes += bytes
+    if (this.#freedBytes <= this.maxZeroedBytes) return
+    this.#database.pragma('secure_delete = FAST')
+    this.hasUnzeroedPages = true
   }
 
   /** [DF54] Returns the next value of `#listedTo`. */
@@ -147,6 +172,7 @@ export class BlockWriter {
     if (entries.equals(old.entries)) return
     const block = { low: old.low, high: old.high, entries }
     const hasShrunk = entries.length < old.entries.length
+    if (hasShrunk) this.#countFreed(old.entries.length - entries.length)
     if (hasShrunk && entries.length < minBlockBytes) this.#mergeWithNeighbours(old, block)
     else this.#replace(old, splitBlock(block, old.entries.equals(entries.subarray(0, old.entries.length))))
   }
