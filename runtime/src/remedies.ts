@@ -1,9 +1,8 @@
 /** Remedies that several storage errors share. A test runs the commands in them. */
-import { resolve } from 'node:path'
 
 /** Completes a sentence about the only copy of the data. A restore needs an empty folder, and nothing is deleted. */
 export function salvageRemedy(dataFolder?: string): string {
-  const folder = dataFolder === undefined ? 'DATA_FOLDER' : shellWord(resolve(dataFolder))
+  const folder = dataFolder === undefined ? 'DATA_FOLDER' : shellWord(dataFolder)
   return (
     `save the intact data with \`synod backup --from ${folder} salvaged.synod\`, which lists any loss. ` +
     'Then restore a backup (that file or your own) into a new data folder: ' +
@@ -20,6 +19,5 @@ export function corruptionRemedy(dataFolder: string): string {
 }
 
 function shellWord(text: string): string {
-  if (process.platform === 'win32') return `"${text}"`
   return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 }
