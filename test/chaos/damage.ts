@@ -112,7 +112,7 @@ async function refusal(nodes: Nodes, victim: string): Promise<string | undefined
 async function wayOut(nodes: Nodes, victim: string, message: string): Promise<void> {
   const file = join(nodes.data(victim), 'node.db')
   assert.ok(message.startsWith(`${file}: `), `the file is not named: ${message}`)
-  assert.match(message, /move (it|the file) away and let the node recover from its peers/)
+  assert.match(message, /the node recovers from its peers/)
   if (/\brow\b/.test(message)) assert.match(message, /the row .+ (is corrupt|cannot be found by its name)/)
   else if (/turn \d/.test(message)) assert.match(message, /turn \d+ is (corrupt in|missing from) the journal/)
   renameSync(file, `${file}.damaged`)

@@ -24,7 +24,7 @@ test.each([['--version'], ['--help'], ['strat']])('%s loads no verb', argument =
 
 /** The reader of recordings, the TLS error texts and the folder sync load nothing else. */
 const heavy =
-  /\/(actors|runtime)\/src\/(?!recording\.ts|mesh\/tls-errors\.ts|storage\/sync-folders\.ts|recorder\/(reader|layout)\.ts)|\/zod\//
+  /\/(actors|runtime)\/src\/(?!recording\.ts|mesh\/tls-errors\.ts|storage\/(sync-folders|descriptors|storage)\.ts|recorder\/(reader|layout)\.ts)|\/zod\//
 
 test.each([
   ['status'],

@@ -56,6 +56,8 @@ function hasPeers({ data, node, members, later = [] }: Node): boolean {
 export function openStore(config: Node, log: Log, options?: Parameters<typeof openSqlite>[1]): SqliteStorage {
   const { data } = config
   const storage = openSqlite(data, options)
+  for (const repair of storage.repairs)
+    log('warn', 'the write-ahead log was repaired; check the disk', { repair })
   let paths: string[] = []
   try {
     if (storage.isOlderThanState()) {

@@ -1,5 +1,8 @@
 /** The errors of a store that reads something else than it wrote. */
+
+import { dirname } from 'node:path'
 import type { ActorId } from '../address.ts'
+import { corruptionRemedy } from '../remedies.ts'
 import { StorageError } from './storage.ts'
 
 /**
@@ -18,7 +21,7 @@ export class DamagedRow extends StorageError {
         ? 'its checksum does not match'
         : `the checksum of turn ${turn} shows a flipped bit in this row`
     super(
-      `${file}: the row ${JSON.stringify(key)} of actor ${actor} is corrupt (${how}); move the file away and let the node recover from its peers (without peers, restore a backup)`,
+      `${file}: the row ${JSON.stringify(key)} of actor ${actor} is corrupt (${how}); ${corruptionRemedy(dirname(file))}`,
     )
     this.file = file
     this.actor = actor

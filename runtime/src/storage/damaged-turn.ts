@@ -7,17 +7,21 @@
  *
  * The bit is not flipped back: a file that lost one bit cannot be trusted, and other nodes have its data.
  */
+
+import { dirname } from 'node:path'
+import { corruptionRemedy } from '../remedies.ts'
 import { type Flip, flippedBit, isOneBit } from './checksum.ts'
 import { DamagedRow } from './damage.ts'
 import { StorageError } from './storage.ts'
 import { decodeEntry, partAt } from './turn-entry.ts'
 
-const wayOut = 'move the file away and let the node recover from its peers (without peers, restore a backup)'
 /** A message must fit a line. */
 const mostNamed = 5
 
 export function missingTurn(file: string, turn: number): StorageError {
-  return new StorageError(`${file}: turn ${turn} is missing from the journal; ${wayOut}`)
+  return new StorageError(
+    `${file}: turn ${turn} is missing from the journal; ${corruptionRemedy(dirname(file))}`,
+  )
 }
 
 /** `difference`: the stored checksum against the one computed from the bytes. */
@@ -32,7 +36,9 @@ export function damagedTurn(file: string, turn: number, entry: unknown, differen
 }
 
 function damaged(file: string, turn: number, what: string): StorageError {
-  return new StorageError(`${file}: turn ${turn} is corrupt in the journal (${what}); ${wayOut}`)
+  return new StorageError(
+    `${file}: turn ${turn} is corrupt in the journal (${what}); ${corruptionRemedy(dirname(file))}`,
+  )
 }
 
 function partWith(entry: Uint8Array, { at, mask }: Flip): ReturnType<typeof partAt> {

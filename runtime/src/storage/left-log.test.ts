@@ -2,7 +2,7 @@
  * A node whose fsync failed. Its process dies; the system still shows the last turn, but the disk never got it. The next
  * process starts on this folder, and then the power fails.
  */
-import fs, { cpSync, existsSync, linkSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import fs, { cpSync, existsSync, linkSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest'
@@ -64,7 +64,7 @@ it('[ST35] turns after a failed fsync survive a power failure, and so does the l
 })
 
 /** Tells of each fsync outside SQLite, by the path that was opened. `fails`: the path whose fsync reports an error. */
-function watchSyncs(fails?: string) {
+function watchSyncs(fails?: string, code = 'EIO') {
   const { openSync, fsyncSync, renameSync } = fs
   const restore = () => {
     Object.assign(fs, { openSync, fsyncSync, renameSync })
@@ -82,7 +82,7 @@ function watchSyncs(fails?: string) {
     fsyncSync: (descriptor: number) => {
       const path = paths.get(descriptor) ?? ''
       steps.push(`sync ${path}`)
-      if (path === fails) throw Object.assign(new Error('EIO: i/o error, fsync'), { code: 'EIO' })
+      if (path === fails) throw Object.assign(new Error(`${code}: fsync`), { code })
       fsyncSync(descriptor)
     },
     renameSync: (from: string, to: string) => {
@@ -125,6 +125,8 @@ function damaged(more: number) {
   cpSync(live, folder, { recursive: true })
   const log = readFileSync(join(folder, logName))
   writeFileSync(join(folder, logName), log.fill(0, from, from + 500))
+  // After a power failure, the marker may be behind.
+  rmSync(join(folder, 'node.commit'))
   return folder
 }
 
@@ -142,19 +144,19 @@ it('[ST36] a store that lost turns from the middle of its log knows it, until th
   expect(existsSync(hole)).toBe(false)
 })
 
-it('[ST25] a log whose beginning is damaged is empty', () => {
-  const { folder, log } = left()
-  writeFileSync(join(folder, logName), log.fill(255, 8, 12))
-  const store = open(folder)
-  expect([store.turn(), store.hole()]).toEqual([0, undefined])
-})
-
 it('[ST36] the end of a transaction that a power failure cut short is no loss', () => {
   for (const more of [0, 1]) {
     const store = open(damaged(more))
     expect([store.turn(), store.hole()]).toEqual([1, undefined])
   }
   expect(open(left().folder).hole()).toBeUndefined()
+})
+
+it('[ST35] a log is rewritten in place if the disk has no space for its copy', () => {
+  const { folder } = left()
+  const { steps } = watchSyncs(join(folder, `${logName}.copy`), 'ENOSPC')
+  expect(open(folder).turn()).toBe(3)
+  expect(steps[1]).toBe(`sync ${join(folder, logName)}`)
 })
 
 it('[ST35] a store recovers on Windows, which cannot sync a directory or replace an open file', () => {

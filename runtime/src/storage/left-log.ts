@@ -4,33 +4,36 @@
  * next power failure, because SQLite reads the log only up to the first wrong checksum. Nobody can know what the last
  * process died of, so no log is continued: its turns go into a new file, which is on the disk before the store writes
  * anything.
- *
- * The format is SQLite's (https://www.sqlite.org/fileformat2.html#walformat).
  */
 import {
   closeSync,
   existsSync,
+  fstatSync,
   fsyncSync,
   ftruncateSync,
   openSync,
-  readFileSync,
   readSync,
   renameSync,
   rmSync,
+  statfsSync,
   writeFileSync,
+  writeSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
 import { syncFolders } from './sync-folders.ts'
+import { Frames, frameHeaderBytes, headerBytes, readHeader } from './wal-format.ts'
 
-const headerBytes = 32
-const frameHeaderBytes = 24
-/** The last bit says whether checksums take words as big-endian. All other numbers are big-endian. */
-const magic = 0x377f0682
 /** How much is copied at once. */
 const chunkBytes = 1 << 20
 
 /** Exists while the store lacks turns that were lost from its log, and the node has not taken a new identity since. */
 export const holeOf = (file: string): string => `${file}.hole`
+
+export function recordHole(file: string): void {
+  // It is empty, so that a full disk can store it.
+  writeFileSync(holeOf(file), '', { mode: 0o600, flush: true })
+  syncFolders(dirname(file), dirname(file))
+}
 
 /**
  * Replaces the log by a copy of its whole transactions, and returns false if there are none. `file` is the store, locked
@@ -38,64 +41,66 @@ export const holeOf = (file: string): string => `${file}.hole`
  */
 export function renewLog(file: string): boolean {
   const log = `${file}-wal`
+  rmSync(`${log}.copy`, { force: true })
   if (!existsSync(log)) return false
-  const copy = `${log}.copy`
-  const { isEmpty, hasHole } = copyCommitted(log, copy)
-  if (hasHole) {
-    writeFileSync(holeOf(file), 'Turns behind a damaged place in the write-ahead log are lost.\n', {
-      mode: 0o600,
-      flush: true,
-    })
-    syncFolders(dirname(file), dirname(file))
-  }
-  if (isEmpty) {
-    rmSync(copy)
-    return false
-  }
-  if (process.platform === 'win32') overwrite(log, copy)
-  else renameSync(copy, log)
-  syncFolders(dirname(file), dirname(file))
-  return true
-}
-
-/** Windows cannot replace a file that SQLite has open. The copy is a prefix of the log, so an interruption is safe. */
-function overwrite(log: string, copy: string): void {
-  const committed = readFileSync(copy)
   const descriptor = openSync(log, 'r+')
   try {
-    writeFileSync(descriptor, committed)
-    ftruncateSync(descriptor, committed.length)
-    fsyncSync(descriptor)
+    const { committedBytes, hasHole } = scan(descriptor)
+    if (hasHole) recordHole(file)
+    // Windows cannot replace a file that SQLite has open.
+    const isReplaced =
+      committedBytes > 0 && process.platform !== 'win32' && replace(log, descriptor, committedBytes)
+    if (!isReplaced && fstatSync(descriptor).size > 0) copyPrefix(descriptor, descriptor, committedBytes)
+    return committedBytes > 0
   } finally {
     closeSync(descriptor)
   }
-  rmSync(copy)
 }
 
-function copyCommitted(log: string, copy: string): { readonly isEmpty: boolean; readonly hasHole: boolean } {
-  const from = openSync(log, 'r')
-  const to = openSync(copy, 'w', 0o600)
+/** False if the disk has no space for the copy. */
+function replace(log: string, from: number, bytes: number): boolean {
+  const { bavail, bsize } = statfsSync(log)
+  if (bavail * bsize < bytes) return false
+  const copy = `${log}.copy`
+  let to: number | undefined
   try {
-    const header = Buffer.alloc(headerBytes)
-    readSync(from, header, 0, headerBytes, 0)
-    const frames = new Frames(header)
-    if (!frames.isLog) return { isEmpty: true, hasHole: false }
-    writeFileSync(to, header)
-    const chunk = Buffer.alloc(frames.bytes * Math.ceil(chunkBytes / frames.bytes))
-    let at = headerBytes
-    for (let isWhole = true; isWhole; ) {
-      const read = readSync(from, chunk, 0, chunk.length, at)
-      const fit = frames.fit(chunk.subarray(0, read))
-      writeFileSync(to, chunk.subarray(0, fit))
-      at += fit
-      isWhole = fit > 0 && fit === read
-    }
-    ftruncateSync(to, headerBytes + frames.committed * frames.bytes)
-    fsyncSync(to)
-    return { isEmpty: frames.committed === 0, hasHole: isContinued(from, at, frames) }
+    to = openSync(copy, 'w', 0o600)
+    copyPrefix(from, to, bytes)
+    renameSync(copy, log)
+  } catch (error) {
+    rmSync(copy, { force: true })
+    if (/^(ENOSPC|EDQUOT)$/.test((error as NodeJS.ErrnoException).code ?? '')) return false
+    throw error
   } finally {
-    closeSync(from)
-    closeSync(to)
+    if (to !== undefined) closeSync(to)
+  }
+  syncFolders(dirname(log), dirname(log))
+  return true
+}
+
+/** Within one file, this makes the system write the same bytes again, so an interruption is safe. */
+function copyPrefix(from: number, to: number, bytes: number): void {
+  const chunk = Buffer.alloc(chunkBytes)
+  for (let at = 0; at < bytes; ) {
+    const read = readSync(from, chunk, 0, Math.min(chunkBytes, bytes - at), at)
+    if (read === 0) throw new Error('another program has truncated the write-ahead log')
+    at += writeSync(to, chunk, 0, read, at)
+  }
+  ftruncateSync(to, bytes)
+  fsyncSync(to)
+}
+
+function scan(log: number): { readonly committedBytes: number; readonly hasHole: boolean } {
+  const frames = new Frames(readHeader(log))
+  if (!frames.isLog) return { committedBytes: 0, hasHole: false }
+  const chunk = Buffer.alloc(frames.bytes * Math.ceil(chunkBytes / frames.bytes))
+  for (let isWhole = true; isWhole; ) {
+    const read = readSync(log, chunk, 0, chunk.length, frames.offset)
+    isWhole = frames.fit(chunk.subarray(0, read)) === chunk.length
+  }
+  return {
+    committedBytes: frames.committed === 0 ? 0 : headerBytes + frames.committed * frames.bytes,
+    hasHole: isContinued(log, frames.offset, frames),
   }
 }
 
@@ -112,62 +117,4 @@ function isContinued(log: number, damaged: number, frames: Frames): boolean {
     at += frames.bytes
   }
   return commits === 2
-}
-
-/** Checks the frames of a log in their order, because each checksum continues the one before it. */
-class Frames {
-  /** Of a frame: a header and a page. */
-  readonly bytes: number
-  readonly isLog: boolean
-  /** The number of frames up to the last commit. */
-  committed = 0
-  #seen = 0
-  /** The frames of earlier rounds, which the present one has not overwritten yet, have other salts. */
-  readonly #salts: Buffer
-  readonly #isLittle: boolean
-  #sums: readonly [number, number] = [0, 0]
-
-  constructor(header: Buffer) {
-    const kind = header.readUInt32BE(0)
-    this.#isLittle = kind === magic
-    this.#salts = header.subarray(16, 24)
-    this.bytes = frameHeaderBytes + header.readUInt32BE(8)
-    this.isLog = (kind === magic || kind === magic + 1) && this.#adds([header.subarray(0, 24)], header, 24)
-  }
-
-  /** How many bytes at the start of the chunk are undamaged frames of this log. */
-  fit(chunk: Buffer): number {
-    let at = 0
-    for (; at + this.bytes <= chunk.length; at += this.bytes) {
-      const frame = chunk.subarray(at, at + this.bytes)
-      const covered = [frame.subarray(0, 8), frame.subarray(frameHeaderBytes)]
-      if (!this.#isOurs(frame) || !this.#adds(covered, frame, 16)) break
-      this.#seen += 1
-      if (this.isCommit(frame)) this.committed = this.#seen
-    }
-    return at
-  }
-
-  /** A frame has the size of the store after a commit, and 0 within a transaction. */
-  isCommit(frame: Buffer): boolean {
-    return this.#isOurs(frame) && frame.readUInt32BE(4) !== 0
-  }
-
-  #isOurs(frame: Buffer): boolean {
-    return frame.subarray(8, 16).equals(this.#salts)
-  }
-
-  /** Whether these bytes lead to the two sums that are stored at `place`. */
-  #adds(covered: readonly Buffer[], stored: Buffer, place: number): boolean {
-    let [first, second] = this.#sums
-    for (const bytes of covered) {
-      const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-      for (let at = 0; at < bytes.length; at += 8) {
-        first = (first + words.getUint32(at, this.#isLittle) + second) >>> 0
-        second = (second + words.getUint32(at + 4, this.#isLittle) + first) >>> 0
-      }
-    }
-    this.#sums = [first, second]
-    return first === stored.readUInt32BE(place) && second === stored.readUInt32BE(place + 4)
-  }
 }

@@ -10,8 +10,11 @@
  * 4. All rows against the digest of the table. If each row is intact but not all are from the same time, the file is
  *    refused.
  */
+
+import { dirname } from 'node:path'
 import type Database from 'better-sqlite3'
 import type { ActorId } from '../address.ts'
+import { corruptionRemedy } from '../remedies.ts'
 import { rowChecksum } from './checksum.ts'
 import { DamagedRow } from './damage.ts'
 import { storedValue } from './large-rows.ts'
@@ -52,7 +55,7 @@ export function refuseDamagedStructure(database: Database.Database, file: string
   const report = database.pragma('quick_check(1)', { simple: true })
   if (report !== 'ok') {
     throw new StorageError(
-      `${file}: corrupt (${String(report).replace(/\s+/g, ' ')}); move it away and let the node recover from its peers (without peers, restore a backup)`,
+      `${file}: corrupt (${String(report).replace(/\s+/g, ' ')}); ${corruptionRemedy(dirname(file))}`,
     )
   }
 }
@@ -113,7 +116,7 @@ class RowOrder {
   #misplaced(actor: string, key: string): StorageError {
     const name = `${actor} ${JSON.stringify(originalKey(String(key)))}`
     return new StorageError(
-      `${this.#file}: corrupt (the row ${name} cannot be found by its name); move the file away and let the node recover from its peers (without peers, restore a backup)`,
+      `${this.#file}: corrupt (the row ${name} cannot be found by its name); ${corruptionRemedy(dirname(this.#file))}`,
     )
   }
 }
@@ -125,6 +128,6 @@ class RowOrder {
 export function refuseMixture({ stored, computed }: RowsFound, digest: number, file: string): void {
   if (stored === digest || computed === digest) return
   throw new StorageError(
-    `${file}: corrupt (its rows are not all from the same time: some are missing, or older or newer than the node's turn); move the file away and let the node recover from its peers (without peers, restore a backup)`,
+    `${file}: corrupt (its rows are not all from the same time: some are missing, or older or newer than the node's turn); ${corruptionRemedy(dirname(file))}`,
   )
 }

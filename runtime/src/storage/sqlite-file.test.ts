@@ -242,7 +242,7 @@ describe('damage', () => {
     }
     expect(refusals.size).toBeGreaterThan(0)
     for (const message of refusals) {
-      expect(message).toMatch(/^[^\n]*move (it|the file) away and let the node recover from its peers/)
+      expect(message).toMatch(/^[^\n]*the node recovers from its peers/)
       expect(message).toContain(file)
     }
   })
@@ -289,7 +289,7 @@ describe('a disk that fails', () => {
     expect(after.turn()).toBe(2)
   })
 
-  it('[ST25] a truncated WAL silently loses its last turns, and the turn number shows it', () => {
+  it('[ST25] a truncated WAL loses its last turns, and the turn number shows it', () => {
     const { folder, file } = written()
     const store = open(folder)
     for (let turn = 2; turn <= 20; turn++) store.commit(turn, [{ actor: a, key: `k${turn}`, value: turn }])

@@ -2,12 +2,16 @@
  * Opens `node.db`: applies the settings that durability relies on, reads each of them back, and refuses foreign
  * files.
  */
+
 import { existsSync, mkdirSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import Database from 'better-sqlite3'
 import { fileOfLevel, levelOfFile, newestLevel, oldestLevel } from '../levels.ts'
+import { corruptionRemedy } from '../remedies.ts'
+import { makeRoomForStart } from './ballast.ts'
 import { rowChecksum } from './checksum.ts'
 import { compactIfSparse } from './compaction.ts'
+import { lockWait_ms, tryLockDirectory } from './directory-lock.ts'
 import { largeSchema, setApart } from './large-rows.ts'
 import { renewLog } from './left-log.ts'
 import { setAsideOrphanedState } from './orphaned-state.ts'
@@ -16,11 +20,13 @@ import { findDamagedRows } from './sqlite-damage.ts'
 import { isSqliteError } from './sqlite-error.ts'
 import { StorageError, type StoreSpace } from './storage.ts'
 import { syncFolders } from './sync-folders.ts'
+import { inspectWal, recoverWal, sizeOf, type WalRecovery } from './wal-recovery.ts'
 import { reserveWal } from './wal-space.ts'
 
 export const fileName = 'node.db'
 /** The store, and what a node keeps beside it. */
-const dataFiles = /^(node\.(db|lock|log|yaml)|(map|tokens)\.json|state($|\.orphaned-)|restoring$)|\.rec$/
+const dataFiles =
+  /^(node\.(db|commit|lock|log|yaml)|(map|tokens)\.json|state($|\.orphaned-)|restoring$)|\.rec$/
 /** 'SYND', at a fixed place in the file's header. */
 const applicationId = 0x53594e44
 /**
@@ -29,8 +35,6 @@ const applicationId = 0x53594e44
  * others.
  */
 const firstFormat = fileOfLevel(oldestLevel)
-/** How long an open waits for the lock of a process that is just ending. */
-export const lockWait_ms = 500
 /** How many pages the WAL may have before a commit also moves them into the file: about 16 MB. */
 const checkpointPages = 4_096
 /** The checkpoint comes with the commit that passes the mark, so the log gets a little longer. */
@@ -39,8 +43,8 @@ const walBytes = 18 << 20
 const journalSchema = `
   CREATE TABLE journal (turn INTEGER NOT NULL PRIMARY KEY, entry BLOB NOT NULL, crc INTEGER NOT NULL);
 `
-/** The remedy for damage, if the node has others to recover from. */
-const wayOut = 'move it away and let the node recover from its peers (without peers, restore a backup)'
+
+const inUse = 'in use by another process; stop that one first'
 
 const schema = `
   CREATE TABLE rows (actor TEXT NOT NULL, key TEXT NOT NULL, value BLOB NOT NULL, crc INTEGER NOT NULL,
@@ -57,6 +61,32 @@ export interface OpenOptions {
   readonly readOnly?: boolean
   /** The largest size of the file. A commit that needs more fails as on a full disk. */
   readonly maxBytes?: number
+}
+
+export interface ClaimedFolder extends WalRecovery {
+  release(): void
+}
+
+/** Locks the folder, which is created if necessary, and recovers its write-ahead log. Throws `StorageError`. */
+export function claimFolder(folder: string, options: OpenOptions): ClaimedFolder {
+  const file = join(folder, fileName)
+  if (options.readOnly || !existsSync(folder)) prepareFolder(folder, file, options)
+  let release: (() => void) | undefined
+  try {
+    // A running node has a log.
+    release = options.readOnly && sizeOf(`${file}-wal`) === 0 ? () => {} : tryLockDirectory(folder)
+    if (release === undefined) throw new StorageError(`${file}: ${inUse} (while opening it; SQLITE_BUSY)`)
+    if (!options.readOnly) {
+      makeRoomForStart(folder)
+      return { ...recoverWal(file), release }
+    }
+    // Readers share the store. SQLite's lock keeps a node from starting.
+    release()
+    return { ...inspectWal(file), release }
+  } catch (error) {
+    release?.()
+    throw explained(error, file, 'opening it')
+  }
 }
 
 /** A connection to the folder's `node.db`, which is created if necessary. Throws `StorageError`. */
@@ -97,6 +127,8 @@ function connect(file: string, options: OpenOptions): Database.Database {
     setAndCheck(database, file, 'fullfsync', 1)
     setAndCheck(database, file, 'checkpoint_fullfsync', 1)
     setAndCheck(database, file, 'wal_autocheckpoint', checkpointPages)
+    // A temporary file would need a descriptor in the middle of a commit.
+    database.pragma('temp_store = MEMORY')
     if (options.maxBytes !== undefined) limitPages(database, options.maxBytes)
     return database
   } catch (error) {
@@ -220,13 +252,13 @@ function refuseForeign(database: Database.Database, file: string, { readOnly }: 
     `${file}: its format is version ${found}, this program reads version ${known}; ` +
       (older
         ? 'start its node once to upgrade it'
-        : `use the release that wrote it, or, if it is corrupt, ${wayOut}`),
+        : `use the release that wrote it. If it is corrupt: ${corruptionRemedy(dirname(file))}`),
   )
 }
 
 function notOurs(file: string, cause?: unknown): StorageError {
   return new StorageError(
-    `${file}: not a node's store; choose another data folder, or, if it was one and is corrupt, ${wayOut}`,
+    `${file}: not a node's store; choose another data folder. If it was one and is corrupt: ${corruptionRemedy(dirname(file))}`,
     { cause },
   )
 }
@@ -250,27 +282,32 @@ function prepareFolder(folder: string, file: string, options: OpenOptions): void
   }
 }
 
-/** Turns SQLite's errors into messages that name the file and the remedy. Returns any other error unchanged. */
+/** Turns SQLite and system errors into messages that name the file and the remedy. Returns any other error unchanged. */
 export function explained(error: unknown, file: string, doing: string): unknown {
+  const { syscall, message } = (error ?? {}) as NodeJS.ErrnoException
+  if (syscall !== undefined) {
+    const remedy = 'check the disk, the permissions and the limit on open files, and start again'
+    return new StorageError(`${file}: ${message} (while ${doing}); ${remedy}`, { cause: error })
+  }
   if (!isSqliteError(error)) return error
   const { code } = error
   if (code.startsWith('SQLITE_NOTADB')) return notOurs(file, error)
-  return new StorageError(`${file}: ${reason(code, error.message)} (while ${doing}; ${code})`, {
+  return new StorageError(`${file}: ${reason(code, error.message, file)} (while ${doing}; ${code})`, {
     cause: error,
   })
 }
 
-function reason(code: string, message: string): string {
-  if (/^SQLITE_(BUSY|LOCKED|PROTOCOL)/.test(code)) return 'in use by another process; stop that one first'
+function reason(code: string, message: string, file: string): string {
+  if (/^SQLITE_(BUSY|LOCKED|PROTOCOL)/.test(code)) return inUse
   if (code.startsWith('SQLITE_FULL')) return 'the disk is full; free some space and start the node again'
   if (code.startsWith('SQLITE_READONLY'))
-    return `it cannot be written; check its permissions, or, if it is corrupt, ${wayOut}`
+    return `it cannot be written; check its permissions. If it is corrupt: ${corruptionRemedy(dirname(file))}`
   if (code === 'SQLITE_IOERR_LOCK') return 'it cannot be locked; check that its file system is writable'
   if (code.startsWith('SQLITE_CANTOPEN'))
     return 'it cannot be opened; check that the folder exists and is writable'
   if (code.startsWith('SQLITE_CORRUPT')) {
-    return `corrupt (${message}); ${wayOut}`
+    return `corrupt (${message}); ${corruptionRemedy(dirname(file))}`
   }
   // SQLite does not always call a damaged header corrupt.
-  return `${message}; if it is corrupt, ${wayOut}`
+  return `${message}. If it is corrupt: ${corruptionRemedy(dirname(file))}`
 }

@@ -7,10 +7,14 @@ import { StorageError } from './storage.ts'
 
 export class Guard {
   readonly file: string
-  #failed = false
+  #failure: Error | undefined
 
   constructor(file: string) {
     this.file = file
+  }
+
+  get hasFailed(): boolean {
+    return this.#failure !== undefined
   }
 
   /**
@@ -21,8 +25,8 @@ export class Guard {
     try {
       work()
     } catch (error) {
-      this.#failed = true
-      throw explained(error, this.file, doing)
+      this.#failure = explained(error, this.file, doing) as Error
+      throw this.#failure
     }
   }
 
@@ -37,6 +41,9 @@ export class Guard {
   }
 
   #refuseAfterFailure(): void {
-    if (this.#failed) throw new StorageError(`${this.file}: an earlier write failed; restart the node`)
+    if (this.#failure === undefined) return
+    throw new StorageError(
+      `${this.file}: an earlier write failed; restart the node (${this.#failure.message})`,
+    )
   }
 }

@@ -1,5 +1,8 @@
 /** The node's own data in its file: its turn, its identity and its sightings of peers. Damage here is fatal. */
+
+import { dirname } from 'node:path'
 import type { NodeId } from '../address.ts'
+import { corruptionRemedy } from '../remedies.ts'
 import { rowChecksum } from './checksum.ts'
 import { fieldsOf, type SightingFields, sightingOf } from './sighting-fields.ts'
 import type { Statements } from './sqlite-statements.ts'
@@ -77,7 +80,7 @@ export class Meta {
 
   #damaged(name: string): StorageError {
     return new StorageError(
-      `${this.#file}: the node's own ${name} is corrupt; move the file away and let the node recover from its peers (without peers, restore a backup)`,
+      `${this.#file}: the node's own ${name} is corrupt; ${corruptionRemedy(dirname(this.#file))}`,
     )
   }
 }

@@ -13,11 +13,16 @@ import type { StateLimits } from '../state/sqlite-limits.ts'
 import { StateDirectory } from '../state/sqlite-state-files.ts'
 import type { HostedStateFiles } from '../state/state-files.ts'
 import { readTurnMarker, writeTurnMarker } from '../state/turn-marker.ts'
+import { commitMarkerPath } from './commit-marker.ts'
+import { refillDescriptors, reserveDescriptors } from './descriptors.ts'
 import { Journal } from './journal.ts'
-import { holeOf } from './left-log.ts'
+import { holeOf, recordHole } from './left-log.ts'
+import { LiveFiles } from './live-files.ts'
 import { throughJournal } from './overlay-rows.ts'
 import { refuseDamagedStructure } from './sqlite-damage.ts'
 import {
+  type ClaimedFolder,
+  claimFolder,
   compact,
   explained,
   fileName,
@@ -50,11 +55,19 @@ import { type ActorWrites, mergeWrites } from './turn-writes.ts'
  * is in use, damaged, not a store, of another version, or not writable.
  */
 export function openSqlite(folder: string, options: SqliteOptions = {}): SqliteStorage {
-  return new SqliteStorage(join(folder, fileName), openFile(folder, options), options)
+  const claim = claimFolder(folder, options)
+  try {
+    return new SqliteStorage(join(folder, fileName), openFile(folder, options), options, claim)
+  } catch (error) {
+    claim.release()
+    throw error
+  }
 }
 
 /** Below this level, `node.db` also holds a copy of the data in the state files. */
 const stateFilesLevel = 3
+
+const maintenanceMs = 1_000
 
 export interface SqliteOptions extends OpenOptions {
   readonly limits?: Partial<StoreLimits>
@@ -63,6 +76,8 @@ export interface SqliteOptions extends OpenOptions {
 
 export class SqliteStorage implements Storage {
   readonly file: string
+  /** What the open has repaired, for the log. */
+  readonly repairs: readonly string[]
   readonly #database: Database.Database
   readonly #guard: Guard
   readonly #statements: Statements
@@ -73,13 +88,26 @@ export class SqliteStorage implements Storage {
   readonly #limits: StoreLimits
   readonly #sightings: Map<NodeId, Sighting>
   readonly #state: StateDirectory
+  /** Undefined if the store is read-only. */
+  readonly #live: LiveFiles | undefined
+  /** Run in reverse order, after the connection has closed. */
+  readonly #cleanups: (() => void)[] = []
+  readonly #holePath: string
+  #space: StoreSpace = { usedBytes: 0, spareBytes: 0 }
   #identity: Identity | undefined
   #turn: number
   #level: number
 
   /** `database` as `openFile` returns it. */
-  constructor(file: string, database: Database.Database, { readOnly, limits, state }: SqliteOptions = {}) {
+  constructor(
+    file: string,
+    database: Database.Database,
+    { readOnly, limits, state }: SqliteOptions = {},
+    claim?: ClaimedFolder,
+  ) {
     this.file = file
+    this.repairs = claim?.repairs ?? []
+    if (claim) this.#cleanups.push(claim.release)
     this.#database = database
     this.#guard = new Guard(file)
     this.#limits = { ...storeLimits, ...limits }
@@ -94,6 +122,7 @@ export class SqliteStorage implements Storage {
       refuseDamagedStructure(database, file)
       this.#identity = this.#meta.identity()
       this.#level = levelOf(database)
+      this.#state.level = this.#level
       this.#journal = new Journal(file, database, this.#meta.turn(), this.#limits)
       this.#turn = this.#journal.lastTurn ?? this.#meta.turn()
       this.#sightings = new Map([...this.#meta.sightings(), ...this.#journal.sightings()])
@@ -106,11 +135,15 @@ export class SqliteStorage implements Storage {
         this.#limits.largeBytes,
       )
       this.#table.check(this.#turn)
+      const hasLoss = claim?.hasLoss(this.#turn, this.#identity) === true
+      this.#holePath = hasLoss && readOnly ? commitMarkerPath(dirname(file)) : holeOf(file)
+      if (hasLoss && readOnly !== true) recordHole(file)
       if (readOnly !== true) this.#moveAll()
       if (!this.#table.damage.isNone) this.#table.findDamage()
       else if (readOnly !== true) compact(database, file)
+      if (readOnly !== true) this.#live = this.#watchFiles()
     } catch (error) {
-      database.close()
+      this.#release()
       throw explained(error, file, "reading the node's own data")
     }
   }
@@ -128,8 +161,12 @@ export class SqliteStorage implements Storage {
       for (const [peer, sighting] of sightings ?? []) this.#meta.writeSighting(peer, sighting)
       this.#meta.writeIdentity(settled)
     })
+    // [ST51] Otherwise a store that loses its first log would look new.
+    if (this.#identity === undefined)
+      this.#durably('writing the identity', () => this.#database.pragma('wal_checkpoint'))
     for (const [peer, sighting] of sightings ?? []) this.#sightings.set(peer, { ...sighting })
     this.#identity = settled
+    this.#live?.setOwner(settled, this.#turn)
     rmSync(holeOf(this.file), { force: true })
   }
 
@@ -168,14 +205,18 @@ export class SqliteStorage implements Storage {
     const { turnBytes, rowBytes } = this.#limits
     const entry = entryUpTo(turnBytes, rowBytes, merged, sightings)
     const doing = `committing turn ${turn}`
-    if (entry === undefined) this.#write(doing, () => this.#pass(turn, merged, sightings))
+    if (entry === undefined) this.#write(doing, () => this.#pass(turn, merged, sightings), turn)
     else {
       if (this.#journal.mustMove) {
-        this.#write(doing, () => {
-          this.#journal.append(turn, entry)
-          this.#moved(this.#journal.moveSome(this.#table.writer))
-        })
-      } else this.#guard.write(doing, () => this.#journal.append(turn, entry))
+        this.#write(
+          doing,
+          () => {
+            this.#journal.append(turn, entry)
+            this.#moved(this.#journal.moveSome(this.#table.writer))
+          },
+          turn,
+        )
+      } else this.#durably(doing, () => this.#journal.append(turn, entry), turn)
       this.#journal.noted(turn, entry, merged, sightings)
     }
     if (sightings) for (const [node, sighting] of sightings) this.#sightings.set(node, { ...sighting })
@@ -195,11 +236,11 @@ export class SqliteStorage implements Storage {
     if (level <= this.#level) return
     this.#write('upgrading its format', () => setLevel(this.#database, level))
     this.#level = level
+    this.#state.level = level
   }
 
   hole(): string | undefined {
-    const hole = holeOf(this.file)
-    return existsSync(hole) ? hole : undefined
+    return existsSync(this.#holePath) ? this.#holePath : undefined
   }
 
   /**
@@ -235,7 +276,8 @@ export class SqliteStorage implements Storage {
 
   /** Of `node.db`. */
   space(): StoreSpace {
-    return spaceOf(this.#database)
+    if (this.#database.open) this.#space = spaceOf(this.#database)
+    return this.#space
   }
 
   /** Of the open state files, without their write-ahead logs. */
@@ -248,7 +290,39 @@ export class SqliteStorage implements Storage {
     try {
       this.#state.close()
     } finally {
-      this.#database.close()
+      if (existsSync(commitMarkerPath(this.#state.dataFolder))) this.#checkFiles()
+      this.#release()
+    }
+  }
+
+  #release(): void {
+    this.#database.close()
+    for (const cleanup of this.#cleanups.splice(0).reverse()) cleanup()
+  }
+
+  #watchFiles(): LiveFiles {
+    const live = new LiveFiles(this.file, this.#database)
+    const timer = setInterval(() => {
+      this.#checkFiles()
+      live.syncInBackground()
+      refillDescriptors()
+    }, maintenanceMs).unref()
+    this.#cleanups.push(
+      () => live.close(!this.#guard.hasFailed),
+      () => clearInterval(timer),
+      reserveDescriptors(this.#state.dataFolder),
+    )
+    live.setOwner(this.#identity, this.#turn)
+    return live
+  }
+
+  /** [ST53] Between commits, no caller receives the error. The next use of the store throws it. */
+  #checkFiles(): void {
+    if (this.#guard.hasFailed || !this.#database.open) return
+    try {
+      this.#guard.write('checking its files', () => this.#live?.checkFiles())
+    } catch (error) {
+      process.emitWarning(error as Error)
     }
   }
 
@@ -280,8 +354,18 @@ export class SqliteStorage implements Storage {
   }
 
   /** One durable transaction. */
-  #write(doing: string, work: () => void): void {
-    this.#guard.write(doing, () => this.#inTransaction.immediate(work))
+  #write(doing: string, work: () => void, turn?: number): void {
+    this.#durably(doing, () => this.#inTransaction.immediate(work), turn)
+  }
+
+  /** [ST53] The first check keeps a checkpoint out of a file that another program has taken over. */
+  #durably(doing: string, work: () => void, turn?: number): void {
+    this.#guard.write(doing, () => {
+      this.#live?.check()
+      work()
+      if (turn !== undefined) this.#live?.committed(turn)
+      this.#live?.check()
+    })
   }
 }
 

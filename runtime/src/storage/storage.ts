@@ -68,3 +68,6 @@ export interface Storage {
 export class StorageError extends Error {
   override readonly name: string = 'StorageError'
 }
+
+/** A file cannot be opened because the process or the system has too many open. No data is damaged: try again later. */
+export class DescriptorsExhausted extends StorageError {}

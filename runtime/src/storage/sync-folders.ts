@@ -1,6 +1,7 @@
 /** Makes the names of files and folders durable. */
 import { closeSync, fsyncSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { withSpareDescriptors } from './descriptors.ts'
 
 /** From the innermost folder up to `last`. */
 export function syncFolders(innermost: string, last: string): void {
@@ -13,7 +14,7 @@ export function syncFolders(innermost: string, last: string): void {
 /** Does nothing on Windows, where fsync of a directory fails with EPERM. SQLite skips it there, too. */
 export function syncFolder(folder: string): void {
   if (process.platform === 'win32') return
-  const descriptor = openSync(folder, 'r')
+  const descriptor = withSpareDescriptors(() => openSync(folder, 'r'))
   try {
     fsyncSync(descriptor)
   } finally {

@@ -10,7 +10,7 @@ import { machineClock, monotonicMs } from '../node/clock.ts'
 import { TurnLoop } from '../node/loop.ts'
 import { MemoryStorage } from '../storage/memory.ts'
 import { openSqlite } from '../storage/sqlite.ts'
-import type { Storage } from '../storage/storage.ts'
+import { type Storage, StorageError } from '../storage/storage.ts'
 import { copy } from './copy.ts'
 import type { ActorDefinition, Handlers } from './define-actor.ts'
 import { type ActorRef, AskError, returnedBy } from './ref.ts'
@@ -36,7 +36,14 @@ const self = 'local' as NodeId
 const closingTurns = 1_000
 
 export async function openSystem(options: SystemOptions = {}): Promise<System> {
-  const storage = options.data === undefined ? new MemoryStorage() : openSqlite(options.data)
+  const storage: Storage = options.data === undefined ? new MemoryStorage() : openSqlite(options.data)
+  const hole = storage.hole?.()
+  if (hole !== undefined) {
+    storage.close()
+    throw new StorageError(
+      `the write-ahead log in ${options.data} has lost acknowledged writes; restore a copy of the folder, or remove ${hole} to continue without them`,
+    )
+  }
   const system = new System(storage, options)
   for (const definition of options.actors ?? []) system.register(definition)
   return system
