@@ -7,7 +7,7 @@ import { checkpointWhenDue, reportGapCovered } from './checkpoint.ts'
 import { canWrite, createFile, type FileWriter, writeBatch } from './file-writer.ts'
 import { stageMirror } from './legacy/mirror.ts'
 import type { Of, ReplicaMessage, SnapshotChunk } from './messages.ts'
-import { noSourceError } from './rebuild.ts'
+import { onNoSource } from './rebuild.ts'
 import { abortTransfer, install } from './snapshot-installing.ts'
 import { type ReplicaState, sourcesOf, toOtherReplica } from './state.ts'
 import type { CheckpointMeta } from './state-pointer.ts'
@@ -76,7 +76,7 @@ export function fetchSnapshot(
   // The source may have left the group.
   const from = source === undefined || source === place.node ? place.others[0]?.node : source
   if (from === undefined) {
-    if (rebuild !== undefined) throw noSourceError(place.group, rebuild)
+    if (rebuild !== undefined) onNoSource(state, rebuild)
     return
   }
   out.note('needs a snapshot', { group: place.group, slot, from })
