@@ -31,6 +31,8 @@ export interface MemoryDisk {
   readError?(name: string): StorageError | undefined
   /** The error with which this write fails, if any. */
   writeError?(name: string, batch: StateBatch): StorageError | undefined
+  /** [DF60] False makes a background write wait. It requires `schedule`. */
+  hasSpace?(name: string, batch: StateBatch): boolean
   committed?(name: string, batches: readonly StateBatch[]): void
   removed?(name: string): void
 }
@@ -55,6 +57,8 @@ export const defaultMemoryBudget: StateBudget = Object.freeze({ cacheBytes: 32 <
 export class MemoryStateFiles implements HostedStateFiles {
   disk: MemoryDisk = {}
   activities: Activities | undefined
+  /** The file whose next write does not fit on the disk. */
+  waitingFile: string | undefined
   readonly #budget = { ...defaultMemoryBudget }
   readonly #files = new Map<string, MemoryFileData>()
   readonly #snapshots = new Set<MemoryPin>()
@@ -195,6 +199,7 @@ export class MemoryStateFiles implements HostedStateFiles {
   /** For handles. */
   pin(name: string): StateSnapshot {
     const snapshot = new MemorySnapshot(this, name, this.#onDisk(name))
+    snapshot.matchesDigest = this.#file(name).stale === undefined
     this.#snapshots.add(snapshot)
     return snapshot
   }
@@ -219,12 +224,14 @@ export class MemoryStateFiles implements HostedStateFiles {
   /** A write and its completion are separate steps, so that events and crashes can come between them. */
   #step(): void {
     this.#isScheduled = false
+    this.waitingFile = undefined
     const [write] = this.#queue
     if (write === undefined) return
     if (write.isWritten) {
       this.#queue.shift()
       write.done()
-    } else write.isWritten = this.#perform(write.name, write.batch) === undefined
+    } else if (this.disk.hasSpace?.(write.name, write.batch) === false) this.waitingFile = write.name
+    else write.isWritten = this.#perform(write.name, write.batch) === undefined
     this.#schedule()
   }
 
@@ -273,6 +280,16 @@ export class MemoryStateFiles implements HostedStateFiles {
   }
 }
 
+const sizes = new WeakMap<Contents, number>()
+
+export function bytesOf(contents: Contents): number {
+  const bytes =
+    sizes.get(contents) ??
+    contents.keys.reduce((sum, key, at) => sum + key.length + (contents.values[at]?.length ?? 0), 0)
+  sizes.set(contents, bytes)
+  return bytes
+}
+
 export function checksumError(name: string): StateCorrupt {
   return new StateCorrupt(`state file ${name}: checksum mismatch`)
 }
@@ -294,6 +311,18 @@ class MemoryFile implements StateFile {
     return readPage(this.files.read(this.name), request)
   }
 
+  get usedBytes(): number {
+    return bytesOf(this.files.data.get(this.name)?.contents ?? emptyContents)
+  }
+
+  get sizeBytes(): number {
+    return this.usedBytes
+  }
+
+  get isWaitingForSpace(): boolean {
+    return this.files.waitingFile === this.name
+  }
+
   snapshot(): StateSnapshot {
     return this.files.pin(this.name)
   }
@@ -311,6 +340,7 @@ class MemoryPin {
   readonly files: MemoryStateFiles
   readonly name: string
   contents: Contents | undefined
+  matchesDigest = true
 
   constructor(files: MemoryStateFiles, name: string, contents: Contents) {
     this.files = files
@@ -327,6 +357,11 @@ class MemoryPin {
     this.files.unpin(this)
   }
 
+  checkDigest(): void {
+    if (!this.matchesDigest) this.files.corrupt(this.name)
+    this.pinned()
+  }
+
   pinned(): Contents {
     if (this.contents === undefined) throw new Error(`a snapshot of state file ${this.name} is closed`)
     this.files.read(this.name)
@@ -335,6 +370,11 @@ class MemoryPin {
 }
 
 class MemorySnapshot extends MemoryPin implements StateSnapshot {
+  verify(): boolean {
+    this.checkDigest()
+    return true
+  }
+
   get(key: string): Uint8Array | undefined {
     return readValue(this.pinned(), key)
   }
@@ -345,7 +385,6 @@ class MemorySnapshot extends MemoryPin implements StateSnapshot {
 }
 
 class MemoryStream extends MemoryPin implements BlockStream {
-  matchesDigest = true
   /** Whether each requested read has finished. */
   readonly reads = new Map<string, boolean>()
 
@@ -368,11 +407,6 @@ class MemoryStream extends MemoryPin implements BlockStream {
     if (!this.hasFinished('verify')) return false
     this.checkDigest()
     return true
-  }
-
-  checkDigest(): void {
-    if (!this.matchesDigest) this.files.corrupt(this.name)
-    this.pinned()
   }
 
   finishReads(): void {

@@ -115,6 +115,8 @@ export function openReader(path: string): BlockReader {
 export function recoverFile(path: string): BlockReader {
   const firstPages = readFirstPages(path)
   const isWal = versionIn(firstPages) === walVersion
+  // [DF62] An interrupted copy.
+  rmSync(`${path}-new`, { force: true })
   for (const suffix of suffixes) restrictToOwner(path + suffix)
   const hasCommitsInWal = renewLog(path)
   if (existsSync(holeOf(path))) throw new InvalidData('its write-ahead log is damaged')
@@ -124,7 +126,7 @@ export function recoverFile(path: string): BlockReader {
     const { commits } = readHead(reader.database)
     const marker = readMarker(path)
     if (marker && commits < marker.commits) throw new InvalidData('its last commits are missing')
-    const copied = commitsIn(firstPages.subarray(pageBytes))
+    const copied = commitsIn(headPageIn(firstPages))
     const mayLackPages = marker && (marker.isComplete ? copied < marker.commits : !hasCommitsInWal)
     if (mayLackPages || copied > commits || marker?.hasStaleBlocks) {
       reader.verify()
@@ -140,10 +142,17 @@ export function recoverFile(path: string): BlockReader {
 /** See https://www.sqlite.org/fileformat2.html#the_database_header. */
 const versionOffset = 18
 const walVersion = 2
+const autoVacuumOffset = 52
+
+/** In a file that shrinks in place, page 2 is a pointer map. */
+function headPageIn(firstPages: Buffer): Buffer {
+  const start = (firstPages.readUInt32BE(autoVacuumOffset) === 0 ? 1 : 2) * pageBytes
+  return firstPages.subarray(start, start + pageBytes)
+}
 
 /** The header and the head table, without the changes in the write-ahead log. */
 function readFirstPages(path: string): Buffer {
-  const pages = Buffer.alloc(2 * pageBytes)
+  const pages = Buffer.alloc(3 * pageBytes)
   const descriptor = openSync(path, 'r')
   try {
     readSync(descriptor, pages)

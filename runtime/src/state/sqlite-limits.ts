@@ -14,7 +14,9 @@ export interface StateLimits {
   readonly walCheckpointBytes: number
   /** Snapshots are closed once the write-ahead log exceeds both this and twice the size of its file. */
   readonly maxWalBytes: number
-  /** A commit that needs a larger file fails as on a full disk. */
+  /** Fewer free pages stay in a file, unless disk space is low. */
+  readonly minCompactionBytes?: number
+  /** A commit that needs a larger file fails, and is not repeated. */
   readonly maxFileBytes: number | undefined
   /** The node scrubs `scrubStepBytes` of one file every `scrubStepMs`. */
   readonly scrubStepBytes: number
@@ -32,7 +34,8 @@ export function defaultStateLimits(): StateLimits {
     heapBytes: Math.max(totalBytes - 192 * mb, totalBytes / 8),
     pageCacheBytes: 16 * mb,
     walCheckpointBytes: 4 * mb,
-    maxWalBytes: 1_024 * mb,
+    maxWalBytes: 16_384 * mb,
+    minCompactionBytes: 8 * mb,
     maxFileBytes: undefined,
     scrubStepBytes: 2 * mb,
     scrubStepMs: 1_000,

@@ -2,6 +2,7 @@
 import { accessSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Database, Statement } from 'better-sqlite3'
+import { DiskFull, isOutOfSpace } from '../storage/disk-space.ts'
 import { StorageError } from '../storage/storage.ts'
 import { syncFolder } from '../storage/sync-folders.ts'
 import { encodeBlock, InvalidData, isSealed, maxKey, noBytes, seal } from './block.ts'
@@ -48,7 +49,9 @@ export interface Head {
 }
 
 export function createSchema(database: Database): void {
-  database.exec(`PRAGMA page_size = ${pageBytes}; PRAGMA application_id = ${applicationId}; ${schema}`)
+  database.exec(
+    `PRAGMA page_size = ${pageBytes}; PRAGMA auto_vacuum = INCREMENTAL; PRAGMA application_id = ${applicationId}; ${schema}`,
+  )
   const block = encodeBlock({ low: noBytes, high: maxKey, entries: noBytes })
   database.prepare('INSERT INTO blocks (low, data) VALUES (?, ?)').run(noBytes, block)
   const head = { commits: 0, digest: block.readUInt32LE(0), scrubKey: noBytes, scrubDigest: 0 }
@@ -103,9 +106,9 @@ export function stateError(cause: unknown, path: string): StorageError {
   if (/^(ENOENT|SQLITE_CANTOPEN)/.test(code) && errorOf(() => accessSync(path))?.code === 'ENOENT') {
     return new StateCorrupt(`${path}: the state file is missing`, { cause })
   }
-  const problem = /^(SQLITE_FULL|SQLITE_IOERR_SHMSIZE|ENOSPC|EDQUOT)$/.test(code)
-    ? 'the disk is full; free some space and start again'
-    : `${message}; check the disk, the file's permissions and the limit on open files, and start again`
+  if (isOutOfSpace(cause))
+    return new DiskFull(`${path}: the disk is full; free some space (${code})`, { cause })
+  const problem = `${message}; check the disk, the file's permissions and the limit on open files, and start again`
   return new StorageError(`${path}: ${problem}${code && ` (${code})`}`, { cause })
 }
 

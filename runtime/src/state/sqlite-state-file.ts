@@ -1,8 +1,12 @@
 /** An open state file of a node: reads on the event loop, snapshots on their own connections, and one writer. */
-import { statfsSync } from 'node:fs'
+
 import { dirname } from 'node:path'
+import type { Activities } from '../budget/activities.ts'
+import { freeBytesAt, shrinksInPlace } from '../storage/disk-space.ts'
 import { StorageError, type StoreSpace } from '../storage/storage.ts'
+import { noBytes } from './block.ts'
 import { BlockReader } from './block-reader.ts'
+import { Compaction } from './sqlite-compaction.ts'
 import { openReader, recoverFile } from './sqlite-lifecycle.ts'
 import type { StateLimits } from './sqlite-limits.ts'
 import { checksumTableLevel, limitPageCache, readHead, stateError } from './sqlite-schema.ts'
@@ -33,8 +37,17 @@ export interface FileSettings {
   readonly level: number
 }
 
-/** A smaller write-ahead log never closes snapshots for lack of disk space. */
-const smallWalBytes = 64 << 20
+const waitingActivity = 'state file write'
+/** A write that did not fit is repeated once this much more is free, or after `maxWaitTicks`. */
+const retryBytes = 1 << 20
+const maxWaitTicks = 10
+
+/** [DF60] */
+interface Wait {
+  readonly completions: (() => void)[]
+  neededBytes: number
+  ticks: number
+}
 
 export class SqliteStateFile implements StateFile {
   readonly name: string
@@ -62,8 +75,17 @@ export class SqliteStateFile implements StateFile {
   #isReaderOutdated = false
   #isClosed = false
   #pageCacheBytes = 0
+  readonly #activities: Activities
+  readonly #compaction: Compaction
+  #wait: Wait | undefined
 
-  constructor(name: string, path: string, settings: FileSettings, report: (error: StorageError) => void) {
+  constructor(
+    name: string,
+    path: string,
+    settings: FileSettings,
+    report: (error: StorageError) => void,
+    activities: Activities,
+  ) {
     this.name = name
     this.path = path
     this.#settings = settings
@@ -72,6 +94,34 @@ export class SqliteStateFile implements StateFile {
     this.space = fileSpace(this.#reader.database)
     this.#writerOptions = { path, maxFileBytes: settings.limits.maxFileBytes }
     this.#writer = localWriter(this.#writerOptions)
+    this.#activities = activities
+    this.#compaction = new Compaction(
+      {
+        space: () => this.space,
+        isIdle: () => !this.#isInTransaction && !this.#isImporting && !this.isWaitingForSpace,
+        hasSnapshots: () => this.#hasSnapshots,
+        send: (request, succeeded) => {
+          this.#moveWriterToBackground()
+          this.#send(request, succeeded)
+        },
+        replace: () => this.#replaceByCopy(),
+      },
+      activities,
+      shrinksInPlace(this.#reader.database),
+      settings.limits.minCompactionBytes ?? 0,
+    )
+  }
+
+  get usedBytes(): number {
+    return this.space.usedBytes
+  }
+
+  get sizeBytes(): number {
+    return this.space.usedBytes + this.space.spareBytes
+  }
+
+  get isWaitingForSpace(): boolean {
+    return this.#wait !== undefined
   }
 
   get(key: string): Uint8Array | undefined {
@@ -89,7 +139,12 @@ export class SqliteStateFile implements StateFile {
     const reader = this.#use(() => openReader(this.path))
     this.#snapshots.add(reader)
     // The first read pins the commit.
-    this.#use(() => readHead(reader.database.exec('BEGIN')))
+    const head = {
+      ...this.#use(() => readHead(reader.database.exec('BEGIN'))),
+      scrubKey: noBytes,
+      scrubDigest: 0,
+    }
+    let isVerified = false
     const isClosed = (): boolean => !this.#snapshots.has(reader)
     const read = <T>(work: () => T): T => {
       if (isClosed()) throw new Error(`${this.path}: the snapshot is closed`)
@@ -101,6 +156,10 @@ export class SqliteStateFile implements StateFile {
       },
       get: key => read(() => reader.get(key)),
       page: request => read(() => reader.page(request)),
+      verify: maxBytes => {
+        isVerified ||= read(() => reader.scrub(head, maxBytes))
+        return isVerified
+      },
       release: () => {
         if (!this.#snapshots.delete(reader)) return
         reader.database.close()
@@ -112,7 +171,12 @@ export class SqliteStateFile implements StateFile {
   stream(): BlockStream {
     this.#use(() => this.#moveWriterToBackground())
     const host: StreamHost = {
-      send: (request, succeeded) => this.#send(request, succeeded),
+      send: (request, succeeded) =>
+        this.#send(request, response => {
+          // The last submitted commit is not in the file yet.
+          if (request.type === 'pin' && response.isWaiting) stream.release()
+          else succeeded?.(response)
+        }),
       released: () => {
         this.#streams.delete(stream)
         this.#snapshotReleased()
@@ -141,10 +205,33 @@ export class SqliteStateFile implements StateFile {
     if (!this.#isInTransaction && !isBarrier(batch)) this.#send(this.#checkpointRequest())
     const completion = (): void => done()
     this.#completions.add(completion)
-    this.#send(this.#beginWrite(batch, !this.#writer.isLocal), () => {
-      if (this.#completions.delete(completion)) completion()
+    this.#send(this.#beginWrite(batch, true), () => {
+      if (this.#wait && !isBarrier(batch)) this.#wait.completions.push(completion)
+      else if (this.#completions.delete(completion)) completion()
     })
-    if (batch.commit) this.#send(this.#checkpointRequest(), ({ walBytes = 0 }) => this.#limitWal(walBytes))
+    if (!batch.commit) return
+    this.#send(this.#checkpointRequest(), ({ walBytes = 0 }) => this.#limitWal(walBytes))
+    // Under steady writes, no tick falls between two transactions.
+    this.#compaction.advance()
+  }
+
+  /** About once a second. */
+  tick(): void {
+    const wait = this.#wait
+    if (wait === undefined) {
+      this.#compaction.tick()
+      return
+    }
+    const fits = this.#activities.reserve(waitingActivity, {
+      diskBytes: wait.neededBytes,
+      priority: 'reclaim',
+    })
+    if (this.#pendingRequests > 0 || (!fits && ++wait.ticks < maxWaitTicks)) return
+    wait.ticks = 0
+    this.#send({ type: 'retry' }, () => {
+      wait.neededBytes = this.#freeBytes() + retryBytes
+    })
+    if (!this.#isInTransaction) this.#send(this.#checkpointRequest())
   }
 
   scrubStep(): void {
@@ -167,6 +254,7 @@ export class SqliteStateFile implements StateFile {
     if (this.#isInTransaction || this.#isImporting || this.#completions.size > 0)
       this.#record(this.#writer.call({ type: 'rollBack' }))
     this.#completions.clear()
+    this.#trackWait(false)
     this.#isInTransaction = false
     this.#isImporting = false
   }
@@ -186,6 +274,9 @@ export class SqliteStateFile implements StateFile {
 
   /** Closes a file that will be deleted, without waiting for the worker. */
   abandon(closed: () => void): void {
+    this.#completions.clear()
+    this.#trackWait(false)
+    this.#compaction.end()
     this.#isClosed = true
     this.#closeSnapshots()
     const finish = (): void => {
@@ -198,11 +289,44 @@ export class SqliteStateFile implements StateFile {
     } else this.#writer.send({ type: 'close', isLast: false }, finish)
   }
 
-  #beginWrite(batch: StateBatch, mayBuffer: boolean): WriterRequest {
+  #beginWrite(batch: StateBatch, mayWait: boolean): WriterRequest {
     if (isBarrier(batch)) return { type: 'barrier' }
     this.#isInTransaction = !batch.commit
     this.#isImporting = batch.keys.length === 0 && (this.#isImporting || batch.blocks !== undefined)
-    return { type: 'write', batch: packBatch(batch), mayBuffer, level: this.#settings.level }
+    const mayBuffer = mayWait && !this.#writer.isLocal
+    return { type: 'write', batch: packBatch(batch), mayBuffer, mayWait, level: this.#settings.level }
+  }
+
+  /** [DF60] */
+  #trackWait(isWaiting: boolean): void {
+    if (isWaiting === this.isWaitingForSpace) return
+    if (isWaiting) {
+      // Without snapshots, the first retry can reuse the write-ahead log.
+      this.#wait = { completions: [], neededBytes: 0, ticks: 0 }
+      this.#closeSnapshots()
+      return
+    }
+    const completions = this.#wait?.completions ?? []
+    this.#wait = undefined
+    this.#activities.release(waitingActivity)
+    for (const completion of completions) if (this.#completions.delete(completion)) completion()
+  }
+
+  /** [DF62] */
+  #replaceByCopy(): boolean {
+    this.#reader.database.close()
+    this.#record(this.#writer.call({ type: 'installCopy' }))
+    try {
+      if (this.failure) throw this.failure
+      this.#reader = openReader(this.path)
+      this.#pageCacheBytes = 0
+      this.space = fileSpace(this.#reader.database)
+      return shrinksInPlace(this.#reader.database)
+    } catch (cause) {
+      this.failure = stateError(cause, this.path)
+      this.#report(this.failure)
+      return false
+    }
   }
 
   /** Otherwise an idle file would keep the log that has grown meanwhile. */
@@ -277,11 +401,15 @@ export class SqliteStateFile implements StateFile {
       if (this.#isClosed || this.failure) return
       this.#record(response)
       if (this.failure) this.#report(this.failure)
-      else succeeded?.(response)
+      else {
+        this.#trackWait(response.isWaiting === true)
+        succeeded?.(response)
+      }
     })
   }
 
-  #record({ error, space }: WriterResponse): void {
+  #record({ error, space, hasUnzeroedPages }: WriterResponse): void {
+    if (hasUnzeroedPages) this.#compaction.isUrgent = true
     if (space) {
       this.space = space
       this.#isReaderOutdated = !this.#reader.hasChecksums && this.#settings.level >= checksumTableLevel
@@ -297,11 +425,20 @@ export class SqliteStateFile implements StateFile {
   /** [DF26] While a snapshot is open, SQLite can only append to the write-ahead log. */
   #limitWal(walBytes: number): void {
     if (!this.#hasSnapshots) return
+    const isTooLong = walBytes > Math.max(this.#settings.limits.maxWalBytes, 2 * this.space.usedBytes)
+    // Copying the log into the file can need as much space again.
+    if (isTooLong || 2 * walBytes > this.#freeBytes()) {
+      this.#closeSnapshots()
+      this.#snapshotReleased()
+    }
+  }
+
+  #freeBytes(): number {
     try {
-      const isTooLong = walBytes > Math.max(this.#settings.limits.maxWalBytes, 2 * this.space.usedBytes)
-      if (isTooLong || (walBytes > smallWalBytes && walBytes > freeBytes(this.path))) this.#closeSnapshots()
+      return freeBytesAt(dirname(this.path))
     } catch (error) {
       this.#report(stateError(error, this.path))
+      return 0
     }
   }
 
@@ -311,9 +448,4 @@ export class SqliteStateFile implements StateFile {
     for (const stream of this.#streams) stream.close()
     this.#streams.clear()
   }
-}
-
-function freeBytes(path: string): number {
-  const { bavail, bsize } = statfsSync(dirname(path))
-  return bavail * bsize
 }

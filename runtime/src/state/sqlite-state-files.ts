@@ -2,7 +2,9 @@
 import { resolve } from 'node:path'
 import type { ActorId } from '../address.ts'
 import type { Activities } from '../budget/activities.ts'
+import { activitiesOf } from '../budget/budget.ts'
 import { oldestLevel } from '../levels.ts'
+import { withBallast } from '../storage/ballast.ts'
 import { StorageError, type StoreSpace } from '../storage/storage.ts'
 import {
   createFile,
@@ -81,9 +83,12 @@ export class StateDirectory implements FileSettings {
   #tick(): void {
     this.divideBudget()
     const nowMs = performance.now()
-    this.#running()
+    const files = this.#running()
       .flatMap(actor => actor.openFiles())
-      .filter(file => !file.failure && file.scrubDueMs <= nowMs)
+      .filter(file => !file.failure)
+    for (const file of files) file.tick()
+    files
+      .filter(file => file.scrubDueMs <= nowMs)
       .sort((a, b) => a.scrubDueMs - b.scrubDueMs)[0]
       ?.scrubStep()
   }
@@ -127,7 +132,10 @@ class ActorFiles implements HostedStateFiles {
     const report = (error: StorageError): void => this.onError?.(error)
     const file =
       this.#open.get(name) ??
-      withStateErrors(path, () => new SqliteStateFile(name, path, this.#directory, report))
+      this.#needingSpace(
+        path,
+        () => new SqliteStateFile(name, path, this.#directory, report, activitiesOf(this)),
+      )
     this.#open.set(name, file)
     if (file.failure) throw file.failure
     return file
@@ -138,14 +146,14 @@ class ActorFiles implements HostedStateFiles {
     this.#finishRemoval(name)
     this.#open.get(name)?.close({ mergesWal: false })
     this.#open.delete(name)
-    withStateErrors(path, () => createFile(path))
+    this.#needingSpace(path, () => createFile(path))
     return this.open(name)
   }
 
   write(name: string, batch: StateBatch, done: () => void): void {
     this.#reportingErrors(name, () => {
       const file = this.#open.get(name) ?? this.open(name)
-      if (batch.commit) this.#directory.beforeCommit?.()
+      if (batch.commit) this.#needingSpace(file.path, () => this.#directory.beforeCommit?.())
       file.write(batch, done)
     })
   }
@@ -177,6 +185,10 @@ class ActorFiles implements HostedStateFiles {
     this.#open.clear()
     this.onError = undefined
     this.activities?.releaseAll()
+  }
+
+  #needingSpace<T>(path: string, work: () => T): T {
+    return withStateErrors(path, () => withBallast(this.#directory.dataFolder, work))
   }
 
   #finishRemoval(name: string): void {

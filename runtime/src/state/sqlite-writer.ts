@@ -3,12 +3,16 @@
  * on the event loop.
  */
 import { existsSync, rmSync } from 'node:fs'
+import { dirname } from 'node:path'
 import type Sqlite from 'better-sqlite3'
+import { releaseBallast, withBallast } from '../storage/ballast.ts'
+import { freeBytesAt, isOutOfSpace, lowDiskBytes } from '../storage/disk-space.ts'
 import { StorageError, type StoreSpace } from '../storage/storage.ts'
 import { StaleBlocks } from './block.ts'
 import { BlockReader } from './block-reader.ts'
 import type { BlockSource } from './block-stream.ts'
 import { BlockWriter } from './block-writer.ts'
+import { FileRewrite } from './sqlite-rewrite.ts'
 import {
   checksumTable,
   checksumTableLevel,
@@ -24,8 +28,16 @@ export type WriterRequest =
       readonly type: 'write'
       readonly batch: PackedBatch
       readonly mayBuffer: boolean
+      /** [DF60] Whether the batch may wait for disk space. */
+      readonly mayWait: boolean
       readonly level: number
     }
+  /** Writes the batches that wait for disk space. */
+  | { readonly type: 'retry' }
+  /** One step of a compaction: in place (DF61), or into a copy (DF62). */
+  | { readonly type: 'truncate' | 'copy'; readonly maxBytes: number }
+  /** For `installCopy`, no other connection may be open. */
+  | { readonly type: 'installCopy' | 'discardCopy' }
   | { readonly type: 'barrier' }
   /** Opens, checks or closes a block stream, on a connection of its own. */
   | { readonly type: 'pin' | 'verify' | 'unpin'; readonly stream: number }
@@ -46,6 +58,12 @@ export interface WriterResponse {
   /** After the last step of a scrub, or of the check of a stream. */
   readonly isScrubbed?: boolean
   readonly chunk?: BlockChunk
+  /** In every response, while batches wait for disk space. */
+  readonly isWaiting?: boolean
+  /** After a commit that has freed pages without zeroing them. */
+  readonly hasUnzeroedPages?: boolean
+  /** After a step of a compaction, unless the disk is full. */
+  readonly compacted?: { readonly doneBytes: number; readonly isComplete: boolean }
 }
 
 /** A batch whose values are in one transferable buffer. A length of -1 deletes the key. */
@@ -84,7 +102,7 @@ function unpackBatches(batches: readonly PackedBatch[], commit: boolean): StateB
 
 export interface WriterOptions {
   readonly path: string
-  /** A commit that needs a larger file fails as on a full disk. */
+  /** A commit that needs a larger file fails, and is not repeated. */
   readonly maxFileBytes: number | undefined
 }
 
@@ -94,6 +112,7 @@ const bufferedKeyBytes = 128
 const pageCacheBytes = 1 << 20
 /** A log of this many times the checkpoint size is truncated at once, instead of by the next commit. */
 const oversizeFactor = 32
+const minZeroedBytes = 256 << 10
 const settings = {
   journal_mode: 'wal',
   // better-sqlite3 defaults to NORMAL, which loses commits in a power failure.
@@ -117,6 +136,12 @@ export class FileWriter {
   readonly #streams = new Map<number, { readonly database: Sqlite.Database; readonly source: BlockSource }>()
   #buffered: PackedBatch[] = []
   #bufferedBytes = 0
+  /** [DF60] The groups of batches that are not committed. The open transaction contains the first `#writtenGroups`. */
+  #groups: PackedBatch[][] = []
+  #writtenGroups = 0
+  #isWaiting = false
+  #level = 0
+  #rewrite: FileRewrite | undefined
   /** Answers all later requests. Otherwise a queued batch could commit half of a transaction. */
   #failure: WriterResponse | undefined
 
@@ -127,12 +152,14 @@ export class FileWriter {
 
   execute(request: WriterRequest): WriterResponse {
     try {
-      return this.#failure ?? this.#markingStaleBlocks(request)
+      const response = this.#failure ?? this.#markingStaleBlocks(request)
+      return this.#isWaiting ? { ...response, isWaiting: true } : response
     } catch (cause) {
       const error = stateError(cause, this.#options.path)
       this.#failure = { error: { message: error.message, isCorrupt: error instanceof StateCorrupt } }
       this.#connection?.database.close()
       this.#closeStreams()
+      this.#rewrite?.close()
       return this.#failure
     }
   }
@@ -151,8 +178,22 @@ export class FileWriter {
   #execute(request: WriterRequest): WriterResponse {
     switch (request.type) {
       case 'write':
-        if (request.level >= checksumTableLevel) this.#addChecksumTable()
-        return this.#write(request.batch, request.mayBuffer && request.batch.blocks === undefined)
+        this.#level = request.level
+        return this.#write(
+          request.batch,
+          request.mayBuffer && request.batch.blocks === undefined,
+          request.mayWait,
+        )
+      case 'retry':
+        return this.#writeOrWait()
+      case 'truncate':
+        return this.#compacting(() => this.#truncate(request.maxBytes))
+      case 'copy':
+        return this.#compacting(() => this.#copy(request.maxBytes))
+      case 'installCopy':
+        return this.#compacting(() => this.#installCopy())
+      case 'discardCopy':
+        return this.#discardCopy()
       case 'barrier':
         return {}
       case 'pin':
@@ -167,6 +208,9 @@ export class FileWriter {
         return {}
       case 'rollBack':
         this.#takeBuffered()
+        this.#groups = []
+        this.#writtenGroups = 0
+        this.#isWaiting = false
         this.#connection?.writer.rollBack()
         return {}
       case 'checkpoint':
@@ -209,19 +253,106 @@ export class FileWriter {
     this.#streams.clear()
   }
 
-  #write(batch: PackedBatch, mayBuffer: boolean): WriterResponse {
+  #write(batch: PackedBatch, mayBuffer: boolean, mayWait: boolean): WriterResponse {
     this.#buffered.push(batch)
     this.#bufferedBytes += batch.data.byteLength + bufferedKeyBytes * batch.keys.length
     if (mayBuffer && !batch.commit && this.#bufferedBytes < maxBufferedBytes) return {}
+    this.#groups.push(this.#takeBuffered())
+    if (!mayWait) return this.#writeGroups()
+    return this.#isWaiting ? {} : this.#writeOrWait()
+  }
+
+  /** [DF60] */
+  #writeOrWait(): WriterResponse {
+    do {
+      try {
+        return this.#writeGroups()
+      } catch (error) {
+        if (!isOutOfSpace(error) || this.#options.maxFileBytes !== undefined) throw error
+        this.#rewind()
+      }
+    } while (releaseBallast(this.#dataFolder))
+    this.#isWaiting = true
+    return {}
+  }
+
+  /** Frees the space that a failed transaction has used. */
+  #rewind(): void {
+    this.#connection?.writer.rewind()
+    this.#writtenGroups = 0
+    this.#discardCopy()
+    this.#checkpoint(0, false)
+  }
+
+  #writeGroups(): WriterResponse {
+    this.#isWaiting = false
+    let response: WriterResponse = {}
+    for (let group = this.#groups[this.#writtenGroups]; group; group = this.#groups[this.#writtenGroups]) {
+      if (this.#level >= checksumTableLevel) this.#addChecksumTable()
+      const { database, writer } = this.#connect()
+      if (!database.inTransaction)
+        writer.maxZeroedBytes = Math.max(minZeroedBytes, freeBytesAt(this.#dataFolder) / 4)
+      const commit = group.at(-1)?.commit === true
+      writer.write(unpackBatches(group, commit))
+      this.#writtenGroups++
+      if (!commit) continue
+      // Frees the memory now, instead of at the next full garbage collection.
+      for (const { data } of this.#groups.splice(0, this.#writtenGroups).flat()) data.transfer(0)
+      this.#writtenGroups = 0
+      this.#requireFiles()
+      database.pragma('shrink_memory')
+      response = {
+        space: fileSpace(database),
+        hasUnzeroedPages: response.hasUnzeroedPages || writer.hasUnzeroedPages,
+      }
+      writer.hasUnzeroedPages = false
+    }
+    return response
+  }
+
+  #compacting(step: () => WriterResponse): WriterResponse {
+    try {
+      return this.#isWaiting ? {} : step()
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error
+      this.#rewind()
+      releaseBallast(this.#dataFolder)
+      return {}
+    }
+  }
+
+  /** [DF61] It counts as a commit, so that DF23 detects the loss of the moved pages. */
+  #truncate(maxBytes: number): WriterResponse {
     const { database, writer } = this.#connect()
-    const batches = this.#takeBuffered()
-    writer.write(unpackBatches(batches, batch.commit))
-    // Frees the memory now, instead of at the next full garbage collection.
-    for (const { data } of batches) data.transfer(0)
-    if (!batch.commit) return {}
+    writer.write({ keys: [], values: [], commit: false })
+    database.exec(`PRAGMA incremental_vacuum(${Math.ceil(maxBytes / pageBytes)})`)
+    writer.write({ keys: [], values: [], commit: true })
     this.#requireFiles()
-    database.pragma('shrink_memory')
-    return { space: fileSpace(database) }
+    this.#checkpoint(0, false)
+    const space = fileSpace(database)
+    return { space, compacted: { doneBytes: maxBytes, isComplete: space.spareBytes === 0 } }
+  }
+
+  #copy(maxBytes: number): WriterResponse {
+    this.#rewrite ??= new FileRewrite(this.#sqlite, this.#connect().database, this.#options.path)
+    const isComplete = this.#rewrite.step(maxBytes)
+    return { compacted: { doneBytes: this.#rewrite.copiedBytes, isComplete } }
+  }
+
+  #installCopy(): WriterResponse {
+    if (this.#rewrite === undefined) return {}
+    this.#rewrite.seal()
+    this.#checkpoint(0, false)
+    this.#connection?.database.close()
+    this.#connection = undefined
+    this.#rewrite.install()
+    return this.#discardCopy()
+  }
+
+  #discardCopy(): WriterResponse {
+    this.#rewrite?.discard()
+    this.#rewrite = undefined
+    return {}
   }
 
   /**
@@ -245,7 +376,22 @@ export class FileWriter {
     return this.#buffered.splice(0)
   }
 
+  get #dataFolder(): string {
+    return dirname(dirname(this.#options.path))
+  }
+
+  /** If the file cannot grow, the commits stay in the write-ahead log. */
   #checkpoint(minBytes: number, hasSnapshots: boolean): WriterResponse {
+    const isLow = freeBytesAt(this.#dataFolder) < lowDiskBytes
+    try {
+      return withBallast(this.#dataFolder, () => this.#copyWal(isLow ? 0 : minBytes, hasSnapshots))
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error
+      return {}
+    }
+  }
+
+  #copyWal(minBytes: number, hasSnapshots: boolean): WriterResponse {
     const { database, writer } = this.#connect()
     const { log, checkpointed } = walCheckpoint(database, 'NOOP')
     const walBytes = log * pageBytes
@@ -257,7 +403,7 @@ export class FileWriter {
       isComplete = walCheckpoint(database, hasSnapshots ? 'PASSIVE' : 'RESTART').checkpointed === log
       writeMarker(this.#options.path, { commits, isComplete })
     }
-    if (isComplete && !hasSnapshots && walBytes > oversizeFactor * minBytes)
+    if (isComplete && !hasSnapshots && walBytes >= oversizeFactor * minBytes)
       walCheckpoint(database, 'TRUNCATE')
     return { walBytes }
   }
@@ -276,6 +422,7 @@ export class FileWriter {
       this.#checkpoint(0, false)
     }
     this.#connection?.database.close()
+    this.#discardCopy()
     if (isLast && !existsSync(`${path}-wal`)) rmSync(markerPath(path), { force: true })
     return {}
   }

@@ -30,6 +30,8 @@ export interface StateReader {
 
 /** The contents at one commit. */
 export interface StateSnapshot extends StateReader {
+  /** Checks about `maxBytes` more of its blocks. True once all match the digest; otherwise it fails like a read. */
+  verify(maxBytes: number): boolean
   /** True after `release`, or once the host has ended it to reclaim disk space. It changes only between events. */
   readonly isClosed: boolean
   release(): void
@@ -76,6 +78,12 @@ export function isBarrier({ keys, commit, blocks }: StateBatch): boolean {
 /** A commit becomes visible as a whole, at some time between its last batch and its completion event. */
 export interface StateFile extends StateReader {
   readonly name: string
+  /** The disk space that removing the file would free. */
+  readonly sizeBytes?: number
+  /** The approximate size of the committed data, without free pages. */
+  readonly usedBytes?: number
+  /** [DF60] A write does not fit on the disk. It completes once it does. */
+  readonly isWaitingForSpace?: boolean
   snapshot(): StateSnapshot
   /** Pins the last commit that has been submitted to the host. */
   stream(): BlockStream

@@ -1,5 +1,6 @@
 /** [ST40] Returns the free pages of `node.db` to the file system, such as those of the state that an upgrade has moved out. */
 import type Database from 'better-sqlite3'
+import { freeBytesAt } from './disk-space.ts'
 import { isSqliteError } from './sqlite-error.ts'
 import type { StoreSpace } from './storage.ts'
 
@@ -10,13 +11,15 @@ const maxUsedBytes = 256 << 20
 /** One transaction, so a crash leaves either the old or the new layout. */
 export function compactIfSparse(database: Database.Database, { usedBytes, spareBytes }: StoreSpace): void {
   if (spareBytes < Math.max(minSpareBytes, usedBytes) || usedBytes > maxUsedBytes) return
+  if (freeBytesAt(database.name) < 1.25 * usedBytes) return
   // A temporary file would put the data outside the data folder.
   database.pragma('temp_store = MEMORY')
   try {
-    database.exec('VACUUM')
+    // From now on, the file shrinks in place (ST62).
+    database.exec('PRAGMA auto_vacuum = INCREMENTAL; VACUUM')
+    database.pragma('wal_checkpoint(TRUNCATE)')
   } catch (error) {
     // The store is unchanged and usable, and the next open tries again.
     if (!(isSqliteError(error) && error.code === 'SQLITE_FULL')) throw error
   }
-  database.pragma('wal_checkpoint(TRUNCATE)')
 }

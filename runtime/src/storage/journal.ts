@@ -32,13 +32,19 @@ interface Kept {
   readonly bytes: number
 }
 
+const lowDiskJournalBytes = 1 << 20
+
 export class Journal {
+  /** [ST62] The journal then stays small, and moves in small transactions. */
+  isDiskLow = false
+  /** Since the open. */
+  appendedBytes = 0
   readonly #file: string
   readonly #limits: StoreLimits
   readonly #statements: ReturnType<typeof prepareJournal>
   /** The latest sightings in the turns held here. */
   readonly #seen = new Map<NodeId, { readonly turn: number; readonly sighting: Sighting }>()
-  readonly #pending = new PendingRows()
+  #pending = new PendingRows()
   /** The turns in the journal, in order. */
   readonly #turns: Kept[] = []
   #bytes = 0
@@ -55,9 +61,20 @@ export class Journal {
     this.#limits = limits
     this.#begun = turn
     this.#statements = prepareJournal(database)
+    this.reload(turn)
+  }
+
+  /** Forgets the effects of a transaction that was rolled back. `turn` is the last one in the table. */
+  reload(turn: number): void {
+    this.#seen.clear()
+    this.#pending = new PendingRows()
+    this.#turns.length = 0
+    this.#bytes = 0
+    this.#moving = undefined
+    this.#begun = turn
     for (const [found, entry, crc] of this.#statements.all.iterate()) {
       const expected = (this.#turns.at(-1)?.turn ?? turn) + 1
-      if (found !== expected) throw missingTurn(file, expected)
+      if (found !== expected) throw missingTurn(this.#file, expected)
       const { actors, sightings } = this.#verified(found, entry, crc)
       for (const actor of actors) this.#pending.note(found, touchedBy(actor))
       this.#keep(found, entry.byteLength, sightings)
@@ -89,6 +106,7 @@ export class Journal {
 
   /** Whether the next commit should also move rows. */
   get mustMove(): boolean {
+    if (this.isDiskLow && this.#bytes > lowDiskJournalBytes) return true
     return this.#moving !== undefined || this.#bytes > this.#limits.journalBytes
   }
 
@@ -107,6 +125,7 @@ export class Journal {
       this.#pending.note(turn, { actor, ranges, keys: keys.keys() })
     }
     this.#keep(turn, entry.byteLength, sightings ?? none)
+    this.appendedBytes += entry.byteLength
   }
 
   /**
@@ -120,6 +139,15 @@ export class Journal {
       moved = this.#moveTurns(rows, moveBytes, Number.POSITIVE_INFINITY) ?? moved
     }
     return moved
+  }
+
+  /** Call inside a transaction. Moves whole turns: few enough for the reserved write-ahead log. */
+  movePart(rows: RowWriter): number | undefined {
+    return this.#moveTurns(
+      rows,
+      this.isDiskLow ? this.#limits.moveBytes : moveAllBytes,
+      Number.POSITIVE_INFINITY,
+    )
   }
 
   /** Call inside a transaction. Moves everything. */
