@@ -234,6 +234,11 @@ export class SqliteStateFile implements StateFile {
     if (!this.#isInTransaction) this.#send(this.#checkpointRequest())
   }
 
+  /** Waits for the requests in flight, which may still move pages. */
+  drain(): void {
+    this.#writer.call({ type: 'rollBack' })
+  }
+
   scrubStep(): void {
     const { scrubStepBytes, scrubPauseMs } = this.#settings.limits
     this.scrubDueMs = Number.POSITIVE_INFINITY

@@ -6,6 +6,8 @@ import { activitiesOf } from '../budget/budget.ts'
 import { oldestLevel } from '../levels.ts'
 import { withBallast } from '../storage/ballast.ts'
 import { StorageError, type StoreSpace } from '../storage/storage.ts'
+import type { DamageScan } from './damage-scan.ts'
+import { scanStateFile } from './sqlite-damage-scan.ts'
 import {
   createFile,
   deleteFile,
@@ -108,12 +110,24 @@ class ActorFiles implements HostedStateFiles {
   readonly #open = new Map<string, SqliteStateFile>()
   /** Files that are deleted as soon as the worker has closed them. */
   readonly #removed = new Map<string, SqliteStateFile>()
+  #scan: DamageScan | undefined
 
   constructor(directory: StateDirectory, actor: ActorId) {
     this.#directory = directory
     this.#actor = actor
     this.activities = directory.limits.budget?.of(actor)
     this.budget = { ...nodeStateBudget(directory.limits.heapBytes) }
+  }
+
+  get dataFolder(): string {
+    return this.#directory.dataFolder
+  }
+
+  scan(name: string): DamageScan {
+    this.#scan?.close()
+    this.#open.get(name)?.drain()
+    this.#scan = scanStateFile(this.#path(name))
+    return this.#scan
   }
 
   openFiles(): SqliteStateFile[] {
@@ -173,6 +187,7 @@ class ActorFiles implements HostedStateFiles {
   }
 
   reset(onError?: (error: StorageError) => void): void {
+    this.#scan?.close()
     for (const file of this.#open.values()) file.reset()
     this.onError = onError
     this.activities?.releaseAll()
@@ -180,6 +195,7 @@ class ActorFiles implements HostedStateFiles {
   }
 
   close(): void {
+    this.#scan?.close()
     for (const name of this.#removed.keys()) this.#finishRemoval(name)
     for (const file of this.#open.values()) file.close({ mergesWal: true })
     this.#open.clear()

@@ -4,6 +4,7 @@
  */
 import type { Activities } from '../budget/activities.ts'
 import { StorageError } from '../storage/storage.ts'
+import type { DamageScan } from './damage-scan.ts'
 
 /** Keys are ordered by UTF-16 code units. `from` is included and `to` is excluded, in either direction. */
 export interface PageRequest {
@@ -111,6 +112,13 @@ export interface StateFiles {
   open(name: string): StateFile
   /** Creates an empty file, in place of any with this name. Names consist of digits and lowercase letters. */
   create(name: string): StateFile
+  /**
+   * [DF50] For a file that `open` rejects. Ends when the actor restarts, or with the next scan. Throws `StateCorrupt` if
+   * it is missing.
+   */
+  scan?(name: string): DamageScan
+  /** For messages. */
+  readonly dataFolder?: string
 }
 
 /** Performed in order, after the turn's rows are durable. A failed write ends the node, like a failed commit. */

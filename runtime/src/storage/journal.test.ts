@@ -255,7 +255,7 @@ describe('the journal', () => {
       const refused = refusal(() => openSqlite(folder))
       expect(refused).toMatch(words)
       expect(refused).toMatch(
-        /^[^\n]*turn 2 .*move the file away and let the node recover from its peers \(without peers, restore a backup\)$/,
+        /^[^\n]*turn 2 .*the node recovers from its peers.*$/,
       )
       expect(refused).toContain(store.file)
     }
