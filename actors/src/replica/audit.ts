@@ -43,6 +43,7 @@ export function* auditInSteps(state: ReplicaState, machine: StateMachine): Walk<
 /** Releases the capture. Returns `position` alone if the host closes the capture first. */
 function* auditCapture(position: GroupAudit, rows: CapturedRows, machine?: StateMachine): Walk<GroupAudit> {
   function* count(): Walk<GroupAudit> {
+    while (!rows.verifyStep()) yield
     const stateHash = yield* hashing(rows.store.scan())
     const audit = machine?.audit === undefined ? null : yield* machine.audit(rows.store)
     return { ...position, stateHash, audit }

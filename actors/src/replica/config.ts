@@ -22,7 +22,7 @@ export interface ReplicaTuning {
   readonly maxPendingBytes: number
   /** A snapshot is committed to its staging file in parts of this size, which bounds the write-ahead log. */
   readonly stagingCommitBytes: number
-  /** The size of one message of a snapshot. */
+  /** The largest message of a snapshot. */
   readonly chunkBytes: number
   /** How long a replica waits for an answer before it asks again, or asks another member. */
   readonly retryMs: number
@@ -52,6 +52,11 @@ export const defaultReplicaTuning: ReplicaTuning = {
   maxBacklogSlots: 100_000,
   maxBacklogBytes: 64 << 20,
   subscriptionMs: 30_000,
+}
+
+/** [RP6, RP31] How long both sides keep an interrupted snapshot transfer. */
+export function resumeMs({ snapshotIdleMs }: ReplicaTuning): number {
+  return 10 * snapshotIdleMs
 }
 
 export interface ReplicaConfig {

@@ -3,7 +3,7 @@
  * (../replicated/log.ts).
  */
 
-import type { NodeId } from '@synod/runtime/protocol'
+import type { NodeId, Outbox } from '@synod/runtime/protocol'
 import type { FollowerRead } from '../replicated/follower-read.ts'
 import type { GroupConfig } from '../replicated/group.ts'
 import type { GroupBegins, GroupEnds } from '../replicated/group-life.ts'
@@ -11,8 +11,19 @@ import type { FormerLog, FromLog, Messages, Term } from '../replicated/log.ts'
 import type { ChunkAsked } from '../replicated/queries.ts'
 
 export type ReplicaMessage =
-  /** Lagging replica → another. Without `capture`, any state at `slot` or later will do. */
-  | ({ readonly type: 'replica.snapshotAsked' } & ChunkAsked)
+  /**
+   * Lagging replica → another. Without `capture`, any state at `slot` or later will do. With it, the message acknowledges
+   * everything before its position. Earlier releases ignore the other fields, and respond with one chunk.
+   */
+  | ({
+      readonly type: 'replica.snapshotAsked'
+      /** The bytes that may be in flight. */
+      readonly window?: number
+      /** Nothing after this position is on its way. */
+      readonly resend?: true
+      /** The receiver no longer needs the capture. */
+      readonly done?: true
+    } & ChunkAsked)
   | ({ readonly type: 'replica.snapshotChunk' } & SnapshotChunk)
   /** What is the group's time? `askedMs`: now, by the monotonic clock of the sender. Older versions do not say it. */
   | { readonly type: 'replica.timeAsked'; readonly askedMs?: number }
@@ -96,7 +107,7 @@ export interface SnapshotChunk {
   readonly offset: number
   readonly total: number
   /**
-   * An encoded list of [prefix of the table, name, value]. For a single entry that is too long for a chunk: its bytes
+   * An encoded list of [prefix of the table, name, value]. If the list is too long for a chunk: its bytes
    * from position `from`, out of `of` in total.
    */
   readonly entries: Uint8Array
@@ -104,12 +115,21 @@ export interface SnapshotChunk {
   readonly from?: number
   readonly of?: number
   /**
-   * Set if the snapshot is a block stream: its approximate size. Then `entries` holds one part of that stream, `offset`
-   * counts parts, and `total` is a lower bound until the last part.
+   * Set if the snapshot is a block stream: its approximate size. Then `entries` holds bytes of that stream, `offset`
+   * and `count` are in bytes, and `total` is a lower bound until the last chunk.
    */
   readonly blockBytes?: number
   /** With the first chunk of a block stream for a backup: the encoded index catalog, if the file has one. */
   readonly catalog?: Uint8Array
+}
+
+export type ChunkBody = Omit<SnapshotChunk, 'capture' | 'slot' | 'index' | 'timeMs' | 'digest'>
+
+const blockLevel = 4
+
+/** [RP32] */
+export function usesBlocks({ level = blockLevel }: Outbox): boolean {
+  return level >= blockLevel
 }
 
 export const replicaMessages: Messages[string] = {

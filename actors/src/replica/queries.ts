@@ -10,7 +10,7 @@ import { onCutAsked } from './cuts.ts'
 import { mirrorFigures } from './legacy/mirror.ts'
 import type { Of } from './messages.ts'
 import { lagMs } from './read-replica.ts'
-import { chunkFor } from './snapshot-serving.ts'
+import { onBackupRead } from './snapshot-serving.ts'
 import { type ReplicaState, toLead, toLog } from './state.ts'
 
 export function onQuery(
@@ -41,7 +41,7 @@ export function onQuery(
       onCutAsked(state, query.cut, request, out)
       return
     case 'group.rows':
-      out.reply(request, chunkFor(state, query, out) ?? null)
+      onBackupRead(state, machine, request, query, out)
       return
     default:
       unreachable(query)
@@ -90,7 +90,8 @@ export function describeReplica(state: ReplicaState, machine: StateMachine): Jso
     ballot: state.term,
     votes: isHealthyVoter(state),
     leading: side !== undefined,
-    snapshot: incoming === undefined ? null : { slot: incoming.slot, offset: incoming.offset },
+    snapshot:
+      incoming === undefined ? null : { slot: incoming.slot, offset: incoming.staging?.cursor.offset ?? 0 },
     machine: side === undefined ? null : (machine.leader?.describe(side.state) ?? null),
   }
 }

@@ -40,8 +40,16 @@ import type { OwnMessage } from './messages.ts'
 import { describeReplica, figuresOf, onLogRead, onQuery } from './queries.ts'
 import { onPosition, onTrack, pullNext, renewSubscriptions } from './read-replica.ts'
 import { onRebuildTimer, reclaimLead } from './rebuild.ts'
-import { onChunk, onChunkWritten, onNeedSnapshot, onSnapshotTimer } from './snapshot-fetching.ts'
-import { expireCaptures, onSnapshotAsked } from './snapshot-serving.ts'
+import { expireCaptures } from './snapshot-captures.ts'
+import {
+  onChunk,
+  onChunkWritten,
+  onNeedSnapshot,
+  onSnapshotTimer,
+  onSourceReachable,
+  renewTransferSpace,
+} from './snapshot-fetching.ts'
+import { isServeTimer, onServeTimer, onSnapshotAsked, serveDeferredReads } from './snapshot-serving.ts'
 import { startReplica } from './start.ts'
 import { askForReplay, type ReplicaState, toLead } from './state.ts'
 import {
@@ -120,6 +128,7 @@ function onEvent(state: ReplicaState, machine: StateMachine, event: Event<Receiv
       if (event.reachable) {
         state.away.delete(event.node)
         onPeerBack(state, event.node, out)
+        onSourceReachable(state, event.node, out)
       } else state.away.add(event.node)
       return onMachineEvent(state, machine, event, out)
     default:
@@ -179,7 +188,7 @@ function receiveOwn(
       onNeedSnapshot(state, machine, message, out)
       return
     case 'replica.snapshotAsked':
-      onSnapshotAsked(state, event.from, message, out)
+      onSnapshotAsked(state, machine, event.from, message, out)
       return
     case 'replica.snapshotChunk':
       onChunk(state, machine, event.from, message, out)
@@ -282,6 +291,7 @@ function onTimer(
       return
     default:
       if (isCompletion(event.name)) onWritten(state, machine, event.name, out)
+      else if (isServeTimer(event.name)) onServeTimer(state, machine, event.name, out)
       else onMirrorTimer(state.mirror, event.name, out)
       return
   }
@@ -299,6 +309,8 @@ function onTick(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   askWhetherEnded(state, out)
   expireSubscribers(state)
   expireCaptures(state)
+  serveDeferredReads(state, machine, out)
+  renewTransferSpace(state)
   expireAudit(state)
   reclaimLead(state, out)
   out.setTimer('tick', state.place.tuning.flushMs)
@@ -311,6 +323,7 @@ function onWritten(state: ReplicaState, machine: StateMachine, timer: string, ou
     if (!onBatchWritten(state, file, out)) return
     if (state.rebuild !== rebuild) onInstalled(state, machine, out)
     onCheckpointed(state, machine, flushed, out)
+    serveDeferredReads(state, machine, out)
     checkpointWhenDue(state, machine, out)
   } else if (incoming?.staging?.file.inFlight.delete(timer)) {
     if (!onChunkWritten(state, machine, incoming, out)) return

@@ -1,50 +1,60 @@
-/** Pulls a snapshot, chunk by chunk, into a staging file. Nothing reads that file until it is complete (RP3). */
-import { type Address, decode, type NodeId, nodeOf, type Outbox, Restart } from '@synod/runtime/protocol'
-import type { PlacedRow } from '../replicated/captured-rows.ts'
+/** The receiver of a snapshot: it chooses the sender, acknowledges chunks, and times out when they stop (RP3, RP31). */
+import {
+  type Address,
+  linkTimeoutMs,
+  type NodeId,
+  nodeOf,
+  type Outbox,
+  Restart,
+  type Rows,
+} from '@synod/runtime/protocol'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { finishLoad, type Loader, loadBatch, newLoader } from '../replicated/store-load.ts'
 import { checkpointWhenDue, reportGapCovered } from './checkpoint.ts'
-import { canWrite, createFile, type FileWriter, writeBatch } from './file-writer.ts'
-import { stageMirror } from './legacy/mirror.ts'
-import type { Of, ReplicaMessage, SnapshotChunk } from './messages.ts'
+import { resumeMs } from './config.ts'
+import { canWrite } from './file-writer.ts'
+import { type Of, type ReplicaMessage, type SnapshotChunk, usesBlocks } from './messages.ts'
 import { onNoSource } from './rebuild.ts'
-import { abortTransfer, install } from './snapshot-installing.ts'
+import { abortTransfer, dropOldState, install, releaseSender } from './snapshot-installing.ts'
+import { reserveSpace, shouldDropOldState } from './snapshot-space.ts'
+import {
+  adoptBlocks,
+  beginStaging,
+  hasAllChunks,
+  reopenStaging,
+  type Staging,
+  stageChunk,
+} from './snapshot-staging.ts'
+import { chunksPerWindow, firstCursor } from './snapshot-window.ts'
 import { type ReplicaState, sourcesOf, toOtherReplica } from './state.ts'
-import type { CheckpointMeta } from './state-pointer.ts'
 
 /** A snapshot that is being received. */
 export interface Incoming {
   node: NodeId
   /** The snapshot must be at this slot or later. */
   slot: number
-  /** The number of rows received. */
-  offset: number
   /** Set from the first chunk on. */
   staging: Staging | undefined
-  /** Unanswered requests to `node`. */
+  /** The first of these members to respond becomes the sender. */
+  readonly asked: Set<NodeId>
+  /** The members whose snapshots did not fit on the disk, with the slots of those. */
+  readonly offers: Map<NodeId, number>
+  /** Timeouts since the last progress, and their sum. A pause of this process thus counts as only one. */
   tries: number
-  /** How many members in turn have timed out since the last chunk. Undefined before the first. */
+  silentMs: number
+  /** How many members have timed out since the last chunk. Undefined before the first. */
   silent: number | undefined
+  /** When the last request was sent, by the monotonic clock. */
+  requestedMs: number
+  /** The transfer time that a change of the sender would waste. */
+  investedMs: number
+  /** It continues after a restart, and the log has not requested it again. */
+  isOptional: boolean
 }
 
-interface Staging {
-  readonly capture: string
-  readonly slot: number
-  readonly file: FileWriter
-  readonly loader: Loader
-  /** `throttled`: the next request waits for the disk. */
-  phase: 'receiving' | 'throttled' | 'committing'
-  bytes: number
-  committedBytes: number
-  /** A row that is longer than a chunk, and the number of its bytes that have arrived. */
-  long: { readonly bytes: Uint8Array; had: number } | undefined
-}
-
-/**
- * [RP3] The unanswered requests after which the transfer starts again from another member: one more for each `bytes`
- * received. The sender keeps its capture for longer than `max` requests take.
- */
-const retries = { min: 3, bytes: 8 << 20, max: 75 }
+/** [RP31] How long the receiver waits for a sender that is connected, and for one that is not. */
+const maxSilenceMs = { reachable: 10_000, unreachable: 60_000 }
+/** In retry intervals. */
+const maxBackoff = 16
 
 export function onNeedSnapshot(
   state: ReplicaState,
@@ -71,6 +81,7 @@ export function fetchSnapshot(
   const slot = Math.max(minSlot, rebuild?.slot ?? 0)
   if (incoming !== undefined) {
     incoming.slot = Math.max(incoming.slot, slot)
+    incoming.isOptional = false
     return
   }
   // The source may have left the group.
@@ -80,47 +91,119 @@ export function fetchSnapshot(
     return
   }
   out.note('needs a snapshot', { group: place.group, slot, from })
-  requestChunk(state, beginTransfer(state, { node: from, slot, silent: undefined }, out), out)
+  state.incoming = newIncoming(state, from, slot)
+  request(state, state.incoming, 'resend', out)
 }
 
-function beginTransfer(
-  state: ReplicaState,
-  { node, slot, silent }: Pick<Incoming, 'node' | 'slot' | 'silent'>,
-  out: Outbox,
-): Incoming {
-  if (state.incoming !== undefined) abortTransfer(state, out)
-  state.incoming = { node, slot, silent, offset: 0, staging: undefined, tries: 0 }
-  return state.incoming
+/** [RP34] Called at the start. */
+export function resumeTransfer(state: ReplicaState, rows: Rows, out: Outbox): void {
+  const found = reopenStaging(state, rows, out)
+  if (found === undefined) return
+  const { node, staging } = found
+  const incoming = newIncoming(state, node, staging.position.applied)
+  state.incoming = { ...incoming, staging, investedMs: maxSilenceMs.reachable / 2, isOptional: true }
+  request(state, state.incoming, 'resend', out)
 }
 
-function requestChunk(state: ReplicaState, { node, slot, offset, staging }: Incoming, out: Outbox): void {
+function newIncoming({ clock }: ReplicaState, node: NodeId, slot: number): Incoming {
+  return {
+    node,
+    slot,
+    staging: undefined,
+    asked: new Set(),
+    offers: new Map(),
+    tries: 0,
+    silentMs: 0,
+    silent: undefined,
+    requestedMs: clock.now.monotonicMs,
+    investedMs: 0,
+    isOptional: false,
+  }
+}
+
+function request(state: ReplicaState, incoming: Incoming, kind: 'acknowledge' | 'resend', out: Outbox): void {
+  const { node, slot, staging } = incoming
+  const { offset, from } = staging?.cursor ?? firstCursor
   const message: ReplicaMessage = {
     type: 'replica.snapshotAsked',
     slot,
     offset,
+    window: chunksPerWindow * state.place.tuning.chunkBytes,
     ...(staging && { capture: staging.capture }),
-    ...(staging?.long && { from: staging.long.had }),
+    ...(from > 0 && { from }),
+    ...(usesBlocks(out) && { blocks: true }),
+    ...(kind === 'resend' && { resend: true }),
   }
+  incoming.asked.add(node)
+  incoming.requestedMs = state.clock.now.monotonicMs
   toOtherReplica(state, node, message, out)
-  out.setTimer('snapshot', state.place.tuning.retryMs)
+  out.setTimer('snapshot', timeoutMs(state, incoming))
+}
+
+function timeoutMs({ place }: ReplicaState, { staging, tries }: Incoming): number {
+  return Math.round(
+    place.tuning.retryMs * Math.min(maxBackoff, (staging === undefined ? 1 : 2) * 1.5 ** tries),
+  )
 }
 
 export function onSnapshotTimer(state: ReplicaState, out: Outbox): void {
   const { incoming } = state
   if (incoming === undefined) return
-  const { staging, slot } = incoming
-  if (staging !== undefined && staging.phase !== 'receiving') return
-  if (++incoming.tries <= Math.min(retries.min + (staging?.bytes ?? 0) / retries.bytes, retries.max)) {
-    requestChunk(state, incoming, out)
+  const { staging } = incoming
+  if (staging?.phase === 'throttled') acknowledge(state, incoming, staging, out)
+  else if (state.clock.now.monotonicMs - incoming.requestedMs < linkTimeoutMs(out, incoming.node))
+    out.setTimer('snapshot', state.place.tuning.retryMs)
+  else if (staging === undefined) askNextMember(state, incoming, out)
+  else if (staging.phase === 'receiving') {
+    incoming.silentMs += timeoutMs(state, incoming)
+    if (++incoming.tries < 3 || incoming.silentMs < senderTimeoutMs(state, incoming)) {
+      request(state, incoming, 'resend', out)
+      return
+    }
+    abortTransfer(state, out, `${incoming.node} stopped responding`)
+    if (incoming.isOptional) return
+    state.incoming = { ...newIncoming(state, nextSource(state, incoming), incoming.slot), silent: 1 }
+    request(state, state.incoming, 'resend', out)
+  }
+}
+
+/** [RP31] */
+function senderTimeoutMs(state: ReplicaState, { node, investedMs }: Incoming): number {
+  if (!state.away.has(node)) return Math.min(2 * investedMs, maxSilenceMs.reachable)
+  if (sourcesOf(state).every(source => state.away.has(source))) return resumeMs(state.place.tuning)
+  return Math.min(2 * investedMs, maxSilenceMs.unreachable)
+}
+
+function askNextMember(state: ReplicaState, incoming: Incoming, out: Outbox): void {
+  const { applied } = state.host
+  if (incoming.offers.size > 0 && applied >= incoming.slot) {
+    abortTransfer(state, out)
     return
   }
+  if (++incoming.tries > 1) {
+    incoming.node = nextSource(state, incoming)
+    // [RP7]
+    if (incoming.silent !== undefined && ++incoming.silent > 2 * sourcesOf(state).length && applied > 0)
+      throw new Restart(`no other member sends the state of slot ${incoming.slot}`)
+  }
+  request(state, incoming, 'resend', out)
+}
+
+function nextSource(state: ReplicaState, { node }: Incoming): NodeId {
   const sources = sourcesOf(state)
-  const node = sources[(sources.indexOf(incoming.node) + 1) % sources.length] ?? incoming.node
-  const silent = incoming.silent === undefined ? undefined : incoming.silent + 1
-  // [RP7]
-  if (state.host.applied > 0 && (silent ?? 0) > sources.length)
-    throw new Restart(`no other member sends the state of slot ${slot}`)
-  requestChunk(state, beginTransfer(state, { node, slot, silent }, out), out)
+  return sources[(sources.indexOf(node) + 1) % sources.length] ?? node
+}
+
+/** [RP31] Ends the backoff. After an isolation, the sender gets time to reconnect too. */
+export function onSourceReachable(state: ReplicaState, node: NodeId, out: Outbox): void {
+  const { incoming, away } = state
+  if (incoming === undefined || (incoming.staging && incoming.staging.phase !== 'receiving')) return
+  const [first, second] = sourcesOf(state).filter(source => !away.has(source))
+  if (node !== incoming.node && (first !== node || second !== undefined)) return
+  incoming.tries = 0
+  incoming.silentMs = 0
+  // The chunks in flight may be only late.
+  out.setTimer('snapshot', timeoutMs(state, incoming))
 }
 
 export function onChunk(
@@ -130,79 +213,77 @@ export function onChunk(
   chunk: SnapshotChunk,
   out: Outbox,
 ): void {
-  let { incoming } = state
-  if (incoming === undefined || nodeOf(from) !== incoming.node) return
-  let { staging } = incoming
-  if (staging !== undefined && staging.phase !== 'receiving') return
-  if (staging?.capture !== chunk.capture) {
-    if (chunk.offset !== 0 || (chunk.from ?? 0) !== 0 || chunk.slot < incoming.slot) return
-    incoming = beginTransfer(state, incoming, out)
-    staging = incoming.staging = newStaging(state, machine, chunk, out)
-  }
-  if (chunk.offset !== incoming.offset || (chunk.from ?? 0) !== (staging.long?.had ?? 0)) return
-  incoming.tries = 0
-  incoming.silent = 0
-  const bytes = reassemble(staging, chunk)
-  if (bytes !== undefined && !stage(state, incoming, staging, bytes, out)) {
+  const { incoming } = state
+  if (!incoming?.asked.has(nodeOf(from)) || (incoming.staging && hasAllChunks(incoming.staging))) return
+  // [LG4] Blocks leave no segments, which a node needs until it knows the cluster version.
+  if (chunk.blockBytes !== undefined && !usesBlocks(out)) return
+  if (incoming.staging?.capture !== chunk.capture) onOffer(state, machine, incoming, nodeOf(from), chunk, out)
+  const { staging } = incoming
+  if (staging?.capture !== chunk.capture) return
+  const { cursor } = staging
+  if (!stageChunk(state, staging, chunk, out)) {
     // The log will ask again. By then, the value may have been deleted.
     out.note('cannot write a snapshot', { group: state.place.group, from: incoming.node })
-    abortTransfer(state, out)
-  } else if (incoming.offset >= chunk.total) {
-    const { slot: applied, index, timeMs, digest } = chunk
-    const meta: CheckpointMeta = { id: staging.file.id, applied, index, timeMs, digest }
-    writeBatch(staging.file, finishLoad(staging.loader, meta), out)
-    staging.phase = 'committing'
+    abortTransfer(state, out, 'a value is too large')
+  } else if (hasAllChunks(staging)) {
     out.cancelTimer('snapshot')
-  } else if (canWrite(staging.file)) requestChunk(state, incoming, out)
-  else staging.phase = 'throttled'
-}
-
-function newStaging(
-  state: ReplicaState,
-  machine: StateMachine,
-  { capture, slot }: SnapshotChunk,
-  out: Outbox,
-): Staging {
-  const file = createFile(state, out).writer
-  return {
-    capture,
-    slot,
-    file,
-    loader: newLoader(machine),
-    phase: 'receiving',
-    bytes: 0,
-    committedBytes: 0,
-    long: undefined,
+    releaseSender(state, incoming.node, staging.capture, out)
+  } else if (staging.cursor !== cursor) {
+    incoming.investedMs += state.clock.now.monotonicMs - incoming.requestedMs
+    incoming.tries = 0
+    incoming.silentMs = 0
+    acknowledge(state, incoming, staging, out)
+  } else {
+    // The next chunk may be queued behind this duplicate.
+    out.setTimer('snapshot', timeoutMs(state, incoming))
   }
 }
 
-/** The bytes of whole rows; undefined while a part of a long row is missing. */
-function reassemble(staging: Staging, { from, of, entries }: SnapshotChunk): Uint8Array | undefined {
-  if (from === undefined || of === undefined) return entries
-  const long = staging.long ?? { bytes: new Uint8Array(of), had: 0 }
-  long.bytes.set(entries, from)
-  long.had += entries.length
-  staging.long = long.had < of ? long : undefined
-  return long.had < of ? undefined : long.bytes
+/** The first chunk of another capture. Starts a staging file for it, unless it is declined. */
+function onOffer(
+  state: ReplicaState,
+  machine: StateMachine,
+  incoming: Incoming,
+  node: NodeId,
+  chunk: SnapshotChunk,
+  out: Outbox,
+): void {
+  const { slot, capture, blockBytes: estimatedBytes = 0 } = chunk
+  if (chunk.offset !== 0 || (chunk.from ?? 0) !== 0 || slot < incoming.slot) return
+  if (incoming.staging !== undefined) {
+    if (node !== incoming.node) {
+      releaseSender(state, node, capture, out)
+      return
+    }
+    abortTransfer(state, out, `${node} no longer has the snapshot`)
+    state.incoming = Object.assign(incoming, { staging: undefined, investedMs: 0 })
+  }
+  incoming.node = node
+  if (reserveSpace(state, { bytes: 0, estimatedBytes })) {
+    incoming.staging = beginStaging(state, machine, node, chunk, out)
+    return
+  }
+  // [RP35] The next request reports the current size, which deletions may have reduced.
+  releaseSender(state, node, capture, out)
+  out.setTimer('snapshot', timeoutMs(state, incoming))
+  incoming.silent = undefined
+  if (state.rebuild !== undefined) state.rebuild.unansweredMs = 0
+  incoming.offers.set(node, slot)
+  if (estimatedBytes > 0 && shouldDropOldState(state, incoming.offers, estimatedBytes))
+    dropOldState(state, machine, incoming, out)
 }
 
-/** False if a row is too long to store. */
-function stage(
-  state: ReplicaState,
-  incoming: Incoming,
-  staging: Staging,
-  bytes: Uint8Array,
-  out: Outbox,
-): boolean {
-  const { tuning } = state.place
-  const rows = decode(bytes) as PlacedRow[]
-  if (!stageMirror(state.mirror, rows, tuning, out)) return false
-  incoming.offset += rows.length
-  staging.bytes += bytes.length
-  const commit = staging.bytes - staging.committedBytes >= tuning.stagingCommitBytes
-  if (commit) staging.committedBytes = staging.bytes
-  writeBatch(staging.file, { ...loadBatch(staging.loader, rows), commit }, out)
-  return true
+/** Without an acknowledgement, the sender stops after one window. */
+function acknowledge(state: ReplicaState, incoming: Incoming, staging: Staging, out: Outbox): void {
+  staging.phase = reserveSpace(state, staging) && canWrite(staging.file) ? 'receiving' : 'throttled'
+  if (staging.phase === 'receiving') request(state, incoming, 'acknowledge', out)
+  else out.setTimer('snapshot', state.place.tuning.retryMs)
+}
+
+/** [RP35] Called at each tick, so that more urgent work can take the space of a stalled transfer. */
+export function renewTransferSpace(state: ReplicaState): void {
+  const staging = state.incoming?.staging
+  if (staging?.phase === 'receiving') reserveSpace(state, staging)
 }
 
 /** A batch of the staging file was written. Returns true if that ends the transfer. */
@@ -213,13 +294,14 @@ export function onChunkWritten(
   out: Outbox,
 ): boolean {
   const { staging } = incoming
-  if (staging?.phase === 'throttled') {
-    staging.phase = 'receiving'
-    requestChunk(state, incoming, out)
+  if (staging?.phase === 'throttled') acknowledge(state, incoming, staging, out)
+  if (staging === undefined || !hasAllChunks(staging) || staging.file.inFlight.size > 0) return false
+  if (staging.phase === 'verifying') {
+    adoptBlocks(state, staging, out)
+    return false
   }
-  if (staging?.phase !== 'committing' || staging.file.inFlight.size > 0) return false
   // The log may have overtaken the snapshot.
-  if (staging.slot <= state.host.applied) abortTransfer(state, out)
-  else install(state, machine, staging.file, staging.slot, out)
+  if (staging.position.applied <= state.host.applied) abortTransfer(state, out)
+  else install(state, machine, staging, out)
   return true
 }

@@ -1,30 +1,34 @@
 /** Replaces the applied state with a complete snapshot (RP3), or with nothing (RP15). */
-import { type Outbox, writeState } from '@synod/runtime/protocol'
+import { activitiesOf, type NodeId, type Outbox, writeState } from '@synod/runtime/protocol'
 import { follow } from '../replicated/group-clock.ts'
 import { type Host, newHost } from '../replicated/machine-host.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { releaseAudit } from './audit.ts'
 import { pointerTo, savePointer } from './checkpoint.ts'
-import type { FileWriter } from './file-writer.ts'
 import { startSideWhenCurrent, stopSide } from './leader-side.ts'
-import { discardMirror, dropStagedMirror, installMirror } from './legacy/mirror.ts'
+import { discardMirror, installMirror } from './legacy/mirror.ts'
 import { endRebuild } from './rebuild.ts'
-import { releaseCaptures } from './snapshot-serving.ts'
-import { askForReplay, type ReplicaState } from './state.ts'
+import { releaseCaptures } from './snapshot-captures.ts'
+import type { Incoming } from './snapshot-fetching.ts'
+import { transferActivity } from './snapshot-space.ts'
+import { discardStaging, hasAllChunks, type Staging, stagingRow } from './snapshot-staging.ts'
+import { askForReplay, type ReplicaState, toOtherReplica } from './state.ts'
 import { openState, pointerRow, positionOf } from './state-pointer.ts'
 
-/** `file` durably holds the state of `slot`. */
+/** The staging file is complete and durable. */
 export function install(
   state: ReplicaState,
   machine: StateMachine,
-  file: FileWriter,
-  slot: number,
+  { file, loader, bytes, position: { applied: slot } }: Staging,
   out: Outbox,
 ): void {
   const { host } = openState(state.files, { name: file.name, id: file.id, applied: slot }, machine)
   replaceHost(state, machine, host, out)
   state.file = file
   state.incoming = undefined
+  if (loader === undefined) out.erase(stagingRow)
+  activitiesOf(state.files).progress(transferActivity, { done: bytes, total: bytes, unit: 'bytes' })
+  activitiesOf(state.files).release(transferActivity)
   state.chosen = Math.max(state.chosen, slot)
   follow(state.clock, host.timeMs)
   installMirror(state.mirror, positionOf(host), out)
@@ -46,13 +50,48 @@ export function discardState(state: ReplicaState, machine: StateMachine, out: Ou
   state.chosen = 0
 }
 
-export function abortTransfer(state: ReplicaState, out: Outbox): void {
-  const staging = state.incoming?.staging
+/** [RP36] Continues as a rebuild. The pointer stays, so a restart does too. */
+export function dropOldState(
+  state: ReplicaState,
+  machine: StateMachine,
+  incoming: Incoming,
+  out: Outbox,
+): void {
+  const { place, host, file } = state
+  const path = `state/${place.group}.${file?.name}.db`
+  const problem = 'it was deleted to free disk space for a snapshot'
+  incoming.slot = Math.max(incoming.slot, host.applied)
+  incoming.isOptional = false
+  state.rebuild = { slot: host.applied, path, problem, retained: [], unansweredMs: 0 }
+  replaceHost(state, machine, newHost(machine), out)
+  state.flushed = 0
+  out.note('needs a snapshot', {
+    group: place.group,
+    slot: incoming.slot,
+    from: incoming.node,
+    deleted: path,
+  })
+  out.setTimer('rebuild', 0)
+}
+
+export function abortTransfer(state: ReplicaState, out: Outbox, reason = 'it is no longer needed'): void {
+  const { incoming } = state
   state.incoming = undefined
   out.cancelTimer('snapshot')
-  if (staging === undefined) return
-  writeState(out, { remove: staging.file.name })
-  dropStagedMirror(state.mirror, out)
+  activitiesOf(state.files).release(transferActivity, reason)
+  if (incoming?.staging === undefined) return
+  if (!hasAllChunks(incoming.staging)) releaseSender(state, incoming.node, incoming.staging.capture, out)
+  discardStaging(state, incoming.staging, out)
+}
+
+/** [RP6] An earlier release has no chunk at this offset, and so does not respond. */
+export function releaseSender(state: ReplicaState, node: NodeId, capture: string, out: Outbox): void {
+  toOtherReplica(
+    state,
+    node,
+    { type: 'replica.snapshotAsked', slot: 0, capture, offset: -1, done: true },
+    out,
+  )
 }
 
 /** The caller changes the pointer in the same turn, so that is durable before the old file is removed. */

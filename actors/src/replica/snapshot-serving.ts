@@ -1,166 +1,166 @@
-/** Serves the applied state of one slot, in chunks, to lagging replicas and to backups (RP3, RP6). */
-import { type Address, assert, type NodeId, nodeOf, type Outbox } from '@synod/runtime/protocol'
-import { type CapturedRows, captureRows, type PlacedRow } from '../replicated/captured-rows.ts'
+/** Sends captures in chunks: to replicas within a window (RP30), and to backups one for each request. */
+import type { Address, Outbox, Request } from '@synod/runtime/protocol'
 import type { ChunkAsked } from '../replicated/queries.ts'
-import { tryEncode } from '../replicated/store-format.ts'
-import type { Of, ReplicaMessage, SnapshotChunk } from './messages.ts'
-import { hasUnwritableRow, type ReplicaState } from './state.ts'
-import { type Position, positionOf } from './state-pointer.ts'
+import type { StateMachine } from '../replicated/state-machine.ts'
+import type { Of, ReplicaMessage } from './messages.ts'
+import {
+  barrierPrefix,
+  type Capture,
+  findCapture,
+  openCapture,
+  readChunk,
+  verifyCaptures,
+} from './snapshot-captures.ts'
+import {
+  acknowledge,
+  type Cursor,
+  chunksPerWindow,
+  compareCursors,
+  cursorAfter,
+  cursorOf,
+  firstCursor,
+  isFull,
+  newWindow,
+  recordSent,
+  type SendWindow,
+} from './snapshot-window.ts'
+import type { ReplicaState } from './state.ts'
 
-export interface Capture extends Position {
-  readonly id: string
-  readonly rows: CapturedRows
-  /** The last key before each offset at which a chunk has ended. All readers get the same chunks. */
-  readonly cursors: Map<number, string | undefined>
-  /** The last row that was longer than a chunk, encoded. */
-  long: { readonly at: number; readonly bytes: Uint8Array } | undefined
-  /** The readers that have not reached the last chunk. Backups are anonymous, so their number is an estimate. */
-  readonly replicas: Set<NodeId>
-  backups: number
-  /** When a chunk was last read, by the monotonic clock. */
-  readMs: number
+export { releaseCaptures } from './snapshot-captures.ts'
+
+/** A replica that reads a capture. */
+export interface Receiver {
+  readonly window: SendWindow
+  /** It runs a release that requests each chunk separately, and repeats the request at a fixed interval. */
+  readonly isLegacy: boolean
+  /** It has accepted this capture, so several chunks may be in flight. */
+  isStreaming: boolean
+  /** Undefined once the last chunk has been sent. */
+  next: Cursor | undefined
 }
 
-type Part = Pick<SnapshotChunk, 'entries' | 'count' | 'from' | 'of'>
+/** A request that waits for a checkpoint, a read or a verification. */
+export type DeferredRead =
+  | { readonly from: Address; readonly message: Of<'replica.snapshotAsked'> }
+  | { readonly request: Request; readonly message: ChunkAsked }
 
-/** Bounds the work of one event on both sides. */
-const maxChunkRows = 2_000
-const maxCaptures = 4
-/** A finished capture stays for this many retry intervals, in case its last chunk was lost. */
-const lingerRetries = 10
+/** Beyond this, the oldest request is dropped. Its sender repeats it. */
+const maxDeferredReads = 32
 
 export function onSnapshotAsked(
   state: ReplicaState,
+  machine: StateMachine,
   from: Address,
   message: Of<'replica.snapshotAsked'>,
   out: Outbox,
 ): void {
-  const chunk = chunkFor(state, message, out, nodeOf(from))
-  if (chunk !== undefined)
-    out.send(from, { type: 'replica.snapshotChunk', ...chunk } satisfies ReplicaMessage)
+  const named = findCapture(state, message.capture)
+  if (message.done) {
+    named?.receivers.delete(from)
+    return
+  }
+  state.deferredReads &&= state.deferredReads.filter(read => !('from' in read) || read.from !== from)
+  const capture = named ?? openCapture(state, machine, message, out)
+  if (capture === 'pending') defer(state, { from, message })
+  if (typeof capture !== 'object') return
+  for (const other of state.captures) if (other !== capture) other.receivers.delete(from)
+  capture.readMs = state.clock.now.monotonicMs
+  // If the requested capture is gone, the new ID tells the receiver to start again.
+  const cursor = named === undefined ? firstCursor : cursorOf(message)
+  const receiver = advance(state, capture.receivers.get(from), message, cursor)
+  receiver.isStreaming = named !== undefined && !receiver.isLegacy
+  capture.receivers.set(from, receiver)
+  sendNext(state, capture, from, receiver, out)
 }
 
-/** Undefined if there is no such state, or if it cannot be encoded. Without `replica`, the reader is a backup. */
-export function chunkFor(
+/** Treats a request as an acknowledgement, or goes back to its cursor with a new window. */
+function advance(
+  { place, clock }: ReplicaState,
+  receiver: Receiver | undefined,
+  { window: offeredBytes, resend }: Of<'replica.snapshotAsked'>,
+  cursor: Cursor,
+): Receiver {
+  const { chunkBytes, retryMs } = place.tuning
+  const nowMs = clock.now.monotonicMs
+  const isLegacy = offeredBytes === undefined
+  const maxBytes = offeredBytes ?? chunkBytes
+  if (receiver?.isLegacy === isLegacy && !resend) {
+    acknowledge(receiver.window, cursor, nowMs, maxBytes)
+    const [oldest] = receiver.window.inFlight
+    if (isLegacy || compareCursors(cursor, receiver.next ?? cursor) > 0) receiver.next = cursor
+    // An earlier release gives up after its third repetition.
+    if (!isLegacy || oldest === undefined || nowMs - oldest.sentMs < 2.5 * retryMs) return receiver
+  }
+  return { window: newWindow(maxBytes), isLegacy, isStreaming: false, next: cursor }
+}
+
+/** One chunk at a time: the messages of a turn share a frame, which is delivered only as a whole. */
+function sendNext(state: ReplicaState, capture: Capture, to: Address, receiver: Receiver, out: Outbox): void {
+  const { window, next, isLegacy } = receiver
+  if (next === undefined || !hasCredit(receiver)) return
+  const maxBytes = isLegacy ? window.bytes : Math.ceil(window.bytes / chunksPerWindow)
+  const chunk = readChunk(state, capture, next, maxBytes, out)
+  if (typeof chunk !== 'object') return
+  out.send(to, { type: 'replica.snapshotChunk', ...chunk } satisfies ReplicaMessage)
+  const end = cursorAfter(chunk)
+  recordSent(window, end, chunk.entries.length, state.clock.now.monotonicMs)
+  receiver.next = end.offset < chunk.total ? end : undefined
+  if (receiver.next !== undefined && hasCredit(receiver)) out.setTimer('serve', 0)
+  // It does not acknowledge the last chunk.
+  if (receiver.next === undefined && isLegacy) capture.receivers.delete(to)
+}
+
+function hasCredit({ window, isStreaming }: Receiver): boolean {
+  return isStreaming ? !isFull(window) : window.inFlight.length === 0
+}
+
+export function onBackupRead(
   state: ReplicaState,
+  machine: StateMachine,
+  request: Request,
   message: ChunkAsked,
   out: Outbox,
-  replica?: NodeId,
-): SnapshotChunk | undefined {
-  const capture = captureFor(state, message, out)
-  if (capture === undefined) return undefined
-  const { id, applied: slot, index, timeMs, digest, rows } = capture
-  // If the requested capture is gone, the new id tells the reader to start again.
-  const isSame = message.capture === id
-  const offset = isSame ? message.offset : 0
-  if (!capture.cursors.has(offset)) return undefined
-  const part = partOf(capture, offset, isSame ? (message.from ?? 0) : 0, state.place.tuning.chunkBytes)
-  if (part === undefined) {
-    releaseCaptures(state, other => other === capture)
-    return undefined
-  }
-  const isLast = offset + part.count >= rows.size && (part.from ?? 0) + part.entries.length >= (part.of ?? 0)
-  if (replica === undefined) capture.backups = Math.max(0, capture.backups + Number(!isSame) - Number(isLast))
-  else if (isLast) capture.replicas.delete(replica)
-  else capture.replicas.add(replica)
-  capture.readMs = state.clock.now.monotonicMs
-  return { capture: id, slot, index, timeMs, digest, offset, total: rows.size, ...part }
-}
-
-function captureFor(state: ReplicaState, message: ChunkAsked, out: Outbox): Capture | undefined {
-  const { host, place, clock } = state
-  const named = state.captures.find(({ id, rows }) => id === message.capture && !rows.isClosed)
-  if (named !== undefined) return named
-  expireCaptures(state)
-  const newest = state.captures.at(-1)
-  if (newest !== undefined && newest.applied >= message.slot) return newest
-  if (host.applied < message.slot || state.rebuild !== undefined || hasUnwritableRow(state)) return undefined
-  if (state.captures.length >= maxCaptures) {
-    const finished = state.captures.find(isFinished)
-    if (finished === undefined) return undefined
-    releaseCaptures(state, other => other === finished)
-  }
-  const capture: Capture = {
-    id: `${place.node}.${place.incarnation}/${host.applied}/${Math.floor(out.random() * 2 ** 32).toString(36)}`,
-    ...positionOf(host),
-    rows: captureRows(host.store),
-    cursors: new Map([[0, undefined]]),
-    long: undefined,
-    replicas: new Set(),
-    backups: 0,
-    readMs: clock.now.monotonicMs,
-  }
-  state.captures.push(capture)
-  return capture
-}
-
-function isFinished({ replicas, backups }: Capture): boolean {
-  return replicas.size + backups === 0
-}
-
-/** [RP6] Called at each tick. */
-export function expireCaptures(state: ReplicaState): void {
-  const { retryMs, snapshotIdleMs } = state.place.tuning
-  releaseCaptures(state, capture => {
-    const idleMs = state.clock.now.monotonicMs - capture.readMs
-    return capture.rows.isClosed || idleMs >= (isFinished(capture) ? lingerRetries * retryMs : snapshotIdleMs)
-  })
-}
-
-export function releaseCaptures(
-  state: ReplicaState,
-  matches: (capture: Capture) => boolean = () => true,
 ): void {
-  const released = state.captures.filter(matches)
-  for (const { rows } of released) rows.release()
-  state.captures = state.captures.filter(capture => !released.includes(capture))
-}
-
-/** As many rows as fit into a chunk, or a piece of a single longer one. Undefined if a row cannot be encoded. */
-function partOf(capture: Capture, offset: number, from: number, maxBytes: number): Part | undefined {
-  const { rows, long, cursors } = capture
-  if (long?.at === offset) return pieceOf(long.bytes, from, maxBytes)
-  const encoded: Uint8Array[] = []
-  let bytes = 0
-  let last: PlacedRow | undefined
-  let hasMore = false
-  for (const row of rows.rows(cursors.get(offset))) {
-    const next = tryEncode(row)
-    if (next === undefined) return undefined
-    const fits =
-      encoded.length < maxChunkRows &&
-      arrayHeader(encoded.length + 1).length + bytes + next.length <= maxBytes
-    hasMore = last !== undefined && !fits
-    if (hasMore) break
-    encoded.push(next)
-    bytes += next.length
-    last = row
+  const { maxBytes = state.place.tuning.chunkBytes } = message
+  const isNew = message.capture === undefined
+  const capture = isNew ? openCapture(state, machine, message, out) : findCapture(state, message.capture)
+  if (capture === 'pending') defer(state, { request, message })
+  if (capture === undefined) out.reply(request, null)
+  if (typeof capture !== 'object') return
+  capture.readMs = state.clock.now.monotonicMs
+  if (isNew) capture.backups++
+  const cursor = isNew ? firstCursor : cursorOf(message)
+  const chunk = maxBytes > 0 ? readChunk(state, capture, cursor, maxBytes, out) : undefined
+  if (chunk === 'pending') defer(state, { request, message: { ...message, ...cursor, capture: capture.id } })
+  else if (chunk === undefined) out.reply(request, null)
+  else {
+    if (cursorAfter(chunk).offset >= chunk.total) capture.backups = Math.max(0, capture.backups - 1)
+    const catalog = capture.source.kind === 'blocks' && chunk.offset === 0 && capture.source.catalog
+    out.reply(request, { ...chunk, ...(catalog && { catalog }) })
   }
-  const end = offset + encoded.length
-  assert(hasMore ? end < rows.size : end === rows.size, 'RP3: a capture has as many rows as it announces')
-  if (last !== undefined) cursors.set(end, last[0] + last[1])
-  const entries = encodedArray(encoded, bytes)
-  if (entries.length <= maxBytes) return { entries, count: encoded.length }
-  capture.long = { at: offset, bytes: entries }
-  return pieceOf(entries, from, maxBytes)
 }
 
-function pieceOf(bytes: Uint8Array, from: number, maxBytes: number): Part {
-  return { entries: bytes.subarray(from, from + maxBytes), count: 1, from, of: bytes.length }
+function defer(state: ReplicaState, read: DeferredRead): void {
+  state.deferredReads = [...(state.deferredReads ?? []), read].slice(-maxDeferredReads)
 }
 
-/** Joins encoded elements into a MessagePack array, which avoids encoding them twice. */
-function encodedArray(elements: readonly Uint8Array[], bytes: number): Uint8Array {
-  const header = arrayHeader(elements.length)
-  const array = new Uint8Array(header.length + bytes)
-  let at = 0
-  for (const part of [header, ...elements]) {
-    array.set(part, at)
-    at += part.length
+/** Called when a checkpoint has ended, before the next one begins. */
+export function serveDeferredReads(state: ReplicaState, machine: StateMachine, out: Outbox): void {
+  for (const read of state.deferredReads?.splice(0) ?? []) {
+    if ('from' in read) onSnapshotAsked(state, machine, read.from, read.message, out)
+    else onBackupRead(state, machine, read.request, read.message, out)
   }
-  return array
 }
 
-function arrayHeader(length: number): number[] {
-  return length < 16 ? [0x90 | length] : [0xdc, length >> 8, length & 0xff]
+export function isServeTimer(name: string): boolean {
+  return name === 'serve' || name.startsWith(barrierPrefix)
+}
+
+export function onServeTimer(state: ReplicaState, machine: StateMachine, name: string, out: Outbox): void {
+  verifyCaptures(state, out)
+  for (const capture of state.captures) {
+    if (name === barrierPrefix + capture.id) capture.isLoading = false
+    for (const [to, receiver] of capture.receivers) sendNext(state, capture, to, receiver, out)
+  }
+  serveDeferredReads(state, machine, out)
 }

@@ -1,10 +1,13 @@
 /** A snapshot travels in chunks and is staged; then a single row switches to it (RP3). */
-import { encode, Restart } from '@synod/runtime/protocol'
-import { expect, test } from 'vitest'
+import { Budget, encode, Restart, StateCorrupt } from '@synod/runtime/protocol'
+import { expect, test, vi } from 'vitest'
 import { at, groupOf, sent } from '../replicated/group.fixture.ts'
+import { indexOf } from '../replicated/index-reader.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
+import { placedRows, StoreReader } from '../replicated/store.ts'
+import { setLevel } from './legacy/mirror.fixture.ts'
 import { listMachine } from './list-machine.fixture.ts'
-import { aMap, entries, run } from './map-machine.fixture.ts'
+import { aMap, entries, mapMachine, run } from './map-machine.fixture.ts'
 import {
   aReplica,
   decidedSettled as decided,
@@ -18,15 +21,15 @@ import {
   tellSettled as tell,
   workTimers,
 } from './replica.fixture.ts'
-import type { Capture } from './snapshot-serving.ts'
+import type { Capture } from './snapshot-captures.ts'
 
 const tuning = { chunkBytes: 20 }
 
-function server() {
+function server(node = 'n2') {
   const other = aReplica(
     listMachine,
     {},
-    { self: at('n2', 'learner'), config: groupOf(3, tuning) },
+    { self: at(node, 'learner'), config: groupOf(3, tuning) },
   ) as unknown as Replica
   decided(other, 1, [slot('a', 'b'), slot('c', 'd')])
   return other
@@ -50,7 +53,10 @@ function pull(
     const effects = tell(replica, chunk, from.self)
     saw(effects)
     asked = sent(effects, 'replica.snapshotAsked')
-    if (asked.length === 0) return effects
+    if (asked[0]?.message.done) {
+      chunkFrom(from, asked[0].message)
+      return effects
+    }
   }
   return undefined
 }
@@ -79,7 +85,8 @@ test('[RP3] an entry that is longer than a chunk arrives in pieces, each once', 
   const replica = aMap({ chunkBytes: 20 })
   let asked = sent(tell(replica, { type: 'log.needSnapshot', node: 'n1', slot: 1 }), 'replica.snapshotAsked')
   const pieces: unknown[] = []
-  for (; asked[0] !== undefined; ) {
+  setLevel(other, 3)
+  while (asked[0] !== undefined && !asked[0].message.done) {
     const chunk = chunkFrom(other, asked[0].message)
     expect((chunk.entries as Uint8Array).length).toBeLessThanOrEqual(20)
     if (chunk.from !== undefined) pieces.push(chunk.from)
@@ -101,10 +108,10 @@ test('[RP3] a chunk has as many rows as fit', () => {
     ) as unknown as Replica
     decided(other, 1, [slot(...Array.from({ length: 40 }, (_, id) => `${id}`.repeat(1 + (id % 5))))])
     const capture = captureOf(other)
-    const rows = [...capture.rows.rows()]
+    const rows = [...placedRows(other.state.host.store)]
     const lengthOf = (from: number, to: number) => encode(rows.slice(from, to)).length
     for (let offset = 0; offset < rows.length; ) {
-      const asked = { type: 'replica.snapshotAsked', slot: 1, offset, capture: capture.id }
+      const asked = { type: 'replica.snapshotAsked', slot: 1, offset, capture: capture.id, resend: true }
       const { count, of } = chunkFrom(other, asked) as { count: number; of?: number }
       expect([count, of]).toEqual([
         count,
@@ -160,6 +167,7 @@ test('[RP3] if the sender has forgotten the capture, the snapshot starts again',
   pull(replica, other, chunks => chunks === 2)
   other.restart()
   decided(other, 1, [slot('a', 'b'), slot('c', 'd'), slot('e')])
+  settle(other, other.timer('tick'))
   const asked = sent(replica.timer('snapshot'), 'replica.snapshotAsked')[0]?.message ?? {}
   expect(asked).toMatchObject({ capture: expect.any(String) })
   let chunk = sent(tell(other, asked, replica.self), 'replica.snapshotChunk')[0]?.message
@@ -189,7 +197,7 @@ test('[RP3] a chunk that arrives twice counts once', () => {
     'replica.snapshotAsked',
   )[0]
   let chunks = 0
-  for (; asked !== undefined; chunks++) {
+  for (; asked !== undefined && !asked.message.done; chunks++) {
     const chunk = chunkFrom(other, asked.message)
     asked = sent(tell(replica, chunk, other.self), 'replica.snapshotAsked')[0]
     expect(tell(replica, chunk, other.self).state).toBeUndefined()
@@ -212,7 +220,7 @@ test('[RP3] a snapshot of a slot below the needed one is ignored', () => {
   const other = server()
   const chunk = chunkFrom(other, { type: 'replica.snapshotAsked', slot: 2, offset: 0 })
   expect(tell(replica, chunk, other.self)).toMatchObject({ writes: [], sent: [] })
-  expect(replica.state.incoming).toMatchObject({ staging: undefined, offset: 0 })
+  expect(replica.state.incoming).toMatchObject({ staging: undefined })
 })
 
 test('[RP3, RM6] a leader side does not outlive the state that it was started on', () => {
@@ -270,24 +278,26 @@ test('[RP3] a member that lags as well does not answer, and another one is asked
   )
   expect(targets).toEqual([
     at('n2', 'learner'),
-    at('n2', 'learner'),
+    at('n3', 'learner'),
     at('n2', 'learner'),
     at('n3', 'learner'),
   ])
 })
 
-test('[RP3] the more of a snapshot has arrived, the longer its sender may be silent', () => {
-  const other = aReplica(
-    listMachine,
-    {},
-    { self: at('n2', 'learner'), config: groupOf(3) },
-  ) as unknown as Replica
-  const long = Array.from({ length: 50 }, (_, number) => `${number}`.padEnd(500_000))
-  decided(other, 1, [slot('a'), slot(...long)])
-  const replica = list()
-  pull(replica, other, () => (replica.state.incoming?.staging?.bytes ?? 0) > 16 << 20)
-  const asked = () => sent(replica.timer('snapshot'), 'replica.snapshotAsked')[0]?.to
-  expect(Array.from({ length: 6 }, asked)).toEqual([...Array(5).fill(other.self), at('n3', 'learner')])
+test('[RP31] requests back off, and the longer a transfer has run, the longer its sender may be silent', () => {
+  const timeoutsUntilSwitch = (chunkMs: number): unknown[] => {
+    const replica = list()
+    pull(replica, server(), chunks => {
+      replica.advance(chunkMs)
+      return chunks === 2
+    })
+    const timeouts: unknown[] = []
+    for (; replica.state.incoming?.node === 'n2'; replica.timer('snapshot'))
+      timeouts.push(replica.out.armed.get('snapshot'))
+    return timeouts
+  }
+  expect(timeoutsUntilSwitch(1)).toEqual([400, 600, 900])
+  expect(timeoutsUntilSwitch(5_000)).toEqual([400, 600, 900, 1_350, 2_025, 3_038, 3_200])
 })
 
 test('[RP7] the replica restarts if nobody sends the rest of the snapshot', () => {
@@ -339,16 +349,17 @@ test('[RP3] a snapshot replaces a state whose checkpoint is running', () => {
 
 test('[RP6] a capture is released soon after its last reader has finished, or when its readers are silent', () => {
   const other = server()
-  const abandoned = captureOf(other).rows
+  const abandoned = captureOf(other).source.pin
   other.timer('tick')
   expect(abandoned.isClosed).toBe(false)
   other.advance(30_000)
   other.timer('tick')
   expect(abandoned.isClosed).toBe(true)
-  const finished = captureOf(other).rows
+  const finished = captureOf(other).source.pin
   pull(list(), other)
+  other.advance(2_000)
   other.timer('tick')
-  expect(finished.isClosed).toBe(true)
+  expect([finished.isClosed, other.state.captures]).toEqual([true, []])
 })
 
 test('[RP6] a reader starts again if the host has closed the capture', () => {
@@ -358,4 +369,113 @@ test('[RP6] a reader starts again if the host has closed the capture', () => {
   expect(chunkFrom(other, asked)).toMatchObject({ offset: 1 })
   other.rows.files.closeSnapshots()
   expect(chunkFrom(other, asked)).toMatchObject({ offset: 0 })
+})
+
+test('[RP30] an earlier release gets a small first chunk, and no copy of it when it repeats its request', () => {
+  const other = aMap({})
+  run(other, { key: 't/a', value: 'x'.repeat(100_000) })
+  const asked = { type: 'replica.snapshotAsked', slot: 1, offset: 0 }
+  const sizes = [1, 2, 3, 4].map(() => {
+    other.advance(200)
+    return (chunkFrom(other, asked).entries as Uint8Array | undefined)?.length
+  })
+  expect(sizes).toEqual([16_384, undefined, undefined, 16_384])
+})
+
+test.each([
+  ['the same', true],
+  ['another', false],
+])('[RP32] a receiver with %s definition of an index can use it at once: %s', (fingerprint, isReady) => {
+  const indexed = (fingerprint: string, node: string): Replica => {
+    const all = [{ name: 'i', table: 't', fingerprint, pure: true, position: (name: string) => name }]
+    const machine = { ...mapMachine, indexes: () => all } as StateMachine
+    return aReplica(machine, {}, { self: at(node, 'learner') }) as unknown as Replica
+  }
+  const [replica, other] = [indexed(fingerprint, 'n1'), indexed('the same', 'n2')]
+  run(other, ...Array.from({ length: 1_100 }, (_, value) => ({ key: `t/${value}`, value })))
+  run(other, { key: 't/0' })
+  // Test actors draw the same numbers.
+  replica.out.random()
+  pull(replica, other)
+  expect(indexOf(new StoreReader(replica.state.host.store), 'i')?.isReady).toBe(isReady)
+  expect(replica.state.file?.id).not.toBe(other.state.file?.id)
+  replica.restart()
+  expect(entries(replica)).toHaveLength(1_099)
+})
+
+test('[RP32] a block that is damaged in transit is never installed', () => {
+  const [replica, other] = [aMap({}), aMap({})]
+  run(other, { key: 't/a', value: 'abc' })
+  const [asked] = tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 1 }).sent
+  const chunk = chunkFrom(other, asked?.message as never)
+  const damaged = Buffer.from(chunk.entries as Uint8Array)
+  damaged.write('abd', damaged.indexOf('abc'))
+  expect(() => tell(replica, { ...chunk, entries: damaged }, at('n2', 'learner'))).toThrow(StateCorrupt)
+  replica.restart()
+  expect([entries(replica), replica.rows.files.names(), replica.rows.keys()]).toEqual([[], [], []])
+})
+
+test.each([{ type: 'group.audit' }, { type: 'group.rows', slot: 0, offset: 0 }])(
+  '[RP33] $type does not complete with a stale row',
+  query => {
+    const replica = aMap({})
+    settle(replica, run(replica, { key: 't/a', value: 1 }))
+    replica.rows.files.dropWrites('1', 'dt/a')
+    settle(replica, run(replica, { key: 't/a', value: 2 }))
+    expect(() => replica.request(query as never)).toThrow(StateCorrupt)
+  },
+)
+
+test('[RP33] the last chunk of rows waits for the verification of the file', () => {
+  const other = aMap({})
+  settle(other, run(other, { key: 't/a', value: 1 }))
+  const { files } = other.rows
+  const snapshot = files.pin('1')
+  vi.spyOn(snapshot, 'verify').mockReturnValueOnce(false).mockReturnValueOnce(false)
+  vi.spyOn(files, 'pin').mockReturnValue(snapshot)
+  expect(chunkFrom(other, { type: 'replica.snapshotAsked', slot: 1, offset: 0 })).toEqual({})
+  expect([other.timer('serve').sent.length, other.timer('serve').sent.length]).toEqual([0, 1])
+})
+
+/** Delivers the receiver's next request, and all that follows from it. */
+function retry(replica: Replica, ...others: Replica[]): void {
+  let [asked] = sent(replica.timer('snapshot'), 'replica.snapshotAsked')
+  const other = others.find(({ self }) => self === asked?.to) as Replica
+  while (asked !== undefined) {
+    const chunk = chunkFrom(other, asked.message)
+    asked = chunk.type ? sent(tell(replica, chunk, other.self), 'replica.snapshotAsked')[0] : undefined
+  }
+}
+
+test.each([0, 2])(
+  '[RP35] a transfer without disk space pauses after %i chunks, and continues later',
+  limit => {
+    const [replica, other] = [list(), server()]
+    let freeBytes = 1_000_000
+    replica.rows.files.activities = new Budget({ diskBytes: () => freeBytes }).of('g')
+    pull(replica, other, chunks => {
+      if (chunks === limit) freeBytes = 0
+      return false
+    })
+    expect([items(replica), other.state.captures[0]?.receivers.size]).toEqual([[], Math.sign(limit)])
+    freeBytes = 1_000_000
+    retry(replica, other)
+    expect(items(replica)).toEqual(['a', 'b', 'c', 'd'])
+  },
+)
+
+test('[RP36] the old state yields its space only once a majority has offered a newer one', () => {
+  const replica = list({ flushSlots: 1 })
+  const others = [server('n2'), server('n3')]
+  decided(replica, 1, [slot('x'.repeat(2_000))])
+  const { files } = replica.rows
+  files.activities = new Budget({ diskBytes: () => (files.names().includes('1') ? 0 : 2_000) }).of('g')
+  tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 2 })
+  retry(replica, ...others)
+  expect(files.names()).toEqual(['1'])
+  retry(replica, ...others)
+  expect([files.names(), replica.state.rebuild?.slot]).toEqual([[], 1])
+  retry(replica, ...others)
+  replica.restart()
+  expect([items(replica), replica.state.rebuild]).toEqual([['a', 'b', 'c', 'd'], undefined])
 })

@@ -22,8 +22,9 @@ import type { FollowerReads } from './follower-reads.ts'
 import type { Mirror } from './legacy/mirror.ts'
 import type { ReplicaMessage } from './messages.ts'
 import type { Rebuild } from './rebuild.ts'
+import type { Capture } from './snapshot-captures.ts'
 import type { Incoming } from './snapshot-fetching.ts'
-import type { Capture } from './snapshot-serving.ts'
+import type { DeferredRead } from './snapshot-serving.ts'
 import type { Succession } from './succession.ts'
 
 export interface ReplicaState {
@@ -70,6 +71,7 @@ export interface ReplicaState {
   incoming: Incoming | undefined
   /** The snapshots that replicas and backups read, oldest first. */
   captures: Capture[]
+  deferredReads?: DeferredRead[] | undefined
   /** The slot at which a consistency check compares the replicas, and the state of that slot once it is applied. */
   auditPoint?: AuditPoint | undefined
   checkpoint: Checkpoint | undefined

@@ -19,6 +19,9 @@ import {
 
 export type PlacedRow = readonly [prefix: string, name: string, value: unknown]
 
+/** The blocks that one turn checks against the file's digest: a few milliseconds. */
+export const verifyStepBytes = 1 << 20
+
 /** Its iterators may be held across events. Check `isClosed` before each use. */
 export class CapturedRows {
   private readonly data: StoreData
@@ -42,6 +45,10 @@ export class CapturedRows {
   /** In key order. `after` is a key: the prefix and the name of a row. */
   rows(after?: string): Iterable<PlacedRow> {
     return placedRows(this.data, after)
+  }
+  /** [RP33] True once the whole file has matched its digest. Until then, any row may be stale. Throws `StateCorrupt`. */
+  verifyStep(maxBytes = verifyStepBytes): boolean {
+    return this.snapshot?.verify(maxBytes) ?? true
   }
   release(): void {
     if (!this.isReleased) this.snapshot?.release()

@@ -35,7 +35,7 @@ export interface ChunkAsked {
   readonly from?: number
   /** The reader accepts the blocks of a checkpoint. It still gets rows below cluster version 4. */
   readonly blocks?: true
-  /** Limits the size of the response, for slow links. Earlier releases ignore it. */
+  /** Limits the size of the response, for slow links. 0 only keeps the capture alive. Earlier releases ignore it. */
   readonly maxBytes?: number
 }
 

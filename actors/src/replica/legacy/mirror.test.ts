@@ -141,7 +141,8 @@ function* transfer(): Iterable<Replica> {
     else if (requests.length === 0) return
     else {
       const [chunk] = sent(sender.message(replica.self, requests.shift() as never), 'replica.snapshotChunk')
-      effects = replica.message(sender.self, chunk?.message as never)
+      if (chunk === undefined) return
+      effects = replica.message(sender.self, chunk.message as never)
     }
   }
 }

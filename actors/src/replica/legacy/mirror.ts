@@ -1,6 +1,7 @@
 /** Writes checkpoints and snapshots as segments too, until the cluster can no longer be rolled back (SPEC.md). */
 import { assert, type Outbox } from '@synod/runtime/protocol'
 import type { PlacedRow } from '../../replicated/captured-rows.ts'
+import { checkFileStep, type FileCheck, releaseFileCheck } from '../../replicated/file-check.ts'
 import type { StoreData } from '../../replicated/store-data.ts'
 import { checkpointedValue, frozenRows } from '../../replicated/store-file.ts'
 import { type Position, positionOf } from '../state-pointer.ts'
@@ -41,6 +42,8 @@ export interface Mirror {
   readonly stale: { readonly generation: number; from: number; readonly to: number }[]
   /** [RP8] */
   holdsSweeps: boolean
+  /** [RP33] Of the running sweep. */
+  sweepCheck: FileCheck
 }
 
 interface MirrorCheckpoint {
@@ -66,6 +69,7 @@ export function newMirror(committed: Generation | undefined, isStored: boolean):
     isStored,
     stale: [],
     holdsSweeps: false,
+    sweepCheck: {},
   }
 }
 
@@ -90,13 +94,14 @@ export function beginMirror(mirror: Mirror, store: StoreData, tuning: SegmentTun
   const segments = holdsSweeps
     ? committed.segments
     : beginSweep(committed.segments, store.size, changes.length, tuning)
+  if (committed.segments.sweep === undefined) mirror.sweepCheck = {}
   const sweepRows = sweepQuota(segments, changes.length, tuning)
   mirror.checkpoint = { target: { ...committed, segments }, sweepRows, changes, written: 0, changedBytes: 0 }
 }
 
 /** Writes one turn's share. The state file must stay at the previous checkpoint until this returns `done`. */
 export function mirrorSlice(
-  { checkpoint }: Mirror,
+  { checkpoint, sweepCheck }: Mirror,
   store: StoreData,
   tuning: SegmentTuning,
   out: Outbox,
@@ -104,6 +109,7 @@ export function mirrorSlice(
   if (checkpoint === undefined) return 'done'
   const { target, changes } = checkpoint
   if (checkpoint.sweepRows > 0) {
+    if (!checkFileStep(sweepCheck, store)) return 'more'
     const { segments, rows } = sweepSlice(
       target.segments,
       target.number,
@@ -153,6 +159,7 @@ export function commitMirror(mirror: Mirror, position: Position, out: Outbox): v
 export function abortMirror(mirror: Mirror, out: Outbox): void {
   const { committed, checkpoint } = mirror
   mirror.checkpoint = undefined
+  releaseFileCheck(mirror.sweepCheck)
   if (committed === undefined || checkpoint === undefined) return
   const { number, segments } = checkpoint.target
   if (segments.next === committed.segments.next) return

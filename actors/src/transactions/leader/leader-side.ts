@@ -3,6 +3,7 @@
  * event ends by serving the lock queue, so that transactions continue as soon as their locks are free.
  */
 import { type Address, type Event, type NodeId, type Request, unreachable } from '@synod/runtime/protocol'
+import { releaseFileCheck } from '../../replicated/file-check.ts'
 import { rulesFor } from '../../replicated/machine-host.ts'
 import type { Applied, LeaderOutbox, LeaderSide, Seat } from '../../replicated/state-machine.ts'
 import type {
@@ -26,7 +27,8 @@ import { entrantOf, go, onDecision, onFailed, onVote } from './coordinator.ts'
 import { onFinished, oweCommit } from './decisions.ts'
 import { heatOf } from './heat.ts'
 import { changed, serveQueue } from './lock-queue.ts'
-import { askForRows, onMovedRows, onReleased, onTakeRows } from './moves.ts'
+import { verifyForMove } from './move-check.ts'
+import { askForRows, moveOn, onMovedRows, onReleased, onTakeRows } from './moves.ts'
 import { refuseMessage, tellAll } from './not-leading.ts'
 import {
   adopt,
@@ -86,7 +88,10 @@ const side: Omit<Side, 'start'> = {
     onConfirmed(turn, token)
     serve(turn)
   },
-  stop: (state, seat, out) => tellAll({ state, seat, out }),
+  stop(state, seat, out) {
+    if (state.moveCheck !== undefined) releaseFileCheck(state.moveCheck)
+    tellAll({ state, seat, out })
+  },
   refuse: (seat: Seat, event: Event<TransactionMessage>, leader: NodeId | undefined, out: Out) =>
     refuseMessage(seat, event, leader, out),
   describe,
@@ -123,6 +128,8 @@ function onTimer(turn: Turn, name: string): void {
   if (name === 'tick') onTick(turn)
   else if (name === 'flush') onFlush(turn)
   else if (name === 'sweep') onSweep(turn)
+  else if (name === 'moveCheck' && turn.state.moveCheck && verifyForMove(turn, turn.state.moveCheck.since))
+    moveOn(turn)
 }
 
 /** Some of these messages may come as requests from outside the actors; all others come from leaders only. */

@@ -8,6 +8,7 @@ import type { AnswerTimes } from '../../answer-times.ts'
 import type { LockRequest } from '../../concurrency/lock-modes.ts'
 import { emptyLockTable, type LockTable } from '../../concurrency/lock-table.ts'
 import { type Age, emptyQueue, type WaitQueue } from '../../concurrency/waiting.ts'
+import type { FileCheck } from '../../replicated/file-check.ts'
 import type { LeaderOutbox, Seat } from '../../replicated/state-machine.ts'
 import type { Command, PrepareShare, YesVote } from '../commands.ts'
 import type { Attempt, Commitment, Lookup, ReadKeys, ScanKeys, Submit, TakeRows, TxKey } from '../messages.ts'
@@ -159,6 +160,7 @@ export interface LeaderState {
   rowsAskedAt: number
   /** Who waits for rows of a shard that leaves, until nobody uses them. */
   taker: { readonly from: Address; readonly message: TakeRows } | undefined
+  moveCheck?: FileCheck & { readonly since: number }
   /** Shard → how many changes were asked for, since this leader began. For readers only. */
   readonly changes: Map<string, number>
   readonly heat: Heat
