@@ -1,13 +1,18 @@
 /** Shows that `verify` can fail: it finds a value that was changed behind the cluster's back, and reports it. */
+import { globSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { measures } from '@synod/actors'
 import { openSqlite } from '@synod/runtime/host'
 import { actorId, decode, encode, type Json } from '@synod/runtime/protocol'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { pointerRow, type StatePointer } from '../../actors/src/replica/state-pointer.ts'
+import { findCluster } from '../../cluster/src/admin-client/find-cluster.ts'
+import { restartDashboard } from '../../cluster/src/admin-client/restart-in-turn.ts'
+import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import type { Overview } from '../../cluster/src/overview/index.ts'
 import { asOwner } from '../as-owner.fixture.ts'
-import { RealCluster, until } from './cluster.fixture.ts'
+import { cli, RealCluster, until } from './cluster.fixture.ts'
+import { localMembers, Nodes } from './nodes.fixture.ts'
 import { Shop } from './shop.fixture.ts'
 
 let cluster: RealCluster | undefined
@@ -59,6 +64,12 @@ function plant(folder: string): string {
   throw new Error(`no credit in ${folder}`)
 }
 
+function moveStateAside(folder: string, group: string): void {
+  const files = globSync(`${group}*`, { cwd: join(folder, 'state') })
+  expect(files).not.toEqual([])
+  for (const file of files) renameSync(join(folder, 'state', file), join(folder, file))
+}
+
 async function untilFlushed(of: RealCluster, node: number): Promise<void> {
   await until('all is in the rows', async () =>
     (await of.groups(node)).every(({ applied, flushed }) => applied === flushed),
@@ -104,7 +115,7 @@ test('[OV1, OV15] the same change in all replicas: money appeared from nowhere, 
   })
 })
 
-test('[VF11, OV30, OV31] under steady writes, verify, the dashboard, its metric and status report a diverged replica', async () => {
+test('[VF11, VF13, OV30, OV31] under steady writes, verify, the dashboard, its metric and status report a diverged replica', async () => {
   const running = await RealCluster.start()
   cluster = running
   const shop = new Shop(running)
@@ -134,9 +145,68 @@ test('[VF11, OV30, OV31] under steady writes, verify, the dashboard, its metric 
       code: 3,
       stdout: expect.stringMatching(difference),
     })
+    await restartDashboard(await findCluster({ data: running.data }), running.data)
+    expect((await running.cli('status')).stdout).toMatch(difference)
     expect((await verify(running)).findings[0]?.detail).toMatch(difference)
   } finally {
     isWriting = false
     await Promise.all(writers)
   }
+  await running.stop()
+  moveStateAside(join(running.data, 'n2'), group)
+  await running.start()
+  await until('the dashboard clears the mismatch', async () => {
+    const { proof } = (await (await asOwner(`${running.dashboard}/api/views/overview`)).json()) as Overview
+    return proof?.checks['replicas equal'] === 'ok'
+  })
+})
+
+test('[VF13, VF14] without a dashboard, a wrong majority is reported across restarts until the remedy repairs it', async () => {
+  const nodes = new Nodes({ members: localMembers(await freeBasePort()) })
+  onTestFinished(() => nodes.destroy())
+  const run = (...args: string[]) => cli(...args, '--url', nodes.url('n1'))
+  const file = join(nodes.folder, 'backup.synod')
+  await nodes.startAll()
+  await until(
+    'the users exist',
+    async () => (await fetch(`${nodes.url('n1')}/payment/batch_init/10/100`, { method: 'POST' })).ok,
+  )
+  expect(await run('backup', file)).toMatchObject({ code: 0 })
+  await nodes.stopAll()
+  // After a restore, no log has the rows, so the repair depends on the one correct replica.
+  for (const id of nodes.ids) {
+    rmSync(nodes.data(id), { recursive: true })
+    nodes.start(id, {}, ['--restore', file])
+  }
+  await nodes.allReady()
+  await nodes.stopAll()
+  const wrong = ['n1', 'n2']
+  const [group = ''] = wrong.map(id => plant(nodes.data(id)))
+  await nodes.startAll()
+  await until('verify finds the mismatch', async () =>
+    (await run('verify')).stdout.includes('one state on n1 and n2, another on n3'),
+  )
+  await nodes.stopAll('SIGKILL')
+
+  for (const [id, isWrong] of [
+    ['n1', true],
+    ['n3', false],
+  ] as const) {
+    const copy = join(nodes.folder, `${id}.synod`)
+    expect(await cli('backup', '--from', nodes.data(id), copy)).toMatchObject({ code: 0 })
+    expect((await cli('export', copy)).stdout.includes('"value":101')).toBe(isWrong)
+  }
+  await nodes.startAll()
+  expect(await run('status', '--check')).toMatchObject({
+    code: 3,
+    stdout: expect.stringMatching(/^Replicas differ\..*\nThe majority can be wrong/),
+  })
+  for (const id of wrong) await nodes.stop(id)
+  for (const id of wrong) {
+    moveStateAside(nodes.data(id), group)
+    nodes.start(id)
+  }
+  await nodes.allReady()
+  await nodes.verified()
+  expect((await run('status')).stdout).not.toContain('Replicas differ')
 })
