@@ -152,6 +152,7 @@ await new Command('bench')
     ),
   )
   .option('--actors <n>', `size: stored actors (default ${defaultActors})`, actorCount)
+  .option('--transfer-actors <n>', 'size: actors to send over the slow link (default: all)', actorCount)
   .addOption(listOption('--parts <list>', 'size: run only some of', sizeParts))
   .addOption(listOption('--workloads <list>', 'service: run only some of', Object.keys(workloads)))
   .addOption(listOption('--systems <list>', 'service: run Synod and only some of', systemNames))

@@ -19,6 +19,8 @@ export interface BenchOptions {
   /** The actors of the size benchmark, and its parts. Default: all parts. */
   readonly actors?: number
   readonly parts?: readonly string[]
+  /** The actors that it sends over a slow link. Default: all. */
+  readonly transferActors?: number
   /** The workloads and systems of the service benchmark. Default: all. */
   readonly workloads?: readonly string[]
   readonly systems?: readonly string[]

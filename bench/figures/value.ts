@@ -5,7 +5,7 @@ export interface Value {
   /** The measured value, for example `write after a kill, p99`. */
   readonly what: string
   readonly ours: number
-  readonly unit: 'ns' | 'µs' | 'ms' | 's' | 'B' | 'kB' | 'MB'
+  readonly unit: 'ns' | 'µs' | 'ms' | 's' | 'B' | 'kB' | 'MB' | '×'
   /** Absent if this line has no peer, or if the peer is not installed. */
   readonly peer?: { readonly name: string; readonly value: number }
   /** The largest value that meets the goal. */
@@ -35,7 +35,7 @@ export function valueTable(values: readonly Value[]): string {
 
 /** `740 ms`, `4.21 s`, `298 MB`. */
 export function sized(value: number, unit: Value['unit']): string {
-  return `${unit === 's' ? value.toFixed(2) : Math.round(value).toLocaleString('en-US')} ${unit}`
+  return `${unit === 's' || unit === '×' ? value.toFixed(2) : Math.round(value).toLocaleString('en-US')} ${unit}`
 }
 
 function goalText(value: Value): string | undefined {

@@ -3,8 +3,12 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { removeFolder } from '../../cluster/src/launcher/places.ts'
+import type { FullnessStatus } from '../../cluster/src/node/fullness/watch.ts'
 import { adminToken } from '../../cluster/src/node/http/access.ts'
-import { type ChildHandle, keepScript } from '../children.ts'
+import type { NodeNow } from '../../cluster/src/node/state/node-now.ts'
+import { untilNewestLevel } from '../../test/processes/cluster.fixture.ts'
+import type { SlowLink } from '../../test/processes/slow-link.fixture.ts'
+import { type ChildHandle, keepScript, run } from '../children.ts'
 import type { Measured } from '../figures/figure.ts'
 import { scratchFolder } from '../leftovers.ts'
 import { freePorts } from '../ports.ts'
@@ -14,6 +18,7 @@ import type { Member, MemberLoad, MemberRequest, MemberSettings, Usage, Workload
 import { type Contents, writeSeed } from './seed.ts'
 
 export const names = ['n1', 'n2', 'n3'] as const
+const host = '127.0.0.1'
 export const secret = 'a secret of the size benchmark'
 /** For one step, such as a restore. */
 export const timeoutMs = 3_600_000
@@ -36,7 +41,8 @@ export async function secondsOf(work: () => Promise<unknown>): Promise<number> {
 export class SizeCluster {
   readonly folder = scratchFolder('size')
   readonly options: ClusterOptions
-  members: Readonly<Record<string, string>> = {}
+  #firstPort = 0
+  #link: SlowLink | undefined
   readonly #processes = new Map<string, ChildHandle<{ readonly result: unknown }>>()
 
   constructor(options: ClusterOptions) {
@@ -45,27 +51,69 @@ export class SizeCluster {
 
   /** Starts from a generated backup. Returns the seconds of the restore, which includes building the key index. */
   async seed(): Promise<number> {
-    const port = await freePorts(names.length)
-    this.members = Object.fromEntries(names.map((name, at) => [name, `127.0.0.1:${port + at}`]))
+    this.#firstPort = await freePorts(2 * names.length)
     const [template, restore] = [join(this.folder, 'template.synod'), join(this.folder, 'seed.synod')]
     await this.start()
     await this.call('n1', 'ready')
     await this.call('n1', 'createTemplates')
     await this.call('n1', 'backup', template)
     await this.kill()
-    for (const name of names) removeFolder(join(this.folder, name))
     await writeSeed(template, restore, this.options)
-    const seconds = await secondsOf(async () => {
-      await this.start({ restore })
-      await this.until('write')
-    })
+    const seconds = await this.restore(restore)
     rmSync(restore)
     return seconds
   }
 
+  /** Replaces all data. Returns the seconds until every member serves queries. */
+  async restore(file: string): Promise<number> {
+    await this.erase()
+    const seconds = await secondsOf(async () => {
+      await this.start({ restore: file })
+      await this.until('list')
+    })
+    await this.until('write')
+    // A new cluster uses older formats in its first seconds.
+    if (this.options.checkout === undefined)
+      await untilNewestLevel(names.map(name => join(this.folder, name)))
+    return seconds
+  }
+
+  /** Restarts all members, so that they reach each other through `link`, or directly. */
+  async restartBehind(link: SlowLink | undefined): Promise<void> {
+    await this.kill()
+    this.#link?.close()
+    this.#link = link
+    for (const name of names) await link?.forward(host, this.#advertisedPort(name), this.#port(name))
+    await this.start()
+    await this.until('write')
+  }
+
+  #advertisedPort(name: string): number {
+    return this.#firstPort + (names as readonly string[]).indexOf(name)
+  }
+
+  #port(name: string): number {
+    return this.#advertisedPort(name) + (this.#link === undefined ? 0 : names.length)
+  }
+
+  url(name: string): string {
+    return `http://${host}:${this.#port(name)}/_synod`
+  }
+
+  #source(path: string): string {
+    return join(this.options.checkout ?? join(import.meta.dirname, '../..'), path)
+  }
+
+  /** Runs `synod verify` with the sources and the heap limit of the members. */
+  verify(...args: readonly string[]): Promise<string> {
+    const program = [`--max-old-space-size=${this.options.heapMb}`, this.#source('cluster/src/cli/main.ts')]
+    return run(process.execPath, [...program, 'verify', ...args], { timeoutMs })
+  }
+
   async start(options: StartOptions = {}, started: readonly string[] = names): Promise<void> {
-    const { heapMb, checkout = join(import.meta.dirname, '../..') } = this.options
-    const library = pathToFileURL(join(checkout, 'cluster/src/app/index.ts')).href
+    const { heapMb } = this.options
+    const library = pathToFileURL(this.#source('cluster/src/app/index.ts')).href
+    const members = Object.fromEntries(names.map(name => [name, `${host}:${this.#advertisedPort(name)}`]))
     await Promise.all(
       started.map(name => {
         this.#processes.set(
@@ -73,7 +121,9 @@ export class SizeCluster {
           keepScript('./size/member.ts', [`--max-old-space-size=${heapMb}`, '--expose-gc']),
         )
         const data = join(this.folder, name)
-        return this.#ask(name, { join: { ...options, library, name, members: this.members, data, secret } })
+        return this.#ask(name, {
+          join: { ...options, library, name, members, port: this.#port(name), data, secret },
+        })
       }),
     )
   }
@@ -130,15 +180,27 @@ export class SizeCluster {
 
   #get(name: string, path: string): Promise<Response> {
     const headers = { Authorization: `Bearer ${adminToken(secret)}`, Connection: 'close' }
-    return fetch(`http://${this.members[name]}/_synod/${path}`, { headers })
+    return fetch(`${this.url(name)}/${path}`, { headers })
   }
 
-  /** The rows that a member's replicas have applied. */
-  async rows(name: string): Promise<number> {
-    const response = await this.#get(name, 'admin/groups')
-    if (!response.ok) throw new Error(`cannot list the groups of ${name}: ${await response.text()}`)
-    const groups = (await response.json()) as readonly { readonly keys?: number }[]
-    return groups.reduce((sum, { keys = 0 }) => sum + keys, 0)
+  async #admin<Body>(name: string, path: string): Promise<Body> {
+    const response = await this.#get(name, `admin/${path}`)
+    if (!response.ok) throw new Error(`cannot get the ${path} of ${name}: ${await response.text()}`)
+    return (await response.json()) as Body
+  }
+
+  /** Whether a member is ready, and its replicas hold all actors. */
+  async hasAllRows(name: string): Promise<boolean> {
+    const { ready, groups } = await this.#admin<NodeNow>(name, 'now')
+    return ready && groups.reduce((sum, { member }) => sum + (member?.keys ?? 0), 0) >= this.options.actors
+  }
+
+  /** The used pages of a member's state files. The node samples them periodically. */
+  dataBytes(name: string): Promise<number> {
+    return waitFor(`the data size of ${name}`, 60_000, async () => {
+      const { fullness } = await this.#admin<{ fullness: FullnessStatus }>(name, 'status')
+      return fullness.disk.state?.usedBytes || undefined
+    })
   }
 
   /** Without a graceful shutdown, so the next start replays the log. */
@@ -146,7 +208,13 @@ export class SizeCluster {
     await Promise.all(killed.map(name => this.#processes.get(name)?.stop()))
   }
 
+  async erase(erased: readonly string[] = names): Promise<void> {
+    await this.kill(erased)
+    for (const name of erased) removeFolder(join(this.folder, name))
+  }
+
   async remove(): Promise<void> {
+    this.#link?.close()
     await this.kill()
     removeFolder(this.folder)
   }

@@ -12,6 +12,8 @@ export interface MemberSettings {
   readonly library: string
   readonly name: string
   readonly members: Readonly<Record<string, string>>
+  /** Differs from the port in `members` behind a proxy. */
+  readonly port: number
   readonly data: string
   readonly secret: string
   readonly restore?: string | undefined
@@ -55,7 +57,7 @@ export type MemberRequest =
 const page = { limit: 50 } as const
 const delays = monitorEventLoopDelay({ resolution: 1 })
 
-async function startMember({ library, isIndexed, ...settings }: MemberSettings): Promise<Member> {
+async function startMember({ library, isIndexed, port, ...settings }: MemberSettings): Promise<Member> {
   const { actor, join, DefiniteError } = (await import(library)) as typeof Synod
   const byBranch = { branch: (account: { branch: number }): number => account.branch }
   const Account = actor({
@@ -64,10 +66,8 @@ async function startMember({ library, isIndexed, ...settings }: MemberSettings):
     index: (isIndexed ? byBranch : {}) as typeof byBranch,
     on: { add: account => ++account.balance },
   })
-  const server = createServer((_, response) => response.writeHead(404).end()).listen(
-    Number(settings.members[settings.name]?.split(':')[1]),
-    '127.0.0.1',
-  )
+  const server = createServer((_, response) => response.writeHead(404).end()).listen(port, '127.0.0.1')
+  await new Promise(resolve => server.once('listening', resolve))
   const app = await join({ ...settings, server, actors: [Account] })
   delays.enable()
   const once = (key: string, account: string): Promise<number> =>

@@ -1,18 +1,16 @@
 /** The measurements of the size benchmark on library processes. */
-import { rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { clusterProgram } from '../../cluster/src/config/command.ts'
-import { removeFolder } from '../../cluster/src/launcher/places.ts'
-import { run } from '../children.ts'
 import { count, type Figure, type Measured } from '../figures/figure.ts'
 import { percentile, type Value } from '../figures/value.ts'
 import { inRounds, type Side } from '../put.ts'
-import { waitFor } from '../wait.ts'
-import { type ClusterOptions, type SizeCluster, secondsOf, secret, timeoutMs } from './cluster.ts'
+import { type ClusterOptions, type SizeCluster, secondsOf, secret } from './cluster.ts'
 import type { Usage } from './member.ts'
 
 export interface SizeRun {
   readonly actors: number
+  readonly transferActors: number
+  readonly parts: readonly string[]
   readonly seconds: number
   readonly warmUp: number | undefined
   /** The clusters that parts share, started on first use. */
@@ -117,46 +115,12 @@ async function start(sizeRun: SizeRun): Promise<void> {
   sizeRun.report(comparedWithSmall('start of all members after a kill', 'ms', ...times))
 }
 
-async function backup({ large, report }: SizeRun): Promise<void> {
+async function verify({ large, report }: SizeRun): Promise<void> {
   const cluster = await large()
-  const [file, secretFile] = [join(cluster.folder, 'backup.synod'), join(cluster.folder, 'secret')]
+  const secretFile = join(cluster.folder, 'secret')
   writeFileSync(secretFile, secret, { mode: 0o600 })
-  const verify = (...args: string[]): Promise<string> =>
-    run(
-      process.execPath,
-      [`--max-old-space-size=${cluster.options.heapMb}`, clusterProgram, 'verify', ...args],
-      { timeoutMs },
-    )
-  const steps: Record<string, () => Promise<unknown>> = {
-    backup: () => cluster.call('n1', 'backup', file),
-    'verify of the backup': () => verify(file),
-    'verify of the cluster': () =>
-      verify('--url', `http://${cluster.members.n1}/_synod`, '--secret-file', secretFile),
-  }
-  for (const [what, step] of Object.entries(steps)) report({ what, ours: await secondsOf(step), unit: 's' })
-  report(peakRss('after backup and verify', await cluster.usage()))
-  rmSync(file)
-}
-
-async function replace({ actors, large, report }: SizeRun): Promise<void> {
-  const cluster = await large()
-  await cluster.kill(['n3'])
-  removeFolder(join(cluster.folder, 'n3'))
-  const ours = await secondsOf(async () => {
-    await cluster.start({}, ['n3'])
-    await cluster.call('n3', 'ready')
-    await waitFor(
-      'the rows of n3',
-      timeoutMs,
-      async () => (await cluster.rows('n3')) >= actors || undefined,
-      500,
-    )
-    await cluster.until('write')
-  })
-  report(
-    { what: 'replacing a replica', ours, unit: 's' },
-    peakRss('after the replacement', await cluster.usage()),
-  )
+  const ours = await secondsOf(() => cluster.verify('--url', cluster.url('n1'), '--secret-file', secretFile))
+  report({ what: 'verify of the cluster', ours, unit: 's' }, peakRss('after verify', await cluster.usage()))
 }
 
 async function queries(sizeRun: SizeRun): Promise<void> {
@@ -208,8 +172,7 @@ export const libraryParts: Readonly<Record<string, (sizeRun: SizeRun) => Promise
   rates,
   memory,
   start,
-  backup,
-  replace,
+  verify,
   queries,
   keys,
 }

@@ -9,16 +9,26 @@ import type { BenchOptions } from '../options.ts'
 import { type ClusterOptions, SizeCluster } from './cluster.ts'
 import { benchMove } from './move.ts'
 import { libraryParts, peakRss, type SizeRun, smallActors } from './parts.ts'
+import { recovery, recoveryParts } from './recovery.ts'
 import { benchShopSize, folderBytes } from './shop.ts'
 
-export const sizeParts: readonly string[] = ['shop', ...Object.keys(libraryParts), 'move']
+export const sizeParts: readonly string[] = ['shop', ...recoveryParts, ...Object.keys(libraryParts), 'move']
 export const defaultActors = 1_000_000
 export const sizeSeconds = 20
 const heapMb = 256
 
 export async function benchSize(options: BenchOptions): Promise<BenchReport> {
-  const { actors = defaultActors, parts = sizeParts, seconds, warmUp, progress } = options
-  const against = parts.includes('rates') ? await releaseOf(options) : undefined
+  const {
+    actors = defaultActors,
+    transferActors = actors,
+    parts = sizeParts,
+    seconds,
+    warmUp,
+    progress,
+  } = options
+  const against = ['rates', ...recoveryParts].some(name => parts.includes(name))
+    ? await releaseOf(options)
+    : undefined
   const shop = parts.includes('shop') ? await benchShopSize(options) : undefined
   const figures: Figure[] = []
   const values: Value[] = [...(shop?.values ?? [])]
@@ -45,17 +55,19 @@ export async function benchSize(options: BenchOptions): Promise<BenchReport> {
   const large = lazy(async () => {
     const cluster = create({})
     report(
-      { what: 'restore', ours: await cluster.seed(), unit: 's' },
-      peakRss('after the restore', await cluster.usage()),
+      { what: 'loading the generated rows', ours: await cluster.seed(), unit: 's' },
+      peakRss('after loading', await cluster.usage()),
       { what: 'data folder of a member', ours: folderBytes(join(cluster.folder, 'n1')) / 1e6, unit: 'MB' },
     )
     return cluster
   })
+  const run = { actors, transferActors, parts, seconds, warmUp, against, large, small, seed, report }
   try {
+    await recovery(run)
     for (const [name, measure] of Object.entries(libraryParts)) {
       if (!parts.includes(name)) continue
       progress(`size: ${name}`)
-      await measure({ actors, seconds, warmUp, against, large, small, seed, report })
+      await measure(run)
     }
   } finally {
     for (const cluster of clusters) await cluster.remove()
