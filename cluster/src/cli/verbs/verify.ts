@@ -90,6 +90,7 @@ async function ofBackup(path: string, { at, timeline }: Options): Promise<Judged
   const began = performance.now()
   const { readBackup } = await import('../../backup/file.ts')
   const { judgeBackup } = await import('../../verify/backup.ts')
+  const { salvageGaps } = await import('../../backup/salvage-report.ts')
   const { timelineName } = await import('../../backup/format.ts')
   const { withScratch } = await import('../../backup/scratch.ts')
   const { begin, file, warnings, findings } = await withScratch(async scratch => {
@@ -103,7 +104,7 @@ async function ofBackup(path: string, { at, timeline }: Options): Promise<Judged
     timeline: timelineName(begin.timeline),
     warnings,
   }
-  const missing = begin.salvage ? [...begin.salvage.missing, ...begin.salvage.recovering] : []
+  const missing = salvageGaps(begin)
   if (missing.length > 0) {
     findings.push({
       check: 'completeness',
