@@ -13,7 +13,7 @@ import {
   stateFilePath,
   stateFilePaths,
 } from '@synod/runtime/host'
-import { actorId } from '@synod/runtime/protocol'
+import { actorId, salvageRemedy } from '@synod/runtime/protocol'
 import type { NodeConfig } from '../config/config.ts'
 import { keptMap } from '../config/kept-map.ts'
 import { Failure } from '../process/failure.ts'
@@ -29,7 +29,7 @@ export function checkOrphanedState(config: Node, hasBackup: boolean, log: Log): 
     if (!hasBackup && !hasPeers(config)) {
       throw new Failure(
         `${join(data, 'node.db')} is missing or empty, but ${join(data, 'state')} contains data, and this node has no peers; ` +
-          'nothing was changed: put node.db back, restore a backup, or delete the data folder to start empty',
+          `nothing was changed: put node.db back. Otherwise, ${salvageRemedy(data)}`,
       )
     }
     try {
@@ -73,7 +73,7 @@ export function openStore(config: Node, log: Log, options?: Parameters<typeof op
   if (!hasPeers(config)) {
     throw new Failure(
       `${storage.file} is older than ${paths.join(', ')}, and this node has no peers; no data was deleted: ` +
-        'put the current node.db back, restore a backup to an empty folder, or move these state files away to continue with the older data',
+        `put the current node.db back, or move these state files away to continue with the older data. Otherwise, ${salvageRemedy(data)}`,
     )
   }
   log('warn', setAsideWarning, { folder: setAsideStateFiles(data, paths) })
@@ -100,6 +100,6 @@ export function awaitedPeerWithData(
   const [orphaned] = orphanedStates(folder)
   return (
     orphaned &&
-    `node.db was missing, and no peer with data has responded: start one, restore a backup, or delete ${orphaned} to start empty`
+    `node.db was missing, and no peer with data has responded: start one. Otherwise, stop this node, keep ${orphaned}, and ${salvageRemedy(folder)}`
   )
 }

@@ -1,8 +1,10 @@
 /**
  * Small files that a start depends on. After a power failure they have the old content or the new one, never none.
  */
+
 import { linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { withSpareDescriptors } from '@synod/runtime/descriptors'
 import { syncFolder } from '@synod/runtime/sync-folders'
 
 /** Writes a file that only this user can read. It is durable when this returns. */
@@ -25,7 +27,7 @@ export function createDurably(path: string, text: string): void {
 /** Writes the content first: if the name became durable before the content, it could lead to an empty file. */
 function draft(path: string, text: string): string {
   const written = `${path}.${process.pid}`
-  writeFileSync(written, text, { mode: 0o600, flush: true })
+  withSpareDescriptors(() => writeFileSync(written, text, { mode: 0o600, flush: true }))
   return written
 }
 

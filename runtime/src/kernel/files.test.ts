@@ -6,6 +6,7 @@ import { batchOf, contentsOf } from '../state/state-files.contract.ts'
 import { StateCorrupt, type StateFile } from '../state/state-files.ts'
 import { filesOf, withStateFiles, writeState } from '../state/with-state-files.ts'
 import { MemoryStorage } from '../storage/memory.ts'
+import { DescriptorsExhausted } from '../storage/storage.ts'
 import { at, n2, testNode } from './kernel.fixture.ts'
 
 type Action = (out: Outbox, file: StateFile) => unknown
@@ -119,6 +120,31 @@ it.each(['read', 'write', 'scrub'])('[KN46] corruption that a %s detects restart
     run()
   } else run(how === 'read' ? swallow : write({ b: '1' }))
   expect([state().events, log]).toEqual([['created'], []])
+})
+
+it('[KN55] an actor waits for file descriptors as long as it takes', () => {
+  const { storage, run, state, advance } = start(undefined, {
+    ...writer,
+    start: (_start, rows) => {
+      const files = filesOf(rows)
+      const file = files.names().length > 0 ? files.open('1') : files.create('1')
+      file.get('a')
+      return { file, events: [] }
+    },
+  })
+  run(write({ a: '1' }))
+  let attempts = 0
+  storage.files(id).disk = { readError: () => new DescriptorsExhausted(`attempt ${++attempts}`) }
+  run(swallow)
+  for (let ms = 0; ms < 60_000; ms += 100) {
+    advance(100)
+    run()
+  }
+  expect([state(), attempts]).toEqual([undefined, 23])
+  storage.files(id).disk = {}
+  advance(3_200)
+  run()
+  expect(contentsOf(state().file)).toEqual({ a: '1' })
 })
 
 it('[KN46] an actor may handle corruption in start', () => {

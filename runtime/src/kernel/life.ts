@@ -2,7 +2,7 @@
 import { assert, type Placement, Restart } from '../actor.ts'
 import { type ActorId, type Address, actorId, actorOf } from '../address.ts'
 import { StateCorrupt } from '../state/state-files.ts'
-import { StorageError } from '../storage/storage.ts'
+import { DescriptorsExhausted, StorageError } from '../storage/storage.ts'
 import { Cell } from './cell.ts'
 import { bury, type Core } from './core.ts'
 import { refuse } from './exchange.ts'
@@ -75,6 +75,14 @@ export class NodeGivenUp extends Error {
 /** The actor threw: the effects of that event are dropped, and its state is rebuilt, after a pause if it failed. */
 export function failed(core: Core, cell: Cell, thrown: unknown): void {
   core.out.clear()
+  if (thrown instanceof DescriptorsExhausted) {
+    if (core.stateErrors.get(cell) instanceof DescriptorsExhausted) core.stateErrors.delete(cell)
+    if (cell.status === 'stopped') return
+    rest(core, cell)
+    core.supervisor.afterShortage(cell, core.now.monotonicMs)
+    noteRestart(core, cell, thrown.message)
+    return
+  }
   const isRepairable =
     thrown instanceof StateCorrupt && core.supervisor.toleratesCorruption(cell, core.now.monotonicMs)
   // An unreadable store is the node's failure, not the actor's.
@@ -82,7 +90,8 @@ export function failed(core: Core, cell: Cell, thrown: unknown): void {
   const error = thrown instanceof Error ? thrown : new Error(String(thrown))
   rest(core, cell)
   if (error instanceof Restart || isRepairable) {
-    restart(core, cell, error.message)
+    core.supervisor.soon(cell)
+    noteRestart(core, cell, error.message)
     return
   }
   const verdict = core.supervisor.failed(cell, error, core.now.monotonicMs)
@@ -90,8 +99,7 @@ export function failed(core: Core, cell: Cell, thrown: unknown): void {
   if (verdict === 'escalate') escalate(core, cell, error)
 }
 
-function restart(core: Core, cell: Cell, reason: string): void {
-  core.supervisor.soon(cell)
+function noteRestart(core: Core, cell: Cell, reason: string): void {
   const note = {
     actor: cell.address,
     name: 'restarts from its rows',

@@ -8,6 +8,7 @@ import { DueHeap } from './due-heap.ts'
 import type { Escalation } from './ports.ts'
 
 const firstPauseMs = 100
+const maxShortagePauseMs = 3_200
 const windowMs = 60_000
 /** More failures than this within the window escalate. */
 const tolerated = 5
@@ -22,6 +23,8 @@ export class Supervisor {
   /** The times at which each group was rebuilt, and at which groups were stopped, within the window of groups. */
   readonly #rebuilt = new Map<string, number[]>()
   #stopped: number[] = []
+  /** The times at which each actor lacked file descriptors, within the window. */
+  readonly #shortages = new WeakMap<Cell, number[]>()
 
   get next(): number {
     return this.#restarts.next
@@ -46,6 +49,14 @@ export class Supervisor {
   toleratesCorruption(cell: Cell, now: number): boolean {
     cell.corruptions = [...within(cell.corruptions, windowMs, now), now]
     return cell.corruptions.length <= tolerated
+  }
+
+  /** [KN55] Restarts an actor that lacked file descriptors. This never escalates. */
+  afterShortage(cell: Cell, now: number): void {
+    const earlier = within(this.#shortages.get(cell) ?? [], windowMs, now)
+    this.#shortages.set(cell, [...earlier, now])
+    this.#restarts.remove(cell.restart)
+    this.#restarts.add(cell.restart, now + Math.min(firstPauseMs * 2 ** earlier.length, maxShortagePauseMs))
   }
 
   /** Decides the consequence when an actor of this group, or of none, has failed too often. */

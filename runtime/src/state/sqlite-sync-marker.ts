@@ -4,7 +4,9 @@
  *
  * The marker is not synced: a missing or older one only leaves the detection to the scrub.
  */
+
 import { closeSync, constants, existsSync, openSync, readFileSync, writeSync } from 'node:fs'
+import { withSpareDescriptors } from '../storage/descriptors.ts'
 import { isSealed, seal } from './block.ts'
 
 export interface SyncMarker {
@@ -23,7 +25,9 @@ export function writeMarker(path: string, { commits, isComplete, hasStaleBlocks 
   data[12] = Number(isComplete)
   data[13] = Number(hasStaleBlocks === true)
   // Overwriting in place leaves no moment without a marker, and needs no free space.
-  const descriptor = openSync(markerPath(path), constants.O_WRONLY | constants.O_CREAT, 0o600)
+  const descriptor = withSpareDescriptors(() =>
+    openSync(markerPath(path), constants.O_WRONLY | constants.O_CREAT, 0o600),
+  )
   try {
     writeSync(descriptor, seal(data))
   } finally {

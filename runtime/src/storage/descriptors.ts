@@ -5,15 +5,16 @@
 import { closeSync, openSync } from 'node:fs'
 import { DescriptorsExhausted } from './storage.ts'
 
-const spareCount = 24
+let spareCount = 0
 /** Work that keeps its files open leaves these for work that closes them again. */
 const briefCount = 2
 const spares: number[] = []
-/** A file of each open store. `/dev/null` may be outside the permissions of the process. */
+/** Paths that can be opened. `/dev/null` may be outside the permissions of the process. */
 const sources: string[] = []
 
 /** Keeps descriptors of `path` until the returned function is called. The process must hold no POSIX lock on it. */
-export function reserveDescriptors(path: string): () => void {
+export function reserveDescriptors(path: string, count = 24): () => void {
+  spareCount = Math.max(spareCount, count)
   sources.push(path)
   refillDescriptors()
   return () => {
@@ -24,19 +25,21 @@ export function reserveDescriptors(path: string): () => void {
   }
 }
 
-export function refillDescriptors(count: number = spareCount): void {
+/** False if the process has too few free descriptors. */
+export function refillDescriptors(count: number = spareCount): boolean {
   const source = sources.at(-1)
   try {
     while (source !== undefined && spares.length < count) spares.push(openSync(source, 'r'))
-  } catch {
-    // Each store tries again every second, and reports a folder that has become unusable.
+    return true
+  } catch (error) {
+    // The store itself reports a folder that has become unusable (ST53).
+    return !lacksDescriptors(error)
   }
 }
 
 /** Whether `count` files can be opened without the spare descriptors. */
 export function hasFreeDescriptors(count: number): boolean {
-  refillDescriptors(spareCount + count)
-  const hasThem = sources.length === 0 || spares.length === spareCount + count
+  const hasThem = refillDescriptors(spareCount + count)
   releaseSpares(spareCount)
   return hasThem
 }

@@ -160,7 +160,7 @@ export class LiveFiles {
     // This completes a file that was only moved.
     this.#database.pragma('wal_checkpoint')
     if (!isAt(this.#marker.descriptor, commitMarkerPath(this.#folder)))
-      return 'so was the rest of the data folder: put it back, or restore a backup'
+      return 'so was the rest of the data folder: put it back, or restore a backup into a new data folder'
     const isReplaced = existsSync(this.#file)
     saveCopy(this.#store, isReplaced ? `${this.#file}.saved` : this.#file)
     return isReplaced

@@ -2,6 +2,7 @@
  * The output of a process's log (node/SPEC.md, ND1 to ND3). Only readers need it, so it never throws: a line that
  * cannot be written is lost and counted. Each line is written at once, so that the last one before a crash is there.
  */
+
 import {
   closeSync,
   constants,
@@ -14,6 +15,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
+import { withSpareDescriptors } from '@synod/runtime/descriptors'
 import { maxTailBytes, readLogTail, withoutFirstLine } from './recent-lines.ts'
 
 /** The limit of a log file. The lines before it are in `<file>.1`, which is as large. */
@@ -115,7 +117,8 @@ export class LogOutput {
   #keepBound(more: number): void {
     if (this.#file === undefined || this.#bytes + more <= mostLogBytes) return
     try {
-      copyFileSync(this.#file, `${this.#file}.1`, constants.COPYFILE_FICLONE)
+      const file = this.#file
+      withSpareDescriptors(() => copyFileSync(file, `${file}.1`, constants.COPYFILE_FICLONE))
     } catch (error) {
       this.#miss(0, error)
     }

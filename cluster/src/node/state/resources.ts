@@ -1,5 +1,7 @@
 /** The resource usage of a node's process, for the `process` section of its event log (recording/NOTES.md). */
+
 import { release } from '../../config/release.ts'
+import { residentBytes } from '../metrics/resident-memory.ts'
 
 export type ResourceUsage = {
   readonly release: string
@@ -23,7 +25,7 @@ export function resourceSampler(
     return {
       release,
       cpuPercent: Math.round(share * 1_000) / 10,
-      rssBytes: process.memoryUsage.rss(),
+      rssBytes: residentBytes(),
       ...disk(),
     }
   }
