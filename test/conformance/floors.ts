@@ -268,6 +268,7 @@ export const houses: Readonly<Record<string, House>> = {
           'admin-client',
           'trials',
           'export',
+          'app/salvage-model.ts',
           'lab',
           'cli',
         ],

@@ -63,6 +63,7 @@ test('[DF20, RP26] each node in turn rebuilds a damaged state file from its peer
 test('[RP26] a single node stops, names the damaged file and the remedy, and deletes nothing', async () => {
   const { nodes, stop } = await startFilled(1)
   const file = await stop('n1')
+  // The block is too long for a correction (DF51).
   flipBit(file)
   const node = nodes.start('n1')
   expect(await node.ended).not.toBe(0)

@@ -48,8 +48,9 @@ test('[RP26] a snapshot must reach the lost slot, and a sole member fails with a
   const truncated = { type: 'log.needSnapshot', node: 'n1', slot: 1 }
   expect(tell(corrupted(), truncated).sent).toMatchObject([{ to: 'n2/learner/g', message: { slot: 3 } }])
   const alone = corrupted(1)
-  expect(() => tell(alone, truncated)).toThrow(StorageError)
-  expect(() => tell(alone, truncated)).toThrow(/state\/g\.1\.db.*restore a backup/)
+  tell(alone, truncated)
+  const message = expect.stringMatching(/state\/g\.1\.db.*restore a backup/)
+  expect(() => alone.timer('rebuild')).toThrow(expect.objectContaining({ name: StorageError.name, message }))
   expect(alone.rows.files.names()).toEqual(['1'])
 })
 
@@ -63,7 +64,7 @@ test('[RP27] a rebuilding replica reports that it recovers, and offers no empty 
 })
 
 test('[RP27] another member serves while the preferred leader rebuilds, and then returns the leadership', () => {
-  const tuning = { flushSlots: 2, tailSlots: 1, chunkBytes: 50, handOverMs: 300 }
+  const tuning = { flushSlots: 2, tailSlots: 1, chunkBytes: 12, handOverMs: 300 }
   const network = new Network({ members: 3, seed: 1, machine: listMachine, tuning })
   const state = (node: string) => network.state(node, 'learner')
   const run = (ms: number, done?: () => boolean) => network.runUntil(network.nowMs + ms, done)

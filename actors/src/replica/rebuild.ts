@@ -1,9 +1,18 @@
 /**
  * A replica whose state file is corrupt or missing (RP26, RP27). It catches up like an empty one, from its log or from
- * a snapshot. Its log has lost nothing, and keeps voting.
+ * a snapshot, and otherwise repairs the file (repair.ts). Its log has lost nothing, and keeps voting.
  */
-import { type Outbox, StateCorrupt, type StateFiles, StorageError, writeState } from '@synod/runtime/protocol'
+import {
+  importedBytes,
+  type Outbox,
+  StateCorrupt,
+  type StateFiles,
+  StorageError,
+  salvageRemedy,
+  writeState,
+} from '@synod/runtime/protocol'
 import { readMeta } from '../replicated/store-file.ts'
+import { abandonRepair, type Repair, repairStep } from './repair.ts'
 import { type ReplicaState, toLead, toOtherReplica } from './state.ts'
 import type { CheckpointMeta, StatePointer } from './state-pointer.ts'
 
@@ -17,6 +26,10 @@ export interface Rebuild {
   readonly retained: readonly string[]
   /** How long no member has responded to the request for a snapshot. */
   unansweredMs: number
+  /** The log is truncated, and the group has no other member. */
+  hasNoSource?: true
+  /** Absent if the file was discarded. */
+  readonly repair?: Repair
 }
 
 const stallMs = 10_000
@@ -38,11 +51,20 @@ export function beginRebuild(
     .filter(name => name === pointer.name || slotIn(files, name) >= pointer.applied)
   out.note('state file corrupt', { group, file: path, problem })
   out.setTimer('rebuild', 0)
-  return { slot: pointer.applied, path, problem, retained, unansweredMs: 0 }
+  return {
+    slot: pointer.applied,
+    path,
+    problem,
+    retained,
+    unansweredMs: 0,
+
+    repair: { pointer },
+  }
 }
 
 function slotIn(files: StateFiles, name: string): number {
   try {
+    if (importedBytes(files.open(name)) !== undefined) return 0
     return readMeta<CheckpointMeta>(files.open(name))?.applied ?? 0
   } catch (error) {
     if (error instanceof StateCorrupt) return 0
@@ -54,6 +76,11 @@ function slotIn(files: StateFiles, name: string): number {
 export function onRebuildTimer(state: ReplicaState, out: Outbox): void {
   const { rebuild, lead, incoming, place } = state
   if (rebuild === undefined) return
+  const { hasNoSource, repair } = rebuild
+  const repairs = hasNoSource || isStalled(rebuild) || repair.scan !== undefined
+  if (repair && repairs && repairStep(state, repair, out)) return
+  if (hasNoSource && (repair === undefined || repair.failure !== undefined))
+    throw noSourceError(state, rebuild)
   out.setTimer('rebuild', place.tuning.retryMs)
   detectStall(state, rebuild, out)
   if (lead === undefined || incoming === undefined) return
@@ -95,10 +122,14 @@ export function reclaimLead(state: ReplicaState, out: Outbox): void {
 }
 
 /** Ends the node. */
-export function noSourceError(group: string, { path, problem }: Rebuild): StorageError {
+function noSourceError(
+  { place: { group }, files }: ReplicaState,
+  { path, problem, repair }: Rebuild,
+): StorageError {
+  const causes = [...new Set([problem, repair?.failure ?? problem])].join('; ')
   return new StorageError(
-    `cannot use ${path} (${problem}), and group ${group} has no other replica to rebuild it from. ` +
-      'No data was deleted. Put the file back if it was moved, or restore a backup with `synod start --restore` or the `restore` option of `join`',
+    `cannot use ${path} (${causes}), and group ${group} has no other replica to rebuild it from. ` +
+      `No data was deleted. Put the file back if it was moved. Otherwise, ${salvageRemedy(files.dataFolder)}`,
   )
 }
 
@@ -110,10 +141,11 @@ export function finishRebuild(state: ReplicaState, out: Outbox): void {
 
 export function endRebuild(state: ReplicaState, out: Outbox): void {
   for (const name of state.rebuild?.retained ?? []) writeState(out, { remove: name })
+  if (state.rebuild?.repair) abandonRepair(state, state.rebuild.repair, out)
   state.rebuild = undefined
 }
 
 /** The log is truncated, and the group has no other member. */
-export function onNoSource(state: ReplicaState, rebuild: Rebuild): void {
-  throw noSourceError(state.place.group, rebuild)
+export function onNoSource(_state: ReplicaState, rebuild: Rebuild): void {
+  rebuild.hasNoSource = true
 }

@@ -21,6 +21,7 @@ import { type Mirror, mirrorRow } from './legacy/mirror.ts'
 import { type StateRow, stateRow } from './legacy/segments.ts'
 import { startMirror } from './legacy/start.ts'
 import { beginRebuild, type Rebuild } from './rebuild.ts'
+import { resumeTransfer } from './snapshot-fetching.ts'
 import { type ReplicaState, type Upstream, upstreamRow } from './state.ts'
 import {
   type CheckpointMeta,
@@ -90,6 +91,7 @@ export function startReplica(
     upstream: voters && { voters, pulledMs: 0, advancedMs: 0, currentMs: start.now.monotonicMs },
     feed: undefined,
   }
+  resumeTransfer(state, rows, out)
   reconcileFiles(state, machine, pointer, out)
   return state
 }
@@ -136,5 +138,10 @@ function reconcileFiles(
   if (file !== undefined) out.save(pointerRow, pointerTo(state, machine, file))
   else if (pointer !== undefined && rebuild === undefined) out.erase(pointerRow)
   for (const name of files.names())
-    if (name !== file?.name && !rebuild?.retained.includes(name)) writeState(out, { remove: name })
+    if (
+      name !== file?.name &&
+      name !== state.incoming?.staging?.file.name &&
+      !rebuild?.retained.includes(name)
+    )
+      writeState(out, { remove: name })
 }

@@ -1,4 +1,5 @@
 /** Reads what is left of a `node.db` that the store rejects. Each row matches its checksum, but any may be missing or old. */
+
 import Database from 'better-sqlite3'
 import type { KeyRange, Rows } from '../actor.ts'
 import type { ActorId } from '../address.ts'
@@ -9,6 +10,8 @@ import { isSqliteError } from './sqlite-error.ts'
 import type { Identity } from './storage.ts'
 import { aboveAllKeys, originalKey, storedKey, successor } from './stored-key.ts'
 import { type ActorEntry, decodeEntry } from './turn-entry.ts'
+import { sizeOf } from './wal-recovery.ts'
+import { repairWal } from './wal-repair.ts'
 
 export class IntactRows {
   readonly #database: Database.Database
@@ -16,6 +19,7 @@ export class IntactRows {
 
   /** `file` must be a copy, because SQLite may change it. It need not exist. */
   constructor(file: string) {
+    if (sizeOf(`${file}-wal`) > 0) repairWal(`${file}-wal`, undefined)
     this.#database = new Database(file).unsafeMode(true)
     // Lets SQLite read a truncated file.
     this.#database.pragma('writable_schema = ON')

@@ -32,6 +32,8 @@ export function watch({ node, events, metrics, log, hopeless }: WatchOptions): N
       if (name === 'state file corrupt') log('error', 'a state file is corrupt or missing', attributes)
       if (name === 'rebuild stalled')
         log('error', stalledRebuildText(String(attributes.group), String(attributes.file)), attributes)
+      if (name === 'state file repaired')
+        log('warn', 'a corrupt state file was repaired without loss; check the disk', attributes)
       if (name === 'state rebuilt') log('info', 'a state file was rebuilt', attributes)
     },
     deadLetter: (_envelope, reason) => metrics.kernel.deadLetter(reason),

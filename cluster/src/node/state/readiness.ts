@@ -11,7 +11,7 @@ import {
   successionOf,
 } from '@synod/actors'
 import type { RunningNode, Wait } from '@synod/runtime/host'
-import { actorId, type NodeId } from '@synod/runtime/protocol'
+import { actorId, type NodeId, salvageRemedy } from '@synod/runtime/protocol'
 import { have, inWords, listed, putBack } from '../../recording/words.ts'
 import { CatchUp } from './catch-up.ts'
 import type { GroupNow } from './node-now.ts'
@@ -144,7 +144,7 @@ export function waitText(node: NodeId, { to, missing, absent, forgetful, hole, r
       return `bootstrapping a new cluster requires all its nodes: start ${some(missing, absent)}. If that is impossible, and ${listed(absent)} never had data, force the bootstrap: --begin, or join({ begin: true })`
     case 'recover': {
       if (hole !== undefined && absent.length + forgetful.length === 0) {
-        return `the log of ${node} is corrupt, and no other node has the changes that it lost: stop ${node}, and restore a backup of its data folder, or remove ${hole} to continue without them`
+        return `the log of ${node} is corrupt, and no other node has the changes that it lost: stop ${node}, and restore a backup into a new data folder, or remove ${hole} to continue without them`
       }
       const lost = [node, ...forgetful].sort()
       const others = absent.length > 0 ? `start ${some(missing, absent)}, or ` : ''
@@ -157,6 +157,7 @@ export function waitText(node: NodeId, { to, missing, absent, forgetful, hole, r
 export function stalledRebuildText(group: string, path: string): string {
   return (
     `${path} is corrupt or missing, and no reachable member has the state of group ${group}; no data was deleted: ` +
-    'start all members and allow one minute for automatic recovery; if that fails, put the file back and restart this node, or restore a backup'
+    'start all members and allow one minute for automatic recovery; if that fails, put the file back and restart this node. ' +
+    `Otherwise, stop all members, and ${salvageRemedy()}`
   )
 }

@@ -1,0 +1,107 @@
+/**
+ * Repairs a corrupt state file without another replica (RP60, RP61). The intact entries are copied to a new file, the
+ * pointer switches to it, and the replica restarts. The `rebuild` timer drives all steps, and completes their writes.
+ */
+import {
+  activitiesOf,
+  type DamageScan,
+  type Outbox,
+  Restart,
+  StateCorrupt,
+  writeState,
+} from '@synod/runtime/protocol'
+import { isDerived, scannedMeta } from '../replicated/store-damage.ts'
+import { headerKey, localPrefix } from '../replicated/store-format.ts'
+import { createFile } from './file-writer.ts'
+import type { ReplicaState } from './state.ts'
+import { type CheckpointMeta, pointerRow, requireCheckpoint, type StatePointer } from './state-pointer.ts'
+
+export interface Repair {
+  /** Of the corrupt file. */
+  readonly pointer: StatePointer
+  scan?: DamageScan | undefined
+  copy?: Copy | undefined
+  /** Why the file cannot be repaired. */
+  failure?: string
+}
+
+interface Copy {
+  readonly name: string
+  /** Undefined once the last batch is submitted. */
+  next: string | undefined
+  bytes: number
+  isInstalled: boolean
+}
+
+const activity = 'state file repair'
+const batchBytes = 512 << 10
+/** Keys and views of small entries are much larger than their encoding. */
+const heapBytes = 8 * batchBytes
+
+/** Returns false if the repair has failed or waits for the budget. Otherwise the `rebuild` timer will fire again. */
+export function repairStep(state: ReplicaState, repair: Repair, out: Outbox): boolean {
+  if (repair.failure !== undefined) return false
+  try {
+    return advance(state, repair, out)
+  } catch (error) {
+    if (!(error instanceof StateCorrupt)) throw error
+    repair.failure = error.message
+    abandonRepair(state, repair, out)
+    return false
+  }
+}
+
+export function abandonRepair({ files }: ReplicaState, repair: Repair, out: Outbox): void {
+  repair.scan?.close()
+  if (repair.copy) writeState(out, { remove: repair.copy.name })
+  repair.scan = undefined
+  repair.copy = undefined
+  activitiesOf(files).release(activity, repair.failure)
+}
+
+function advance(state: ReplicaState, repair: Repair, out: Outbox): boolean {
+  if (repair.copy?.isInstalled) throw new Restart('its state file was repaired')
+  const work = activitiesOf(state.files)
+  repair.scan ??= state.files.scan?.(repair.pointer.name)
+  const { scan, pointer } = repair
+  if (scan === undefined) throw new StateCorrupt('this storage cannot repair files')
+  const copiedBytes = repair.copy?.bytes ?? 0
+  work.progress(activity, { done: scan.scannedBytes + copiedBytes, total: 2 * scan.fileBytes, unit: 'bytes' })
+  const report = scan.step()
+  if (report === undefined) {
+    out.setTimer('rebuild', 0)
+    return true
+  }
+  if (repair.copy === undefined) {
+    if (!report.lost.every(isDerived)) throw new StateCorrupt('the damage is not limited to indexes')
+    if (!report.isVerified) throw new StateCorrupt('its remaining rows may be outdated')
+    requireCheckpoint(scannedMeta<CheckpointMeta>(scan), pointer)
+  }
+  const diskBytes = Math.max(0, scan.fileBytes - copiedBytes)
+  if (!work.reserve(activity, { diskBytes, heapBytes, priority: 'recovery' })) return false
+  repair.copy ??= { name: createFile(state, out).writer.name, next: '', bytes: 0, isInstalled: false }
+  const { copy } = repair
+  const dropsIndexes = report.lost.length > 0
+  if (copy.next !== undefined) copyBatch(scan, copy, copy.next, dropsIndexes, out)
+  else {
+    // The restart removes the corrupt file, once this row is durable.
+    out.save(pointerRow, { ...pointer, name: copy.name } satisfies StatePointer)
+    out.note('state file repaired', { group: state.place.group, rebuildsIndexes: dropsIndexes })
+    out.setTimer('rebuild', 0)
+    copy.isInstalled = true
+    scan.close()
+    work.release(activity)
+  }
+  return true
+}
+
+/** The header has the highest key, so an incomplete copy never opens (RM23). */
+function copyBatch(scan: DamageScan, copy: Copy, from: string, dropsIndexes: boolean, out: Outbox): void {
+  const isKept = (key: string): boolean => !(dropsIndexes && key.startsWith(localPrefix))
+  const found = scan.read(isKept(from) ? from : headerKey, batchBytes)
+  const keys = found.keys.filter(isKept)
+  const values = found.values.filter((_, at) => isKept(found.keys[at] as string))
+  for (const { length } of [...keys, ...values]) copy.bytes += length
+  copy.next = found.next
+  writeState(out, { write: copy.name, batch: { keys, values, commit: true }, done: 'rebuild' })
+}
