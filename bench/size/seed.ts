@@ -4,7 +4,8 @@ import { pipeline } from 'node:stream/promises'
 import { decode, encode } from '@synod/runtime/protocol'
 import { rowKey } from '../../cluster/src/app/actors/keys.ts'
 import { onceType } from '../../cluster/src/app/idempotency/records.ts'
-import { encodeFrame, readFrames } from '../../cluster/src/backup/format.ts'
+import { replay } from '../../cluster/src/backup/copies.ts'
+import { type BackupFrame, encodeFrame, readFrames } from '../../cluster/src/backup/format.ts'
 import { accountKey, accountState, templateKey } from './accounts.ts'
 
 export interface Contents {
@@ -23,7 +24,7 @@ export function writeSeed(template: string, target: string, contents: Contents):
 
 async function* seedFrames(template: string, contents: Contents): AsyncGenerator<Uint8Array> {
   let added = 0
-  for await (const frame of readFrames(template, createReadStream(template))) {
+  for await (const frame of asRows(template)) {
     yield encodeFrame(frame)
     if (frame.type !== 'entries') continue
     for (const row of decode(frame.entries) as Row[]) {
@@ -39,6 +40,20 @@ async function* seedFrames(template: string, contents: Contents): AsyncGenerator
     }
   }
   if (added !== contents.actors + contents.keys) throw new Error(`${template} lacks the rows to copy`)
+}
+
+/** The frames of a backup, with rows instead of blocks. */
+async function* asRows(file: string): AsyncGenerator<BackupFrame> {
+  const { groups } = await replay(readFrames(file, createReadStream(file)))
+  for await (const frame of readFrames(file, createReadStream(file))) {
+    const copy = 'group' in frame ? groups.get(frame.group) : undefined
+    if (copy === undefined) yield frame
+    else if (frame.type === 'group') {
+      const { group, position } = copy
+      yield { type: 'group', group, ...position, cut: position.slot }
+      for (const entries of copy.entries()) yield { type: 'entries', group, entries }
+    }
+  }
 }
 
 function copiesOf(

@@ -7,6 +7,7 @@ import {
   type Outbox,
   type Rows,
   type StateBudget,
+  StateCorrupt,
   type StateFile,
   type StateFiles,
 } from '@synod/runtime/protocol'
@@ -15,7 +16,8 @@ import { applyBatch, encodeBatch, type Host, newHost } from '../replicated/machi
 import type { GroupAudit } from '../replicated/queries.ts'
 import type { Applied, ReadonlyStore, StateMachine, Store } from '../replicated/state-machine.ts'
 import { placedRows, StoreReader, StoreWriter } from '../replicated/store.ts'
-import { checkpointSync, dirtyBytes, openStore } from '../replicated/store-file.ts'
+import { checkpointSync, dirtyBytes, openStore, readMeta } from '../replicated/store-file.ts'
+import { headerKey } from '../replicated/store-format.ts'
 import { finishLoad, finishLoadSync, type Loader, loadBatch, newLoader } from '../replicated/store-load.ts'
 import { finished } from '../replicated/walk.ts'
 import { defaultReplicaTuning } from './config.ts'
@@ -27,6 +29,8 @@ import { type CheckpointMeta, openState, pointerRow, type StatePointer } from '.
 export interface CopyDisk {
   readonly file: StateFile
   readonly budget: StateBudget
+  /** [BU45] The indexes of the replica that will open the file. The copy maintains these, and drops all others. */
+  readonly indexes?: StateMachine['indexes'] | undefined
 }
 
 const origin = { slot: 0, index: 0, timeMs: 0, digest: 0 }
@@ -47,8 +51,7 @@ export class GroupCopy {
   ) {
     const { slot: applied, index, timeMs, digest } = at
     this.group = group
-    // Each replica builds its own indexes.
-    this.#machine = { ...machine, indexes: () => [] }
+    this.#machine = { ...machine, indexes: disk?.indexes ?? (() => []) }
     this.#disk = disk
     const { store } = disk ? openStore(disk.file, this.#machine, disk.budget) : newHost(this.#machine)
     this.#host = { store, applied, index, timeMs, digest }
@@ -109,6 +112,24 @@ export class GroupCopy {
   /** `entries`: those of a `SnapshotChunk`, with whole entries. */
   add(entries: Uint8Array): void {
     this.#loadRows(decode(entries) as PlacedRow[])
+  }
+
+  /** The next bytes of the block stream of a state file, instead of entries. Throws `StateCorrupt`. */
+  addBlocks(blocks: Uint8Array): void {
+    assert(this.#disk !== undefined, 'blocks need a file')
+    this.#disk.file.writeSync({ blocks, keys: [], values: [], commit: true })
+  }
+
+  /** Throws `StateCorrupt` unless the blocks are the complete checkpoint of the copy's position. */
+  endBlocks(): void {
+    assert(this.#disk !== undefined, 'blocks need a file')
+    const { file, budget } = this.#disk
+    // A file accepts keys only after the digest of its stream has matched.
+    file.writeSync({ keys: [headerKey], values: [file.get(headerKey)], commit: true })
+    const meta = readMeta<CheckpointMeta>(file)
+    if (meta?.applied !== this.#host.applied || meta.digest !== this.#host.digest)
+      throw new StateCorrupt(`the blocks are not the checkpoint of slot ${this.#host.applied}`)
+    this.#host.store = openStore(file, this.#machine, budget).store
   }
 
   /** A row without a value is deleted. */

@@ -45,7 +45,7 @@ interface CatalogEntry extends Pick<IndexDefinition, 'name' | 'table' | 'fingerp
   readonly backfill: Pass | null
 }
 
-interface Catalog {
+export interface Catalog {
   readonly nextId: number
   readonly entries: readonly CatalogEntry[]
   readonly dropped: readonly number[]
@@ -76,7 +76,7 @@ export const firstPass: Pass = { from: '', rows: 0 }
 /** The counter of the rows for which a pure index has thrown. */
 export const failedRows = '\uffff failed'
 
-const catalogRow = 'catalog'
+export const catalogRow = 'catalog'
 const none: readonly never[] = []
 
 export function prefixOf({ id }: Pick<Index, 'id'>, part: 'e' | 'n' | 'r' | ''): string {

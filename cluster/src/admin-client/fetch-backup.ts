@@ -1,4 +1,5 @@
 /** Gets a backup from a running cluster, as a stream. */
+import { DiskShortage } from '../backup/disk-space.ts'
 import { Failure } from '../process/failure.ts'
 import { type FoundCluster, request } from './find-cluster.ts'
 
@@ -19,6 +20,7 @@ export async function fetchBackup<Result>(
       const { detail } = (await response.json()) as { readonly detail?: string }
       problems.push(`${id}: ${detail ?? response.status}`)
     } catch (error) {
+      if (error instanceof DiskShortage) throw error
       // A node that ends while it sends breaks the connection.
       if (!(error instanceof Failure || error instanceof TypeError)) throw error
       problems.push(`${id}: ${error.message}`)

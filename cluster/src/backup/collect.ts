@@ -4,61 +4,113 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import {
-  type Asker,
   type CutAnswer,
   coordinatorType,
   dataGroups,
-  frontDoor,
   type GroupConfig,
   type GroupLog,
-  type GroupQuery,
-  type GroupStatus,
   type ScanAnswer,
   type ShardMap,
-  type SnapshotChunk,
 } from '@synod/actors'
-import { address, encode, type NodeId } from '@synod/runtime/protocol'
+import { type Activities, address, encode, type NodeId } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { type BackupFrame, type Begin, backupFormat } from './format.ts'
-import { redactResponses } from './redact.ts'
+import { type Asking, answerMs, ask, askForData, mostTries, pauseMs } from './requests.ts'
+import { openSnapshot, type SnapshotOptions, type SnapshotReader } from './snapshot-reader.ts'
 
 export interface About extends Pick<Begin, 'cluster' | 'keyspaces' | 'madeMs'> {
   /** As the directory has it now. Throws `Failure` if nobody can tell. */
   map(): Promise<ShardMap>
 }
-export type Asking = Asker & Required<Pick<Asker, 'outside'>>
 
-const answerMs = 3_000
-export const pauseMs = 50
-/** Leaders may change in the middle of a cut. */
-export const mostTries = 10
+export interface CollectOptions {
+  /** [BU42] Whether the cluster version allows block streams. */
+  readonly blocks?: boolean
+  /** Of this backup alone. */
+  readonly work?: Activities | undefined
+}
+
+const activity = 'backup'
+/** For one decoded chunk of rows or log entries. Blocks and frames are outside the heap. */
+const heapBytes = 4 << 20
+const maxHeapWaitMs = 60_000
+/** Of each group's log between its snapshot and the cut. */
+const maxLogBytes = 32 << 20
+const maxPageKeys = 1_000
+const keepAliveMs = 5_000
+/** A backup whose consumer takes no frame for this long gives up its snapshots. */
+const maxIdleMs = 300_000
 /** Well below the time for which messages carry the name of a cut. */
 const mostCutMs = 5_000
 
 /** Throws `Failure` if a group cannot take part. */
-export async function* collect(asker: Asking, about: About): AsyncGenerator<BackupFrame> {
-  const { map, parts } = await begin(asker, about)
+export async function* collect(
+  asker: Asking,
+  about: About,
+  { blocks = false, work }: CollectOptions = {},
+): AsyncGenerator<BackupFrame> {
+  let stopTimer: (() => void) | undefined
+  let failure: string | undefined = 'its output was closed'
+  try {
+    if (work !== undefined) await reserveHeap(asker, work)
+    // `join` always uses this cluster name.
+    const cut = await begin(asker, about, { blocks, redacts: about.cluster === 'app' })
+    const snapshots = cut.parts.map(({ snapshot }) => snapshot)
+    const total = snapshots.reduce((sum, { first }) => sum + (first.blockBytes ?? 0), 0) || undefined
+    let lastFrameMs = asker.outside.nowMs()
+    // [BU46] The snapshots stay while the backup advances, however slowly.
+    stopTimer = asker.every?.(keepAliveMs, () => {
+      for (const snapshot of snapshots) void snapshot.keepAlive()
+      if (asker.outside.nowMs() - lastFrameMs < maxIdleMs) return
+      stopTimer?.()
+      work?.release(activity, 'its output is stalled')
+    })
+    for await (const frame of framesOf(asker, about, cut, total)) {
+      const done = snapshots.reduce((sum, { receivedBytes }) => sum + receivedBytes, 0)
+      work?.progress(activity, { done, total: total && Math.max(done, total), unit: 'bytes' })
+      lastFrameMs = asker.outside.nowMs()
+      if (frame.type === 'end') failure = undefined
+      yield frame
+    }
+  } catch (error) {
+    failure = error instanceof Error ? error.message : String(error)
+    throw error
+  } finally {
+    stopTimer?.()
+    work?.release(activity, failure)
+  }
+}
+
+async function reserveHeap({ outside }: Asking, work: Activities): Promise<void> {
+  const untilMs = outside.nowMs() + maxHeapWaitMs
+  while (!work.reserve(activity, { heapBytes })) {
+    if (outside.nowMs() >= untilMs)
+      throw new Failure(
+        'other background work uses the memory budget of this node (see status): try again later',
+      )
+    await outside.sleep(500)
+  }
+}
+
+async function* framesOf(
+  asker: Asking,
+  about: About,
+  { map, parts }: Cut,
+  estimatedBytes: number | undefined,
+): AsyncGenerator<BackupFrame> {
   const groups = dataGroups(map)
   const id = asker.outside.unique()
-  yield { type: 'begin', format: backupFormat, id, ...about, map } satisfies Begin
-  for (const { group, cut, chunk, values } of parts) {
-    const { slot, index, timeMs, digest } = chunk
-    yield { type: 'group', group, slot, index, timeMs, digest, cut }
+  yield { type: 'begin', format: backupFormat, id, ...about, map, ...(estimatedBytes && { estimatedBytes }) }
+  for (const { snapshot, cut, values } of parts) {
+    const { group, hasBlocks } = snapshot
+    const { slot, index, timeMs, digest } = snapshot.first
+    yield { type: 'group', group, slot, index, timeMs, digest, cut, ...(hasBlocks && { hasBlocks }) }
     yield { type: 'values', group, values }
   }
-  // `join` always uses this cluster name.
-  const isApplication = about.cluster === 'app'
-  // A capture that nobody asks for ends, so all of them are read side by side.
-  for (let open = parts.map(part => new Rows(asker, part)); open.length > 0; ) {
-    for (const rows of open) {
-      const entries = await rows.next()
-      yield {
-        type: 'entries',
-        group: rows.group,
-        entries: isApplication ? redactResponses(entries) : entries,
-      }
-    }
-    open = open.filter(rows => !rows.ended)
+  // Interleaved, so that each replica reads ahead while the others send.
+  for (let open = parts.map(({ snapshot }) => snapshot); open.length > 0; ) {
+    for (const snapshot of open) yield await snapshot.next()
+    open = open.filter(({ isEnded }) => !isEnded)
   }
   for (const keyspace of Object.keys(map.registers ?? {})) yield* keysOf(asker, groups, keyspace)
   yield { type: 'end', groups: groups.map(({ group }) => group) }
@@ -71,11 +123,16 @@ async function* keysOf(
   keyspace: string,
 ): AsyncGenerator<Extract<BackupFrame, { type: 'keys' }>> {
   const nodes = [...new Set(groups.flatMap(({ members }) => members))]
-  const scan = { type: 'scan', keyspace, prefix: '', limit: 1_000, deadlineMs: answerMs } as const
-  for (let after: string | undefined, more = true, tries = 0; more; ) {
-    const node = nodes[tries % nodes.length] as NodeId
+  const local = Math.max(0, nodes.indexOf(asker.localNode as NodeId))
+  for (let after: string | undefined, more = true, tries = 0, limit = maxPageKeys; more; ) {
+    const node = nodes[(local + tries) % nodes.length] as NodeId
+    const scan = { type: 'scan', keyspace, prefix: '', limit, deadlineMs: answerMs } as const
     const request = { ...scan, ...(after !== undefined && { after }) }
+    const startedMs = asker.outside.nowMs()
     const answer = await asker.ask(address(node, coordinatorType, 'main'), request, answerMs + pauseMs)
+    // [BU46] A page must cross a slow link within its deadline.
+    const isSlow = asker.outside.nowMs() - startedMs > answerMs / 3
+    limit = isSlow ? Math.ceil(limit / 4) : Math.min(maxPageKeys, 2 * limit)
     const page = answer.outcome === 'answered' ? (answer.result as ScanAnswer) : undefined
     if (page?.status === 'ok') {
       yield { type: 'keys', keyspace, entries: page.entries }
@@ -89,9 +146,7 @@ async function* keysOf(
 
 /** A group's state, as a member has captured it, and what was chosen from there to the cut. */
 interface Part {
-  readonly group: string
-  readonly node: NodeId
-  readonly chunk: SnapshotChunk
+  readonly snapshot: SnapshotReader
   readonly cut: number
   readonly values: readonly Uint8Array[]
 }
@@ -101,10 +156,10 @@ interface Cut {
   readonly parts: readonly Part[]
 }
 
-async function begin(asker: Asking, about: About): Promise<Cut> {
+async function begin(asker: Asking, about: About, options: SnapshotOptions): Promise<Cut> {
   for (let tries = 1; ; tries++) {
     try {
-      return await tryToBegin(asker, about)
+      return await tryToBegin(asker, about, options)
     } catch (error) {
       if (!(error instanceof Failure) || tries === mostTries) throw error
       await asker.outside.sleep(pauseMs * tries)
@@ -112,15 +167,15 @@ async function begin(asker: Asking, about: About): Promise<Cut> {
   }
 }
 
-async function tryToBegin(asker: Asking, about: About): Promise<Cut> {
+async function tryToBegin(asker: Asking, about: About, options: SnapshotOptions): Promise<Cut> {
   const before = await about.map()
   const groups = dataGroups(before)
-  const captured = await Promise.all(groups.map(group => capture(asker, group)))
+  const captured = await Promise.all(groups.map(group => openSnapshot(asker, group, options)))
   const cuts = await cutThrough(asker, groups)
   const parts = await Promise.all(
-    captured.map(async (one, at) => {
+    captured.map(async (snapshot, at) => {
       const cut = cuts[at] ?? 0
-      return { ...one, cut, values: await valuesBetween(asker, one, cut) }
+      return { snapshot, cut, values: await valuesBetween(asker, snapshot, cut) }
     }),
   )
   const after = await about.map()
@@ -134,31 +189,6 @@ async function tryToBegin(asker: Asking, about: About): Promise<Cut> {
 function hasSameGroups(one: ShardMap, other: ShardMap): boolean {
   const [first, second] = [one, other].map(map => [dataGroups(map).map(({ group }) => group), map.ended])
   return isDeepStrictEqual(first, second)
-}
-
-type Captured = Pick<Part, 'group' | 'node' | 'chunk'>
-
-/** Any member will do, but the leader has the most to do. */
-async function capture(asker: Asking, { group, members }: GroupConfig): Promise<Captured> {
-  const asked = members.map(async node => {
-    const status = await ask<GroupStatus>(asker, node, group, { type: 'group.status' })
-    return status === undefined ? [] : [status]
-  })
-  const found = (await Promise.all(asked)).flat()
-  const isLeader = ({ role }: GroupStatus) => (role === 'leader' ? 1 : 0)
-  found.sort((a, b) => isLeader(a) - isLeader(b) || b.applied - a.applied)
-  // [BU28]
-  const latest = Math.max(...found.map(({ applied }) => applied))
-  // [BU23] If no member has capacity for a new capture, slot 0 shares an existing one, and the log supplies the rest.
-  for (const { node, slot } of [latest, 0].flatMap(slot => found.map(({ node }) => ({ node, slot })))) {
-    const chunk = await ask<SnapshotChunk | null>(asker, node, group, {
-      type: 'group.rows',
-      slot,
-      offset: 0,
-    })
-    if (chunk) return { group, node, chunk }
-  }
-  throw new Failure(`no member of ${group} can provide a snapshot`)
 }
 
 /** The slot of each group. Throws `Failure` if a leader changed meanwhile (RP10). */
@@ -202,82 +232,23 @@ async function takePart(
 /** Throws `Failure` if this member no longer has them all, or has captured its state after the cut. */
 async function valuesBetween(
   asker: Asking,
-  { group, node, chunk }: Captured,
+  { group, node, first }: SnapshotReader,
   to: number,
 ): Promise<readonly Uint8Array[]> {
   const values: Uint8Array[] = []
-  const next = () => chunk.slot + values.length + 1
-  for (let tries = 0; next() <= to; tries++) {
-    const log = await ask<GroupLog>(asker, node, group, { type: 'group.log', from: next(), to })
+  const next = () => first.slot + values.length + 1
+  for (let tries = 0, bytes = 0; next() <= to && bytes < maxLogBytes; ) {
+    const log = await askForData<GroupLog>(asker, node, group, { type: 'group.log', from: next(), to })
     if (log === undefined || log.base >= next() || tries === mostTries) break
     const chosen = log.slots.filter(one => one.chosen && one.slot >= next())
     for (const { timeMs, wallMs, commands, rules } of chosen) {
-      values.push(encode({ timeMs, wallMs, commands, rules }))
+      const value = encode({ timeMs, wallMs, commands, rules })
+      values.push(value)
+      bytes += value.length
     }
+    tries = chosen.length === 0 ? tries + 1 : 0
     if (chosen.length === 0) await asker.outside.sleep(pauseMs)
   }
   if (next() === to + 1) return values
   throw new Failure(`${node} is lagging in ${group}: try again when it has caught up`)
-}
-
-/** The rows of a captured state, chunk by chunk. */
-class Rows {
-  readonly group: string
-  ended = false
-  readonly #asker: Asking
-  readonly #part: Part
-  #chunk: SnapshotChunk | undefined
-  #offset = 0
-
-  constructor(asker: Asking, part: Part) {
-    this.group = part.group
-    this.#asker = asker
-    this.#part = part
-    this.#chunk = part.chunk
-  }
-
-  /** Whole entries. Throws `Failure` if the member is gone. */
-  async next(): Promise<Uint8Array> {
-    const chunk = this.#chunk ?? (await this.#ask(0))
-    this.#chunk = undefined
-    const { entries, count, total, of = 0 } = chunk
-    const whole = of > entries.length ? await this.#longEntry(entries, of) : entries
-    this.#offset += count
-    this.ended = this.#offset >= total
-    return whole
-  }
-
-  async #longEntry(first: Uint8Array, of: number): Promise<Uint8Array> {
-    const whole = new Uint8Array(of)
-    whole.set(first)
-    for (let had = first.length; had < of; ) {
-      const { entries } = await this.#ask(had)
-      whole.set(entries, had)
-      had += entries.length
-    }
-    return whole
-  }
-
-  async #ask(from: number): Promise<SnapshotChunk> {
-    const { group, node, chunk } = this.#part
-    const { capture, slot } = chunk
-    const query = { type: 'group.rows', slot, capture, offset: this.#offset, from } as const
-    for (let tries = 0; tries < mostTries; tries++) {
-      const answer = await ask<SnapshotChunk | null>(this.#asker, node, group, query)
-      if (answer?.capture === capture) return answer
-      if (answer !== undefined) break
-    }
-    throw new Failure(`${node} no longer has its snapshot of ${group}: try again`)
-  }
-}
-
-/** Undefined if there is no answer. */
-export async function ask<Answer>(
-  asker: Asking,
-  node: NodeId,
-  group: string,
-  query: GroupQuery,
-): Promise<Answer | undefined> {
-  const answer = await asker.ask(frontDoor(node, group), query, answerMs)
-  return answer.outcome === 'answered' ? (answer.result as Answer) : undefined
 }

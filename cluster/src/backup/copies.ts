@@ -1,6 +1,17 @@
 /** The groups of a backup, with all transactions finished (SPEC.md, BU2). */
 import { createHash } from 'node:crypto'
-import { GroupCopy, machineOf, type ShardMap, type ShardPlaces, settle, settleInSteps } from '@synod/actors'
+import {
+  type CopyDisk,
+  GroupCopy,
+  machineOf,
+  type ShardMap,
+  type ShardPlaces,
+  type StateMachine,
+  settle,
+  settleInSteps,
+} from '@synod/actors'
+import { MemoryStateFiles } from '@synod/runtime/host'
+import { type ActivityProgress, StateCorrupt } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { type BackupFrame, type Begin, isGuardGroup, type LogPart, type Moment, unpacked } from './format.ts'
 import type { Scratch } from './scratch.ts'
@@ -9,6 +20,7 @@ export type Keys = Extract<BackupFrame, { type: 'keys' }>['entries']
 
 export interface Copies {
   readonly begin: Begin
+  readonly indexesOf?: IndexesOf | undefined
   /** By group. */
   readonly groups: ReadonlyMap<string, GroupCopy>
   /** Other than in the map, if shards have moved since it was read. */
@@ -17,7 +29,13 @@ export interface Copies {
   readonly keys: ReadonlyMap<string, Keys>
 }
 
+/** The indexes that the replica of a group will have, given those of its machine. */
+export type IndexesOf = (group: string, machine: StateMachine) => StateMachine['indexes']
+
 export interface LoadOptions {
+  /** [BU45] For a restore. Without it, the copies have no indexes. */
+  readonly indexesOf?: IndexesOf | undefined
+  readonly onProgress?: ((progress: ActivityProgress) => void) | undefined
   /** Holds the rows, so the copies can be read until it is closed. Without it, they must fit in memory. */
   readonly scratch?: Scratch
   /** Can reject the backup before any row is loaded. */
@@ -45,23 +63,37 @@ export async function copiesIn(
 /** Like `copiesIn`, but leaves transactions and moves unfinished. */
 export async function replay(
   frames: AsyncIterable<BackupFrame>,
-  { scratch, onBegin }: LoadOptions = {},
+  { scratch, onBegin, indexesOf, onProgress }: LoadOptions = {},
 ): Promise<Omit<Copies, 'places'>> {
   const groups = new Map<string, GroupCopy>()
   const keys = new Map<string, Keys[number][]>()
   const later = new Map<string, readonly Uint8Array[]>()
   const logs: LogPart[] = []
+  const withBlocks = new Set<string>()
+  let done = 0
   let moment: Moment | undefined
   let begin: Begin | undefined
   for await (const frame of frames) {
     if (frame.type === 'group' && isGuardGroup(frame.group)) continue
+    const bytes = dataBytes(frame)
+    if (bytes > 0) await scratch?.reserve(bytes)
     await scratch?.pause()
+    done += bytes
+    onProgress?.({
+      done,
+      total: begin?.estimatedBytes && Math.max(done, begin.estimatedBytes),
+      unit: 'bytes',
+    })
     if (frame.type === 'begin') {
       begin = frame
       onBegin?.(frame)
     } else if (begin === undefined) throw new Failure('the backup does not start with a shard map')
-    else if (frame.type === 'group')
-      groups.set(frame.group, emptyCopy(begin.map, frame.group, frame, scratch))
+    else if (frame.type === 'group') {
+      if (frame.hasBlocks) withBlocks.add(frame.group)
+      const disk = scratch?.create(frame.group) ?? (frame.hasBlocks && memoryDisk())
+      groups.set(frame.group, openCopy(begin.map, frame.group, frame, disk, indexesOf))
+    } else if (frame.type === 'blocks')
+      checked(frame.group, () => groups.get(frame.group)?.addBlocks(frame.blocks))
     else if (frame.type === 'values') later.set(frame.group, frame.values)
     else if (frame.type === 'keys') {
       const before = keys.get(frame.keyspace)
@@ -69,6 +101,7 @@ export async function replay(
       else before.push(...frame.entries)
     } else if (frame.type === 'entries') groups.get(frame.group)?.add(frame.entries)
     else if (frame.type === 'end') {
+      for (const group of withBlocks) checked(group, () => groups.get(group)?.endBlocks())
       for (const copy of groups.values()) copy.complete(later.get(copy.group) ?? [])
       later.clear()
     } else if (frame.type === 'log') logs.push(frame)
@@ -82,7 +115,29 @@ export async function replay(
   }
   if (begin === undefined) throw new Failure('the backup contains no shard map')
   if (moment !== undefined) checkReached(groups, moment)
-  return { begin: moment === undefined ? begin : momentOf(begin, moment), groups, keys }
+  return { begin: moment === undefined ? begin : momentOf(begin, moment), groups, keys, indexesOf }
+}
+
+function dataBytes(frame: BackupFrame): number {
+  if (frame.type === 'blocks') return frame.blocks.length
+  if (frame.type === 'entries') return frame.entries.length
+  return frame.type === 'log' ? frame.packed.length : 0
+}
+
+function memoryDisk(): CopyDisk {
+  const files = new MemoryStateFiles()
+  return { file: files.create('1'), budget: files.budget }
+}
+
+/** Attributes invalid blocks to the backup, instead of the file that receives them. */
+function checked(group: string, load: () => void): void {
+  try {
+    load()
+  } catch (error) {
+    if (!(error instanceof StateCorrupt)) throw error
+    const { message } = error.cause instanceof Error ? error.cause : error
+    throw new Failure(`the backup is corrupt in the state of ${group} (${message}): use another backup`)
+  }
 }
 
 /** [BU9] Applies what the group lacks, up to the moment. */
@@ -113,13 +168,15 @@ function momentOf(begin: Begin, { atMs, cuts }: Moment): Begin {
   return { ...begin, id, madeMs: atMs }
 }
 
-export function emptyCopy(
+export function openCopy(
   map: ShardMap,
   group: string,
   position: GroupCopy['position'],
-  scratch?: Scratch,
+  disk?: CopyDisk,
+  indexesOf?: IndexesOf,
 ): GroupCopy {
   const config = map.groups[group]
   if (config === undefined) throw new Failure(`the map of this backup has no group ${group}`)
-  return new GroupCopy(group, machineOf(map, config), position, scratch?.create(group))
+  const machine = machineOf(map, config)
+  return new GroupCopy(group, machine, position, disk && { ...disk, indexes: indexesOf?.(group, machine) })
 }

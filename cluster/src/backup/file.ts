@@ -7,6 +7,7 @@ import { basename, dirname, join, resolve } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
 import { type Copies, copiesIn, type LoadOptions } from './copies.ts'
+import { DiskReservation, type ReservationOptions } from './disk-space.ts'
 import { type BackupFrame, encodeFrame, readFrames, salvageWarnings, signature } from './format.ts'
 import { momentIn } from './ranges.ts'
 import { inspectBackup } from './tail.ts'
@@ -84,7 +85,7 @@ export interface Written {
   readonly groups: readonly string[]
 }
 
-export interface WriteOptions {
+export interface WriteOptions extends Pick<ReservationOptions, 'dataDisk' | 'estimatedBytes'> {
   /** Aborts the write and removes its temporary file, even if the source is stalled. */
   readonly signal?: AbortSignal | undefined
 }
@@ -93,12 +94,14 @@ export interface WriteOptions {
 export function writeBackup(
   file: string,
   pieces: AsyncIterable<Uint8Array>,
-  { signal }: WriteOptions = {},
+  options: WriteOptions = {},
 ): Promise<Written> {
-  return writeOutput(file, pieces, sendBackup, { signal, check: checkBackup })
+  return writeOutput(file, pieces, sendBackup, { ...options, name: 'backup file', check: checkBackup })
 }
 
 interface OutputOptions extends WriteOptions {
+  /** For messages. */
+  readonly name?: string
   /** Throws to keep the temporary file from replacing the target. */
   readonly check?: (draft: string) => Promise<void>
 }
@@ -113,8 +116,11 @@ export async function writeOutput<Piece, Result>(
   const { signal } = options
   const source = pieces[Symbol.asyncIterator]()
   const next = () => abortable(() => source.next(), signal)
-  const fill = async (handle: FileHandle) => {
-    const written = await send({ [Symbol.asyncIterator]: () => ({ next }) }, bytes => handle.writeFile(bytes))
+  const fill = async (handle: FileHandle, space?: DiskReservation) => {
+    const written = await send({ [Symbol.asyncIterator]: () => ({ next }) }, async bytes => {
+      await space?.take(bytes.length)
+      await handle.writeFile(bytes)
+    })
     const kind = await handle.stat()
     if (kind.isFile() || kind.isBlockDevice()) await handle.sync()
     return written
@@ -150,16 +156,19 @@ export async function sendBackup(
 
 async function replace<Result>(
   file: string,
-  fill: (handle: FileHandle) => Promise<Result>,
-  { signal, check }: OutputOptions,
+  fill: (handle: FileHandle, space: DiskReservation) => Promise<Result>,
+  { name = 'output file', signal, check, dataDisk, estimatedBytes }: OutputOptions,
 ): Promise<Result> {
   const folder = dirname(file)
   await removeAbandoned(folder)
   const tag = `${hostTag()}-${process.pid}-${randomBytes(4).toString('hex')}`
   // Shortened, so that the tag fits within the limit for file names.
   const draft = join(folder, `${basename(file).slice(0, 64)}.${tag}.partial`)
+  const space = new DiskReservation({ name, folder, dataDisk, estimatedBytes })
   try {
-    const written = await withHandle(draft, 'wx', fill)
+    const written = await withHandle(draft, 'wx', handle => fill(handle, space)).finally(() =>
+      space.release(),
+    )
     await abortable(async () => check?.(draft), signal)
     await rename(draft, file)
     // Windows cannot sync a directory.

@@ -3,9 +3,11 @@ import { join } from 'node:path'
 import type { Log } from '@synod/runtime/host'
 import type { BackupSettings } from '../config/config.ts'
 import { codeOf, Failure } from '../process/failure.ts'
+import { type DataDisk, DiskReservation } from './disk-space.ts'
 import { type Begin, readFrames } from './format.ts'
 import { blockBytes, type FileEntry, type IsolatedFs } from './isolated-fs.ts'
 import { type BackupFile, expired, inOrder, isOwnedBy, type Owner } from './retention.ts'
+import type { BackupStream } from './source.ts'
 
 export interface FolderPorts {
   readonly cluster: string
@@ -16,6 +18,7 @@ export interface FolderPorts {
   wallMs(): number
   monotonicMs(): number
   readonly log: Log
+  readonly dataDisk?: DataDisk
 }
 
 /** What is known about a file while its size and modification time stay the same. */
@@ -33,6 +36,8 @@ const maxIdleMs = 600_000
 export class BackupFolder {
   /** Holds restore points until a backup exists to which they can be appended. */
   readonly spool: string
+  /** As of the last scan. */
+  freeBytes: number = Number.POSITIVE_INFINITY
   readonly #settings: BackupSettings
   readonly #fs: IsolatedFs
   readonly #ports: FolderPorts
@@ -67,13 +72,18 @@ export class BackupFolder {
   }
 
   /** [BU4, BU7] Returns the file, which appears only after it was read back, and never replaces another. */
-  async write(pieces: AsyncIterable<Uint8Array>, atMs: number): Promise<string> {
+  async write(pieces: BackupStream, atMs: number): Promise<string> {
     const draft = this.#path(`${stampOf(atMs)}.synod.${this.#ports.writerId}.partial`)
     this.#draft = draft
+    const space = this.reservation('backup file', pieces.estimatedBytes)
     try {
       await this.#fs.call('create', draft)
       let size = 0
-      for await (const block of inBlocks(pieces)) size = await this.#fs.append(draft, size, block)
+      for await (const block of inBlocks(pieces)) {
+        await space.take(block.length)
+        size = await this.#fs.append(draft, size, block)
+      }
+      space.release()
       await this.#verify(draft)
       for (let ms = atMs; ; ms += 1_000) {
         const file = this.#path(`${stampOf(ms)}.synod`)
@@ -85,7 +95,22 @@ export class BackupFolder {
       throw error
     } finally {
       this.#draft = undefined
+      space.release()
+      await pieces[Symbol.asyncIterator]().return?.()
     }
+  }
+
+  /** [BU47] */
+  reservation(name: string, estimatedBytes?: number): DiskReservation {
+    const { folder } = this.#settings
+    const { dataDisk } = this.#ports
+    return new DiskReservation({
+      name,
+      folder,
+      dataDisk,
+      estimatedBytes,
+      measure: () => this.#fs.call('volume', folder),
+    })
   }
 
   /** [BU20] Deletes expired backups, after verifying those that supersede them. */
@@ -107,6 +132,8 @@ export class BackupFolder {
     if (!this.#hasExisted) await this.#fs.call('mkdir', folder)
     const entries = await this.#fs.call('list', folder, `${cluster}-`)
     this.#hasExisted = true
+    const { totalBytes, freeBytes } = await this.#fs.call('volume', folder)
+    if (totalBytes > 0) this.freeBytes = freeBytes
     const owner = this.#ports.owner()
     const cache = new Map<string, CachedFile>()
     const found: (BackupFile & { readonly begin: Begin })[] = []

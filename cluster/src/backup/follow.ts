@@ -3,8 +3,9 @@ import { crc32 } from 'node:zlib'
 import type { GroupConfig, GroupLog } from '@synod/actors'
 import { encode, type NodeId } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
-import { type Asking, ask, cutThrough, mostTries, pauseMs } from './collect.ts'
+import { cutThrough } from './collect.ts'
 import type { Position, Positions } from './format.ts'
+import { type Asking, askForData, mostTries, pauseMs } from './requests.ts'
 
 /** Few enough that no request has to wait while a member reads them. */
 const slotsAtOnce = 64
@@ -35,11 +36,12 @@ export async function* chosenAfter(
   to?: number,
 ): AsyncGenerator<Chosen> {
   const lacking = new Set<NodeId>()
+  const local = Math.max(0, members.indexOf(asker.localNode as NodeId))
   for (let next = slot + 1, tries = 0; to === undefined || next <= to; ) {
-    const node = members[tries % members.length] as NodeId
+    const node = members[(local + tries) % members.length] as NodeId
     const last = Math.min(to ?? Number.POSITIVE_INFINITY, next + slotsAtOnce - 1)
     const query = { type: 'group.log', from: next, to: last } as const
-    const log = await ask<GroupLog>(asker, node, group, query)
+    const log = await askForData<GroupLog>(asker, node, group, query)
     const has = log !== undefined && log.base < next
     const found = has ? log.slots.filter(one => one.chosen) : []
     if (found.length > 0) {

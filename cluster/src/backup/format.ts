@@ -8,6 +8,9 @@ import type { ScanAnswer, ShardMap } from '@synod/actors'
 import { decode, encode } from '@synod/runtime/protocol'
 import type { KeyspaceSettings } from '../config/keyspaces.ts'
 import { Failure } from '../process/failure.ts'
+import type { Salvage } from './salvage-report.ts'
+
+export { type Salvage, salvageWarnings } from './salvage-report.ts'
 
 /** The newest format that this release reads. */
 export const backupFormat = 1
@@ -20,6 +23,9 @@ export const guardGroups: Readonly<Record<number, string>> = {
   3: '(this backup needs Synod 0.3.0 or later)',
   4: '(this backup needs Synod 0.4.0 or later)',
 }
+
+/** [BU42] The first cluster version whose backups have `blocks` frames. */
+export const blocksLevel = 4
 
 export function isGuardGroup(group: string): boolean {
   return Object.values(guardGroups).includes(group)
@@ -45,36 +51,6 @@ export interface Timeline {
 
 export function timelineName(timeline: Timeline | undefined): string {
   return timeline?.name ?? timeline?.id ?? 'original'
-}
-
-/** [BU8] The origin of a backup that was taken from one data folder. */
-export interface Salvage {
-  readonly node: string
-  /** The groups and quorum replica sets of which the node had no replica. */
-  readonly missing: readonly string[]
-  /** The keyspaces with keys in those. */
-  readonly incompleteKeyspaces: readonly string[]
-  /** The replicas that may not have caught up after the node lost its data. */
-  readonly recovering: readonly string[]
-}
-
-/** What a backup from one data folder lacks. */
-export function salvageWarnings({ salvage }: Pick<Begin, 'salvage'>): readonly string[] {
-  if (salvage === undefined) return []
-  const { node, missing, incompleteKeyspaces, recovering } = salvage
-  const warnings = [
-    `this backup has only the data of ${node}: writes acknowledged without ${node} are missing`,
-  ]
-  if (missing.length > 0) {
-    warnings.push(
-      `${node} had no replica of ${missing.join(', ')}: their keys are missing ` +
-        `(incomplete keyspaces: ${incompleteKeyspaces.join(', ') || 'none'})`,
-    )
-  }
-  if (recovering.length > 0) {
-    warnings.push(`${node} had lost its data and may not have recovered ${recovering.join(', ')}`)
-  }
-  return warnings
 }
 
 /** [BU37] What was enabled on the node that took the base backup. It contains no credentials. */
@@ -109,6 +85,8 @@ export interface Begin {
   readonly salvage?: Salvage
   /** Absent before 0.3.0, and in a backup of one data folder. */
   readonly security?: SecuritySettings
+  /** The approximate size of the block streams, if there are any. */
+  readonly estimatedBytes?: number
 }
 /** The state of a group at `slot`, whose entries follow, and then the values up to `cut`. */
 export interface Group {
@@ -119,12 +97,16 @@ export interface Group {
   readonly timeMs: number
   readonly digest: number
   readonly cut: number
+  /** The state follows in `blocks` frames instead. */
+  readonly hasBlocks?: true
 }
 export type BackupFrame =
   | Begin
   | Group
   /** As in a snapshot: an encoded list of [prefix of the table, name, value]. */
   | { readonly type: 'entries'; readonly group: string; readonly entries: Uint8Array }
+  /** The next bytes of the block stream of a state file (DF10). */
+  | { readonly type: 'blocks'; readonly group: string; readonly blocks: Uint8Array }
   /** Chosen batches, in the order of their slots. */
   | { readonly type: 'values'; readonly group: string; readonly values: readonly Uint8Array[] }
   /** Of a keyspace on quorums, which is outside of the cut. */
@@ -273,13 +255,14 @@ class Reader {
       this.#waiting.push(value)
       this.#bytes += value.length
     }
-    const [first = Buffer.alloc(0)] = this.#waiting
-    const isOne = this.#waiting.length === 1
-    const all = isOne
-      ? Buffer.from(first.buffer, first.byteOffset, first.length)
-      : Buffer.concat(this.#waiting)
-    this.#waiting = [all.subarray(count)]
+    // Only the last piece can have bytes beyond `count`. They are not copied.
+    const last = this.#waiting.at(-1) ?? Buffer.alloc(0)
+    const taken =
+      this.#waiting.length === 1
+        ? Buffer.from(last.buffer, last.byteOffset, count)
+        : Buffer.concat(this.#waiting, count)
     this.#bytes -= count
-    return all.subarray(0, count)
+    this.#waiting = this.#bytes === 0 ? [] : [last.subarray(last.length - this.#bytes)]
+    return taken
   }
 }

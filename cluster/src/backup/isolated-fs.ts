@@ -3,6 +3,7 @@
  * process it would hold one of libuv's four threads, and process exit waits for those, as it does for worker threads.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
+import type { Volume } from './disk-space.ts'
 
 export interface FileEntry {
   readonly name: string
@@ -16,6 +17,7 @@ interface Operations {
   /** The regular files whose names start with `prefix`. Fails if the folder is not writable. */
   list(folder: string, prefix: string): FileEntry[]
   size(file: string): number
+  volume(folder: string): Volume
   /** May return fewer bytes only at the end of the file. */
   read(file: string, at: number, length: number): Buffer
   /** Creates an empty file that only its owner can read. */
@@ -54,6 +56,10 @@ const operations = {
       return stat?.isFile() ? [{ name, size: stat.size, mtimeMs: stat.mtimeMs }] : []
     }))
     return entries.flat()
+  },
+  async volume(folder) {
+    const { blocks = 0, bavail = 0, bsize = 0 } = await fs.statfs(folder).catch(ignore('ENOSYS', 'ENOTSUP')) ?? {}
+    return { device: (await fs.stat(folder)).dev, totalBytes: blocks * bsize, freeBytes: bavail * bsize }
   },
   size: file => withFile(file, 'r', async handle => (await handle.stat()).size),
   read: (file, at, length) => withFile(file, 'r', async handle => {

@@ -23,6 +23,15 @@ export function redactResponses(entries: Uint8Array): Uint8Array {
   )
 }
 
+/** The same for the encoded rows of a state file, by prefix. */
+export const responseEdits = {
+  'r/'(value: Uint8Array): Uint8Array {
+    const response = decode(value) as StoredResponse
+    const redacted = redact(response)
+    return redacted === response ? value : encode(redacted)
+  },
+}
+
 function redact(response: StoredResponse): StoredResponse {
   const { outcome, retainUntilMs } = response
   if (retainUntilMs !== undefined) return response

@@ -10,12 +10,12 @@ import {
   type Walk,
 } from '@synod/actors'
 import { type Carried, carrying } from './carrying.ts'
-import { type Copies, emptyCopy } from './copies.ts'
+import { type Copies, openCopy } from './copies.ts'
 import type { Scratch } from './scratch.ts'
 
 /** Returns the data groups of the map. The copies serve no other map afterwards. */
 export function* regrouped(
-  { begin, groups, places }: Copies,
+  { begin, groups, places, indexesOf }: Copies,
   map: ShardMap,
   carried?: Carried,
   scratch?: Scratch,
@@ -25,7 +25,8 @@ export function* regrouped(
   const empty = { slot: 0, index: 0, timeMs, digest: 0 }
   const all = new Map(groups)
   const staying = dataGroups(map).map(config => {
-    const copy = groups.get(config.group) ?? emptyCopy(map, config.group, empty, scratch)
+    const copy =
+      groups.get(config.group) ?? openCopy(map, config.group, empty, scratch?.create(config.group), indexesOf)
     all.set(copy.group, copy)
     return copy
   })

@@ -36,6 +36,8 @@ function momentsOf(bank: Bank, app: Application, node = 'n1'): RestorePointWrite
   return new RestorePointWriter({
     fs,
     everyMs: 50,
+    reservation: () => ({ take: async () => {}, release() {} }),
+    freeBytes: () => Number.POSITIVE_INFINITY,
     newest: () => (existsSync(file) ? file : undefined),
     spool: join(folder, node),
     wallMs: () => clockMs(app),

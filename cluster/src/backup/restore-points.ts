@@ -1,12 +1,15 @@
 /** Archives the groups' logs in the newest backup, with a restore point every few seconds (SPEC.md, BU9 to BU11). */
 import { dataGroups, type GroupConfig, type ShardMap } from '@synod/actors'
 import { Failure } from '../process/failure.ts'
-import { type Asking, cutThrough } from './collect.ts'
+import { cutThrough } from './collect.ts'
+import { type DiskReservation, DiskShortage } from './disk-space.ts'
 import { chosenAfter, endOf, isHistory, positionsNow, RangeEnded } from './follow.ts'
 import { encodeFrame, type Moment, type Position, type Positions, pack } from './format.ts'
 import type { IsolatedFs } from './isolated-fs.ts'
 import { nextSecond } from './moment-time.ts'
+import type { Asking } from './requests.ts'
 import { maxClockSkewMs } from './retention.ts'
+import { logLimits } from './schedule.ts'
 import type { ClusterAccess } from './source.ts'
 import { tailIn } from './tail.ts'
 
@@ -18,6 +21,10 @@ export interface RestorePointPorts {
   newest(): string | undefined
   /** Receives the log while no backup can be continued. */
   readonly spool: string
+  /** For one append. */
+  reservation(): Pick<DiskReservation, 'take' | 'release'>
+  /** In the backup folder. */
+  freeBytes(): number
   wallMs(): number
   /** Throws `Failure` if the cluster cannot take a cut. */
   cluster(): Promise<ClusterAccess>
@@ -51,9 +58,6 @@ export interface Mark {
   readonly bytes: number
 }
 
-/** A file with more log than this asks for a new backup. */
-const rotateLogBytes = 1 << 29
-const maxLogBytes = 2 * rotateLogBytes
 const maxBufferedBytes = 1 << 20
 
 export class RestorePointWriter {
@@ -79,7 +83,10 @@ export class RestorePointWriter {
 
   get needsBackup(): boolean {
     const archive = this.#archive
-    return archive !== undefined && (archive.file === this.#ports.spool || logBytes(archive) > rotateLogBytes)
+    return (
+      archive !== undefined &&
+      (archive.file === this.#ports.spool || logBytes(archive) > this.#limits(archive).rotateBytes)
+    )
   }
 
   /** Archives what was chosen since the last call, and adds a restore point if one is due. */
@@ -115,13 +122,27 @@ export class RestorePointWriter {
       const backupBytes = await fs.call('size', file)
       let bytes = backupBytes
       for await (const block of fs.blocks(archive.file, mark.bytes, archive.bytes))
-        bytes = await fs.append(file, bytes, block)
+        bytes = await this.#append(file, bytes, block)
       if (bytes - backupBytes !== archive.bytes - mark.bytes)
         throw new RangeEnded(`${archive.file} was truncated`)
       this.#archive = { ...archive, file, backupBytes, bytes }
       await fs.call('remove', spool)
       await this.#poll(true)
     })
+  }
+
+  #limits({ backupBytes }: Pick<Archive, 'backupBytes'>): ReturnType<typeof logLimits> {
+    return logLimits(backupBytes, this.#ports.freeBytes())
+  }
+
+  async #append(file: string, size: number, bytes: Uint8Array): Promise<number> {
+    const space = this.#ports.reservation()
+    try {
+      await space.take(bytes.length)
+      return await this.#ports.fs.append(file, size, bytes)
+    } finally {
+      space.release()
+    }
   }
 
   #serially<Result>(operation: () => Promise<Result>): Promise<Result> {
@@ -140,14 +161,15 @@ export class RestorePointWriter {
       if (isForced || asker.outside.nowMs() >= this.#dueMs) await this.#addRestorePoint(archive, cluster)
     } catch (error) {
       // After an I/O error, the content of the file is unknown.
-      if (!(error instanceof Failure) || error instanceof RangeEnded) this.#archive = undefined
+      if (!(error instanceof Failure) || error instanceof RangeEnded || error instanceof DiskShortage)
+        this.#archive = undefined
       throw error
     }
     return archive
   }
 
   async #addRestorePoint(archive: Archive, { asker, map }: ClusterAccess): Promise<void> {
-    const { fs, cluster, wallMs, spool, everyMs } = this.#ports
+    const { cluster, wallMs, spool, everyMs } = this.#ports
     const groups = dataGroups(map)
     const slots = await cutThrough(asker, groups)
     // The file may lack a keyspace or a group that was created before the cut.
@@ -159,7 +181,7 @@ export class RestorePointWriter {
     await this.#flush(archive)
     const atMs = Math.max(nextSecond(nowMs), archive.atMs)
     const point: Moment = { type: 'moment', atMs, cuts: Object.fromEntries(archive.positions) }
-    archive.bytes = await fs.append(archive.file, archive.bytes, encodeFrame(point))
+    archive.bytes = await this.#append(archive.file, archive.bytes, encodeFrame(point))
     archive.atMs = atMs
     if (archive.file !== spool) this.#last = { file: archive.file, atMs }
     this.#dueMs = asker.outside.nowMs() + everyMs
@@ -180,7 +202,8 @@ export class RestorePointWriter {
     const tail = await tailIn({ size, read: (at, length) => fs.call('read', file, at, length) })
     if (tail?.last === undefined || layoutOf(tail.begin) !== layoutOf(cluster)) return undefined
     const { last, backupBytes, bytes } = tail
-    if (size - backupBytes > maxLogBytes || wallMs() < last.atMs - maxClockSkewMs) return undefined
+    if (size - backupBytes > this.#limits(tail).maxBytes || wallMs() < last.atMs - maxClockSkewMs)
+      return undefined
     if (!(await isHistory(cluster.asker, dataGroups(cluster.map), last.cuts))) return undefined
     if (size > bytes) await fs.call('truncate', file, bytes)
     return { ...emptyArchive(file, cluster, last.cuts), backupBytes, bytes, atMs: last.atMs }
@@ -203,14 +226,14 @@ export class RestorePointWriter {
   }
 
   async #flush(archive: Archive): Promise<void> {
-    if (logBytes(archive) > maxLogBytes)
+    if (logBytes(archive) > this.#limits(archive).maxBytes)
       throw new RangeEnded(`${archive.file} is too large for more restore points`)
     const frames = await Promise.all(
       [...archive.buffered].map(async ([group, { slot, values }]) =>
         encodeFrame({ type: 'log', group, slot, packed: await pack(values) }),
       ),
     )
-    archive.bytes = await this.#ports.fs.append(archive.file, archive.bytes, Buffer.concat(frames))
+    archive.bytes = await this.#append(archive.file, archive.bytes, Buffer.concat(frames))
     archive.buffered.clear()
     archive.bufferedBytes = 0
   }

@@ -1,13 +1,13 @@
 /** Writes the stores from which the nodes of a new cluster start (SPEC.md, BU5 and BU40). */
 import { randomUUID } from 'node:crypto'
 import { closeSync, constants, existsSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync } from 'node:fs'
-import { copyFile, open } from 'node:fs/promises'
+import { copyFile, open, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import {
+  type ChangeListener,
   counterFloorRow,
   type GroupConfig,
-  GroupCopy,
-  machineOf,
+  type GroupCopy,
   placement,
   quorumReplicaType,
   replicaType,
@@ -29,7 +29,8 @@ import { type KeyspaceSettings, written } from '../config/keyspaces.ts'
 import { syncFolder } from '../process/durable-file.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import type { Carried } from './carrying.ts'
-import type { Copies } from './copies.ts'
+import { type Copies, type IndexesOf, openCopy } from './copies.ts'
+import { DiskReservation } from './disk-space.ts'
 import type { Begin } from './format.ts'
 import { regrouped } from './regrouped.ts'
 import type { Scratch } from './scratch.ts'
@@ -45,6 +46,8 @@ export interface Restore {
   readonly timeline?: string | undefined
   /** For values that name a time by the clock of their group. */
   readonly carried?: Carried | undefined
+  /** The listeners of an application's replicas, which define their indexes. */
+  readonly changes?: ((group: string) => ChangeListener | undefined) | undefined
 }
 export interface RestoreTarget {
   readonly cluster: string
@@ -57,7 +60,7 @@ export interface RestoreTarget {
 }
 
 /** A backup in the layout of the new cluster. Installing its groups takes the same time at any size. */
-export interface StagedBackup extends Pick<Copies, 'begin' | 'keys'> {
+export interface StagedBackup extends Pick<Copies, 'begin' | 'keys' | 'indexesOf'> {
   readonly highestVersion: number
   readonly groups: readonly StagedGroup[]
 }
@@ -104,7 +107,7 @@ export async function stageBackup(
   map: ShardMap,
   carried?: Carried,
 ): Promise<StagedBackup> {
-  const { begin, keys } = copies
+  const { begin, keys, indexesOf } = copies
   const highest = highestVersion(copies)
   const groups = (await scratch.run(regrouped(copies, map, carried, scratch))).map(copy => {
     copy.checkpoint()
@@ -113,15 +116,17 @@ export async function stageBackup(
   })
   scratch.closeFiles()
   for (const { path } of groups) await syncFile(path)
-  return { begin, keys, highestVersion: highest, groups }
+  return { begin, keys, indexesOf, highestVersion: highest, groups }
 }
 
 /** For another node on this machine: copies the files of its groups to its own staging folder. */
 export async function copyStaged(staged: StagedBackup, { data, node }: RestoreTarget): Promise<StagedBackup> {
   mkdirSync(stagingFolder(data), { mode: 0o700 })
+  const space = new DiskReservation({ name: 'restore', folder: data })
   const groups: StagedGroup[] = []
   for (const group of staged.groups.filter(({ config }) => config.members.includes(node))) {
     const path = join(stagingFolder(data), basename(group.path))
+    await space.take((await stat(group.path)).size)
     await copyFile(group.path, path, constants.COPYFILE_FICLONE)
     await syncFile(path)
     groups.push({ ...group, path })
@@ -154,7 +159,7 @@ export function restoreInto(storage: Storage, staged: StagedBackup, target: Rest
   const { cluster, data, node, map, timeline } = target
   const floor = versionFloor(staged.highestVersion, timeline)
   for (const group of staged.groups) {
-    if (group.config.members.includes(node)) installGroup(storage, group, floor, target)
+    if (group.config.members.includes(node)) installGroup(storage, group, floor, target, staged.indexesOf)
   }
   rmSync(stagingFolder(data), { recursive: true, force: true })
   syncFolder(data)
@@ -180,12 +185,13 @@ function installGroup(
   { config, position, path }: StagedGroup,
   floor: number,
   { data, map }: RestoreTarget,
+  indexesOf: IndexesOf | undefined,
 ): void {
   const actor = actorId(replicaType, config.group)
   const file = openStateFile(path, 'write')
   try {
     const budget = { cacheBytes: 0, dirtyBytes: 0 }
-    const copy = new GroupCopy(config.group, machineOf(map, config), position, { file, budget })
+    const copy = openCopy(map, config.group, position, { file, budget }, indexesOf)
     copy.countFrom(floor)
     writeRows(storage, actor, [copy.seal(firstFileName, randomUUID())])
   } finally {

@@ -49,6 +49,7 @@ export interface Schedule {
 /** The log of a busy group holds only the last few seconds. */
 export const tickMs = 1_000
 const maxRepairsPerInterval = 8
+const minRotateBytes = 512 << 20
 const ioRetryMs = 5_000
 /** How long transient errors, or a stalled poll, stay unreported. */
 const graceMs = 15_000
@@ -127,6 +128,15 @@ function isDue({ settings, tasks }: Schedule, { backupAtMs, wallMs }: Observatio
     wallMs - backupAtMs >= settings.everyMs ||
     backupAtMs - wallMs > Math.min(maxClockSkewMs, settings.everyMs)
   )
+}
+
+/** [BU48] The bytes of restore points after which a file needs a new full backup, and after which it takes no more. */
+export function logLimits(
+  backupBytes: number,
+  freeBytes: number,
+): { readonly rotateBytes: number; readonly maxBytes: number } {
+  const bytes = Math.max(minRotateBytes, backupBytes)
+  return { rotateBytes: freeBytes < 3 * backupBytes ? 3 * bytes : bytes, maxBytes: 4 * bytes }
 }
 
 /** [BU22] A layout change is never delayed. */

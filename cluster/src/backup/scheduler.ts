@@ -1,6 +1,7 @@
 /** [BU7] Scheduled backups: runs the tasks that `schedule.ts` selects, and reports their status. */
 import type { BackupSettings } from '../config/config.ts'
 import { Failure } from '../process/failure.ts'
+import { DiskShortage } from './disk-space.ts'
 import { BackupFolder, type FolderPorts } from './folder.ts'
 import { ConcurrentWrite, IsolatedFs } from './isolated-fs.ts'
 import { RestorePointWriter } from './restore-points.ts'
@@ -14,7 +15,7 @@ import {
   type Task,
   type TaskError,
 } from './schedule.ts'
-import type { BackupSource } from './source.ts'
+import type { BackupSource, BackupStream } from './source.ts'
 
 /** The `backup` field of `GET /admin/now`. Times are Unix milliseconds. */
 export interface BackupStatus {
@@ -57,6 +58,8 @@ export class BackupScheduler {
       everyMs: settings.momentsMs,
       newest: () => this.#folder.newest?.file,
       spool: this.#folder.spool,
+      reservation: () => this.#folder.reservation('restore point'),
+      freeBytes: () => this.#folder.freeBytes,
       wallMs: ports.wallMs,
       cluster: () => ports.source.cluster(),
     })
@@ -127,7 +130,7 @@ export class BackupScheduler {
   async #backUp(): Promise<void> {
     const { source, wallMs, log } = this.#ports
     const atMs = wallMs()
-    const begin = (): Promise<AsyncIterable<Uint8Array>> => source.begin(this.#folder.nextSequence)
+    const begin = (): Promise<BackupStream> => source.begin(this.#folder.nextSequence)
     const { mark, result } = (await this.#restorePoints?.markBefore(begin)) ?? { result: await begin() }
     const file = await this.#folder.write(result, atMs)
     await this.#folder.scan()
@@ -154,6 +157,7 @@ const failureMessages: Readonly<Record<Task, string>> = {
 function taskError(error: unknown): TaskError {
   return {
     message: error instanceof Error ? error.message : String(error),
-    isTransient: error instanceof Failure || error instanceof ConcurrentWrite,
+    isTransient:
+      (error instanceof Failure && !(error instanceof DiskShortage)) || error instanceof ConcurrentWrite,
   }
 }

@@ -8,6 +8,7 @@ import { getHeapStatistics } from 'node:v8'
 import type { CopyDisk, Walk } from '@synod/actors'
 import { openStateFile, type StandaloneStateFile, StorageError } from '@synod/runtime/host'
 import { codeOf, Failure, systemProblem } from '../process/failure.ts'
+import { DiskReservation, DiskShortage } from './disk-space.ts'
 
 /** For the dirty rows of all groups, and again for their caches. */
 const maxMemoryBytes = 32 << 20
@@ -27,11 +28,13 @@ export class Scratch {
   readonly #folder: string
   readonly #files: StandaloneStateFile[] = []
   readonly #id = randomUUID()
+  readonly #space: DiskReservation
   #pausedMs = performance.now()
 
   constructor(options: ScratchOptions = {}) {
     this.#options = options
     this.#folder = options.folder ?? temporaryFolder()
+    this.#space = new DiskReservation({ name: 'temporary files', folder: this.#folder })
   }
 
   pathOf(group: string): string {
@@ -54,10 +57,18 @@ export class Scratch {
     }
   }
 
+  /** [BU47] Throws `DiskShortage` unless the disk can take this many more bytes. */
+  async reserve(bytes: number): Promise<void> {
+    await this.#space.take(bytes).catch((error: unknown) => {
+      throw error instanceof DiskShortage ? new DiskShortage(this.#problem('the disk is full')) : error
+    })
+    this.#pausedMs = performance.now()
+  }
+
   /** Lets the process handle signals and health checks. Throws the reason of an abort. */
   async pause(): Promise<void> {
     if (performance.now() - this.#pausedMs >= stepMs) {
-      await nextRound()
+      await (this.#files.length === 0 ? nextRound() : this.reserve(0))
       this.#pausedMs = performance.now()
     }
     this.#options.signal?.throwIfAborted()
@@ -93,12 +104,14 @@ export class Scratch {
     if (!isOwn) return error instanceof StorageError ? new Failure(error.message) : error
     const isFull = codeOf(error) === 'ENOSPC' || error.message.includes('the disk is full')
     const cause = isFull ? 'the disk is full' : (systemProblem(error) ?? error.message)
+    return new Failure(this.#problem(cause))
+  }
+
+  #problem(cause: string): string {
     const space = 'free space of up to three times the size of the backup'
-    return new Failure(
-      this.#options.folder === undefined
-        ? `cannot use ${this.#folder} for temporary files (${cause}): set TMPDIR to a folder with ${space}`
-        : `cannot write to ${this.#folder} (${cause}): each node needs ${space}; nothing was restored`,
-    )
+    return this.#options.folder === undefined
+      ? `cannot use ${this.#folder} for temporary files (${cause}): set TMPDIR to a folder with ${space}`
+      : `cannot write to ${this.#folder} (${cause}): each node needs ${space}; nothing was restored`
   }
 }
 

@@ -2,12 +2,17 @@
 import type { ShardMap } from '@synod/actors'
 import { newestLevel, type RunningNode } from '@synod/runtime/host'
 import { Failure } from '../process/failure.ts'
-import { type Asking, collect } from './collect.ts'
-import { type BackupFrame, type Begin, encodeFrame, guardFrames } from './format.ts'
+import { collect } from './collect.ts'
+import type { DataDisk } from './disk-space.ts'
+import { isStream, writeBackup } from './file.ts'
+import { type BackupFrame, type Begin, blocksLevel, encodeFrame, guardFrames } from './format.ts'
 import { nextSecond } from './moment-time.ts'
+import type { Asking } from './requests.ts'
+import { SnapshotLost } from './snapshot-reader.ts'
 
 export interface SourcePorts {
-  readonly node: Pick<RunningNode, 'ask'>
+  readonly node: Pick<RunningNode, 'ask'> & Partial<Pick<RunningNode, 'node'>>
+  readonly dataDisk?: DataDisk
   readonly cluster: string
   readonly keyspaces: NonNullable<Begin['keyspaces']>
   /** As the directory has it now. Throws `Failure` if nobody can tell. */
@@ -18,6 +23,8 @@ export interface SourcePorts {
   readonly isUpgraded?: boolean
   security?(): Begin['security']
   timeline(): Begin['timeline']
+  /** A lower bound of the cluster level. */
+  storedLevel?(): number
   /** The cluster level. Undefined while this node cannot know it. */
   level(map: ShardMap): number | undefined
 }
@@ -28,8 +35,16 @@ export interface ClusterAccess {
   readonly level: number
 }
 
+/** The bytes of a backup. A consumer that stops early must close the iterator. */
+export interface BackupStream extends AsyncIterable<Uint8Array> {
+  readonly estimatedBytes?: number | undefined
+}
+
+const maxAttempts = 3
+
 export class BackupSource {
   readonly #ports: SourcePorts
+  #lastId = 0
 
   constructor(ports: SourcePorts) {
     this.#ports = ports
@@ -50,14 +65,38 @@ export class BackupSource {
   #asker(): Asking {
     const { node, earlier } = this.#ports
     const old = earlier()
-    if (old.length === 0) return { ask: node.ask.bind(node), outside }
+    if (old.length === 0) return { ask: node.ask.bind(node), outside, every, localNode: node.node }
     throw new Failure(`${old.join(' and ')} run an earlier release: restart them with this one first`)
   }
 
+  /** [BU44] Starts again if a snapshot is lost, unless the target cannot be rewound. */
+  async writeTo(file: string): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      const stream = await this.begin()
+      try {
+        await writeBackup(file, stream, {
+          dataDisk: this.#ports.dataDisk,
+          estimatedBytes: stream.estimatedBytes,
+        })
+        return
+      } catch (error) {
+        if (!(error instanceof SnapshotLost) || attempt === maxAttempts || (await isStream(file))) throw error
+        await outside.sleep(200 * attempt)
+      }
+    }
+  }
+
   /** Resolves when the cut is made. Throws `Failure` with what keeps the cluster from it. */
-  async begin(sequence?: number): Promise<AsyncIterable<Uint8Array>> {
-    const { cluster, keyspaces, map } = this.#ports
-    const frames = collect(this.#asker(), { cluster, keyspaces, map, madeMs: 0 })
+  async begin(sequence?: number): Promise<BackupStream> {
+    const { cluster, keyspaces, map, dataDisk, storedLevel } = this.#ports
+    const frames = collect(
+      this.#asker(),
+      { cluster, keyspaces, map, madeMs: 0 },
+      {
+        blocks: (storedLevel?.() ?? 0) >= blocksLevel,
+        work: dataDisk?.budget.of(`#${++this.#lastId}`),
+      },
+    )
     const first = (await frames.next()).value as Begin
     // Read after the cut: no node writes a level before all nodes have stored it (LV1).
     const level = this.#level(first.map)
@@ -74,16 +113,28 @@ export class BackupSource {
       ...(timeline && { timeline }),
       ...(sequence !== undefined && { sequence }),
     }
-    return encoded([begin, ...guardFrames(level)], frames)
+    const pieces = encoded([begin, ...guardFrames(level)], frames)
+    return { estimatedBytes: begin.estimatedBytes, [Symbol.asyncIterator]: () => pieces }
   }
 }
 
-async function* encoded(
-  first: readonly BackupFrame[],
-  others: AsyncIterable<BackupFrame>,
-): AsyncGenerator<Uint8Array> {
-  yield* first.map(encodeFrame)
-  for await (const frame of others) yield encodeFrame(frame)
+/** Unlike a generator, this closes `others` even if it was never read. */
+function encoded(first: BackupFrame[], others: AsyncGenerator<BackupFrame>): AsyncIterator<Uint8Array> {
+  return {
+    async next() {
+      const frame: BackupFrame | undefined = first.shift() ?? (await others.next()).value
+      return frame === undefined ? { done: true, value: undefined } : { value: encodeFrame(frame) }
+    },
+    async return() {
+      await others.return(undefined)
+      return { done: true, value: undefined }
+    },
+  }
+}
+
+function every(intervalMs: number, run: () => void): () => void {
+  const timer = setInterval(run, intervalMs).unref()
+  return () => clearInterval(timer)
 }
 
 const outside = {

@@ -15,6 +15,7 @@ import {
   stageBackup,
   stagingFolder,
 } from '../backup/restore.ts'
+import { salvageGaps } from '../backup/salvage-report.ts'
 import { type Scratch, withScratch } from '../backup/scratch.ts'
 import { securityWarnings } from '../backup/security.ts'
 import { newTimeline } from '../backup/timeline.ts'
@@ -67,7 +68,11 @@ export async function prepareData(
       replacement.begin(nodes, [restore.path, config.tokenFile])
     }
     const load = async (scratch: Scratch): Promise<void> => {
-      const copies = await readBackup(restore.path, restore.atMs, restore.timeline, { scratch, onBegin })
+      const copies = await readBackup(restore.path, restore.atMs, restore.timeline, {
+        scratch,
+        onBegin,
+        indexesOf: (_, machine) => machine.indexes,
+      })
       await stage(settled, copies, scratch, replacement)
     }
     await withScratch(load, { folder: stagingFolder(replacement.staged(firstNode)), signal }).catch(error => {
@@ -79,9 +84,8 @@ export async function prepareData(
 }
 
 /** [BU36] */
-function rejectIncomplete({ salvage }: Begin, data: string): void {
-  const { missing = [], recovering = [] } = salvage ?? {}
-  const incomplete = [...missing, ...recovering]
+function rejectIncomplete(begin: Begin, data: string): void {
+  const incomplete = salvageGaps(begin)
   if (incomplete.length > 0 && readLayout(data) !== undefined) {
     throw new Failure(
       `the backup lacks data of ${incomplete.join(', ')}, and --fresh could delete the last replicas: ` +

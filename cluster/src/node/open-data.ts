@@ -1,8 +1,8 @@
 /** The data folder of a node at its start: the map that it was created with, and the backup that it may restore. */
 import { rmSync } from 'node:fs'
-import type { ShardMap } from '@synod/actors'
-import { StorageError } from '@synod/runtime/host'
-import { nodeId } from '@synod/runtime/protocol'
+import { type ShardMap, telling } from '@synod/actors'
+import { monotonicMs, StorageError } from '@synod/runtime/host'
+import { Budget, nodeId } from '@synod/runtime/protocol'
 import { readBackup } from '../backup/file.ts'
 import { momentText } from '../backup/moment-time.ts'
 import {
@@ -23,6 +23,7 @@ import type { RestoredTimeline } from '../config/history.ts'
 import { forgetMap, keepMap, keptMap, type Learned, learn } from '../config/kept-map.ts'
 import { mapOf } from '../config/shard-map.ts'
 import { codeOf, Failure } from '../process/failure.ts'
+import { ActivityLog } from './fullness/activity-log.ts'
 import type { Log } from './log/log.ts'
 
 /** A backup that is restored unless the cluster exists, or the reason why it cannot be. */
@@ -111,17 +112,31 @@ async function prepareRestore(
   const { path, atMs, carried } = restore
   const isAlone = members.length + later.length === 1
   const map = mapOf(config)
+  const lines = new ActivityLog(log)
+  const work = new Budget({
+    nowMs: monotonicMs,
+    onProgress: activity => lines.observe(activity),
+    onEnd: (activity, failure) => lines.onEnd(activity, failure),
+  }).of(node)
   let staged: StagedBackup
   try {
     log('info', 'reading the backup', { path })
     const copies = await readBackup(path, atMs, restore.timeline, {
       scratch,
+      indexesOf(group, machine) {
+        if (!map.groups[group]?.members.includes(nodeId(node))) return undefined
+        const listener = restore.changes?.(group)
+        return (listener ? telling(machine, listener) : machine).indexes
+      },
+      onProgress: progress => work.progress('restore', progress),
       onBegin: begin => requireKeyspaces(begin, map),
     })
     for (const warning of copies.warnings) log('warn', warning, {})
     staged = await stageBackup(copies, scratch, map, carried)
+    work.release('restore')
   } catch (cause) {
     const error = scratch.explain(cause)
+    work.release('restore', error instanceof Error ? error.message : String(error))
     if (isAlone || !(error instanceof Failure || codeOf(error) !== undefined)) throw error
     const problem = (error as Error).message
     log('warn', 'the backup cannot be restored, so this node can only get its data from other nodes', {

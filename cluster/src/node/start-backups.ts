@@ -54,7 +54,10 @@ export function startBackups(
   const { running, present, agreement, level, records } = actors
   const clusterId = (): string | null => level.told().identity?.id ?? null
   const isUpgraded = recordOrigin(data, actors)
+  const dataDisk = { folder: data, budget: actors.fullness.budget }
   const source = new BackupSource({
+    dataDisk,
+    storedLevel: () => running.storedLevel(),
     node: running,
     cluster,
     keyspaces,
@@ -86,6 +89,7 @@ export function startBackups(
   }
   const scheduler = new BackupScheduler(backup, {
     source,
+    dataDisk,
     cluster,
     owner,
     writerId: createHash('sha256').update(`${hostname()} ${data} ${node}`).digest('hex').slice(0, 12),

@@ -1,0 +1,27 @@
+/** [BU43] What a backup changes in the entries of a state file. */
+import { decode, encode } from '@synod/runtime/protocol'
+import { type Catalog, catalogRow, prefixOf } from './indexes.ts'
+import { localPrefix, rowPrefix } from './store-format.ts'
+
+/** Returns the new encoded value, or undefined to omit the entry. */
+type Edit = (value: Uint8Array) => Uint8Array | undefined
+
+const omit: Edit = () => undefined
+
+/**
+ * The edits by prefix of the file's keys. They keep only the ready indexes of the encoded `catalog`: a dropped index and
+ * the cursor of a backfill can contain deleted keys. `rows` changes replicated rows, by prefix.
+ */
+export function backupEdits(
+  catalog: Uint8Array | undefined,
+  rows: Readonly<Record<string, (value: Uint8Array) => Uint8Array>>,
+): Record<string, Edit> {
+  const edits: Record<string, Edit> = {}
+  for (const [prefix, edit] of Object.entries(rows)) edits[rowPrefix + prefix] = edit
+  if (catalog === undefined) return { ...edits, [localPrefix]: omit }
+  const { nextId, entries, dropped } = decode(catalog) as Catalog
+  const unfinished = entries.filter(({ backfill }) => backfill !== null).map(({ id }) => id)
+  for (const id of [...dropped, ...unfinished]) edits[localPrefix + prefixOf({ id }, '')] = omit
+  const ready: Catalog = { nextId, entries: entries.filter(({ backfill }) => backfill === null), dropped: [] }
+  return { ...edits, [localPrefix + catalogRow]: () => encode(ready) }
+}
