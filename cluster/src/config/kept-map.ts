@@ -10,6 +10,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { familyOf, quorums, type ReplicaSet, replicaSetsOf, type ShardMap } from '@synod/actors'
+import { withSpareDescriptors } from '@synod/runtime/descriptors'
 import { writeDurably } from '../process/durable-file.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { clusterLine } from './command.ts'
@@ -41,7 +42,7 @@ export function keepMap(data: string, map: ShardMap): ShardMap & Learned {
 /** Undefined if the folder is new. */
 export function keptMap(data: string): (ShardMap & Learned) | undefined {
   const path = join(data, 'map.json')
-  return existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : undefined
+  return existsSync(path) ? JSON.parse(withSpareDescriptors(() => readFileSync(path, 'utf8'))) : undefined
 }
 
 export function forgetMap(data: string): void {
@@ -145,7 +146,7 @@ export interface Learned {
 /** Adds to what `keepMap` has kept, and removes the `obsolete` facts. */
 export function learn(data: string, facts: Learned, obsolete: readonly (keyof Learned)[] = []): void {
   const path = join(data, 'map.json')
-  const kept = JSON.parse(readFileSync(path, 'utf8'))
+  const kept = JSON.parse(withSpareDescriptors(() => readFileSync(path, 'utf8')))
   for (const name of obsolete) delete kept[name]
   writeDurably(path, `${JSON.stringify({ ...kept, ...facts })}\n`)
 }
