@@ -1,6 +1,7 @@
 /** One library process of the size benchmark. Its loads use only the API of release d7cd9f5c, for `--against`. */
 import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
+import { enableCompileCache } from 'node:module'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import type * as Synod from '../../cluster/src/app/index.ts'
 import type { Measured } from '../figures/figure.ts'
@@ -134,6 +135,8 @@ async function usage(): Promise<Usage> {
   }
 }
 
+// Timed starts should not include stripping the types of the sources, which an installed package does not need.
+enableCompileCache()
 let member: Member | undefined
 process.on('message', async (request: MemberRequest) => {
   if ('join' in request) member = await startMember(request.join)
