@@ -77,7 +77,7 @@ export function onRebuildTimer(state: ReplicaState, out: Outbox): void {
   const { rebuild, lead, incoming, place } = state
   if (rebuild === undefined) return
   const { hasNoSource, repair } = rebuild
-  const repairs = hasNoSource || isStalled(rebuild) || repair.scan !== undefined
+  const repairs = hasNoSource || isStalled(rebuild) || repair?.scan !== undefined
   if (repair && repairs && repairStep(state, repair, out)) return
   if (hasNoSource && (repair === undefined || repair.failure !== undefined))
     throw noSourceError(state, rebuild)

@@ -1,6 +1,7 @@
 /** Reads the committed pages of a state file without SQLite, which rejects a file with a damaged structure. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { committedPages } from '../storage/wal-format.ts'
+import { InvalidData } from './block.ts'
 import { pageBytes } from './sqlite-schema.ts'
 
 export class RawPages {
@@ -52,5 +53,28 @@ export class RawPages {
   close(): void {
     closeSync(this.#file)
     if (this.#log !== undefined) closeSync(this.#log)
+  }
+}
+
+/** See https://www.sqlite.org/fileformat2.html#pointer_map_or_ptrmap_pages. */
+const mapEntryBytes = 5
+const pagesPerMap = 1 + Math.floor(pageBytes / mapEntryBytes)
+const freeType = 2
+
+/** [DF55] Compares the free list with the pointer map, if the file has one. No connection may be open. */
+export function checkFreeList(path: string): void {
+  const pages = new RawPages(path)
+  try {
+    const header = pages.read(1)
+    if (header.readUInt32BE(52) === 0) return
+    const free = pages.freePages()
+    const maps = Map.groupBy(free, page => page - ((page - 2) % pagesPerMap))
+    const isMapped = [...maps].every(([number, listed]) => {
+      const map = pages.read(number)
+      return listed.every(page => map[(page - number - 1) * mapEntryBytes] === freeType)
+    })
+    if (!isMapped || free.size !== header.readUInt32BE(36)) throw new InvalidData('its free list is invalid')
+  } finally {
+    pages.close()
   }
 }
