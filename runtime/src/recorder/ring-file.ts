@@ -2,7 +2,9 @@
  * A recording on disk: one file of a fixed size, whose blocks are written round and round (RC1). Nothing is synced: the
  * page cache survives the end of the process, and a loss of power may cost the last half minute.
  */
-import { closeSync, openSync, readSync, writeSync } from 'node:fs'
+import { closeSync, fstatSync, openSync, readSync, writeSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { freeBytesAt, lowDiskBytes } from '../storage/disk-space.ts'
 import type { BlockSink } from './block-writer.ts'
 import { header, magic, version } from './layout.ts'
 
@@ -23,12 +25,16 @@ export class RingFile implements BlockSink {
   lostBytes = 0
   readonly blockBytes: number
   readonly #blocks: number
+  readonly #path: string
   #file: number
+  /** The block that is being written, and whether it has disk space. */
+  #current = { sequence: -1, fits: true }
 
   /** Creates the file if necessary. A file of another version is written over. */
   constructor(path: string, blockBytes: number, blocks: number) {
     this.blockBytes = blockBytes
     this.#blocks = blocks
+    this.#path = resolve(path)
     this.#file = openSync(path, 'a+', 0o600)
     closeSync(this.#file)
     this.#file = openSync(path, 'r+')
@@ -37,10 +43,20 @@ export class RingFile implements BlockSink {
 
   write(sequence: number, offset: number, bytes: Uint8Array): void {
     try {
-      writeSync(this.#file, bytes, 0, bytes.length, (sequence % this.#blocks) * this.blockBytes + offset)
+      if (sequence !== this.#current.sequence) this.#current = { sequence, fits: this.#hasSpace() }
+      if (!this.#current.fits) this.lostBytes += bytes.length
+      else writeSync(this.#file, bytes, 0, bytes.length, (sequence % this.#blocks) * this.blockBytes + offset)
     } catch {
       this.lostBytes += bytes.length
     }
+  }
+
+  /** [ST63] While disk space is low, only a file that has its full size is written. `blocks` counts units of 512 bytes. */
+  #hasSpace(): boolean {
+    return (
+      freeBytesAt(this.#path) >= lowDiskBytes / 2 ||
+      fstatSync(this.#file).blocks * 512 >= (this.#blocks - 1) * this.blockBytes
+    )
   }
 
   /** The numbers of the blocks in the file, the oldest first. */

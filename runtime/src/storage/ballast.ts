@@ -1,7 +1,8 @@
 /** [ST60] A file that occupies disk space, so that a node can free some when another program has filled the disk. */
 import { randomBytes } from 'node:crypto'
-import { appendFileSync, statSync, truncateSync } from 'node:fs'
+import { appendFileSync, existsSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
+import { withSpareDescriptors } from './descriptors.ts'
 import { freeBytesAt, isOutOfSpace } from './disk-space.ts'
 
 const mb = 2 ** 20
@@ -41,11 +42,12 @@ export function resizeBallast(folder: string, dataBytes: number): void {
   }
 }
 
-/** Frees a part of the ballast. False if none is left. */
+/** Frees a part of the ballast, or else of the diagnostic files. False if nothing is left. */
 export function releaseBallast(folder: string): boolean {
-  const size = ballastBytes(folder)
-  if (size > 0) truncateSync(join(folder, ballastName), Math.max(0, size - releaseBytes))
-  return size > 0
+  const path = [ballastName, ...expendable].map(name => join(folder, name)).find(path => sizeOf(path) > 0)
+  if (path !== undefined)
+    withSpareDescriptors(() => truncateSync(path, Math.max(0, sizeOf(path) - releaseBytes)))
+  return path !== undefined
 }
 
 /** Repeats `write` while it fails for lack of space and ballast is left. */
@@ -61,9 +63,6 @@ export function withBallast<T>(folder: string, write: () => T): T {
 
 /** Frees the space that a start needs, as far as possible. It touches no data, so it needs no lock on the folder. */
 export function makeRoomForStart(folder: string): void {
-  const isShort = (): boolean => freeBytesAt(folder) < startBytes
-  while (ballastBytes(folder) > 0 && isShort()) releaseBallast(folder)
-  for (const path of expendable.map(name => join(folder, name))) {
-    if (sizeOf(path) > 0 && isShort()) truncateSync(path)
-  }
+  if (!existsSync(folder)) return
+  while (freeBytesAt(folder) < startBytes) if (!releaseBallast(folder)) return
 }

@@ -8,10 +8,17 @@ const minSpareBytes = 64 << 20
 /** The live pages are copied through memory, and delay the start. */
 const maxUsedBytes = 256 << 20
 
+export function isSparse({ usedBytes, spareBytes }: StoreSpace, maxBytes: number = maxUsedBytes): boolean {
+  return spareBytes >= Math.max(minSpareBytes, usedBytes) && usedBytes <= maxBytes
+}
+
 /** One transaction, so a crash leaves either the old or the new layout. */
-export function compactIfSparse(database: Database.Database, { usedBytes, spareBytes }: StoreSpace): void {
-  if (spareBytes < Math.max(minSpareBytes, usedBytes) || usedBytes > maxUsedBytes) return
-  if (freeBytesAt(database.name) < 1.25 * usedBytes) return
+export function compactIfSparse(
+  database: Database.Database,
+  space: StoreSpace,
+  file: string = database.name,
+): void {
+  if (!isSparse(space) || freeBytesAt(file) < 2 * space.usedBytes) return
   // A temporary file would put the data outside the data folder.
   database.pragma('temp_store = MEMORY')
   try {

@@ -36,7 +36,7 @@ const applicationId = 0x53594e44
  */
 const firstFormat = fileOfLevel(oldestLevel)
 /** How many pages the WAL may have before a commit also moves them into the file: about 16 MB. */
-const checkpointPages = 4_096
+export const checkpointPages = 4_096
 /** The checkpoint comes with the commit that passes the mark, so the log gets a little longer. */
 const walBytes = 18 << 20
 
@@ -120,7 +120,10 @@ function connect(file: string, options: OpenOptions): Database.Database {
     if (!options.readOnly) setAndCheck(database, file, 'locking_mode', 'exclusive')
     if (options.readOnly || !isEmpty(database)) refuseForeign(database, file, options)
     if (options.readOnly) return database
+    // [ST62] It can be set only before the first write.
+    if (isEmpty(database)) database.pragma('auto_vacuum = INCREMENTAL')
     setAndCheck(database, file, 'journal_mode', 'wal')
+    setAndCheck(database, file, 'journal_size_limit', 2 * walBytes)
     // better-sqlite3 opens a WAL with NORMAL, which loses acknowledged commits in a power failure.
     setAndCheck(database, file, 'synchronous', 2)
     // On macOS, a plain fsync leaves the data in the drive's cache. Elsewhere these settings do nothing.
@@ -168,7 +171,7 @@ function settle(database: Database.Database, file: string): void {
 /** [ST40] Before level 3, segments reuse the free pages. */
 export function compact(database: Database.Database, file: string): void {
   if (levelOf(database) < 3) return
-  compactIfSparse(database, spaceOf(database))
+  compactIfSparse(database, spaceOf(database), file)
   reserveWal(file, walBytes)
 }
 

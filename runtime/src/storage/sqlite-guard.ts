@@ -2,6 +2,7 @@
  * All use of a store's file goes through this guard. Its errors say what was being done, and after a failed write it
  * refuses any further use.
  */
+import { DiskFull } from './disk-space.ts'
 import { explained } from './sqlite-file.ts'
 import { StorageError } from './storage.ts'
 
@@ -25,6 +26,7 @@ export class Guard {
     try {
       work()
     } catch (error) {
+      if (error instanceof DiskFull) throw error
       this.#failure = explained(error, this.file, doing) as Error
       throw this.#failure
     }

@@ -4,7 +4,7 @@
  * checksum that is verified at the open and at each read.
  */
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import type Database from 'better-sqlite3'
 import { assert, type Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
@@ -13,12 +13,15 @@ import type { StateLimits } from '../state/sqlite-limits.ts'
 import { StateDirectory } from '../state/sqlite-state-files.ts'
 import type { HostedStateFiles } from '../state/state-files.ts'
 import { readTurnMarker, writeTurnMarker } from '../state/turn-marker.ts'
+import { withBallast } from './ballast.ts'
 import { commitMarkerPath } from './commit-marker.ts'
 import { refillDescriptors, reserveDescriptors } from './descriptors.ts'
+import { DiskFull, isOutOfSpace } from './disk-space.ts'
 import { Journal } from './journal.ts'
 import { holeOf, recordHole } from './left-log.ts'
 import { LiveFiles } from './live-files.ts'
 import { throughJournal } from './overlay-rows.ts'
+import { SpaceKeeper } from './space-keeper.ts'
 import { refuseDamagedStructure } from './sqlite-damage.ts'
 import {
   type ClaimedFolder,
@@ -57,7 +60,12 @@ import { type ActorWrites, mergeWrites } from './turn-writes.ts'
 export function openSqlite(folder: string, options: SqliteOptions = {}): SqliteStorage {
   const claim = claimFolder(folder, options)
   try {
-    return new SqliteStorage(join(folder, fileName), openFile(folder, options), options, claim)
+    return new SqliteStorage(
+      join(folder, fileName),
+      options.readOnly ? openFile(folder, options) : withBallast(folder, () => openFile(folder, options)),
+      options,
+      claim,
+    )
   } catch (error) {
     claim.release()
     throw error
@@ -81,7 +89,10 @@ export class SqliteStorage implements Storage {
   readonly #database: Database.Database
   readonly #guard: Guard
   readonly #statements: Statements
-  readonly #table: Table
+  #table: Table
+  readonly #keeper: SpaceKeeper
+  /** A file that has reached its size limit gains nothing from free space. */
+  #hasSizeLimit: boolean
   readonly #inTransaction: Database.Transaction<(work: () => void) => void>
   readonly #meta: Meta
   readonly #journal: Journal
@@ -102,13 +113,14 @@ export class SqliteStorage implements Storage {
   constructor(
     file: string,
     database: Database.Database,
-    { readOnly, limits, state }: SqliteOptions = {},
+    { readOnly, limits, state, maxBytes }: SqliteOptions = {},
     claim?: ClaimedFolder,
   ) {
     this.file = file
     this.repairs = claim?.repairs ?? []
     if (claim) this.#cleanups.push(claim.release)
     this.#database = database
+    this.#hasSizeLimit = maxBytes !== undefined
     this.#guard = new Guard(file)
     this.#limits = { ...storeLimits, ...limits }
     this.#state = new StateDirectory(dirname(file), state, readOnly)
@@ -126,19 +138,19 @@ export class SqliteStorage implements Storage {
       this.#journal = new Journal(file, database, this.#meta.turn(), this.#limits)
       this.#turn = this.#journal.lastTurn ?? this.#meta.turn()
       this.#sightings = new Map([...this.#meta.sightings(), ...this.#journal.sightings()])
-      this.#table = new Table(
+      this.#table = this.#openTable(digest)
+      this.#keeper = new SpaceKeeper({
+        file: resolve(file),
         database,
-        this.#guard,
-        this.#statements,
-        this.#meta,
-        digest,
-        this.#limits.largeBytes,
-      )
+        journal: this.#journal,
+        write: (doing, work) => this.#durably(doing, work, this.#turn),
+        moveJournal: () => this.#movePart(),
+      })
       this.#table.check(this.#turn)
       const hasLoss = claim?.hasLoss(this.#turn, this.#identity) === true
       this.#holePath = hasLoss && readOnly ? commitMarkerPath(dirname(file)) : holeOf(file)
       if (hasLoss && readOnly !== true) recordHole(file)
-      if (readOnly !== true) this.#moveAll()
+      if (readOnly !== true) unlessDiskFull(() => this.#moveAll())
       if (!this.#table.damage.isNone) this.#table.findDamage()
       else if (readOnly !== true) compact(database, file)
       if (readOnly !== true) this.#live = this.#watchFiles()
@@ -200,6 +212,16 @@ export class SqliteStorage implements Storage {
   }
 
   commit(turn: number, writes: readonly Write[], sightings?: ReadonlyMap<NodeId, Sighting>): void {
+    try {
+      this.#commit(turn, writes, sightings)
+    } catch (error) {
+      if (error instanceof DiskFull && this.#turn < turn)
+        error.repeatCommit = () => this.commit(turn, writes, sightings)
+      throw error
+    }
+  }
+
+  #commit(turn: number, writes: readonly Write[], sightings?: ReadonlyMap<NodeId, Sighting>): void {
     assert(turn === this.#turn + 1, `turn ${turn} cannot follow turn ${this.#turn}`)
     const merged = mergeWrites(writes)
     const { turnBytes, rowBytes } = this.#limits
@@ -272,6 +294,11 @@ export class SqliteStorage implements Storage {
   /** Limits the size of the file from now on. A commit that needs more fails as on a full disk. */
   limitBytes(bytes: number): void {
     limitPages(this.#database, bytes)
+    this.#hasSizeLimit = true
+  }
+
+  maintainSpace(): void {
+    if (!this.#guard.hasFailed) unlessDiskFull(() => this.#keeper.tick(this.stateSpace().usedBytes))
   }
 
   /** Of `node.db`. */
@@ -338,8 +365,15 @@ export class SqliteStorage implements Storage {
   }
 
   #moveAll(): void {
-    if (this.#journal.isEmpty) return
-    this.#write('checkpointing the journal', () => this.#moved(this.#journal.moveAll(this.#table.writer)))
+    while (!this.#journal.isEmpty) this.#movePart()
+  }
+
+  #movePart(): void {
+    this.#write(
+      'checkpointing the journal',
+      () => this.#moved(this.#journal.movePart(this.#table.writer)),
+      this.#turn,
+    )
   }
 
   #moved(turn: number | undefined): void {
@@ -362,10 +396,50 @@ export class SqliteStorage implements Storage {
   #durably(doing: string, work: () => void, turn?: number): void {
     this.#guard.write(doing, () => {
       this.#live?.check()
-      work()
+      this.#withSpace(doing, work)
       if (turn !== undefined) this.#live?.committed(turn)
       this.#live?.check()
     })
+  }
+
+  /** [ST61] */
+  #withSpace(doing: string, work: () => void): void {
+    const { digest, damage } = this.#table
+    const { sum } = digest
+    for (let attempt = 1; ; attempt++) {
+      try {
+        work()
+        return
+      } catch (cause) {
+        if (!isOutOfSpace(cause) || this.#hasSizeLimit) throw cause
+        digest.set(sum)
+        this.#table = this.#openTable(digest)
+        this.#table.damage = damage
+        this.#journal.reload(this.#meta.turn())
+        if (!this.#keeper.makeRoom(attempt))
+          throw new DiskFull(`${this.file}: the disk is full; free some space (while ${doing})`, { cause })
+      }
+    }
+  }
+
+  #openTable(digest: TableDigest): Table {
+    return new Table(
+      this.#database,
+      this.#guard,
+      this.#statements,
+      this.#meta,
+      digest,
+      this.#limits.largeBytes,
+    )
+  }
+}
+
+/** For work that can be repeated later. */
+function unlessDiskFull(work: () => void): void {
+  try {
+    work()
+  } catch (error) {
+    if (!(error instanceof DiskFull)) throw error
   }
 }
 

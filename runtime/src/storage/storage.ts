@@ -27,7 +27,7 @@ export interface Sighting {
   readonly hearsay?: true
 }
 
-/** The size of the store's file. The space of erased rows is reused, but not returned to the disk. */
+/** The size of the store's file. `spareBytes` are free pages, which are reused or returned to the disk. */
 export interface StoreSpace {
   readonly usedBytes: number
   readonly spareBytes: number
@@ -62,6 +62,8 @@ export interface Storage {
   hole?(): string | undefined
   /** Missing in a store that uses no disk. */
   space?(): StoreSpace
+  /** [ST60, ST62] A running node calls it about once a second, between turns. */
+  maintainSpace?(): void
   close(): void
 }
 

@@ -1,0 +1,71 @@
+/** Runs the store's space maintenance, and paces the restarts of a node whose disk is full (ST64). */
+import type { DiskFull } from '../storage/disk-space.ts'
+import { type Storage, StorageError } from '../storage/storage.ts'
+import type { NodeOptions } from './options.ts'
+
+const tickMs = 1_000
+const maxWaitTicks = 4
+/** After this time without a failure, the backoff starts again. */
+const stableTicks = 30
+
+export class DiskWatch {
+  readonly #storage: Storage
+  readonly #log: NodeOptions['log']
+  readonly #onFatal: (error: unknown) => void
+  #timer: NodeJS.Timeout | undefined
+  #retry: (() => void) | undefined
+  #waitTicks = 0
+  #ticksSinceFailure = Number.POSITIVE_INFINITY
+  #lastWarning: string | undefined
+
+  constructor(storage: Storage, log: NodeOptions['log'], onFatal: (error: unknown) => void) {
+    this.#storage = storage
+    this.#log = log
+    this.#onFatal = onFatal
+  }
+
+  get isWaiting(): boolean {
+    return this.#retry !== undefined
+  }
+
+  start(): void {
+    this.#timer = setInterval(() => this.#tick(), tickMs).unref()
+    // On a small disk, this writes the ballast before the first request.
+    this.#maintain()
+  }
+
+  stop(): void {
+    clearInterval(this.#timer)
+  }
+
+  retryLater({ message }: DiskFull, retry: () => void): void {
+    if (this.#retry !== undefined) return
+    this.#waitTicks = this.#ticksSinceFailure > stableTicks ? 1 : Math.min(2 * this.#waitTicks, maxWaitTicks)
+    this.#ticksSinceFailure = 0
+    this.#retry = retry
+    this.#log('error', 'the disk is full: the node is suspended, and resumes automatically', {
+      problem: message,
+      retryMs: this.#waitTicks * tickMs,
+    })
+  }
+
+  #tick(): void {
+    const retry = this.#retry
+    if (++this.#ticksSinceFailure >= this.#waitTicks && retry !== undefined) {
+      this.#retry = undefined
+      retry()
+    } else this.#maintain()
+  }
+
+  #maintain(): void {
+    try {
+      this.#storage.maintainSpace?.()
+    } catch (error) {
+      const problem = String(error)
+      if (error instanceof StorageError) this.#onFatal(error)
+      else if (problem !== this.#lastWarning)
+        this.#log('warn', 'could not maintain the disk reserve', { problem })
+      this.#lastWarning = problem
+    }
+  }
+}
