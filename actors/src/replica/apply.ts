@@ -1,6 +1,6 @@
 /**
  * Applies chosen values in slot order, each once (PMMC Fig. 1, `perform`). It pauses between slots while too many rows
- * are dirty (RP24), and after many reads from the state file (RP25).
+ * are dirty (RP24), after many reads from the state file (RP25), and while a follower's disk is full (RP62).
  */
 import type { NodeId, Outbox } from '@synod/runtime/protocol'
 import { follow } from '../replicated/group-clock.ts'
@@ -8,6 +8,7 @@ import { applyBatch } from '../replicated/machine-host.ts'
 import type { Applied, StateMachine, TellChange, TellStep } from '../replicated/state-machine.ts'
 import { captureForAudit } from './audit.ts'
 import { checkpointWhenDue, exceedsDirtyBudget } from './checkpoint.ts'
+import { checkpointDiskBytes, isPausedForDisk } from './disk-pressure.ts'
 import { appendToFeed, servePulls } from './feed.ts'
 import { serveFollowerReads } from './follower-reads.ts'
 import { settleTime } from './group-time.ts'
@@ -71,12 +72,13 @@ export function applyPending(state: ReplicaState, machine: StateMachine, out: Ou
   let count = 0
   host.store.fileReads = 0
   for (const value of pending.values) {
-    // The end of the checkpoint sets the timer.
-    if (exceedsDirtyBudget(state)) break
+    // The end of the checkpoint, or the next measurement, sets the timer.
+    if (exceedsDirtyBudget(state) || isPausedForDisk(state)) break
     if (host.store.fileReads > place.tuning.applyReads) {
       out.setTimer('apply', 0)
       break
     }
+    if (state.disk !== undefined) state.disk.bytesBeforeSlot = checkpointDiskBytes(state)
     perform(state, machine, value, out)
     count++
     pending.bytes -= value.length

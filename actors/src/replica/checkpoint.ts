@@ -2,7 +2,7 @@
  * Checkpoints (RP1). The dirty rows are frozen at one slot, encoded in slices, and committed to the state file in one
  * transaction. Only then may the log be truncated.
  */
-import { isLongerThan, type Outbox } from '@synod/runtime/protocol'
+import { activitiesOf, isLongerThan, type Outbox } from '@synod/runtime/protocol'
 import type { PlacedRow } from '../replicated/captured-rows.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { StoreReader } from '../replicated/store.ts'
@@ -15,6 +15,7 @@ import {
   thaw,
   unfreeze,
 } from '../replicated/store-file.ts'
+import { checkpointDiskBytes, exceedsCheckpointLimit, measureDisk } from './disk-pressure.ts'
 import { canWrite, createFile, type FileWriter, writeBatch } from './file-writer.ts'
 import { abortMirror, beginMirror, commitMirror, mirrorSlice } from './legacy/mirror.ts'
 import { finishRebuild } from './rebuild.ts'
@@ -32,7 +33,11 @@ export interface Checkpoint {
   readonly position: Position
   readonly pointer: StatePointer
   phase: 'segments' | 'batches' | 'committing'
+  /** [RP61] Its estimated disk use without its last slot. */
+  readonly divisibleBytes: number
 }
+
+const activity = 'checkpoint'
 
 /** [RP20] Called after each slot, index step and checkpoint. */
 export function checkpointWhenDue(state: ReplicaState, machine: StateMachine, out: Outbox): void {
@@ -44,6 +49,7 @@ export function checkpointWhenDue(state: ReplicaState, machine: StateMachine, ou
     unflushed.slots >= flushSlots ||
     unflushed.bytes >= flushLogBytes ||
     dirtyBytes(host.store) >= files.budget.dirtyBytes / 2 ||
+    exceedsCheckpointLimit(state) ||
     isAwaited(state, state.lacking) ||
     isAwaited(state, state.rebuild?.slot) ||
     isAwaited(state, state.succession?.after.slot)
@@ -58,17 +64,21 @@ function isAwaited({ flushed, host }: ReplicaState, slot: number | undefined): b
 /** [RP20] Under load, many rows change again within seconds, so a large checkpoint waits until it is due. */
 export function checkpointOnTick(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   const { unflushed, host, place } = state
+  // A snapshot may have replaced the checkpoint. A write that waits for space has its own reservation.
+  if (state.checkpoint === undefined || host.store.file?.isWaitingForSpace)
+    activitiesOf(state.files).release(activity)
   const isBusy = unflushed.bytes > unflushed.bytesAtTick && host.store.dirty > place.tuning.flushSlice
   unflushed.bytesAtTick = unflushed.bytes
   if (!isBusy) beginCheckpoint(state, machine, out)
 }
 
-/** [RP24] True only while a checkpoint runs, whose end frees memory. */
-export function exceedsDirtyBudget({ checkpoint, host, files }: ReplicaState, share = 1): boolean {
-  return (
-    checkpoint !== undefined &&
-    dirtyBytes(host.store) + frozenBytes(host.store) >= share * files.budget.dirtyBytes
-  )
+/** [RP24, RP60] True only while a checkpoint runs, whose end frees memory. */
+export function exceedsDirtyBudget(state: ReplicaState, share = 1): boolean {
+  const { checkpoint, host, files } = state
+  if (checkpoint === undefined) return false
+  if (dirtyBytes(host.store) + frozenBytes(host.store) >= share * files.budget.dirtyBytes) return true
+  // Reads must not wait for a checkpoint that waits for space.
+  return exceedsCheckpointLimit(state) && !host.store.file?.isWaitingForSpace
 }
 
 export function beginCheckpoint(state: ReplicaState, machine: StateMachine, out: Outbox): void {
@@ -81,12 +91,27 @@ export function beginCheckpoint(state: ReplicaState, machine: StateMachine, out:
     state.file = writer
   }
   const position = positionOf(host)
+  const divisibleBytes = unflushed.slots > 1 ? (state.disk?.bytesBeforeSlot ?? 0) : 0
+  reserveSpace(state)
   freeze(host.store, { id: state.file.id, ...position } satisfies CheckpointMeta)
   beginMirror(state.mirror, host.store, state.place.tuning, out)
-  state.checkpoint = { position, pointer: pointerTo(state, machine, state.file), phase: 'segments' }
+  state.checkpoint = {
+    position,
+    pointer: pointerTo(state, machine, state.file),
+    phase: 'segments',
+    divisibleBytes,
+  }
   state.unwritable = undefined
   state.unflushed = { slots: 0, bytes: 0, bytesAtTick: 0 }
   writeSlice(state, out)
+}
+
+/** [RP60] A checkpoint frees memory and log, so it never waits for its reservation. Other work yields to it. */
+function reserveSpace(state: ReplicaState): void {
+  if (state.disk === undefined) return
+  const work = activitiesOf(state.files)
+  const diskBytes = Math.min(checkpointDiskBytes(state), state.disk.maxCheckpointBytes)
+  if (!work.reserve(activity, { diskBytes, priority: 'reclaim' })) work.reserve(activity, {})
 }
 
 /** The pointer for the currently applied slot. */
@@ -170,5 +195,7 @@ export function reportGapCovered(state: ReplicaState, out: Outbox): void {
 
 function endCheckpoint(state: ReplicaState, out: Outbox): void {
   state.checkpoint = undefined
+  activitiesOf(state.files).release(activity)
+  measureDisk(state, out)
   if (state.pending !== undefined) out.setTimer('apply', 0)
 }

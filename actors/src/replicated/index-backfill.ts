@@ -17,8 +17,8 @@ import { reportChanges, type StoreData } from './store-data.ts'
 import { localTable } from './store-local.ts'
 import { detached } from './stored-value.ts'
 
-/** The remaining work. Readers wait for `building`, but not for `background`. */
-export type BackfillStatus = 'building' | 'background' | 'idle'
+/** The remaining work. Readers wait for `building` and `paused`, but not for `background`. */
+export type BackfillStatus = 'building' | 'paused' | 'background' | 'idle'
 
 /** One unit is a small row that is decoded, or evaluated by built-in code: a few microseconds. */
 const unitsPerStep = 400
@@ -37,17 +37,28 @@ export function openIndexes(store: StoreData, machine: IndexedMachine): void {
   }
 }
 
-/** The caller skips it while the store has too many dirty bytes, and discards the store if it throws. */
-export function backfillStep(store: StoreData): BackfillStatus {
+/**
+ * The caller skips it while the store has too many dirty bytes, and discards the store if it throws. `admit` selects the
+ * builds that have disk space.
+ */
+export function backfillStep(
+  store: StoreData,
+  admit: (building: readonly Index[]) => readonly Index[] = building => building,
+): BackfillStatus {
   const { indexes } = store
   if (indexes === undefined) return 'idle'
   adoptDefinitions(store, indexes)
-  const building = indexes.all.filter(index => index.backfill)
+  const unfinished = indexes.all.filter(index => index.backfill)
+  const isSmall = ({ definition }: Index): boolean =>
+    (store.tables.get(definition.table)?.size ?? 0) <= maxRowsBuiltAtOpen
+  const building = unfinished.every(isSmall) ? unfinished : admit(unfinished)
   const pending = building.length > 0 ? building : indexes.all.filter(index => index.revalidation)
   if (pending.length > 0) advance(store, pending, unitsPerStep)
   if (building.length === 0) deleteDropped(store, indexes)
+  const hasBackground = indexes.dropped.length > 0 || indexes.all.some(index => index.revalidation)
+  if (unfinished.length > 0 && building.length === 0) return hasBackground ? 'background' : 'paused'
   if (indexes.all.some(index => index.backfill)) return 'building'
-  return indexes.dropped.length > 0 || indexes.all.some(index => index.revalidation) ? 'background' : 'idle'
+  return hasBackground ? 'background' : 'idle'
 }
 
 function passOf({ backfill, revalidation }: Index): Pass {
