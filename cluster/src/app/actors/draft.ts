@@ -277,8 +277,11 @@ export class Draft {
   get isLarger(): boolean {
     if (this.actor.isInternal && this.#kept.row !== undefined) return false
     if (this.#isRowChanged && this.#collections?.entryPuts(this.#row?.collections).length) return true
-    const sizeOfRow = (row: Row | undefined) => (row === undefined ? 0 : sizeOf(row as unknown as Json))
     return this.#isRowChanged && sizeOfRow(this.#row) > sizeOfRow(this.#kept.row)
+  }
+
+  get isSmaller(): boolean {
+    return this.#isRowChanged && sizeOfRow(this.#row) < sizeOfRow(this.#kept.row)
   }
 
   /** [VD1] Checks that the validated counters still have the values that were read. */
@@ -523,4 +526,8 @@ function sameRow(one: Row | undefined, other: Row | undefined): boolean {
 
 function isStored(row: Row | undefined): boolean {
   return row !== undefined && row.isPlaceholder !== true
+}
+
+function sizeOfRow(row: Row | undefined): number {
+  return row === undefined ? 0 : sizeOf(row as unknown as Json)
 }

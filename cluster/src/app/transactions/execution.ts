@@ -267,7 +267,11 @@ class Execution<Result> {
     const result = await bodies.run(run, caller.dueAt).finally(() => drafts.close())
     backlogs.endAttempt()
     const changed = used.filter(draft => draft.isChanged)
-    if (changed.length > 0) store.requireRoom(() => used.some(draft => draft.isLarger))
+    if (changed.length > 0)
+      store.requireRoom(
+        () => used.some(draft => draft.isLarger),
+        () => used.some(draft => draft.isSmaller),
+      )
     const operationsOf = (draft: Draft): readonly Operation[] =>
       commitOperations(draft, level(), claimed?.has(draft.rowKey) === true)
     const operations =

@@ -102,10 +102,11 @@ export class Store {
     this.#turns = new Session(`${name}.t`)
   }
 
-  /** [AP16] Throws `Refused` if the nodes are full. `isLarger`: whether the change needs more room than there was. */
-  requireRoom(isLarger: () => boolean): void {
+  /** [AP16] Throws `Refused` if the nodes are full. A change that only deletes data is always accepted. */
+  requireRoom(isLarger: () => boolean, isSmaller: () => boolean = () => false): void {
     const why = this.#noRoom(leaves.rows)
-    if (why === undefined || (this.#noRoom(leaves.change) === undefined && !isLarger())) return
+    if (why === undefined || ((this.#noRoom(leaves.change) === undefined || isSmaller()) && !isLarger()))
+      return
     throw new Refused('tooLarge', 0, `insufficient storage: ${why}`)
   }
 
