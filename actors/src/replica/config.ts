@@ -20,6 +20,8 @@ export interface ReplicaTuning {
   readonly applyReads: number
   /** While applying is paused, chosen values beyond this size are left to the log. */
   readonly maxPendingBytes: number
+  /** With less free disk space, a follower pauses (RP62). Default: 32 MB. */
+  readonly minFreeBytes?: number
   /** A snapshot is committed to its staging file in parts of this size, which bounds the write-ahead log. */
   readonly stagingCommitBytes: number
   /** The largest message of a snapshot. */

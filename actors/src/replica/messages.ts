@@ -91,6 +91,8 @@ export type ReplicaMessage =
   | GroupEnds
   /** Host → replica (local), again and again while it is so: the disk has no room to write the state once more. */
   | { readonly type: 'replica.noSweep' }
+  /** Host → replica, every second while disk space is low. `isNeeded`: no majority of the group has space (RP63). */
+  | { readonly type: 'replica.diskLow'; readonly isNeeded: boolean }
 
 /** The messages for the replica itself. Every other message to its address belongs to the state machine. */
 export type OwnMessage = ReplicaMessage | FromLog
@@ -150,5 +152,6 @@ export const replicaMessages: Messages[string] = {
   'replica.readIndexAsked': { reach: 'between nodes', about: 'read' },
   'replica.readIndex': { reach: 'between nodes', about: 'read' },
   'replica.rebuilt': { reach: 'between nodes', about: 'election' },
+  'replica.diskLow': { reach: 'local', about: 'log' },
   'replica.noSweep': { reach: 'local', about: 'log' },
 }

@@ -13,7 +13,6 @@ import {
 } from '@synod/runtime/protocol'
 import { arriving, relayOn, type UsesDetours } from '../replicated/detour.ts'
 import { replicaType } from '../replicated/group.ts'
-import { backfillStep } from '../replicated/index-backfill.ts'
 import { leaderTimer } from '../replicated/leader-box.ts'
 import type { GroupQuery } from '../replicated/queries.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
@@ -22,18 +21,14 @@ import { trimCache } from '../replicated/store-cache.ts'
 import { checkStoreAfter } from '../replicated/store-check.ts'
 import { applyPending, onDecided, onEntries } from './apply.ts'
 import { expireAudit } from './audit.ts'
-import {
-  checkpointOnTick,
-  checkpointWhenDue,
-  exceedsDirtyBudget,
-  onBatchWritten,
-  writeSlice,
-} from './checkpoint.ts'
+import { checkpointOnTick, checkpointWhenDue, onBatchWritten, writeSlice } from './checkpoint.ts'
 import type { ReplicaConfig } from './config.ts'
+import { onDiskLow, onDiskTick } from './disk-standby.ts'
 import { expireSubscribers, onPull, onSubscribe } from './feed.ts'
 import { isCompletion } from './file-writer.ts'
 import { onFollowerRead, onReadIndex, onReadIndexAsked, onReadIndexTimer } from './follower-reads.ts'
 import { askAgain, onPeer, onTime, onTimeAsked } from './group-time.ts'
+import { backfill } from './index-builds.ts'
 import { onConfirmed, onFollow, onLead, onMachineEvent, onRefused } from './leader-side.ts'
 import { holdSweeps, onMirrorTimer, tickMirror } from './legacy/mirror.ts'
 import type { OwnMessage } from './messages.ts'
@@ -70,10 +65,6 @@ import {
 
 type Received = OwnMessage | GroupQuery
 
-const backfillDelayMs = { building: 1, background: 20 }
-/** The rest of the dirty budget is reserved for commands. */
-const backfillDirtyShare = 0.6
-
 /** The actor type for replicas of this state machine. */
 export function replica(machine: StateMachine): ActorType<ReplicaState, Received, ReplicaConfig> {
   return withStateFiles<ReplicaState, Received, ReplicaConfig>({
@@ -83,6 +74,7 @@ export function replica(machine: StateMachine): ActorType<ReplicaState, Received
 
     start(start, rows, out) {
       const state = startReplica(start, machine, rows, out)
+      onDiskTick(state, out)
       askForReplay(state, out)
       toLead(state, { type: 'replicaStarted' }, out)
       restartSuccession(state, rows, out)
@@ -238,6 +230,9 @@ function receiveOwn(
     case 'replica.rebuilt':
       toLead(state, { type: 'handOver', to: nodeOf(event.from) }, out)
       return
+    case 'replica.diskLow':
+      onDiskLow(state, message.isNeeded, out)
+      return
     case 'replica.noSweep':
       holdSweeps(state.mirror, out)
       return
@@ -299,6 +294,7 @@ function onTimer(
 
 function onTick(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   const { host, incoming, pending } = state
+  onDiskTick(state, out)
   tickMirror(state.mirror, out)
   trimCache(host.store)
   backfill(state, machine, out)
@@ -331,15 +327,6 @@ function onWritten(state: ReplicaState, machine: StateMachine, timer: string, ou
     pullNext(state, incoming.node, out)
     backfill(state, machine, out)
   }
-}
-
-/** [RP24] One step of building indexes. */
-function backfill(state: ReplicaState, machine: StateMachine, out: Outbox): void {
-  const mustWait = exceedsDirtyBudget(state, backfillDirtyShare) || state.unwritable !== undefined
-  const work = mustWait ? 'background' : backfillStep(state.host.store)
-  if (work === 'idle') return
-  checkpointWhenDue(state, machine, out)
-  out.setTimer('backfill', backfillDelayMs[work])
 }
 
 /** The part of the state that a crash must not change: it is the same after a flush and after the restart. */

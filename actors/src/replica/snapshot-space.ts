@@ -1,6 +1,7 @@
 /** The disk space of a staging file, from the node's budget (RP35). */
 import { activitiesOf, type NodeId } from '@synod/runtime/protocol'
 import { majority } from '../replicated/group.ts'
+import { recoveryBytes } from './disk-pressure.ts'
 import type { Staging } from './snapshot-staging.ts'
 import { type ReplicaState, sourcesOf } from './state.ts'
 
@@ -32,10 +33,10 @@ export function shouldDropOldState(
   offers: ReadonlyMap<NodeId, number>,
   estimatedBytes: number,
 ): boolean {
-  const { host, files, place, upstream, rebuild } = state
+  const { host, place, upstream, rebuild } = state
   const voters = upstream?.voters.length ?? place.members.length
   const copies = sourcesOf(state).filter(node => (offers.get(node) ?? 0) > host.applied).length
   const ownBytes = host.store.file?.sizeBytes
   if (ownBytes === undefined || rebuild !== undefined || copies < majority(voters)) return false
-  return neededBytes(state, estimatedBytes) <= activitiesOf(files).availableDiskBytes('recovery') + ownBytes
+  return neededBytes(state, estimatedBytes) <= recoveryBytes(state) + ownBytes
 }

@@ -16,6 +16,7 @@ import type { AuditPoint } from './audit.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import type { ReplicaMembership } from './config.ts'
 import type { Cut } from './cuts.ts'
+import type { DiskPressure } from './disk-pressure.ts'
 import type { Feed } from './feed.ts'
 import type { FileWriter } from './file-writer.ts'
 import type { FollowerReads } from './follower-reads.ts'
@@ -89,6 +90,8 @@ export interface ReplicaState {
   readonly otherLogs: Set<Address>
   /** A checkpoint must reach this slot, because the log beside us can no longer get the values up to it. */
   lacking: number | undefined
+  /** Set if the host limits disk space. */
+  disk?: DiskPressure
   /** Set on a read replica. */
   upstream?: Upstream | undefined
   /** Set while read replicas subscribe to this voter. */
