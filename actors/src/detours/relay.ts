@@ -138,7 +138,7 @@ function onPass(state: RelayState, sender: NodeId, pass: Pass, now: Now, out: Ou
   const { from, to } = pass
   const receiver = nodeOf(to)
   if (receiver !== state.node) {
-    if (nodeOf(from) === sender && !state.away.has(receiver)) out.send(relayOn(receiver), pass)
+    if (nodeOf(from) === sender && !state.away.has(receiver)) out.send(relayOn(receiver), pass, pass.dedupKey)
   } else if (to === relayOn(state.node)) {
     onWord(state, nodeOf(from), sender, pass.message as RelayMessage, now, out)
   } else {

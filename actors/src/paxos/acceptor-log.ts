@@ -6,7 +6,7 @@
  * acceptor that accepted a slot at the leader's own ballot knows the rest (rule PX9). So a value crosses each link once
  * and is stored once.
  */
-import { type Address, assert, nodeOf, type Outbox } from '@synod/runtime/protocol'
+import { type Address, assert, linkTimeoutMs, nodeOf, type Outbox } from '@synod/runtime/protocol'
 import { replayChunk } from '../replicated/log-storage.ts'
 import {
   type AcceptorState,
@@ -115,10 +115,16 @@ export function lookFor(state: AcceptorState, slot: number, out: Outbox, node = 
 export function onCatchUpTimer(state: AcceptorState, out: Outbox): void {
   const { catchUp, place } = state
   if (catchUp === undefined) return
-  out.setTimer('catchUp', catchUp.tries === 0 ? place.tuning.retryMs / 4 : place.tuning.retryMs)
+  const intervalMs = catchUp.tries === 0 ? place.tuning.retryMs / 4 : place.tuning.retryMs
+  out.setTimer('catchUp', intervalMs)
   if (state.vouched > catchUp.vouched) {
     // Slots arrive without fetching: the missing messages were only late.
     state.catchUp = { ...catchUp, vouched: state.vouched }
+    return
+  }
+  const { pending } = catchUp
+  if (pending !== undefined && pending.waitedMs < linkTimeoutMs(out, pending.node)) {
+    state.catchUp = { ...catchUp, pending: { ...pending, waitedMs: pending.waitedMs + intervalMs } }
     return
   }
   // Every second time ask another member, each in turn, because the sender of the last piece may have no more.
@@ -132,6 +138,12 @@ export function onCatchUpTimer(state: AcceptorState, out: Outbox): void {
 function fetchFrom(state: AcceptorState, target: Address, out: Outbox): void {
   const message: AcceptorMessage = { type: 'fetch', from: state.vouched + 1 }
   out.send(target, message)
+  if (state.catchUp !== undefined)
+    state.catchUp = { ...state.catchUp, pending: { node: nodeOf(target), waitedMs: 0 } }
+}
+
+function endPending(state: AcceptorState, from: Address): void {
+  if (state.catchUp?.pending?.node === nodeOf(from)) state.catchUp = { ...state.catchUp, pending: undefined }
 }
 
 /** Sends only slots that this acceptor vouches for: chosen values, whatever else it may have accepted. */
@@ -146,11 +158,16 @@ export function onFetch(state: AcceptorState, from: Address, message: Of<'fetch'
   const { pvalues, next } = pvaluesBetween(state, message.from, vouched, out)
   if (next === undefined) releaseLease(state, nodeOf(from), out)
   else renewLease(state, nodeOf(from), message.from, out)
-  out.send(from, { type: 'fetched', from: message.from, pvalues, vouched } satisfies AcceptorMessage)
+  out.send(
+    from,
+    { type: 'fetched', from: message.from, pvalues, vouched } satisfies AcceptorMessage,
+    message.from,
+  )
 }
 
 export function onFetched(state: AcceptorState, from: Address, message: Of<'fetched'>, out: Outbox): void {
   const before = state.vouched
+  if (message.from > before) endPending(state, from)
   for (const pvalue of message.pvalues) {
     if (pvalue.slot === state.vouched + 1) learnChosen(state, pvalue, out)
   }
@@ -188,6 +205,7 @@ const maxSourceTries = 10
 
 export function onCompacted(state: AcceptorState, from: Address, base: number, out: Outbox): void {
   if (base <= state.vouched) return
+  endPending(state, from)
   const { catchUp } = state
   if (catchUp?.hasSource && catchUp.node !== nodeOf(from) && catchUp.tries < maxSourceTries) return
   toReplica(state, { type: 'log.needSnapshot', node: nodeOf(from), slot: base }, out)

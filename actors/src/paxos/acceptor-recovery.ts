@@ -5,6 +5,7 @@
  */
 import { type Address, nodeOf, type Outbox } from '@synod/runtime/protocol'
 import { lifeOf, mergeLives } from '../replicated/lives.ts'
+import { lookFor } from './acceptor-log.ts'
 import {
   type AcceptorState,
   dropTo,
@@ -19,6 +20,9 @@ import { compareBallots, maxBallot, noBallot } from './ballot.ts'
 import type { AcceptorMessage } from './messages.ts'
 
 type Of<Type extends AcceptorMessage['type']> = Extract<AcceptorMessage, { type: Type }>
+
+/** [PX41] Every other member responds, so the chosen part of a longer log would arrive several times. */
+const maxInlineBytes = 32 << 10
 
 /**
  * The number of answers needed. Every majority that this acceptor was ever part of must have another member among them.
@@ -62,7 +66,8 @@ export function onRecover(state: AcceptorState, from: Address, message: Of<'reco
     out.save('lives', lives)
   }
   // [PX41]
-  const base = Math.max(state.base, Math.min(state.eviction.slot, state.pendingTrim ?? 0))
+  const isLong = state.logBytes > maxInlineBytes || state.eviction.slot > state.base
+  const base = isLong ? state.vouched : state.base
   const { pvalues, next } = pvaluesBetween(state, Math.max(message.from, base + 1), state.top, out)
   const answer: AcceptorMessage = {
     type: 'recovery',
@@ -71,10 +76,11 @@ export function onRecover(state: AcceptorState, from: Address, message: Of<'reco
     ...(next === undefined ? {} : { next }),
     promise: state.promise,
     base,
+    ...(isLong && { logBase: state.base }),
     pvalues,
     lives: state.lives,
   }
-  out.send(from, answer)
+  out.send(from, answer, `${message.nonce} ${message.from}`)
 }
 
 export function onRecovery(state: AcceptorState, from: Address, message: Of<'recovery'>, out: Outbox): void {
@@ -86,6 +92,7 @@ export function onRecovery(state: AcceptorState, from: Address, message: Of<'rec
   recovery.answers.set(nodeOf(from), {
     next: message.next,
     base: Math.max(before?.base ?? 0, message.base),
+    logBase: message.logBase ?? message.base,
     promise: maxBallot(before?.promise ?? noBallot, message.promise),
     lives: message.lives,
   })
@@ -111,8 +118,10 @@ function finishRecovery(state: AcceptorState, out: Outbox): void {
     if (answer.base > base) [base, node] = [answer.base, other]
   }
   if (base > state.vouched) {
-    // The union has no slots up to `base`, so the replica needs a snapshot of them first.
-    toReplica(state, { type: 'log.needSnapshot', node, slot: base }, out)
+    // The union has no slots up to `base`, so they must first be fetched, or arrive as a snapshot.
+    const source = complete.find(([, answer]) => answer.base === base && answer.logBase < base)
+    if (source !== undefined) lookFor(state, base, out, source[0])
+    else toReplica(state, { type: 'log.needSnapshot', node, slot: base }, out)
     return
   }
   // Include incomplete answers, because the values reported so far are in the union.

@@ -70,6 +70,8 @@ export interface CatchUp {
   readonly vouched: number
   /** The catch-up has made progress, so `node` is expected to retain the missing slots (rule PX35). */
   readonly hasSource?: true
+  /** The member whose response is pending, and for how long (rule PX50). */
+  readonly pending?: { readonly node: NodeId; readonly waitedMs: number } | undefined
 }
 
 /** A running recovery under the amnesia rule: the answers of the others to this nonce. */
@@ -82,6 +84,8 @@ export interface PromiseProgress {
   /** The slot to continue with; undefined when the answer is complete. */
   next: number | undefined
   base: number
+  /** The slots after this one can be fetched, although the response omits them (rule PX41). */
+  logBase: number
   promise: Ballot
   lives: Lives
 }

@@ -2,7 +2,15 @@
  * The acceptor's votes: phase 1b and phase 2b (Paxos Made Simple §2.2, PMMC Fig. 4), the answers that confirm a leader,
  * and the pre-vote.
  */
-import { type Address, assert, type NodeId, type Now, nodeOf, type Outbox } from '@synod/runtime/protocol'
+import {
+  type Address,
+  assert,
+  linkTimeoutMs,
+  type NodeId,
+  type Now,
+  nodeOf,
+  type Outbox,
+} from '@synod/runtime/protocol'
 import { claimChosen, handOverHeld, holdBack, vouch } from './acceptor-log.ts'
 import {
   type AcceptorState,
@@ -14,13 +22,13 @@ import {
   toProposer,
   voteOf,
 } from './acceptor-state.ts'
-import { type Ballot, compareBallots } from './ballot.ts'
+import { type Ballot, compareBallots, printBallot } from './ballot.ts'
 import type { AcceptorMessage, ProposerMessage } from './messages.ts'
 
 type Of<Type extends AcceptorMessage['type']> = Extract<AcceptorMessage, { type: Type }>
 
-function send(to: Address, message: ProposerMessage, out: Outbox): void {
-  out.send(to, message)
+function send(to: Address, message: ProposerMessage, out: Outbox, dedupKey?: string): void {
+  out.send(to, message, dedupKey)
 }
 
 /** Refuses a ballot below the promise, and tells the sender. Otherwise the sender leads, or is about to. */
@@ -56,6 +64,7 @@ export function onPrepare(
       ...voteOf(state),
     },
     out,
+    `${printBallot(message.ballot)} ${message.from}`,
   )
 }
 
@@ -138,7 +147,9 @@ export function onPreVote(
   const { electionMinMs, candidateLagSlots } = state.place.tuning
   const { campaign, vouched = state.vouched } = message
   const behind = vouched < Math.max(state.base, state.vouched - candidateLagSlots)
-  const leaderIsHeard = now.monotonicMs - state.heardAt < electionMinMs
+  // [PX51] The leader's heartbeats may be queued behind data.
+  const leaderIsHeard =
+    now.monotonicMs - state.heardAt < Math.max(electionMinMs, linkTimeoutMs(out, state.leader))
   const granted = !behind && !leaderIsHeard
   send(from, { type: 'preVoted', campaign, granted, behind, vouched: state.vouched }, out)
 }

@@ -79,7 +79,14 @@ export function fillWindow(state: ProposerState, phase: Leading, now: Now, out: 
 
 function newCommander(value: Uint8Array, tick: number): Commander {
   const resendTicks = firstResendTicks
-  return { value, votes: new Map(), isChosen: false, resendTick: tick + resendTicks, resendTicks }
+  return {
+    value,
+    votes: new Map(),
+    isChosen: false,
+    sentTick: tick,
+    resendTick: tick + resendTicks,
+    resendTicks,
+  }
 }
 
 function nextBatch(state: ProposerState, phase: Leading, now: Now, out: Outbox): Uint8Array | undefined {

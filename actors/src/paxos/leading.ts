@@ -2,7 +2,7 @@
  * The work of the leader (PMMC Fig. 6): takes over, sends heartbeats, and repeats unanswered messages. It steps down
  * when no majority answers, and hands over to the preferred member, or to the one that somebody asked for.
  */
-import { ChurnMap, type NodeId, type Now, type Outbox } from '@synod/runtime/protocol'
+import { ChurnMap, linkTimeoutMs, type NodeId, type Now, type Outbox } from '@synod/runtime/protocol'
 import { type Ballot, printBallot } from './ballot.ts'
 import { fillWindow } from './commander.ts'
 import { stepDown } from './following.ts'
@@ -78,7 +78,7 @@ export function onLeaderTick(state: ProposerState, phase: Leading, now: Now, out
   phase.ticks++
   if (!hearsMajority(phase, state.place.majority)) phase.silentTicks++
   else phase.silentTicks = 0
-  if (phase.silentTicks > silenceTicks) {
+  if (phase.silentTicks > silenceTicks && !isMajorityDelayed(state, phase, out)) {
     const silentMs = phase.silentTicks * state.place.tuning.heartbeatMs
     stepDown(state, { why: 'no majority', silentMs }, out)
     return
@@ -95,6 +95,15 @@ function hearsMajority(phase: Leading, majority: number): boolean {
   let heard = 0
   for (const { tick } of phase.heard.values()) if (phase.ticks - tick <= 1) heard++
   return heard >= majority
+}
+
+/** [PX51] Whether busy links explain the silence of enough members. */
+function isMajorityDelayed({ place }: ProposerState, phase: Leading, out: Outbox): boolean {
+  const alive = place.members.filter(({ node }) => {
+    const silentTicks = phase.ticks - (phase.heard.get(node)?.tick ?? 0)
+    return silentTicks <= 1 || silentTicks * place.tuning.heartbeatMs < linkTimeoutMs(out, node)
+  })
+  return alive.length >= place.majority
 }
 
 export function beat(state: ProposerState, phase: Leading, out: Outbox): void {
@@ -118,9 +127,15 @@ function resend(state: ProposerState, phase: Leading, out: Outbox): void {
     if (commander.isChosen || phase.ticks < commander.resendTick) continue
     commander.resendTicks = Math.min(commander.resendTicks * 2, mostResendTicks)
     commander.resendTick = phase.ticks + commander.resendTicks
+    // [PX50] The slot was sent just before the end of its tick, at the latest.
+    const waitedMs = (phase.ticks - commander.sentTick - 1) * state.place.tuning.heartbeatMs
     for (const { node, acceptor } of state.place.members) {
-      if (commander.votes.has(node)) continue
-      out.send(acceptor, { type: 'accept', ballot, slot, value: commander.value, chosen })
+      if (commander.votes.has(node) || waitedMs < linkTimeoutMs(out, node)) continue
+      out.send(
+        acceptor,
+        { type: 'accept', ballot, slot, value: commander.value, chosen },
+        `${phase.term} ${slot}`,
+      )
     }
   }
 }

@@ -69,6 +69,8 @@ export type AcceptorMessage =
       readonly next?: number
       readonly promise: Ballot
       readonly base: number
+      /** Set if `base` includes chosen slots that the sender still has. Earlier releases take a snapshot instead. */
+      readonly logBase?: number
       readonly pvalues: readonly Pvalue[]
       readonly lives: Lives
     }

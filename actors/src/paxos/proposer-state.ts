@@ -139,6 +139,7 @@ export interface Commander {
   /** Member → the life in which it voted. */
   readonly votes: Map<NodeId, number>
   isChosen: boolean
+  readonly sentTick: number
   /** When to send the slot again, and how long to wait after that. */
   resendTick: number
   resendTicks: number

@@ -2,7 +2,7 @@
  * Log compaction (PX10), and the leases that delay it while another member catches up (PX34). Leases affect only
  * progress, never safety, so they are volatile.
  */
-import type { NodeId, Outbox } from '@synod/runtime/protocol'
+import { linkTimeoutMs, type NodeId, type Outbox } from '@synod/runtime/protocol'
 import { compactionPoint } from '../replicated/log-storage.ts'
 import { type AcceptorState, dropTo, toReplica } from './acceptor-state.ts'
 
@@ -11,7 +11,7 @@ const leaseTimer = (node: NodeId): string => `lease/${node}`
 /** Retains the log from slot `from` on, or as much of that as is left. */
 export function renewLease(state: AcceptorState, node: NodeId, from: number, out: Outbox): void {
   state.leases.set(node, from)
-  out.setTimer(leaseTimer(node), state.place.tuning.leaseMs)
+  out.setTimer(leaseTimer(node), state.place.tuning.leaseMs + linkTimeoutMs(out, node))
 }
 
 export function releaseLease(state: AcceptorState, node: NodeId, out: Outbox): void {

@@ -3,7 +3,14 @@
  * takes over their accepted values. Differences from PMMC: reports come in pieces, start above the slots that we know
  * to be chosen, and say how far the promiser has compacted its log.
  */
-import { type Address, type NodeId, type Now, nodeOf, type Outbox } from '@synod/runtime/protocol'
+import {
+  type Address,
+  linkTimeoutMs,
+  type NodeId,
+  type Now,
+  nodeOf,
+  type Outbox,
+} from '@synod/runtime/protocol'
 import { lifeOf } from '../replicated/lives.ts'
 import { encodeBatch, rulesFor } from '../replicated/machine-host.ts'
 import { compareBallots, maxBallot, type Pvalue, sameBallot } from './ballot.ts'
@@ -16,7 +23,7 @@ import { toAcceptors, toOwnAcceptor } from './proposer-state.ts'
 
 type Of<Type extends ProposerMessage['type']> = Extract<ProposerMessage, { type: Type }>
 
-/** After this many ticks, a scout starts again with a pre-vote. */
+/** After this many ticks without progress, a scout starts again with a pre-vote. */
 const scoutTicks = 10
 /** The ticks that a catch-up may take, if nobody else takes the lead. */
 const catchUpTicks = 100
@@ -36,7 +43,10 @@ export function startScout(state: ProposerState, from: number, out: Outbox): voi
 
 export function onScoutTick(state: ProposerState, phase: Scouting, out: Outbox): void {
   phase.ticks++
-  if (phase.ticks > scoutTicks) {
+  const { others, tuning } = state.place
+  // [PX51] A promise may still be in transit.
+  const isDelayed = others.some(({ node }) => phase.ticks * tuning.heartbeatMs < linkTimeoutMs(out, node))
+  if (phase.ticks > scoutTicks && !isDelayed) {
     stepDown(state, { why: 'no majority promised' }, out)
     return
   }
@@ -66,6 +76,7 @@ export function onPromise(
   phase.promises.set(node, { next: message.next, base: Math.max(before?.base ?? 0, message.base), life })
   for (const pvalue of message.pvalues) keepHigher(phase.pvalues, pvalue)
   if (message.next !== undefined) {
+    phase.ticks = 0
     out.send(from, { type: 'prepare', ballot: phase.ballot, from: message.next })
     return
   }

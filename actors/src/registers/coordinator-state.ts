@@ -87,6 +87,7 @@ export interface Round {
   readonly work: RoundWork
   readonly answers: Map<NodeId, ReplicaAnswer>
   sends: number
+  sentAt: number
   retryAt: number
 }
 

@@ -31,7 +31,7 @@ import type { ReplicaAnswer } from './messages.ts'
 import { coordinatorType, membersOf } from './quorum.ts'
 import { beginRead, onFound, onReadDeadline, onWrittenBack } from './reads.ts'
 import { notAlone, refusalOf } from './refusals.ts'
-import { closeRound, completedBy, isWanted, openRound, sendRound } from './rounds.ts'
+import { closeRound, completedBy, isInTransit, isWanted, openRound, sendRound } from './rounds.ts'
 import { beginScan, onRangeFound, onScanDeadline } from './scans.ts'
 import { beginWrites, onCounted, onWriteDeadline, onWritten, transacted } from './writes.ts'
 
@@ -257,7 +257,7 @@ function onTick(context: CoordinatorContext): void {
   state.isTicking = false
   for (const ask of state.asks.values()) if (ask.deadlineAt <= nowMs) onDeadline(context, ask)
   for (const round of state.rounds.values()) {
-    if (round.retryAt > nowMs) continue
+    if (round.retryAt > nowMs || (isWanted(state, round) && isInTransit(context, round))) continue
     if (!isWanted(state, round)) {
       giveUp(round)
       closeRound(state, round)

@@ -2,7 +2,7 @@
  * Replicas compare themselves in passes, so that each gets what it missed (RG6). A pass asks another member for its
  * digests, and then for the entries in leaves that differ. Only the asker changes.
  */
-import { type Address, type NodeId, nodeOf, type Outbox } from '@synod/runtime/protocol'
+import { type Address, linkTimeoutMs, type NodeId, nodeOf, type Outbox } from '@synod/runtime/protocol'
 import { mergeLives } from '../replicated/lives.ts'
 import { limits, sizeOfEntry } from '../transactions/limits.ts'
 import { differing, digestsOf, leavesOfGroup } from './digest.ts'
@@ -17,12 +17,16 @@ type Of<Type extends Exchange['type']> = Extract<Exchange, { type: Type }>
 const exchangeLimits = { groups: 16, leaves: 32, sends: 4 }
 /** A replica that has lost its memory asks again this often. */
 const recoverMs = 100
+/** While a pass that has received this much continues, the others wait. They would receive the same entries. */
+const exclusiveBytes = 16 << 10
 
 /** Asks again where an answer is missing, and begins the next passes. */
 export function exchange(state: ReplicaState, nowMs: number, out: Outbox): void {
   for (const [node, pass] of state.passes) {
+    // [MS50]
+    if (pass.sends > 0 && nowMs - pass.sentAt < linkTimeoutMs(out, node)) continue
     if (pass.sends >= exchangeLimits.sends) state.passes.delete(node)
-    else ask(state, node, pass, out)
+    else ask(state, node, pass, nowMs, out)
   }
   beginPasses(state, nowMs, out)
   out.setTimer(
@@ -35,24 +39,43 @@ export function exchange(state: ReplicaState, nowMs: number, out: Outbox): void 
 export function beginPasses(state: ReplicaState, nowMs: number, out: Outbox, only?: NodeId): void {
   for (const { node } of state.others) {
     if (state.passes.has(node) || (only !== undefined && node !== only)) continue
-    const pass: Pass = { beganAt: nowMs, tag: 0, sends: 0, asking: {}, groups: [], leaves: [] }
+    const pass: Pass = {
+      beganAt: nowMs,
+      tag: 0,
+      sends: 0,
+      sentAt: nowMs,
+      bytes: 0,
+      asking: {},
+      groups: [],
+      leaves: [],
+    }
     state.passes.set(node, pass)
-    askNext(state, node, pass, {}, out)
+    askNext(state, node, pass, {}, nowMs, out)
   }
 }
 
-function askNext(state: ReplicaState, node: NodeId, pass: Pass, asking: Pass['asking'], out: Outbox): void {
+function askNext(
+  state: ReplicaState,
+  node: NodeId,
+  pass: Pass,
+  asking: Pass['asking'],
+  nowMs: number,
+  out: Outbox,
+): void {
   pass.asking = asking
   pass.tag = state.nextTag++
   pass.sends = 0
-  ask(state, node, pass, out)
+  ask(state, node, pass, nowMs, out)
 }
 
-function ask(state: ReplicaState, node: NodeId, pass: Pass, out: Outbox): void {
+function ask(state: ReplicaState, node: NodeId, pass: Pass, nowMs: number, out: Outbox): void {
   const { tag, asking } = pass
   const to = state.others.find(other => other.node === node)
   if (to === undefined) return
+  const isExclusive = (other: Pass): boolean => other.sends === 1 && other.bytes >= exclusiveBytes
+  if (pass.sends === 0 && asking.leaves !== undefined && [...state.passes.values()].some(isExclusive)) return
   pass.sends += 1
+  pass.sentAt = nowMs
   const { life, forgotten } = state
   const question: Exchange =
     asking.leaves === undefined
@@ -128,7 +151,7 @@ export function sendEntries(state: ReplicaState, from: Address, question: Of<'pu
     bytes += sizeOfEntry({ key, value: entry[1] })
   }
   const answer: Exchange = { type: 'pulled', tag, entries, more: bytes >= limits.pageBytes }
-  out.send(from, answer)
+  out.send(from, answer, tag)
 }
 
 export function onPulled(
@@ -140,16 +163,19 @@ export function onPulled(
 ): void {
   const pass = state.passes.get(node)
   if (pass === undefined || answer.tag !== pass.tag) return
-  for (const entry of answer.entries) keep(state, entry, out)
+  for (const entry of answer.entries) {
+    keep(state, entry, out)
+    pass.bytes += sizeOfEntry({ key: entry[0], value: entry[1] })
+  }
   if (answer.more) pass.leaves.push(...(pass.asking.leaves ?? []))
   goOn(state, node, pass, nowMs, out)
 }
 
 function goOn(state: ReplicaState, node: NodeId, pass: Pass, nowMs: number, out: Outbox): void {
   if (pass.leaves.length > 0) {
-    askNext(state, node, pass, { leaves: pass.leaves.splice(0, exchangeLimits.leaves) }, out)
+    askNext(state, node, pass, { leaves: pass.leaves.splice(0, exchangeLimits.leaves) }, nowMs, out)
   } else if (pass.groups.length > 0) {
-    askNext(state, node, pass, { groups: pass.groups.splice(0, exchangeLimits.groups) }, out)
+    askNext(state, node, pass, { groups: pass.groups.splice(0, exchangeLimits.groups) }, nowMs, out)
   } else endPass(state, node, pass, nowMs, out)
 }
 

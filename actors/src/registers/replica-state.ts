@@ -32,6 +32,9 @@ export interface Pass {
   asking: { readonly groups?: readonly number[]; readonly leaves?: readonly number[] }
   tag: number
   sends: number
+  sentAt: number
+  /** The size of the entries that have arrived. */
+  bytes: number
   /** Groups and leaves that differ, and are still to be asked for. */
   readonly groups: number[]
   readonly leaves: number[]

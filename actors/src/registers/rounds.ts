@@ -1,5 +1,5 @@
 /** Rounds: a question to all replicas of a set, repeated until enough votes have answered (RG2). */
-import { type Address, nodeOf, unreachable } from '@synod/runtime/protocol'
+import { type Address, linkTimeoutMs, nodeOf, unreachable } from '@synod/runtime/protocol'
 import { mergeLives } from '../replicated/lives.ts'
 import type {
   CoordinatorContext,
@@ -16,7 +16,7 @@ const patience = { firstMs: 100, mostMs: 1_000 }
 export function openRound(context: CoordinatorContext, place: ReplicaSetQueue, work: RoundWork): void {
   const { state } = context
   const tag = state.nextNumber++
-  const round: Round = { tag, place, work, answers: new Map(), sends: 0, retryAt: 0 }
+  const round: Round = { tag, place, work, answers: new Map(), sends: 0, sentAt: 0, retryAt: 0 }
   state.rounds.set(tag, round)
   place.open += 1
   sendRound(context, round)
@@ -31,9 +31,15 @@ export function sendRound({ nowMs, out }: CoordinatorContext, round: Round): voi
   const question = questionOf(round)
   const waitMs = Math.min(patience.firstMs * 2 ** round.sends, patience.mostMs)
   round.sends += 1
+  round.sentAt = nowMs
   round.retryAt = nowMs + waitMs * (1 + out.random() / 2)
   for (const { node, replica } of round.place.members)
     if (!round.answers.has(node)) out.send(replica, question)
+}
+
+/** [MS50] Whether a busy link explains a missing response. */
+export function isInTransit({ nowMs, out }: CoordinatorContext, { place, answers, sentAt }: Round): boolean {
+  return place.members.some(({ node }) => !answers.has(node) && nowMs - sentAt < linkTimeoutMs(out, node))
 }
 
 function questionOf({ tag, work }: Round): Question {

@@ -2,7 +2,7 @@
  * A read replica: a learner without a log, which pulls applied values from the voters (SPEC.md, RR1 to RR7). It
  * subscribes to all of them, so that each can continue where another has stopped, and pulls from one.
  */
-import type { NodeId, Outbox } from '@synod/runtime/protocol'
+import { linkTimeoutMs, type NodeId, type Outbox } from '@synod/runtime/protocol'
 import { successionOf } from '../replicated/group.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import type { Of } from './messages.ts'
@@ -61,7 +61,11 @@ export function onPosition(
   if (leader === node) upstream.target ??= { applied, sentMs }
   advanceCurrent(upstream, host.applied)
   if (state.incoming !== undefined || state.pending !== undefined || applied < host.applied) return
+  // [MS50] The source's response may still be in transit.
+  const waitedMs = state.clock.now.monotonicMs - upstream.pulledMs
+  const isWaiting = node !== upstream.source && waitedMs < linkTimeoutMs(out, upstream.source)
   if (first > host.applied + 1) {
+    if (isWaiting) return
     upstream.gapSinceMs ??= state.clock.now.monotonicMs
     // Another voter may still have the missing slots.
     if (host.applied > 0 && sentMs - upstream.gapSinceMs < 2 * renewalMs(state)) return
@@ -71,7 +75,7 @@ export function onPosition(
   }
   const isAhead = applied > host.applied
   if (isAhead) upstream.gapSinceMs = undefined
-  const isStalled = isAhead && sentMs - upstream.advancedMs > renewalMs(state)
+  const isStalled = isAhead && !isWaiting && sentMs - upstream.advancedMs > renewalMs(state)
   // Links preserve order, so the response to a pull from before `sentMs` is no longer in flight.
   const shouldPull = node === upstream.source ? sentMs > upstream.pulledMs : leader === node || isStalled
   if (shouldPull) pull(state, upstream, node, out)

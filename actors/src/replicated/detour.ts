@@ -17,6 +17,8 @@ export interface Pass {
   readonly from: Address
   readonly to: Address
   readonly message: unknown
+  /** See `Outbox.send`. The sender cannot observe the second link. */
+  readonly dedupKey?: string
 }
 
 /** To the relay of an actor's own node, from one that began while the node ran. */
@@ -55,10 +57,21 @@ export function sendOver(
   out: Pick<Outbox, 'send'>,
   to: Address,
   message: unknown,
+  dedupKey?: string | number,
 ): void {
   const between = over.size === 0 ? undefined : over.get(nodeOf(to))
-  if (between === undefined) out.send(to, message)
-  else out.send(relayOn(between), { type: 'pass', from: self, to, message } satisfies Pass)
+  if (between === undefined) {
+    out.send(to, message, dedupKey)
+    return
+  }
+  const pass: Pass = {
+    type: 'pass',
+    from: self,
+    to,
+    message,
+    ...(dedupKey !== undefined && { dedupKey: `${self} ${to} ${dedupKey}` }),
+  }
+  out.send(relayOn(between), pass, pass.dedupKey)
 }
 
 /**

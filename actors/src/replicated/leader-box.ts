@@ -2,7 +2,14 @@
  * The outbox of a leader side, on top of the outbox of the actor that hosts it. Timers get their own name space.
  * Proposals and tokens are collected, and handed to the protocol once per event.
  */
-import type { Address, Json, Outbox, Request } from '@synod/runtime/protocol'
+import {
+  type Address,
+  type Json,
+  linkTimeoutMs,
+  type NodeId,
+  type Outbox,
+  type Request,
+} from '@synod/runtime/protocol'
 import { marked } from './cut-mark.ts'
 import { type Detours, sendOver } from './detour.ts'
 import { rulesFor } from './machine-host.ts'
@@ -48,10 +55,14 @@ export class LeaderBox implements LeaderOutbox<unknown> {
     this.tokens.push(token)
   }
 
-  send(to: Address, message: unknown): void {
+  linkTimeoutMs(node: NodeId): number {
+    return linkTimeoutMs(this.#out, this.#detours?.over.get(node) ?? node)
+  }
+
+  send(to: Address, message: unknown, dedupKey?: string | number): void {
     const sent = marked(message, this.#cut)
-    if (this.#detours === undefined) this.#out.send(to, sent)
-    else sendOver(this.#detours, this.#out, to, sent)
+    if (this.#detours === undefined) this.#out.send(to, sent, dedupKey)
+    else sendOver(this.#detours, this.#out, to, sent, dedupKey)
   }
 
   reply(request: Request, result: unknown): void {

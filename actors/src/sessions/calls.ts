@@ -2,7 +2,7 @@
  * A call is one message to the leader of one group. It is sent again until it is answered, wherever the leader is by
  * then. Repeating is harmless: reads change nothing, and transactions carry their id (SPEC.md, EX).
  */
-import type { NodeId } from '@synod/runtime/protocol'
+import { isLongerThan, linkTimeoutMs, type NodeId } from '@synod/runtime/protocol'
 import { noteAnswer, noteSilence, patienceMs, plainMs, usualMs } from '../answer-times.ts'
 import { lastingMark, marked } from '../replicated/cut-mark.ts'
 import { sendOver } from '../replicated/detour.ts'
@@ -18,6 +18,7 @@ import { type CallWork, type SessionCall, type SessionContext, type Trouble, tak
 const tickMs = 50
 const patience = { firstMs: 100, mostMs: 1_000 }
 const maxHops = 4
+const largeSubmitBytes = 16 << 10
 /** If less time than this is left, nothing is sent: the answer could not arrive in time. */
 const lastSendMs = 50
 /**
@@ -84,7 +85,8 @@ export function sendTo(context: SessionContext, call: SessionCall, to: NodeId | 
   call.retryAt = call.sentAt + plainMs(call.silent, patience) * call.jitter
   const { state, out } = context
   const message = marked(messageOf(context, call), lastingMark(state.cut, context.nowMs))
-  sendOver(state.detours, out, frontDoor(to, call.group), message)
+  const mayBeDuplicate = call.silent > 1 || state.detours.over.size > 0
+  sendOver(state.detours, out, frontDoor(to, call.group), message, mayBeDuplicate ? call.number : undefined)
 }
 
 /**
@@ -195,7 +197,7 @@ function isTooLate({ state, nowMs }: SessionContext, { deadlineAt, group, work }
 export function retryCalls(context: SessionContext): void {
   for (const call of context.state.calls.values()) {
     if (call.retryAt > context.nowMs || isTooLate(context, call)) continue
-    if (call.phase === 'sent' && isSlow(context, call)) continue
+    if (call.phase === 'sent' && (isInTransit(context, call) || isSlow(context, call))) continue
     call.hops = 0
     if (call.group in context.state.map.groups) sendTo(context, call, retryTarget(context, call))
     else {
@@ -205,6 +207,15 @@ export function retryCalls(context: SessionContext): void {
       fetchMap(context)
     }
   }
+}
+
+/** [EX40] Whether a busy link explains the missing response. */
+function isInTransit({ state, out, nowMs }: SessionContext, { target, sentAt, work }: SessionCall): boolean {
+  const timeoutMs = linkTimeoutMs(out, target && (state.detours.over.get(target) ?? target))
+  const waitedMs = nowMs - sentAt
+  if (waitedMs < timeoutMs) return true
+  // A transaction crosses further links: to the participants, and to the replicas of each group.
+  return waitedMs < 2 * timeoutMs && work.kind === 'submit' && isLongerThan(largeSubmitBytes, work.shares)
 }
 
 /** [EX17] Whether the call is with the leader, which may just be slow. Its answer times change while the call waits. */

@@ -1,5 +1,13 @@
 /** The state of the log actor, its rows, and the delivery of committed values to the replica. */
-import { assert, ChurnMap, type NodeId, type Outbox, type Rows, type Start } from '@synod/runtime/protocol'
+import {
+  assert,
+  ChurnMap,
+  linkTimeoutMs,
+  type NodeId,
+  type Outbox,
+  type Rows,
+  type Start,
+} from '@synod/runtime/protocol'
 import type { Abstention } from '../replicated/abstention.ts'
 import type { Lives } from '../replicated/lives.ts'
 import type { LogConfig } from '../replicated/log.ts'
@@ -50,6 +58,8 @@ export interface LogState extends Abstention {
   /** The time of the last message from a primary, and the tick at which this view times out. */
   heardMs: number
   timeoutTick: number
+  /** When the timeout was last reset, or entries last arrived. */
+  progressTick: number
   /** Views entered since the last message from a primary. */
   failedViews: number
   /** The reason for the view change, unless it is a timeout. */
@@ -75,6 +85,8 @@ export interface Transfer extends Pick<LogSummary, 'view' | 'lastNormal' | 'op'>
   readonly node: NodeId
   /** Ticks since the last progress or response. */
   idleTicks: number
+  /** Whether a request has no response yet. */
+  isPending?: boolean
 }
 
 type EntryRow = readonly [view: number, value: Uint8Array, commit: number]
@@ -109,6 +121,7 @@ export function loadLog(start: Start<LogConfig>, rows: Rows, out: Outbox): LogSt
     ticks: 0,
     heardMs: start.now.monotonicMs,
     timeoutTick: 0,
+    progressTick: 0,
     failedViews: 0,
     cause: undefined,
     suspicions: new Map(),
@@ -178,7 +191,8 @@ export function advanceBase(state: LogState, base: number, out: Outbox): void {
 export function compact(state: LogState, out: Outbox): void {
   const { entries, bytes, commit, leases, member } = state
   for (const [node, { tick }] of leases) {
-    if ((state.ticks - tick) * member.tuning.heartbeatMs > member.tuning.leaseMs) leases.delete(node)
+    if ((state.ticks - tick) * member.tuning.heartbeatMs > member.tuning.leaseMs + linkTimeoutMs(out, node))
+      leases.delete(node)
   }
   const limit = Math.min(state.flushed, state.delivered ?? commit)
   const firstLeased = Math.min(...Array.from(leases.values(), ({ from }) => from))

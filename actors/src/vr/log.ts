@@ -28,6 +28,7 @@ import {
 import {
   alignViews,
   enterView,
+  extendTimeout,
   nominate,
   onPrimaryStarted,
   onStartViewChange,
@@ -252,6 +253,7 @@ function onTick(state: LogState, out: Outbox): void {
   else if (state.lastNormal < view && view > initialView(member)) {
     sendDoViewChange(state, state.summaries === undefined ? [primaryOf(member, view)] : member.others, out)
   }
+  if (state.ticks >= state.timeoutTick) extendTimeout(state, out)
   if (state.ticks >= state.timeoutTick) suspect(state, out)
 }
 

@@ -68,9 +68,15 @@ export function dropStaleVotes(votes: Map<NodeId, Pick<Vote, 'life'>>, lives: Li
   for (const [node, { life }] of votes) if (life < (lives[node] ?? 0)) votes.delete(node)
 }
 
-export function toLog(member: Member, node: NodeId, message: LogMessage, out: Outbox): void {
+export function toLog(
+  member: Member,
+  node: NodeId,
+  message: LogMessage,
+  out: Outbox,
+  dedupKey?: string,
+): void {
   const actors = member.actors.get(node)
-  if (actors !== undefined) out.send(actors.log, message)
+  if (actors !== undefined) out.send(actors.log, message, dedupKey)
 }
 
 export function toPrimary(member: Member, node: NodeId, message: PrimaryMessage, out: Outbox): void {

@@ -5,6 +5,7 @@
 import {
   type ActorType,
   ChurnMap,
+  linkTimeoutMs,
   type NodeId,
   type Now,
   nodeOf,
@@ -323,7 +324,7 @@ function onTick(state: PrimaryState, leading: Leading, now: Now, out: Outbox): v
   const { member, view } = leading
   const { heartbeatMs, handOverMs } = member.tuning
   const { preferred } = member.config
-  if (++leading.ticks - reachedByQuorum(leading, 'tick') > maxSilentTicks) {
+  if (++leading.ticks - reachedByQuorum(leading, 'tick') > maxSilentTicks && !isQuorumDelayed(leading, out)) {
     stepDown(state, { why: 'no majority', silentMs: maxSilentTicks * heartbeatMs }, out)
     toLog(member, member.node, { type: 'resign', view }, out)
     return
@@ -337,6 +338,15 @@ function onTick(state: PrimaryState, leading: Leading, now: Now, out: Outbox): v
   fillWindow(leading, now, out)
   startRound(leading, 'commit', out)
   out.setTimer('tick', heartbeatMs)
+}
+
+/** [VR20] Whether busy links explain the silence of enough members. */
+function isQuorumDelayed({ member, progress, ticks }: Leading, out: Outbox): boolean {
+  const alive = member.config.members.filter(node => {
+    const silentTicks = ticks - (progress.get(node)?.tick ?? 0)
+    return silentTicks <= maxSilentTicks || silentTicks * member.tuning.heartbeatMs < linkTimeoutMs(out, node)
+  })
+  return alive.length >= member.quorum
 }
 
 function isCaughtUp({ progress, ticks, commitAtLastTick, member }: Leading, node: NodeId): boolean {

@@ -2,7 +2,7 @@
  * Selecting a log and copying it in chunks. One mechanism serves a new primary (VR Revisited §4.2), a recovering member
  * (§4.3) and a backup that is behind (§5.2).
  */
-import type { NodeId, Now, Outbox } from '@synod/runtime/protocol'
+import { linkTimeoutMs, type NodeId, type Now, type Outbox } from '@synod/runtime/protocol'
 import { type Lives, mergeLives } from '../replicated/lives.ts'
 import {
   advanceCommit,
@@ -74,11 +74,15 @@ function isMoreRecent(one: LogSummary, other: LogSummary): boolean {
 }
 
 export function requestState({ member, transfer, matched }: LogState, out: Outbox): void {
-  if (transfer !== undefined) toLog(member, transfer.node, { type: 'getState', from: matched + 1 }, out)
+  if (transfer === undefined) return
+  transfer.isPending = true
+  toLog(member, transfer.node, { type: 'getState', from: matched + 1 }, out)
 }
 
 export function retryTransfer(state: LogState, transfer: Transfer, out: Outbox): void {
-  transfer.idleTicks++
+  const waitedMs = transfer.idleTicks++ * state.member.tuning.heartbeatMs
+  // [VR20]
+  if (transfer.isPending && waitedMs < linkTimeoutMs(out, transfer.node)) return
   if (!state.votes && transfer.idleTicks > maxIdleTicks) state.transfer = undefined
   else if (transfer.idleTicks % 2 === 0) requestState(state, out)
 }
@@ -96,7 +100,8 @@ export function onGetState(state: LogState, node: NodeId, from: number, out: Out
   const entries = chunkOf(state, from, state.op, out)
   if (from + entries.length > state.op) state.leases.delete(node)
   else state.leases.set(node, { from, tick: state.ticks })
-  toLog(state.member, node, { type: 'newState', from, entries, ...summaryOf(state) }, out)
+  const dedupKey = `${state.view} ${state.lastNormal} ${from}`
+  toLog(state.member, node, { type: 'newState', from, entries, ...summaryOf(state) }, out, dedupKey)
 }
 
 export function onNewState(
@@ -110,6 +115,7 @@ export function onNewState(
   if (transfer?.node !== node || transfer.view !== message.view || transfer.lastNormal !== message.lastNormal)
     return
   if (message.base > matched) {
+    transfer.isPending = false
     transfer.idleTicks = 0
     toReplica(state.member, { type: 'log.needSnapshot', node, slot: message.base }, out)
     return
@@ -121,6 +127,8 @@ export function onNewState(
     if (op === state.commit + 1 && op <= message.commit) state.commit = op
   }
   if (state.matched === matched) return
+  state.progressTick = state.ticks
+  transfer.isPending = false
   transfer.idleTicks = 0
   advance(state, now, out)
   acknowledge(state, out)

@@ -1,5 +1,5 @@
 /** Failure detection, and leaving one view for the next (VR Revisited §4.2). */
-import type { NodeId, Now, Outbox } from '@synod/runtime/protocol'
+import { linkTimeoutMs, type NodeId, type Now, type Outbox } from '@synod/runtime/protocol'
 import { type LogState, saveView, summaryOf } from './log-state.ts'
 import { initialView, nextView, primaryOf, toLog, toPrimary } from './member.ts'
 import type { Cause } from './messages.ts'
@@ -13,6 +13,15 @@ export function resetTimeout(state: LogState): void {
   const { electionMinMs, heartbeatMs } = state.member.tuning
   const factor = Math.min(Math.max(1, state.failedViews), maxBackoff)
   state.timeoutTick = state.ticks + 1 + Math.ceil((factor * electionMinMs) / heartbeatMs)
+  state.progressTick = state.ticks
+}
+
+/** [VR20] Postpones the timeout by a tick while a busy link explains it. A new primary waits for the log that it copies. */
+export function extendTimeout(state: LogState, out: Outbox): void {
+  const { member, ticks } = state
+  const awaited = state.transfer?.node ?? primaryOf(member, state.view)
+  if ((ticks - state.progressTick) * member.tuning.heartbeatMs < linkTimeoutMs(out, awaited))
+    state.timeoutTick = ticks + 1
 }
 
 /** Tells the primary actor that it does not lead. It informs the replica. */

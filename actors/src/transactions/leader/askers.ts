@@ -2,11 +2,16 @@
 import type { Address, Request } from '@synod/runtime/protocol'
 import type { Submitted } from '../messages.ts'
 import type { Outcome, TxId } from '../operations.ts'
-import { mayLeave } from './large-answers.ts'
+import { admitResponse } from './large-answers.ts'
 import type { Asker, Running, Turn } from './state.ts'
 
-export function answer({ out }: Turn, to: Address | Request, message: unknown): void {
-  if (typeof to === 'string') out.send(to, message)
+export function answer(
+  { out }: Turn,
+  to: Address | Request,
+  message: unknown,
+  dedupKey?: string | number,
+): void {
+  if (typeof to === 'string') out.send(to, message, dedupKey)
   else out.reply(to, message)
 }
 
@@ -25,14 +30,16 @@ export function echo({ send, tag }: Echoed): { readonly send?: number; readonly 
 
 /** `closed`: with a definite answer that is not final, the last attempt that the log has closed. */
 export function submitted(turn: Turn, asker: Asker, id: TxId, outcome: Outcome, closed?: number): void {
+  const size = outcome.status === 'committed' ? admitResponse(turn, asker.to, outcome.results) : 'small'
   // The answer is recorded, so a caller that gets none can ask again.
-  if (outcome.status === 'committed' && !mayLeave(turn, asker.to, outcome.results)) return
+  if (size === 'rejected') return
   const { send } = asker
   const message: Submitted =
     send === undefined
       ? { type: 'submitted', id, outcome, ...echo(asker) }
       : { type: 'submitted', id, outcome, send }
-  answer(turn, asker.to, closed === undefined ? message : { ...message, closed })
+  const dedupKey = size === 'large' ? JSON.stringify([id, asker.tag]) : undefined
+  answer(turn, asker.to, closed === undefined ? message : { ...message, closed }, dedupKey)
 }
 
 export function askerOf(to: Address | Request, { send, tag }: Echoed): Asker {

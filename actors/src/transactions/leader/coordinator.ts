@@ -113,7 +113,7 @@ export function sendPrepares(turn: Turn, running: Running, only?: string): void 
       nonce: turn.state.nonce,
       share: { type: 'prepare', ...share },
     }
-    toLeader(turn, group, prepare)
+    toLeader(turn, group, prepare, phase.sends > 1 ? `${prepare.nonce} ${tx} ${attempt}` : undefined)
   }
 }
 

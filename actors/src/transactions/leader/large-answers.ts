@@ -15,19 +15,23 @@ export const outflow = {
   bytesPerMs: 64 << 10,
 } as const
 
-/** False if the answer would be too much at the moment. */
-export function mayLeave(turn: Turn, to: Address | Request, results: readonly OperationResult[]): boolean {
+/** `rejected`: the response would be too much at the moment. `large`: it needs a `dedupKey`. */
+export function admitResponse(
+  turn: Turn,
+  to: Address | Request,
+  results: readonly OperationResult[],
+): 'small' | 'large' | 'rejected' {
   const { state, seat } = turn
-  if ((typeof to === 'string' ? nodeOf(to) : to.node) === seat.node) return true
+  if ((typeof to === 'string' ? nodeOf(to) : to.node) === seat.node) return 'small'
   let bytes = 0
   for (const result of results) bytes += sizeOfResult(result)
-  if (bytes <= outflow.smallBytes) return true
+  if (bytes <= outflow.smallBytes) return 'small'
   const { outflow: left } = state
   left.bytes = Math.max(0, left.bytes - (state.nowMs - left.atMs) * outflow.bytesPerMs)
   left.atMs = state.nowMs
-  if (left.bytes >= outflow.burstBytes) return false
+  if (left.bytes >= outflow.burstBytes) return 'rejected'
   left.bytes += bytes
-  return true
+  return 'large'
 }
 
 export function resultsOf(read: KeysRead | KeysScanned): readonly OperationResult[] {

@@ -11,7 +11,7 @@ import { assignmentOf, table, txKey } from '../rows.ts'
 import { scanValues } from '../scan-values.ts'
 import { answer, askerOf, attach, refusedAs, submitted } from './askers.ts'
 import { type ClaimingRead, claimKeys, endClaim } from './claims.ts'
-import { mayLeave, resultsOf } from './large-answers.ts'
+import { admitResponse, resultsOf } from './large-answers.ts'
 import { epochTold, isMoving, owns } from './ownership.ts'
 import { type Asker, armTick, type PendingRead, type Running, type Turn, tuning } from './state.ts'
 
@@ -145,7 +145,8 @@ function answerRead(turn: Turn, token: number, { message, asker }: PendingRead):
 
 function answerFound(turn: Turn, asker: Address | Request, found: KeysRead | KeysScanned): void {
   const { group, node } = turn.seat
-  if (mayLeave(turn, asker, resultsOf(found))) answer(turn, asker, found)
+  const size = admitResponse(turn, asker, resultsOf(found))
+  if (size !== 'rejected') answer(turn, asker, found, size === 'large' ? found.tag : undefined)
   else {
     const detail = `other nodes are reading too many large values from ${group}: read fewer at once, or send the request to its leader, ${node}`
     answer(turn, asker, { type: 'overloaded', group, tag: found.tag, detail })

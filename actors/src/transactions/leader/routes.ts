@@ -22,9 +22,9 @@ export function hasEnded({ seat }: Turn, group: string): boolean {
   return groups !== undefined && !(group in groups)
 }
 
-export function toLeader(turn: Turn, group: string, message: unknown): void {
+export function toLeader(turn: Turn, group: string, message: unknown, dedupKey?: string): void {
   const node = leaderOf(turn, group)
-  if (node !== undefined) turn.out.send(frontDoor(node, group), message)
+  if (node !== undefined) turn.out.send(frontDoor(node, group), message, dedupKey)
 }
 
 /** A group answered, so its leader is on the node that the answer came from. */

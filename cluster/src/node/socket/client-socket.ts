@@ -63,6 +63,7 @@ export class ClientSocket {
   readonly unread = new Flow()
   readonly arriving = new Flow()
   #framesRead = 0
+  #bytesReadAtLook = 0
   /** How many of the connection's bytes belonged to whole frames. */
   #bytesRead = 0
   #waiting = 0
@@ -109,6 +110,10 @@ export class ClientSocket {
 
   /** Called every second. */
   look(): void {
+    // The client's pings are queued behind the frame that is arriving, and it would take silence for a failure.
+    const { bytesRead } = this.#connection
+    if (bytesRead > Math.max(this.#bytesRead, this.#bytesReadAtLook)) this.#socket.pong()
+    this.#bytesReadAtLook = bytesRead
     this.unread.look(this.#socket.bufferedAmount, this.#frames.left)
     this.arriving.look(this.#connection.bytesRead - this.#bytesRead, this.#framesRead)
     this.#frames.sendLarge()
