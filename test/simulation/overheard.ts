@@ -1,6 +1,13 @@
 /** Passes an outbox on, and keeps the sent messages of some types during one event. */
 import { newestLevel } from '@synod/runtime/host'
-import { type Address, type Outbox, type StateEffect, writeState } from '@synod/runtime/protocol'
+import {
+  type Address,
+  linkTimeoutMs,
+  type NodeId,
+  type Outbox,
+  type StateEffect,
+  writeState,
+} from '@synod/runtime/protocol'
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -23,10 +30,11 @@ export class Overheard implements Outbox {
     return this.#real.level ?? newestLevel
   }
 
-  send(to: Address, message: unknown): void {
+  send(to: Address, message: unknown, dedupKey?: string | number): void {
     if (this.#types.includes((message as Fields).type)) this.messages.push(message as Fields)
-    this.#real.send(to, message)
+    this.#real.send(to, message, dedupKey)
   }
+  linkTimeoutMs = (node: NodeId): number => linkTimeoutMs(this.#real, node)
   reply: Outbox['reply'] = (request, result) => this.#real.reply(request, result)
   save: Outbox['save'] = (key, value) => this.#real.save(key, value)
   erase: Outbox['erase'] = key => this.#real.erase(key)

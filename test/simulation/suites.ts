@@ -12,6 +12,7 @@ import { moves } from './suites/moves.ts'
 import { readReplicas } from './suites/read-replicas.ts'
 import { registers } from './suites/registers.ts'
 import { shop } from './suites/shop.ts'
+import { slowLinks } from './suites/slow-links.ts'
 import { transactions } from './suites/transactions.ts'
 import { twoLogs } from './suites/two-logs.ts'
 
@@ -30,6 +31,7 @@ export const suites: readonly Suite[] = [
   cuts,
   shop,
   registers,
+  slowLinks,
 ]
 
 export function suiteNamed(name: string): Suite | undefined {

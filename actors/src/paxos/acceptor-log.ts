@@ -7,10 +7,10 @@
  * and is stored once.
  */
 import { type Address, assert, linkTimeoutMs, nodeOf, type Outbox } from '@synod/runtime/protocol'
+import { pausesFetching, recordFetched } from '../replicated/log-backpressure.ts'
 import { replayChunk } from '../replicated/log-storage.ts'
 import {
   type AcceptorState,
-  acceptedValue,
   dropTo,
   pvaluesBetween,
   raisePromise,
@@ -122,6 +122,7 @@ export function onCatchUpTimer(state: AcceptorState, out: Outbox): void {
     state.catchUp = { ...catchUp, vouched: state.vouched }
     return
   }
+  if (pausesFetching(state, intervalMs)) return
   const { pending } = catchUp
   if (pending !== undefined && pending.waitedMs < linkTimeoutMs(out, pending.node)) {
     state.catchUp = { ...catchUp, pending: { ...pending, waitedMs: pending.waitedMs + intervalMs } }
@@ -172,11 +173,12 @@ export function onFetched(state: AcceptorState, from: Address, message: Of<'fetc
     if (pvalue.slot === state.vouched + 1) learnChosen(state, pvalue, out)
   }
   if (state.vouched === before) return
+  recordFetched(state, state.vouched, message.pvalues)
   vouch(state, out)
   vouchedMore(state, out)
   if (state.catchUp === undefined) return
   state.catchUp = { ...state.catchUp, node: nodeOf(from), tries: 0, vouched: state.vouched, hasSource: true }
-  if (state.vouched < message.vouched) {
+  if (state.vouched < message.vouched && !pausesFetching(state)) {
     fetchFrom(state, from, out)
     out.setTimer('catchUp', state.place.tuning.retryMs)
   }
@@ -190,10 +192,7 @@ function learnChosen(state: AcceptorState, { slot, ballot, value }: Pvalue, out:
   const before = state.log.get(slot)
   state.vouched = slot
   if (before !== undefined && compareBallots(before.ballot, ballot) >= 0) {
-    assert(
-      sameBytes(acceptedValue(before, slot, out), value),
-      'PX6: above a chosen ballot only the chosen value is accepted',
-    )
+    assert(sameBytes(before.value, value), 'PX6: above a chosen ballot only the chosen value is accepted')
     return
   }
   raisePromise(state, ballot, out)

@@ -6,7 +6,8 @@ import { assert, ChurnMap, type NodeId, type Outbox, type Rows, type Start } fro
 import type { Abstention } from '../replicated/abstention.ts'
 import type { Lives } from '../replicated/lives.ts'
 import type { FromLog } from '../replicated/log.ts'
-import { type Evictable, type Eviction, evict, loadValue, removeEntry } from '../replicated/log-eviction.ts'
+import type { Backpressure } from '../replicated/log-backpressure.ts'
+import { type Eviction, evict, evictedRow, removeEntries, residentLimit } from '../replicated/log-eviction.ts'
 import { eraseLog, hasEnded } from '../replicated/log-life.ts'
 import { allSlots, slotKey, slotOf, storedRows, withoutFrame } from '../replicated/log-storage.ts'
 import { type Ballot, compareBallots, noBallot, type Pvalue } from './ballot.ts'
@@ -18,13 +19,13 @@ export interface Entry {
   readonly value: Uint8Array
 }
 
-export interface AcceptorState extends Abstention {
+export interface AcceptorState extends Abstention, Backpressure {
   readonly place: PaxosMembership
 
   // Durable.
   promise: Ballot
-  /** Accepted values, by slot, above `base`. */
-  readonly log: Map<number, Evictable<Entry>>
+  /** Accepted values, by slot, above `base`, except the evicted ones. */
+  readonly log: Map<number, Entry>
   /** Slots up to here are chosen, applied and flushed by the replica beside us, and erased. */
   base: number
   /** The latest lives of members that lost their memory and recovered with our help (rule PX22). */
@@ -143,18 +144,23 @@ function readSlot(state: AcceptorState, key: string, row: unknown): void {
 
 function evictValues(
   { log, eviction, logBytes, base, vouched, place }: AcceptorState,
-  isDurable: (slot: number, entry: Evictable<Entry>) => boolean,
+  isDurable: (slot: number, entry: Entry) => boolean,
 ): void {
   evict(
     { entries: log, eviction, bytes: logBytes, base, chosen: vouched },
-    place.tuning.maxResidentBytes,
+    residentLimit({ eviction, base }, place.tuning),
     isDurable,
   )
 }
 
 /** [PX40] */
-export function acceptedValue(entry: Evictable<Entry>, slot: number, out: Outbox): Uint8Array {
-  return loadValue(entry, slot, 2, out)
+export function entryAt(state: AcceptorState, slot: number, out: Outbox): Entry | undefined {
+  const row = evictedRow<SlotRow>(state, slot, out)
+  return row === undefined ? state.log.get(slot) : { ballot: { round: row[0], by: row[1] }, value: row[2] }
+}
+
+export function bytesAt(state: AcceptorState, slot: number, out: Outbox): number {
+  return entryAt(state, slot, out)?.value.length ?? 0
 }
 
 /** What a log has stored, for somebody who reads it at rest. */
@@ -187,10 +193,11 @@ export function store(state: AcceptorState, slot: number, entry: Entry, out: Out
 export function dropTo(state: AcceptorState, base: number, out: Outbox): void {
   assert(base <= state.vouched, 'only chosen slots are compacted')
   const before = state.base
-  if (base > before && state.log.size > 0) {
-    for (let slot = before + 1; slot <= Math.min(base, state.top); slot++) {
-      state.logBytes -= removeEntry(state.log, state.eviction, slot)
-    }
+  if (base > before && state.top > before) {
+    const log = { entries: state.log, eviction: state.eviction }
+    state.logBytes -= removeEntries(log, before + 1, Math.min(base, state.top), slot =>
+      bytesAt(state, slot, out),
+    )
     out.erase({ from: slotKey(before + 1), to: slotKey(base + 1) })
   }
   state.base = Math.max(before, base)
@@ -216,12 +223,12 @@ export function pvaluesBetween(
   const pvalues: Pvalue[] = []
   let bytes = 0
   for (let slot = Math.max(from, state.base + 1); slot <= Math.min(to, state.top); slot++) {
-    const entry = state.log.get(slot)
+    const entry = entryAt(state, slot, out)
     if (entry === undefined) continue
     if (pvalues.length === chunkSlots || (pvalues.length > 0 && bytes + entry.value.length > chunkBytes)) {
       return { pvalues, next: slot }
     }
-    pvalues.push({ slot, ballot: entry.ballot, value: acceptedValue(entry, slot, out) })
+    pvalues.push({ slot, ballot: entry.ballot, value: entry.value })
     bytes += entry.value.length
   }
   return { pvalues }

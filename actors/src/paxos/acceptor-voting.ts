@@ -14,7 +14,7 @@ import {
 import { claimChosen, handOverHeld, holdBack, vouch } from './acceptor-log.ts'
 import {
   type AcceptorState,
-  acceptedValue,
+  entryAt,
   pvaluesBetween,
   raisePromise,
   sameBytes,
@@ -98,9 +98,8 @@ export function onAccept(
 
 /** Every later ballot proposes the chosen value, so nothing has to be written again. */
 function assertChosen(state: AcceptorState, slot: number, value: Uint8Array, out: Outbox): void {
-  const chosen = state.log.get(slot)
-  if (chosen !== undefined)
-    assert(sameBytes(acceptedValue(chosen, slot, out), value), 'PX6: a chosen value is never replaced')
+  const chosen = entryAt(state, slot, out)
+  if (chosen !== undefined) assert(sameBytes(chosen.value, value), 'PX6: a chosen value is never replaced')
 }
 
 export function onHeartbeat(

@@ -4,6 +4,7 @@
  */
 import { type ActorType, assert, type Event, type Outbox, unreachable } from '@synod/runtime/protocol'
 import { abstain, abstainsFrom } from '../replicated/abstention.ts'
+import { recordFlushed } from '../replicated/log-backpressure.ts'
 import {
   claimChosen,
   handOverHeld,
@@ -66,7 +67,7 @@ export const acceptor: ActorType<AcceptorState, AcceptorMessage, PaxosConfig> = 
       if (entry === undefined) continue
       assert(compareBallots(entry.ballot, state.promise) <= 0, 'PX3: nothing is accepted above the promise')
     }
-    const first = state.base + 1
+    const first = Math.max(state.base, state.eviction.slot) + 1
     assert(state.vouched < first || state.log.has(first), 'PX9: the log holds every vouched slot')
     assert(state.vouched < first || state.log.has(state.vouched), 'PX9: the log holds every vouched slot')
   },
@@ -77,7 +78,7 @@ export const acceptor: ActorType<AcceptorState, AcceptorMessage, PaxosConfig> = 
       base: state.base,
       vouched: state.vouched,
       top: state.top,
-      logSlots: state.log.size,
+      logSlots: state.log.size + Math.max(0, state.eviction.slot - state.base),
       logBytes: state.logBytes,
       claimed: state.claim.chosen,
       leader: state.leader ?? null,
@@ -132,6 +133,7 @@ function receiveMessage(
       abstain(state, message.durationMs, out)
       return
     case 'flushed':
+      recordFlushed(state, message.slot, message.retention)
       onFlushed(state, message.slot, out)
       return
     case 'readLog':

@@ -2,7 +2,7 @@
 import { type Address, address, type NodeId, type Start } from '@synod/runtime/protocol'
 import { frontDoor, type GroupConfig, logName, majority } from '../replicated/group.ts'
 import type { FormerLog } from '../replicated/log.ts'
-import { defaultTuning, type LogTuning } from '../replicated/log-tuning.ts'
+import { type LogTuning, resolveTuning } from '../replicated/log-tuning.ts'
 
 export type PaxosTuning = LogTuning
 
@@ -56,7 +56,7 @@ export function placeOf(start: Start<PaxosConfig>): PaxosMembership {
     preferred: group.preferred,
     born: group.born?.[start.node],
     after,
-    tuning: { ...defaultTuning, ...tuning },
+    tuning: resolveTuning(tuning),
   }
 }
 

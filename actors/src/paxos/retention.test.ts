@@ -54,8 +54,7 @@ test.each([{ maxRetainedBytes: 10 * slotBytes }, { maxRetainedSlots: 10 }])(
 
 test('[PX40] old values leave memory, and are served from their rows, also after a restart', () => {
   const { acceptor, writeTo, fetch } = compacted({ maxResidentBytes: 4 * slotBytes })
-  const resident = () =>
-    [...acceptor.state.log].filter(([, { value }]) => value instanceof Uint8Array).map(([slot]) => slot)
+  const resident = () => [...acceptor.state.log.keys()]
   fetch(1)
   writeTo(30)
   for (const restarts of [false, true]) {
@@ -70,13 +69,14 @@ test('[PX40] old values leave memory, and are served from their rows, also after
   expect(acceptor.state.eviction.bytes).toBe(0)
 })
 
-test('[PX41] a recovering acceptor does not receive the evicted part of a retained log', () => {
+test('[PX41] a recovering acceptor does not receive the chosen part of a long log', () => {
   const { acceptor, writeTo, fetch } = compacted({ maxResidentBytes: 4 * slotBytes })
   fetch(1)
   writeTo(30)
+  acceptor.message(n2, accept(1, 31, 'v', 30))
   const effects = acceptor.message(peer, { type: 'recover', nonce: 'n', incarnation: '2-x', from: 0 })
   expect(sent(effects, 'recovery')).toMatchObject([
-    { message: { base: 26, pvalues: [{ slot: 27 }, { slot: 28 }, { slot: 29 }] } },
+    { message: { base: 30, logBase: 8, pvalues: [{ slot: 31 }] } },
   ])
 })
 

@@ -3,8 +3,8 @@
  * progress, never safety, so they are volatile.
  */
 import { linkTimeoutMs, type NodeId, type Outbox } from '@synod/runtime/protocol'
-import { compactionPoint } from '../replicated/log-storage.ts'
-import { type AcceptorState, dropTo, toReplica } from './acceptor-state.ts'
+import { compactionPoint } from '../replicated/log-compaction.ts'
+import { type AcceptorState, bytesAt, dropTo, toReplica } from './acceptor-state.ts'
 
 const leaseTimer = (node: NodeId): string => `lease/${node}`
 
@@ -35,7 +35,14 @@ export function onFlushed(state: AcceptorState, slot: number, out: Outbox): void
   // [PX31] Slots that are held back have yet to be handed over.
   const limit = Math.min(slot, state.handed ?? state.vouched)
   const firstLeased = Math.min(...state.leases.values())
-  const log = { entries: state.log, bytes: state.logBytes, base: state.base, chosen: state.vouched }
+  const log = {
+    bytesAt: (at: number) => bytesAt(state, at, out),
+    evicted: state.eviction.slot,
+    retention: state.retention,
+    bytes: state.logBytes,
+    base: state.base,
+    chosen: state.vouched,
+  }
   const { base, stoppedBy } = compactionPoint({ ...log, limit, firstLeased }, tuning, out)
   if (stoppedBy === 'trimBytes') out.setTimer('trim', tuning.retryMs / 10)
   state.pendingTrim = stoppedBy === undefined ? undefined : slot

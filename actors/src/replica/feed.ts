@@ -1,10 +1,12 @@
 /**
  * The voter's side of read replicas (SPEC.md, RR2 and RR3): it keeps the values that it has applied in a bounded backlog,
  * and sends them on request. The backlog is independent of the log, so it works with every log and spans reconfigurations.
+ * Older values come from the log, as far as it retains them.
  */
 import type { NodeId, Outbox } from '@synod/runtime/protocol'
+import { frontDoor } from '../replicated/group.ts'
 import type { Of } from './messages.ts'
-import { type ReplicaState, toOtherReplica } from './state.ts'
+import { type ReplicaState, toLog, toOtherReplica } from './state.ts'
 
 /** Volatile: without it, a read replica uses another voter or a snapshot. */
 export interface Feed {
@@ -25,6 +27,8 @@ interface Subscriber {
 
 /** Bounds the work of one turn on the read replica. */
 const maxSlotsPerMessage = 1_000
+/** Marks a `readLog` on behalf of the read replica `request.node`. The host's request IDs are not negative. */
+export const feedRequestId = -1
 
 export function onSubscribe(
   state: ReplicaState,
@@ -41,15 +45,53 @@ export function onSubscribe(
   alignTo(feed, host.applied + 1)
   const needed = Math.min(...Array.from(feed.subscribers.values(), subscriber => subscriber.flushed + 1))
   while (feed.first < needed && feed.backlog.size > 0) dropFirst(feed)
-  const position = { first: feed.first, applied: host.applied, leader: leader ?? null, term }
+  // An empty read replica is faster with a snapshot.
+  const first =
+    flushed > 0 && state.place.isMember && 'peerProgress' in state
+      ? Math.min(feed.first, state.base + 1)
+      : feed.first
+  const position = { first, applied: host.applied, leader: leader ?? null, term }
   toOtherReplica(state, node, { type: 'replica.position', sentMs, ...position }, out)
 }
 
 export function onPull(state: ReplicaState, node: NodeId, { from }: Of<'replica.pull'>, out: Outbox): void {
-  const subscriber = state.feed?.subscribers.get(node)
-  if (subscriber === undefined) return
+  const { feed, host } = state
+  const subscriber = feed?.subscribers.get(node)
+  if (feed === undefined || subscriber === undefined) return
   subscriber.wanted = from
-  servePulls(state, out)
+  if (from >= feed.first) servePulls(state, out)
+  else toLog(state, { type: 'readLog', from, to: host.applied, request: { node, id: feedRequestId } }, out)
+}
+
+/** [PX52] Responds to a pull from before the backlog. */
+export function onFeedRead(
+  state: ReplicaState,
+  { request, base, chosen, slots }: Of<'log.read'>,
+  out: Outbox,
+): void {
+  state.base = base
+  const subscriber = state.feed?.subscribers.get(request.node)
+  const from = subscriber?.wanted
+  if (subscriber === undefined || from === undefined || slots[0]?.slot !== from || from > chosen) return
+  subscriber.wanted = undefined
+  sendEntries(
+    state,
+    request.node,
+    from,
+    slots.filter(({ slot }) => slot <= chosen).map(({ value }) => value),
+    out,
+  )
+}
+
+function sendEntries(
+  { place, host }: ReplicaState,
+  node: NodeId,
+  from: number,
+  values: Uint8Array[],
+  out: Outbox,
+): void {
+  const message: Of<'replica.entries'> = { type: 'replica.entries', from, values, applied: host.applied }
+  out.send(frontDoor(node, place.group), message, `entries ${from}`)
 }
 
 /** Called with the value of each slot, once it is applied. */
@@ -64,7 +106,7 @@ export function appendToFeed({ feed, host, place }: ReplicaState, value: Uint8Ar
 
 /** [RR2] Each pull gets one response, so nothing queues up for a stalled read replica. */
 export function servePulls(state: ReplicaState, out: Outbox): void {
-  const { feed, host, place } = state
+  const { feed, place } = state
   if (feed === undefined) return
   for (const [node, subscriber] of feed.subscribers) {
     const from = subscriber.wanted
@@ -77,7 +119,7 @@ export function servePulls(state: ReplicaState, out: Outbox): void {
       bytes += value.length
     }
     subscriber.wanted = undefined
-    toOtherReplica(state, node, { type: 'replica.entries', from, values, applied: host.applied }, out)
+    sendEntries(state, node, from, values, out)
   }
 }
 

@@ -92,12 +92,13 @@ test('[RR2] a frozen read replica is sent one message, and later catches up in b
 })
 
 test.each([{ maxBacklogSlots: 2 }, { maxBacklogBytes: 2 * slot('b').length }])(
-  '[RR3] beyond %o, a read replica takes a snapshot',
+  '[RR3] beyond %o and the log, a read replica takes a snapshot',
   tuning => {
-    const { n1, n4, up, commit, renew, types } = setUp(tuning)
+    const { n1, n2, n4, up, commit, renew, types } = setUp(tuning)
     up.delete(n4)
     commit('b', 'c', 'd')
     expect(n1.state.feed?.backlog.size).toBe(2)
+    for (const voter of [n1, n2]) tell(voter, { type: 'log.compacted', base: 2 })
     up.add(n4)
     renew(3)
     expect(types).toContain('replica.snapshotAsked')

@@ -75,7 +75,11 @@ export function onPosition(
   }
   const isAhead = applied > host.applied
   if (isAhead) upstream.gapSinceMs = undefined
-  const isStalled = isAhead && !isWaiting && sentMs - upstream.advancedMs > renewalMs(state)
+  if (isWaiting) {
+    if (leader === node) upstream.nextSource = node
+    return
+  }
+  const isStalled = isAhead && sentMs - upstream.advancedMs > renewalMs(state)
   // Links preserve order, so the response to a pull from before `sentMs` is no longer in flight.
   const shouldPull = node === upstream.source ? sentMs > upstream.pulledMs : leader === node || isStalled
   if (shouldPull) pull(state, upstream, node, out)
@@ -102,7 +106,7 @@ export function pullNext(state: ReplicaState, node: NodeId, out: Outbox): void {
   upstream.advancedMs = clock.now.monotonicMs
   upstream.gapSinceMs = undefined
   advanceCurrent(upstream, state.host.applied)
-  pull(state, upstream, upstream.source ?? node, out)
+  pull(state, upstream, upstream.nextSource ?? upstream.source ?? node, out)
 }
 
 function advanceCurrent(upstream: Upstream, applied: number): void {
@@ -118,6 +122,7 @@ export function lagMs(state: ReplicaState, { currentMs }: Upstream, nowMs: numbe
 
 function pull(state: ReplicaState, upstream: Upstream, node: NodeId, out: Outbox): void {
   upstream.source = node
+  upstream.nextSource = undefined
   upstream.pulledMs = state.clock.now.monotonicMs
   toOtherReplica(state, node, { type: 'replica.pull', from: state.host.applied + 1 }, out)
 }

@@ -1,13 +1,7 @@
-/** [PX40] Bounds the memory of a long log: its oldest chosen values stay only in their rows. */
+/** [PX40] Bounds the memory of a long log: its oldest chosen entries stay only in their rows. */
 import { assert, type Outbox } from '@synod/runtime/protocol'
 import { slotKey } from './log-storage.ts'
-
-/** Stands for a value that is not in memory. */
-export interface Evicted {
-  readonly length: number
-}
-
-export type Evictable<Entry> = Omit<Entry, 'value'> & { readonly value: Uint8Array | Evicted }
+import type { LogTuning } from './log-tuning.ts'
 
 /** The last slot that was evicted, and the size of the evicted values that the log still has. */
 export interface Eviction {
@@ -15,7 +9,12 @@ export interface Eviction {
   bytes: number
 }
 
+interface LogEntry {
+  readonly value: Uint8Array
+}
+
 interface Log<Entry> {
+  /** The entries that are in memory. */
   readonly entries: Map<number, Entry>
   readonly eviction: Eviction
   readonly bytes: number
@@ -23,47 +22,58 @@ interface Log<Entry> {
   readonly chosen: number
 }
 
+const maxResidentSlots = 40_000
+
 /** `isDurable`: whether the committed row of a slot holds this entry. Rows of the current turn cannot be read yet. */
-export function evict<Entry extends Evictable<object>>(
+export function evict<Entry extends LogEntry>(
   { entries, eviction, bytes, base, chosen }: Log<Entry>,
   maxResidentBytes: number,
   isDurable: (slot: number, entry: Entry) => boolean,
 ): void {
   for (let slot = Math.max(eviction.slot, base) + 1; slot <= chosen; slot++) {
-    if (bytes - eviction.bytes <= maxResidentBytes) return
+    if (bytes - eviction.bytes <= maxResidentBytes && entries.size <= maxResidentSlots) return
     const entry = entries.get(slot)
     if (entry === undefined || !isDurable(slot, entry)) return
-    const { length } = entry.value
-    entries.set(slot, { ...entry, value: { length } })
+    entries.delete(slot)
     eviction.slot = slot
-    eviction.bytes += length
+    eviction.bytes += entry.value.length
   }
 }
 
-/** Removes an entry, and returns the size of its value. */
-export function removeEntry(
-  entries: Map<number, Evictable<object>>,
-  eviction: Eviction,
-  slot: number,
+/** Once a log has outgrown its memory, catching up reads rows anyway, so only the tail stays resident. */
+export function residentLimit(
+  { eviction, base }: Pick<Log<unknown>, 'eviction' | 'base'>,
+  tuning: LogTuning,
 ): number {
-  const bytes = entries.get(slot)?.value.length ?? 0
-  entries.delete(slot)
-  if (slot <= eviction.slot) eviction.bytes -= bytes
+  return eviction.slot > base ? Math.min(tuning.tailBytes, tuning.maxResidentBytes) : tuning.maxResidentBytes
+}
+
+/** Forgets the entries `from` to `to`, and returns the size of their values. Evicted ones go only as a prefix. */
+export function removeEntries(
+  { entries, eviction }: Pick<Log<LogEntry>, 'entries' | 'eviction'>,
+  from: number,
+  to: number,
+  bytesAt: (slot: number) => number,
+): number {
+  let bytes = 0
+  if (to < eviction.slot) for (let slot = from; slot <= to; slot++) bytes += bytesAt(slot)
+  else if (from <= eviction.slot) bytes = eviction.bytes
+  eviction.bytes -= bytes
+  for (let slot = Math.max(from, eviction.slot + 1); slot <= to; slot++) {
+    bytes += bytesAt(slot)
+    entries.delete(slot)
+  }
   return bytes
 }
 
-/** `field`: the position of the value in the slot's row. */
-export function loadValue(
-  { value }: Evictable<object>,
+/** Undefined unless the slot is in the log, and evicted. */
+export function evictedRow<Row>(
+  { eviction, base }: Pick<Log<unknown>, 'eviction' | 'base'>,
   slot: number,
-  field: number,
   out: Outbox,
-): Uint8Array {
-  if (value instanceof Uint8Array) return value
-  const stored = (out.read?.(slotKey(slot)) as readonly unknown[] | undefined)?.[field]
-  assert(
-    stored instanceof Uint8Array && stored.length === value.length,
-    'PX40: an evicted value is in its row',
-  )
-  return stored
+): Row | undefined {
+  if (slot <= base || slot > eviction.slot) return undefined
+  const row = out.read?.(slotKey(slot))
+  assert(row !== undefined, 'PX40: an evicted entry is in its row')
+  return row as Row
 }

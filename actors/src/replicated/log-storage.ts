@@ -1,6 +1,5 @@
-/** How every log names, reads and compacts its entries. */
-import { type KeyRange, newestLevel, type Outbox, type Rows } from '@synod/runtime/protocol'
-import type { LogTuning } from './log-tuning.ts'
+/** How every log names and reads its entries. */
+import type { KeyRange, Rows } from '@synod/runtime/protocol'
 
 const slotPrefix = 'slot/'
 export const allSlots: KeyRange = { from: slotPrefix, to: 'slot0' }
@@ -32,38 +31,4 @@ export function storedRows<Row>(rows: Rows, after: number): Row[] {
  */
 export function withoutFrame(value: Uint8Array): Uint8Array {
   return value.buffer.byteLength > 2 * value.byteLength ? Uint8Array.prototype.slice.call(value) : value
-}
-
-export interface RetainedLog {
-  readonly entries: ReadonlyMap<number, { readonly value: { readonly length: number } }>
-  readonly bytes: number
-  readonly base: number
-  readonly chosen: number
-  /** The last slot that the local replica no longer needs. */
-  readonly limit: number
-  /** The first slot that another member needs to catch up. */
-  readonly firstLeased: number
-}
-
-/** After a rollback, an earlier release loads the whole log into memory. */
-const maxRollbackBytes = 128 << 20
-
-/** [PX10, PX34] The new base of a log, and what prevents compacting it down to its tail in this turn. */
-export function compactionPoint(
-  log: RetainedLog,
-  { tailSlots, tailBytes, maxRetainedSlots, maxRetainedBytes, trimBytes }: LogTuning,
-  { level = newestLevel }: Pick<Outbox, 'level'>,
-): { readonly base: number; readonly stoppedBy?: 'lease' | 'trimBytes' } {
-  let { base, bytes } = log
-  const maxLeasedBytes = level >= 3 ? maxRetainedBytes : Math.min(maxRetainedBytes, maxRollbackBytes)
-  const exceeds = (maxSlots: number, maxBytes: number): boolean =>
-    base < log.limit && (log.chosen - base > maxSlots || bytes > maxBytes)
-  while (exceeds(tailSlots, tailBytes)) {
-    if (base + 1 >= log.firstLeased && !exceeds(maxRetainedSlots, maxLeasedBytes))
-      return { base, stoppedBy: 'lease' }
-    if (log.bytes - bytes >= trimBytes) return { base, stoppedBy: 'trimBytes' }
-    base++
-    bytes -= log.entries.get(base)?.value.length ?? 0
-  }
-  return { base }
 }

@@ -29,6 +29,11 @@ export interface LogTuning {
   /** The most slots and bytes of the log that are kept below the flushed slot, for replicas that lag. */
   readonly tailSlots: number
   readonly tailBytes: number
+  /**
+   * While a replica is behind, the log may grow beyond its tail, to this share of the group's data size. The default is
+   * 0.5, or 0 if `tailSlots` or `tailBytes` is set.
+   */
+  readonly retainedShare?: number
   /** How long the log is retained for a member that catches up, after its last request. */
   readonly leaseMs: number
   /** Beyond either size, the log is compacted regardless of leases. */
@@ -63,11 +68,16 @@ export const defaultTuning: LogTuning = {
   tailSlots: 10_000,
   tailBytes: 8 << 20,
   leaseMs: 15_000,
-  maxRetainedSlots: 300_000,
+  maxRetainedSlots: 2_000_000,
   maxRetainedBytes: 2 ** 31,
   maxResidentBytes: 48 << 20,
   trimBytes: 32 << 20,
   retryMs: 200,
   handOverMs: 3_000,
   candidateLagSlots: 1_000,
+}
+
+export function resolveTuning(tuning: Partial<LogTuning> = {}): LogTuning {
+  const hasFixedTail = tuning.tailSlots !== undefined || tuning.tailBytes !== undefined
+  return { ...defaultTuning, retainedShare: hasFixedTail ? 0 : 0.5, ...tuning }
 }

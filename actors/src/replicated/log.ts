@@ -28,9 +28,22 @@ export type ToLog =
    */
   | { readonly type: 'replay'; readonly from: number; readonly flushed: number }
   /** The applied state is durable up to `slot`. The log may forget everything up to there. */
-  | { readonly type: 'flushed'; readonly slot: number }
+  | { readonly type: 'flushed'; readonly slot: number; readonly retention?: Retention }
   /** Asks for values to show in the log view. Answered by `log.read`. */
   | { readonly type: 'readLog'; readonly from: number; readonly to: number; readonly request: Request }
+
+/** What decides how much of the flushed log is kept. Each report replaces the previous one. */
+export interface Retention {
+  /** The first slot that another replica lacks, which may be down. */
+  readonly missingFrom?: number
+  /** The first slot that a running read replica needs. */
+  readonly leasedFrom?: number
+  /** The size of the group's state. */
+  readonly dataBytes?: number
+  /** The free disk space, and the part of it above the disk reserve. Missing: unlimited. */
+  readonly freeBytes?: number
+  readonly availableBytes?: number
+}
 
 /** Replica → the leading actor of the log beside it. */
 export type ToLead =

@@ -11,11 +11,12 @@ import {
 import type { Abstention } from '../replicated/abstention.ts'
 import type { Lives } from '../replicated/lives.ts'
 import type { LogConfig } from '../replicated/log.ts'
-import { type Evictable, type Eviction, evict, loadValue, removeEntry } from '../replicated/log-eviction.ts'
+import type { Backpressure } from '../replicated/log-backpressure.ts'
+import { compactionPoint } from '../replicated/log-compaction.ts'
+import { type Eviction, evict, evictedRow, removeEntries, residentLimit } from '../replicated/log-eviction.ts'
 import { hasEnded } from '../replicated/log-life.ts'
 import {
   allSlots,
-  compactionPoint,
   replayChunk,
   slotKey,
   slotOf,
@@ -26,15 +27,15 @@ import type { LogTuning } from '../replicated/log-tuning.ts'
 import { initialView, type Member, memberOf, toReplica } from './member.ts'
 import type { Cause, Entry, LogSummary } from './messages.ts'
 
-export interface LogState extends Abstention {
+export interface LogState extends Abstention, Backpressure {
   readonly member: Member
 
   // Durable.
   view: number
   /** The last view whose initial log this member stored completely. Its status is normal if this equals `view`. */
   lastNormal: number
-  /** The entries after `base`, up to `op`, without gaps. */
-  readonly entries: Map<number, Evictable<Entry>>
+  /** The entries after `base`, up to `op`, without gaps, except the evicted ones. */
+  readonly entries: Map<number, Entry>
   base: number
   op: number
   lives: Lives
@@ -96,7 +97,7 @@ export function loadLog(start: Start<LogConfig>, rows: Rows, out: Outbox): LogSt
   const member = memberOf(start)
   const [view, lastNormal] = (rows.get('view') as ViewRow | undefined) ?? [initialView(member), 0]
   const base = (rows.get('base') as number | undefined) ?? member.after?.slot ?? 0
-  const entries = new ChurnMap<number, Evictable<Entry>>()
+  const entries = new ChurnMap<number, Entry>()
   const eviction = { slot: 0, bytes: 0 }
   let commit = Math.max(base, (rows.get('commit') as number | undefined) ?? 0)
   let bytes = 0
@@ -105,9 +106,13 @@ export function loadLog(start: Start<LogConfig>, rows: Rows, out: Outbox): LogSt
     entries.set(slotOf(key), { view: preparedIn, value: withoutFrame(value) })
     commit = Math.max(commit, committed)
     bytes += value.length
-    evict({ entries, eviction, bytes, base, chosen: commit }, member.tuning.maxResidentBytes, () => true)
+    evict(
+      { entries, eviction, bytes, base, chosen: commit },
+      residentLimit({ eviction, base }, member.tuning),
+      () => true,
+    )
   }
-  const op = base + entries.size
+  const op = Math.max(base, eviction.slot) + entries.size
   const intactIn = [member.config.born?.[start.node], rows.get('recovered')]
   const votes = !start.amnesiac || intactIn.includes(start.incarnation)
   return {
@@ -168,11 +173,19 @@ export function truncate(state: LogState, out: Outbox): void {
   state.op = state.matched
 }
 
+/** [PX40] */
+function entryAt(state: LogState, op: number, out: Outbox): Entry | undefined {
+  const row = evictedRow<EntryRow>(state, op, out)
+  return row === undefined ? state.entries.get(op) : { view: row[0], value: row[1] }
+}
+
+function bytesAt(state: LogState, op: number, out: Outbox): number {
+  return entryAt(state, op, out)?.value.length ?? 0
+}
+
 function erase(state: LogState, from: number, to: number, out: Outbox): void {
   if (from > to) return
-  for (let op = from; op <= to; op++) {
-    state.bytes -= removeEntry(state.entries, state.eviction, op)
-  }
+  state.bytes -= removeEntries(state, from, to, op => bytesAt(state, op, out))
   out.erase({ from: slotKey(from), to: slotKey(to + 1) })
 }
 
@@ -197,14 +210,23 @@ export function compact(state: LogState, out: Outbox): void {
   const limit = Math.min(state.flushed, state.delivered ?? commit)
   const firstLeased = Math.min(...Array.from(leases.values(), ({ from }) => from))
   const { base } = compactionPoint(
-    { entries, bytes, base: state.base, chosen: commit, limit, firstLeased },
+    {
+      bytesAt: op => bytesAt(state, op, out),
+      evicted: state.eviction.slot,
+      retention: state.retention,
+      bytes,
+      base: state.base,
+      chosen: commit,
+      limit,
+      firstLeased,
+    },
     member.tuning,
     out,
   )
   if (base > state.base) advanceBase(state, base, out)
   evict(
     { entries, eviction: state.eviction, bytes: state.bytes, base, chosen: commit },
-    member.tuning.maxResidentBytes,
+    residentLimit(state, member.tuning),
     (op, { view }) => (out.read?.(slotKey(op)) as EntryRow | undefined)?.[0] === view,
   )
 }
@@ -219,11 +241,11 @@ export function chunkOf(
 ): Entry[] {
   const chunk: Entry[] = []
   for (let op = from, bytes = 0; op <= to && chunk.length < chunkSlots; op++) {
-    const entry = state.entries.get(op)
+    const entry = entryAt(state, op, out)
     if (entry === undefined) break
     bytes += entry.value.length
     if (bytes > chunkBytes && chunk.length > 0) break
-    chunk.push({ view: entry.view, value: loadValue(entry, op, 1, out) })
+    chunk.push({ view: entry.view, value: entry.value })
   }
   return chunk
 }

@@ -10,6 +10,7 @@ import {
 } from '@synod/runtime/protocol'
 import { abstain, abstainsFrom } from '../replicated/abstention.ts'
 import type { LogConfig } from '../replicated/log.ts'
+import { recordFlushed } from '../replicated/log-backpressure.ts'
 import { eraseLog } from '../replicated/log-life.ts'
 import { advanceBase, advanceCommit, chunkOf, compact, deliver, type LogState, loadLog } from './log-state.ts'
 import { initialView, logType, primaryOf, termOf, toPrimary, toReplica } from './member.ts'
@@ -82,9 +83,9 @@ export const vrLog: ActorType<LogState, LogMessage, LogConfig> = {
 
   urgent: message => message.type === 'commit',
 
-  check({ base, commit, matched, op, entries, view, lastNormal }) {
+  check({ base, commit, matched, op, entries, eviction, view, lastNormal }) {
     assert(base <= commit && commit <= matched && matched <= op, 'VR6: committed entries are in the log')
-    assert(entries.size === op - base, 'VR2: the log has no gaps')
+    assert(entries.size === op - Math.max(base, eviction.slot), 'VR2: the log has no gaps')
     assert(lastNormal <= view, 'VR3: the view never decreases')
   },
 
@@ -154,6 +155,9 @@ function onMessage(state: LogState, from: NodeId, message: LogMessage, now: Now,
       return
     case 'flushed':
       state.flushed = message.slot
+      recordFlushed(state, message.slot, message.retention)
+      if (message.retention !== undefined)
+        toReplica(state.member, { type: 'log.compacted', base: state.base }, out)
       // Otherwise the replica would be ahead after a restart, and the log would lose its tail.
       out.save('commit', state.commit)
       compact(state, out)

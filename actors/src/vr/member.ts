@@ -3,7 +3,7 @@ import { type Address, address, type NodeId, type Outbox, type Start } from '@sy
 import { frontDoor, type GroupConfig, logName, majority } from '../replicated/group.ts'
 import { type Lives, lifeOf } from '../replicated/lives.ts'
 import type { FormerLog, FromLog, LogConfig, Term } from '../replicated/log.ts'
-import { defaultTuning, type LogTuning } from '../replicated/log-tuning.ts'
+import { type LogTuning, resolveTuning } from '../replicated/log-tuning.ts'
 import type { LogMessage, PrimaryMessage, Vote } from './messages.ts'
 
 export const logType = 'vr-log'
@@ -32,7 +32,7 @@ export function memberOf({ node, incarnation, config: { group, tuning, after } }
     others: group.members.filter(other => other !== node),
     quorum: majority(group.members.length),
     after,
-    tuning: { ...defaultTuning, ...tuning },
+    tuning: resolveTuning(tuning),
     replica: frontDoor(node, group.group),
     actors: new Map(
       group.members.map(one => [

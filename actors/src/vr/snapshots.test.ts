@@ -54,11 +54,7 @@ test('[VR11] [PX40] evicted entries are replayed from their rows, also after a r
   log.message(actor('n2', 'learner'), { type: 'flushed', slot: 0 })
   for (const restarts of [false, true]) {
     if (restarts) log.restart()
-    expect([...log.state.entries.values()].map(({ value }) => value instanceof Uint8Array)).toEqual([
-      false,
-      false,
-      true,
-    ])
+    expect([...log.state.entries.keys()]).toEqual([3])
     const effects = log.message(actor('n2', 'learner'), { type: 'replay', from: 1, flushed: 0 })
     expect(sent(effects, 'log.decided')).toMatchObject([{ message: { values: [batch(1), batch(2)] } }])
   }

@@ -4,6 +4,7 @@
  */
 import { linkTimeoutMs, type NodeId, type Now, type Outbox } from '@synod/runtime/protocol'
 import { type Lives, mergeLives } from '../replicated/lives.ts'
+import { pausesFetching, recordFetched } from '../replicated/log-backpressure.ts'
 import {
   advanceCommit,
   chunkOf,
@@ -80,6 +81,7 @@ export function requestState({ member, transfer, matched }: LogState, out: Outbo
 }
 
 export function retryTransfer(state: LogState, transfer: Transfer, out: Outbox): void {
+  if (pausesFetching(state, state.member.tuning.heartbeatMs)) return
   const waitedMs = transfer.idleTicks++ * state.member.tuning.heartbeatMs
   // [VR20]
   if (transfer.isPending && waitedMs < linkTimeoutMs(out, transfer.node)) return
@@ -127,13 +129,14 @@ export function onNewState(
     if (op === state.commit + 1 && op <= message.commit) state.commit = op
   }
   if (state.matched === matched) return
+  if (state.commit === state.matched) recordFetched(state, state.commit, message.entries)
   state.progressTick = state.ticks
   transfer.isPending = false
   transfer.idleTicks = 0
   advance(state, now, out)
   acknowledge(state, out)
   if (state.leader === node && state.matched < message.op) state.transfer ??= { ...transfer, op: message.op }
-  requestState(state, out)
+  if (!pausesFetching(state)) requestState(state, out)
 }
 
 /** Stores the entries that no longer follow a gap, completes the transfer if possible, and commits. */
@@ -159,7 +162,7 @@ function complete(state: LogState, transfer: Transfer, now: Now, out: Outbox): v
     state.votes = true
     if (state.lastNormal < view) state.matched = state.commit
     out.save('recovered', member.incarnation)
-    out.note('acceptor has recovered', { group: member.config.group, slots: state.entries.size })
+    out.note('acceptor has recovered', { group: member.config.group, slots: state.op - state.base })
     reportFollowing(state, out)
   } else if (primaryOf(member, view) === member.node) {
     const { op, commit } = state

@@ -42,10 +42,9 @@ export class LinkDelay {
   onPong(stampMs: number, nowMs: number): void {
     while (this.#pings[0] !== undefined && this.#pings[0] <= stampMs) this.#pings.shift()
     if (this.#probeMs !== undefined && this.#probeMs <= stampMs) this.#probeMs = undefined
-    if (stampMs <= this.#stalledMs) return
-    const rttMs = Math.max(0, nowMs - stampMs)
-    this.#minRttMs = Math.min(this.#minRttMs ?? rttMs, rttMs)
-    this.#roundTrips.record(rttMs - this.#minRttMs, nowMs)
+    const rttMs = Math.max(0, nowMs - Math.max(stampMs, this.#stalledMs))
+    if (stampMs > this.#stalledMs) this.#minRttMs = Math.min(this.#minRttMs ?? rttMs, rttMs)
+    this.#roundTrips.record(rttMs - (this.#minRttMs ?? 0), nowMs)
   }
 
   onHeartbeat(isHeard: boolean): void {

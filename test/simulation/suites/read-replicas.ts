@@ -74,7 +74,7 @@ function runReadReplicas(run: Run): void {
 }
 
 /** Turns a request into a local message, as `RunningNode.tell` sends it. */
-const host: ActorType<null, { readonly to: Address; readonly message: unknown }, undefined> = {
+export const host: ActorType<null, { readonly to: Address; readonly message: unknown }, undefined> = {
   type: 'host',
   start: () => null,
   receive(_state, event, out) {

@@ -9,6 +9,7 @@ import type { MoveResult, ReleaseRows } from '../commands.ts'
 import type { MovedRows, TakeRows } from '../messages.ts'
 import { arrivalOf, isInUse, isNext, itemizedLevel, rowsAfter } from '../moved-rows.ts'
 import { assignmentOf } from '../rows.ts'
+import { verifyForMove } from './move-check.ts'
 import { heardFrom, isSilentSince, leaderOf, toLeader, turnTo } from './routes.ts'
 import { armTick, type Turn, tuning } from './state.ts'
 
@@ -35,7 +36,7 @@ export function onTakeRows(turn: Turn, from: Address, message: TakeRows): void {
   const { since, after, last, items } = message
   const { epoch = 0, moving } = assignmentOf(seat.store) ?? {}
   state.taker = undefined
-  if (moving?.source.since === since && !isInUse(seat.store, moving)) {
+  if (moving?.source.since === since && !isInUse(seat.store, moving) && verifyForMove(turn, since)) {
     out.propose({ type: 'release', since, after, last, ...(items && { items }), to: from })
   } else if (moving?.source.since === since || epoch < since) {
     state.taker = { from, message }
@@ -47,6 +48,7 @@ export function onReleased(turn: Turn, { since, last, to }: ReleaseRows, result:
   const { state, seat, out } = turn
   const moving = assignmentOf(seat.store)?.moving
   if (result === null || moving?.source.since !== since) return
+  if (!verifyForMove(turn, since)) return
   const isItemized = rulesFor(out) >= itemizedLevel
   const portion = {
     ...rowsAfter(seat.store, moving, last, state.portion, isItemized),

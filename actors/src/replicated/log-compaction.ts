@@ -1,0 +1,65 @@
+/** How much of its flushed prefix a log keeps (../paxos/SPEC.md, PX10, PX34, PX52, PX53). */
+import { newestLevel, type Outbox } from '@synod/runtime/protocol'
+import type { Retention } from './log.ts'
+import { defaultTuning, type LogTuning } from './log-tuning.ts'
+
+export interface RetainedLog {
+  bytesAt(slot: number): number
+  readonly bytes: number
+  readonly base: number
+  readonly chosen: number
+  /** The last slot that is not in memory. */
+  readonly evicted: number
+  /** The last slot that the local replica no longer needs. */
+  readonly limit: number
+  /** The first slot that another member needs to catch up. */
+  readonly firstLeased: number
+  readonly retention: Retention | undefined
+}
+
+/** After a rollback, release 0.2.0 loads the whole log into memory, and 0.3.0 an object for each slot. */
+const maxRollbackBytes = 128 << 20
+const maxRollbackSlots = 300_000
+/** The disk space of a slot besides its value. */
+const rowBytes = 80
+/** Trimming reads the rows of evicted slots. */
+const maxTrimReads = 2_000
+const shortDiskBytes = 128 << 20
+const minLogBytes = 256 << 10
+
+/** The new base of a log, and what prevents compacting it down to its tail in this turn. */
+export function compactionPoint(
+  log: RetainedLog,
+  tuning: LogTuning,
+  { level = newestLevel }: Pick<Outbox, 'level'>,
+): { readonly base: number; readonly stoppedBy?: 'lease' | 'trimBytes' } {
+  const {
+    missingFrom = Infinity,
+    leasedFrom = Infinity,
+    dataBytes = 0,
+    freeBytes = Infinity,
+    availableBytes = Infinity,
+  } = log.retention ?? {}
+  let { base, bytes } = log
+  const diskBytes = (): number => bytes + (log.chosen - base) * rowBytes
+  const maxDiskBytes = Math.max(
+    minLogBytes,
+    (freeBytes + diskBytes()) / (freeBytes < shortDiskBytes ? 16 : 2),
+  )
+  const maxMissedBytes = Math.min(dataBytes * (tuning.retainedShare ?? 0), (availableBytes + diskBytes()) / 4)
+  const { maxRetainedSlots, maxRetainedBytes } = tuning
+  const maxBytes = level >= 3 ? maxRetainedBytes : Math.min(maxRetainedBytes, maxRollbackBytes)
+  const maxSlots =
+    level < 4 && maxRetainedSlots === defaultTuning.maxRetainedSlots ? maxRollbackSlots : maxRetainedSlots
+  const fits = (slots: number, valueBytes: number): boolean =>
+    log.chosen - base <= slots && bytes <= valueBytes && diskBytes() <= maxDiskBytes
+  while (base < log.limit && !fits(tuning.tailSlots, tuning.tailBytes)) {
+    const isLeased = base + 1 >= Math.min(log.firstLeased, leasedFrom)
+    const isMissed = base + 1 >= missingFrom && diskBytes() <= maxMissedBytes
+    if ((isLeased || isMissed) && fits(maxSlots, maxBytes)) return { base, stoppedBy: 'lease' }
+    if (log.bytes - bytes >= tuning.trimBytes || Math.min(base, log.evicted) - log.base >= maxTrimReads)
+      return { base, stoppedBy: 'trimBytes' }
+    bytes -= log.bytesAt(++base)
+  }
+  return { base }
+}
