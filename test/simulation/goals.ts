@@ -39,6 +39,7 @@ export const groupGoals: readonly string[] = [
   'started with a file ahead of its pointer',
   'slots waited to be applied',
   'state rebuilt',
+  'state file: write dropped',
 ]
 
 /** Goals for suites that start below cluster version 3, where replicas also write segments. */

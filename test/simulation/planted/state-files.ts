@@ -1,6 +1,6 @@
 /** Planted bugs of checkpoints and state files. */
 import { replicaType, type StateMachine } from '@synod/actors'
-import type { MemoryStateFiles } from '@synod/runtime/host'
+import { MemoryStateFiles } from '@synod/runtime/host'
 import {
   type ActorType,
   type AnyActorType,
@@ -50,6 +50,16 @@ export const stateFileBugs: ActorBugs = {
     if ('write' in effect) out.setTimer(effect.done, 0)
     writeState(out, 'write' in effect ? { ...effect, done: 'written/ignored' } : effect)
   }),
+  /** Snapshots and block streams skip the digest, so a dropped write spreads to other replicas. */
+  copyNotVerified: inReplica(type =>
+    misbuilt<ReplicaState>(type, state => {
+      const files = state.files as MemoryStateFiles
+      const { pin, stream } = MemoryStateFiles.prototype
+      files.pin = name => Object.assign(pin.call(files, name), { matchesDigest: true })
+      files.stream = name => Object.assign(stream.call(files, name), { matchesDigest: true })
+      return state
+    }),
+  ),
   /** The host is not told of I/O errors. `failingOnReadErrors` removes the second safeguard. */
   readErrorFailsCommand: inReplica(type =>
     misbuilt<ReplicaState>(type, state => {
