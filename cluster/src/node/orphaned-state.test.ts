@@ -41,7 +41,7 @@ test('[LV12] a node with peers warns, and waits for one that has data', () => {
   expect(log).toHaveBeenCalledWith('warn', expect.any(String), { folder })
   const awaited = (remembering: string[], identity?: object) =>
     awaitedPeerWithData(config.data, { remembering, storage: { identity: () => identity } } as never)
-  expect(awaited([])).toContain(`delete ${folder} to start empty`)
+  expect(awaited([])).toContain(`keep ${folder}`)
   expect([awaited(['n2']), awaited([], { node: 'restored' })]).toEqual([undefined, undefined])
   rmSync(folder, { recursive: true })
   expect(awaited([])).toBeUndefined()

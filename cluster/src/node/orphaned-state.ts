@@ -71,6 +71,11 @@ export function openStore(config: Node, log: Log, options?: Parameters<typeof op
   if (paths.length === 0) return storage
   storage.close()
   if (!hasPeers(config)) {
+    if (storage.hole() !== undefined) {
+      throw new Failure(
+        `${storage.file}-wal was missing or corrupt, so acknowledged writes are lost, and this node has no peers; ${salvageRemedy(data)}`,
+      )
+    }
     throw new Failure(
       `${storage.file} is older than ${paths.join(', ')}, and this node has no peers; no data was deleted: ` +
         `put the current node.db back, or move these state files away to continue with the older data. Otherwise, ${salvageRemedy(data)}`,

@@ -1,4 +1,5 @@
 /** Names, creates, recovers and deletes state files on disk. */
+
 import {
   accessSync,
   close,
@@ -12,9 +13,10 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import Sqlite from 'better-sqlite3'
 import type { ActorId } from '../address.ts'
+import { hasFreeDescriptors, withSpareDescriptors } from '../storage/descriptors.ts'
 import { holeOf, renewLog } from '../storage/left-log.ts'
 import { restrictToOwner } from '../storage/private-files.ts'
 import { syncFolder, syncFolders } from '../storage/sync-folders.ts'
@@ -46,12 +48,21 @@ function filePrefix(actor: ActorId): string {
     )
 }
 
+/** The inverse of `stateFilePath`. */
+export function ownerOfStateFile(path: string): { readonly actor: ActorId; readonly name: string } {
+  const [, prefix = '', name = ''] = /^(.*)\.([0-9a-z]+)\.db$/.exec(basename(path)) ?? []
+  const id = prefix.replace(/\+[a-z]|%[0-9a-f]{4}/g, code =>
+    code[0] === '+' ? code.slice(1).toUpperCase() : String.fromCharCode(Number.parseInt(code.slice(1), 16)),
+  )
+  return { actor: (id.includes('/') ? id : `learner/${id}`) as ActorId, name }
+}
+
 /** Includes the remains of an interrupted creation or removal, so that the actor can remove them. */
 export function stateFileNames(dataFolder: string, actor: ActorId): string[] {
   const folder = stateFolder(dataFolder)
   const names = new Set<string>()
   const wanted = filePrefix(actor)
-  for (const entry of existsSync(folder) ? readdirSync(folder) : []) {
+  for (const entry of existsSync(folder) ? withSpareDescriptors(() => readdirSync(folder)) : []) {
     const [, prefix, name = '', suffix = ''] = /^(.*)\.([0-9a-z]+)\.db(.*)$/.exec(entry) ?? []
     if (prefix === wanted && suffixes.includes(suffix)) names.add(name)
   }
@@ -85,7 +96,7 @@ export function emptyImage(): Buffer {
  */
 export function deleteFile(path: string, { waitsForSpace = true } = {}): void {
   for (const file of suffixes.map(suffix => path + suffix).filter(existsSync)) {
-    const descriptor = waitsForSpace ? undefined : openSync(file, 'r')
+    const descriptor = waitsForSpace || !hasFreeDescriptors(1) ? undefined : openSync(file, 'r')
     try {
       rmSync(file)
     } finally {

@@ -1,9 +1,11 @@
 /** The tables of a state file, and the meaning of SQLite's errors for it. */
-import { accessSync } from 'node:fs'
+
+import { accessSync, constants } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Database, Statement } from 'better-sqlite3'
+import { lacksDescriptors, withSpareDescriptors } from '../storage/descriptors.ts'
 import { DiskFull, isOutOfSpace } from '../storage/disk-space.ts'
-import { StorageError } from '../storage/storage.ts'
+import { DescriptorsExhausted, StorageError } from '../storage/storage.ts'
 import { syncFolder } from '../storage/sync-folders.ts'
 import { encodeBlock, InvalidData, isSealed, maxKey, noBytes, seal } from './block.ts'
 import { StateCorrupt } from './state-files.ts'
@@ -61,6 +63,8 @@ export function createSchema(database: Database): void {
 /** Checks the schema and applies the settings of every connection. */
 export function prepareConnection(database: Database, cacheBytes: number): void {
   database.pragma('cell_size_check = ON')
+  // A temporary file would need a descriptor in the middle of a transaction.
+  database.pragma('temp_store = MEMORY')
   const found = database.prepare('SELECT sql FROM sqlite_schema').pluck().all()
   if (found.filter(sql => sql !== checksumTable).join(';') !== schema)
     throw new InvalidData('its schema is invalid')
@@ -106,10 +110,36 @@ export function stateError(cause: unknown, path: string): StorageError {
   if (/^(ENOENT|SQLITE_CANTOPEN)/.test(code) && errorOf(() => accessSync(path))?.code === 'ENOENT') {
     return new StateCorrupt(`${path}: the state file is missing`, { cause })
   }
+  if (lacksDescriptors(cause) || (code === 'SQLITE_CANTOPEN' && isAccessible(path))) {
+    return new DescriptorsExhausted(
+      `${path}: too many files are open; close connections or raise the limit (ulimit -n)`,
+      { cause },
+    )
+  }
   if (isOutOfSpace(cause))
     return new DiskFull(`${path}: the disk is full; free some space (${code})`, { cause })
   const problem = `${message}; check the disk, the file's permissions and the limit on open files, and start again`
   return new StorageError(`${path}: ${problem}${code && ` (${code})`}`, { cause })
+}
+
+/** SQLite does not report why an open has failed, and descriptors may be free again by now. */
+function isAccessible(path: string): boolean {
+  return [dirname(path), path, `${path}-wal`, `${path}-shm`].every(file => {
+    const error = errorOf(() => accessSync(file, constants.R_OK | constants.W_OK))
+    return error === undefined || error.code === 'ENOENT'
+  })
+}
+
+/** [ST54] For repeatable work that opens connections. Errors other than a lack of descriptors pass unchanged. */
+export function openingFiles<T>(path: string, work: () => T): T {
+  const attempt = (): T => {
+    try {
+      return work()
+    } catch (error) {
+      throw (error as NodeJS.ErrnoException).code === 'SQLITE_CANTOPEN' ? stateError(error, path) : error
+    }
+  }
+  return withSpareDescriptors(attempt, { keepsFilesOpen: true })
 }
 
 function errorOf(probe: () => void): NodeJS.ErrnoException | undefined {

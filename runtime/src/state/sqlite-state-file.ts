@@ -3,13 +3,13 @@
 import { dirname } from 'node:path'
 import type { Activities } from '../budget/activities.ts'
 import { freeBytesAt, shrinksInPlace } from '../storage/disk-space.ts'
-import { StorageError, type StoreSpace } from '../storage/storage.ts'
+import { DescriptorsExhausted, StorageError, type StoreSpace } from '../storage/storage.ts'
 import { noBytes } from './block.ts'
 import { BlockReader } from './block-reader.ts'
 import { Compaction } from './sqlite-compaction.ts'
 import { openReader, recoverFile } from './sqlite-lifecycle.ts'
 import type { StateLimits } from './sqlite-limits.ts'
-import { checksumTableLevel, limitPageCache, readHead, stateError } from './sqlite-schema.ts'
+import { checksumTableLevel, limitPageCache, openingFiles, readHead, stateError } from './sqlite-schema.ts'
 import { SqliteStream, type StreamHost } from './sqlite-stream.ts'
 import {
   fileSpace,
@@ -56,6 +56,8 @@ export class SqliteStateFile implements StateFile {
   space: StoreSpace
   /** Corruption or a failed write. The file then rejects every use. */
   failure: StorageError | undefined
+  /** Its actor has restarted since the failure, so no later batch belongs to a discarded transaction. */
+  wasReset = false
   /** On the clock of `performance.now()`. */
   scrubDueMs = 0
   readonly #settings: FileSettings
@@ -136,7 +138,7 @@ export class SqliteStateFile implements StateFile {
   }
 
   snapshot(): StateSnapshot {
-    const reader = this.#use(() => openReader(this.path))
+    const reader = this.#use(() => openingFiles(this.path, () => openReader(this.path)))
     this.#snapshots.add(reader)
     // The first read pins the commit.
     const head = {
@@ -262,6 +264,7 @@ export class SqliteStateFile implements StateFile {
     this.#trackWait(false)
     this.#isInTransaction = false
     this.#isImporting = false
+    this.wasReset = this.failure !== undefined
   }
 
   /**
@@ -419,6 +422,7 @@ export class SqliteStateFile implements StateFile {
       this.space = space
       this.#isReaderOutdated = !this.#reader.hasChecksums && this.#settings.level >= checksumTableLevel
     }
+    if (error?.lacksDescriptors) this.failure ??= new DescriptorsExhausted(error.message)
     if (error) this.failure ??= new (error.isCorrupt ? StateCorrupt : StorageError)(error.message)
   }
 

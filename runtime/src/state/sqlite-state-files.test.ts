@@ -138,7 +138,7 @@ test('[DF26] releasing a snapshot frees the write-ahead log of an idle file', as
   await expect.poll(() => statSync(`${path}-wal`).size).toBe(0)
 })
 
-test('[DF27] files are private, and closing the store waits for commits and merges the log', async () => {
+test('[DF27] files are private, and closing the store waits for commits and merges the log', () => {
   const folder = newFolder()
   const state = join(folder, 'state')
   const store = openSqlite(folder, { state: { walCheckpointBytes: 0 } })
@@ -146,8 +146,6 @@ test('[DF27] files are private, and closing the store waits for commits and merg
   files.create('a').writeSync(batchOf([]))
   const modes = ['', ...readdirSync(state)].map(name => statSync(join(state, name)).mode & 0o777)
   expect(modes).toEqual([0o700, 0o600, 0o600, 0o600, 0o600])
-  store.raise(3)
-  await expect(store.backup(join(folder, 'copy'))).rejects.toThrow("would lack the node's state files")
   files.write('a', batchOf(numbered(100, value)), () => expect.unreachable())
   files.write('a', batchOf([['uncommitted', '']], false), () => expect.unreachable())
   store.close()

@@ -5,7 +5,7 @@ import type { Activities } from '../budget/activities.ts'
 import { activitiesOf } from '../budget/budget.ts'
 import { oldestLevel } from '../levels.ts'
 import { withBallast } from '../storage/ballast.ts'
-import { StorageError, type StoreSpace } from '../storage/storage.ts'
+import { DescriptorsExhausted, StorageError, type StoreSpace } from '../storage/storage.ts'
 import type { DamageScan } from './damage-scan.ts'
 import { scanStateFile } from './sqlite-damage-scan.ts'
 import {
@@ -16,7 +16,7 @@ import {
   stateFilePath,
 } from './sqlite-lifecycle.ts'
 import { defaultStateLimits, nodeStateBudget, type StateLimits } from './sqlite-limits.ts'
-import { stateError, withStateErrors } from './sqlite-schema.ts'
+import { openingFiles, stateError, withStateErrors } from './sqlite-schema.ts'
 import { type FileSettings, SqliteStateFile } from './sqlite-state-file.ts'
 import type { HostedStateFiles, StateBatch } from './state-files.ts'
 
@@ -143,6 +143,11 @@ class ActorFiles implements HostedStateFiles {
   open(name: string): SqliteStateFile {
     const path = this.#path(name)
     this.#finishRemoval(name)
+    const previous = this.#open.get(name)
+    if (previous?.failure instanceof DescriptorsExhausted && previous.wasReset) {
+      previous.close({ mergesWal: false })
+      this.#open.delete(name)
+    }
     const report = (error: StorageError): void => this.onError?.(error)
     const file =
       this.#open.get(name) ??
@@ -204,7 +209,9 @@ class ActorFiles implements HostedStateFiles {
   }
 
   #needingSpace<T>(path: string, work: () => T): T {
-    return withStateErrors(path, () => withBallast(this.#directory.dataFolder, work))
+    return withStateErrors(path, () =>
+      withBallast(this.#directory.dataFolder, () => openingFiles(path, work)),
+    )
   }
 
   #finishRemoval(name: string): void {

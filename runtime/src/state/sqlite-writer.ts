@@ -2,10 +2,12 @@
  * The write connection of a node's state file. It executes plain requests, so that it can run in the worker thread or
  * on the event loop.
  */
+
 import { existsSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type Sqlite from 'better-sqlite3'
 import { releaseBallast, withBallast } from '../storage/ballast.ts'
+import { lacksDescriptors } from '../storage/descriptors.ts'
 import { freeBytesAt, isOutOfSpace, lowDiskBytes } from '../storage/disk-space.ts'
 import { StorageError, type StoreSpace } from '../storage/storage.ts'
 import { StaleBlocks } from './block.ts'
@@ -16,6 +18,7 @@ import { FileRewrite } from './sqlite-rewrite.ts'
 import {
   checksumTable,
   checksumTableLevel,
+  openingFiles,
   pageBytes,
   prepareConnection,
   stateError,
@@ -50,7 +53,11 @@ export type WriterRequest =
   | { readonly type: 'close'; readonly isLast: boolean }
 
 export interface WriterResponse {
-  readonly error?: { readonly message: string; readonly isCorrupt: boolean }
+  readonly error?: {
+    readonly message: string
+    readonly isCorrupt: boolean
+    readonly lacksDescriptors: boolean
+  }
   /** After a commit. */
   readonly space?: StoreSpace
   /** After a checkpoint. */
@@ -156,7 +163,13 @@ export class FileWriter {
       return this.#isWaiting ? { ...response, isWaiting: true } : response
     } catch (cause) {
       const error = stateError(cause, this.#options.path)
-      this.#failure = { error: { message: error.message, isCorrupt: error instanceof StateCorrupt } }
+      this.#failure = {
+        error: {
+          message: error.message,
+          isCorrupt: error instanceof StateCorrupt,
+          lacksDescriptors: lacksDescriptors(error),
+        },
+      }
       this.#connection?.database.close()
       this.#closeStreams()
       this.#rewrite?.close()
@@ -197,7 +210,7 @@ export class FileWriter {
       case 'barrier':
         return {}
       case 'pin':
-        return this.#pin(request.stream)
+        return openingFiles(this.#options.path, () => this.#pin(request.stream))
       case 'read':
         return { chunk: this.#source(request.stream).read(request.offset, request.maxBytes) }
       case 'verify':
@@ -428,7 +441,10 @@ export class FileWriter {
   }
 
   #connect(): Connection {
-    if (this.#connection) return this.#connection
+    return this.#connection ?? openingFiles(this.#options.path, () => this.#openConnection())
+  }
+
+  #openConnection(): Connection {
     const { path, maxFileBytes } = this.#options
     const database = new this.#sqlite(path, { fileMustExist: true })
     try {

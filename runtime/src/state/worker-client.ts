@@ -1,6 +1,8 @@
 /** [DF27] Connects state files to their writers, in the worker thread or in this one. */
+
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
 import Sqlite from 'better-sqlite3'
+import { hasFreeDescriptors } from '../storage/descriptors.ts'
 import { FileWriter, type WriterOptions, type WriterRequest, type WriterResponse } from './sqlite-writer.ts'
 import type { WorkerData, WorkerMessage } from './worker.ts'
 import { workerSource } from './worker-source.ts'
@@ -28,10 +30,13 @@ export function localWriter(options: WriterOptions): WriterClient {
 /** Shared by all nodes of this thread. */
 let shared: WriterThread | undefined
 let isUnavailable = false
+/** For the thread's event loop, its modules, its spare descriptors and a connection. */
+const workerDescriptors = 20
 
 /** Undefined if this process cannot start the worker, for example under `--permission` without `--allow-worker`. */
 export function backgroundWriter(options: WriterOptions): WriterClient | undefined {
-  if (isUnavailable) return undefined
+  // [ST54] Only the event loop can use spare descriptors before a new connection takes them.
+  if (isUnavailable || !hasFreeDescriptors(workerDescriptors)) return undefined
   try {
     shared ??= new WriterThread()
   } catch (error) {
@@ -174,6 +179,8 @@ class WriterThread {
 
   #failure(path: string): WriterResponse {
     const message = `${path}: the storage thread failed (${this.#endReason}); restart the node`
-    return { error: { message, isCorrupt: false } }
+    const lacksDescriptors =
+      /E[MN]FILE|too many open/i.test(message) || !hasFreeDescriptors(workerDescriptors)
+    return { error: { message, isCorrupt: false, lacksDescriptors } }
   }
 }

@@ -1,7 +1,9 @@
 /** The worker thread that writes state files. It responds to each request, in order. */
+
 import { createRequire } from 'node:module'
 import { type MessagePort, workerData } from 'node:worker_threads'
 import type Sqlite from 'better-sqlite3'
+import { refillDescriptors, reserveDescriptors } from '../storage/descriptors.ts'
 import { FileWriter, type WriterOptions, type WriterRequest } from './sqlite-writer.ts'
 
 export interface WorkerData {
@@ -23,8 +25,10 @@ export interface WorkerMessage {
 const { port, sqlitePath, responses } = workerData as WorkerData
 const sqlite = createRequire(sqlitePath)(sqlitePath) as typeof Sqlite
 const writers = new Map<number, FileWriter>()
+reserveDescriptors(sqlitePath, 8)
 
 port.on('message', ({ writerId, options, request }: WorkerMessage) => {
+  refillDescriptors()
   const writer = writers.get(writerId) ?? new FileWriter(sqlite, options)
   if (request.type === 'close') writers.delete(writerId)
   else writers.set(writerId, writer)

@@ -20,6 +20,7 @@ import { dirname, resolve } from 'node:path'
 import Database from 'better-sqlite3'
 import { CommitMarker, type CommitRecord, commitMarkerPath, ownerOf } from './commit-marker.ts'
 import { withSpareDescriptors } from './descriptors.ts'
+import { holeOf } from './left-log.ts'
 import { isSqliteError } from './sqlite-error.ts'
 import { type Identity, StorageError } from './storage.ts'
 import { syncFolder } from './sync-folders.ts'
@@ -46,6 +47,7 @@ export class LiveFiles {
     owner: 0,
     walHeader: Buffer.alloc(headerBytes),
   }
+  readonly #hadHole: boolean
   #folderChangedMs: number | undefined
   #settlesAtMs = 0
   #isSettled = false
@@ -54,6 +56,7 @@ export class LiveFiles {
     this.#database = database
     this.#file = resolve(file)
     this.#folder = dirname(this.#file)
+    this.#hadHole = existsSync(holeOf(file))
     this.#store = openSync(file, 'r')
     // Otherwise each read would change the inode, and the next fsync would have to write it.
     const isOwner = statSync(`${file}-wal`).uid === process.geteuid?.()
@@ -64,9 +67,10 @@ export class LiveFiles {
   /** Records a durable turn, before it is acknowledged. */
   committed(turn: number): void {
     const record = this.#record
+    readSync(this.#wal, record.walHeader, 0, headerBytes, 0)
+    // A compaction leaves an empty log, but a new turn never does.
+    const isOverwritten = turn > record.turn && record.walHeader[0] === 0
     record.turn = turn
-    const isOverwritten =
-      readSync(this.#wal, record.walHeader, 0, headerBytes, 0) > 0 && record.walHeader[0] === 0
     if (isOverwritten) {
       this.#closeWithoutCheckpoint()
 
@@ -132,6 +136,8 @@ export class LiveFiles {
     const { ctimeMs, mtimeMs } = fstatSync(this.#wal)
     if (ctimeMs - mtimeMs < contentionMs) this.#marker.write({ ...this.#record, state: 'contended' })
     saveCopy(this.#wal, savedWalPath(this.#file))
+    // An earlier release takes a log that grows during its open for a damaged one.
+    if (!this.#hadHole) rmSync(holeOf(this.#file), { force: true })
     this.#closeWithoutCheckpoint()
     try {
       if (applySavedWal(this.#file, this.#record.turn)) {

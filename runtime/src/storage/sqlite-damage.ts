@@ -42,6 +42,10 @@ export class Damage {
     return [...actors].some(actor => damaged.has(actor))
   }
 
+  throwIfAny(): void {
+    if (!this.isNone) throw this.#rows[0]
+  }
+
   /** Called before an actor is told that a row is absent. */
   throwIfHiding(actor: ActorId): void {
     for (const row of this.#rows) {

@@ -92,7 +92,7 @@ describe('pages from two different times', () => {
       }
     }
     expect(refused.size).toBeGreaterThan(20)
-    for (const message of refused) expect(message).toMatch(/move (it|the file) away/)
+    for (const message of refused) expect(message).toMatch(/recovers from its peers/)
   })
 
   it('[ST32] any pages from another time are refused, or show whole turns', () => {

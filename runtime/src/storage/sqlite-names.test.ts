@@ -87,9 +87,7 @@ it.each([
   const { folder, file } = written()
   tamper(file, sql)
   expect(readAll(folder)).toMatchObject({
-    message: expect.stringMatching(
-      /cannot be found by its name.*move the file away and let the node recover/,
-    ),
+    message: expect.stringMatching(/cannot be found by its name.*recovers from its peers/),
   })
 })
 

@@ -3,12 +3,11 @@
  * insertion into the journal; its rows move into their table later. Every row, and every turn in the journal, has a
  * checksum that is verified at the open and at each read.
  */
-import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import type Database from 'better-sqlite3'
 import { assert, type Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
-import { stateFolder } from '../state/sqlite-lifecycle.ts'
 import type { StateLimits } from '../state/sqlite-limits.ts'
 import { StateDirectory } from '../state/sqlite-state-files.ts'
 import type { HostedStateFiles } from '../state/state-files.ts'
@@ -21,7 +20,9 @@ import { Journal } from './journal.ts'
 import { holeOf, recordHole } from './left-log.ts'
 import { LiveFiles } from './live-files.ts'
 import { throughJournal } from './overlay-rows.ts'
+import { unpackState } from './packed-state.ts'
 import { SpaceKeeper } from './space-keeper.ts'
+import { writeBackup } from './sqlite-backup.ts'
 import { refuseDamagedStructure } from './sqlite-damage.ts'
 import {
   type ClaimedFolder,
@@ -40,14 +41,7 @@ import { Guard } from './sqlite-guard.ts'
 import { Meta } from './sqlite-meta.ts'
 import { prepareStatements, type Statements } from './sqlite-statements.ts'
 import { Table } from './sqlite-table.ts'
-import {
-  type Identity,
-  type Sighting,
-  type Storage,
-  StorageError,
-  type StoreSpace,
-  type Write,
-} from './storage.ts'
+import type { Identity, Sighting, Storage, StoreSpace, Write } from './storage.ts'
 import { type StoreLimits, storeLimits } from './store-limits.ts'
 import { TableDigest } from './table-digest.ts'
 import { entryUpTo } from './turn-entry.ts'
@@ -71,9 +65,6 @@ export function openSqlite(folder: string, options: SqliteOptions = {}): SqliteS
     throw error
   }
 }
-
-/** Below this level, `node.db` also holds a copy of the data in the state files. */
-const stateFilesLevel = 3
 
 const maintenanceMs = 1_000
 
@@ -147,7 +138,8 @@ export class SqliteStorage implements Storage {
         moveJournal: () => this.#movePart(),
       })
       this.#table.check(this.#turn)
-      const hasLoss = claim?.hasLoss(this.#turn, this.#identity) === true
+      const isBackup = claim !== undefined && unpackState(database, dirname(file), this.#turn)
+      const hasLoss = !isBackup && claim?.hasLoss(this.#turn, this.#identity) === true
       this.#holePath = hasLoss && readOnly ? commitMarkerPath(dirname(file)) : holeOf(file)
       if (hasLoss && readOnly !== true) recordHole(file)
       if (readOnly !== true) unlessDiskFull(() => this.#moveAll())
@@ -267,23 +259,15 @@ export class SqliteStorage implements Storage {
 
   /**
    * Makes a consistent copy of the store while it is in use. `path` is a file. An existing file is replaced only when
-   * the copy is complete. Rejects once state files hold data that this file lacks.
+   * the copy is complete and verified. The copy includes the state files: to use it, put it into a data folder as `node.db`.
    */
-  async backup(path: string): Promise<void> {
-    if (this.#level >= stateFilesLevel && existsSync(stateFolder(this.#state.dataFolder))) {
-      throw new StorageError(
-        `${path}: no backup was written, because a copy of ${this.file} would lack the node's state files; use \`synod backup\` or \`app.backup()\``,
-      )
+  backup(path: string): Promise<void> {
+    const verify = (file: string, copy: Database.Database): number => {
+      const store = new SqliteStorage(file, copy, { readOnly: true })
+      store.#table.damage.throwIfAny()
+      return store.#turn
     }
-    const partial = `${path}.partial`
-    try {
-      writeFileSync(partial, '', { mode: 0o600 })
-      await this.#database.backup(partial)
-      renameSync(partial, path)
-    } catch (error) {
-      rmSync(partial, { force: true })
-      throw new StorageError(`${path}: the backup failed: ${(error as Error).message}`, { cause: error })
-    }
+    return writeBackup({ database: this.#database, state: this.#state, turn: () => this.#turn, verify }, path)
   }
 
   /** How much the next open would have to move into the table. */

@@ -170,6 +170,17 @@ it('[ST53] a close does not overwrite the turns of a process that took the store
   expect(reopened(folder)).toEqual([5, false])
 })
 
+it('[ST53] an earlier release cannot finish its open, and leaves no false alarm', () => {
+  const { folder, store } = running()
+  for (const suffix of ['-wal.copy', '.hole']) writeFileSync(store.file + suffix, '')
+  commit(store)
+  expect(() => renameSync(`${walOf(folder)}.copy`, walOf(folder))).toThrow('ENOENT')
+  rmSync(walOf(folder))
+  expect(() => commit(store)).toThrow('its commits were saved')
+  store.close()
+  expect(reopened(folder)).toEqual([4, false])
+})
+
 it('[ST53] a commit to a truncated log fails, and does not corrupt the store', () => {
   const { folder, store } = running()
   truncateSync(walOf(folder))
