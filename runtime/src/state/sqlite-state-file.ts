@@ -326,7 +326,7 @@ export class SqliteStateFile implements StateFile {
     this.#record(this.#writer.call({ type: 'installCopy' }))
     try {
       if (this.failure) throw this.failure
-      this.#reader = openReader(this.path)
+      this.#reader = openingFiles(this.path, () => openReader(this.path))
       this.#pageCacheBytes = 0
       this.space = fileSpace(this.#reader.database)
       return shrinksInPlace(this.#reader.database)

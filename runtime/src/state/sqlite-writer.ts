@@ -327,6 +327,7 @@ export class FileWriter {
     try {
       return this.#isWaiting ? {} : step()
     } catch (error) {
+      if (lacksDescriptors(stateError(error, this.#options.path))) return this.#discardCopy()
       if (!isOutOfSpace(error)) throw error
       this.#rewind()
       releaseBallast(this.#dataFolder)
