@@ -89,6 +89,8 @@ export type ReplicaMessage =
   | { readonly type: 'replica.rebuilt' }
   | GroupBegins
   | GroupEnds
+  /** Voter → the other voters, from cluster version 4 on: their logs retain the later slots (PX52). */
+  | { readonly type: 'replica.progress'; readonly flushed: number }
   /** Host → replica (local), again and again while it is so: the disk has no room to write the state once more. */
   | { readonly type: 'replica.noSweep' }
   /** Host → replica, every second while disk space is low. `isNeeded`: no majority of the group has space (RP63). */
@@ -153,5 +155,6 @@ export const replicaMessages: Messages[string] = {
   'replica.readIndex': { reach: 'between nodes', about: 'read' },
   'replica.rebuilt': { reach: 'between nodes', about: 'election' },
   'replica.diskLow': { reach: 'local', about: 'log' },
+  'replica.progress': { reach: 'between nodes', about: 'heartbeat' },
   'replica.noSweep': { reach: 'local', about: 'log' },
 }

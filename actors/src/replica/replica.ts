@@ -24,13 +24,14 @@ import { expireAudit } from './audit.ts'
 import { checkpointOnTick, checkpointWhenDue, onBatchWritten, writeSlice } from './checkpoint.ts'
 import type { ReplicaConfig } from './config.ts'
 import { onDiskLow, onDiskTick } from './disk-standby.ts'
-import { expireSubscribers, onPull, onSubscribe } from './feed.ts'
+import { expireSubscribers, feedRequestId, onFeedRead, onPull, onSubscribe } from './feed.ts'
 import { isCompletion } from './file-writer.ts'
 import { onFollowerRead, onReadIndex, onReadIndexAsked, onReadIndexTimer } from './follower-reads.ts'
 import { askAgain, onPeer, onTime, onTimeAsked } from './group-time.ts'
 import { backfill } from './index-builds.ts'
 import { onConfirmed, onFollow, onLead, onMachineEvent, onRefused } from './leader-side.ts'
 import { holdSweeps, onMirrorTimer, tickMirror } from './legacy/mirror.ts'
+import { onProgress, reportRetention, tickRetention } from './log-retention.ts'
 import type { OwnMessage } from './messages.ts'
 import { describeReplica, figuresOf, onLogRead, onQuery } from './queries.ts'
 import { onPosition, onTrack, pullNext, renewSubscriptions } from './read-replica.ts'
@@ -169,6 +170,7 @@ function receiveOwn(
       return
     case 'log.started':
       askForReplay(state, out)
+      reportRetention(state, out)
       return
     case 'log.refused':
       onRefused(state, machine, message, out)
@@ -237,7 +239,11 @@ function receiveOwn(
       holdSweeps(state.mirror, out)
       return
     case 'log.read':
-      onLogRead(message, out)
+      if (message.request.id !== feedRequestId) onLogRead(message, out)
+      else if (event.from === log) onFeedRead(state, message, out)
+      return
+    case 'replica.progress':
+      onProgress(state, nodeOf(event.from), message.flushed, out)
       return
     default:
       unreachable(message)
@@ -304,6 +310,7 @@ function onTick(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   tellAgain(state, out)
   askWhetherEnded(state, out)
   expireSubscribers(state)
+  tickRetention(state, out)
   expireCaptures(state)
   serveDeferredReads(state, machine, out)
   renewTransferSpace(state)

@@ -21,6 +21,7 @@ import type { Feed } from './feed.ts'
 import type { FileWriter } from './file-writer.ts'
 import type { FollowerReads } from './follower-reads.ts'
 import type { Mirror } from './legacy/mirror.ts'
+import type { PeerProgress } from './log-retention.ts'
 import type { ReplicaMessage } from './messages.ts'
 import type { Rebuild } from './rebuild.ts'
 import type { Capture } from './snapshot-captures.ts'
@@ -96,6 +97,7 @@ export interface ReplicaState {
   upstream?: Upstream | undefined
   /** Set while read replicas subscribe to this voter. */
   feed?: Feed | undefined
+  peerProgress?: PeerProgress
 }
 
 /** Where a read replica gets its values. Times are by the monotonic clock. */
@@ -105,6 +107,8 @@ export interface Upstream {
   /** The voter of the last pull, and the time of that pull. */
   source?: NodeId
   pulledMs: number
+  /** The voter to pull from once the pending response has arrived. */
+  nextSource?: NodeId | undefined
   /** When the state last advanced. */
   advancedMs: number
   /** Since when only voters that no longer have the next slot have been ahead. */
