@@ -14,17 +14,19 @@ export function WaysOut({ verdict: { requests, wayOut } }: { readonly verdict: V
     <>
       <p className="text-ink2">{requests}</p>
       <div className="mt-1 flex flex-wrap items-center gap-x-2 gap-y-1">
-        {wayOut.map(({ words, order }, place) => (
-          <Button
-            key={words}
-            kind={place === 0 ? 'main' : 'plain'}
-            disabled={why !== undefined || order === undefined}
-            title={why}
-            onClick={() => report(() => carryOut(order))}
-          >
-            {words}
-          </Button>
-        ))}
+        {wayOut
+          .filter(({ order }) => order !== undefined)
+          .map(({ words, order }, place) => (
+            <Button
+              key={words}
+              kind={place === 0 ? 'main' : 'plain'}
+              disabled={why !== undefined}
+              title={why}
+              onClick={() => report(() => carryOut(order))}
+            >
+              {words}
+            </Button>
+          ))}
         {wayOut[0] !== undefined && <Command command={wayOut[0].command} />}
       </div>
     </>
