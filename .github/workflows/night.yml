@@ -18,6 +18,8 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nginx haproxy prometheus caddy
       # The tests fetch Jaeger with micromamba.
       - uses: mamba-org/setup-micromamba@v2
+      # The operator sequences mount small disks in user namespaces.
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run all
       - if: failure()
         uses: actions/upload-artifact@v6

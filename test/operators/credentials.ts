@@ -61,8 +61,8 @@ export class Credentials {
   }
 
   /** Replaces a node's certificate and key, and returns the new fingerprint. */
-  async issue(node: string): Promise<string> {
-    const { cert, key } = await issueCertificate(ca, ['127.0.0.1'])
+  async issue(node: string, host: string): Promise<string> {
+    const { cert, key } = await issueCertificate(ca, [host])
     writeFileSync(join(this.#folder, `${node}.crt`), cert)
     writeFileSync(join(this.#folder, `${node}.key`), key, { mode: 0o600 })
     return new X509Certificate(cert).fingerprint256

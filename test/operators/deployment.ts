@@ -2,12 +2,19 @@
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
-import { cli } from '../processes/cluster.fixture.ts'
+import { cli, main, until } from '../processes/cluster.fixture.ts'
 import { Nodes } from '../processes/nodes.fixture.ts'
+import { ballastBytes } from './ballast.ts'
+import { Constraints } from './constraints.ts'
 import { Credentials } from './credentials.ts'
 import { type Model, vrKeyspace } from './model.ts'
 
-export type Environment = Readonly<Record<string, string>>
+export interface DeploymentOptions {
+  /** Added to the environment of the nodes. */
+  readonly env?: Readonly<Record<string, string>>
+  /** [OS8] */
+  readonly isConstrained?: boolean
+}
 
 const portsPerBase = 8
 
@@ -17,19 +24,30 @@ export class Deployment {
   /** The nodes whose configuration has `readReplica`. It stays there after a promotion. */
   readonly joinedAsReadReplica = new Set<string>()
   readonly credentials: Credentials
+  readonly constraints: Constraints | undefined
 
   readonly #founders: readonly string[]
   readonly #keyspaces: Readonly<Record<string, object>>
-  readonly #env: Environment
+  readonly #env: DeploymentOptions['env']
   readonly #addresses: Record<string, string> = {}
-  readonly #nodes = new Nodes({ members: this.#addresses })
+  readonly #nodes = new Nodes({
+    members: this.#addresses,
+    command: id => [
+      ...(this.constraints?.commandPrefix(id) ?? []),
+      process.execPath,
+      main,
+      'node',
+      '--config',
+    ],
+  })
   readonly #sparePorts: number[] = []
   /** The nodes that the CLI and clients are pointed at. Restarting nodes stay in the set. */
   readonly #inService = new Set<string>()
   #commands = 0
   #isClosed = false
 
-  constructor(model: Model, env: Environment) {
+  constructor(model: Model, { env, isConstrained }: DeploymentOptions) {
+    this.constraints = isConstrained ? new Constraints() : undefined
     this.credentials = new Credentials(this.folder, model)
     this.#keyspaces = Object.fromEntries(model.keyspaces.map(name => [name, keyspaceSettings(name)]))
     this.#founders = model.founders
@@ -49,6 +67,16 @@ export class Deployment {
     return `${this.credentials.scheme}://${this.#addresses[id]}`
   }
 
+  host(id: string): string {
+    return this.constraints?.host(id) ?? '127.0.0.1'
+  }
+
+  #address(id: string): string {
+    const address = this.#addresses[id]
+    assert.ok(address, `${id} has no address`)
+    return address
+  }
+
   async bootstrap(): Promise<void> {
     for (const id of this.#founders) await this.assignAddress(id)
     for (const id of this.#founders) this.configure(id)
@@ -60,8 +88,8 @@ export class Deployment {
       const base = await freeBasePort()
       this.#sparePorts.push(...Array.from({ length: portsPerBase }, (_, offset) => base + offset))
     }
-    this.#addresses[id] = `127.0.0.1:${this.#sparePorts.shift()}`
-    await this.credentials.issue(id)
+    this.#addresses[id] = `${this.host(id)}:${this.#sparePorts.shift()}`
+    await this.credentials.issue(id, this.host(id))
   }
 
   /** Writes the current addresses and credentials into a node's configuration file. */
@@ -71,6 +99,7 @@ export class Deployment {
     this.#nodes.configure(id, {
       members: Object.fromEntries(addresses.filter(([node]) => this.#founders.includes(node))),
       ...(later.length > 0 && { later: Object.fromEntries(later) }),
+      ...(this.constraints && { listen: this.constraints.listenAddress(this.#address(id)) }),
       shop: false,
       keyspaces: this.#keyspaces,
       logFile: `${id}.log`,
@@ -82,6 +111,7 @@ export class Deployment {
   /** Resolves when `/readyz` returns 200. */
   async start(id: string): Promise<void> {
     assert.ok(!this.#isClosed, 'the deployment is closed')
+    await this.constraints?.powerOn(id, this.#address(id), this.#nodes.data(id))
     this.#nodes.start(id, this.#env, this.#founders.includes(id) ? this.founderArgs : [])
     await this.#nodes.reaches(id, `${id} is ready`, async () => {
       const response = await fetch(`${this.url(id)}/readyz`)
@@ -96,10 +126,30 @@ export class Deployment {
     const node = this.#nodes.running(id)
     assert.ok(node, `${id} has exited unexpectedly`)
     await this.#nodes.stop(id, signal)
+    this.constraints?.powerOff(id)
     if (signal === 'SIGTERM') assert.equal(await node.ended, 0, `${id} did not exit cleanly: ${node.said()}`)
   }
 
+  /** [OS8] Throws if the node does not survive it. Does nothing without constraints. */
+  async exhaustDescriptors(id: string): Promise<void> {
+    const node = this.#nodes.running(id)
+    assert.ok(node, `${id} has exited unexpectedly`)
+    await this.constraints?.exhaustDescriptors(node.pid, this.#address(id)).catch((cause: unknown) => {
+      throw new Error(`${id} did not survive without descriptors: ${cause}\n${node.said()}`, { cause })
+    })
+  }
+
+  /** [OS8] The same, once the copy of the data to a starting node saturates a link. */
+  async exhaustDescriptorsDuringCopy(id: string): Promise<void> {
+    const { constraints } = this
+    if (constraints === undefined) return
+    const threshold = constraints.queuedBytes + ballastBytes / 4
+    await until(`the copy to ${id} saturates a link`, () => constraints.queuedBytes > threshold)
+    await this.exhaustDescriptors(id)
+  }
+
   eraseDisk(id: string): void {
+    this.constraints?.eraseDisk(id)
     rmSync(this.#nodes.data(id), { recursive: true })
   }
 
@@ -126,10 +176,11 @@ export class Deployment {
     return (await response.json()) as Body
   }
 
-  /** Kills all nodes, and keeps their files. */
+  /** Kills all nodes, and keeps their files, except those on small disks. */
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#nodes.stopAll('SIGKILL')
+    this.constraints?.close()
   }
 }
 

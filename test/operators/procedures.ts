@@ -41,7 +41,7 @@ export const procedures: Readonly<Record<ActionName, Procedure>> = {
   emptyDisk: underLoad(async ({ cluster }, [node = '']) => {
     await cluster.stop(node, 'SIGKILL')
     cluster.eraseDisk(node)
-    await cluster.start(node)
+    await Promise.all([cluster.start(node), cluster.exhaustDescriptorsDuringCopy(node)])
   }),
 
   changeAddress: underLoad(async ({ cluster }, [node = '']) => {
@@ -83,7 +83,7 @@ export const procedures: Readonly<Record<ActionName, Procedure>> = {
 
   renewCertificates: underLoad(async ({ cluster, before }) => {
     for (const node of allNodes(before)) {
-      const issued = await cluster.credentials.issue(node)
+      const issued = await cluster.credentials.issue(node, cluster.host(node))
       await until(
         `${node} serves its new certificate`,
         async () => (await servedFingerprint(cluster.url(node))) === issued,

@@ -5,9 +5,10 @@ import { join } from 'node:path'
 import { testSeed } from '../seed.ts'
 import { longTestTimeoutMs } from '../timeouts.ts'
 import { checkAccess } from './access.ts'
+import { checkBallast, fillDisks } from './ballast.ts'
 import { awaitConvergence } from './convergence.ts'
-import { Deployment, type Environment } from './deployment.ts'
-import { applyStep, formatSteps, initialModel, type Step } from './model.ts'
+import { Deployment, type DeploymentOptions } from './deployment.ts'
+import { allNodes, applyStep, formatSteps, initialModel, type Step } from './model.ts'
 import { procedures } from './procedures.ts'
 import { Workload } from './workload.ts'
 
@@ -25,10 +26,10 @@ export class SequenceFailure extends Error {
   }
 }
 
-/** `env` is added to the environment of the nodes. Throws `SequenceFailure`. */
-export async function runSequence(steps: readonly Step[], env: Environment = {}): Promise<void> {
+/** Throws `SequenceFailure`. */
+export async function runSequence(steps: readonly Step[], options: DeploymentOptions = {}): Promise<void> {
   let model = initialModel()
-  let cluster = new Deployment(model, env)
+  let cluster = new Deployment(model, options)
   const { folder } = cluster
   const folders = [folder]
   const workload = new Workload({ url: node => cluster.url(node) })
@@ -37,9 +38,10 @@ export async function runSequence(steps: readonly Step[], env: Environment = {})
   const expired = once(deadline, 'abort')
   const issuedTokens = new Map<string, string>()
   let backupFile = ''
+  let strains = 0
 
   function redeploy(): Deployment {
-    cluster = new Deployment(model, env)
+    cluster = new Deployment(model, options)
     folders.push(cluster.folder)
     return cluster
   }
@@ -52,7 +54,7 @@ export async function runSequence(steps: readonly Step[], env: Environment = {})
       const status = await cluster.cli('status').catch(String)
       const report = [
         `${name} failed with seed ${testSeed}: ${cause}`,
-        `replay: SYNOD_TEST_STEPS='${formatSteps(steps)}' npx -y pnpm unit --config test/processes/vitest.config.ts operators-fixed`,
+        `replay: SYNOD_TEST_STEPS='${formatSteps(steps)}' npx -y pnpm unit --config test/processes/vitest.config.ts operators-${options.isConstrained ? 'constrained' : 'fixed'}`,
         `logs and data: ${folders.join(' ')}`,
         status,
       ]
@@ -60,7 +62,18 @@ export async function runSequence(steps: readonly Step[], env: Environment = {})
     }
   }
 
+  /** [OS8] Fills the disks before the first check. Before each later one, another node runs out of descriptors. */
+  async function strain(): Promise<void> {
+    if (cluster.constraints === undefined) return
+    if (strains++ === 0) return cluster.constraints.atFullSpeed(() => fillDisks(cluster))
+    const nodes = allNodes(model)
+    await workload.during(model.keyspaces, () =>
+      cluster.exhaustDescriptors(nodes[strains % nodes.length] ?? ''),
+    )
+  }
+
   async function check(): Promise<void> {
+    await strain()
     await checkAccess(cluster, model, issuedTokens)
     await workload.during(model.keyspaces, () => awaitConvergence(cluster, model))
     await workload.check(model.keyspaces)
@@ -78,6 +91,7 @@ export async function runSequence(steps: readonly Step[], env: Environment = {})
         procedures[step.action](context, step.args).then(check),
       )
     }
+    await cluster.constraints?.atFullSpeed(() => phase('ballast', () => checkBallast(cluster)))
     await phase('verify', () => cluster.cli('verify', '--wait', '60'))
   } finally {
     await cluster.close()

@@ -1,4 +1,4 @@
-/** The sequences that the tests run: two fixed, and those drawn from a seed. */
+/** The sequences that the tests run: fixed ones, and those drawn from a seed. */
 import { type Random, seededRandom } from '@synod/runtime/simulation'
 import {
   type ActionName,
@@ -20,6 +20,14 @@ export const extendedSequence: readonly Step[] = parseSteps(
   rotateSecret 2, emptyDisk n4, rotateSecret 3, move ledger.0 new, backup, revokeToken t1, export, emptyDisk n1,
   replace n2 n5 dead, promote n4, emptyDisk n4, addReadReplica n6, removeReadReplica n6 live, restore 3 dropFlag, export`,
 )
+
+/** [OS8] Together, they contain every way of copying data. */
+export const constrainedSequences: readonly (readonly Step[])[] = [
+  fixedSequence,
+  parseSteps(
+    'startWithVr, addReadReplica n4, move kv.0 ledger.0, emptyDisk n2, promote n4, drain n1 dead, export, rollingRestart',
+  ),
+]
 
 type Pair = readonly [ActionName, ActionName]
 

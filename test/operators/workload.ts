@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseExport } from '../../cluster/src/export/export.fixture.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import { send, type Target } from '../processes/counted-load.fixture.ts'
+import { ballastEnd } from './ballast.ts'
 
 interface Write {
   /** The key and value of its rows, and its idempotency key. Never reused, even after a restore. */
@@ -83,7 +84,7 @@ export class Workload {
       for (const { keyspace, key, value } of parseExport(await run())) {
         const rows = exported[keyspace]
         assert.ok(rows, `the export has an unknown keyspace: ${keyspace}`)
-        rows[key] = value
+        if (key > ballastEnd) rows[key] = value
       }
     })
     const atCut = before.map(({ client, minLength }) => {
@@ -187,10 +188,12 @@ export class Workload {
   }
 }
 
-async function scan(keyspace: string, read: (path: string) => Promise<Page>, after?: string): Promise<Rows> {
-  const { entries, more } = await read(
-    `/kv/${keyspace}?limit=1000${after === undefined ? '' : `&after=${after}`}`,
-  )
+async function scan(
+  keyspace: string,
+  read: (path: string) => Promise<Page>,
+  after = ballastEnd,
+): Promise<Rows> {
+  const { entries, more } = await read(`/kv/${keyspace}?limit=1000&after=${after}`)
   const rows = Object.fromEntries(entries.map(({ key, value }) => [key, value]))
   return more ? { ...rows, ...(await scan(keyspace, read, entries.at(-1)?.key)) } : rows
 }

@@ -7,7 +7,7 @@ import { fixedSequence } from '../operators/sequences.ts'
 
 test('[OS5] the fixed sequence finds a node that waits for a replaced founder', async () => {
   const env = { NODE_OPTIONS: `--import=${new URL('../operators/planted-bug.ts', import.meta.url)}` }
-  const failure = await runSequence(fixedSequence, env).catch((error: unknown) => error)
+  const failure = await runSequence(fixedSequence, { env }).catch((error: unknown) => error)
   assert(failure instanceof SequenceFailure, 'the planted bug was not found')
   expect(failure.message).toMatch(/^step \d \(emptyDisk n1\) failed with seed \d+: .*n1 has lost its data/)
   expect(failure.message).toContain(`replay: SYNOD_TEST_STEPS='${formatSteps(fixedSequence)}'`)
