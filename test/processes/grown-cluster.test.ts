@@ -41,9 +41,9 @@ test.for(Object.entries(kinds))(
       return plan.next === null && plan.isQuiet
     })
     await nodes.stop('n1')
-    expect(readFileSync(join(nodes.data('n1'), 'node.log'), 'utf8')).toContain('Set later: {')
+    expect(readFileSync(join(nodes.data('n1'), 'node.log'), 'utf8')).toContain('Set `later: {')
 
-    const [remedy = ''] = /Set later: .*/.exec(await status('n2')) ?? []
+    const [remedy = ''] = /Set `later: .*/.exec(await status('n2')) ?? []
     const later = Object.fromEntries([...remedy.matchAll(/(\w+): '(.*?)'/g)].map(([, id, at]) => [id, at]))
     expect(later).toEqual({ n2: addresses.n2, n3: addresses.n3 })
     start('n1', later)

@@ -3,9 +3,9 @@ import type { Finding } from './finding.ts'
 
 /** [VF14] */
 export const mismatchRemedy: string =
-  'The majority can be wrong, so do not delete or replace a node. To find the correct copy, stop each node and compare ' +
+  'The majority can be wrong, so do not delete or replace a node. To find the correct copy, stop one node at a time, and read ' +
   'its data (synod backup --from FOLDER FILE, then synod export FILE). Then stop all nodes with a wrong copy, move ' +
-  "the group's files out of their state folders, and start them."
+  "the group's files out of their state folders, and start them. If logs differ, restore the correct backup instead."
 
 /** Sends an admin request, with `body` as JSON. */
 export type Send = (method: 'PUT' | 'DELETE', url: string, body?: object) => Promise<Response>

@@ -38,6 +38,6 @@ test('[ME19] the remedy is logged once', () => {
   const { unlisted, log } = monitor('v', [])
   unlisted.check()
   unlisted.check()
-  const remedy = "Set later: { n2: '[::1]:80' } in the configuration file of n1, and restart it."
+  const remedy = "Set `later: { n2: '[::1]:80' }` in the configuration file of n1, and restart it."
   expect(log.mock.calls).toMatchObject([['warn', expect.any(String), { remedy }]])
 })

@@ -68,6 +68,6 @@ function findUnlisted(
   const place = isApplication ? 'join options' : 'configuration file'
   const remedy = hasFounderLeft
     ? `Stop ${founder} permanently, because it has left the cluster.`
-    : `Set later: { ${entries.join(', ')} } in the ${place} of ${founder}, and restart it.`
+    : `Set \`later: { ${entries.join(', ')} }\` in the ${place} of ${founder}, and restart it.`
   return { founder, members: unlisted.map(({ id }) => id), remedy }
 }
