@@ -8,6 +8,8 @@ import { diskBytes } from './constraints.ts'
 /** Sorts after the keys of the ballast, and before those of the workload. */
 export const ballastEnd = 'c'
 const rowBytes = 100_000
+/** A node also reserves the space that it used in the last ten seconds (FU6), so shorter rejections end without a remedy. */
+const fullForMs = 12_000
 const keptRows = 120
 export const ballastBytes: number = keptRows * rowBytes
 
@@ -24,10 +26,15 @@ export async function fillDisks(target: Target): Promise<void> {
   let row = 0
   for (let isFull = false; !isFull; row++) {
     assert.ok(row * rowBytes < diskBytes, 'the disks never became full')
+    const startMs = performance.now()
     await until(`${pathOf(row)} gets a definite response`, async () => {
       const response = await put(target, row)
       const text = await response.text()
-      isFull = response.status === 507 && text.includes('disk') && row > keptRows
+      isFull =
+        response.status === 507 &&
+        text.includes('disk') &&
+        row > keptRows &&
+        performance.now() - startMs > fullForMs
       assert.ok(response.ok || isFull, text)
       return true
     })

@@ -1,6 +1,5 @@
 /** Gives each node of a deployment a small disk, a slow link and a low descriptor limit (SPEC.md, OS8). */
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { get } from 'node:http'
 import { splitEndpoint } from '../../cluster/src/config/endpoint.ts'
 import { until } from '../processes/cluster.fixture.ts'
@@ -41,10 +40,17 @@ export class Constraints {
     await machine.link.forward(host, port, splitEndpoint(this.listenAddress(address)).port)
   }
 
-  commandPrefix(id: string): readonly string[] {
+  /** Runs Node.js on the machine of a node. */
+  nodeCommand(id: string): readonly string[] {
     const { disk } = this.#machine(id)
     assert.ok(disk, `${id} has no disk`)
-    return [...disk.enter, 'prlimit', `--nofile=${maxDescriptors}`]
+    return [
+      ...disk.enter,
+      'prlimit',
+      `--nofile=${maxDescriptors}`,
+      process.execPath,
+      `--import=${new URL('descriptor-shortage.ts', import.meta.url)}`,
+    ]
   }
 
   powerOff(id: string): void {
@@ -72,18 +78,16 @@ export class Constraints {
     await action().finally(() => setSlow(true))
   }
 
-  /** Leaves a process without a free descriptor, until it has failed to accept many connections. */
+  /** Leaves a process without a free descriptor for a while. Throws unless a connection fails meanwhile. */
   async exhaustDescriptors(pid: number, address: string): Promise<void> {
-    const setLimit = (soft: number): unknown => execFileSync('prlimit', [`--pid=${pid}`, `--nofile=${soft}:`])
     const url = `http://${this.listenAddress(address)}/healthz`
     const endMs = performance.now() + shortageMs
-    // Node.js holds all lower numbers itself.
-    setLimit(16)
+    process.kill(pid, 'SIGUSR2')
     await until(
       `${address} lacks descriptors`,
       async () => !(await responds(url)) && performance.now() >= endMs,
     )
-    setLimit(maxDescriptors)
+    process.kill(pid, 'SIGUSR2')
     await until(`${address} accepts connections again`, () => responds(url))
   }
 

@@ -32,13 +32,7 @@ export class Deployment {
   readonly #addresses: Record<string, string> = {}
   readonly #nodes = new Nodes({
     members: this.#addresses,
-    command: id => [
-      ...(this.constraints?.commandPrefix(id) ?? []),
-      process.execPath,
-      main,
-      'node',
-      '--config',
-    ],
+    command: id => [...(this.constraints?.nodeCommand(id) ?? [process.execPath]), main, 'node', '--config'],
   })
   readonly #sparePorts: number[] = []
   /** The nodes that the CLI and clients are pointed at. Restarting nodes stay in the set. */

@@ -7,7 +7,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type RealCluster, until } from './cluster.fixture.ts'
 import { inParallel } from './shop.fixture.ts'
 
-export type Target = Pick<RealCluster, 'url'>
+export interface Target extends Pick<RealCluster, 'url'> {
+  /** Whether `send` also retries a 507. A small disk rejects writes for a while after fast growth (FU6). */
+  readonly mayBeFull?: boolean | undefined
+}
 
 const clients = 3
 /** Caps the rate, because every order is read back after every step. */
@@ -130,6 +133,7 @@ export async function send<Body>(
     const isJson = /\bjson\b/.test(response.headers.get('content-type') ?? '')
     last = { status: response.status, text: await response.text(), isJson }
     assert.ok(last.status !== 503 && last.status !== 504, last.text)
+    assert.ok(last.status !== 507 || !cluster.mayBeFull, last.text)
     return true
   })
   assert.equal(last.status, 200, `${path}: ${last.text}`)
