@@ -18,8 +18,10 @@ import type { Claim } from '../mesh/frame.ts'
 import type { Met } from '../mesh/handshake.ts'
 import { Mesh } from '../mesh/mesh.ts'
 import type { LinkStatus } from '../mesh/options.ts'
+import { DiskFull } from '../storage/disk-space.ts'
 import type { Identity, Storage, StoreSpace } from '../storage/storage.ts'
 import { machineClock, monotonicMs, wallMs } from './clock.ts'
+import { DiskWatch } from './disk-watch.ts'
 import { Inbox } from './inbox.ts'
 import { TurnLoop } from './loop.ts'
 import { MemoryCheck } from './memory-check.ts'
@@ -40,6 +42,7 @@ export class ProductionNode implements RunningNode {
   readonly #mesh: Mesh
   readonly #inbox: Inbox
   readonly #loop: TurnLoop
+  readonly #disk: DiskWatch
   #flushes: NodeJS.Timeout | undefined
   #becameReady: () => void = () => {}
   #ended = false
@@ -55,7 +58,8 @@ export class ProductionNode implements RunningNode {
     this.whenReady = new Promise(resolve => {
       this.#becameReady = resolve
     })
-    this.#loop = new TurnLoop(monotonicMs, error => this.#die(error))
+    this.#loop = new TurnLoop(monotonicMs, error => this.#suspendOrDie(error))
+    this.#disk = new DiskWatch(storage, options.log, error => this.#die(error))
     this.#inbox = this.#makeInbox()
     this.#mesh = this.#makeMesh()
   }
@@ -63,10 +67,11 @@ export class ProductionNode implements RunningNode {
   begin(): void {
     this.#mesh.attach(this.#options.server)
     this.#mesh.start()
+    this.#disk.start()
     this.#flushes = setInterval(
       () =>
         this.#orDie(() => {
-          this.#memory.flush()
+          if (!this.#disk.isWaiting) this.#orSuspend(() => this.#memory.flush())
           // The host's reason to wait can expire without any message.
           if (this.#memory.wait?.reason !== undefined) this.#settle()
         }),
@@ -101,7 +106,7 @@ export class ProductionNode implements RunningNode {
   }
 
   raiseStore(level: number): void {
-    this.#orDie(() => this.#storage.raise?.(level))
+    this.#orSuspend(() => this.#storage.raise?.(level))
   }
 
   links(): LinkStatus[] {
@@ -304,17 +309,48 @@ export class ProductionNode implements RunningNode {
     this.#options.onFatal(error)
   }
 
+  #orSuspend(work: () => void): void {
+    try {
+      work()
+    } catch (error) {
+      this.#suspendOrDie(error)
+    }
+  }
+
+  /** [ST64] To the actors and their peers, a full disk is a crash after the commit, and a restart. */
+  #suspendOrDie(error: unknown): void {
+    if (!(error instanceof DiskFull) || this.#ended) {
+      this.#die(error)
+      return
+    }
+    this.#discardKernel()
+    this.#disk.retryLater(error, () =>
+      this.#orSuspend(() => {
+        const { identity, settled } = this.#memory
+        if (this.kernel !== undefined || !settled || identity === undefined) return
+        error.repeatCommit?.()
+        this.#startActors(identity)
+        this.#options.log('info', 'the node has resumed after a full disk', {})
+      }),
+    )
+  }
+
   /** Returns false if the node had already ended. */
   #end(): boolean {
     if (this.#ended) return false
     this.#ended = true
     clearInterval(this.#flushes)
+    this.#disk.stop()
+    this.#discardKernel()
+    return true
+  }
+
+  #discardKernel(): void {
     this.#loop.stop()
     this.#inbox.clear()
     const { kernel } = this
     this.kernel = undefined
     kernel?.abandon()
-    return true
   }
 }
 
