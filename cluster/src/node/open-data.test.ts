@@ -37,7 +37,7 @@ test('[BU33, BU39, BU40] a crash at any step of a restore leaves an empty node, 
 
   for (const crashed of crashes) {
     expect(await start(crashed)).toMatchObject({ isNew: true, timeline: undefined })
-    expect(readdirSync(crashed)).toEqual(['map.json'])
+    expect(readdirSync(crashed)).toEqual(['map.json', 'node.commit'])
     expect((await start(crashed, { path })).isNew).toBe(false)
     expect(existsSync(join(crashed, 'restoring'))).toBe(false)
     await writeBackup(`${crashed}.synod`, salvaged(crashed).pieces)
