@@ -53,6 +53,7 @@ export const slowUnitFiles: readonly string[] = [
   'runtime/src/storage/left-log.test.ts',
   'runtime/src/storage/sqlite-mixture.test.ts',
   'runtime/src/storage/sqlite-names.test.ts',
+  'runtime/src/storage/sqlite-process.test.ts',
   'test/conformance/lab.test.ts',
   'test/conformance/search.test.ts',
   'test/conformance/simulated-recording.test.ts',
