@@ -31,7 +31,7 @@ class Story {
   #deliver({ from, to, message }: Flight): void {
     const round = (message as { round?: number }).round
     if (message.type === 'heard' || (beating.has(message.type) && !(this.beats && round === 1))) return
-    const { type, ...fields } = message
+    const { type, ...fields } = 'blockBytes' in message ? { ...message, entries: '<blocks>' } : message
     const printed = Object.entries(fields).map(([name, value]) => `${name}=${print(value)}`)
     this.lines.push(`${short(from)} > ${short(to)}  ${[type, ...printed].join(' ')}`)
   }

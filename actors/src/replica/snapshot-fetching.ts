@@ -150,21 +150,26 @@ export function onSnapshotTimer(state: ReplicaState, out: Outbox): void {
   const { incoming } = state
   if (incoming === undefined) return
   const { staging } = incoming
-  if (staging?.phase === 'throttled') acknowledge(state, incoming, staging, out)
-  else if (state.clock.now.monotonicMs - incoming.requestedMs < linkTimeoutMs(out, incoming.node))
-    out.setTimer('snapshot', state.place.tuning.retryMs)
+  const { tuning } = state.place
+  const waitedMs = state.clock.now.monotonicMs - incoming.requestedMs
+  if (staging?.phase === 'throttled') {
+    if (waitedMs < resumeMs(tuning)) acknowledge(state, incoming, staging, out)
+    else restartTransfer(state, incoming, 'it waited too long for the disk', out)
+  } else if (waitedMs < linkTimeoutMs(out, incoming.node)) out.setTimer('snapshot', tuning.retryMs)
   else if (staging === undefined) askNextMember(state, incoming, out)
   else if (staging.phase === 'receiving') {
     incoming.silentMs += timeoutMs(state, incoming)
-    if (++incoming.tries < 3 || incoming.silentMs < senderTimeoutMs(state, incoming)) {
+    if (++incoming.tries < 3 || incoming.silentMs < senderTimeoutMs(state, incoming))
       request(state, incoming, 'resend', out)
-      return
-    }
-    abortTransfer(state, out, `${incoming.node} stopped responding`)
-    if (incoming.isOptional) return
-    state.incoming = { ...newIncoming(state, nextSource(state, incoming), incoming.slot), silent: 1 }
-    request(state, state.incoming, 'resend', out)
+    else restartTransfer(state, incoming, `${incoming.node} stopped responding`, out)
   }
+}
+
+function restartTransfer(state: ReplicaState, incoming: Incoming, reason: string, out: Outbox): void {
+  abortTransfer(state, out, reason)
+  if (incoming.isOptional) return
+  state.incoming = { ...newIncoming(state, nextSource(state, incoming), incoming.slot), silent: 1 }
+  request(state, state.incoming, 'resend', out)
 }
 
 /** [RP31] */

@@ -58,11 +58,15 @@ export function dropOldState(
   out: Outbox,
 ): void {
   const { place, host, file } = state
-  const path = `state/${place.group}.${file?.name}.db`
-  const problem = 'it was deleted to free disk space for a snapshot'
-  incoming.slot = Math.max(incoming.slot, host.applied)
+  const { slot, path, problem } = state.rebuild ?? {
+    slot: host.applied,
+    path: `state/${place.group}.${file?.name}.db`,
+    problem: 'it was deleted to free disk space for a snapshot',
+  }
+  incoming.slot = Math.max(incoming.slot, slot)
   incoming.isOptional = false
-  state.rebuild = { slot: host.applied, path, problem, retained: [], unansweredMs: 0 }
+  endRebuild(state, out)
+  state.rebuild = { slot, path, problem, retained: [], unansweredMs: 0 }
   replaceHost(state, machine, newHost(machine), out)
   state.flushed = 0
   out.note('needs a snapshot', {

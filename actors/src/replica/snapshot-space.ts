@@ -35,8 +35,10 @@ export function shouldDropOldState(
 ): boolean {
   const { host, place, upstream, rebuild } = state
   const voters = upstream?.voters.length ?? place.members.length
-  const copies = sourcesOf(state).filter(node => (offers.get(node) ?? 0) > host.applied).length
+  const minSlot = rebuild?.slot ?? host.applied + 1
+  const copies = sourcesOf(state).filter(node => (offers.get(node) ?? 0) >= minSlot).length
+  if (copies < majority(voters)) return false
+  if (rebuild !== undefined) return rebuild.retained.length > 0
   const ownBytes = host.store.file?.sizeBytes
-  if (ownBytes === undefined || rebuild !== undefined || copies < majority(voters)) return false
-  return neededBytes(state, estimatedBytes) <= recoveryBytes(state) + ownBytes
+  return ownBytes !== undefined && neededBytes(state, estimatedBytes) <= recoveryBytes(state) + ownBytes
 }

@@ -172,7 +172,7 @@ test('[RP3] if the sender has forgotten the capture, the snapshot starts again',
   expect(asked).toMatchObject({ capture: expect.any(String) })
   let chunk = sent(tell(other, asked, replica.self), 'replica.snapshotChunk')[0]?.message
   while (chunk !== undefined) {
-    const next = sent(tell(replica, chunk, other.self), 'replica.snapshotAsked')[0]?.message
+    const next = sent(tell(replica, chunk, other.self), 'replica.snapshotAsked').at(-1)?.message
     chunk = next && sent(tell(other, next, replica.self), 'replica.snapshotChunk')[0]?.message
   }
   expect(items(replica)).toEqual(['a', 'b', 'c', 'd', 'e'])
@@ -464,18 +464,36 @@ test.each([0, 2])(
   },
 )
 
-test('[RP36] the old state yields its space only once a majority has offered a newer one', () => {
-  const replica = list({ flushSlots: 1 })
-  const others = [server('n2'), server('n3')]
-  decided(replica, 1, [slot('x'.repeat(2_000))])
-  const { files } = replica.rows
-  files.activities = new Budget({ diskBytes: () => (files.names().includes('1') ? 0 : 2_000) }).of('g')
-  tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 2 })
-  retry(replica, ...others)
-  expect(files.names()).toEqual(['1'])
-  retry(replica, ...others)
-  expect([files.names(), replica.state.rebuild?.slot]).toEqual([[], 1])
-  retry(replica, ...others)
-  replica.restart()
-  expect([items(replica), replica.state.rebuild]).toEqual([['a', 'b', 'c', 'd'], undefined])
+test('[RP35] a transfer that stays paused frees its staging file', () => {
+  const replica = list()
+  pull(replica, server(), chunks => {
+    if (chunks === 1) replica.rows.files.activities = new Budget({ diskBytes: () => 0 }).of('g')
+    return false
+  })
+  replica.timer('snapshot')
+  expect(replica.rows.files.names()).toEqual(['1'])
+  replica.advance(300_000)
+  replica.timer('snapshot')
+  expect([replica.rows.files.names(), replica.state.incoming?.slot]).toEqual([[], 2])
 })
+
+test.each(['outdated', 'corrupt'])(
+  '[RP36] the %s file yields its space once a majority offers newer ones',
+  kind => {
+    const replica = list({ flushSlots: 1 })
+    const others = [server('n2'), server('n3')]
+    decided(replica, 1, [slot('x'.repeat(2_000))])
+    const { files } = replica.rows
+    if (kind === 'corrupt') files.corrupt('1')
+    replica.restart()
+    files.activities = new Budget({ diskBytes: () => (files.names().includes('1') ? 1 : 2_000) }).of('g')
+    tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 2 })
+    retry(replica, ...others)
+    expect(files.names()).toEqual(['1'])
+    retry(replica, ...others)
+    expect([files.names(), replica.state.rebuild?.slot]).toEqual([[], 1])
+    retry(replica, ...others)
+    replica.restart()
+    expect([items(replica), replica.state.rebuild]).toEqual([['a', 'b', 'c', 'd'], undefined])
+  },
+)

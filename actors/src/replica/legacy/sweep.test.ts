@@ -1,3 +1,4 @@
+import { StateCorrupt } from '@synod/runtime/protocol'
 import { TestRows } from '@synod/runtime/testing'
 import { expect, test } from 'vitest'
 import { entries } from '../map-machine.fixture.ts'
@@ -91,4 +92,16 @@ test('[RP4] segments are small: in entries, and in bytes unless one value is lar
   expect(sizesOf(replica).filter(size => size > 1_000)).toHaveLength(1)
   expect(sizesOf(replica).length).toBeLessThan(60)
   expect(loadAsRelease(replica.rows).entries).toHaveLength(1_001)
+})
+
+test('[RP33] a sweep copies nothing from a file with a stale block', () => {
+  const replica = upgrading({ flushKeys: 1 })
+  commit(replica, { key: 't/a', value: 1 })
+  replica.rows.files.dropWrites('1', 'dt/a')
+  commit(replica, { key: 't/a', value: 2 })
+  expect(() => {
+    for (let value = 0; value < 20; value++) commit(replica, { key: 't/b', value })
+  }).toThrow(StateCorrupt)
+  replica.restart()
+  expect(entries(replica)[0]).toEqual(['t/a', 2])
 })

@@ -1,7 +1,9 @@
 /** A group whose shard leaves, or comes. */
-import { address, nodeId } from '@synod/runtime/protocol'
-import { expect, test } from 'vitest'
+import { address, nodeId, StateCorrupt } from '@synod/runtime/protocol'
+import { MemoryStateFiles } from '@synod/runtime/testing'
+import { expect, test, vi } from 'vitest'
 import { frontDoor } from '../../replicated/group.ts'
+import { attachFile } from '../../replicated/store-file.ts'
 import { placement } from '../../sharding/shard-map.ts'
 import { client, leaderBench, prepareOf, submit } from '../leader-bench.fixture.ts'
 import { put, scan } from '../one-shard.fixture.ts'
@@ -154,3 +156,24 @@ test('[TX38] nothing is owed to a group that has ended, and it ends only when it
   bench.message(directory, ends)
   expect(bench.takeType('assigned')).toHaveLength(1)
 })
+
+test.each([false, true])(
+  '[RP33] rows leave only after the state file is verified; stale block: %s',
+  isStale => {
+    const { bench, begin } = moving('kv.0')
+    const files = new MemoryStateFiles()
+    attachFile(bench.data, files.create('1'), files.budget)
+    if (isStale) files.dropWrites('1', 'd')
+    files.writeSync('1', { keys: ['d'], values: [Uint8Array.of(1)], commit: true })
+    const snapshot = files.pin('1')
+    vi.spyOn(snapshot, 'verify').mockReturnValueOnce(false)
+    vi.spyOn(files, 'pin').mockReturnValue(snapshot)
+    begin()
+    bench.message(other, { type: 'takeRows', since: 2, after: null, last: null })
+    expect(bench.applyAll()).not.toContain('release')
+    if (isStale) expect(() => bench.pass(0)).toThrow(StateCorrupt)
+    else bench.pass(0)
+    bench.applyAll()
+    expect(bench.takeType('movedRows')).toHaveLength(isStale ? 0 : 1)
+  },
+)
