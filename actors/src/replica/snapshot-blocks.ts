@@ -27,7 +27,9 @@ export function readBlocks(source: BlockSource, offset: number, maxBytes: number
   const page = loadPage(source, start)
   if (!page?.isLast) loadPage(source, start + pageBytes)
   if (page === undefined) return 'pending'
-  const entries = page.data.subarray(offset - start, offset - start + maxBytes)
+  // The receiver's codec would copy a plain `Uint8Array`.
+  const data = Buffer.from(page.data.buffer, page.data.byteOffset, page.data.length)
+  const entries = data.subarray(offset - start, offset - start + maxBytes)
   const pageEnd = start + page.data.length
   if (offset + entries.length >= pageEnd) pages.delete(start)
   const total = page.isLast ? pageEnd : pageEnd + 1
