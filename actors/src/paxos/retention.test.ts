@@ -93,6 +93,24 @@ test('[PX35] a member takes no snapshot while its source still serves the log', 
   expect(snapshots(peer)).toBe(1)
 })
 
+test('[PX54] fetching waits for a checkpoint on a small disk, but not forever', () => {
+  const acceptor = anAcceptor()
+  const flush = (slot: number) =>
+    acceptor.message(at('n1', 'learner'), { type: 'flushed', slot, retention: { freeBytes: 16 << 20 } })
+  const fetchesAfter = (slot: number) => {
+    const pvalues = [{ slot, ballot: ballot(1, 'n2'), value: new Uint8Array(1 << 20) }]
+    return sent(acceptor.message(peer, { type: 'fetched', from: slot, pvalues, vouched: 50 }), 'fetch').length
+  }
+  const retries = (times: number) =>
+    Array.from({ length: times }).flatMap(() => sent(acceptor.timer('catchUp'), 'fetch')).length
+  flush(0)
+  acceptor.message(n2, { type: 'heartbeat', ballot: ballot(1, 'n2'), round: 1, chosen: 50 })
+  expect([1, 2, 3].map(fetchesAfter)).toEqual([1, 1, 0])
+  expect([retries(199), retries(1), fetchesAfter(4)]).toEqual([0, 1, 0])
+  flush(4)
+  expect(retries(1)).toBe(1)
+})
+
 const value = 'x'.repeat(400)
 const ignore = () => undefined
 const machine: StateMachine = {

@@ -18,9 +18,10 @@ import {
 import { checkpointDiskBytes, exceedsCheckpointLimit, measureDisk } from './disk-pressure.ts'
 import { canWrite, createFile, type FileWriter, writeBatch } from './file-writer.ts'
 import { abortMirror, beginMirror, commitMirror, mirrorSlice } from './legacy/mirror.ts'
+import { reportFlushed } from './log-retention.ts'
 import { finishRebuild } from './rebuild.ts'
 import { releaseCaptures } from './snapshot-serving.ts'
-import { askForReplay, hasUnwritableRow, type ReplicaState, toLog } from './state.ts'
+import { askForReplay, hasUnwritableRow, type ReplicaState } from './state.ts'
 import {
   type CheckpointMeta,
   type Position,
@@ -174,7 +175,7 @@ export function onBatchWritten(state: ReplicaState, file: FileWriter, out: Outbo
   if (rebuild !== undefined && position.applied < rebuild.slot) return true
   commitMirror(state.mirror, position, out)
   savePointer(state, pointer, out)
-  toLog(state, { type: 'flushed', slot: position.applied }, out)
+  reportFlushed(state, out)
   reportGapCovered(state, out)
   return true
 }

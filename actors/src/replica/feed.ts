@@ -46,10 +46,7 @@ export function onSubscribe(
   const needed = Math.min(...Array.from(feed.subscribers.values(), subscriber => subscriber.flushed + 1))
   while (feed.first < needed && feed.backlog.size > 0) dropFirst(feed)
   // An empty read replica is faster with a snapshot.
-  const first =
-    flushed > 0 && state.place.isMember && 'peerProgress' in state
-      ? Math.min(feed.first, state.base + 1)
-      : feed.first
+  const first = flushed > 0 && state.place.isMember ? Math.min(feed.first, state.base + 1) : feed.first
   const position = { first, applied: host.applied, leader: leader ?? null, term }
   toOtherReplica(state, node, { type: 'replica.position', sentMs, ...position }, out)
 }

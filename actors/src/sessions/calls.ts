@@ -2,7 +2,7 @@
  * A call is one message to the leader of one group. It is sent again until it is answered, wherever the leader is by
  * then. Repeating is harmless: reads change nothing, and transactions carry their id (SPEC.md, EX).
  */
-import { isLongerThan, linkTimeoutMs, type NodeId } from '@synod/runtime/protocol'
+import { isLongerThan, linkTimeoutMs, type NodeId, nodeOf } from '@synod/runtime/protocol'
 import { noteAnswer, noteSilence, patienceMs, plainMs, usualMs } from '../answer-times.ts'
 import { lastingMark, marked } from '../replicated/cut-mark.ts'
 import { sendOver } from '../replicated/detour.ts'
@@ -210,12 +210,20 @@ export function retryCalls(context: SessionContext): void {
 }
 
 /** [EX40] Whether a busy link explains the missing response. */
-function isInTransit({ state, out, nowMs }: SessionContext, { target, sentAt, work }: SessionCall): boolean {
-  const timeoutMs = linkTimeoutMs(out, target && (state.detours.over.get(target) ?? target))
+function isInTransit(
+  { state, out, nowMs }: SessionContext,
+  { target, sentAt, work, group }: SessionCall,
+): boolean {
+  const { over, self } = state.detours
+  const timeoutMs = (node: NodeId): number => linkTimeoutMs(out, over.get(node) ?? node)
   const waitedMs = nowMs - sentAt
-  if (waitedMs < timeoutMs) return true
+  if (target !== undefined && waitedMs < timeoutMs(target)) return true
   // A transaction crosses further links: to the participants, and to the replicas of each group.
-  return waitedMs < 2 * timeoutMs && work.kind === 'submit' && isLongerThan(largeSubmitBytes, work.shares)
+  const shares = work.kind === 'submit' ? work.shares : [{ group }]
+  const isBusy = shares.some(share =>
+    state.map.groups[share.group]?.members.some(node => waitedMs < 2 * timeoutMs(node)),
+  )
+  return isBusy && (target === nodeOf(self) || isLongerThan(largeSubmitBytes, shares))
 }
 
 /** [EX17] Whether the call is with the leader, which may just be slow. Its answer times change while the call waits. */

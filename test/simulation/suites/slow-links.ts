@@ -10,7 +10,7 @@ import {
   movingShard,
   nodeActors,
   type Operation,
-  type SessionAnswer,
+  type Outcome,
   type ShardMap,
 } from '@synod/actors'
 import { newestLevel } from '@synod/runtime/host'
@@ -26,6 +26,11 @@ const deadlineMs = 600_000
 const maxOverhead = 1.3
 /** Heartbeats, and the headers of requests. */
 const idleBytesPerMs = 12
+
+function assertCommitted(response: unknown): void {
+  const { outcome } = response as { readonly outcome?: Outcome }
+  assert(outcome?.status === 'committed', `a transaction failed: ${JSON.stringify(response).slice(0, 200)}`)
+}
 
 class SlowCluster {
   readonly sim: Simulation
@@ -76,22 +81,23 @@ class SlowCluster {
     return result as Result
   }
 
-  puts(count: number, keyspace = 'kv'): Operation[] {
+  tell(to: Address, message: object, from: NodeId): void {
+    this.sim.place(from, { type: host, name: 'main' })
+    this.ask(address(from, host.type, 'main'), { to, message })
+  }
+
+  puts(count: number, keyspace = 'kv', putsPerValue = 1): Operation[] {
     return Array.from({ length: count }, (_, key) => ({
       op: 'put',
       keyspace,
       key: `k${key}`,
-      value: this.#value,
+      value: this.#value.slice(0, this.#value.length / putsPerValue),
     }))
   }
 
   commit(node: NodeId, operations: readonly Operation[]): void {
     const to = address(node, operations[0]?.keyspace === 'quorum' ? 'coordinator' : 'session', 'main')
-    const response = this.ask<SessionAnswer>(to, { type: 'transact', operations, deadlineMs })
-    assert(
-      'outcome' in response && response.outcome.status === 'committed',
-      `a transaction failed: ${JSON.stringify(response).slice(0, 200)}`,
-    )
+    assertCommitted(this.ask(to, { type: 'transact', operations, deadlineMs }))
   }
 
   /** Writes one value per slot, and waits for the checkpoints. */
@@ -183,7 +189,7 @@ const scenarios: Readonly<Record<string, (cluster: SlowCluster) => void>> = {
     const { sim, follower } = cluster
     const slot = cluster.outage(follower)
     // The chunk that is in transit is lost.
-    cluster.measure(16 + 4, () => {
+    cluster.measure(16 + 6, () => {
       sim.restart(follower)
       sim.run(() => cluster.applied(follower) >= slot - 12)
       sim.run(sim.now + 100)
@@ -195,9 +201,8 @@ const scenarios: Readonly<Record<string, (cluster: SlowCluster) => void>> = {
 
   'read replica outage'(cluster) {
     const { sim, outsider, map } = cluster
-    sim.place(outsider, { type: host, name: 'main' })
     const message = { type: 'replica.track', voters: map.groups[group]?.members }
-    cluster.ask(address(outsider, host.type, 'main'), { to: frontDoor(outsider, group), message })
+    cluster.tell(frontDoor(outsider, group), message, outsider)
     const slot = cluster.outage(outsider)
     cluster.measure(16, () => {
       sim.restart(outsider)
@@ -249,6 +254,41 @@ const scenarios: Readonly<Record<string, (cluster: SlowCluster) => void>> = {
     })
   },
 
+  'local leader': cluster => cluster.measure(2 * 16, () => cluster.commit(cluster.leader, cluster.puts(16))),
+
+  'local participant'(cluster) {
+    const { sim, leader } = cluster
+    // This message requests a leadership transfer.
+    cluster.tell(
+      frontDoor(leaderOf(sim, 'other.0') as NodeId, 'other.0'),
+      { type: 'replica.rebuilt' },
+      leader,
+    )
+    sim.run(() => leaderOf(sim, 'other.0') === leader)
+    cluster.commit(leader, [...cluster.puts(1), ...cluster.puts(1, 'other')])
+    cluster.measure(2 * 13, () => cluster.commit(leader, [...cluster.puts(1), ...cluster.puts(12, 'other')]))
+  },
+
+  'concurrent writes'(cluster) {
+    const { sim, follower } = cluster
+    const parts = 20
+    let pending = 8 * parts
+    cluster.measure(3 * 8, () => {
+      for (const put of cluster.puts(pending, 'kv', parts))
+        sim.ask(
+          follower,
+          address(follower, 'session', 'main'),
+          { type: 'transact', operations: [put], deadlineMs },
+          deadlineMs,
+          answer => {
+            assertCommitted(answer.outcome === 'answered' ? answer.result : answer)
+            pending--
+          },
+        )
+      sim.run(() => pending === 0)
+    })
+  },
+
   'quorum write': cluster =>
     cluster.measure(3, () => cluster.commit(cluster.outsider, cluster.puts(1, 'quorum'))),
 
@@ -269,6 +309,14 @@ const combinations = [2_000, 125].flatMap(bytesPerMs =>
     Object.entries(scenarios).map(([scenario, play]) => ({ scenario, replication, bytesPerMs, play })),
   ),
 )
+
+export function seedOf(scenario: string, replication: string, bytesPerMs: number): number {
+  const index = combinations.findIndex(
+    one => one.scenario === scenario && one.replication === replication && one.bytesPerMs === bytesPerMs,
+  )
+  assert(index >= 0, 'the suite has no such scenario')
+  return index + 1
+}
 
 function runSlowLinks(run: Run): void {
   const combination = combinations.at((run.seed - 1) % combinations.length)

@@ -2,7 +2,7 @@
  * Both sides of a shard that moves (../../sharding/SPEC.md, SH11). The leader of its new group asks for the rows, portion
  * by portion. The leader of the old one waits until nobody uses them.
  */
-import { type Address, linkTimeoutMs } from '@synod/runtime/protocol'
+import type { Address } from '@synod/runtime/protocol'
 import { rulesFor } from '../../replicated/machine-host.ts'
 import type { MovingShard } from '../../sharding/shard-map.ts'
 import type { MoveResult, ReleaseRows } from '../commands.ts'
@@ -10,7 +10,7 @@ import type { MovedRows, TakeRows } from '../messages.ts'
 import { arrivalOf, isInUse, isNext, itemizedLevel, rowsAfter } from '../moved-rows.ts'
 import { assignmentOf } from '../rows.ts'
 import { verifyForMove } from './move-check.ts'
-import { heardFrom, isSilentSince, leaderOf, toLeader, turnTo } from './routes.ts'
+import { heardFrom, isSilentSince, toLeader, transitTimeoutMs, turnTo } from './routes.ts'
 import { armTick, type Turn, tuning } from './state.ts'
 
 /** The shard whose rows this group still lacks. */
@@ -75,9 +75,8 @@ export function moveOn(turn: Turn): void {
   armTick(turn)
   if (state.nowMs < state.rowsAskedAt + tuning.rowsAgainMs) return
   // [MS50] The rows may be in transit from their source, or to the replicas of this group.
-  const members = assignmentOf(turn.seat.store)?.groups[turn.seat.group]?.members ?? []
-  const peers = [leaderOf(turn, moving.source.group), ...members]
-  if (peers.some(node => state.nowMs - state.rowsAskedAt < linkTimeoutMs(turn.out, node))) return
+  const groups = [moving.source.group, turn.seat.group]
+  if (groups.some(group => state.nowMs - state.rowsAskedAt < transitTimeoutMs(turn, group))) return
   if (isSilentSince(turn, moving.source.group, state.rowsAskedAt)) turnTo(turn, moving.source.group)
   askForRows(turn)
 }

@@ -2,7 +2,7 @@
  * The believed leaders of other groups. They are learned from answers, corrected by `notLeader`, and changed after
  * silence.
  */
-import { type Address, type NodeId, nodeOf } from '@synod/runtime/protocol'
+import { type Address, linkTimeoutMs, type NodeId, nodeOf } from '@synod/runtime/protocol'
 import { frontDoor } from '../../replicated/group.ts'
 import { assignmentOf } from '../rows.ts'
 import type { Turn } from './state.ts'
@@ -25,6 +25,15 @@ export function hasEnded({ seat }: Turn, group: string): boolean {
 export function toLeader(turn: Turn, group: string, message: unknown, dedupKey?: string): void {
   const node = leaderOf(turn, group)
   if (node !== undefined) turn.out.send(frontDoor(node, group), message, dedupKey)
+}
+
+/** [MS50] For how long busy links can explain a group's silence. A leader on this node waits for its replicas. */
+export function transitTimeoutMs(turn: Turn, group: string): number {
+  const { seat, out } = turn
+  const leader = group === seat.group ? seat.node : leaderOf(turn, group)
+  if (leader !== seat.node) return linkTimeoutMs(out, leader)
+  const members = assignmentOf(seat.store)?.groups[group]?.members ?? []
+  return Math.max(0, ...members.map(node => linkTimeoutMs(out, node)))
 }
 
 /** A group answered, so its leader is on the node that the answer came from. */

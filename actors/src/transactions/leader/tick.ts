@@ -3,7 +3,6 @@
  * ask.
  */
 
-import { linkTimeoutMs } from '@synod/runtime/protocol'
 import { noteSilence, patienceMs, plainMs } from '../../answer-times.ts'
 import { endOldClaims } from './claims.ts'
 import { close, sendPrepares, tryToGo } from './coordinator.ts'
@@ -12,7 +11,7 @@ import { leave, retryPuzzled } from './lock-queue.ts'
 import { moveOn } from './moves.ts'
 import { dropShare } from './participant.ts'
 import { dropOldReads } from './reads.ts'
-import { isSilentSince, isTried, leaderOf, turnTo } from './routes.ts'
+import { isSilentSince, isTried, transitTimeoutMs, turnTo } from './routes.ts'
 import { armTick, type Running, type Turn, tuning } from './state.ts'
 import { inquireAll } from './termination.ts'
 import { woundAll } from './wounds.ts'
@@ -75,11 +74,7 @@ function votePatienceMs(turn: Turn, running: Running, sends: number): number {
       ? plainMs(sends, patience)
       : patienceMs(turn.state.answerTimes, group, sends, patience)
   // [MS50] A prepare or a vote may still be in transit.
-  return Math.max(
-    ...silent(running).map(group =>
-      Math.max(forGroup(group), linkTimeoutMs(turn.out, leaderOf(turn, group))),
-    ),
-  )
+  return Math.max(...silent(running).map(group => Math.max(forGroup(group), transitTimeoutMs(turn, group))))
 }
 
 function silent({ submit, phase }: Running): string[] {

@@ -133,7 +133,7 @@ test('[GW21] clients that never read are disconnected when others need the room'
   for (const { socket } of deaf) socket.terminate()
 })
 
-test('[GW21] an incomplete frame is not kept forever', async () => {
+test('[GW21] the bytes of an incomplete frame are acknowledged, but not kept forever', async () => {
   const half = await client()
   const frame = Buffer.alloc(100_000)
   // The beginning of a masked binary frame of 4 MiB.
@@ -141,11 +141,14 @@ test('[GW21] an incomplete frame is not kept forever', async () => {
   const { _socket: connection } = half.socket as unknown as {
     readonly _socket: { write(data: Buffer): void }
   }
+  const onPong = vi.fn()
+  half.socket.on('pong', onPong)
   connection.write(frame)
   await vi.waitFor(() => {
     vi.advanceTimersByTime(lookMs)
     expect(half.closed).toBe(closeCodes.frameNotSent)
   }, waits)
+  expect(onPong).toHaveBeenCalled()
 })
 
 test('[GW21] an idle client may stay connected forever', async () => {
