@@ -54,7 +54,12 @@ export async function startHost(
   const { log } = logs
   const { server } = door
   checkOrphanedState(config, restore !== undefined, log)
-  const data = await openData(config, log, restore, mayHaveUnlistedPeers)
+  const data = await openData(
+    config,
+    log,
+    restore && { ...restore, changes: parts.changes },
+    mayHaveUnlistedPeers,
+  )
   if (parts.openStorage === undefined) await convertData(data, log, { open: () => openStore(config, log) })
   door.upgrades.add(meshPath).add(clientPath)
   const records = startRecording(config, data, server)

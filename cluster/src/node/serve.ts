@@ -23,6 +23,7 @@ import { changeWitnesses } from './members/witnesses.ts'
 import type { Latencies } from './metrics/latencies.ts'
 import type { Metric } from './metrics/metric.ts'
 import { recorderMetrics } from './metrics/recorder-metrics.ts'
+import { residentBytes } from './metrics/resident-memory.ts'
 import { tlsMetrics } from './metrics/tls-metrics.ts'
 import { createGateway } from './routes/app.ts'
 import { shopRoutes } from './routes/shop.ts'
@@ -242,6 +243,7 @@ export function serve(
     next: () => planner.next(),
     logLines: async () => recentLines(await output.tail(), [...secrets, config.token]),
     events,
+    residentBytes,
     fullness: () => fullness.told(),
     stuck: limit => application?.stuck(limit) ?? { sagas: [], count: 0 },
     sagas: () => application?.sagas,

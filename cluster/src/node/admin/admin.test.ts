@@ -108,6 +108,7 @@ function appWith({ answers = {}, faults = true }: Given = {}) {
     stuck: () => ({ sagas: [], count: 0 }),
     sagas: () => undefined,
     log: () => undefined,
+    residentBytes: () => 1,
     fullness: () => ({
       heap: { usedBytes: 1, limitBytes: 4 },
       disk: { freeBytes: 3, lowBytes: 2, untouchedBytes: 1, sweepBytes: 1 },

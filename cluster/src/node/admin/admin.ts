@@ -98,6 +98,7 @@ export interface AdminOptions
   readonly events: EventSource
   readonly logLines: () => Promise<readonly LogLine[]>
   readonly fullness: () => FullnessStatus
+  readonly residentBytes: () => number
   /** The most urgent first. */
   readonly stuck: (limit: number) => { readonly sagas: readonly StuckSaga[]; readonly count: number }
   readonly level: Pick<
@@ -183,7 +184,7 @@ function json(c: Context, value: unknown): Response {
   return c.body(toJson(value), 200, { 'Content-Type': 'application/json' })
 }
 
-function statusOf({ now, node, cluster, members, fullness, stuck, secret }: AdminOptions) {
+function statusOf({ now, node, cluster, members, fullness, stuck, secret, residentBytes }: AdminOptions) {
   const stuckSagas = stuck(maxStuckSagas)
   return {
     cluster,
@@ -194,7 +195,7 @@ function statusOf({ now, node, cluster, members, fullness, stuck, secret }: Admi
     amnesiac: node.identity?.amnesiac ?? false,
     pid: process.pid,
     uptimeMs: Math.round(process.uptime() * 1000),
-    memoryBytes: process.memoryUsage.rss(),
+    memoryBytes: residentBytes(),
     fullness: fullness(),
     tls: now().tls,
     stuck: stuckSagas.sagas,
