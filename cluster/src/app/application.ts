@@ -3,7 +3,7 @@
 import { getHeapStatistics } from 'node:v8'
 import type { Attributes } from '@opentelemetry/api'
 import { newestLevel } from '@synod/runtime/host'
-import { milliseconds, type Request } from '@synod/runtime/protocol'
+import { type Budget, milliseconds, type Request } from '@synod/runtime/protocol'
 import { Bodies } from '../client/bodies.ts'
 import type { ReadOptions } from '../client/read-options.ts'
 import type { StuckSaga } from '../node/admin/admin.ts'
@@ -27,6 +27,7 @@ import { refTo } from './actors/ref.ts'
 import { Registry } from './actors/registry.ts'
 import type { Row } from './actors/row.ts'
 import { BackgroundWork } from './background.ts'
+import { applicationBudget } from './budget/application-budget.ts'
 import type { CallLog } from './calls/call-log.ts'
 import { CallRunner } from './calls/call-runner.ts'
 import { withCallSite } from './calls/call-site.ts'
@@ -63,6 +64,7 @@ import { Sequencer } from './transactions/sequencer.ts'
 import { type NoRoom, Store } from './transactions/store.ts'
 import type { Transaction } from './transactions/transaction.ts'
 import type { MergePorts } from './watch/merge.ts'
+import { RetainedChanges } from './watch/retained-changes.ts'
 import { type Update, type WatchOptions, watch, watchGroups } from './watch/watch.ts'
 
 export interface ApplicationPorts {
@@ -86,6 +88,8 @@ export interface ApplicationPorts {
   readonly started?: Promise<void> | undefined
   readonly deadlineMs?: number | undefined
   readonly noRoom?: NoRoom | undefined
+  /** That of the node, if this process has one. */
+  readonly budget?: Budget | undefined
   /** Records the calls. */
   readonly log?: CallLog | undefined
   /** The attributes of all spans. Without them it creates no spans, as in a simulation (OT9). */
@@ -131,6 +135,7 @@ export class Application {
   readonly #level: () => number
   readonly #members: RemoteClient
   readonly #largeStates: LargeStateQueues
+  readonly #backlogs = new RetainedChanges()
   readonly #once: OnceActor
   readonly #deadlineMs: number
   /** What a call waits for, if not for the time. */
@@ -164,12 +169,14 @@ export class Application {
     memberLimits,
     level = () => newestLevel,
     noRoom,
+    budget: nodeBudget,
     clusterId = () => 'simulation',
     cluster,
   }: ApplicationPorts) {
     this.#deadlineMs = milliseconds('deadlineMs', deadlineMs ?? defaultDeadlineMs, { least: 1 })
     this.#registry = new Registry({ warn, replaced: onReplaced })
     this.define(actors, sagas)
+    const budget = applicationBudget(nodeBudget, noRoom)
     const limits = idempotencyLimits(idempotency)
     const { retentionMs } = limits
     const send = async (dropped: DropReport): Promise<object | undefined> =>
@@ -235,6 +242,7 @@ export class Application {
     this.#journals = this.#journalStore()
     this.#sagas = new SagaEngine(this.#registry, {
       store: this.#journals,
+      budget,
       isWorker: worker,
       outside,
       log: logger,
@@ -246,6 +254,7 @@ export class Application {
       withCallSite(() => this.#calls.run(name, key, call)),
     )
     this.#erasure = {
+      activity: budget.erasure,
       store: this.#store,
       groups,
       settings: this.#retention,
@@ -255,6 +264,7 @@ export class Application {
       clusterId,
     }
     const background = new BackgroundWork({
+      budget,
       node: this.#responder.node,
       remote: this.#members,
       store: this.#store,
@@ -456,7 +466,7 @@ export class Application {
     options: ReadOptions = {},
   ): Promise<ReadResult<State>> {
     const read = (caller: Caller) =>
-      readState(this.#store, this.#registry.prefer(actor), key, options, caller)
+      readState(this.#store, this.#cells, this.#registry.prefer(actor), key, options, caller)
     return withCallSite(() => this.#calls.run(`${actor.type} read`, key, read))
   }
 
@@ -540,7 +550,8 @@ export class Application {
     const { all, asking } = this.#groups
     if (asking !== undefined) return this.#watchGroups(asking, actor, keys, options)
     const caughtUp = () => this.#calls.run(`${actor.type} watch`, keys, caller => this.#catchUp(caller))
-    return watch({ group: all[0], outside: this.#store.outside, catchUp: caughtUp }, actor, keys, options)
+    const ports = { group: all[0], outside: this.#store.outside, catchUp: caughtUp, backlogs: this.#backlogs }
+    return watch(ports, actor, keys, options)
   }
 
   #watchGroups<On extends Methods, State extends object>(
@@ -553,7 +564,13 @@ export class Application {
     const locate = this.#access === undefined ? mark : markAsClient
     const marked = (group: Group) =>
       this.#calls.run(`${actor.type} watch`, keys, caller => locate(store, groups, group, caller))
-    const ports: MergePorts = { groups, asking, outside: store.outside, mark: marked }
+    const ports: MergePorts = {
+      groups,
+      asking,
+      outside: store.outside,
+      mark: marked,
+      backlogs: this.#backlogs,
+    }
     if (this.#access === undefined) return watchGroups(ports, actor, keys, options)
     return whileAllowed(this.#access(), options.signal, signal =>
       watchGroups(ports, actor, keys, { ...options, signal }),

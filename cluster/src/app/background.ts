@@ -8,6 +8,7 @@ import { actorIn } from './actors/keys.ts'
 import type { Registry } from './actors/registry.ts'
 import { firstDue, type Row } from './actors/row.ts'
 import { TimerScheduler } from './actors/timer-scheduler.ts'
+import type { ApplicationBudget } from './budget/application-budget.ts'
 import type { CallRunner } from './calls/call-runner.ts'
 import { isMarkerKey } from './collections/format.ts'
 import { GarbageCollector } from './collections/garbage.ts'
@@ -31,6 +32,7 @@ import type { Store } from './transactions/store.ts'
 import type { Transaction } from './transactions/transaction.ts'
 
 export interface BackgroundPorts {
+  readonly budget: ApplicationBudget
   readonly store: Store
   readonly groups: Groups
   readonly node: SessionNode
@@ -74,10 +76,14 @@ export class BackgroundWork {
 
   /** On a member. */
   schedule(group: Group, mayLead: boolean): void {
-    const { store, groups, calls, retention, erasure, log, begin } = this.#ports
+    const { store, groups, calls, retention, erasure, log, begin, budget } = this.#ports
     const { feed, replica } = group
     const noChange = { op: 'check', ...nowhereIn(group, groups), version: 0 } as const
-    const garbage = new GarbageCollector(store, batch => calls.admit('collect garbage', '', batch))
+    const garbage = new GarbageCollector(
+      store,
+      batch => calls.admit('collect garbage', '', batch),
+      budget.cleanup,
+    )
     const resumer = new ErasureResumer({ ...erasure, call: step => calls.admit('erase', '', step) })
     const fire = (row: string): Promise<TimerFailure | undefined> => {
       if (isMarkerKey(row)) return garbage.collect(row, () => mayLead && replica.leads)
@@ -90,8 +96,11 @@ export class BackgroundWork {
       leads: () => mayLead && replica.leads,
       log,
       fire,
+      budget,
+      skips: (row, due, overdueMs) => this.#skips(group, row, due, overdueMs),
       writeTime: async () => store.commit([noChange], { dueAt: await begin() }),
       look: () => {
+        budget.storage.refresh()
         group.offers.expire()
         group.records.sample()
         if (groups.asking !== undefined) feed.notice()
@@ -134,10 +143,26 @@ export class BackgroundWork {
     void detached(() => pollForWork(group, ports))
   }
 
+  /** [BW2, BW5] A saga stays due while it waits for capacity or for space, and is not loaded for each retry. */
+  #skips(group: Group, row: string, due: readonly string[], overdueMs: number): boolean {
+    if (overdueMs <= offerAfterMs || due.length !== 1 || due[0] !== timerNames.wake) return false
+    const { engine, budget, registry } = this.#ports
+    const { type = '' } = actorIn(row) ?? {}
+    if (registry.sagas.has(type) && budget.storage.pauses('sagas')) return true
+    if (!engine.hasWorker(row)) return false
+    group.offers.offer(type, row)
+    return true
+  }
+
   /** [CN6] A row that stays due is offered too, because a client may have newer code or free capacity. */
   async #fireOrOffer(group: Group, row: string): Promise<TimerFailure | undefined> {
     const { type = '' } = actorIn(row) ?? {}
     const kept = group.feed.kept(row)?.row
+    const isSagaDue = (): boolean =>
+      group.journals.isJournal(row, kept) &&
+      dueTimers(kept, group.now).every(name => name === timerNames.wake)
+    const { storage } = this.#ports.budget
+    if (storage.isFull && isSagaDue() && storage.pauses('sagas')) return undefined
     const runsHere = this.#runs(type)
     const isOverdue = group.now().earliestMs - firstDue(kept, group.now()) > offerAfterMs
     const needsCode = (): boolean =>

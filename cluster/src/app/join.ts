@@ -6,7 +6,6 @@ import { frontDoor, pendingRebuild } from '@synod/actors'
 import { monotonicMs } from '@synod/runtime/host'
 import { actorOf, address, nodeId, withCode } from '@synod/runtime/protocol'
 import { nanoid } from 'nanoid'
-import { writeBackup } from '../backup/file.ts'
 import { IndefiniteError, Unavailable } from '../client/errors.ts'
 import { detached } from '../client/tracing.ts'
 import type { NodeConfig } from '../config/config.ts'
@@ -204,6 +203,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
     waits,
     deadlineMs,
     noRoom,
+    budget: hosted.budget,
     log: new CallLog({ ...calls, url: () => urlOf(config, server) }),
     spanAttributes: {
       'synod.node': config.node,
@@ -246,9 +246,7 @@ async function startMember(options: JoinOptions, config: NodeConfig, resources: 
   }
   const writeTo = async (file: string) => {
     await running.whenReady
-    await writeBackup(pathFrom(process.cwd(), file), await backups.begin().catch(operationFailed)).catch(
-      operationFailed,
-    )
+    await backups.writeTo(pathFrom(process.cwd(), file)).catch(operationFailed)
   }
   // One at a time, so that calls to a hanging share cannot fill libuv's thread pool.
   let lastBackup: Promise<void> = Promise.resolve()

@@ -31,6 +31,8 @@ export interface Activities {
   reserve(name: string, need: ResourceNeed): boolean
   /** Starts the activity without a reservation, if necessary. */
   progress(name: string, progress: ActivityProgress): void
+  /** Reports that the activity waits because the cluster rejects its writes for lack of space. */
+  pause(name: string): void
   /** Ends the activity, if it exists. `failure` says why it did not complete. */
   release(name: string, failure?: string): void
   releaseAll(): void

@@ -55,6 +55,11 @@ export class Budget {
         entry.progress = progress
         this.#ports.onProgress?.(this.#status(entry))
       },
+      pause: name => {
+        const entry = this.#entry(owner, name)
+        entry.need = noNeed
+        this.#setShortage(entry, { lacks: 'disk', neededBytes: 0, availableBytes: 0 })
+      },
       release: (name, failure) => this.#end(this.#find(owner, name), failure),
       releaseAll: () => {
         for (const entry of this.#entries) if (entry.owner === owner) this.#end(entry, 'interrupted')
@@ -78,11 +83,15 @@ export class Budget {
     const shortage =
       (need.diskBytes > 0 ? this.#diskShortage(entry) : undefined) ??
       (need.heapBytes > heldHeapBytes ? this.#heapShortage(entry) : undefined)
+    this.#setShortage(entry, shortage)
+    return shortage === undefined
+  }
+
+  #setShortage(entry: Entry, shortage: Shortage | undefined): void {
     entry.pause = shortage && {
-      ...(entry.pause ?? { sinceMs: entry.requestedMs, ticket: ++this.#lastTicket }),
+      ...(entry.pause ?? { sinceMs: this.#nowMs(), ticket: ++this.#lastTicket }),
       shortage,
     }
-    return shortage === undefined
   }
 
   /** [BG1, BG4] */

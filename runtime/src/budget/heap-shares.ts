@@ -7,6 +7,8 @@ export interface HeapShares {
   readonly dirtyBytes: number
   /** The reservations of background activities. */
   readonly backgroundBytes: number
+  /** Recent changes, from which subscriptions resume; and as much again for slow subscribers. */
+  readonly changeBytes: number
 }
 
 const mb = 2 ** 20
@@ -17,5 +19,6 @@ export function heapShares(heapBytes: number): HeapShares {
     cacheBytes: Math.min(heapBytes / 6, 512 * mb),
     dirtyBytes: Math.min(heapBytes / 12, 64 * mb),
     backgroundBytes: heapBytes / 8,
+    changeBytes: heapBytes / 16,
   }
 }

@@ -4,7 +4,7 @@
  * they wait for each other at the leader (../../client/attempts.ts).
  */
 import type { Operation } from '@synod/actors'
-import { sizeOf } from '@synod/actors'
+import { heapSizeOf } from '@synod/actors'
 import { type AsyncContext, currentContext, inEmptyContext } from '../../client/async-context.ts'
 import {
   type Ahead,
@@ -16,7 +16,7 @@ import {
 } from '../../client/attempts.ts'
 import { Pace } from '../../client/pace.ts'
 import { inSpan } from '../../client/tracing.ts'
-import { LargeStateQueues } from '../calls/large-states.ts'
+import { LargeStateQueues, StateReservation } from '../calls/large-states.ts'
 import { type Caller, callerOf, dueSecond } from '../environment.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { BacklogGate } from '../schedules/backlog.ts'
@@ -60,6 +60,7 @@ interface Batch {
   readonly key: string
   readonly calls: readonly Call[]
   readonly gate: BacklogGate
+  readonly reservation: StateReservation
   /** Asks for all of them. */
   readonly caller: Caller
 }
@@ -118,6 +119,13 @@ export class ActorCalls {
     })
   }
 
+  /** [CQ5] Runs a read within the limit for large states. A remote state is in use only once it arrives. */
+  admitRead<Result>(row: string, caller: Caller, read: () => Promise<Result>): Promise<Result> {
+    const { isHere, feed } = this.#groups.of(row)
+    const queue = isHere ? this.#queues.forSize(heapSizeOf(feed.kept(row)?.row?.state)) : undefined
+    return queue === undefined ? read() : queue.run(caller, read)
+  }
+
   /** A transaction has changed the actor. Its next call here would otherwise find that the replica is behind. */
   changed(draft: Draft, version: number): void {
     if (this.#groups.of(draft.rowKey).isHere)
@@ -141,7 +149,7 @@ export class ActorCalls {
   }
 
   #limitLargeStates(latest: Cell): void {
-    const size = sizeOf(latest.known?.row?.state ?? null)
+    const size = heapSizeOf(latest.known?.row?.state)
     if (size < largeStates.minBytes) return
     this.#largeBytes += size - (this.#large.get(latest) ?? 0)
     this.#large.delete(latest)
@@ -194,8 +202,14 @@ export class ActorCalls {
       const caller = callerOf(calls)
       const { line, outside } = this.#store
       const gate = new BacklogGate(calls.some(({ method }) => method !== undefined))
-      const commit = (): Promise<void> =>
-        line.run(caller, () => this.#start({ cell, actor, key, calls, gate, caller }))
+      const commit = async (): Promise<void> => {
+        const reservation = new StateReservation(this.#queues, caller)
+        try {
+          await line.run(caller, () => this.#start({ cell, actor, key, calls, gate, caller, reservation }))
+        } finally {
+          reservation.release()
+        }
+      }
       await gate.run(outside, caller.dueAt, commit, () => releaseScheduler(calls, cell.waiting))
     } catch (error) {
       cell.known = undefined
@@ -212,14 +226,20 @@ export class ActorCalls {
 
   /** [CQ5] A batch that waits must not hold its state, so it loads the state again. */
   #start(batch: Batch): Promise<void> {
+    const { cell, reservation } = batch
     const row = rowKey(batch.actor.type, batch.key)
-    const known = this.#known(batch.cell, row)
-    const { group } = batch.cell
-    const stored = known ?? (group.isHere ? group.feed.kept(row) : undefined)
-    const queue = this.#queues.forSize(sizeOf(stored?.row?.state ?? null))
-    return queue === undefined
+    const known = this.#known(cell, row)
+    const stored = known ?? (cell.group.isHere ? cell.group.feed.kept(row) : undefined)
+    const reserved = reservation.growTo(heapSizeOf(stored?.row?.state))
+    return reserved === undefined
       ? this.#run(batch, known)
-      : queue.run(batch.caller, () => this.#run(batch, this.#known(batch.cell, row)))
+      : reserved.then(() => this.#run(batch, this.#known(cell, row)))
+  }
+
+  /** [AP78] Undefined if the batch had to wait for memory. */
+  async #guess({ actor, key, caller, reservation }: Batch): Promise<Kept | undefined> {
+    const kept = await this.#store.guessActor(actor, key, caller)
+    return reservation.growTo(heapSizeOf(kept.row?.state))?.then(() => undefined) ?? kept
   }
 
   async #run(batch: Batch, initial: Kept | undefined): Promise<void> {
@@ -250,8 +270,7 @@ export class ActorCalls {
     if (mustClaim) cell.pace.hadTurn(nowMs)
     const remote = cell.group.isHere ? undefined : `${actor.type}.${batch.calls[0]?.method?.name}`
     // [AP78]
-    if (remote !== undefined && this.#changing.has(remote) && !mustClaim)
-      known ??= await this.#store.guessActor(actor, key, caller)
+    if (remote !== undefined && this.#changing.has(remote) && !mustClaim) known ??= await this.#guess(batch)
     const { draft, ends } = await untilCommitted(attempt, ways, mustClaim ? [at] : [])
     if (remote !== undefined) this.#changing[draft.isChanged ? 'add' : 'delete'](remote)
     this.#keep(cell, draft, version)
@@ -273,6 +292,8 @@ export class ActorCalls {
   async #attempt(batch: Batch, ahead: Ahead, known?: Kept, read?: Kept): Promise<Attempt<Ran>> {
     const { cell, actor, key, calls, caller } = batch
     const kept = known ?? read ?? (await this.#store.readActor(actor, key, caller, ahead))
+    const reloaded = known === undefined ? this.#retryIfLarger(batch, ahead, kept.row?.state) : undefined
+    if (reloaded !== undefined) return reloaded
     const time = cell.group.timeFor(kept.row, caller)
     if (time !== undefined) await time
     // Due timers fire here.
@@ -285,11 +306,22 @@ export class ActorCalls {
       const current = await this.#store.readActor(actor, key, caller, ahead)
       if (!givesSameResults(known, current)) return this.#attempt(batch, ahead, undefined, current)
     }
-    if (draft.isChanged) this.#store.requireRoom(() => draft.isLarger)
-    return {
-      result: { draft, ends },
-      operations: draft.isChanged ? commitOperations(draft, this.#level(), ahead.size > 0) : [],
-    }
+    if (draft.isChanged)
+      this.#store.requireRoom(
+        () => draft.isLarger,
+        () => draft.isSmaller,
+      )
+    const operations = draft.isChanged ? commitOperations(draft, this.#level(), ahead.size > 0) : []
+    // Many small actors can grow at once, and a timer has no arguments that would predict it.
+    const repeated =
+      calls[0]?.method === undefined ? this.#retryIfLarger(batch, ahead, operations) : undefined
+    return repeated ?? { result: { draft, ends }, operations }
+  }
+
+  /** [CQ5] Undefined if the batch may hold the value now. With claims it always may, because others wait for it. */
+  #retryIfLarger(batch: Batch, ahead: Ahead, value: unknown): Promise<Attempt<Ran>> | undefined {
+    if (ahead.size > 0) return undefined
+    return batch.reservation.growTo(heapSizeOf(value))?.then(() => this.#attempt(batch, ahead))
   }
 }
 

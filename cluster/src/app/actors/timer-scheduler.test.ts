@@ -1,6 +1,7 @@
 import { insertKey, keysBetween, removeKey, sortedKeys } from '@synod/actors'
 import { StorageError } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
+import { applicationBudget } from '../budget/application-budget.ts'
 import type { Change, ChangeFeed, Follower } from '../watch/change-feed.ts'
 import { timerIndexes } from './timer-index.ts'
 import { maxFiring, TimerScheduler } from './timer-scheduler.ts'
@@ -76,6 +77,7 @@ async function drive(
       world.fired.push(row)
       return new Promise(resolve => world.open.push([row, resolve]))
     },
+    budget: applicationBudget(),
     log: () => {},
     writeTime: async () => {},
   }).run()

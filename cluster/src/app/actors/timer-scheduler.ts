@@ -2,10 +2,14 @@
  * Fires the timers of a group's actors that nobody calls. Each member loads those that are due soon (timer-window.ts),
  * and the one whose replica leads fires them. A timer is part of its actor's row, so it fires once, whoever tries.
  */
+import { heapSizeOf } from '@synod/actors'
 import { type Due, DueHeap } from '@synod/runtime/host'
 import { StorageError } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Log } from '../../node/log/log.ts'
+import type { ApplicationBudget } from '../budget/application-budget.ts'
+import { smallRowBytes } from '../budget/heap-allowance.ts'
+import { isStorageFull } from '../budget/storage-pause.ts'
 import type { Outside } from '../environment.ts'
 import type { ClusterTime } from '../groups/cluster-clock.ts'
 import { messageOf } from '../sagas/errors.ts'
@@ -20,6 +24,8 @@ import { TimerWindow } from './timer-window.ts'
 interface Waiting extends Due {
   readonly row: string
   dueMs: number
+  /** The heap size of the row. */
+  bytes: number
   timers: Readonly<Record<string, number>>
   /** Failed attempts for the timer that is due at `dueMs`, and when the next one may start. */
   backoff?: { readonly failures: number; readonly failedMs: number; readonly retryMs: number } | undefined
@@ -39,6 +45,8 @@ const saturatedPauseMs = 5
 const unknownTimePauseMs = 100
 /** [WT10] While delays are due, one date is admitted per this many firings. */
 const firingsPerDate = 16
+/** [BW1] Decoding blocks the event loop, so loading and admitting each stop after this many bytes in a step. */
+const maxReadBytes = 4 << 20
 /** One faulty handler may fail for every actor of its type. */
 const maxLogLinesPerMinute = 100
 
@@ -49,6 +57,9 @@ export interface TimerSchedulerPorts {
   leads(): boolean
   /** Lets the timers of an actor fire that are due. */
   fire(row: string): Promise<TimerFailure | undefined>
+  /** Whether `fire` would do nothing for these due timers. It does not load the row. */
+  skips?(row: string, due: readonly string[], overdueMs: number): boolean
+  readonly budget: Pick<ApplicationBudget, 'timers' | 'storage'>
   readonly log: Log
   /** Writes the cluster's time down, as every change does. */
   writeTime(): Promise<unknown>
@@ -67,6 +78,8 @@ export class TimerScheduler {
   /** The contents of the replica, and the time, when the window last advanced. */
   #previous: { readonly contents: object | undefined; readonly now: ClusterTime } | undefined
   #turns = 0
+  #readBytes = 0
+  #storageSeverity = 0
   #isOver = false
   /** Ends the pause until the next timer, because another one is due before. */
   #wake: () => void = () => undefined
@@ -117,22 +130,36 @@ export class TimerScheduler {
     if (previous === undefined || previous.contents !== contents || hasGoneBack(previous.now, now))
       this.#reset()
     this.#previous = { contents, now }
+    this.#resumeIfSpaceReturned()
+    this.#readBytes = 0
     const hasMore = this.#window.advance(now)
+    this.#readBytes = 0
     this.#fireDue(now)
     this.#writeTime(now.earliestMs)
     return hasMore
   }
 
+  /** [BW4] */
+  #resumeIfSpaceReturned(): void {
+    const before = this.#storageSeverity
+    this.#storageSeverity = this.#ports.budget.storage.severity
+    if (this.#storageSeverity >= before) return
+    for (const waiting of this.#waiting.values()) {
+      waiting.backoff = undefined
+      this.#schedule(waiting, waiting.timers)
+    }
+  }
+
   /** [WT10] Prefers delays. A date often causes further firings, so admitting one in every turn would grow the queue. */
   #fireDue(now: ClusterTime): void {
     const admit = (row: string): void => this.#note(this.#read(row), now)
-    while (this.#firing.size < maxFiring) {
+    while (this.#firing.size < maxFiring && this.#readBytes < maxReadBytes) {
       const admits = this.#heap.next > now.earliestMs || ++this.#turns % firingsPerDate === 0
       const row = admits ? this.#dates.takeDue(now.wallMs) : undefined
       if (row !== undefined) admit(row)
       const next = this.#heap.takeDue(now.earliestMs)
       if (next !== undefined && this.#dates.isEarly(next.row, now.wallMs)) admit(next.row)
-      else if (next !== undefined) void this.#fire(next, now.earliestMs)
+      else if (next !== undefined) this.#onDue(next, now.earliestMs)
       else if (row === undefined) return
     }
   }
@@ -153,10 +180,32 @@ export class TimerScheduler {
     await Promise.race([outside.sleep(sleepMs), woken])
   }
 
-  async #fire(waiting: Waiting, nowMs: number): Promise<void> {
+  #onDue(waiting: Waiting, nowMs: number): void {
     this.#heap.add(waiting, nowMs + againMs)
     // If this fails, the timer is tried again. If it fires, the change of the row removes it.
     if (!this.#ports.leads() && nowMs <= waiting.dueMs + lateMs) return
+    const { row, bytes, timers, dueMs } = waiting
+    if (bytes <= smallRowBytes || this.#firing.has(row)) {
+      void this.#fire(waiting, nowMs)
+      return
+    }
+    const { budget, skips } = this.#ports
+    const due = Object.keys(timers).filter(name => (timers[name] as number) <= nowMs)
+    if (!skips?.(row, due, nowMs - dueMs)) budget.timers.add(row, bytes, () => this.#fireLarge(waiting))
+    // Otherwise the large rows would keep small ones out of the window.
+    this.#window.attempted(row)
+  }
+
+  async #fireLarge(waiting: Waiting): Promise<void> {
+    const { now, outside } = this.#ports
+    const nowMs = now().earliestMs
+    if (this.#isOver || waiting.dueMs > nowMs) return
+    await this.#fire(waiting, nowMs)
+    // An attempt may end without I/O, and a series of those would block the event loop.
+    await outside.sleep(1)
+  }
+
+  async #fire(waiting: Waiting, nowMs: number): Promise<void> {
     const { row, dueMs, timers } = waiting
     const isFiring = this.#firing.has(row)
     this.#firing.set(row, isFiring)
@@ -173,7 +222,8 @@ export class TimerScheduler {
     this.#firing.delete(row)
     if (current !== undefined) this.#schedule(current, timers)
     if (failure === undefined) return
-    this.#log('error', row, failure)
+    const isPaused = isStorageFull(failure.error) && this.#ports.budget.storage.pauses('timers')
+    if (!isPaused) this.#log('error', row, failure)
     if (this.#waiting.get(row) !== waiting || waiting.dueMs !== dueMs) return
     const failures = (waiting.backoff?.failures ?? 0) + 1
     const retryMs = nowMs + Math.min(againMs * 2 ** failures, maxBackoffMs)
@@ -212,8 +262,7 @@ export class TimerScheduler {
   }
 
   #reset(): void {
-    for (const waiting of this.#waiting.values()) this.#heap.remove(waiting)
-    this.#waiting.clear()
+    for (const waiting of this.#waiting.values()) this.#remove(waiting)
     this.#dates.clear()
     this.#window = this.#newWindow()
   }
@@ -223,6 +272,7 @@ export class TimerScheduler {
       feed: this.#ports.feed,
       load: (row, passStartMs) => this.#load(row, passStartMs),
       evict: row => this.#forget(row),
+      mustYield: () => this.#readBytes >= maxReadBytes,
     })
   }
 
@@ -248,29 +298,36 @@ export class TimerScheduler {
 
   #forget(row: string): void {
     const waiting = this.#waiting.get(row)
-    if (waiting !== undefined) this.#heap.remove(waiting)
-    this.#waiting.delete(row)
+    if (waiting !== undefined) this.#remove(waiting)
     this.#dates.update(row, undefined)
+  }
+
+  #remove(waiting: Waiting): void {
+    this.#heap.remove(waiting)
+    this.#waiting.delete(waiting.row)
+    this.#ports.budget.timers.delete(waiting.row)
   }
 
   /** `admitted`: the time, if the row's due dates join its delays now. */
   #note({ row, kept }: Change, admitted?: ClusterTime): void {
     const valid = isRow(kept) ? kept : undefined
+    const bytes = heapSizeOf(valid)
+    this.#readBytes += bytes
     const nextDateMs = this.#dates.nextMs
     const timers = { ...valid?.timers, ...this.#dates.update(row, valid, admitted) }
     if (this.#dates.nextMs < nextDateMs) this.#wake()
     const due = Math.min(...Object.values(timers))
     const known = this.#waiting.get(row)
     if (due === Number.POSITIVE_INFINITY) {
-      if (known !== undefined) this.#heap.remove(known)
-      this.#waiting.delete(row)
+      if (known !== undefined) this.#remove(known)
       return
     }
-    const waiting: Waiting = known ?? { row, due, dueMs: due, timers: {}, place: -1, order: 0 }
+    const waiting: Waiting = known ?? { row, due, dueMs: due, bytes, timers: {}, place: -1, order: 0 }
     const before = waiting.timers
     if (waiting.dueMs !== due) waiting.backoff = undefined
     waiting.timers = timers
     waiting.dueMs = due
+    waiting.bytes = bytes
     this.#waiting.set(row, waiting)
     this.#schedule(waiting, before)
   }

@@ -40,6 +40,8 @@ export interface TimerWindowPorts {
   /** `passStartMs`: for a row of a catch-up pass, when the pass began by the clock of the group. */
   load(row: string, passStartMs?: number): void
   evict(row: string): void
+  /** [BW1] Whether this step has read enough bytes. */
+  mustYield(): boolean
 }
 
 interface Cursor {
@@ -176,7 +178,7 @@ export class TimerWindow {
         this.#hold(row, quota)
         this.#ports.load(row, passStartMs)
       }
-      if (++seen >= windowLimits.page || quota.size >= maxRows) return true
+      if (++seen >= windowLimits.page || quota.size >= maxRows || this.#ports.mustYield()) return true
     }
     cursor.from = to
     return false

@@ -1,35 +1,41 @@
 /** [CQ5, CQ6] Limits how many large actors are in use at once. Their size is not known when a call is admitted. */
 import { oldLimitBytes } from '../../node/fullness/heap-limit.ts'
+import { smallRowBytes } from '../budget/heap-allowance.ts'
 import type { Caller } from '../environment.ts'
 import { CallQueue } from '../transactions/call-queue.ts'
 
-const minBytes = 8 << 10
-/** For each size class. A call holds several copies of a state, and a transaction may wait for other services. */
+/** Divided among the size classes in use. A call holds several copies of a state, and a transaction may wait for other services. */
 const heapShares = { calls: 1 / 64, transactions: 1 / 16 } as const
 
 export class LargeStateQueues {
   readonly #nowMs: () => number
-  readonly #heapShare: number
+  readonly #limitBytes: number
   readonly #queues = new Map<number, CallQueue>()
 
   constructor(nowMs: () => number, kind: keyof typeof heapShares) {
-    this.#heapShare = heapShares[kind]
+    this.#limitBytes = heapShares[kind] * oldLimitBytes()
     this.#nowMs = nowMs
   }
 
-  /** Undefined for a small state. */
+  /** By heap size. Undefined for a small state. */
   forSize(bytes: number): CallQueue | undefined {
-    if (bytes <= minBytes) return undefined
+    if (bytes <= smallRowBytes) return undefined
     const classBytes = 2 ** Math.ceil(Math.log2(bytes))
     const queue =
       this.#queues.get(classBytes) ??
-      new CallQueue(this.#nowMs, Math.ceil((this.#heapShare * oldLimitBytes()) / classBytes))
+      new CallQueue(this.#nowMs, () => Math.ceil(this.#limitBytes / this.#busyClasses() / classBytes))
     this.#queues.set(classBytes, queue)
     return queue
   }
+
+  #busyClasses(): number {
+    let count = 0
+    for (const { isBusy } of this.#queues.values()) count += Number(isBusy)
+    return Math.max(1, count)
+  }
 }
 
-/** [CQ6] The places of one transaction. It takes them in ascending order of size, so transactions cannot deadlock. */
+/** [CQ6] The places of one call or transaction. It takes them in ascending order of size, so transactions cannot deadlock. */
 export class StateReservation {
   readonly #queues: LargeStateQueues
   readonly #caller: Caller
@@ -48,6 +54,11 @@ export class StateReservation {
   add(bytes: number): Promise<void> | undefined {
     this.#bytes += bytes
     return this.#acquire()
+  }
+
+  /** Like `add`, for a call that holds one state at a time. */
+  growTo(bytes: number): Promise<void> | undefined {
+    return this.add(Math.max(0, bytes - this.#bytes))
   }
 
   release(): void {

@@ -1,12 +1,14 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { maxFiring } from '../actors/timer-scheduler.ts'
+import { applicationBudget } from '../budget/application-budget.ts'
 import { GarbageCollector } from './garbage.ts'
 
 test('[CO5] long deletions leave half of the timer slots free', async () => {
   const collector = new GarbageCollector(
     { outside: { nowMs: () => 0 } } as never,
     () => new Promise(() => {}),
+    applicationBudget().cleanup,
   )
   let freed = 0
   for (let n = 0; n < maxFiring; n++) void collector.collect(`${n}`, () => true).then(() => freed++)

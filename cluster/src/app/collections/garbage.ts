@@ -3,6 +3,7 @@ import type { Operation } from '@synod/actors'
 import { type Attempt, untilCommitted } from '../../client/attempts.ts'
 import { keyspace } from '../actors/keys.ts'
 import { maxFiring } from '../actors/timer-scheduler.ts'
+import type { SharedActivity } from '../budget/shared-activity.ts'
 import type { Caller } from '../environment.ts'
 import { CallQueue } from '../transactions/call-queue.ts'
 import type { Store } from '../transactions/store.ts'
@@ -20,10 +21,12 @@ type RunBatch = (batch: (caller: Caller) => Promise<boolean>) => Promise<boolean
 export class GarbageCollector {
   readonly #store: Store
   readonly #run: RunBatch
+  readonly #activity: SharedActivity
   readonly #queue: CallQueue
   readonly #active = new Set<string>()
 
-  constructor(store: Store, run: RunBatch) {
+  constructor(store: Store, run: RunBatch, activity: SharedActivity) {
+    this.#activity = activity
     this.#store = store
     this.#run = run
     this.#queue = new CallQueue(() => store.outside.nowMs(), maxConcurrentBatches)
@@ -35,8 +38,9 @@ export class GarbageCollector {
     this.#active.add(key)
     const batch = async (): Promise<boolean> => leads() && this.#run(caller => this.#deleteBatch(key, caller))
     try {
-      let hasMore = leads()
-      while (hasMore) hasMore = await this.#queue.run(noDeadline, batch)
+      await this.#activity.run(async () => {
+        while (leads() && (await this.#queue.run(noDeadline, batch))) this.#activity.advance(maxBatchRows)
+      })
     } finally {
       this.#active.delete(key)
     }

@@ -1,4 +1,5 @@
 /** [CN6] Passes due timers and sagas from the leader of a group to the clients that have their code. */
+import { heapSizeOf } from '@synod/actors'
 import type { Log } from '../../node/log/log.ts'
 import type { TimerFailure } from '../actors/draft.ts'
 import { actorIn } from '../actors/keys.ts'
@@ -16,6 +17,8 @@ export const workLimits = {
   types: 10_000,
   /** Rows in one response. */
   batch: 32,
+  /** [BW1] Their heap size. The last row of each type may exceed it. */
+  batchBytes: 2 << 20,
   /** A client takes no work while it has this many sagas in progress. */
   activeSagas: 1_000,
 } as const
@@ -74,7 +77,9 @@ export class WorkOffers {
     }
     const waiting = queues.filter(({ rows }) => rows.size > 0)
     const share = Math.ceil(Math.min(limit, workLimits.batch) / waiting.length)
-    return { items: waiting.flatMap(queue => this.#take(queue, share)) }
+    return {
+      items: waiting.flatMap(queue => this.#take(queue, share, workLimits.batchBytes / waiting.length)),
+    }
   }
 
   /** [CN8] Forgets the types whose clients have gone. */
@@ -96,17 +101,19 @@ export class WorkOffers {
     return queue
   }
 
-  #take({ rows, sent }: Queue, limit: number): Change[] {
+  #take({ rows, sent }: Queue, limit: number, maxBytes: number): Change[] {
+    let bytes = 0
     const items: Change[] = []
     if (sent.size >= workLimits.offers) sent.clear()
     for (const row of rows) {
-      if (!(items.length < limit)) break
+      if (!(items.length < limit) || bytes >= maxBytes) break
       rows.delete(row)
       const { row: kept, version = 0 } = this.#feed.kept(row) ?? {}
       if (kept === undefined) continue
       const count = sent.get(row)?.count ?? 0
       const resendAt = this.#outside.nowMs() + Math.min(resendMs.first * 2 ** count, resendMs.max)
       sent.set(row, { version, count: count + 1, resendAt })
+      bytes += heapSizeOf(kept)
       items.push({ row, kept })
     }
     return items

@@ -5,6 +5,7 @@ import { usageError } from '@synod/runtime/protocol'
 import type { Attempt } from '../../client/attempts.ts'
 import { DefiniteError, IndefiniteError } from '../../client/errors.ts'
 import { checkKey, keyspace } from '../actors/keys.ts'
+import type { SharedActivity } from '../budget/shared-activity.ts'
 import type { Caller } from '../environment.ts'
 import type { RecordSettings } from '../idempotency/records.ts'
 import { awaitsReporter, isTerminal } from '../sagas/journal.ts'
@@ -28,6 +29,7 @@ export interface EraseResult {
 
 export interface ErasurePorts extends MarkerPorts {
   readonly settings: RecordSettings
+  readonly activity: SharedActivity
   readonly journals: JournalStore
   /** Runs one step as a call with its own timeout. */
   call<Result>(step: (caller: Caller) => Promise<Result>): Promise<Result>
@@ -126,7 +128,11 @@ export class Erasure {
   }
 
   /** Resolves to whether the tenant is empty. In either case the marker is gone: a tenant in use is not erased forever. */
-  async #erase(): Promise<boolean> {
+  #erase(): Promise<boolean> {
+    return this.#ports.activity.run(() => this.#runPasses())
+  }
+
+  async #runPasses(): Promise<boolean> {
     for (let pass = 1; ; pass++) {
       await this.#awaitAllSagas()
       await this.#eachPage((after, caller) => this.#deleteBatch(after, caller, row => !isAuxiliary(row)))
@@ -247,6 +253,7 @@ export class Erasure {
     for (;;) {
       const deleted = await this.#marker.commit(caller, attempt)
       this.#deletedRows += deleted?.rows.length ?? 0
+      this.#ports.activity.advance(deleted?.rows.length ?? 0)
       if (deleted !== undefined) return deleted
       await this.#awaitSagas(after, caller)
     }

@@ -11,6 +11,7 @@ import type { NodeId } from '@synod/runtime/protocol'
 import type { Actor } from '../actors/definition.ts'
 import { keyspace } from '../actors/keys.ts'
 import { ChangeFeed } from '../watch/change-feed.ts'
+import { RetainedChanges } from '../watch/retained-changes.ts'
 import { type ClusterTime, clusterTime } from './cluster-clock.ts'
 
 export interface ReplicaPorts {
@@ -30,10 +31,11 @@ export class Replica {
   readonly node: NodeId
   /** They stay in their group. */
   readonly shards: readonly Shard[]
-  readonly feed = new ChangeFeed(() => this.#data())
+  readonly feed: ChangeFeed
   readonly #ports: ReplicaPorts
 
-  constructor(group: string, shards: readonly Shard[], ports: ReplicaPorts) {
+  constructor(group: string, shards: readonly Shard[], ports: ReplicaPorts, history?: RetainedChanges) {
+    this.feed = new ChangeFeed(() => this.#data(), history)
     this.group = group
     this.node = ports.node
     this.shards = shards
@@ -62,7 +64,8 @@ export class Replica {
 /** `map`: the first one. */
 export function replicasOf(map: ShardMap, ports: ReplicaPorts): readonly Replica[] {
   const groups = Map.groupBy(shardsOf(map, keyspace) ?? [], ({ group }) => group)
-  return Array.from(groups, ([group, shards]) => new Replica(group, shards, ports))
+  const history = new RetainedChanges()
+  return Array.from(groups, ([group, shards]) => new Replica(group, shards, ports, history))
 }
 
 /** [AP54] A replica drops the stored indexes that are not defined when it starts. */

@@ -1,6 +1,7 @@
 /** Reads the stored state of one actor, without running a method or a timer. */
 import { ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import type { ActorCalls } from '../actors/actor-calls.ts'
 import type { Counter } from '../actors/counter.ts'
 import type { Actor, Methods } from '../actors/definition.ts'
 import { checkKey, rowKey } from '../actors/keys.ts'
@@ -21,6 +22,7 @@ const checkOptions = warnOnUnknownOptions<ReadOptions>('read', { maxAgeMs: true 
 
 export async function readState<On extends Methods, State extends object>(
   store: Store,
+  cells: ActorCalls,
   actor: Actor<On, State>,
   key: string,
   options: ReadOptions,
@@ -28,7 +30,10 @@ export async function readState<On extends Methods, State extends object>(
 ): Promise<ReadResult<State>> {
   checkKey(actor.type, key)
   checkOptions(options)
-  const { row, counters, ageMs } = await store.readWithin(actor, key, ageBoundOf(options), caller)
+  const bound = ageBoundOf(options)
+  const { row, counters, ageMs } = await cells.admitRead(rowKey(actor.type, key), caller, () =>
+    store.readWithin(actor, key, bound, caller),
+  )
   const values = [...firstState(actor).counters].map(([name, initial]) => {
     const value = counters?.[name] ?? initial.value
     if (!Number.isSafeInteger(value)) throw foreignValue(rowKey(`${actor.type}#${name}`, key), value)

@@ -1,4 +1,5 @@
 /** [SG8, SG9] Limits how many tasks of a kind a process runs at once. Waiting workers are admitted in order. */
+import { type HeapAllowance, smallRowBytes } from '../budget/heap-allowance.ts'
 
 export interface Pool {
   readonly name: string
@@ -6,12 +7,17 @@ export interface Pool {
 }
 
 export interface SlotHolder {
+  /** The heap size of the saga's arguments and results. */
+  readonly payloadBytes: number
   /** A slot was handed to this holder. */
   wake(): void
 }
 
 interface Slots {
-  readonly holders: Set<SlotHolder>
+  size: number
+  bytes: number
+  /** With the bytes that each has reserved. */
+  readonly holders: Map<SlotHolder, number>
   readonly queue: Set<SlotHolder>
 }
 
@@ -20,9 +26,15 @@ export const queueLimits = { sagas: 5_000 }
 
 export class ConcurrencyLimiter {
   readonly #pools = new Map<string, Slots>()
+  readonly #allowance: HeapAllowance
+
+  constructor(allowance: HeapAllowance) {
+    this.#allowance = allowance
+  }
 
   hasFreeSlot({ name, size }: Pool): boolean {
-    return (this.#pools.get(name)?.holders.size ?? 0) < size
+    const slots = this.#pools.get(name)
+    return slots === undefined || (slots.holders.size < size && slots.queue.size === 0)
   }
 
   /** Whether the holder is queued, and the queue exceeds its limit. */
@@ -33,23 +45,55 @@ export class ConcurrencyLimiter {
 
   /** Returns whether the holder has a slot. If not, it is queued until it is woken or calls `release`. Idempotent. */
   acquire(pool: Pool, holder: SlotHolder): boolean {
-    const slots = this.#pools.get(pool.name) ?? { holders: new Set(), queue: new Set() }
+    const slots = this.#pools.get(pool.name) ?? { holders: new Map(), queue: new Set(), size: 0, bytes: 0 }
     this.#pools.set(pool.name, slots)
-    const hasSlot = slots.holders.has(holder) || this.hasFreeSlot(pool)
-    if (hasSlot) slots.queue.delete(holder)
-    slots[hasSlot ? 'holders' : 'queue'].add(holder)
-    return hasSlot
+    slots.size = pool.size
+    if (slots.holders.has(holder)) return true
+    const mayOvertake = slots.queue.size === 0 || weightOf(holder.payloadBytes) === 0
+    if (mayOvertake && this.#grant(slots, holder)) return true
+    slots.queue.add(holder)
+    return false
   }
 
   /** Gives up a slot, or a position in the queue. */
   release(name: string, holder: SlotHolder): void {
     const slots = this.#pools.get(name)
-    slots?.queue.delete(holder)
-    if (slots?.holders.delete(holder) !== true) return
-    const [next] = slots.queue
-    if (next === undefined) return
-    slots.queue.delete(next)
-    slots.holders.add(next)
-    next.wake()
+    if (slots === undefined) return
+    const bytes = slots.holders.get(holder) ?? 0
+    slots.queue.delete(holder)
+    slots.holders.delete(holder)
+    slots.bytes -= bytes
+    if (bytes === 0) this.#advance(slots)
+    else
+      this.#allowance.remove(bytes, () => {
+        for (const each of this.#pools.values()) this.#advance(each)
+      })
   }
+
+  #advance(slots: Slots): void {
+    for (const next of slots.queue) {
+      if (!this.#grant(slots, next)) return
+      next.wake()
+    }
+  }
+
+  #grant(slots: Slots, holder: SlotHolder): boolean {
+    if (slots.holders.size >= slots.size) return false
+    const bytes = weightOf(holder.payloadBytes)
+    if (bytes > 0) {
+      // [BW2] A step leaves as much as it uses, and can always run one saga, so a step that hangs blocks no other.
+      if (slots.bytes > 0 && !(slots.bytes < this.#allowance.freeBytes && this.#allowance.fits(bytes)))
+        return false
+      this.#allowance.add(bytes)
+    }
+    slots.bytes += bytes
+    slots.queue.delete(holder)
+    slots.holders.set(holder, bytes)
+    return true
+  }
+}
+
+/** A running step holds the journal, and a copy as its input. */
+function weightOf(payloadBytes: number): number {
+  return payloadBytes > smallRowBytes ? 2 * payloadBytes : 0
 }

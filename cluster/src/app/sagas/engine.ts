@@ -8,6 +8,7 @@ import { type CallSpan, detached, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/log/log.ts'
 import type { Registry } from '../actors/registry.ts'
 import type { Row } from '../actors/row.ts'
+import type { ApplicationBudget } from '../budget/application-budget.ts'
 import type { Outside } from '../environment.ts'
 import { requireSagaNotErased } from '../erasure/tombstones.ts'
 import { overdueMs as timerOverdueMs } from '../schedules/timers.ts'
@@ -33,6 +34,7 @@ import { claimFor, Worker } from './worker.ts'
 
 export interface SagaEnginePorts {
   readonly store: JournalStore
+  readonly budget: Pick<ApplicationBudget, 'sagas' | 'storage'>
   readonly outside: Outside
   readonly log: Log
   /** Whether this process runs steps. Otherwise it only starts sagas, and applies their deadlines. */
@@ -72,7 +74,7 @@ export class SagaEngine {
   readonly counters = new Map<string, SagaCounters>()
   readonly #ports: SagaEnginePorts
   readonly #registry: Registry
-  readonly #limiter = new ConcurrencyLimiter()
+  readonly #limiter: ConcurrencyLimiter
   /** By row. One worker per saga, so that a process never takes over its own running call. */
   readonly #workers = new Map<string, { readonly client: JournalClient; readonly ended: Promise<void> }>()
   #shutdownMs = Number.POSITIVE_INFINITY
@@ -82,6 +84,7 @@ export class SagaEngine {
   constructor(registry: Registry, ports: SagaEnginePorts) {
     this.#registry = registry
     this.#ports = ports
+    this.#limiter = new ConcurrencyLimiter(ports.budget.sagas)
     this.outcomes = new Outcomes(ports.store)
     for (const type of registry.sagas.keys()) this.#countersOf(type)
   }
@@ -89,6 +92,10 @@ export class SagaEngine {
   /** The sagas that have a worker in this process. */
   get activeCount(): number {
     return this.#workers.size
+  }
+
+  hasWorker(row: string): boolean {
+    return this.#workers.has(row)
   }
 
   /** Starts a saga in `tx`, or finds the one with this key. Call `assign` once `tx` has committed. */
@@ -235,6 +242,7 @@ export class SagaEngine {
         apply: (batch, tx) => store.apply(name, batch, tx),
         transaction: (step, span, body) => inSpan(span, () => transaction(step, key, body, span)),
         onCommitted: committed => group.journals.publish(row, committed),
+        storage: this.#ports.budget.storage,
         hasStopped: () => this.#hasStopped,
       },
       journal,

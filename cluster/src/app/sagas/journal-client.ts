@@ -1,6 +1,8 @@
 /** A worker's access to its journal: the latest copy that it has seen, its lease, and commits that survive outages. */
+import { heapSizeOf } from '@synod/actors'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
+import { isStorageFull, type StoragePause } from '../budget/storage-pause.ts'
 import type { Outside } from '../environment.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import type { Fence, SagaEvent } from './events.ts'
@@ -11,6 +13,7 @@ import { holdsLease } from './transitions.ts'
 
 export interface JournalPorts {
   readonly outside: Outside
+  readonly storage: StoragePause
   /** Within `tx`, or in a commit of its own. */
   apply(batch: EventBatch, tx?: Transaction): Promise<Applied>
   /** `name`: for the trace, like `orders.hold`. */
@@ -31,6 +34,7 @@ export class Fenced extends Error {}
 /** [SG6] */
 export const renewIntervalMs = 3_000
 const commitRetryMs = 200
+const maxFullRetryMs = 5_000
 
 export class JournalClient {
   readonly owner: string
@@ -39,6 +43,8 @@ export class JournalClient {
   /** When the last acknowledged claim or renewal was sent. The lease cannot have started earlier. */
   #leaseFromMs: number
   #isRenewing = false
+  /** The latest copy without a payload, and the size of that payload. */
+  #unloaded: { readonly journal: StoredJournal; readonly bytes: number } | undefined
   #wake: (() => void) | undefined
 
   constructor(ports: JournalPorts, journal: StoredJournal, owner: string, leaseFromMs: number) {
@@ -50,6 +56,25 @@ export class JournalClient {
 
   get journal(): StoredJournal {
     return this.#journal
+  }
+
+  get payloadBytes(): number {
+    if (this.#unloaded?.journal === this.#journal) return this.#unloaded.bytes
+    const { args, steps, signals } = this.#journal
+    return steps.reduce((sum, { result }) => sum + heapSizeOf(result), heapSizeOf(args) + heapSizeOf(signals))
+  }
+
+  /** [BW2] Only without a lease. Claims do not depend on the payload, and the response to a claim restores it. */
+  unloadPayload(): void {
+    const bytes = this.payloadBytes
+    const { steps, signals } = this.#journal
+    this.#journal = {
+      ...this.#journal,
+      args: null,
+      steps: steps.map(step => (step.result === undefined ? step : { ...step, result: null })),
+      signals: signals?.map(signal => (signal.value === undefined ? signal : { ...signal, value: null })),
+    }
+    this.#unloaded = { journal: this.#journal, bytes }
   }
 
   /** By the clock of this process. */
@@ -103,19 +128,28 @@ export class JournalClient {
     return this.wait(untilMs)
   }
 
-  /** Retries while the cluster is unavailable. That is safe because an event that was applied fences its own repetition. */
+  /** Retries while the cluster is unavailable or full. That is safe because an event that was applied fences its own repetition. */
   async commit(events: readonly SagaEvent[]): Promise<void> {
     const { outside, apply, hasStopped } = this.#ports
+    let rejections = 0
     while (!hasStopped()) {
       const sentMs = outside.nowMs()
       try {
         return this.#onResponse(await apply({ id: this.#journal.id, events }), events, sentMs)
       } catch (error) {
-        if (!(error instanceof Unavailable || error instanceof IndefiniteError)) throw error
+        if (isStorageFull(error)) await this.#awaitSpace(rejections++)
+        else if (!(error instanceof Unavailable || error instanceof IndefiniteError)) throw error
       }
       await outside.sleep(commitRetryMs)
     }
     this.#detach()
+  }
+
+  /** [BW5] */
+  async #awaitSpace(rejections: number): Promise<void> {
+    const { outside, storage, hasStopped } = this.#ports
+    if (!storage.isFull) await outside.sleep(Math.min(commitRetryMs * 2 ** rejections, maxFullRetryMs))
+    while (!hasStopped() && storage.pauses('sagas')) await outside.sleep(commitRetryMs)
   }
 
   /** [SG3] Commits the changes of `body` together with the events that it returns. Throws `Fenced` if they do not apply. */

@@ -6,6 +6,7 @@ import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type CallSpan, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/log/log.ts'
 import { NewerState } from '../actors/row.ts'
+import { isStorageFull } from '../budget/storage-pause.ts'
 import { AccessDenied } from '../connect/errors.ts'
 import type { Outside } from '../environment.ts'
 import { CapacityExceeded } from '../idempotency/records.ts'
@@ -72,10 +73,10 @@ export class Worker {
   async run(isLastResort: boolean): Promise<void> {
     const { client } = this
     // Other processes have had their time only for the task that was due at the start.
-    const overdueAttempt = isLastResort ? client.journal.attempt : undefined
+    const overdueAttempt = isLastResort ? leaseOf(client).attempt : undefined
     try {
       for (;;) {
-        const { lease, attempt } = client.journal
+        const { lease, attempt } = leaseOf(client)
         const fence = { owner: client.owner, attempt }
         if (lease !== null && client.holds(fence)) await this.#perform(lease.task, fence)
         else if (!(await this.#claim(attempt === overdueAttempt))) return
@@ -88,16 +89,18 @@ export class Worker {
   }
 
   /** Returns false if there is nothing to claim, or no room to wait (SG31). */
-  async #claim(isLastResort: boolean): Promise<boolean> {
+  #claim(isLastResort: boolean): Promise<boolean> | false {
     const claim = claimFor(this.#saga, this.client.owner, isLastResort)
     const claimed = this.#isLeaving ? undefined : preview(this.client.journal, claim)
     if (claimed === undefined) return false
     const pools = this.#poolsFor(claimed)
     this.#releaseExcept(pools)
-    if (this.#acquire(pools)) await this.client.commit([{ ...claim, only: claimed.lease?.task ?? null }])
-    else if (pools.some(({ name }) => this.#ports.limiter.isOverflow(name, this.client))) return false
-    else await this.client.wait()
-    return true
+    // No `await`, which would retain `claimed`.
+    if (this.#acquire(pools))
+      return this.client.commit([{ ...claim, only: claimed.lease?.task ?? null }]).then(() => true)
+    if (pools.some(({ name }) => this.#ports.limiter.isOverflow(name, this.client))) return false
+    this.client.unloadPayload()
+    return this.client.wait().then(() => true)
   }
 
   /** The outcome, and a claim of the next task in the same commit if there is capacity for it. */
@@ -336,12 +339,18 @@ export class Worker {
   }
 }
 
+/** [BW2] A suspended function retains its temporary values, so it must not read the journal itself. */
+function leaseOf({ journal: { lease, attempt } }: JournalClient): Pick<Journal, 'lease' | 'attempt'> {
+  return { lease, attempt }
+}
+
 export function claimFor({ specs, onFailure }: Saga, owner: string, isLastResort = false): Claim {
   return { type: 'claim', owner, definition: specs, hasOnFailure: onFailure !== undefined, isLastResort }
 }
 
 /** The change was not committed, for a reason that says nothing about the step. */
 function isInterruption(error: unknown): boolean {
+  if (isStorageFull(error)) return true
   return [Unavailable, IndefiniteError, NewerState, CapacityExceeded, AccessDenied, Fenced].some(
     kind => error instanceof kind,
   )

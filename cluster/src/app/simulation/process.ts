@@ -31,7 +31,7 @@ import { type Mortal, PausableCode, type StepFaults } from './step-faults.ts'
 export interface ProcessOptions
   extends Pick<
     ApplicationPorts,
-    'clusterId' | 'idempotency' | 'level' | 'logger' | 'noRoom' | 'spanAttributes' | 'worker'
+    'budget' | 'clusterId' | 'idempotency' | 'level' | 'logger' | 'noRoom' | 'spanAttributes' | 'worker'
   > {
   // biome-ignore lint/suspicious/noExplicitAny: methods and states are private to each type.
   readonly actors: readonly Actor<any, any>[]

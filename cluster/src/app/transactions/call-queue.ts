@@ -12,21 +12,25 @@ interface Waiting extends Due {
 
 export class CallQueue {
   readonly #nowMs: () => number
-  readonly #most: number
+  readonly #most: () => number
   readonly #waiting = new DueHeap<Waiting>()
   #working = 0
   /** The mean of the last ones. */
   #takesMs = 0
 
-  /** `most`: how many work at a time. */
-  constructor(nowMs: () => number, most: number) {
+  /** `most`: how many work at a time; at least 1. */
+  constructor(nowMs: () => number, most: number | (() => number)) {
     this.#nowMs = nowMs
-    this.#most = most
+    this.#most = typeof most === 'number' ? () => most : most
+  }
+
+  get isBusy(): boolean {
+    return this.#working > 0
   }
 
   /** Throws `Unavailable` if the turn of `work` comes so late that it could not end in time. */
   async run<Result>({ dueAt }: Caller, work: () => Promise<Result>): Promise<Result> {
-    if (this.#working < this.#most) this.#working += 1
+    if (this.#working < this.#most()) this.#working += 1
     else await this.#turn(dueAt)
     const beganAt = this.#nowMs()
     try {
@@ -50,8 +54,12 @@ export class CallQueue {
 
   /** The next one takes the place. */
   #leave(): void {
-    const next = this.#waiting.takeDue(Number.POSITIVE_INFINITY)
-    if (next === undefined) this.#working -= 1
-    else next.go()
+    this.#working -= 1
+    while (this.#working < this.#most()) {
+      const next = this.#waiting.takeDue(Number.POSITIVE_INFINITY)
+      if (next === undefined) return
+      this.#working += 1
+      next.go()
+    }
   }
 }

@@ -1,5 +1,5 @@
 /** The attempts of one transaction: the first reads locally, and later ones run in a batch or alone (SPEC.md). */
-import { type Operation, type OperationResult, sizeOf } from '@synod/actors'
+import { heapSizeOf, type Operation, type OperationResult } from '@synod/actors'
 import {
   type Ahead,
   type Attempt,
@@ -232,7 +232,7 @@ class Execution<Result> {
     const reserve: DraftPorts['reserve'] = (row, found) => {
       // Other transactions wait for a retry, because of its claims or its batch.
       if (this.#last !== undefined) return undefined
-      const reserved = this.#reservation.add(sizeOf(found?.value ?? null))
+      const reserved = this.#reservation.add(heapSizeOf(found?.value))
       if (reserved === undefined) return undefined
       this.#fetched.delete(row)
       const sinceMs = store.tickMs()

@@ -1,7 +1,9 @@
 /** What a subscription still has to tell. */
 import { type Change, type ChangeFeed, type Commit, type Follower, mostKept } from './change-feed.ts'
+import type { ChangeHolder, RetainedChanges } from './retained-changes.ts'
 
-export class Backlog<Kept extends Commit = Commit> implements Follower {
+export class Backlog<Kept extends Commit = Commit> implements Follower, ChangeHolder {
+  readonly #retained: RetainedChanges
   readonly #isWatched: (change: Change) => boolean
   #commits: Kept[] = []
   #bytes = 0
@@ -14,7 +16,8 @@ export class Backlog<Kept extends Commit = Commit> implements Follower {
   #wake = () => {}
   #unfollow = () => {}
 
-  constructor(isWatched: (change: Change) => boolean) {
+  constructor(isWatched: (change: Change) => boolean, retained: RetainedChanges) {
+    this.#retained = retained
     this.#isWatched = isWatched
   }
 
@@ -61,6 +64,8 @@ export class Backlog<Kept extends Commit = Commit> implements Follower {
     }
     this.#commits.push(commit)
     this.#bytes += commit.size
+    this.#retained.holders.add(this)
+    this.#retained.hold(commit)
     // A slow reader gets the present states instead.
     if (this.#commits.length > mostKept.changes || this.#bytes > mostKept.bytes) this.#forget()
     this.#wake()
@@ -72,7 +77,17 @@ export class Backlog<Kept extends Commit = Commit> implements Follower {
     this.#wake()
   }
 
+  get retainedBytes(): number {
+    return this.#bytes + this.#commits.length
+  }
+
+  shed(): void {
+    this.#forget()
+  }
+
   #forget(): void {
+    for (const commit of this.#commits) this.#retained.release(commit)
+    this.#retained.holders.delete(this)
     this.#needsSnapshot = true
     this.#absorb = undefined
     this.#commits = []
@@ -86,7 +101,10 @@ export class Backlog<Kept extends Commit = Commit> implements Follower {
 
   take(): Kept | undefined {
     const commit = this.#commits.shift()
-    if (commit !== undefined) this.#bytes -= commit.size
+    if (commit === undefined) return undefined
+    this.#bytes -= commit.size
+    this.#retained.release(commit)
+    if (this.#commits.length === 0) this.#retained.holders.delete(this)
     return commit
   }
 

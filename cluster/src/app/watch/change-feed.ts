@@ -17,6 +17,7 @@ import { keyspace } from '../actors/keys.ts'
 import type { Kept, Row } from '../actors/row.ts'
 import { IndexDefinitions } from '../queries/definitions.ts'
 import type { LogPosition } from './cursor.ts'
+import { type ChangeHolder, RetainedChanges } from './retained-changes.ts'
 
 export interface Change {
   /** The key in the store. */
@@ -43,11 +44,12 @@ export interface Follower {
 /** How much is remembered for subscriptions that begin at an earlier point, and how much waits for a slow reader. */
 export const mostKept = { changes: 10_000, bytes: 32 << 20 } as const
 
-export class ChangeFeed implements ChangeListener {
+export class ChangeFeed implements ChangeListener, ChangeHolder {
   readonly definitions = new IndexDefinitions()
   readonly #replica: () => ReplicaData | undefined
   readonly #followers = new Set<Follower>()
   readonly #recent: Commit[] = []
+  readonly #history: RetainedChanges
   /** Of all recent commits. */
   #changes = 0
   #bytes = 0
@@ -58,8 +60,10 @@ export class ChangeFeed implements ChangeListener {
   #hasEnded = false
   #hadReplica = false
 
-  /** `replica`: undefined while the node starts. */
-  constructor(replica: () => ReplicaData | undefined) {
+  /** `replica`: undefined while the node starts. The groups of a process share `history`. */
+  constructor(replica: () => ReplicaData | undefined, history: RetainedChanges = new RetainedChanges()) {
+    this.#history = history
+    history.holders.add(this)
     this.#replica = () => {
       const data = replica()
       this.#hadReplica ||= data !== undefined
@@ -80,17 +84,25 @@ export class ChangeFeed implements ChangeListener {
     this.#recent.push(commit)
     this.#changes += commit.changes.length
     this.#bytes += commit.size
-    while (this.#changes > mostKept.changes || this.#bytes > mostKept.bytes) {
-      const { changes, point, history, size } = this.#recent.shift() ?? commit
-      this.#changes -= changes.length
-      this.#bytes -= size
-      this.#since = { point, history }
-    }
+    this.#history.hold(commit)
+    while (this.#changes > mostKept.changes || this.#bytes > mostKept.bytes) this.shed()
     for (const follower of this.#followers) follower.changed(commit)
   }
 
+  get retainedBytes(): number {
+    return this.#bytes + this.#changes
+  }
+
+  shed(): void {
+    const oldest = this.#recent.shift() as Commit
+    this.#history.release(oldest)
+    this.#changes -= oldest.changes.length
+    this.#bytes -= oldest.size
+    this.#since = { point: oldest.point, history: oldest.history }
+  }
+
   skipped(index: number, history?: number): void {
-    this.#recent.length = 0
+    for (const commit of this.#recent.splice(0)) this.#history.release(commit)
     this.#changes = 0
     this.#bytes = 0
     this.#since = { point: index - 1, history }

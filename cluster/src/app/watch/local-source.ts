@@ -8,9 +8,11 @@ import type { Change } from './change-feed.ts'
 import { cursorOf, placeOf } from './cursor.ts'
 import type { Step } from './merge.ts'
 import { type RangeName, snapshotRows } from './range.ts'
+import type { RetainedChanges } from './retained-changes.ts'
 import type { Snapshot } from './snapshot.ts'
 
 export interface WatchPorts {
+  readonly backlogs: RetainedChanges
   readonly group: Group
   readonly outside: Outside
   /** Resolves when the replica in this process has every change that was acknowledged before. */

@@ -14,9 +14,11 @@ import type { Backlog } from './backlog.ts'
 import type { Change, Commit } from './change-feed.ts'
 import { cursorOf, type LogPosition, placesOf } from './cursor.ts'
 import type { RangeName } from './range.ts'
+import type { RetainedChanges } from './retained-changes.ts'
 import type { Snapshot } from './snapshot.ts'
 
 export interface MergePorts {
+  readonly backlogs: RetainedChanges
   readonly groups: Groups
   readonly asking: RemoteClient
   readonly outside: Outside

@@ -1,7 +1,7 @@
 /** The rows that a subscription follows. */
 
 import { getHeapStatistics } from 'node:v8'
-import { sizeOf } from '@synod/actors'
+import { heapSizeOf, sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { actorIn, rowKey } from '../actors/keys.ts'
 import type { Group } from '../groups/groups.ts'
@@ -65,5 +65,9 @@ export function snapshotRows(group: Group, name: RangeName, maxBytes: number): C
 }
 
 export function snapshotBytes({ row, kept }: Change): number {
-  return snapshotLimits.overheadBytes + row.length + sizeOf(kept as unknown as Json)
+  // [BW3] The share allows for objects of twice the size of their JSON.
+  return (
+    row.length +
+    Math.max(snapshotLimits.overheadBytes + sizeOf(kept as unknown as Json), heapSizeOf(kept) / 2)
+  )
 }

@@ -6,6 +6,7 @@ import { actor } from '../actors/definition.ts'
 import { NewerState } from '../actors/row.ts'
 import { type Cluster, next, play, Shelf } from '../app.fixture.ts'
 import { ChangeFeed, type Follower } from './change-feed.ts'
+import { RetainedChanges } from './retained-changes.ts'
 import { type Update, watch } from './watch.ts'
 
 describe('a subscription', () => {
@@ -134,7 +135,10 @@ describe('a subscription that is dropped leaves nothing behind', () => {
   }
   const begin = (signal?: AbortSignal) => {
     const feed = new Counted()
-    return { feed, updates: watch({ group: { feed } } as never, Shelf, '', { signal }) }
+    return {
+      feed,
+      updates: watch({ group: { feed }, backlogs: new RetainedChanges() } as never, Shelf, '', { signal }),
+    }
   }
   const ended = { done: true, value: undefined }
 

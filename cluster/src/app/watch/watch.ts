@@ -93,7 +93,7 @@ export function watch<State extends object, On extends Methods>(
   checkOptions(options)
   const name: RangeName = { type: actor.type, keys }
   const { has } = rangeOf(name)
-  const backlog = new Backlog(has)
+  const backlog = new Backlog(has, ports.backlogs)
   const source = new LocalSource(ports, name, backlog)
   const stepOf = (commit: Commit): Step => ({
     changes: commit.changes.filter(has),
@@ -112,7 +112,7 @@ export function watchGroups<State extends object, On extends Methods>(
 ): AsyncGenerator<Update<State>, void, undefined> {
   checkOptions(options)
   const name: RangeName = { type: actor.type, keys }
-  const backlog = new Backlog<Commit & Step>(rangeOf(name).has)
+  const backlog = new Backlog<Commit & Step>(rangeOf(name).has, ports.backlogs)
   const source = new Merge(ports, name, backlog)
   const follow = () =>
     ports.groups.all[0].feed.follow({ changed() {}, skipped() {}, ended: () => lasts || backlog.ended() })

@@ -1,0 +1,179 @@
+import { type ActivityStatus, Budget } from '@synod/runtime/protocol'
+import { Simulation } from '@synod/runtime/simulation'
+import { expect, test, vi } from 'vitest'
+import { leaves } from '../../node/fullness/growth.ts'
+import { actor } from '../actors/definition.ts'
+import type { Application } from '../application.ts'
+import { WorkOffers } from '../connect/work.ts'
+import type { Outside } from '../environment.ts'
+import { saga } from '../sagas/definition.ts'
+import { Process, type ProcessOptions } from '../simulation/process.ts'
+
+vi.mock(import('../../node/fullness/heap-limit.ts'), async original => ({
+  ...(await original()),
+  oldLimitBytes: () => 8 << 20,
+}))
+
+interface Member {
+  readonly app: Application
+  readonly outside: Pick<Outside, 'sleep'>
+  readonly budget: Budget
+  readonly disk: { isFull: boolean }
+  readonly errors: readonly string[]
+  readonly ended: readonly ActivityStatus[]
+}
+
+const fired: string[] = []
+const File = actor({
+  type: 'files',
+  state: () => ({ name: '', text: '', items: [] as object[] }),
+  timers: {
+    grow(file) {
+      fired.push(file.name)
+      file.text += '!'.repeat(100)
+    },
+    expire: (_file, { deleteActor }) => deleteActor(),
+  },
+  on: {
+    set: (file, fields: object) => void Object.assign(file, fields),
+    plan: (_file, name: 'grow' | 'expire', { timer }) => timer(name, 1_000),
+  },
+})
+const large = 'x'.repeat(100_000)
+
+function play(sagas: ProcessOptions['sagas'], program: (member: Member) => Promise<void>): Promise<void> {
+  const sim = new Simulation({ seed: 1, nodes: ['n1'] })
+  const [disk, errors, ended] = [{ isFull: false }, [] as string[], [] as ActivityStatus[]]
+  const budget = new Budget({ onEnd: activity => ended.push(activity) })
+  const options: ProcessOptions = {
+    actors: [File],
+    sagas,
+    budget,
+    noRoom: left => (disk.isFull && left >= leaves.rows ? 'the disk is full' : undefined),
+    logger: (level, message) => void (level === 'error' && errors.push(message)),
+  }
+  fired.length = 0
+  return sim.play(outside => {
+    const [app] = sim.nodes.map(
+      node => new Process({ sim, node, outside, asleepMs: () => 0 }, options).application,
+    )
+    return program({ app: app as Application, outside, budget, disk, errors, ended })
+  })
+}
+
+test('[BW1] the timers of large actors fire in order, and a small one overtakes them', () =>
+  play([], async ({ app, outside, budget, ended }) => {
+    for (const name of 'abcde') await app.get(File, name).set({ name, text: name === 'e' ? '' : large })
+    await app.transaction(tx => Promise.all([...'abcde'].map(name => tx.get(File, name).plan('grow'))))
+    await outside.sleep(2_000)
+    expect(fired.join('')).toBe('aebcd')
+    expect(ended).toMatchObject([{ name: 'timers of large actors', progress: { done: 4 } }])
+    expect(budget.activities()).toEqual([])
+  }))
+
+test('[BW1] a poll of a client receives few large rows', async () => {
+  const row = { state: { text: large.repeat(8) } }
+  const outside = { nowMs: () => 0, random: () => 0 } as Outside
+  const offers = new WorkOffers({ kept: () => ({ row, version: 1 }) }, outside)
+  offers.announce(['files'])
+  for (const key of 'abcde') offers.offer('files', key)
+  const poll = async () => (await offers.poll({ type: 'work', types: ['files'], limit: 32 })).items.length
+  expect([await poll(), await poll()]).toEqual([3, 2])
+})
+
+test('[BW2] few large sagas run a step at once, block no others, and keep their payload', () => {
+  const gate = Promise.withResolvers<void>()
+  const seen: number[] = []
+  const Slow = saga({
+    type: 'slow',
+    steps: {
+      first: { call: async (_: { text: string }) => 'abc' },
+      second: {
+        async call({ text, first }: { text: string; first: string }) {
+          seen.push(text.length + first.length)
+          if (text !== '') await gate.promise
+        },
+      },
+    },
+  })
+  const Fast = saga({ type: 'fast', steps: { only: { call: async (_: { text: string }) => 1 } } })
+  return play([Slow, Fast], async ({ app, outside, budget }) => {
+    for (const key of 'abcde')
+      await app.transaction(tx => tx.run(Slow, key, { text: large }, { delayMs: 500 }))
+    await outside.sleep(3_000)
+    await app.run(Fast, 'large', { text: large })
+    await app.run(Slow, 'small', { text: '' })
+    expect(seen.splice(0)).toEqual([100_003, 100_003, 3])
+    gate.resolve()
+    await outside.sleep(1_000)
+    expect(seen).toEqual([100_003, 100_003, 100_003])
+    expect(budget.activities()).toEqual([])
+  })
+})
+
+test('[BW3] retained changes are limited by their heap size, over all subscriptions', () =>
+  play([], async ({ app }) => {
+    const [a, b] = [app.watch(File, 'a'), app.watch(File, 'b')]
+    const [{ value: first }] = await Promise.all([a.next(), b.next()])
+    const items = Array.from({ length: 2_000 }, () => ({}))
+    for (const [at, key] of [...'aaaabb'].entries()) await app.get(File, key).set({ name: `${at}`, items })
+    const updates = [a, b, app.watch(File, 'a', { after: first?.cursor })].map(one => one.next())
+    expect((await Promise.all(updates)).map(({ value }) => value?.isSnapshot)).toEqual([true, false, true])
+  }))
+
+test('[BW4] a timer pauses while storage is full, and one that deletes does not', () =>
+  play([], async ({ app, outside, budget, disk, errors }) => {
+    await app.get(File, 'a').plan('grow')
+    await app.get(File, 'b').set({ text: 'old' })
+    await app.get(File, 'b').plan('expire')
+    disk.isFull = true
+    await outside.sleep(20_000)
+    expect(budget.activities()).toMatchObject([{ name: 'timers', paused: { lacks: 'disk' } }])
+    expect((await app.read(File, 'b')).state.text).toBe('')
+    disk.isFull = false
+    await outside.sleep(1_500)
+    expect((await app.read(File, 'a')).state.text).toHaveLength(100)
+    expect([errors, budget.activities()]).toEqual([[], []])
+  }))
+
+test.each(['charge', 'record'])('[BW5] a saga survives storage that fills during its step %s', step => {
+  let onStep = (_name: string): void => undefined
+  let charges = 0
+  const Order = saga({
+    type: 'orders',
+    steps: {
+      charge: {
+        maxAttempts: 1,
+        async call() {
+          onStep('charge')
+          return `${++charges}`.repeat(500)
+        },
+      },
+      record: {
+        change(tx) {
+          onStep('record')
+          return tx.get(File, 'a').set({ text: 'paid' })
+        },
+      },
+    },
+  })
+  return play([Order], async ({ app, outside, budget, disk, errors }) => {
+    onStep = name => {
+      disk.isFull ||= name === step
+    }
+    await app.transaction(tx => tx.run(Order, 'o'))
+    await outside.sleep(50_000)
+    expect(budget.activities()).toMatchObject([{ name: 'sagas', paused: { lacks: 'disk' } }])
+    onStep = () => undefined
+    disk.isFull = false
+    await app.run(Order, 'o')
+    expect([(await app.read(File, 'a')).state.text, charges, errors]).toEqual(['paid', 1, []])
+  })
+})
+
+test('[BW6] an erasure reports the rows that it has deleted', () =>
+  play([], async ({ app, ended }) => {
+    for (const name of 'ab') await app.get(File, `acme/${name}`).set({ name })
+    await app.erase('acme/')
+    expect(ended).toMatchObject([{ name: 'erasure', progress: { done: 2, unit: 'rows' } }])
+  }))

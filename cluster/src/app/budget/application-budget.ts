@@ -1,0 +1,29 @@
+/** The library's activities in the budget of its process (SPEC.md). */
+import { Budget, heapShares } from '@synod/runtime/protocol'
+import { oldLimitBytes } from '../../node/fullness/heap-limit.ts'
+import type { NoRoom } from '../transactions/store.ts'
+import { HeapAllowance } from './heap-allowance.ts'
+import { LargeTimerQueue } from './large-timers.ts'
+import { SharedActivity } from './shared-activity.ts'
+import { StoragePause } from './storage-pause.ts'
+
+export interface ApplicationBudget {
+  readonly timers: LargeTimerQueue
+  readonly sagas: HeapAllowance
+  readonly storage: StoragePause
+  readonly cleanup: SharedActivity
+  readonly erasure: SharedActivity
+}
+
+/** A client has no node, and so has a budget of its own. */
+export function applicationBudget(nodeBudget?: Budget, noRoom?: NoRoom): ApplicationBudget {
+  const { backgroundBytes } = heapShares(oldLimitBytes())
+  const activities = (nodeBudget ?? new Budget({ heapBytes: () => backgroundBytes })).of('')
+  return {
+    timers: new LargeTimerQueue(new HeapAllowance('timers of large actors', activities, backgroundBytes / 4)),
+    sagas: new HeapAllowance('steps of large sagas', activities, (3 * backgroundBytes) / 4),
+    storage: new StoragePause(activities, noRoom),
+    cleanup: new SharedActivity('collection cleanup', activities),
+    erasure: new SharedActivity('erasure', activities),
+  }
+}

@@ -1,0 +1,45 @@
+/** [BW4, BW5] Tracks the background work that waits because the cluster rejects writes for lack of space. */
+import type { Activities } from '@synod/runtime/protocol'
+import { Refused } from '../../client/errors.ts'
+import { leaves } from '../../node/fullness/growth.ts'
+import type { NoRoom } from '../transactions/store.ts'
+
+export function isStorageFull(error: unknown): boolean {
+  return error instanceof Refused && error.message.startsWith('insufficient storage: ')
+}
+
+export class StoragePause {
+  readonly #activities: Activities
+  readonly #noRoom: NoRoom
+  readonly #paused = new Set<string>()
+
+  /** A client has no `noRoom`, and learns of full storage only from rejections. */
+  constructor(activities: Activities, noRoom: NoRoom = () => undefined) {
+    this.#activities = activities
+    this.#noRoom = noRoom
+  }
+
+  get isFull(): boolean {
+    return this.#noRoom(leaves.rows) !== undefined
+  }
+
+  /** How many kinds of writes are rejected. */
+  get severity(): number {
+    return Object.values(leaves).filter(kind => this.#noRoom(kind) !== undefined).length
+  }
+
+  /** Returns whether storage is full. If so, the activity is reported as paused until there is space. */
+  pauses(name: string): boolean {
+    if (!this.isFull) return false
+    this.#paused.add(name)
+    this.#activities.pause(name)
+    return true
+  }
+
+  /** Call it about once a second. */
+  refresh(): void {
+    if (this.#paused.size === 0 || this.isFull) return
+    for (const name of this.#paused) this.#activities.release(name)
+    this.#paused.clear()
+  }
+}
