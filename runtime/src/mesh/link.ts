@@ -39,6 +39,9 @@ export interface Traffic {
 /** How many messages are encoded at a time. They may turn out much larger than the messages before them. */
 const mostInFrame = 512
 
+/** A larger frame exceeds one read of the socket, so it has a buffer of its own. */
+const largeFrameBytes = 128 << 10
+
 /** A peer that does not answer our closing must not keep the socket open. */
 const closingMs = 1_000
 
@@ -260,7 +263,11 @@ export class Link {
     if (!isBinary || !Buffer.isBuffer(data)) throw new FrameError('text where a frame was expected')
     this.#traffic.receivedBytes += data.length
     const bytes = new Uint8Array(data.buffer, data.byteOffset, data.length)
-    return decodeFrame(bytes, this.peer, this.#ports.node)
+    const frame = decodeFrame(bytes, this.peer, this.#ports.node)
+    // Decoding has copied all bytes. Dead buffers would trigger a full garbage collection every few dozen megabytes.
+    if (data.length > largeFrameBytes && data.length === data.buffer.byteLength)
+      (data.buffer as ArrayBuffer).transfer(0)
+    return frame
   }
 }
 
