@@ -6,7 +6,7 @@ export function salvageRemedy(dataFolder?: string): string {
   return (
     `save the intact data with \`synod backup --from ${folder} salvaged.synod\`, which lists any loss. ` +
     'Then restore a backup (that file or your own) into a new data folder: ' +
-    "`synod start --restore salvaged.synod --data restored`, or `join({ restore: 'salvaged.synod', data: 'restored' })`"
+    "`synod start --restore salvaged.synod --data restored`, or in an application `join({ restore: 'salvaged.synod', data: 'restored' })`"
   )
 }
 

@@ -42,7 +42,7 @@ test.each([
   { lost: [], members: 1 },
   { lost: lostIndex, members: 1 },
   { lost: lostIndex, members: 3 },
-])('[RP60] the rows are copied, and local rows only if all are intact: %j', ({ lost, members }) => {
+])('[RP70] the rows are copied, and local rows only if all are intact: %j', ({ lost, members }) => {
   const replica = corrupted({ lost }, members)
   expect(() => run(replica)).toThrow(Restart)
   replica.restart()
@@ -54,13 +54,13 @@ test.each([
   { isVerified: false },
   { lost: [{ from: 'dz', to: 'l1' }] },
   { lost: [{ from: 'l1', to: undefined }] },
-])('[RP60] a file is kept, and not repaired, after the report %j', report => {
+])('[RP70] a file is kept, and not repaired, after the report %j', report => {
   const replica = corrupted(report)
   expect(() => run(replica)).toThrow('synod backup --from')
   expect(replica.rows.files.names()).toEqual(['1'])
 })
 
-test('[RP61] a crash after any step loses nothing, and leaves one file', () => {
+test('[RP71] a crash after any step loses nothing, and leaves one file', () => {
   for (let steps = 1, isInstalled = false; !isInstalled; steps++) {
     const replica = corrupted({ lost: lostIndex })
     run(replica, steps)
@@ -75,7 +75,7 @@ test('[RP61] a crash after any step loses nothing, and leaves one file', () => {
   }
 })
 
-test('[RP61] a repair waits for disk space', () => {
+test('[RP71] a repair waits for disk space', () => {
   const replica = corrupted({})
   let freeBytes = 999
   Object.assign(replica.rows.files, { activities: new Budget({ diskBytes: () => freeBytes }).of('g') })

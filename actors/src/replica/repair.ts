@@ -1,5 +1,5 @@
 /**
- * Repairs a corrupt state file without another replica (RP60, RP61). The intact entries are copied to a new file, the
+ * Repairs a corrupt state file without another replica (RP70, RP71). The intact entries are copied to a new file, the
  * pointer switches to it, and the replica restarts. The `rebuild` timer drives all steps, and completes their writes.
  */
 import {

@@ -73,7 +73,7 @@ test('[BU8] the folder of a drained node is rejected', async () => {
   expect(() => salvaged(data)).toThrow('n1 hosts no replicas')
 })
 
-test('[BU41] state files are read without a change, and a missing or corrupt one is an error', async () => {
+test('[BU41] state files are read without a change', async () => {
   const [data, file] = [inFolder(folder, 'next'), inFolder(folder, 'a.synod')]
   await writeBackup(file, salvaged(await stoppedNode()).pieces)
   const app = await join({ actors: [Counter], data, restore: file, deadlineMs: 60_000 })
@@ -88,8 +88,8 @@ test('[BU41] state files are read without a change, and a missing or corrupt one
   expect([values?.has('app/a/counters'), values?.has('app/b/counters')]).toEqual([true, true])
 
   const state = paths().find(path => /app\.0.*\.db$/.test(path)) ?? ''
-  writeFileSync(state, readFileSync(state, 'latin1').replaceAll('counters', 'countars'), 'latin1')
-  expect(() => salvaged(data)).toThrow(state)
-  rmSync(state)
-  expect(() => salvaged(data)).toThrow(state)
+  writeFileSync(state, readFileSync(state, 'latin1').replaceAll('counters', '????????'), 'latin1')
+  const damaged = contents()
+  expect(() => salvaged(data)).toThrow('has no intact data')
+  expect(contents()).toEqual(damaged)
 })

@@ -1,25 +1,16 @@
-/** A backup from the folder of one stopped member, for a cluster that has lost its majority (SPEC.md, BU8). */
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import {
-  dataGroups,
-  decodeBatch,
-  defaultReplication,
-  type GroupConfig,
-  type GroupCopy,
-  logName,
-  machineOf,
-  quorumReplicaType,
-  replications,
-  type ShardMap,
-  storedReplica,
-} from '@synod/actors'
-import { actorId } from '@synod/runtime/protocol'
+/** A backup from the folder of one stopped member, after a loss of quorum or damage to its files (SPEC.md, BU8 and BU70). */
+import { existsSync, readFileSync } from 'node:fs'
+import { basename, join, resolve } from 'node:path'
+import { dataGroups, quorumReplicaType, type ShardMap, storedReplica } from '@synod/actors'
+import type { Identity } from '@synod/runtime/host'
+import { actorId, type NodeId, newestLevel } from '@synod/runtime/protocol'
 import type { Learned } from '../config/kept-map.ts'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
 import { type BackupFrame, backupFormat, encodeFrame, guardFrames, type Salvage } from './format.ts'
+import { salvageGroup } from './salvage-group.ts'
+import type { KeyspaceModel } from './salvage-losses.ts'
 import { Scratch } from './scratch.ts'
-import { StoppedNode } from './stopped-node.ts'
+import { isStoreDamage, StoppedNode } from './stopped-node.ts'
 
 export interface Salvaged extends Salvage {
   /** When the last value was proposed, in Unix milliseconds by the clock of its leader. 0 if that is unknown. */
@@ -31,7 +22,11 @@ export interface Salvaged extends Salvage {
 const keysPerFrame = 100
 
 /** Throws `Failure` if the folder has no store of a stopped node. */
-export function salvaged(folder: string): Salvaged {
+export function salvaged(folder: string, model?: KeyspaceModel): Salvaged {
+  return salvageFolder(folder, model, !existsSync(join(folder, 'node.db')))
+}
+
+function salvageFolder(folder: string, model: KeyspaceModel | undefined, isStoreDamaged: boolean): Salvaged {
   const kept = mapIn(folder)
   const scratch = new Scratch()
   let stopped: StoppedNode | undefined
@@ -45,11 +40,14 @@ export function salvaged(folder: string): Salvaged {
     }
   }
   try {
-    stopped = new StoppedNode(folder, scratch)
-    const { frames, ...found } = contentsOf(folder, stopped, kept)
+    stopped = new StoppedNode(folder, scratch, isStoreDamaged)
+    const { frames, ...found } = contentsOf(folder, stopped, kept, model)
     return { ...found, pieces: pieces(frames) }
   } catch (error) {
     stopped?.close()
+    const isOfLaterRelease = (kept.written ?? 0) > newestLevel
+    if (!isStoreDamaged && !isOfLaterRelease && isStoreDamage(error))
+      return salvageFolder(folder, model, true)
     throw scratch.explain(error)
   }
 }
@@ -58,15 +56,17 @@ function contentsOf(
   folder: string,
   stopped: StoppedNode,
   { present: latest, timeline, ...first }: ShardMap & Learned,
+  model: KeyspaceModel | undefined,
 ): Omit<Salvaged, 'pieces'> & { readonly frames: Iterable<BackupFrame> } {
   const map = latest ?? first
-  const { storage } = stopped
-  const identity = storage.identity()
+  const { storage, level } = stopped
+  const stored = storage.identity()
+  const identity = stored ?? (level === undefined ? guessedIdentity(folder, map) : undefined)
   if (identity === undefined) throw new Failure(`${folder}: its node has never joined a cluster`)
   const { node, cluster } = identity
   const all = dataGroups(map)
-  const own = all.filter(({ members }) => members.includes(node))
-  const copies = own.map(group => storedGroup(stopped, map, group))
+  const own = all.filter(({ members }) => stored === undefined || members.includes(node))
+  const copies = own.map(group => salvageGroup(stopped, map, group, cluster === 'app' ? model : undefined))
   const sets = Object.entries(map.registers ?? {}).flatMap(([keyspace, ofKeyspace]) =>
     ofKeyspace.map(({ set, votes }) => ({
       keyspace,
@@ -81,6 +81,17 @@ function contentsOf(
       map.nodes?.[node]?.readReplica
         ? `${node} is a read replica, which stores no log: use the data folder of a voter; no backup was written`
         : `${node} hosts no replicas, as after a drain: use the data folder of another node; no backup was written`,
+    )
+  }
+  const damage = [
+    ...(level === undefined ? [storeDamage(sets.length > 0)] : []),
+    ...copies.flatMap(copy => copy.damage),
+  ]
+  const hasData =
+    copies.some(({ isEmpty }) => !isEmpty) || hostedSets.some(({ entries }) => entries.length > 0)
+  if (damage.length > 0 && !hasData) {
+    throw new Failure(
+      `${folder} has no intact data: use the data folder of another node, or restore an earlier backup into a new data folder; no backup was written`,
     )
   }
   const lastMs = Math.max(0, ...copies.map(copy => copy.lastMs))
@@ -98,6 +109,7 @@ function contentsOf(
       ...(identity.amnesiac ? emptyGroups.map(({ copy }) => copy.group) : []),
       ...hostedSets.filter(({ isRecovering }) => isRecovering).map(({ set }) => set),
     ],
+    ...(damage.length > 0 && { damage }),
   }
   function* frames(): Iterable<BackupFrame> {
     yield {
@@ -112,7 +124,8 @@ function contentsOf(
       salvage,
       ...(timeline && { timeline }),
     }
-    yield* guardFrames(storage.level())
+    // [BU72] An earlier release would restore it without a warning.
+    yield* guardFrames(damage.length > 0 || level === undefined ? newestLevel : level)
     for (const { copy, values } of copies) {
       const { group, position } = copy
       yield { type: 'group', group, ...position, cut: position.slot + values.length }
@@ -129,24 +142,18 @@ function contentsOf(
   return { ...salvage, lastMs, frames: frames() }
 }
 
-/** The stored state of a group, and the log entries that follow it. */
-function storedGroup(
-  stopped: StoppedNode,
-  map: ShardMap,
-  { group, protocol = defaultReplication }: GroupConfig,
-): { readonly copy: GroupCopy; readonly values: readonly Uint8Array[]; readonly lastMs: number } {
-  const config = map.groups[group]
-  const log = replications[protocol]
-  if (config === undefined || log?.stored === undefined) throw new Failure(`${group}: its log cannot be read`)
-  const machine = machineOf(map, config)
-  const copy = stopped.group(group, machine)
-  // The node may have missed the last change of members.
-  const present = machine.groupIn?.(copy.store, group) ?? config
-  const { slot } = copy.position
-  const rows = stopped.storage.rows(actorId(log.log, logName(present)))
-  const values = log.stored(rows, slot)
-  const last = values.at(-1) ?? log.stored(rows, slot - 1).at(-1)
-  return { copy, values, lastMs: last === undefined ? 0 : decodeBatch(last).wallMs }
+function storeDamage(hasQuorumKeyspaces: boolean): string {
+  return (
+    'node.db was damaged, missing or outdated: writes after the last checkpoint of each group (normally the last seconds) ' +
+    `may be missing, also parts of transactions across groups${hasQuorumKeyspaces ? ', and any key of a quorum keyspace' : ''}`
+  )
+}
+
+/** For a folder whose `node.db` no longer says it. Only `join` creates the keyspace `app`, and names its cluster so. */
+function guessedIdentity(folder: string, map: ShardMap): Identity {
+  const [only, ...others] = new Set(dataGroups(map).flatMap(({ members }) => members))
+  const node = only !== undefined && others.length === 0 ? only : (basename(resolve(folder)) as NodeId)
+  return { node, cluster: 'app' in map.keyspaces ? 'app' : 'synod', incarnation: '', amnesiac: false }
 }
 
 function mapIn(folder: string): ShardMap & Learned {

@@ -31,7 +31,7 @@ import type { StateBatch } from './state-files.ts'
 /** A block that shrinks below this size is merged with its neighbours. */
 const minBlockBytes = 1_024
 /** How much a commit examines for blocks that the checksum table lacks. */
-const listingLimits = { blocks: 4_096, bytes: 16 << 20 }
+const listingLimits = { blocks: 32_768, bytes: 32 << 20 }
 
 interface BlockRow extends StoredBlock {
   readonly id: number

@@ -130,3 +130,15 @@ test('[DF54] the checksum table gains the blocks of an earlier version', () => {
   const page = image.indexOf('l000003index') & -pageBytes
   expect(scanned(folder, image.fill(0, page, page + pageBytes))).toMatchObject({ isVerified: true })
 })
+
+test('[DF55] a free list that names a live page is found before the page is overwritten', () => {
+  const folder = newFolder()
+  write(folder, 4, rows)
+  new Sqlite(pathIn(folder)).exec('CREATE TABLE gone AS SELECT zeroblob(20000); DROP TABLE gone').close()
+  expect(start(newFolder(folder)).files.open('a').get('m')).toBeDefined()
+  const image = readFileSync(pathIn(folder))
+  const live = Math.ceil(image.indexOf('d000003new') / pageBytes)
+  image.writeUInt32BE(live, (image.readUInt32BE(32) - 1) * pageBytes + 8)
+  expect(scanned(folder, image)).toEqual(complete)
+  expect(() => start(folder).files.open('a')).toThrow('its free list is invalid')
+})

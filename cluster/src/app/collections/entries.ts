@@ -31,7 +31,7 @@ export interface EntriesOptions {
 
 /** The result of `entries`. */
 export interface EntryPage<Entry> {
-  /** Consecutive entries. The oldest entry of a collection has the index 0. */
+  /** Consecutive entries, except for any that a salvaged backup has lost. The oldest entry of a collection has the index 0. */
   readonly entries: readonly { readonly index: number; readonly value: Entry }[]
   /** The length of the whole collection. */
   readonly length: number
@@ -46,6 +46,9 @@ interface Query {
   /** Of the cursor. */
   readonly generation: string | undefined
 }
+
+/** [BU73] In place of an entry that a salvaged backup lacks. */
+const lostEntry = Symbol('lost entry')
 
 const defaultLimit = 100
 /** In the cursors of an array that has not been converted yet. They stay valid after the conversion. */
@@ -124,7 +127,7 @@ async function readValues(
   head: Head,
   indexes: readonly number[],
   caller: Caller,
-): Promise<readonly (Json | undefined)[]> {
+): Promise<readonly (Json | typeof lostEntry | undefined)[]> {
   if (indexes.length === 0) return []
   const rows = [...Map.groupBy(indexes, index => rowStart(head, index))]
   let found: readonly Found[]
@@ -140,7 +143,7 @@ async function readValues(
   }
   return rows.flatMap(([start, wanted], at) => {
     const row = found[at]?.value as Partial<EntryRow> | null
-    return wanted.map(index => row?.entries?.[index - start])
+    return wanted.map(index => (row?.entries?.length === 0 ? lostEntry : row?.entries?.[index - start]))
   })
 }
 
@@ -151,11 +154,10 @@ function pageOf(
   values: readonly unknown[],
 ): EntryPage<Json> {
   // A local replica responds with its own objects.
-  const entries = values.map((value, at) => ({
-    index: indexes[at] as number,
-    value: withoutUndefined(value) as Json,
-  }))
-  const last = entries.at(-1)?.index
+  const entries = values.flatMap((value, at) =>
+    value === lostEntry ? [] : [{ index: indexes[at] as number, value: withoutUndefined(value) as Json }],
+  )
+  const last = indexes[values.length - 1]
   const isEnd = last === undefined || last === (step === 1 ? length - 1 : 0)
   return { entries, length, next: isEnd ? undefined : `${generation}.${last}` }
 }

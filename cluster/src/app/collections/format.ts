@@ -22,7 +22,7 @@ export type Head = {
 /** By field name. An empty collection has no head. */
 export type Heads = Readonly<Record<string, Head>>
 
-/** The wrapper keeps an entry from being taken for an actor's row. */
+/** The wrapper keeps an entry from being taken for an actor's row. It is empty if the entries were lost (BU73). */
 export type EntryRow = { readonly entries: readonly Json[] }
 
 /** [CO5] `length` counts the entries that are still to be deleted. */

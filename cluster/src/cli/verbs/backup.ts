@@ -79,7 +79,8 @@ async function fromCluster({ file, isStream, write, report }: Target, options: O
 async function fromFolder({ file, write, report }: Target, folder: string, { json }: Options): Promise<void> {
   const { salvaged } = await import('../../backup/salvage.ts')
   const { salvageWarnings } = await import('../../backup/format.ts')
-  const { lastMs, pieces, ...salvage } = salvaged(folder)
+  const { applicationModel } = await import('../../app/salvage-model.ts')
+  const { lastMs, pieces, ...salvage } = salvaged(folder, applicationModel)
   const { bytes } = await write(pieces)
   if (json === true) return report(JSON.stringify({ file, bytes, lastMs, ...salvage }))
   const until = lastMs === 0 ? '' : ` (last log entry: ${momentText(lastMs)})`
