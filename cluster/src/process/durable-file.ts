@@ -4,6 +4,7 @@
 
 import { linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { withBallast } from '@synod/runtime/ballast'
 import { withSpareDescriptors } from '@synod/runtime/descriptors'
 import { syncFolder } from '@synod/runtime/sync-folders'
 
@@ -27,7 +28,9 @@ export function createDurably(path: string, text: string): void {
 /** Writes the content first: if the name became durable before the content, it could lead to an empty file. */
 function draft(path: string, text: string): string {
   const written = `${path}.${process.pid}`
-  withSpareDescriptors(() => writeFileSync(written, text, { mode: 0o600, flush: true }))
+  withBallast(dirname(path), () =>
+    withSpareDescriptors(() => writeFileSync(written, text, { mode: 0o600, flush: true })),
+  )
   return written
 }
 
