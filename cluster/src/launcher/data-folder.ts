@@ -26,7 +26,7 @@ import { firstPort } from '../config/schema.ts'
 import { createDurably, writeDurably } from '../process/durable-file.ts'
 import { exitCode, Failure, writableFolder } from '../process/failure.ts'
 import { processId } from '../process/process-id.ts'
-import { explainDisk } from './disk.ts'
+import { explainDisk, makeRoomForLauncher } from './disk.ts'
 import { tlsFolder } from './local-ca.ts'
 import { lockHolder, readRunning, runningFiles, writeJson } from './running.ts'
 import { settingsFile } from './saved-settings.ts'
@@ -105,6 +105,7 @@ export function refuseStrangers(data: string): void {
 /** Takes the folder for this process. Throws `Failure` if a launcher already runs on it. */
 export function takeFolder(data: string): void {
   refuseStrangers(data)
+  makeRoomForLauncher(data)
   writableFolder(data)
   const lock = join(data, files.lock)
   const holder = lockHolder(data)

@@ -118,7 +118,7 @@ export class Compaction {
     this.#isStepping = true
     this.#file.send(request, ({ compacted }) => {
       this.#isStepping = false
-      if (compacted === undefined) this.end('the disk is full')
+      if (compacted === undefined) this.end('it lacks disk space or file descriptors')
       else next(compacted)
     })
   }

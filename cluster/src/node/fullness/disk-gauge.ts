@@ -1,7 +1,9 @@
 /** Measures the free space on the file system of the data folder, and how much of it must stay free. */
-import { type StatsFs, statfsSync } from 'node:fs'
-import { statfs } from 'node:fs/promises'
+import { ballastBytes } from '@synod/runtime/ballast'
+import { freeBytesAt } from '@synod/runtime/disk-space'
 import type { StoreSpace } from '@synod/runtime/host'
+import type { WorkPriority } from '@synod/runtime/protocol'
+import { codeOf } from '../../process/failure.ts'
 import type { DiskUse } from './judgement.ts'
 
 /**
@@ -37,39 +39,60 @@ export const noData: StoredData = { store: noSpace, state: noSpace, dirtyBytes: 
 export class DiskGauge {
   readonly #folder: string
   readonly #nodes: number
-  #found: StatsFs
+  #freeBytes: number
+  #ballastBytes = 0
+  /** Background work leaves this much, so that it never causes the rejection of new data. */
+  #normalReserveBytes = startBytes
   readonly #free: number[] = []
 
   /** `nodes`: how many nodes keep their data on this disk, each about as much. */
   constructor(folder: string, nodes: number) {
     this.#folder = folder
     this.#nodes = nodes
-    this.#found = statfsSync(folder)
+    this.#freeBytes = freeBytesAt(folder)
   }
 
-  /** Never fails: if the folder is gone, the next write there reports it. */
-  async look(): Promise<void> {
-    this.#found = await statfs(this.#folder).catch(() => this.#found)
-    this.#free.push(freeOf(this.#found))
+  look(): void {
+    this.#ifFolderExists(() => {
+      this.#ballastBytes = this.#nodes * ballastBytes(this.#folder)
+    })
+    this.#free.push(this.availableBytes('reclaim') + this.#ballastBytes)
     if (this.#free.length > looksBack) this.#free.shift()
   }
 
+  /** [FU30] The space that work of this priority may use now. It can be negative. */
+  availableBytes(priority: WorkPriority): number {
+    this.#ifFolderExists(() => {
+      this.#freeBytes = freeBytesAt(this.#folder)
+    })
+    if (priority === 'reclaim') return this.#freeBytes
+    return this.#freeBytes - (priority === 'recovery' ? startBytes : this.#normalReserveBytes)
+  }
+
+  /** The ballast is a part of the reserve, so less of the reserve has to be free. */
   use({ store, state, dirtyBytes, segmentBytes }: StoredData): DiskUse {
-    const freeBytes = freeOf(this.#found)
-    const taken = Math.max(freeBytes, ...this.#free) - freeBytes
+    const freeBytes = this.#freeBytes
+    const taken = Math.max(0, Math.max(...this.#free) - freeBytes - this.#ballastBytes)
     const reserved = startBytes + dirtyBytes + Math.min(state.usedBytes, maxCheckpointBytes)
-    const withReserve = (bytes: number): number => this.#nodes * (reserved + Math.max(0, bytes))
+    const withReserve = (bytes: number): number =>
+      Math.max(this.#nodes * (reserved + Math.max(0, bytes)) - this.#ballastBytes, startBytes)
+    this.#normalReserveBytes = withReserve(startBytes - state.spareBytes)
     return {
       freeBytes,
-      lowBytes: withReserve(startBytes - state.spareBytes) + taken,
+      lowBytes: this.#normalReserveBytes + taken,
       untouchedBytes: withReserve(0),
       // The segments also contain replaced values, which a sweep does not write again.
       sweepBytes: withReserve(sweepTimes * Math.min(segmentBytes, state.usedBytes) - store.spareBytes),
       state,
     }
   }
-}
 
-function freeOf({ bavail, bsize }: StatsFs): number {
-  return bavail * bsize
+  /** If the folder is gone or its disk has failed, the last measurement stays, and the next write reports the error. */
+  #ifFolderExists(measure: () => void): void {
+    try {
+      measure()
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error
+    }
+  }
 }

@@ -66,3 +66,27 @@ export function rowsOfBatch(request: ClientRequest): number {
   if ('orders' in request) return request.orders
   return 'items' in request ? request.items : request.users
 }
+
+/** The parts of the library's rows that identify a tombstone (ER5) and the marker of a cleared collection (CO4). */
+interface Bookkeeping {
+  readonly state?: { readonly isExpired?: unknown } | null
+  readonly timers?: { readonly collect?: unknown } | null
+}
+
+const maxBookkeepingLength = 4_096
+
+/** [FU2] Whether the request only deletes data, apart from the rows that the library writes when it deletes. */
+export function isDeletion(request: ClientRequest): boolean {
+  if (request.type !== 'transact' || 'retainMs' in request) return false
+  const { operations } = request
+  if (operations.some(({ op }) => op !== 'delete' && op !== 'check' && op !== 'put')) return false
+  const puts = operations.filter(operation => operation.op === 'put')
+  const smallRows = puts
+    .filter(({ value }) => JSON.stringify(value).length <= maxBookkeepingLength)
+    .map(({ value }) => value as Bookkeeping | null)
+  const markers = smallRows.filter(row => row?.timers?.collect !== undefined).length
+  const tombstones = smallRows.filter(row => row?.state?.isExpired === true).length
+  const deletions = operations.filter(({ op }) => op === 'delete').length
+  // Clearing a collection also rewrites the row of its actor.
+  return puts.length <= 2 * markers + Math.min(tombstones, deletions)
+}

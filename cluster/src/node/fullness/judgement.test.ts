@@ -95,7 +95,7 @@ test('[FU1, FU6] a refusal names the full node, what it lacks, and the remedy', 
   expect(refusal(told)).toBe(
     'n1 uses 70 of 100 MB of its heap, and the limit for data is 60 %. ' +
       'Delete data of quorum keyspaces, if any, or restart the nodes with a larger heap: NODE_OPTIONS=--max-old-space-size=200. ' +
-      'the disk of n3 has 300 MB left, and 400 MB are reserved. Free some space on the disks of the data folders',
+      'the disk of n3 has 300 MB left, and 400 MB are reserved. Free some space on the disks of the data folders, or delete data',
   )
 })
 

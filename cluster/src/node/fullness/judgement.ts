@@ -19,7 +19,7 @@ export interface DiskUse {
   readonly freeBytes: number
   /** With less free space than this, no rows are accepted. */
   readonly lowBytes: number
-  /** This much always stays free, because nodes could not start with less. */
+  /** With less free space than this, only deletions are accepted. */
   readonly untouchedBytes: number
   /** With less free space than this, no sweep rewrites the data, because it needs space before it frees any. */
   readonly sweepBytes: number
@@ -108,4 +108,13 @@ export function refusedByAll(
       return takers.length < told.length && 2 * takers.length <= members.length
     })
   return [leaves.change, leaves.answer, leaves.rows].find(inDanger) ?? refusesNone
+}
+
+/** [FU31] Whether a majority of these members is reachable, and has disk space for new data. */
+export function majorityHasDiskSpace(
+  members: readonly NodeId[],
+  heard: ReadonlyMap<NodeId, Fullness>,
+): boolean {
+  const hasSpace = ({ lacks, disk }: Fullness): boolean => lacks !== 'disk' && disk.freeBytes >= disk.lowBytes
+  return 2 * members.flatMap(member => heard.get(member) ?? []).filter(hasSpace).length > members.length
 }

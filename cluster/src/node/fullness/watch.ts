@@ -1,7 +1,7 @@
 /**
  * Watches how full this node and the others are, and refuses requests that would store more data if there is no room.
  */
-import { frontDoor, type GroupConfig, type GroupFigures } from '@synod/actors'
+import { directoryGroup, frontDoor, type GroupConfig, type GroupFigures } from '@synod/actors'
 import type { RunningNode, StoreSpace } from '@synod/runtime/host'
 import { address, Budget, type Figures, heapShares, type NodeId } from '@synod/runtime/protocol'
 import type { ClusterLevel } from '../level/level.ts'
@@ -11,12 +11,13 @@ import type { Metric } from '../metrics/metric.ts'
 import { ActivityLog } from './activity-log.ts'
 import { type DescribedActivity, listedActivities } from './activity-text.ts'
 import { DiskGauge, noData } from './disk-gauge.ts'
-import { type ClientRequest, leaves, leftBy, rowsOfBatch } from './growth.ts'
+import { type ClientRequest, isDeletion, leaves, leftBy, rowsOfBatch } from './growth.ts'
 import { HeapGauge } from './heap-gauge.ts'
 import {
   capacityOf,
   type Fullness,
   type HeapUse,
+  majorityHasDiskSpace,
   refusedByAll,
   refusesNone,
   residentHeap,
@@ -27,6 +28,8 @@ import { type Answered, question, teller } from './teller.ts'
 import { noRoomForBatch, refusal } from './words.ts'
 
 const everyMs = 1_000
+/** After this many looks, the other nodes have reported a shortage that began at the same time. */
+const settledLooks = 3
 /** Looks between two collections of a full node in which nothing changes. Each may stop it for a second. */
 const longestPause = 64
 
@@ -65,10 +68,7 @@ export class FullnessWatch {
   }
   readonly budget: Budget = new Budget({
     heapBytes: () => heapShares(this.#heap.limitBytes).backgroundBytes,
-    diskBytes: priority => {
-      const { freeBytes, untouchedBytes } = this.#own.disk
-      return freeBytes - (priority === 'reclaim' ? 0 : untouchedBytes)
-    },
+    diskBytes: priority => this.#disk.availableBytes(priority),
     nowMs: () => performance.now(),
     onProgress: activity => this.#activityLog.observe(activity),
     onEnd: (activity, failure) => this.#activityLog.onEnd(activity, failure),
@@ -85,6 +85,8 @@ export class FullnessWatch {
   #refuses: number = refusesNone
   #refusal: string | undefined
   #refused = 0
+  /** Consecutive looks that found too little disk space for new data. */
+  #lowLooks = 0
   /** The last turn whose live data was measured. Undefined before the first collection. */
   #countedTurn: number | undefined
   /** How many looks pass before the same turn is counted again, and how many of them are left. */
@@ -124,7 +126,7 @@ export class FullnessWatch {
   /** The reason why a request that would leave too much behind is refused, or undefined. */
   readonly noRoomFor = (request: ClientRequest): string | undefined => {
     if (this.#refuses === refusesNone && request.type !== 'batchInit') return undefined
-    const isRefused = leftBy(request) >= this.#refuses
+    const isRefused = leftBy(request) >= this.#refuses && !isDeletion(request)
     const why = isRefused ? this.#refusal : noRoomForBatch(rowsOfBatch(request), this.#own)
     if (why !== undefined) this.#refused += 1
     return why
@@ -157,6 +159,7 @@ export class FullnessWatch {
   #look(running: Running): void {
     const before = this.#own.refuses
     const figures = this.#figures()
+    this.#disk.look()
     const disk = this.#disk.use({
       store: running.space(),
       state: this.#watched.stateSpace() ?? noData.state,
@@ -169,10 +172,11 @@ export class FullnessWatch {
     this.#own = { heap, disk, ...verdictOn(heap, disk, before) }
     this.#heard.set(this.#watched.node, this.#own)
     if (disk.freeBytes < disk.sweepBytes) this.#holdSweeps(running)
+    this.#lowLooks = disk.freeBytes < disk.lowBytes ? this.#lowLooks + 1 : 0
+    if (this.#lowLooks > 0) this.#reportLowDisk(running)
     this.#watched.level.look()
     this.#askOthers(running)
     this.#judge()
-    void this.#disk.look()
   }
 
   /** [FU9] An earlier release would hold the rows, and all that is resident now. */
@@ -205,6 +209,18 @@ export class FullnessWatch {
     for (const { group, members } of groups()) {
       if (members.includes(node) || isReadReplica?.())
         running.tell(frontDoor(node, group), { type: 'replica.noSweep' })
+    }
+  }
+
+  /** [FU31] */
+  #reportLowDisk(running: Running): void {
+    const { node, groups, isReadReplica } = this.#watched
+    for (const { group, members } of groups()) {
+      const isVoter = members.includes(node)
+      if (!isVoter && !isReadReplica?.()) continue
+      const isNeeded = group === directoryGroup || (isVoter && !majorityHasDiskSpace(members, this.#heard))
+      if (this.#lowLooks > settledLooks || (isNeeded && members.every(member => this.#heard.has(member))))
+        running.tell(frontDoor(node, group), { type: 'replica.diskLow', isNeeded })
     }
   }
 
@@ -258,6 +274,6 @@ function newsOf(refuses: number): string {
     case leaves.answer:
       return 'capacity for stored results is also exhausted: requests with an Idempotency-Key are rejected'
     default:
-      return 'the disk is almost full: all writes are rejected'
+      return 'the disk is almost full: all writes except deletions are rejected'
   }
 }

@@ -52,7 +52,7 @@ function diskText(full: readonly Told[]): string[] {
   const low = Math.max(...full.map(([, { disk }]) => disk.lowBytes))
   return [
     `${said.join(', ')}, and ${inMb(low)} MB are reserved`,
-    'Free some space on the disks of the data folders',
+    'Free some space on the disks of the data folders, or delete data',
   ]
 }
 
