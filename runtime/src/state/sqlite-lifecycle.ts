@@ -22,6 +22,7 @@ import { restrictToOwner } from '../storage/private-files.ts'
 import { syncFolder, syncFolders } from '../storage/sync-folders.ts'
 import { InvalidData } from './block.ts'
 import { BlockReader } from './block-reader.ts'
+import { checkFreeList } from './sqlite-pages.ts'
 import { applicationId, createSchema, pageBytes, prepareConnection, readHead } from './sqlite-schema.ts'
 import { markerPath, readMarker } from './sqlite-sync-marker.ts'
 
@@ -132,6 +133,7 @@ export function recoverFile(path: string): BlockReader {
   const hasCommitsInWal = renewLog(path)
   if (existsSync(holeOf(path))) throw new InvalidData('its write-ahead log is damaged')
   if (!isWal || existsSync(`${path}-journal`)) switchToWal(path)
+  checkFreeList(path)
   const reader = openReader(path)
   try {
     const { commits } = readHead(reader.database)

@@ -83,7 +83,9 @@ export interface PackedBatch {
   readonly commit: boolean
 }
 
-export function packBatch({ keys, values, commit, blocks }: StateBatch): PackedBatch {
+export function packBatch({ keys, values, commit, blocks, movesBlocks }: StateBatch): PackedBatch {
+  if (movesBlocks && blocks && keys.length === 0 && blocks.length === blocks.buffer.byteLength)
+    return { keys, lengths: [], data: blocks.buffer as ArrayBuffer, blocks, commit }
   const data = new Uint8Array(values.reduce((sum, value) => sum + (value?.length ?? 0), blocks?.length ?? 0))
   let at = 0
   for (const value of values) {

@@ -65,6 +65,8 @@ export interface StateBatch {
   readonly values: readonly (Uint8Array | undefined)[]
   /** Atomically and durably commits this batch and all since the last commit. */
   readonly commit: boolean
+  /** The caller no longer uses `blocks`, so the host may detach its buffer instead of copying it. */
+  readonly movesBlocks?: boolean | undefined
   /** [DF11] The next bytes of a block stream, for a new file. Keys may be written only once it is complete. */
   readonly blocks?: Uint8Array | undefined
 }

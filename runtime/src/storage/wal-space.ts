@@ -5,6 +5,7 @@
  * most to catch up with.
  */
 import { closeSync, fstatSync, fsyncSync, openSync, writeSync } from 'node:fs'
+import { withSpareDescriptors } from './descriptors.ts'
 import { freeBytesAt, lowDiskBytes } from './disk-space.ts'
 
 /** Linux caches a file in units as large as its first writes, and each commit then goes through a whole unit. */
@@ -17,7 +18,7 @@ const chunk = Buffer.alloc(16 << 10)
  */
 export function reserveWal(file: string, bytes: number): void {
   if (freeBytesAt(file) < lowDiskBytes) return
-  const descriptor = openSync(`${file}-wal`, 'r+')
+  const descriptor = withSpareDescriptors(() => openSync(`${file}-wal`, 'r+'))
   try {
     let size = fstatSync(descriptor).size
     if (size >= bytes) return
