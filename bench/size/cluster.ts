@@ -2,11 +2,11 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import type { GroupStatus } from '@synod/actors'
 import { removeFolder } from '../../cluster/src/launcher/places.ts'
 import type { FullnessStatus } from '../../cluster/src/node/fullness/watch.ts'
 import { adminToken } from '../../cluster/src/node/http/access.ts'
 import type { NodeNow } from '../../cluster/src/node/state/node-now.ts'
-import { untilNewestLevel } from '../../test/processes/cluster.fixture.ts'
 import type { SlowLink } from '../../test/processes/slow-link.fixture.ts'
 import { type ChildHandle, keepScript, run } from '../children.ts'
 import type { Measured } from '../figures/figure.ts'
@@ -72,10 +72,16 @@ export class SizeCluster {
       await this.until('list')
     })
     await this.until('write')
-    // A new cluster uses older formats in its first seconds.
-    if (this.options.checkout === undefined)
-      await untilNewestLevel(names.map(name => join(this.folder, name)))
+    await Promise.all(names.map(name => this.#untilCheckpoint(name)))
     return seconds
+  }
+
+  /** Backups and transfers read the last checkpoint, in which an index that was just built is still unfinished. */
+  async #untilCheckpoint(name: string): Promise<void> {
+    await waitFor(`a checkpoint on ${name}`, timeoutMs, async () => {
+      const groups = await this.#admin<readonly GroupStatus[]>(name, 'groups')
+      return groups.every(({ applied, flushed }) => flushed === applied) || undefined
+    })
   }
 
   /** Restarts all members, so that they reach each other through `link`, or directly. */

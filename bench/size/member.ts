@@ -1,7 +1,7 @@
 /** One library process of the size benchmark. Its loads use only the API of release d7cd9f5c, for `--against`. */
 import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:http'
-import { enableCompileCache } from 'node:module'
+import { enableCompileCache, flushCompileCache } from 'node:module'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import type * as Synod from '../../cluster/src/app/index.ts'
 import type { Measured } from '../figures/figure.ts'
@@ -60,6 +60,8 @@ const delays = monitorEventLoopDelay({ resolution: 1 })
 
 async function startMember({ library, isIndexed, port, ...settings }: MemberSettings): Promise<Member> {
   const { actor, join, DefiniteError } = (await import(library)) as typeof Synod
+  // Members are killed, so they would never write the cache.
+  flushCompileCache()
   const byBranch = { branch: (account: { branch: number }): number => account.branch }
   const Account = actor({
     type: 'accounts',
