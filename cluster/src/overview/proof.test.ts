@@ -247,3 +247,33 @@ test.each([false, true])(
     expect(looks).toBeLessThan(60)
   },
 )
+
+test('[VF13] a recorded mismatch is checked again without new commands, until it is cleared', async () => {
+  let verdict: Finding['verdict'] = 'violated'
+  const now: { mismatch?: { id: string; detail: string; sinceMs: number } | undefined } = {}
+  const findings = (): Finding[] => [{ check: 'replicas', verdict, detail: 'kv.0' }]
+  const send = async (method: string) => {
+    now.mismatch = method === 'PUT' ? { id: 'a', detail: 'kv.0', sinceMs: 0 } : undefined
+    return new Response()
+  }
+  const proof = new Proof({
+    get: () => Promise.resolve(),
+    recording: { send, warn: expect.unreachable },
+    verifyOnline: async () => findings(),
+    verify: async () => ({ findings: findings(), verdict, looks: 1, tookMs: 0 }),
+  })
+  const failsAfter = async (seconds: number) => {
+    for (let second = 0; second < seconds; second++) {
+      await vi.advanceTimersByTimeAsync(1_000)
+      proof.look(toldBy({ n1: nodeNow('n1', { now }) }).nodes)
+    }
+    return [proof.hasFailed, now.mismatch !== undefined]
+  }
+  expect(await failsAfter(10)).toEqual([true, true])
+  // As after `synod verify`.
+  now.mismatch = undefined
+  expect(await failsAfter(1)).toEqual([false, false])
+  expect(await failsAfter(30)).toEqual([true, true])
+  verdict = 'ok'
+  expect(await failsAfter(70)).toEqual([false, false])
+})

@@ -122,8 +122,16 @@ async function data(options: Options): Promise<Judged> {
     ...node,
     mismatchId: 'answer' in node ? node.answer.mismatch?.id : undefined,
   }))
+  const corrupt = new Set<string>()
+  // The node rebuilds a file in which an audit finds corruption, so a later attempt can pass.
+  const get = (url: string, withinMs?: number): Promise<unknown> =>
+    getJson(url, token, withinMs).catch((error: Error) => {
+      const node = nodes.find(at => url.startsWith(`${at.url}/`))
+      if (node !== undefined && error.message.includes('state file is corrupt')) corrupt.add(node.id)
+      throw error
+    })
   const result = await verifyCluster(
-    { nodes, get: (url, withinMs) => getJson(url, token, withinMs) },
+    { nodes, get },
     {
       patienceMs: options.wait * 1_000,
       rows: options.rows,
@@ -133,6 +141,8 @@ async function data(options: Options): Promise<Judged> {
       },
     },
   )
+  for (const id of corrupt)
+    printError(`warning: ${id} found a corrupt state file; check its log and its disk`)
   const send: Send = (method, url, body) => request(url, { method, body, token })
   for (const warning of await recordComparison(before, result.findings, send))
     printError(`warning: ${warning}`)
