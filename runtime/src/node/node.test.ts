@@ -1,7 +1,8 @@
 import { cpSync, existsSync, rmSync } from 'node:fs'
 import { afterEach, describe, expect, test } from 'vitest'
 import { until } from '../mesh/mesh.fixture.ts'
-import { openSqlite, type SqliteStorage } from '../storage/sqlite.ts'
+import { openSqlite, SqliteStorage } from '../storage/sqlite.ts'
+import { limitPages, openFile } from '../storage/sqlite-file.ts'
 import { StorageError } from '../storage/storage.ts'
 import { echoOf, TestCluster, type TestNode } from './node.fixture.ts'
 import type { RunningNode } from './options.ts'
@@ -339,6 +340,31 @@ describe('a node', () => {
     expect(full.ready()).toBe(false)
     await until(() => a.links().some(link => !link.reachable), 'peers notice')
     expect(await ask(a, n1, { type: 'echo', text: 'the others go on' })).toBe('the others go on')
+  })
+
+  test('[ST64] is suspended while its disk is full, and then commits the turn and resumes', async () => {
+    const cluster = clusterOf(1)
+    const [n1] = cluster.nodes
+    if (!n1) throw new Error('one node')
+    let limit = (_bytes: number): void => {}
+    const openStorage = (folder: string) => {
+      const database = openFile(folder, {})
+      limit = bytes => limitPages(database, bytes)
+      return new SqliteStorage(database.name, database)
+    }
+    await cluster.listen()
+    const node = await cluster.start(n1, { openStorage })
+    await node.whenReady
+    limit(4_096)
+    const note = { type: 'note', text: 'x'.repeat(1_000_000) }
+    expect([await node.ask(echoOf(n1.node), note, 60_000), node.ready()]).toEqual([
+      { outcome: 'timeout' },
+      false,
+    ])
+    limit(1 << 30)
+    await until(() => node.ready(), 'resumed')
+    expect(await ask(node, n1, { type: 'echo', text: 'back' })).toBe('back')
+    expect([n1.fatal, node.space().usedBytes > 1_000_000]).toEqual([[], true])
   })
 
   test('refuses a folder that belongs to another node or cluster', async () => {

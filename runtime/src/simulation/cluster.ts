@@ -1,8 +1,10 @@
 /** The nodes and links of a simulation, and everything that can happen to them. Each fault is one call. */
+
 import { type ActorId, type Address, actorOf, type NodeId, nodeId, nodeOf } from '../address.ts'
 import type { FaultPlane } from '../faults/plane.ts'
 import type { StateBudget } from '../state/state-files.ts'
 import type { MemoryStorage } from '../storage/memory.ts'
+import type { DiskLimit } from './disk-space.ts'
 import { fairWeather, type Network, type Weather } from './network.ts'
 import type { CrashOptions } from './options.ts'
 import { fnv1a } from './random.ts'
@@ -151,6 +153,16 @@ export abstract class Cluster {
   /** Sets the memory limits of each actor with state files on this node. */
   setStateBudget(node: string, budget: StateBudget): void {
     this.host(node).stateDisk.setBudget(budget)
+  }
+
+  /** Limits the node's disk space. A write to a state file waits until it fits. The first call must precede the node's start. */
+  limitDisk(node: string, limit: DiskLimit): void {
+    this.host(node).stateDisk.limit = limit
+  }
+
+  /** Of a running node. Negative if its rows exceed the capacity. */
+  freeDiskBytes(node: string): number {
+    return this.host(node).stateDisk.availableBytes('reclaim')
   }
 
   /** Delays each write to a state file, and its completion event, by up to `ms`; 0 ends it. */

@@ -1,8 +1,11 @@
 /** The disk under a simulated node's state files: writes take virtual time, and faults strike at reads and commits. */
 import type { ActorId } from '../address.ts'
+import type { WorkPriority } from '../budget/activities.ts'
+import { Budget } from '../budget/budget.ts'
 import { checksumError, defaultMemoryBudget, type MemoryStateFiles } from '../state/memory-files.ts'
 import type { StateBatch, StateBudget } from '../state/state-files.ts'
 import { StorageError } from '../storage/storage.ts'
+import { availableBytes, batchBytes, type DiskLimit } from './disk-space.ts'
 import type { Random } from './random.ts'
 import type { SimNode } from './sim-node.ts'
 import type { World } from './world.ts'
@@ -23,6 +26,13 @@ const provokingBudget: StateBudget = { cacheBytes: 0, dirtyBytes: 1_000 }
 export class StateDisk {
   /** Each step of the writer takes up to this much longer. */
   slowMs = 0
+  /** Actors that start without a limit get no budget. */
+  limit: DiskLimit | undefined
+  readonly #owners = new Set<ActorId>()
+  readonly #work = new Budget({
+    diskBytes: priority => this.availableBytes(priority),
+    nowMs: () => this.#world.scheduler.now,
+  })
   #failure: StateFailure | undefined
   #budget = defaultMemoryBudget
   readonly #corruptions = new Map<ActorId, Corruption>()
@@ -47,7 +57,11 @@ export class StateDisk {
     if (this.#attached.has(files)) return files
     this.#attached.add(files)
     files.budget = this.#budget
+    this.#owners.add(actor)
+    if (this.limit !== undefined) files.activities = this.#work.of(actor)
     files.disk = {
+      hasSpace: (_name, batch) =>
+        this.limit === undefined || batchBytes(batch) <= Math.max(0, this.availableBytes('reclaim')),
       schedule: step => this.#world.scheduler.after(this.#stepMs(), step),
       readError: name => this.#readError(actor, name),
       writeError: (name, batch) => this.#writeError(actor, name, batch),
@@ -58,6 +72,12 @@ export class StateDisk {
       },
     }
     return files
+  }
+
+  availableBytes(priority: WorkPriority): number {
+    return this.limit === undefined
+      ? Number.POSITIVE_INFINITY
+      : availableBytes(this.limit, this.#node.storage, this.#owners, priority)
   }
 
   fail(failure: StateFailure): void {

@@ -62,6 +62,13 @@ export class MemoryStorage implements Storage {
     return this.#turn
   }
 
+  /** The size of all stored values. */
+  rowBytes(): number {
+    let sum = 0
+    for (const { bytes } of this.#shelves.values()) for (const value of bytes.values()) sum += value.length
+    return sum
+  }
+
   rows(actor: ActorId): Rows {
     const files = (): MemoryStateFiles => this.files(actor)
     return {

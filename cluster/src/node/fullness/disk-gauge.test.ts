@@ -25,10 +25,20 @@ test('[FU6] rows reuse the free pages of state files, and sweeps those of node.d
   expect(use({ state: space(100), store: space(400, 50), segmentBytes: 400 * mb }).sweepBytes).toBe(264 * mb)
 })
 
-test('a folder that disappears changes nothing', async () => {
+test('a folder that disappears changes nothing', () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-gauge-'))
   const gauge = new DiskGauge(folder, 1)
   rmdirSync(folder)
-  await gauge.look()
+  gauge.look()
   expect(gauge.use(noData).freeBytes).toBeGreaterThan(0)
+})
+
+test('[FU30] each priority leaves its own reserve', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'synod-gauge-'))
+  const gauge = new DiskGauge(folder, 1)
+  // Without the folder, the measurement stays constant.
+  rmdirSync(folder)
+  const { freeBytes } = gauge.use({ ...noData, state: space(5_000) })
+  const priorities = ['reclaim', 'recovery', 'normal'] as const
+  expect(priorities.map(priority => (freeBytes - gauge.availableBytes(priority)) / mb)).toEqual([0, 64, 256])
 })

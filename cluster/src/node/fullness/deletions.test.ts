@@ -1,0 +1,20 @@
+import type { Operation } from '@synod/actors'
+import { expect, test } from 'vitest'
+import { isDeletion } from './growth.ts'
+
+const at = { keyspace: 'actors', key: 'a' }
+const deletion: Operation = { op: 'delete', ...at }
+const row: Operation = { op: 'put', ...at, value: null }
+const marker: Operation = { op: 'put', ...at, value: { timers: { collect: 1 } } }
+const tombstone: Operation = { op: 'put', ...at, value: { state: { isExpired: true } } }
+
+test.each<[string, boolean, Operation[]]>([
+  ['a conditional deletion', true, [deletion, { op: 'check', ...at, exists: true }]],
+  ['an erasure', true, [deletion, tombstone]],
+  ['clearing a collection', true, [row, marker]],
+  ['a deletion with a new row', false, [deletion, row]],
+  ['a tombstone alone', false, [tombstone]],
+  ['a deletion with an append', false, [deletion, { op: 'append', ...at, value: 1 }]],
+])('[FU2] %s is accepted on a full disk: %s', (_name, expected, operations) => {
+  expect(isDeletion({ type: 'transact', operations, deadlineMs: 1 })).toBe(expected)
+})
