@@ -13,6 +13,7 @@ import { readReplicas } from './suites/read-replicas.ts'
 import { registers } from './suites/registers.ts'
 import { shop } from './suites/shop.ts'
 import { slowLinks } from './suites/slow-links.ts'
+import { smallDisks } from './suites/small-disks.ts'
 import { transactions } from './suites/transactions.ts'
 import { twoLogs } from './suites/two-logs.ts'
 
@@ -27,6 +28,7 @@ export const suites: readonly Suite[] = [
   moves,
   readReplicas,
   followerReads,
+  smallDisks,
   twoLogs,
   cuts,
   shop,
