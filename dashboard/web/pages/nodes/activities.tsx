@@ -17,7 +17,7 @@ export function Activities({
       <Head title="Background work" />
       <ul>
         {rows.map(({ id, name, owner, paused, detail }) => (
-          <li key={`${id} ${owner} ${name}`} className="flex flex-wrap items-baseline gap-x-3 py-1">
+          <li key={`${id} ${owner} ${name}`} className="flex flex-wrap items-center gap-x-3 py-1">
             {nodes.length > 1 && <NodeLink node={id} />}
             <span className="font-semibold">{name}</span>
             {owner !== '' && <span className="font-code text-ink2">{owner}</span>}
