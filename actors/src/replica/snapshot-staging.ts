@@ -132,7 +132,7 @@ function stageBlocks(state: ReplicaState, staging: Staging, chunk: SnapshotChunk
   staging.bytes += blocks.length
   if (staging.bytes >= chunk.total) staging.phase = 'verifying'
   const commit = takeCommit(state, staging) || staging.phase === 'verifying'
-  writeBatch(staging.file, { keys: [], values: [], blocks, commit }, out)
+  writeBatch(staging.file, { keys: [], values: [], blocks, movesBlocks: true, commit }, out)
 }
 
 function stageRows(
