@@ -275,9 +275,13 @@ function onTimer(
     case 'flush':
       writeSlice(state, out)
       return
-    case 'snapshot':
+    case 'snapshot': {
+      const { incoming } = state
       onSnapshotTimer(state, out)
+      // The log has supplied the state instead.
+      if (incoming && !state.incoming && state.flushed >= incoming.slot) onInstalled(state, machine, out)
       return
+    }
     case 'readIndex':
       onReadIndexTimer(state, out)
       return

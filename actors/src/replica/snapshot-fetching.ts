@@ -34,7 +34,7 @@ export interface Incoming {
   slot: number
   /** Set from the first chunk on. */
   staging: Staging | undefined
-  /** The first of these members to respond becomes the sender. */
+  /** The nodes that were asked, or have announced the state. The first to respond becomes the sender. */
   readonly asked: Set<NodeId>
   /** The members whose snapshots did not fit on the disk, with the slots of those. */
   readonly offers: Map<NodeId, number>
@@ -181,7 +181,7 @@ function senderTimeoutMs(state: ReplicaState, { node, investedMs }: Incoming): n
 
 function askNextMember(state: ReplicaState, incoming: Incoming, out: Outbox): void {
   const { applied } = state.host
-  if (incoming.offers.size > 0 && applied >= incoming.slot) {
+  if (state.flushed >= incoming.slot) {
     abortTransfer(state, out)
     return
   }
@@ -194,8 +194,8 @@ function askNextMember(state: ReplicaState, incoming: Incoming, out: Outbox): vo
   request(state, incoming, 'resend', out)
 }
 
-function nextSource(state: ReplicaState, { node }: Incoming): NodeId {
-  const sources = sourcesOf(state)
+function nextSource(state: ReplicaState, { node, asked }: Incoming): NodeId {
+  const sources = [...new Set([...sourcesOf(state), ...asked])]
   return sources[(sources.indexOf(node) + 1) % sources.length] ?? node
 }
 

@@ -497,3 +497,29 @@ test.each(['outdated', 'corrupt'])(
     expect([items(replica), replica.state.rebuild]).toEqual([['a', 'b', 'c', 'd'], undefined])
   },
 )
+
+test.each(['n3', 'n5'])('[RP31] %s, which keeps announcing a reconfiguration, is asked in turn', node => {
+  const replica = list()
+  const group = { ...groupOf(3).group, succession: 1 }
+  const told = {
+    type: 'replica.succeeds',
+    group,
+    after: { slot: 2, term: '0' },
+    isOnDisk: true,
+    isOver: true,
+  }
+  tell(replica, told, at('n2', 'learner'))
+  const targets = [1, 2, 3, 4, 5].map(() => {
+    tell(replica, told, at(node, 'learner'))
+    return sent(replica.timer('snapshot'), 'replica.snapshotAsked')[0]?.to
+  })
+  expect(new Set(targets)).toEqual(new Set(['n2', 'n3', node].map(one => at(one, 'learner'))))
+})
+
+test('[RP31] the requests end once the log has supplied the slot', () => {
+  const replica = list({ flushSlots: 1 })
+  tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 1 })
+  decided(replica, 1, [slot('a')])
+  expect(sent(replica.timer('snapshot'), 'replica.snapshotAsked')).toEqual([])
+  expect(replica.state.incoming).toBeUndefined()
+})

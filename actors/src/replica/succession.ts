@@ -259,7 +259,7 @@ export function onSucceeds(
   }
   const { succession, place, incoming } = state
   // The one that was asked for a snapshot may have none, and may be the only other one that this replica knows.
-  if (incoming !== undefined && incoming.staging === undefined && incoming.tries > 0) incoming.node = sender
+  incoming?.asked.add(sender)
   const known = successionOf(place.config)
   if (told < known && succession !== undefined) tell(state, succession, sender, out)
   if (told !== known) return
