@@ -1,5 +1,5 @@
 /** Whole transfers in the simulator: slow links, interruptions and corrupt senders. */
-import { nodeId } from '@synod/runtime/protocol'
+import { actorOf, nodeId } from '@synod/runtime/protocol'
 import { Simulation } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
 import { at, groupOf } from '../replicated/group.fixture.ts'
@@ -113,7 +113,10 @@ test.each([3, 4])(
   '[RP33] at version %i, a sender with a stale block rebuilds, and another member sends',
   level => {
     const { sim, notes, state, run, write, isInstalled } = lagging({ level, dataBytes: 50_000 })
-    sim.storage('n1').files('learner/g').dropWrites('1', 'dt/a0')
+    sim
+      .storage('n1')
+      .files(actorOf(at('n1', 'learner')))
+      .dropWrites('1', 'dt/a0')
     write({ prefix: 'a', rows: 1, bytes: 3 })
     run(1_500)
     sim.restart('n3')
