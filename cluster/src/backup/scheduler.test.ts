@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ShardMap } from '@synod/actors'
+import { Budget } from '@synod/runtime/protocol'
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest'
 import type { BackupSettings } from '../config/config.ts'
 import { type Begin, encodeFrame } from './format.ts'
@@ -28,6 +29,7 @@ let monotonicMs: number
 let leader: string
 let map: ShardMap
 let level: number
+let availableBytes: number
 let failure: Error | undefined
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'synod-scheduler-'))
@@ -38,6 +40,7 @@ beforeEach(() => {
   leader = 'n1'
   map = { epoch: 1, keyspaces: {}, groups: {} }
   level = 2
+  availableBytes = Number.POSITIVE_INFINITY
   failure = undefined
 })
 afterEach(() => rmSync(root, { recursive: true }))
@@ -63,6 +66,7 @@ function start(settings: Partial<BackupSettings> = {}, { node = 'n1', isUpgraded
       source: { cluster: async () => ({ asker, map, level }), begin: async sequence => pieces(sequence) },
       cluster: 'shop',
       writerId: node,
+      dataDisk: { folder: root, budget: new Budget({ diskBytes: () => availableBytes }) },
       owner: () => ({
         cluster: 'shop',
         clusterId: 'own',
@@ -113,6 +117,23 @@ test('[BU7] a failed backup is reported, leaves no file, and is retried with bac
   failure = undefined
   await advance(scheduler, 60_000)
   expect(scheduler.status()).not.toHaveProperty('problem')
+})
+
+test('[BU47] backups and restore points stop at the budget of the data disk, say so, and resume', async () => {
+  const scheduler = start({ momentsMs: 1_000 })
+  await advance(scheduler, 0, 1_000)
+  const sizes = () => names().map(name => statSync(join(folder, name)).size)
+  const before = sizes()
+  availableBytes = 0
+  await advance(scheduler, 1_000)
+  expect(scheduler.status().problem).toMatch(/^restore points have stopped.*free some space/)
+  await advance(scheduler, hourMs)
+  expect(scheduler.status().problem).toMatch(/^the last backup failed.*free some space/)
+  expect(sizes()).toEqual(before)
+  availableBytes = 1e6
+  await advance(scheduler, 60_000)
+  expect(scheduler.status()).not.toHaveProperty('problem')
+  expect(names()).toHaveLength(2)
 })
 
 test.for([false, true])('[BU20] files of others are never touched (upgraded: %s)', async isUpgraded => {

@@ -11,7 +11,7 @@ import type { NodeId } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import type { BackupFrame } from './format.ts'
 import { redactResponses, responseEdits } from './redact.ts'
-import { type Asking, answerMs, ask, askForData } from './requests.ts'
+import { type Asking, answerMs, ask, askForData, mostTries, pauseMs } from './requests.ts'
 
 export interface SnapshotOptions {
   /** Whether the cluster version allows block streams. */
@@ -53,12 +53,22 @@ export async function openSnapshot(
       maxBytes: pieces.minBytes,
       ...(options.blocks && { blocks: true as const }),
     }
-    for (const { node } of found) {
+    for (const { node, applied } of found) {
+      if (node === asker.localNode && applied < slot) await waitForSlot(asker, node, group, slot)
       const chunk = await requestChunk(asker, node, group, request, maxAttempts.first)
       if (chunk) return new SnapshotReader(asker, node, group, chunk, options)
     }
   }
   throw new Failure(`no member of ${group} can provide a snapshot`)
+}
+
+/** A follower usually lags by one round trip, which is cheaper to wait for than a transfer. */
+async function waitForSlot(asker: Asking, node: NodeId, group: string, slot: number): Promise<void> {
+  for (let tries = 0; tries < mostTries; tries++) {
+    const status = await ask<GroupStatus>(asker, node, group, { type: 'group.status' })
+    if (status === undefined || status.applied >= slot) return
+    await asker.outside.sleep(pauseMs)
+  }
 }
 
 async function requestChunk(
