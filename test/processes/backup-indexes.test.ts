@@ -15,8 +15,8 @@ const plain = {
   type: 'accounts',
   state: () => ({ branch: -1, note: '' }),
   on: {
-    set(account: { branch: number; note: string }, branch: number, note = '') {
-      Object.assign(account, { branch, note })
+    set(account: { branch: number; note: string }, branch: number) {
+      Object.assign(account, { branch, note: `branch ${branch}` })
     },
   },
 }
@@ -51,12 +51,12 @@ beforeAll(async () => {
     await expect.poll(() => rangesIn(backups), { timeout: 60_000 }).toHaveLength(1)
     await app.erase('globex/')
     await app.get(Account, 'acme/0').set(1_000)
-    await app.get(Account, 'acme/new').set(1_000, 'last write')
+    await app.get(Account, 'acme/new').set(1_000)
     const archived = async () =>
       JSON.stringify(
         [...(await readBackup(backups)).groups.values()].map(({ store }) => [...valuesIn(store, 'app')]),
       )
-    await expect.poll(archived, { timeout: 60_000, interval: 500 }).toContain('last write')
+    await expect.poll(archived, { timeout: 60_000, interval: 500 }).toMatch(/branch 1000.*branch 1000/)
     await app.backup(resolve(folder, 'erased.synod'))
   })
 })

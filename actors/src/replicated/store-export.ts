@@ -1,12 +1,21 @@
 /** [BU43] What a backup changes in the entries of a state file. */
 import { decode, encode } from '@synod/runtime/protocol'
 import { type Catalog, catalogRow, prefixOf } from './indexes.ts'
-import { localPrefix, rowPrefix } from './store-format.ts'
+import type { StoreData } from './store-data.ts'
+import { localPrefix, readRow, rowPrefix } from './store-format.ts'
 
 /** Returns the new encoded value, or undefined to omit the entry. */
 type Edit = (value: Uint8Array) => Uint8Array | undefined
 
 const omit: Edit = () => undefined
+
+/** Whether all indexes are ready, but not yet in the last checkpoint. A backup of that would omit them. */
+export function hasUnsavedIndexes(store: StoreData): boolean {
+  const { all = [] } = store.indexes ?? {}
+  if (all.length === 0 || all.some(({ backfill }) => backfill !== undefined)) return false
+  const { entries = [] } = (readRow(store, localPrefix + catalogRow) as Catalog | undefined) ?? {}
+  return all.some(({ id }) => entries.find(entry => entry.id === id)?.backfill !== null)
+}
 
 /**
  * The edits by prefix of the file's keys. They keep only the ready indexes of the encoded `catalog`: a dropped index and

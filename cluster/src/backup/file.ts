@@ -8,9 +8,9 @@ import { crc32 } from 'node:zlib'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
 import { type Copies, copiesIn, type LoadOptions } from './copies.ts'
 import { DiskReservation, type ReservationOptions } from './disk-space.ts'
-import { type BackupFrame, encodeFrame, readFrames, salvageWarnings, signature } from './format.ts'
+import { type BackupFrame, readEncodedFrames, readFrames, salvageWarnings, signature } from './format.ts'
 import { momentIn } from './ranges.ts'
-import { inspectBackup } from './tail.ts'
+import { framesInPlace, inspectBackup } from './tail.ts'
 
 export interface Backup extends Copies {
   readonly file: string
@@ -28,7 +28,7 @@ export async function readBackup(
   timeline?: string,
   options?: LoadOptions,
 ): Promise<Backup> {
-  const { file, frames, warnings } = await openBackup(path, atMs, timeline)
+  const { file, frames, warnings } = await openBackup(path, atMs, timeline, options)
   const copies = await copiesIn(frames, options)
   return { ...copies, file, warnings: warnings ?? salvageWarnings(copies.begin) }
 }
@@ -41,12 +41,22 @@ interface OpenedBackup {
 }
 
 /** The frames that `readBackup` reads. */
-async function openBackup(path: string, atMs?: number, timeline?: string): Promise<OpenedBackup> {
+async function openBackup(
+  path: string,
+  atMs?: number,
+  timeline?: string,
+  options?: LoadOptions,
+): Promise<OpenedBackup> {
   if (path !== '-' && !(await isStream(path))) {
     const { file, bytes, warnings } = await momentIn(path, atMs, timeline)
     return {
       file,
-      frames: framesOf(file, () => createReadStream(file, { end: bytes - 1, highWaterMark: 1 << 20 })),
+      // Temporary files keep no reference to the blocks.
+      frames: framesOf(file, () =>
+        options?.scratch
+          ? framesInPlace(file, bytes)
+          : createReadStream(file, { end: bytes - 1, highWaterMark: 1 << 20 }),
+      ),
       warnings,
     }
   }
@@ -145,10 +155,11 @@ export async function sendBackup(
 ): Promise<Written> {
   let bytes = 0
   let groups: readonly string[] = []
-  for await (const frame of readFrames('the backup', pieces)) {
-    const encoded = encodeFrame(frame)
-    await write(encoded)
-    bytes += encoded.length
+  for await (const { frame, parts } of readEncodedFrames('the backup', pieces)) {
+    for (const part of parts) {
+      await write(part)
+      bytes += part.length
+    }
     if (frame.type === 'end') ({ groups } = frame)
   }
   return { bytes, groups }

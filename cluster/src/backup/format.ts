@@ -175,11 +175,24 @@ export function signatureProblem(first: Buffer): string | undefined {
 }
 
 export function encodeFrame(frame: BackupFrame): Uint8Array {
-  const payload = encode(frame)
+  const payload = frame.type === 'blocks' ? blocksPayload(frame) : [encode(frame)]
   const header = Buffer.alloc(headerBytes)
-  header.writeUInt32LE(payload.length, 0)
-  header.writeUInt32LE(crc32(payload), 4)
-  return Buffer.concat(frame.type === 'begin' ? [signature, header, payload] : [header, payload])
+  header.writeUInt32LE(
+    payload.reduce((sum, { length }) => sum + length, 0),
+    0,
+  )
+  header.writeUInt32LE(
+    payload.reduce((sum, part) => (part.length === 0 ? sum : crc32(part, sum)), 0),
+    4,
+  )
+  return Buffer.concat(frame.type === 'begin' ? [signature, header, ...payload] : [header, ...payload])
+}
+
+/** Replaces MessagePack's final null by a `bin 32`, because the encoder would allocate several times the data. */
+function blocksPayload({ type, group, blocks }: Extract<BackupFrame, { type: 'blocks' }>): Uint8Array[] {
+  const binary = Buffer.of(0xc6, 0, 0, 0, 0)
+  binary.writeUInt32BE(blocks.length, 1)
+  return [encode({ type, group, blocks: null }).subarray(0, -1), binary, blocks]
 }
 
 const packing = { params: { [constants.BROTLI_PARAM_QUALITY]: 1 } }
@@ -203,6 +216,15 @@ export async function* readFrames(
   pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   andMoments = false,
 ): AsyncGenerator<BackupFrame> {
+  for await (const { frame } of readEncodedFrames(name, pieces, andMoments)) yield frame
+}
+
+/** Like `readFrames`, with the bytes of each frame. */
+export async function* readEncodedFrames(
+  name: string,
+  pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  andMoments = false,
+): AsyncGenerator<{ readonly frame: BackupFrame; readonly parts: readonly Uint8Array[] }> {
   const reader = new Reader(pieces)
   try {
     const problem = signatureProblem((await reader.take(signature.length)) ?? reader.rest())
@@ -219,7 +241,7 @@ export async function* readFrames(
       if (crc32(payload) !== header.readUInt32LE(4)) throw damaged('corrupt')
       const frame = decode(payload) as BackupFrame
       if (frame.type === 'begin' && frame.format > backupFormat) throw new Failure(`${name} ${laterRelease}`)
-      yield frame
+      yield { frame, parts: at === signature.length ? [signature, header, payload] : [header, payload] }
       isComplete = frame.type === 'end' || frame.type === 'moment'
       at += headerBytes + length
     }

@@ -47,7 +47,11 @@ export class Scratch {
     if (folder === undefined) accessSync(this.#folder, constants.W_OK)
     else process.off('exit', this.close).on('exit', this.close)
     try {
-      const file = openStateFile(this.pathOf(group), folder === undefined ? 'scratch' : 'create')
+      const file = openStateFile(
+        this.pathOf(group),
+        folder === undefined ? 'scratch' : 'create',
+        folder !== undefined,
+      )
       const share = memoryBytes / this.#files.push(file)
       Object.assign(this.budget, { cacheBytes: share, dirtyBytes: share })
       return { file, budget: this.budget }

@@ -1,6 +1,7 @@
 /** Backups of simulated replicas, as blocks and as rows. */
+import { Readable } from 'node:stream'
 import { type GroupCopy, valuesIn } from '@synod/actors'
-import { address, Budget, nodeId } from '@synod/runtime/protocol'
+import { actorId, address, Budget, nodeId } from '@synod/runtime/protocol'
 import type { Application } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
 import { Bank, sumOf, total } from './bank.fixture.ts'
@@ -18,7 +19,12 @@ function play<Result>(program: (bank: Bank, app: Application) => Promise<Result>
 }
 
 /** Node n1 reads the replicas of n2. */
-function backup(bank: Bank, app: Application, options: CollectOptions, ask = app.through('n1').ask) {
+function backup(
+  bank: Bank,
+  app: Application,
+  options: CollectOptions,
+  ask: Asking['ask'] = app.through('n1').ask,
+) {
   const every: Asking['every'] = (ms, run) => {
     let isStopped = false
     const tick = () => {
@@ -52,7 +58,7 @@ async function notesIn(frames: AsyncIterable<BackupFrame>) {
 test('[BU42] blocks taken under load restore, unless they are changed, incomplete or of another slot', async () => {
   const frames = await play(async (bank, app) => {
     await app.sleep(30)
-    return Array.fromAsync(backup(bank, app, { blocks: true }))
+    return Readable.from(backup(bank, app, { blocks: true })).toArray()
   }, 4)
   const read = (change: (frame: BackupFrame) => BackupFrame) =>
     withScratch(async scratch => sumOf(await copiesIn(ReadableStream.from(frames.map(change)), { scratch })))
@@ -73,7 +79,7 @@ test.each([true, false])('[BU44] a lost disk write never reaches a backup (block
     await put(app, 'a', 'old')
     for (let key = 0; key < 12; key++) await put(app, `large${key}`, 'x'.repeat(100_000))
     await app.sleep(2_500)
-    const files = bank.sim.storage('n2').files('learner/notes.0')
+    const files = bank.sim.storage('n2').files(actorId('learner', 'notes.0'))
     files.dropWrites('1', 'dv/notes/a')
     await put(app, 'a', 'new')
     await app.sleep(2_500)
@@ -120,6 +126,6 @@ test('[BU46] a backup waits for heap, outlasts a slow consumer, and releases its
     budget.of('other').releaseAll()
     await first
     await app.sleep(35_000)
-    expect((await Array.fromAsync(frames)).at(-1)?.type).toBe('end')
+    expect((await Readable.from(frames).toArray()).at(-1)?.type).toBe('end')
     expect(budget.activities()).toEqual([])
   }))

@@ -74,7 +74,7 @@ export class BackupSource {
     for (let attempt = 1; ; attempt++) {
       const stream = await this.begin()
       try {
-        await writeBackup(file, stream, {
+        await writeBackup(file, freeing(stream), {
           dataDisk: this.#ports.dataDisk,
           estimatedBytes: stream.estimatedBytes,
         })
@@ -123,13 +123,34 @@ function encoded(first: BackupFrame[], others: AsyncGenerator<BackupFrame>): Asy
   return {
     async next() {
       const frame: BackupFrame | undefined = first.shift() ?? (await others.next()).value
-      return frame === undefined ? { done: true, value: undefined } : { value: encodeFrame(frame) }
+      if (frame === undefined) return { done: true, value: undefined }
+      const value = encodeFrame(frame)
+      if (frame.type === 'blocks') free(frame.blocks)
+      return { value }
     },
     async return() {
       await others.return(undefined)
       return { done: true, value: undefined }
     },
   }
+}
+
+/** Dead buffers would trigger a full garbage collection for every few frames. Small ones share their memory. */
+function free({ buffer, length }: Uint8Array): void {
+  if (length > Buffer.poolSize && length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0)
+}
+
+/** For a consumer that is done with each piece when it requests the next. */
+function freeing(stream: BackupStream): BackupStream {
+  const pieces = stream[Symbol.asyncIterator]()
+  let last: Uint8Array | undefined
+  const next = async (): Promise<IteratorResult<Uint8Array>> => {
+    if (last !== undefined) free(last)
+    const result = await pieces.next()
+    last = result.value
+    return result
+  }
+  return { [Symbol.asyncIterator]: () => ({ ...pieces, next }) }
 }
 
 function every(intervalMs: number, run: () => void): () => void {

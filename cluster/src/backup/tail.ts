@@ -57,13 +57,48 @@ export async function inspectBackup(file: string, options: InspectOptions = {}):
 /** Random access to a file, for callers that do their own I/O. */
 export interface ByteSource {
   readonly size: number
-  read(at: number, length: number): Promise<Buffer>
+  /** The result may be a part of `spare`. */
+  read(at: number, length: number, spare?: Buffer): Promise<Buffer>
 }
 
 /** Where to append. Undefined if a restore point is corrupt, so truncating to `bytes` never removes an intact one. */
 export async function tailIn(source: ByteSource): Promise<Tail | undefined> {
   const { damage, tornBytes: _, ...tail } = await inspect(new FrameReader(source), { skipBase: true })
   return damage === undefined ? (tail as Tail) : undefined
+}
+
+/**
+ * The first `size` bytes of a file, in pieces that end at frames. A `blocks` frame is valid only until the next piece: a
+ * new buffer for each would double the CPU time, through garbage collection.
+ */
+export async function* framesInPlace(file: string, size: number): AsyncGenerator<Buffer> {
+  const handle = await open(file)
+  const spare = Buffer.alloc(2 * blockBytes)
+  const marker = markerOf('blocks')
+  const read = async (at: number, length: number, into: Buffer = Buffer.alloc(length)): Promise<Buffer> =>
+    into.subarray(0, (await handle.read(into, 0, length, at)).bytesRead)
+  try {
+    let at = signature.length
+    yield await read(0, at)
+    for (let isBase = true; at < size; ) {
+      // Restore points are small, so they are read in bulk.
+      const head: Buffer = isBase ? await read(at, typeOffset + marker.length) : Buffer.alloc(0)
+      isBase &&= head.length > typeOffset && head.indexOf(markerOf('end'), typeOffset) !== typeOffset
+      const length = Math.min(
+        isBase ? headerBytes + head.readUInt32LE(0) : blockBytes,
+        size - at,
+        maxFrameBytes,
+      )
+      const isTransient = length <= spare.length && marker.equals(head.subarray(typeOffset))
+      const piece = await read(at, length, isTransient ? spare : undefined)
+      if (piece.length === 0) return
+      isBase &&= piece.length === length
+      at += piece.length
+      yield piece
+    }
+  } finally {
+    await handle.close()
+  }
 }
 
 async function withFile<Result>(
@@ -73,8 +108,8 @@ async function withFile<Result>(
   // Opening a pipe would block.
   if (!(await stat(file)).isFile()) return undefined
   const handle = await open(file)
-  const read: ByteSource['read'] = async (at, length) => {
-    const { buffer, bytesRead } = await handle.read(Buffer.alloc(length), 0, length, at)
+  const read: ByteSource['read'] = async (at, length, spare) => {
+    const { buffer, bytesRead } = await handle.read(spare ?? Buffer.alloc(length), 0, length, at)
     return buffer.subarray(0, bytesRead)
   }
   try {
@@ -181,6 +216,7 @@ class FrameReader {
   readonly size: number
   readonly #source: ByteSource
   #block: Buffer = Buffer.alloc(0)
+  #spare: Buffer | undefined
   #from = 0
 
   constructor(source: ByteSource) {
@@ -204,7 +240,11 @@ class FrameReader {
   async isIntact(header: Header): Promise<boolean> {
     if (!this.contains(header)) return false
     let sum = 0
-    for await (const block of this.blocks(header.start, header.end)) sum = crc32(block, sum)
+    const { start, end } = header
+    if (end - start <= 1 << 16) return crc32(await this.read(start, end - start)) === header.sum
+    this.#spare ??= Buffer.alloc(2 * blockBytes)
+    for (let at = start; at < end; at += this.#spare.length)
+      sum = crc32(await this.#source.read(at, Math.min(this.#spare.length, end - at), this.#spare), sum)
     return sum === header.sum
   }
 

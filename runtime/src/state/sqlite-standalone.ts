@@ -6,7 +6,7 @@ import { StorageError } from '../storage/storage.ts'
 import { BlockReader } from './block-reader.ts'
 import { BlockWriter } from './block-writer.ts'
 import { deleteFile, emptyImage, openReader, recoverFile } from './sqlite-lifecycle.ts'
-import { prepareConnection, stateError, withStateErrors } from './sqlite-schema.ts'
+import { checksumTable, prepareConnection, stateError, withStateErrors } from './sqlite-schema.ts'
 import { markerPath } from './sqlite-sync-marker.ts'
 import { fileSpace } from './sqlite-writer.ts'
 import type { BlockChunk, BlockStream, StateFile } from './state-files.ts'
@@ -35,8 +35,11 @@ export type StateFileMode = 'read' | 'create' | 'write' | 'scratch'
 
 const pageCacheBytes = 1 << 20
 
-export function openStateFile(path: string, mode: StateFileMode): StandaloneStateFile {
-  const reader = withStateErrors(path, () => (mode === 'read' ? openReader(path) : openStaging(path, mode)))
+/** `hasChecksums`: a new file gets the checksum table, which needs cluster version 4 (DF32). */
+export function openStateFile(path: string, mode: StateFileMode, hasChecksums = false): StandaloneStateFile {
+  const reader = withStateErrors(path, () =>
+    mode === 'read' ? openReader(path) : openStaging(path, mode, hasChecksums),
+  )
   let writer: BlockWriter | undefined
   let writeError: StorageError | undefined
   const read = <T>(work: () => T): T => {
@@ -85,7 +88,7 @@ export function openStateFile(path: string, mode: StateFileMode): StandaloneStat
   }
 }
 
-function openStaging(path: string, mode: StateFileMode): BlockReader {
+function openStaging(path: string, mode: StateFileMode, hasChecksums: boolean): BlockReader {
   if (mode === 'write') recoverFile(path).database.close()
   else {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
@@ -99,6 +102,7 @@ function openStaging(path: string, mode: StateFileMode): BlockReader {
     database.exec('PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA locking_mode = EXCLUSIVE')
     database.unsafeMode(false)
     prepareConnection(database, pageCacheBytes)
+    if (hasChecksums) database.exec(checksumTable)
     rmSync(markerPath(path), { force: true })
     if (mode === 'scratch' && process.platform !== 'win32') rmSync(path)
     return new BlockReader(database)
