@@ -230,7 +230,11 @@ export class ActorCalls {
     const row = rowKey(batch.actor.type, batch.key)
     const known = this.#known(cell, row)
     const stored = known ?? (cell.group.isHere ? cell.group.feed.kept(row) : undefined)
-    const reserved = reservation.growTo(heapSizeOf(stored?.row?.state))
+    // The result of a saga step has passed no admission control (CQ1).
+    const argumentBytes = batch.actor.isInternal
+      ? heapSizeOf(batch.calls.map(({ method }) => method?.args))
+      : 0
+    const reserved = reservation.growTo(heapSizeOf(stored?.row?.state) + argumentBytes)
     return reserved === undefined
       ? this.#run(batch, known)
       : reserved.then(() => this.#run(batch, this.#known(cell, row)))

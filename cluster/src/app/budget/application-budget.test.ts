@@ -111,6 +111,22 @@ test('[BW2] few large sagas run a step at once, block no others, and keep their 
   })
 })
 
+test('[BW2] few calls of a step run at once after it has returned a large result', () => {
+  let onCall = async (): Promise<void> => undefined
+  const Fetch = saga({ type: 'fetches', steps: { get: { call: () => onCall().then(() => large) } } })
+  return play([Fetch], async ({ app, outside }) => {
+    await app.run(Fetch, 'first')
+    let [running, peak] = [0, 0]
+    onCall = async () => {
+      peak = Math.max(peak, ++running)
+      await outside.sleep(100)
+      running -= 1
+    }
+    await Promise.all([...'abcd'].map(key => app.run(Fetch, key)))
+    expect(peak).toBe(2)
+  })
+})
+
 test('[BW3] retained changes are limited by their heap size, over all subscriptions', () =>
   play([], async ({ app }) => {
     const [a, b] = [app.watch(File, 'a'), app.watch(File, 'b')]

@@ -16,6 +16,8 @@ export interface SlotHolder {
 interface Slots {
   size: number
   bytes: number
+  /** The expected heap size of a result. */
+  resultBytes: number
   /** With the bytes that each has reserved. */
   readonly holders: Map<SlotHolder, number>
   readonly queue: Set<SlotHolder>
@@ -23,6 +25,8 @@ interface Slots {
 
 /** [SG31] */
 export const queueLimits = { sagas: 5_000 }
+
+const resultDecay = 0.9
 
 export class ConcurrencyLimiter {
   readonly #pools = new Map<string, Slots>()
@@ -45,14 +49,26 @@ export class ConcurrencyLimiter {
 
   /** Returns whether the holder has a slot. If not, it is queued until it is woken or calls `release`. Idempotent. */
   acquire(pool: Pool, holder: SlotHolder): boolean {
-    const slots = this.#pools.get(pool.name) ?? { holders: new Map(), queue: new Set(), size: 0, bytes: 0 }
+    const slots = this.#pools.get(pool.name) ?? {
+      holders: new Map(),
+      queue: new Set(),
+      size: 0,
+      bytes: 0,
+      resultBytes: 0,
+    }
     this.#pools.set(pool.name, slots)
     slots.size = pool.size
     if (slots.holders.has(holder)) return true
-    const mayOvertake = slots.queue.size === 0 || weightOf(holder.payloadBytes) === 0
+    const mayOvertake = slots.queue.size === 0 || weightOf(holder.payloadBytes + slots.resultBytes) === 0
     if (mayOvertake && this.#grant(slots, holder)) return true
     slots.queue.add(holder)
     return false
+  }
+
+  /** [BW2] Later tasks of the pool reserve for a result like the recent ones. */
+  recordResult({ name }: Pool, bytes: number): void {
+    const slots = this.#pools.get(name)
+    if (slots !== undefined) slots.resultBytes = Math.max(bytes, Math.floor(slots.resultBytes * resultDecay))
   }
 
   /** Gives up a slot, or a position in the queue. */
@@ -79,7 +95,7 @@ export class ConcurrencyLimiter {
 
   #grant(slots: Slots, holder: SlotHolder): boolean {
     if (slots.holders.size >= slots.size) return false
-    const bytes = weightOf(holder.payloadBytes)
+    const bytes = weightOf(holder.payloadBytes + slots.resultBytes)
     if (bytes > 0) {
       // [BW2] A step leaves as much as it uses, and can always run one saga, so a step that hangs blocks no other.
       if (slots.bytes > 0 && !(slots.bytes < this.#allowance.freeBytes && this.#allowance.fits(bytes)))

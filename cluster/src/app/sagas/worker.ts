@@ -2,6 +2,7 @@
  * Runs the user's code for one saga: claims a task, performs it, and records the outcome, for as long as a task is due.
  * It decides nothing about the saga itself; transitions.ts does.
  */
+import { heapSizeOf } from '@synod/actors'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type CallSpan, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/log/log.ts'
@@ -194,12 +195,11 @@ export class Worker {
       span?.end()
     }
     const isAbandoned = call.end === undefined
-    await client.commit(this.#eventsFor(this.#outcomeOf(call, task), fence))
-    if (isAbandoned && isForward) {
-      call.ended
-        .then(() => client.commit([{ type: 'returned', attempt: fence.attempt }]))
-        .catch(this.#logError)
-    }
+    const committed = client.commit(this.#eventsFor(this.#outcomeOf(call, task), fence))
+    // No `await`, which would retain the returned value beside its copy.
+    if (!isAbandoned || !isForward) return committed
+    await committed
+    call.ended.then(() => client.commit([{ type: 'returned', attempt: fence.attempt }])).catch(this.#logError)
   }
 
   /** Resolves when the call has returned, or must be abandoned. */
@@ -254,6 +254,7 @@ export class Worker {
     if ('value' in end) {
       if (task.type !== 'execute') return { type: 'compensated', steps: task.steps }
       const succeeded = callSucceeded(this.#saga, this.client.journal, name, end.value)
+      this.#ports.limiter.recordResult(poolOf(this.#saga, task), heapSizeOf(succeeded.result))
       if (succeeded.resultError === undefined) return succeeded
       this.#unstored.set(name, end.value)
       this.#warn(`step ${name} succeeded, but its result was not stored: ${succeeded.resultError}`)
