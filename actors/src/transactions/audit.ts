@@ -61,6 +61,12 @@ function* countValues(
     const keyspace = first.slice(0, first.indexOf('/'))
     const end = afterPrefix(`${keyspace}/`)
     const measure = measures[keyspace]
+    const [next] = namesIn(all, end)
+    if (measure === undefined && next === undefined) {
+      // [RM20] The size of the table is exact, so its last keyspace needs no scan.
+      values[keyspace] = Object.values(values).reduce((rest, rows) => rest - rows, all.size)
+      break
+    }
     let rows = 0
     // Values without a measure need not be decoded.
     for (const row of measure === undefined ? namesIn(all, first, end) : all.scan(first, end)) {
@@ -75,7 +81,7 @@ function* countValues(
       }
     }
     values[keyspace] = rows
-    ;[first] = namesIn(all, end)
+    first = next
   }
   return { values, held }
 }
