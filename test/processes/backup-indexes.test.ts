@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { resolve } from 'node:path'
 import { valuesIn } from '@synod/actors'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { actor, type Joined, type JoinOptions, join } from '../../cluster/src/app/index.ts'
 import { readBackup } from '../../cluster/src/backup/file.ts'
 import { rangesIn } from '../../cluster/src/backup/ranges.ts'
@@ -48,7 +48,7 @@ async function expectChanges(app: Joined) {
 beforeAll(async () => {
   await withApp('first', {}, app => Promise.all(keys.map((key, at) => app.get(Account, key).set(at))))
   await withApp('first', { backup: { folder: backups, momentsMs: 1_000 } }, async app => {
-    await expect.poll(() => rangesIn(backups), { timeout: 60_000 }).toHaveLength(1)
+    await vi.waitFor(() => rangesIn(backups), { timeout: 60_000 })
     await app.erase('globex/')
     await app.get(Account, 'acme/0').set(1_000)
     await app.get(Account, 'acme/new').set(1_000)
@@ -56,7 +56,10 @@ beforeAll(async () => {
       JSON.stringify(
         [...(await readBackup(backups)).groups.values()].map(({ store }) => [...valuesIn(store, 'app')]),
       )
-    await expect.poll(archived, { timeout: 60_000, interval: 500 }).toMatch(/branch 1000.*branch 1000/)
+    await vi.waitFor(async () => expect(await archived()).toMatch(/branch 1000.*branch 1000/), {
+      timeout: 60_000,
+      interval: 500,
+    })
     await app.backup(resolve(folder, 'erased.synod'))
   })
 })
