@@ -3,7 +3,7 @@
  * of the others. The vector of lives comes from Michael, Ports, Sharma, Szekeres: Recovering Shared Objects Without
  * Stable Storage (DISC 2017); the nonce from Viewstamped Replication Revisited §4.3.
  */
-import { type Address, nodeOf, type Outbox } from '@synod/runtime/protocol'
+import { type Address, linkTimeoutMs, nodeOf, type Outbox } from '@synod/runtime/protocol'
 import { lifeOf, mergeLives } from '../replicated/lives.ts'
 import { lookFor } from './acceptor-log.ts'
 import {
@@ -34,7 +34,7 @@ export function answersNeeded(members: number, majority: number): number {
 
 export function startRecovery(state: AcceptorState, out: Outbox): void {
   const nonce = `${state.place.incarnation}/${Math.floor(out.random() * 2 ** 48).toString(36)}`
-  state.recovery = { nonce, answers: new Map(), union: new Map() }
+  state.recovery = { nonce, answers: new Map(), union: new Map(), waitedMs: new Map() }
   out.note('acceptor has lost its memory', { group: state.place.group })
   askForRecovery(state, out)
 }
@@ -46,7 +46,10 @@ export function askForRecovery(state: AcceptorState, out: Outbox): void {
   for (const other of place.others) {
     const answer = recovery.answers.get(other.node)
     if (answer !== undefined && answer.next === undefined) continue
-    ask(state, recovery.nonce, other.acceptor, answer?.next ?? 0, out)
+    // [PX50] An earlier release responds to every copy of the request.
+    const waitedMs = (recovery.waitedMs.get(other.node) ?? Infinity) + place.tuning.retryMs
+    if (waitedMs < linkTimeoutMs(out, other.node)) recovery.waitedMs.set(other.node, waitedMs)
+    else ask(state, recovery.nonce, other.acceptor, answer?.next ?? 0, out)
   }
   finishRecovery(state, out)
   out.setTimer('recover', place.tuning.retryMs)
@@ -55,6 +58,7 @@ export function askForRecovery(state: AcceptorState, out: Outbox): void {
 function ask(state: AcceptorState, nonce: string, to: Address, from: number, out: Outbox): void {
   const message: AcceptorMessage = { type: 'recover', nonce, incarnation: state.place.incarnation, from }
   out.send(to, message)
+  state.recovery?.waitedMs.set(nodeOf(to), 0)
 }
 
 /** The new life of the sender is durable before the answer leaves. From then on, our votes report it (PX22). */

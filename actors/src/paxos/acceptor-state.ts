@@ -80,6 +80,8 @@ export interface Recovery {
   readonly nonce: string
   readonly answers: Map<NodeId, PromiseProgress>
   readonly union: Map<number, Entry>
+  /** For how long each member's response has been pending. */
+  readonly waitedMs: Map<NodeId, number>
 }
 export interface PromiseProgress {
   /** The slot to continue with; undefined when the answer is complete. */

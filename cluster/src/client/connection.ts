@@ -102,6 +102,11 @@ export class Connection {
     return this.#rejectedWith
   }
 
+  /** On the current socket, including incomplete frames and pongs. */
+  get receivedBytes(): number {
+    return this.#line?.bytesRead ?? 0
+  }
+
   get isOpen(): boolean {
     return this.#socket?.readyState === WebSocket.OPEN
   }

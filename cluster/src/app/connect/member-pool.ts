@@ -12,6 +12,8 @@ import { StallDetector } from './stall-detector.ts'
 /** One connection. It never reconnects or repeats a request. */
 export interface Link {
   readonly isClosed: boolean
+  /** [CN30] Grows while a large frame is in transit in either direction. */
+  readonly receivedBytes?: number
   /** Never rejects. */
   request(request: ClientRequest, timeoutMs: number, span?: CallSpan): Promise<MemberResponse>
   close(): void
@@ -225,6 +227,7 @@ export class MemberPool {
         for (const { member, wake } of this.#endpoints) if (member !== undefined) wake?.()
       },
       isIsolated: () => endpoint.member?.info.isIsolated === true,
+      receivedBytes: () => endpoint.link?.receivedBytes,
       hasAlternative: sinceMs =>
         this.#connected().some(
           one => one !== endpoint.member && !one.info.isIsolated && one.stalls.heardMs >= sinceMs,

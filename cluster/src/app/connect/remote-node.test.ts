@@ -171,6 +171,19 @@ test('[CN13] a request stays with a slow member that responds to handshakes', as
   expect(received.flat().filter(({ type }) => type === 'transact')).toHaveLength(1)
 })
 
+test('[CN30] a large commit is sent once while its connection makes progress', async () => {
+  const { pool, store, received } = await withFaultyMember(request => {
+    if (request.type !== 'transact') return undefined
+    return request.deadlineMs < 16_000 ? lost : outside.sleep(16_000).then(() => committed)
+  })
+  Object.defineProperty(pool.forRow('a')?.link, 'receivedBytes', { get: Date.now })
+  const put = { op: 'put', keyspace: 'app', key: 'a', value: 'x'.repeat(1_000_000) } as const
+  const end = store.commitAlone([put], { dueAt: Date.now() + 60_000 }, false)
+  await vi.advanceTimersByTimeAsync(17_000)
+  expect(await end).toEqual([])
+  expect(received.flat().filter(({ type }) => type === 'transact')).toHaveLength(1)
+})
+
 test('[CN13] [CN14] a frozen member gets the release of an abandoned claim, and no queries until it resumes', async () => {
   const thaw = Promise.withResolvers<object>()
   const { pool, store, received } = await withFaultyMember(({ type }) =>

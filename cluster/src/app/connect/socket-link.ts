@@ -28,6 +28,10 @@ export class SocketLink implements Link {
     this.#connection = new Connection(url, token, onChange, ca)
   }
 
+  get receivedBytes(): number {
+    return this.#connection.receivedBytes
+  }
+
   request(request: ClientRequest, timeoutMs: number, span?: CallSpan): Promise<MemberResponse> {
     return new Promise(resolve => {
       const encoded = encode(request, span)

@@ -7,6 +7,7 @@ export interface StallPorts {
   /** Starts a handshake with every member. */
   probe(): void
   isIsolated(): boolean
+  receivedBytes(): number | undefined
   /** Whether another member that is not isolated has responded since this time. */
   hasAlternative(sinceMs: number): boolean
 }
@@ -48,18 +49,19 @@ export class StallDetector {
   }
 
   async #watch(): Promise<void> {
-    const { outside, probe, isIsolated, hasAlternative } = this.#ports
+    const { outside, probe, isIsolated, hasAlternative, receivedBytes } = this.#ports
     this.#isWatching = true
     while (this.#waiting.size > 0) {
       const { heardMs } = this
       await outside.sleep(quietMs)
       if (this.heardMs > heardMs || this.#waiting.size === 0) continue
       const probedMs = outside.nowMs()
+      const bytes = receivedBytes()
       probe()
       await outside.sleep(probeMs)
       // Otherwise this process or its network may be the cause.
       if (!hasAlternative(probedMs)) continue
-      this.isSilent = this.heardMs === heardMs
+      this.isSilent = this.heardMs === heardMs && receivedBytes() === bytes
       if (!this.isSilent && !isIsolated()) continue
       for (const resolve of this.#waiting) resolve(stalled)
       this.#waiting.clear()

@@ -1,6 +1,7 @@
 /** Sends a read or commit until it has a result: the only retry loop for these, on members and in clients. */
 import type { SessionRequest } from '@synod/actors'
 import type { Answer } from '@synod/runtime/host'
+import { isLongerThan } from '@synod/runtime/protocol'
 import type { CallAnswer } from '../../client/answers.ts'
 import { type Denied, retryDecision, unknownOutcome } from '../../client/retry-decision.ts'
 import { AccessDenied } from '../connect/errors.ts'
@@ -22,6 +23,11 @@ const backoffMs = { first: 20, max: 250 } as const
 const minAttemptMs = 50
 /** The session's own response says how a request ended, so it gets a little longer. */
 const graceMs = 500
+/** [CN30] A smaller commit fits into the first attempt on a slow link too. */
+const largeCommitBytes = 64 << 10
+const maxMeasuredBytes = 8 << 20
+/** A commit crosses up to three links of 1 Mbit/s in sequence. */
+const slowestBytesPerMs = 40
 
 export class SessionClient {
   readonly #nodes: readonly SessionEndpoint[]
@@ -62,7 +68,10 @@ export class SessionClient {
     let last: CallAnswer | Denied = notSent
     while (sentAt < endsAt) {
       const node = this.#node
-      const request = requestFor(Math.min(attemptMs, endsAt - sentAt))
+      let request = requestFor(Math.min(attemptMs, endsAt - sentAt))
+      const transferMs = node.isRemote ? transferMsOf(request) : 0
+      if (transferMs > 0)
+        request = { ...request, deadlineMs: Math.min(attemptMs + transferMs, endsAt - sentAt) }
       const answer = await node.ask(
         node.session,
         request,
@@ -95,6 +104,14 @@ export class SessionClient {
 }
 
 const notSent: CallAnswer = { type: 'noAnswer', sent: false, trouble: 'deadline exceeded' }
+
+/** [CN30] The size is rounded up to a power of two. */
+function transferMsOf(request: SessionRequest): number {
+  if (request.type !== 'transact') return 0
+  let bytes = largeCommitBytes
+  while (bytes < maxMeasuredBytes && isLongerThan(bytes, request.operations)) bytes *= 2
+  return bytes === largeCommitBytes ? 0 : Math.ceil(bytes / slowestBytesPerMs)
+}
 
 function responseOf(answer: Answer): CallAnswer | Denied {
   if (answer.outcome === 'answered') return answer.result as CallAnswer | Denied

@@ -28,6 +28,7 @@ import { applicationRequestSchema, readFrame, requestSchema, type SocketFailure 
 import { concluded, describe } from './socket-request.ts'
 
 export const clientPath = '/client'
+const acknowledgeMs = 100
 /** The bytes of a ping or pong besides its payload (RFC 6455 §5.2). */
 const controlBytes = 6
 /** A client that does not answer our closing must not keep the socket open. */
@@ -63,7 +64,7 @@ export class ClientSocket {
   readonly unread = new Flow()
   readonly arriving = new Flow()
   #framesRead = 0
-  #bytesReadAtLook = 0
+  #acknowledgedMs = Number.NEGATIVE_INFINITY
   /** How many of the connection's bytes belonged to whole frames. */
   #bytesRead = 0
   #waiting = 0
@@ -99,6 +100,7 @@ export class ClientSocket {
       this.#bytesRead += controlBytes + data.length
     }
     socket.on('ping', onControl).on('pong', onControl)
+    connection.on('data', () => this.#acknowledgeProgress())
     // After invalid input, `ws` has sent a close code. A client that does not answer it must not keep the socket
     // open.
     socket.on('error', () => this.#giveUp())
@@ -108,12 +110,17 @@ export class ClientSocket {
     })
   }
 
+  /** [CN30] The client's pings are queued behind an incomplete frame, and it would take silence for a failure. */
+  #acknowledgeProgress(): void {
+    if (this.#connection.bytesRead <= this.#bytesRead) return
+    const nowMs = performance.now()
+    if (nowMs - this.#acknowledgedMs < acknowledgeMs || this.#socket.bufferedAmount > 0) return
+    this.#acknowledgedMs = nowMs
+    this.#socket.pong()
+  }
+
   /** Called every second. */
   look(): void {
-    // The client's pings are queued behind the frame that is arriving, and it would take silence for a failure.
-    const { bytesRead } = this.#connection
-    if (bytesRead > Math.max(this.#bytesRead, this.#bytesReadAtLook)) this.#socket.pong()
-    this.#bytesReadAtLook = bytesRead
     this.unread.look(this.#socket.bufferedAmount, this.#frames.left)
     this.arriving.look(this.#connection.bytesRead - this.#bytesRead, this.#framesRead)
     this.#frames.sendLarge()
