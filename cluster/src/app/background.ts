@@ -53,6 +53,9 @@ export interface BackgroundPorts {
 }
 
 const offerAfterMs = 1_000
+const timersWithoutCode: readonly string[] = Object.values(timerNames).filter(
+  name => name !== timerNames.wake,
+)
 
 export class BackgroundWork {
   readonly #ports: BackgroundPorts
@@ -143,11 +146,13 @@ export class BackgroundWork {
     void detached(() => pollForWork(group, ports))
   }
 
-  /** [BW2, BW5] A saga stays due while it waits for capacity or for space, and is not loaded for each retry. */
+  /** [BW2, BW5] A large row stays due while it waits for a worker or for space, and is not loaded for each retry. */
   #skips(group: Group, row: string, due: readonly string[], overdueMs: number): boolean {
-    if (overdueMs <= offerAfterMs || due.length !== 1 || due[0] !== timerNames.wake) return false
     const { engine, budget, registry } = this.#ports
     const { type = '' } = actorIn(row) ?? {}
+    const needsCode = !due.some(name => timersWithoutCode.includes(name))
+    if (needsCode && !this.#runs(type) && group.offers.has(type, row)) return true
+    if (overdueMs <= offerAfterMs || due.length !== 1 || due[0] !== timerNames.wake) return false
     if (registry.sagas.has(type) && budget.storage.pauses('sagas')) return true
     if (!engine.hasWorker(row)) return false
     group.offers.offer(type, row)

@@ -78,7 +78,9 @@ test('[BW1] a poll of a client receives few large rows', async () => {
   offers.announce(['files'])
   for (const key of 'abcde') offers.offer('files', key)
   const poll = async () => (await offers.poll({ type: 'work', types: ['files'], limit: 32 })).items.length
-  expect([await poll(), await poll()]).toEqual([3, 2])
+  expect(await poll()).toBe(3)
+  expect([...'abcde'].filter(key => offers.has('files', key))).toEqual(['d', 'e'])
+  expect(await poll()).toBe(2)
 })
 
 test('[BW2] few large sagas run a step at once, block no others, and keep their payload', () => {

@@ -63,6 +63,11 @@ export class WorkOffers {
     return true
   }
 
+  /** Whether the row waits for a poll. */
+  has(type: string, row: string): boolean {
+    return this.#queues.get(type)?.rows.has(row) === true
+  }
+
   announce(types: readonly string[]): void {
     for (const type of types) this.#queueOf(type)
   }
