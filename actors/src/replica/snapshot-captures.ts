@@ -3,6 +3,7 @@ import { type Address, barrierBatch, type Outbox, writeState } from '@synod/runt
 import { captureRows } from '../replicated/captured-rows.ts'
 import type { ChunkAsked } from '../replicated/queries.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
+import { hasUnsavedIndexes } from '../replicated/store-export.ts'
 import { readMeta } from '../replicated/store-file.ts'
 import { beginCheckpoint } from './checkpoint.ts'
 import { resumeMs } from './config.ts'
@@ -55,7 +56,8 @@ export function openCapture(
   if (!freeCapacity(state)) return usable.findLast(({ source }) => source.kind === 'rows')
   if (kind === 'blocks') {
     const { file } = host.store
-    const isRecent = file !== undefined && state.flushed >= Math.max(slot, 1)
+    const isRecent =
+      file !== undefined && state.flushed >= Math.max(slot, 1) && !hasUnsavedIndexes(host.store)
     if (isRecent && state.checkpoint?.phase !== 'committing')
       return addCapture(state, readMeta(file) as Position, blockSource(file, chunkBytes), out)
     beginCheckpoint(state, machine, out)
