@@ -70,6 +70,8 @@ test.each([
     await until('all have ended', async () => (await cluster.nodes()).every(({ pid }) => pid === null))
     const paths = globSync(join(cluster.data, 'n*', 'state', `${group}.*.db`))
     for (const path of paths) writeFileSync(path, 'corrupt')
+    // A write-ahead log can hold every page of a small file, which a repair would recover (RP70).
+    for (const path of paths) rmSync(`${path}-wal`, { force: true })
     for (const node of nodes) await cluster.fault({ kind: 'restart', node })
     const reason = `no reachable member has the state of group ${group}`
     for (const [at, node] of nodes.entries()) {
