@@ -18,7 +18,6 @@ import type {
 import { measure } from '../marks.ts'
 import type { Heated, TransactionMessage } from '../messages.ts'
 import { itemizedLevel } from '../moved-rows.ts'
-import { outgoingStatus } from '../placement-index.ts'
 import { table } from '../rows.ts'
 import { answer } from './askers.ts'
 import { onAssign, onAssigned } from './assignment.ts'
@@ -27,7 +26,7 @@ import { entrantOf, go, onDecision, onFailed, onVote } from './coordinator.ts'
 import { onFinished, oweCommit } from './decisions.ts'
 import { heatOf } from './heat.ts'
 import { changed, serveQueue } from './lock-queue.ts'
-import { verifyForMove } from './move-check.ts'
+import { dropOutdatedCheck, verifiedOutgoingStatus, verifyForMove } from './move-check.ts'
 import { askForRows, moveOn, onMovedRows, onReleased, onTakeRows } from './moves.ts'
 import { refuseMessage, tellAll } from './not-leading.ts'
 import {
@@ -128,8 +127,7 @@ function onTimer(turn: Turn, name: string): void {
   if (name === 'tick') onTick(turn)
   else if (name === 'flush') onFlush(turn)
   else if (name === 'sweep') onSweep(turn)
-  else if (name === 'moveCheck' && turn.state.moveCheck && verifyForMove(turn, turn.state.moveCheck.since))
-    moveOn(turn)
+  else if (name === 'moveCheck' && turn.state.moveCheck && verifyForMove(turn)) moveOn(turn)
 }
 
 /** Some of these messages may come as requests from outside the actors; all others come from leaders only. */
@@ -156,7 +154,7 @@ function onMessage(turn: Turn, from: Address | Request, message: TransactionMess
         group: seat.group,
         leader: seat.node,
         marks,
-        ...(rulesFor(turn.out) >= itemizedLevel && { outgoing: outgoingStatus(turn.seat.store) }),
+        ...(rulesFor(turn.out) >= itemizedLevel && { outgoing: verifiedOutgoingStatus(turn) }),
       } satisfies Heated)
     }
     default:
@@ -236,6 +234,7 @@ function onApplied(turn: Turn, command: Command, applied: Applied<Result>) {
     case 'assign':
       // [TX39] What was changed here may be elsewhere now.
       turn.state.heat.periods = []
+      dropOutdatedCheck(turn)
       return onAssigned(turn)
     case 'release':
       return onReleased(turn, command, applied.result as MoveResult | null)

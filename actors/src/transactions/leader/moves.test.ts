@@ -3,10 +3,12 @@ import { address, nodeId, StateCorrupt } from '@synod/runtime/protocol'
 import { MemoryStateFiles } from '@synod/runtime/testing'
 import { expect, test, vi } from 'vitest'
 import { frontDoor } from '../../replicated/group.ts'
+import { openIndexes } from '../../replicated/index-backfill.ts'
 import { attachFile } from '../../replicated/store-file.ts'
 import { placement } from '../../sharding/shard-map.ts'
 import { client, leaderBench, prepareOf, submit } from '../leader-bench.fixture.ts'
 import { put, scan } from '../one-shard.fixture.ts'
+import { placementIndexes } from '../placement-index.ts'
 
 const other = frontDoor(nodeId('n2'), 'kv.1')
 const [goes, stays] = placement('a') < placement('b') ? ['a', 'b'] : ['b', 'a']
@@ -27,7 +29,7 @@ function moving(from: 'kv.0' | 'kv.1') {
   )
   const begin = () =>
     bench.applyForeign({ type: 'assign', assignment: { epoch: 2, shards: [own], groups, moving: shard } })
-  return { bench, begin }
+  return { bench, begin, shard, groups }
 }
 
 test.each(['kv.0', 'kv.1'] as const)(
@@ -177,3 +179,32 @@ test.each([false, true])(
     expect(bench.takeType('movedRows')).toHaveLength(isStale ? 0 : 1)
   },
 )
+
+test('[RP33] [MV4] the file is verified before the first piece of a move, and not for the others', () => {
+  const { bench, shard, groups } = moving('kv.0')
+  const files = new MemoryStateFiles()
+  attachFile(bench.data, files.create('1'), files.budget)
+  const snapshot = files.pin('1')
+  vi.spyOn(snapshot, 'verify').mockReturnValueOnce(false)
+  const checks = vi.spyOn(files, 'pin').mockReturnValueOnce(snapshot)
+  const assign = (epoch: number, move: object) =>
+    bench.applyForeign({ type: 'assign', assignment: { epoch, shards: [own], groups, ...move } })
+  const isReady = () => {
+    bench.message(other, { type: 'heat' })
+    return bench.takeType('heated')[0].message.outgoing.rows !== undefined
+  }
+  assign(2, { outgoing: map })
+  const indexes = placementIndexes(map)
+  openIndexes(bench.data, { indexes: () => indexes })
+  expect([isReady(), isReady()]).toEqual([false, true])
+  for (const since of [3, 4]) {
+    assign(since, { outgoing: map, moving: { ...shard, source: { group: 'kv.0', since } } })
+    bench.message(other, { type: 'takeRows', since, after: null, last: null })
+    expect(bench.applyAll()).toContain('release')
+  }
+  expect(checks).toHaveBeenCalledTimes(1)
+  assign(5, {})
+  assign(6, { outgoing: map })
+  expect(isReady()).toBe(true)
+  expect(checks).toHaveBeenCalledTimes(2)
+})

@@ -36,7 +36,7 @@ export function onTakeRows(turn: Turn, from: Address, message: TakeRows): void {
   const { since, after, last, items } = message
   const { epoch = 0, moving } = assignmentOf(seat.store) ?? {}
   state.taker = undefined
-  if (moving?.source.since === since && !isInUse(seat.store, moving) && verifyForMove(turn, since)) {
+  if (moving?.source.since === since && !isInUse(seat.store, moving) && verifyForMove(turn)) {
     out.propose({ type: 'release', since, after, last, ...(items && { items }), to: from })
   } else if (moving?.source.since === since || epoch < since) {
     state.taker = { from, message }
@@ -48,7 +48,7 @@ export function onReleased(turn: Turn, { since, last, to }: ReleaseRows, result:
   const { state, seat, out } = turn
   const moving = assignmentOf(seat.store)?.moving
   if (result === null || moving?.source.since !== since) return
-  if (!verifyForMove(turn, since)) return
+  if (!verifyForMove(turn)) return
   const isItemized = rulesFor(out) >= itemizedLevel
   const portion = {
     ...rowsAfter(seat.store, moving, last, state.portion, isItemized),

@@ -160,7 +160,7 @@ export interface LeaderState {
   rowsAskedAt: number
   /** Who waits for rows of a shard that leaves, until nobody uses them. */
   taker: { readonly from: Address; readonly message: TakeRows } | undefined
-  moveCheck?: FileCheck & { readonly since: number }
+  moveCheck?: (FileCheck & { readonly move: string | number | undefined }) | undefined
   /** Shard → how many changes were asked for, since this leader began. For readers only. */
   readonly changes: Map<string, number>
   readonly heat: Heat
