@@ -16,7 +16,7 @@ const oldest: Level = { level: 1, file: 7, release: '0.1.0' }
 const second: Level = { level: 2, file: 8, release: '0.2.0' }
 /** An idempotency record can outlive its result. Saga journals have a new format. */
 const third: Level = { level: 3, file: 9, release: '0.3.0' }
-/** Validated reads and resumable erasure. The tables of `node.db` are unchanged. */
+/** Validated reads, resumable erasure, block snapshots, checksum tables and scaled log retention. */
 const newest: Level = { level: 4, file: 10, release: '0.4.0' }
 
 export const levels: readonly Level[] = [oldest, second, third, newest]
