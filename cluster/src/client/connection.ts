@@ -31,6 +31,8 @@ const backoffMs = { first: 20, most: 1_000 } as const
 const silenceMs = { ping: 1_000, most: 5_000 } as const
 /** The slowest line that is allowed for. */
 const slowestBytesPerMs = 32
+/** [CN31] A download is in progress for so long after a read of this size. Pongs are smaller. */
+const download = { minBytes: 1_024, pauseMs: 1_000 } as const
 /** How much earlier than its caller the node gives up. */
 export function graceMsOf(timeoutMs: number): number {
   return Math.min(timeoutMs * 0.1, 500)
@@ -47,7 +49,7 @@ export class Connection {
   readonly #ca: string[] | undefined
   /** Called when the connection opens, and when it is lost. */
   readonly #changed: (connection: Connection) => void
-  readonly #pending = new Pending(number => this.#giveUp(number))
+  readonly #pending = new Pending(number => this.#onOverdue(number))
   /** Requests to send, in order. A node takes a limited number at a time, and the others wait here. */
   #outgoing: number[] = []
   #flushing = false
@@ -68,8 +70,9 @@ export class Connection {
    * Counts received bytes: a large answer is a message only when it is complete, which takes longer on a slow line
    * than a silence may last.
    */
-  #line: Pick<Socket, 'bytesRead'> | undefined
+  #line: Socket | undefined
   #bytesHeard = 0
+  #downloadedAt = Number.NEGATIVE_INFINITY
 
   constructor(
     url: string,
@@ -123,16 +126,16 @@ export class Connection {
 
   /**
    * Calls `done` once, and not before this function returns: with the node's answer, or with `NoAnswer` at `due`
-   * (`performance.now()`).
+   * (`performance.now()`). During a download, it waits until `latestDue` at most.
    */
-  call(request: Request, due: number, done: Done): void {
+  call(request: Request, due: number, done: Done, latestDue: number = due): void {
     if (this.#closed) {
       queueMicrotask(() => done({ type: 'noAnswer', sent: false, trouble: closed } satisfies NoAnswer, false))
       return
     }
     // A little earlier, so that the node's own answer can still say how the call ended.
     const nodeDue = due - graceMsOf(due - performance.now())
-    this.#post(this.#pending.add(request, done, due, nodeDue))
+    this.#post(this.#pending.add(request, done, due, nodeDue, 0, latestDue))
   }
 
   /** Moves the unanswered requests to another connection, except those that only this node can answer. */
@@ -155,6 +158,14 @@ export class Connection {
     this.#pending.stop()
     this.#inFlight.stop()
     this.#socket?.close()
+  }
+
+  /** [CN31] The node responds before `due`, so its response may be part of the download. */
+  #onOverdue(number: number): void {
+    const waiting = this.#pending.get(number) as Waiting
+    const due = Math.min(waiting.latestDue, this.#downloadedAt + download.pauseMs)
+    if (waiting.sends > 0 && due > performance.now()) waiting.due = due
+    else this.#giveUp(number)
   }
 
   #giveUp(number: number): void {
@@ -184,6 +195,9 @@ export class Connection {
       this.#bytesHeard = 0
     })
     socket.on('open', () => {
+      this.#line?.on('data', ({ length }: Buffer) => {
+        if (length >= download.minBytes) this.#downloadedAt = performance.now()
+      })
       this.#backoff = backoffMs.first
       this.#trouble = undefined
       this.#heardAt = performance.now()

@@ -11,7 +11,9 @@ export type Done = (answer: unknown, resent: boolean) => void
 
 export interface Waiting extends Numbered {
   readonly done: Done
-  readonly due: number
+  due: number
+  /** [CN31] `due` may be postponed until then. */
+  readonly latestDue: number
   /** How often the request was sent, the socket it was last sent over, and its place there (`InFlight`). */
   sends: number
   over: WebSocket | undefined
@@ -29,7 +31,7 @@ export class Pending {
   #timer: NodeJS.Timeout | undefined
   #firesAt = Number.POSITIVE_INFINITY
 
-  /** `overdue` is called for each call whose deadline has passed, and must take it. */
+  /** `overdue` is called for each call whose deadline has passed, and must take it or postpone its `due`. */
   constructor(overdue: (number: number) => void, first = 0) {
     this.#next = first
     this.#overdue = overdue
@@ -39,10 +41,20 @@ export class Pending {
     return this.#waiting.size
   }
 
-  add(request: Request, done: Done, due: number, nodeDue: number, sends = 0): number {
+  add(request: Request, done: Done, due: number, nodeDue: number, sends = 0, latestDue = due): number {
     const number = this.#next
     this.#next = (number + 1) % numbersEnd
-    this.#waiting.set(number, { number, request, nodeDue, done, due, sends, over: undefined, place: 0 })
+    this.#waiting.set(number, {
+      number,
+      request,
+      nodeDue,
+      done,
+      due,
+      latestDue,
+      sends,
+      over: undefined,
+      place: 0,
+    })
     this.#fireAt(due)
     return number
   }
@@ -79,9 +91,9 @@ export class Pending {
     const now = performance.now()
     this.#firesAt = Number.POSITIVE_INFINITY
     let earliest = Number.POSITIVE_INFINITY
-    for (const [number, { due }] of this.#waiting) {
-      if (due <= now) this.#overdue(number)
-      else earliest = Math.min(earliest, due)
+    for (const [number, waiting] of this.#waiting) {
+      if (waiting.due <= now) this.#overdue(number)
+      if (waiting.due > now) earliest = Math.min(earliest, waiting.due)
     }
     this.#fireAt(earliest)
   }

@@ -14,8 +14,13 @@ export interface Link {
   readonly isClosed: boolean
   /** [CN30] Grows while a large frame is in transit in either direction. */
   readonly receivedBytes?: number
-  /** Never rejects. */
-  request(request: ClientRequest, timeoutMs: number, span?: CallSpan): Promise<MemberResponse>
+  /** Never rejects. [CN31] While responses are arriving, the timeout extends up to `maxWaitMs`. */
+  request(
+    request: ClientRequest,
+    timeoutMs: number,
+    span?: CallSpan,
+    maxWaitMs?: number,
+  ): Promise<MemberResponse>
   close(): void
 }
 

@@ -11,7 +11,7 @@ import type { ApplicationPorts } from '../application.ts'
 import type { Outside } from '../environment.ts'
 import { Replica } from '../groups/replicas.ts'
 import type { Asked } from '../remote/server.ts'
-import type { SessionEndpoint } from '../transactions/session-client.ts'
+import type { AttemptOptions, SessionEndpoint } from '../transactions/session-client.ts'
 import { AccessDenied } from './errors.ts'
 import type { MemberPool } from './member-pool.ts'
 import type { MemberInfo, MemberResponse } from './protocol.ts'
@@ -66,24 +66,29 @@ class RemoteNode implements SessionEndpoint {
     timeoutMs: number,
     _open?: unknown,
     span?: CallSpan,
-    isRetry = false,
+    options: AttemptOptions = {},
   ): Promise<Answer> {
     if (to === this.session)
-      return { outcome: 'answered', result: await this.#execute(message as SessionRequest, span, isRetry) }
-    const response = await this.#forward(nodeOf(to), message as Asked, timeoutMs)
+      return { outcome: 'answered', result: await this.#execute(message as SessionRequest, span, options) }
+    const response = await this.#forward(nodeOf(to), message as Asked, timeoutMs, options)
     return response?.type === 'forwarded'
       ? { outcome: 'answered', result: response.portion }
       : { outcome: 'timeout' }
   }
 
   /** Undefined if the query was not sent. */
-  async #forward(to: NodeId, message: Asked, timeoutMs: number): Promise<MemberResponse | undefined> {
+  async #forward(
+    to: NodeId,
+    message: Asked,
+    timeoutMs: number,
+    { maxWaitMs }: AttemptOptions,
+  ): Promise<MemberResponse | undefined> {
     const kind = 'question' in message ? message.question.type : undefined
     // Only the leader has work.
     if ('group' in message && kind !== 'work' && this.#pool.shouldSkip(to, message.group)) return undefined
     const member = this.#pool.forNode(to)
     if (member === undefined) return undefined
-    const pending = member.link.request({ type: 'app.forward', to, message }, timeoutMs)
+    const pending = member.link.request({ type: 'app.forward', to, message }, timeoutMs, undefined, maxWaitMs)
     // Calls wait for the time. Other queries may be long polls.
     const response = await (kind === 'time' ? member.stalls.race(pending) : pending)
     if (kind === 'choice' || kind === 'page' || kind === 'snapshot') throwRejection(response)
@@ -94,14 +99,14 @@ class RemoteNode implements SessionEndpoint {
   async #execute(
     request: SessionRequest,
     span: CallSpan | undefined,
-    isRetry: boolean,
+    { isRetry, maxWaitMs }: AttemptOptions,
   ): Promise<CallAnswer | Denied> {
     const pool = this.#pool
     if (pool.access.aborted) return { type: 'denied', detail: pool.access.reason.message }
     const member = pool.forRow(firstRow(request))
     if (member === undefined) return { type: 'noAnswer', sent: false, trouble: pool.problems }
     if (!member.info.canWrite && isWrite(request)) return { type: 'denied', detail: readOnly }
-    const pending = member.link.request(request, request.deadlineMs, span)
+    const pending = member.link.request(request, request.deadlineMs, span, maxWaitMs)
     // On a slow network, a large request makes every member look stalled.
     const response = (await (isRetry ? pending : member.stalls.race(pending))) as CallAnswer | Denied
     pool.report(member, retryDecision(response, false) === 'final')

@@ -1,6 +1,7 @@
 /** A link over the client socket of a member. */
 import { Connection } from '../../client/connection.ts'
 import { Refused } from '../../client/errors.ts'
+import type { Done } from '../../client/pending.ts'
 import { type Request, requestOf, toBeFilledIn } from '../../client/request.ts'
 import { type CallSpan, callerTrace } from '../../client/tracing.ts'
 import { messageOf } from '../sagas/errors.ts'
@@ -32,16 +33,23 @@ export class SocketLink implements Link {
     return this.#connection.receivedBytes
   }
 
-  request(request: ClientRequest, timeoutMs: number, span?: CallSpan): Promise<MemberResponse> {
+  request(
+    request: ClientRequest,
+    timeoutMs: number,
+    span?: CallSpan,
+    maxWaitMs = 0,
+  ): Promise<MemberResponse> {
     return new Promise(resolve => {
       const encoded = encode(request, span)
       if ('type' in encoded) return resolve(encoded)
-      this.#connection.call(encoded, performance.now() + timeoutMs, answer => {
+      const done: Done = answer => {
         const response = answer as MemberResponse
         if (response.type !== 'noAnswer') return resolve(response)
         const detail = denials[this.#connection.rejectedWith ?? '']
         resolve(detail === undefined ? { ...response, trouble: this.#trouble } : { type: 'denied', detail })
-      })
+      }
+      const nowMs = performance.now()
+      this.#connection.call(encoded, nowMs + timeoutMs, done, nowMs + maxWaitMs)
     })
   }
 

@@ -6,10 +6,11 @@ import type { Caller, SessionNode } from '../environment.ts'
 import type { Group } from '../groups/groups.ts'
 import { ScanLog } from '../queries/scan-reports.ts'
 import { CallQueue } from '../transactions/call-queue.ts'
+import type { SessionEndpoint } from '../transactions/session-client.ts'
 import { answer } from './handlers.ts'
 import { type Answers, mostWaitMs, type NotReady } from './protocol.ts'
 import type { ResponderPorts } from './responder.ts'
-import { type AnyQuestion, type Asked, deskOf, type Portion } from './server.ts'
+import { type AnyQuestion, type Asked, deskOf, maxPortionMs, type Portion } from './server.ts'
 
 /** `askedAt`: by the clock of this process. */
 export type Told<Asks extends AnyQuestion> = (Answers & { readonly work: WorkAnswer })[Asks['type']] & {
@@ -91,7 +92,7 @@ export class RemoteClient {
       if (askedAt > dueAt) break
       const got = await (member === group.replica.node && sent.type !== 'work'
         ? answer(group, sent, this.#ports)
-        : this.#askOther(member, group, sent))
+        : this.#askOther(member, group, sent, dueAt))
       if (got === undefined) continue
       if ('notReady' in got) {
         notReady = `${member}: ${(got as NotReady).notReady}`
@@ -118,23 +119,32 @@ export class RemoteClient {
     return [...(group.isHere ? [node] : []), ...others.slice(first), ...others.slice(0, first)]
   }
 
-  async #askOther(member: NodeId, group: Group, question: AnyQuestion): Promise<object | undefined> {
+  async #askOther(
+    member: NodeId,
+    group: Group,
+    question: AnyQuestion,
+    dueAt: number,
+  ): Promise<object | undefined> {
     const timeoutMs = travelMs + (question.type === 'time' ? 0 : mostWaitMs)
-    const send = () => this.#send(member, { type: 'app.question', group: group.name, question }, timeoutMs)
+    // Calls wait for the time, and do not pass their deadline.
+    const waitUntil = question.type === 'time' ? Number.NEGATIVE_INFINITY : dueAt
+    const send = () =>
+      this.#send(member, { type: 'app.question', group: group.name, question }, timeoutMs, waitUntil)
     const waits = question.type === 'changes' && question.waitMs > 0
     const first = await (waits ? this.#line.run({ dueAt: Number.POSITIVE_INFINITY }, send) : send())
     const portions = []
     for (let portion = first; portion !== undefined; ) {
       portions.push(portion.items)
       if (portion.rest === undefined) return { ...first?.answer, items: portions.flat() }
-      portion = await this.#send(member, { type: 'app.more', ...portion.rest }, timeoutMs)
+      portion = await this.#send(member, { type: 'app.more', ...portion.rest }, timeoutMs, waitUntil)
     }
     return undefined
   }
 
-  async #send(member: NodeId, asked: Asked, timeoutMs: number): Promise<Portion | undefined> {
-    const door = this.#doors[this.#door % this.#doors.length] as SessionNode
-    const reply = await door.ask(deskOf(member), asked, timeoutMs)
+  async #send(member: NodeId, asked: Asked, timeoutMs: number, dueAt: number): Promise<Portion | undefined> {
+    const door = this.#doors[this.#door % this.#doors.length] as SessionEndpoint
+    const maxWaitMs = Math.min(maxPortionMs, dueAt - this.#ports.outside.nowMs())
+    const reply = await door.ask(deskOf(member), asked, timeoutMs, undefined, undefined, { maxWaitMs })
     return (reply.outcome === 'answered' && (reply.result as Portion | null)) || undefined
   }
 }

@@ -49,8 +49,10 @@ interface Desk {
 }
 
 const portionBytes = 1 << 20
+/** [CN31] Enough for a portion at 1 Mbit/s. */
+export const maxPortionMs = 15_000
 /** How many long answers wait, and how long for the next request. They share their rows with the replica. */
-const longLimits = { answers: 100, waitMs: 5_000 } as const
+const longLimits = { answers: 100, waitMs: maxPortionMs } as const
 
 const desk: ActorType<Desk, Asked | Answered, OnQuestion> = {
   type: 'questions',

@@ -7,11 +7,17 @@ import { type Denied, retryDecision, unknownOutcome } from '../../client/retry-d
 import { AccessDenied } from '../connect/errors.ts'
 import type { Caller, Outside, SessionNode } from '../environment.ts'
 
+export interface AttemptOptions {
+  /** [CN13] An earlier attempt of this request has failed. */
+  readonly isRetry?: boolean
+  /** [CN31] How long a client may wait for a response that is still arriving. */
+  readonly maxWaitMs?: number
+}
+
 export interface SessionEndpoint extends SessionNode {
   /** Set if another attempt may reach another member. The timeout doubles when an attempt has used it. */
   readonly firstAttemptMs?: number
-  /** [CN13] `isRetry`: an earlier attempt of this request has failed. */
-  ask(...request: [...Parameters<SessionNode['ask']>, isRetry?: boolean]): Promise<Answer>
+  ask(...request: [...Parameters<SessionNode['ask']>, options?: AttemptOptions]): Promise<Answer>
   /** Its connections limit the bytes of a commit, to less than a log entry holds. */
   readonly isRemote?: boolean
   /** No further attempt can succeed. */
@@ -72,14 +78,10 @@ export class SessionClient {
       const transferMs = node.isRemote ? transferMsOf(request) : 0
       if (transferMs > 0)
         request = { ...request, deadlineMs: Math.min(attemptMs + transferMs, endsAt - sentAt) }
-      const answer = await node.ask(
-        node.session,
-        request,
-        dueAt - sentAt + graceMs,
-        open,
-        spans?.[0],
-        last !== notSent,
-      )
+      const answer = await node.ask(node.session, request, dueAt - sentAt + graceMs, open, spans?.[0], {
+        isRetry: last !== notSent,
+        maxWaitMs: endsAt - sentAt,
+      })
       last = responseOf(answer)
       const decision = retryDecision(last, isInDoubt)
       if (decision === 'final') break
