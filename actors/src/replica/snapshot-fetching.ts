@@ -135,6 +135,8 @@ function request(state: ReplicaState, incoming: Incoming, kind: 'acknowledge' | 
     ...(kind === 'resend' && { resend: true }),
   }
   incoming.asked.add(node)
+  // [RP36] The member may have lost its state since its last offer.
+  incoming.offers.delete(node)
   incoming.requestedMs = state.clock.now.monotonicMs
   toOtherReplica(state, node, message, out)
   out.setTimer('snapshot', timeoutMs(state, incoming))

@@ -33,10 +33,10 @@ export function shouldDropOldState(
   offers: ReadonlyMap<NodeId, number>,
   estimatedBytes: number,
 ): boolean {
-  const { host, place, upstream, rebuild } = state
+  const { host, place, upstream, rebuild, away } = state
   const voters = upstream?.voters.length ?? place.members.length
   const minSlot = rebuild?.slot ?? host.applied + 1
-  const copies = sourcesOf(state).filter(node => (offers.get(node) ?? 0) >= minSlot).length
+  const copies = sourcesOf(state).filter(node => !away.has(node) && (offers.get(node) ?? 0) >= minSlot).length
   if (copies < majority(voters)) return false
   if (rebuild !== undefined) return rebuild.retained.length > 0
   const ownBytes = host.store.file?.sizeBytes
