@@ -1,6 +1,6 @@
 import type { Operation } from '@synod/actors'
 import { expect, test } from 'vitest'
-import { isDeletion } from './growth.ts'
+import { DeletionAllowance, isDeletion, leaves } from './growth.ts'
 
 const at = { keyspace: 'actors', key: 'a' }
 const deletion: Operation = { op: 'delete', ...at }
@@ -17,4 +17,18 @@ test.each<[string, boolean, Operation[]]>([
   ['a deletion with an append', false, [deletion, { op: 'append', ...at, value: 1 }]],
 ])('[FU2] %s is accepted on a full disk: %s', (_name, expected, operations) => {
   expect(isDeletion({ type: 'transact', operations, deadlineMs: 1 })).toBe(expected)
+})
+
+test('[FU33] a limited number of deletions with an idempotency key is accepted during each disk shortage', () => {
+  const allowance = new DeletionAllowance(2)
+  const admits = (operation: Operation): boolean =>
+    allowance.admits({ type: 'transact', operations: [operation], deadlineMs: 1, retainMs: 1 })
+  for (const _ of [1, 2]) {
+    allowance.observe(leaves.answer)
+    expect(admits(deletion)).toBe(false)
+    allowance.observe(leaves.change)
+    expect([row, marker, deletion, deletion].map(admits)).toEqual([false, false, true, true])
+    allowance.observe(leaves.change)
+    expect(admits(deletion)).toBe(false)
+  }
 })

@@ -90,3 +90,28 @@ export function isDeletion(request: ClientRequest): boolean {
   // Clearing a collection also rewrites the row of its actor.
   return puts.length <= 2 * markers + Math.min(tombstones, deletions)
 }
+
+/** [FU33] Admits deletions with an idempotency key below the disk reserve. Each stores a result, so their number is limited. */
+export class DeletionAllowance {
+  readonly #maxOperations: number
+  /** Undefined above the reserve. */
+  #remaining: number | undefined
+
+  constructor(maxOperations = 20_000) {
+    this.#maxOperations = maxOperations
+  }
+
+  /** `refuses`: the lowest value of `leaves` that is rejected. */
+  observe(refuses: number): void {
+    this.#remaining = refuses === leaves.change ? (this.#remaining ?? this.#maxOperations) : undefined
+  }
+
+  admits(request: ClientRequest): boolean {
+    if (request.type !== 'transact' || this.#remaining === undefined) return false
+    const { operations } = request
+    if (operations.length > this.#remaining || !operations.some(({ op }) => op === 'delete')) return false
+    if (operations.some(({ op }) => op !== 'delete' && op !== 'check')) return false
+    this.#remaining -= operations.length
+    return true
+  }
+}

@@ -11,7 +11,7 @@ import type { Metric } from '../metrics/metric.ts'
 import { ActivityLog } from './activity-log.ts'
 import { type DescribedActivity, listedActivities } from './activity-text.ts'
 import { DiskGauge, noData } from './disk-gauge.ts'
-import { type ClientRequest, isDeletion, leaves, leftBy, rowsOfBatch } from './growth.ts'
+import { type ClientRequest, DeletionAllowance, isDeletion, leaves, leftBy, rowsOfBatch } from './growth.ts'
 import { HeapGauge } from './heap-gauge.ts'
 import {
   capacityOf,
@@ -80,6 +80,7 @@ export class FullnessWatch {
   readonly #heap = new HeapGauge(() => totalOf(this.#figures(), 'cacheBytes', 'dirtyBytes'))
   readonly #disk: DiskGauge
   readonly #heard = new Map<NodeId, Fullness>()
+  readonly #keyedDeletions = new DeletionAllowance()
   #running: Running | undefined
   #own: Fullness
   #refuses: number = refusesNone
@@ -126,7 +127,8 @@ export class FullnessWatch {
   /** The reason why a request that would leave too much behind is refused, or undefined. */
   readonly noRoomFor = (request: ClientRequest): string | undefined => {
     if (this.#refuses === refusesNone && request.type !== 'batchInit') return undefined
-    const isRefused = leftBy(request) >= this.#refuses && !isDeletion(request)
+    const isRefused =
+      leftBy(request) >= this.#refuses && !isDeletion(request) && !this.#keyedDeletions.admits(request)
     const why = isRefused ? this.#refusal : noRoomForBatch(rowsOfBatch(request), this.#own)
     if (why !== undefined) this.#refused += 1
     return why
@@ -248,6 +250,7 @@ export class FullnessWatch {
       this.#watched.groups().map(({ members }) => members),
       this.#heard,
     )
+    this.#keyedDeletions.observe(this.#refuses)
     this.#refusal = this.#refuses === refusesNone ? undefined : refusal(this.#heard)
     if (was === this.#refuses) return
     const { log, events, node } = this.#watched
