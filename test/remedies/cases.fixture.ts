@@ -128,6 +128,11 @@ const atStart: readonly Case[] = [
     remedies: [salvage, 'put node.db back'],
   },
   {
+    says: ['was deleted or truncated, and'],
+    provoke: startAfter(site => [site.store, `${site.data}/state`].map(path => move(site, path))),
+    remedies: ['put node.db back', 'restore a backup'],
+  },
+  {
     says: [' is older than '],
     provoke: startAfter(async site => {
       const older = readFileSync(site.store)

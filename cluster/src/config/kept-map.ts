@@ -42,7 +42,16 @@ export function keepMap(data: string, map: ShardMap): ShardMap & Learned {
 /** Undefined if the folder is new. */
 export function keptMap(data: string): (ShardMap & Learned) | undefined {
   const path = join(data, 'map.json')
-  return existsSync(path) ? JSON.parse(withSpareDescriptors(() => readFileSync(path, 'utf8'))) : undefined
+  if (!existsSync(path)) return undefined
+  const text = withSpareDescriptors(() => readFileSync(path, 'utf8'))
+  try {
+    return JSON.parse(text)
+  } catch (error) {
+    throw new Failure(
+      `${path} is not valid JSON (${(error as Error).message}); if other nodes have the data, move the data folder aside and start again. ` +
+        'Otherwise, move only this file away, and start with the configuration that created the data',
+    )
+  }
 }
 
 export function forgetMap(data: string): void {

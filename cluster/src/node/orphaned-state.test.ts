@@ -33,6 +33,20 @@ test('[LV12] a single node without node.db starts only from a backup', () => {
   expect(readdirSync(config.data)).toEqual(['state.orphaned-1'])
 })
 
+test('[LV12] a single node that loses node.db before its first checkpoint does not start empty', () => {
+  const config = withoutStore('n1')
+  rmSync(join(config.data, 'state'), { recursive: true })
+  writeFileSync(join(config.data, 'node.db-wal'), 'acknowledged writes')
+  const check = () => checkOrphanedState(config, false, vi.fn())
+  expect(check).toThrow(/deleted or truncated/)
+  writeFileSync(join(config.data, 'node.db'), '')
+  expect(check).toThrow(/deleted or truncated/)
+  rmSync(join(config.data, 'node.db-wal'))
+  writeFileSync(join(config.data, 'node.commit'), 'of a store that was never used')
+  writeFileSync(join(config.data, 'map.json'), '{"mayBeEmpty":true}')
+  expect(check).not.toThrow()
+})
+
 test('[LV12] a node with peers warns, and waits for one that has data', () => {
   const config = withoutStore('n1', 'n2', 'n3')
   const log = vi.fn()
@@ -81,4 +95,12 @@ test.each([
   expect(() => start('n1', 'n2')).toThrow('the limit of 10 state.orphaned-* folders is reached')
   for (const folder of earlier) rmdirSync(folder)
   for (const _ of [1, 2]) expect(start('n1', 'n2')).toEqual(['state.orphaned-1/kv.0.2.db'])
+})
+
+test('the error for a corrupt map.json names the file and a remedy', () => {
+  const config = withoutStore('n1')
+  writeFileSync(join(config.data, 'map.json'), '{"gro')
+  expect(() => checkOrphanedState(config, false, vi.fn())).toThrow(
+    /map\.json is not valid JSON.*move only this file away/,
+  )
 })

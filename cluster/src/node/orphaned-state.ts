@@ -1,4 +1,5 @@
 /** [LV12, LV13] Protects the state files of a node whose `node.db` is missing, or older than they are. */
+import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileKeptAtStart, replicaType } from '@synod/actors'
 import {
@@ -37,12 +38,28 @@ export function checkOrphanedState(config: Node, hasBackup: boolean, log: Log): 
     } catch (error) {
       throw error instanceof StorageError ? new Failure(error.message) : error
     }
+  } else if (hasLostStore(data) && !hasBackup && !hasPeers(config)) {
+    throw new Failure(
+      `${join(data, 'node.db')} was deleted or truncated, and this node has no peers; ` +
+        'nothing was changed: put node.db back, or restore a backup into a new data folder. To start empty, delete the whole data folder',
+    )
   }
   for (const folder of orphanedStates(data)) log('warn', setAsideWarning, { folder })
 }
 
 const setAsideWarning =
   'state files were set aside because node.db was missing or outdated; delete them once this node has recovered'
+
+/** For a node without state files. A short-lived process may never write any. */
+function hasLostStore(data: string): boolean {
+  const sizeOf = (name: string): number => {
+    const path = join(data, name)
+    return existsSync(path) ? statSync(path).size : 0
+  }
+  if (sizeOf('node.db') > 0) return false
+  const map = keptMap(data)
+  return sizeOf('node.db-wal') > 0 || (sizeOf('node.commit') > 0 && map !== undefined && !map.mayBeEmpty)
+}
 
 function hasPeers({ data, node, members, later = [] }: Node): boolean {
   const known = [
