@@ -104,7 +104,7 @@ export async function startActors(
     held: map.held ?? 0,
     written: map.written ?? oldestLevel,
     identity: map.id === undefined ? undefined : { id: map.id, ...(map.isNamed && { isNamed: true }) },
-    map: () => present.now.epoch,
+    map: () => present.storedEpoch,
     keep: facts => learn(folder, facts),
     finalizesUpgrade: finalizeUpgrade === true,
     remind: () => log('warn', finalizeReminder, {}),

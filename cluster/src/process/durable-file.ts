@@ -6,6 +6,7 @@ import { linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { withBallast } from '@synod/runtime/ballast'
 import { withSpareDescriptors } from '@synod/runtime/descriptors'
+import { isOutOfSpace } from '@synod/runtime/disk-space'
 import { syncFolder } from '@synod/runtime/sync-folders'
 
 /** Writes a file that only this user can read. It is durable when this returns. */
@@ -28,9 +29,14 @@ export function createDurably(path: string, text: string): void {
 /** Writes the content first: if the name became durable before the content, it could lead to an empty file. */
 function draft(path: string, text: string): string {
   const written = `${path}.${process.pid}`
-  withBallast(dirname(path), () =>
-    withSpareDescriptors(() => writeFileSync(written, text, { mode: 0o600, flush: true })),
-  )
+  try {
+    withBallast(dirname(path), () =>
+      withSpareDescriptors(() => writeFileSync(written, text, { mode: 0o600, flush: true })),
+    )
+  } catch (error) {
+    if (isOutOfSpace(error)) rmSync(written, { force: true })
+    throw error
+  }
   return written
 }
 

@@ -13,6 +13,7 @@ class Nodes {
   members = ids
   areConfirmed = true
   reminders = 0
+  isDiskFull = false
   finalizesUpgrade = false
   readonly running = ids.map(() => this.#run())
   readonly levels: ClusterLevel[]
@@ -65,6 +66,7 @@ class Nodes {
       nowMs: () => this.nowMs,
     }
     const keep: LevelPorts['keep'] = facts => {
+      if (this.isDiskFull) throw Object.assign(new Error('no space'), { code: 'ENOSPC' })
       if ('held' in facts) this.kept.push(facts.held)
       else if ('written' in facts) this.keptWritten.set(at, facts.written)
       else if ('isBootstrapping' in facts) this.bootstrapping.set(at, facts.isBootstrapping)
@@ -430,4 +432,17 @@ test.each([2, 3])('[GW39] an emptied node learns from a peer that the level is %
 
 test('[GW39] a new cluster has the newest level from its first request', () => {
   expect(new Nodes(true).levels[0]?.hasReached(newestLevel)).toBe(true)
+})
+
+test('[FU32] on a full disk, a node uses a new level only after it could store it', () => {
+  const nodes = new Nodes(false)
+  nodes.finalizesUpgrade = true
+  nodes.restart(0, false)
+  nodes.isDiskFull = true
+  nodes.seconds(3)
+  nodes.levels[0]?.met({ stored: newestLevel, written: newestLevel })
+  expect(nodes.running[0]?.writtenLevel).toBe(1)
+  nodes.isDiskFull = false
+  nodes.seconds(1)
+  expect([nodes.running[0]?.writtenLevel, nodes.keptWritten.get(0)]).toEqual([newestLevel, newestLevel])
 })

@@ -2,6 +2,7 @@
  * The level of a cluster (SPEC.md), as one of its nodes knows it. All nodes tell each other theirs once a second. It
  * only rises, so they need no agreement: each one takes over the highest that it hears.
  */
+import { isOutOfSpace } from '@synod/runtime/disk-space'
 import { type Level, levels, newestLevel, oldestLevel, type RunningNode } from '@synod/runtime/host'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { Learned } from '../../config/kept-map.ts'
@@ -216,15 +217,20 @@ export class ClusterLevel {
   met({ stored, written }: Pick<OwnLevel, 'stored' | 'written'>, clusterId?: string): void {
     const node = this.#node
     if (node === undefined) return
-    if (this.#resumesBootstrap && this.#isBootstrapping) this.#storeId(() => clusterId)
-    this.#follow(node, stored)
-    this.#write(node, Math.min(written, node.storedLevel()))
+    unlessDiskFull(() => {
+      if (this.#resumesBootstrap && this.#isBootstrapping) this.#storeId(() => clusterId)
+      this.#follow(node, stored)
+      this.#write(node, Math.min(written, node.storedLevel()))
+    })
   }
 
   /** Once a second. */
   look(): void {
     const node = this.#node
-    if (node === undefined) return
+    if (node !== undefined) unlessDiskFull(() => this.#look(node))
+  }
+
+  #look(node: Running): void {
     for (const one of this.#heard.keys()) if (!this.#others.includes(one)) this.#heard.delete(one)
     const all = [...this.#heard.values()].map(({ told }) => told)
     this.#hold(Math.max(0, ...all.map(({ held }) => held)))
@@ -330,8 +336,8 @@ export class ClusterLevel {
 
   #hold(level: number): void {
     if (level <= this.#held) return
-    this.#held = level
     this.#ports.keep({ held: level })
+    this.#held = level
   }
 
   /** [LV3] */
@@ -365,5 +371,14 @@ export class ClusterLevel {
     this.#store(node, level)
     if (isNewCluster) this.#write(node, level)
     if (isUpgrade) node.note('confirmed', { release: since })
+  }
+}
+
+/** [FU32] Each fact is stored before it is used, so the next `look` repeats the work. The node reports its full disk. */
+function unlessDiskFull(work: () => void): void {
+  try {
+    work()
+  } catch (error) {
+    if (!isOutOfSpace(error)) throw error
   }
 }

@@ -1,6 +1,6 @@
 import type { GroupConfig, ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { nextStep, whyNotLeave } from './next-step.ts'
 import { PresentMap } from './present-map.ts'
 
@@ -159,4 +159,20 @@ test('[ME8] a node that has left is met as such, and one that the map forgets is
   expect(present.now.epoch).toBe(2)
   expect(met.get('n3')).toBe(true)
   expect(present.nodes().map(({ id }) => id)).toEqual(['n1', 'n2'])
+})
+
+test('[FU32] on a full disk, a new map is used, and reported as stored only after a later attempt', () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const session = { map: { ...mapOf({ a: 'n1' }), epoch: 5 } }
+  const keep = vi.fn().mockImplementationOnce(() => {
+    throw Object.assign(new Error('no space'), { code: 'ENOSPC' })
+  })
+  const present = new PresentMap({ node: 'n1', members: [member('n1')] }, session.map, keep, vi.fn())
+  const kernel = { state: () => session }
+  present.begin({ kernel, meet: vi.fn(), whenReady: new Promise(() => undefined) } as never)
+  session.map = { ...session.map, epoch: 6 }
+  expect([present.now.epoch, present.storedEpoch]).toEqual([6, 5])
+  vi.advanceTimersByTime(1_000)
+  expect(present.storedEpoch).toBe(6)
 })

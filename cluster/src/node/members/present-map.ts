@@ -15,6 +15,7 @@ import {
   trackedVoters,
   trackingChanges,
 } from '@synod/actors'
+import { isOutOfSpace } from '@synod/runtime/disk-space'
 import type { RunningNode, WitnessLists } from '@synod/runtime/host'
 import { actorId, address, type NodeId, nodeId } from '@synod/runtime/protocol'
 import { clusterLine } from '../../config/command.ts'
@@ -50,6 +51,8 @@ export class PresentMap {
   #map: ShardMap
   /** Of the map on the disk. */
   #storedEpoch: number
+  /** Set while the disk is too full for the map. */
+  #retryAtMs: number | undefined
   /** Of the directory's first answer to this process. */
   #confirmedEpoch = Number.POSITIVE_INFINITY
   #hasLeft = false
@@ -115,11 +118,29 @@ export class PresentMap {
     // [ME12] Nothing is stored before the node has settled: its operator may still correct a wrong address.
     if (state === undefined) return this.#map
     this.#advance(sessionMap(state))
-    if (this.#map.epoch > this.#storedEpoch) {
+    if (this.#map.epoch > this.#storedEpoch) this.#store()
+    return this.#map
+  }
+
+  /** The epoch to report to peers. It stays behind while the disk is too full for the map. */
+  get storedEpoch(): number {
+    const { epoch } = this.now
+    return this.#retryAtMs === undefined ? epoch : this.#storedEpoch
+  }
+
+  /** [FU32] */
+  #store(): void {
+    if (performance.now() < (this.#retryAtMs ?? 0)) return
+    try {
       this.#keep(this.#map)
       this.#storedEpoch = this.#map.epoch
+      this.#retryAtMs = undefined
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error
+      if (this.#retryAtMs === undefined)
+        this.#log('warn', 'the disk is full: map.json is written once there is space', {})
+      this.#retryAtMs = performance.now() + againMs
     }
-    return this.#map
   }
 
   /** [ME16] The configuration counts only until the map lists this node. */
