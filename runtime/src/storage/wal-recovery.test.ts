@@ -188,3 +188,15 @@ it('[ST53] a commit to a truncated log fails, and does not corrupt the store', (
   store.close()
   expect(reopened(folder)).toEqual([0, true])
 })
+
+it('[ST52] the log of a crashed store is not applied to a backup that replaces it', async () => {
+  const { folder, store } = running()
+  store.files(actor).create('1')
+  const backup = join(newFolder(), 'backup.db')
+  await store.backup(backup)
+  commit(store, 2)
+  const wal = crash(folder, store)
+  cpSync(backup, store.file)
+  expect(reopened(folder)).toEqual([3, false])
+  expect(readFileSync(`${walOf(folder)}.orphaned`).equals(wal)).toBe(true)
+})

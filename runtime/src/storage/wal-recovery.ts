@@ -1,5 +1,5 @@
 /** [ST50 to ST53] Examines the write-ahead log of `node.db` before SQLite applies or discards it. */
-import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
+import { closeSync, existsSync, openSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import Database from 'better-sqlite3'
 import { commitMarkerPath, ownerOf, readCommitMarker, type StoredCommit } from './commit-marker.ts'
@@ -7,6 +7,7 @@ import { lockWait_ms } from './directory-lock.ts'
 import { isSqliteError } from './sqlite-error.ts'
 import type { Identity } from './storage.ts'
 import { syncFolder } from './sync-folders.ts'
+import { readHeader } from './wal-format.ts'
 import { repairWal } from './wal-repair.ts'
 
 export interface WalRecovery {
@@ -46,6 +47,11 @@ export function recoverWal(file: string): WalRecovery {
     for (const path of [commitMarkerPath(dirname(file)), saved]) rmSync(path, { force: true })
     return inspectWal(file)
   }
+  if (sizeOf(wal) > 0 && isUnopenedBackup(file)) {
+    renameSync(wal, `${wal}.orphaned`)
+    syncFolder(dirname(file))
+    return { ...inspectWal(file), repairs: [`moved ${wal} to ${wal}.orphaned, because ${file} is a backup`] }
+  }
   const { hasLoss } = inspectWal(file)
   const marker = readCommitMarker(dirname(file))
   const { header, repairs = [] } = sizeOf(wal) > 0 ? repairWal(wal, marker?.walHeader) : {}
@@ -55,6 +61,16 @@ export function recoverWal(file: string): WalRecovery {
     repairs.push(`discarded ${wal}, which was older than ${file}`)
   }
   return { repairs, hasLoss }
+}
+
+/** A backup is not in WAL mode (bytes 18 and 19 of its header). SQLite would still apply any log beside it. */
+function isUnopenedBackup(file: string): boolean {
+  const descriptor = openSync(file, 'r')
+  try {
+    return readHeader(descriptor).readUInt16BE(18) === 0x0101
+  } finally {
+    closeSync(descriptor)
+  }
 }
 
 /** False if the store has reached `turn` without it. Another program has then applied the log, and may have gone on. */
