@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events'
 import { address, nodeId } from '@synod/runtime/protocol'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { EventRing } from '../log/event-ring.ts'
 import { NodeMetrics } from '../metrics/node-metrics.ts'
 import { watch } from './observer.ts'
@@ -20,4 +20,17 @@ test('the consequence of an actor that failed too often is in the event feed and
     { actor, name: 'groupStopped', attributes: { error: 'out of order' } },
   ])
   expect(lines[0]).toContain('the other members continue without it')
+})
+
+test('[RP36] the log names a state file that was deleted for a snapshot', () => {
+  const log = vi.fn()
+  const node = nodeId('n1')
+  const observer = watch({ node, events: new EventRing(), metrics: new NodeMetrics(new EventEmitter()), log })
+  const deletion = { deleted: 'state/kv.0.1.db' }
+  for (const attributes of [{}, deletion])
+    observer.note?.(address(node, 'learner', 'kv.0'), 'needs a snapshot', attributes, {
+      wallMs: 0,
+      monotonicMs: 0,
+    })
+  expect(log.mock.calls).toEqual([['warn', expect.stringContaining('deleted'), deletion]])
 })

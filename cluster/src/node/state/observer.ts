@@ -34,6 +34,12 @@ export function watch({ node, events, metrics, log, hopeless }: WatchOptions): N
         log('error', stalledRebuildText(String(attributes.group), String(attributes.file)), attributes)
       if (name === 'state file repaired')
         log('warn', 'a corrupt state file was repaired without loss; check the disk', attributes)
+      if (name === 'needs a snapshot' && attributes.deleted !== undefined)
+        log(
+          'warn',
+          'a state file was deleted to free disk space for a newer copy from another member',
+          attributes,
+        )
       if (name === 'state rebuilt') log('info', 'a state file was rebuilt', attributes)
     },
     deadLetter: (_envelope, reason) => metrics.kernel.deadLetter(reason),
