@@ -5,6 +5,7 @@
 import { mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { withSpareDescriptors } from '@synod/runtime/descriptors'
 import { writeDurably } from './durable-file.ts'
 import { codeOf } from './failure.ts'
 import { isAlive, type ProcessId, processId } from './process-id.ts'
@@ -62,7 +63,7 @@ export function serverAt(port: number): Entry | undefined {
 
 function entryOf(port: number): Entry | undefined {
   try {
-    return JSON.parse(readFileSync(fileOf(port), 'utf8')) as Entry
+    return JSON.parse(withSpareDescriptors(() => readFileSync(fileOf(port), 'utf8'))) as Entry
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return undefined
     throw error
