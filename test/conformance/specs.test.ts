@@ -18,7 +18,7 @@ function idsIn(text: string): string[] {
 }
 
 function files(pattern: string): string[] {
-  return globSync(pattern, { cwd: root }).filter(file => !/node_modules|conformance/.test(file))
+  return globSync(pattern, { cwd: root }).filter(file => !/node_modules|conformance\/specs/.test(file))
 }
 
 /** ID → the file of each occurrence. */

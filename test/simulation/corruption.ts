@@ -55,6 +55,12 @@ function dropWrites(run: Run, random: Random, scrubMs: number): void {
     files().dropWrites(name, random.pick(keys))
     run.reached('state file: write dropped')
     sim.after(scrubMs, () => files().scrub())
+    // A group that shrinks to this member would have no intact copy, so the write reaches the disk after all.
+    sim.check(() => {
+      const file = files().data.get(name)
+      if (file?.stale && (sim.state(replica) as ReplicaState | undefined)?.place.others.length === 0)
+        Object.assign(file, { stale: undefined })
+    })
   }
   // A peer that falls behind needs a copy.
   const peer = running.findLast(one => one !== node)

@@ -22,9 +22,9 @@ test.each([['--version'], ['--help'], ['strat']])('%s loads no verb', argument =
   expect(loaded.filter(url => /verbs\/(?!index)/.test(url))).toEqual([])
 })
 
-/** The reader of recordings, the TLS error texts and the folder sync load nothing else. */
+/** The reader of recordings, the TLS error texts and the file system helpers load nothing else. */
 const heavy =
-  /\/(actors|runtime)\/src\/(?!recording\.ts|mesh\/tls-errors\.ts|storage\/(sync-folders|descriptors|storage)\.ts|recorder\/(reader|layout)\.ts)|\/zod\//
+  /\/(actors|runtime)\/src\/(?!recording\.ts|mesh\/tls-errors\.ts|storage\/(sync-folders|descriptors|storage|ballast|disk-space)\.ts|recorder\/(reader|layout)\.ts)|\/zod\//
 
 test.each([
   ['status'],
