@@ -13,9 +13,7 @@ import { atHelp } from '../../admin-client/paths.ts'
 import { momentText } from '../../backup/moment-time.ts'
 import type { NodeNow } from '../../node/state/node-now.ts'
 import { codeOf, exitCode, Failure } from '../../process/failure.ts'
-import { BadHistory } from '../../verify/checkers/history.ts'
 import { type CheckVerdict, type Finding, worst } from '../../verify/finding.ts'
-import { verifyHistory } from '../../verify/history-file.ts'
 import { mismatchRemedy, recordComparison, type Send } from '../../verify/mismatch.ts'
 import { verifyCluster } from '../../verify/verify.ts'
 import { moment, within } from '../arguments.ts'
@@ -66,7 +64,7 @@ async function act(backup: string | undefined, options: Options): Promise<void> 
   if (verdict !== 'ok') process.exitCode = exitCode.failed
 }
 
-function judged(backup: string | undefined, options: Options): Promise<Judged> | Judged {
+function judged(backup: string | undefined, options: Options): Promise<Judged> {
   if (backup !== undefined) return ofBackup(backup === '-' ? backup : resolve(backup), options)
   if (options.timeline !== undefined) throw new Failure('--timeline requires a backup folder', exitCode.usage)
   if (options.at !== undefined) throw new Failure('--at requires a backup folder', exitCode.usage)
@@ -162,7 +160,9 @@ async function judgeCut(found: FoundCluster): Promise<readonly Finding[]> {
   )
 }
 
-function ofHistory(file: string): Judged {
+async function ofHistory(file: string): Promise<Judged> {
+  const { BadHistory } = await import('../../verify/checkers/history.ts')
+  const { verifyHistory } = await import('../../verify/history-file.ts')
   const began = performance.now()
   try {
     return { findings: [verifyHistory(file)], tookMs: performance.now() - began }
