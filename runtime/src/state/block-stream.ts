@@ -150,7 +150,6 @@ export interface PinnedBlocks {
 
 /** A repeated read starts at most this far before its offset. */
 const seekBytes = 1 << 20
-const verifyStepBytes = 4 << 20
 
 /** Produces any byte range of a stream. */
 export class BlockSource {
@@ -159,7 +158,6 @@ export class BlockSource {
   readonly #seekPoints: Boundary[] = [streamStart]
   /** Where the last read ended. A block that spans many chunks is thus read only once. */
   #current: { readonly boundary: Boundary; readonly block: StoredBlock } | undefined
-  #verifiedBytes = 0
   #length = Number.POSITIVE_INFINITY
 
   constructor(blocks: PinnedBlocks) {
@@ -182,11 +180,6 @@ export class BlockSource {
     return { data, isLast: end >= this.#length }
   }
 
-  /** Checks the next blocks. True once all match the digest. */
-  verifyStep(): boolean {
-    return this.read(this.#verifiedBytes + verifyStepBytes, 0).isLast || this.#verifiedBytes === this.#length
-  }
-
   #scan(offset: number, end: number, visit: (part: Buffer, start: number) => void): void {
     const seekPoint = this.#seekPoints.findLast(point => point.offset <= offset) as Boundary
     const resumeOffset = this.#current?.boundary.offset ?? -1
@@ -206,7 +199,6 @@ export class BlockSource {
         next += part.length
       }
       this.#current = { boundary, block }
-      this.#verifiedBytes = Math.max(this.#verifiedBytes, next)
       if (isLast) this.#length = next
       if (isLast || next >= end) return
       boundary = { offset: next, fence: block.high, digest }

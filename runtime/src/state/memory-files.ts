@@ -402,13 +402,6 @@ class MemoryStream extends MemoryPin implements BlockStream {
     return { data: stream.subarray(offset, offset + maxBytes), isLast }
   }
 
-  verify(): boolean {
-    this.pinned()
-    if (!this.hasFinished('verify')) return false
-    this.checkDigest()
-    return true
-  }
-
   finishReads(): void {
     for (const request of this.reads.keys()) this.reads.set(request, true)
   }

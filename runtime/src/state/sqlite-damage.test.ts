@@ -6,7 +6,7 @@ import { batchOf, newFolder, numbered, type Row, rowsOf, start, textOf } from '.
 import { pageBytes } from './sqlite-schema.ts'
 import { openStateFile } from './sqlite-standalone.ts'
 import { writeMarker } from './sqlite-sync-marker.ts'
-import { bytesOf, loaded } from './state-files.contract.ts'
+import { bytesOf } from './state-files.contract.ts'
 import { StateCorrupt, type StateReader } from './state-files.ts'
 
 const flipsPerPage = Number(process.env.SYNOD_PROPERTY_RUNS ?? 100) / 50
@@ -111,7 +111,7 @@ test.for([false, true])(
   },
 )
 
-test.for(['read', 'verify'])('[DF10] a stream with a stale block never ends (%s)', async how => {
+test('[DF10] a stream with a stale block never ends', async () => {
   const { directory, folder, path } = withLostWrite()
   directory.close()
   const standalone = openStateFile(path, 'read')
@@ -119,8 +119,7 @@ test.for(['read', 'verify'])('[DF10] a stream with a stale block never ends (%s)
   standalone.close()
   const { files, failed } = start(folder)
   const stream = files.open('a').stream()
-  const ended =
-    how === 'read' ? bytesOf(files, 'a', stream, 9_000) : loaded(files, 'a', () => stream.verify())
+  const ended = bytesOf(files, 'a', stream, 9_000)
   expect(await Promise.race([ended, failed])).toBeInstanceOf(StateCorrupt)
 })
 

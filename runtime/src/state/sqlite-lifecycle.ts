@@ -83,9 +83,9 @@ export function createFile(path: string): void {
   syncFolder(folder)
 }
 
-export function emptyImage(): Buffer {
+export function emptyImage(pageSize: number = pageBytes): Buffer {
   const database = new Sqlite(':memory:')
-  createSchema(database)
+  createSchema(database, pageSize)
   const image = database.serialize()
   database.close()
   return image

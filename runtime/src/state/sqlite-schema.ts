@@ -50,9 +50,9 @@ export interface Head {
   scrubDigest: number
 }
 
-export function createSchema(database: Database): void {
+export function createSchema(database: Database, pageSize: number = pageBytes): void {
   database.exec(
-    `PRAGMA page_size = ${pageBytes}; PRAGMA auto_vacuum = INCREMENTAL; PRAGMA application_id = ${applicationId}; ${schema}`,
+    `PRAGMA page_size = ${pageSize}; PRAGMA auto_vacuum = INCREMENTAL; PRAGMA application_id = ${applicationId}; ${schema}`,
   )
   const block = encodeBlock({ low: noBytes, high: maxKey, entries: noBytes })
   database.prepare('INSERT INTO blocks (low, data) VALUES (?, ?)').run(noBytes, block)
@@ -71,8 +71,13 @@ export function prepareConnection(database: Database, cacheBytes: number): void 
   limitPageCache(database, cacheBytes)
 }
 
+/** Differs from `pageBytes` only in a scratch file. */
+export function pageSizeOf(database: Database): number {
+  return Number(database.pragma('page_size', { simple: true }))
+}
+
 export function limitPageCache(database: Database, bytes: number): void {
-  database.pragma(`cache_size = ${Math.ceil(bytes / pageBytes)}`)
+  database.pragma(`cache_size = ${Math.ceil(bytes / pageSizeOf(database))}`)
 }
 
 export function encodeHead({ commits, digest, scrubKey, scrubDigest }: Head): Buffer {

@@ -34,6 +34,8 @@ export interface StandaloneStream extends BlockStream {
 export type StateFileMode = 'read' | 'create' | 'write' | 'scratch'
 
 const pageCacheBytes = 1 << 20
+/** Each page costs a system call, and scratch files are mostly written in bulk. Larger ones would slow random access. */
+const scratchPageBytes = 16 << 10
 
 /** `hasChecksums`: a new file gets the checksum table, which needs cluster version 4 (DF32). */
 export function openStateFile(path: string, mode: StateFileMode, hasChecksums = false): StandaloneStateFile {
@@ -57,10 +59,6 @@ export function openStateFile(path: string, mode: StateFileMode, hasChecksums = 
         estimatedBytes: read(() => fileSpace(reader.database).usedBytes),
         isClosed: false,
         read: (offset: number, maxBytes: number): BlockChunk => read(() => source.read(offset, maxBytes)),
-        verify(): boolean {
-          read(() => reader.verify())
-          return true
-        },
         release(): void {
           stream.isClosed = true
         },
@@ -93,7 +91,10 @@ function openStaging(path: string, mode: StateFileMode, hasChecksums: boolean): 
   else {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
     deleteFile(path)
-    writeFileSync(path, emptyImage(), { mode: 0o600, flag: 'wx' })
+    writeFileSync(path, emptyImage(mode === 'scratch' ? scratchPageBytes : undefined), {
+      mode: 0o600,
+      flag: 'wx',
+    })
   }
   const database = new Sqlite(path, { fileMustExist: true })
   try {

@@ -20,7 +20,6 @@ export class SqliteStream implements BlockStream {
   readonly #host: StreamHost
   readonly #reads: { readonly offset: number; readonly maxBytes: number; chunk?: BlockChunk | undefined }[] =
     []
-  #verification: 'idle' | 'running' | 'passed' = 'idle'
 
   constructor(host: StreamHost, estimatedBytes: number) {
     this.#host = host
@@ -41,16 +40,6 @@ export class SqliteStream implements BlockStream {
       read.chunk = chunk
     })
     return undefined
-  }
-
-  verify(): boolean {
-    this.#checkOpen()
-    if (this.#verification !== 'idle') return this.#verification === 'passed'
-    this.#verification = 'running'
-    this.#host.send({ type: 'verify', stream: this.#id }, ({ isScrubbed }) => {
-      this.#verification = isScrubbed ? 'passed' : 'idle'
-    })
-    return false
   }
 
   release(): void {

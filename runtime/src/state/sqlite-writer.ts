@@ -20,6 +20,7 @@ import {
   checksumTableLevel,
   openingFiles,
   pageBytes,
+  pageSizeOf,
   prepareConnection,
   stateError,
 } from './sqlite-schema.ts'
@@ -42,8 +43,8 @@ export type WriterRequest =
   /** For `installCopy`, no other connection may be open. */
   | { readonly type: 'installCopy' | 'discardCopy' }
   | { readonly type: 'barrier' }
-  /** Opens, checks or closes a block stream, on a connection of its own. */
-  | { readonly type: 'pin' | 'verify' | 'unpin'; readonly stream: number }
+  /** Opens or closes a block stream, on a connection of its own. */
+  | { readonly type: 'pin' | 'unpin'; readonly stream: number }
   | { readonly type: 'read'; readonly stream: number; readonly offset: number; readonly maxBytes: number }
   | { readonly type: 'rollBack' }
   /** Copies the write-ahead log into the file, if it has at least `minBytes`. */
@@ -62,7 +63,7 @@ export interface WriterResponse {
   readonly space?: StoreSpace
   /** After a checkpoint. */
   readonly walBytes?: number
-  /** After the last step of a scrub, or of the check of a stream. */
+  /** After the last step of a scrub. */
   readonly isScrubbed?: boolean
   readonly chunk?: BlockChunk
   /** In every response, while batches wait for disk space. */
@@ -215,8 +216,6 @@ export class FileWriter {
         return openingFiles(this.#options.path, () => this.#pin(request.stream))
       case 'read':
         return { chunk: this.#source(request.stream).read(request.offset, request.maxBytes) }
-      case 'verify':
-        return { isScrubbed: this.#source(request.stream).verifyStep() }
       case 'unpin':
         this.#streams.get(request.stream)?.database.close()
         this.#streams.delete(request.stream)
@@ -485,7 +484,8 @@ function walCheckpoint(
 }
 
 export function fileSpace(database: Sqlite.Database): StoreSpace {
-  const bytes = (pragma: string): number => pageBytes * Number(database.pragma(pragma, { simple: true }))
+  const bytes = (pragma: string): number =>
+    pageSizeOf(database) * Number(database.pragma(pragma, { simple: true }))
   const spareBytes = bytes('freelist_count')
   return { usedBytes: bytes('page_count') - spareBytes, spareBytes }
 }

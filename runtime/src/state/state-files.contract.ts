@@ -49,7 +49,7 @@ function written(files: HostedStateFiles, name: string, batch: StateBatch) {
 }
 
 /** Repeats a call on a stream of this file until it has a result. */
-export async function loaded<T>(
+async function loaded<T>(
   files: HostedStateFiles,
   name: string,
   call: () => T | undefined | false,
@@ -183,7 +183,6 @@ export function stateFilesContract(name: string, make: () => FilesUnderTest): vo
         expect(bytes.subarray(offset, offset + 9_000).equals(data)).toBe(true)
         expect(isLast).toBe(offset + 9_000 >= bytes.length)
       }
-      await loaded(files, '1', () => stream.verify())
       files.create('2').writeSync(blocksOf(bytes))
       expect(contentsOf(files.open('2'))).toEqual(mixedRows)
       started(files)
@@ -211,8 +210,7 @@ export function stateFilesContract(name: string, make: () => FilesUnderTest): vo
       expect(resumedAt.size).toBeGreaterThan(2)
       expect(contentsOf(files.open('2'))).toEqual({ ...mixedRows, z: 'added' })
       expect(importedBytes(files.open('2'))).toBeUndefined()
-      const copy = files.open('2').stream()
-      await loaded(files, '2', () => copy.verify())
+      expect(files.open('2').snapshot().verify(Infinity)).toBe(true)
     })
 
     it('[DF11] an import rejects a stream that is damaged, short, long or of two commits', async () => {

@@ -53,8 +53,6 @@ export interface BlockStream {
   readonly isClosed: boolean
   /** Exactly `maxBytes`, unless the stream ends. Undefined while the chunk is being read. */
   read(offset: number, maxBytes: number): BlockChunk | undefined
-  /** True once all blocks match the digest. Each call checks some more. */
-  verify(): boolean
   release(): void
 }
 
