@@ -1,8 +1,9 @@
 /** A snapshot travels in chunks and is staged; then a single row switches to it (RP3). */
-import { Budget, encode, Restart, StateCorrupt } from '@synod/runtime/protocol'
+import { Budget, encode, nodeId, Restart, StateCorrupt } from '@synod/runtime/protocol'
 import { expect, test, vi } from 'vitest'
 import { at, groupOf, sent } from '../replicated/group.fixture.ts'
 import { indexOf } from '../replicated/index-reader.ts'
+import type { IndexDefinition } from '../replicated/indexes.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { placedRows, StoreReader } from '../replicated/store.ts'
 import { setLevel } from './legacy/mirror.fixture.ts'
@@ -403,6 +404,22 @@ test.each([
   expect(entries(replica)).toHaveLength(1_099)
 })
 
+test('[RP32] a snapshot has an index that was finished after the last checkpoint', () => {
+  const all: IndexDefinition[] = []
+  const machine = { ...mapMachine, indexes: () => [...all] } as StateMachine
+  const other = aReplica(machine, {}, { self: at('n2', 'learner') }) as unknown as Replica
+  run(other, ...Array.from({ length: 1_100 }, (_, value) => ({ key: `t/${value}`, value })))
+  run(other, { key: 't/0' })
+  while (other.state.flushed < 2) settle(other, other.timer('tick'))
+  all.push({ name: 'i', table: 't', fingerprint: '1', pure: true, position: name => name })
+  other.restart()
+  while (other.out.armed.has('backfill')) settle(other, other.timer('backfill'))
+  const replica = aReplica(machine) as unknown as Replica
+  pull(replica, other)
+  expect(indexOf(new StoreReader(replica.state.host.store), 'i')?.isReady).toBe(true)
+  expect(entries(replica)).toHaveLength(1_099)
+})
+
 test('[RP32] a block that is damaged in transit is never installed', () => {
   const [replica, other] = [aMap({}), aMap({})]
   run(other, { key: 't/a', value: 'abc' })
@@ -495,6 +512,23 @@ test.each(['outdated', 'corrupt'])(
     retry(replica, ...others)
     replica.restart()
     expect([items(replica), replica.state.rebuild]).toEqual([['a', 'b', 'c', 'd'], undefined])
+  },
+)
+
+test.each(['is unreachable', 'no longer responds'])(
+  '[RP36] the offer of a member that %s does not count',
+  fault => {
+    const replica = list({ flushSlots: 1 })
+    const others = [server('n2'), server('n3')]
+    decided(replica, 1, [slot('x'.repeat(2_000))])
+    const { files } = replica.rows
+    files.activities = new Budget({ diskBytes: () => 1 }).of('g')
+    tell(replica, { type: 'log.needSnapshot', node: 'n2', slot: 2 })
+    retry(replica, ...others)
+    if (fault === 'is unreachable') replica.state.away.add(nodeId('n2'))
+    else for (const _ of others) replica.timer('snapshot')
+    retry(replica, ...others)
+    expect([replica.state.incoming?.node, files.names()]).toEqual(['n3', ['1']])
   },
 )
 

@@ -1,4 +1,13 @@
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openSqlite } from '@synod/runtime/host'
@@ -7,6 +16,7 @@ import { configOf } from '../app/join-options.ts'
 import { readBackup, writeBackup } from '../backup/file.ts'
 import { encodeFrame } from '../backup/format.ts'
 import { salvaged } from '../backup/salvage.ts'
+import { keptMap } from '../config/kept-map.ts'
 import { backupOf } from '../export/export.fixture.ts'
 import { openData } from './open-data.ts'
 
@@ -44,4 +54,15 @@ test('[BU33, BU39, BU40] a crash at any step of a restore leaves an empty node, 
     const { groups } = await readBackup(`${crashed}.synod`)
     expect(groups.get('app.0')?.store.get('v/app/a')).toEqual({ value: 1, version: 1 })
   }
+})
+
+test('[DF32] a backup of rows restores to cluster version 4, with the checksum table in its state file', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'synod-open-data-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const [data, path] = [join(folder, 'data'), join(folder, 'a.synod')]
+  writeFileSync(path, Buffer.concat(Array.from(backupOf({ app: { a: 1 } }), encodeFrame)))
+  mkdirSync(data)
+  await openData(configOf({ actors: [], data }), vi.fn(), { path })
+  expect(keptMap(data)?.written).toBeGreaterThanOrEqual(4)
+  expect(readFileSync(join(data, 'state', 'app.0.1.db')).includes('CREATE TABLE checksums')).toBe(true)
 })
