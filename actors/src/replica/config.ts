@@ -47,7 +47,7 @@ export const defaultReplicaTuning: ReplicaTuning = {
   flushLogBytes: 16 << 20,
   applyReads: 256,
   maxPendingBytes: 4 << 20,
-  stagingCommitBytes: 16 << 20,
+  stagingCommitBytes: 8 << 20,
   chunkBytes: 1 << 20,
   retryMs: 200,
   snapshotIdleMs: 30_000,

@@ -32,6 +32,11 @@ import type { StateBatch } from './state-files.ts'
 const minBlockBytes = 1_024
 /** How much a commit examines for blocks that the checksum table lacks. */
 const listingLimits = { blocks: 32_768, bytes: 32 << 20 }
+/**
+ * An import keeps this many dirty pages until its commit. If a spilled page changes again, SQLite reads the rest of the
+ * write-ahead log back to correct its checksums.
+ */
+const importSpillKiB = 10 << 10
 
 interface BlockRow extends StoredBlock {
   readonly id: number
@@ -83,7 +88,7 @@ export class BlockWriter {
   }
 
   write(batch: StateBatch): void {
-    if (!this.#database.inTransaction) this.#begin()
+    if (!this.#database.inTransaction) this.#begin(batch)
     if (batch.blocks) this.#import(batch.blocks)
     if (this.isImporting && batch.keys.length > 0) throw missingBlock()
     let block: BlockRow | undefined
@@ -123,7 +128,8 @@ export class BlockWriter {
     this.#importing = this.#committedImport
   }
 
-  #begin(): void {
+  #begin({ blocks }: StateBatch): void {
+    this.#database.exec(`PRAGMA cache_spill = ${blocks ? -importSpillKiB : 1}`)
     // [DF25] A freed page must keep neither erased values nor an old block with a valid checksum.
     this.#database.exec('PRAGMA secure_delete = ON; BEGIN IMMEDIATE')
     this.#freedBytes = 0
