@@ -128,6 +128,20 @@ export function encode(value: unknown): Uint8Array {
   return bytes
 }
 
+let scratch: Buffer | undefined
+
+/** Like `encode`, but a long result shares its buffer with no other value, so the caller may free it. */
+export function encodeUnshared(value: unknown): Uint8Array {
+  scratch ??= Buffer.allocUnsafeSlow(2 << 20)
+  packr.useBuffer(scratch)
+  try {
+    const bytes = packr.pack(value)
+    return bytes.buffer === scratch.buffer ? Buffer.from(bytes) : bytes
+  } finally {
+    packr.useBuffer(Buffer.allocUnsafeSlow(firstBytes))
+  }
+}
+
 /**
  * Encodes a value from an application. Returns undefined if a part of the value may come back as something else: then
  * `flawOf` names the flaw, or finds none. Walking through each value first would cost more than a third of encoding

@@ -50,7 +50,11 @@ const pongKind = 3
 const pieceKind = 4
 
 /** Throws if a message contains a value that cannot be encoded. */
-export function encodeEnvelopes(claim: Claim, envelopes: readonly Envelope[]): Uint8Array {
+export function encodeEnvelopes(
+  claim: Claim,
+  envelopes: readonly Envelope[],
+  encoder: typeof encode = encode,
+): Uint8Array {
   const strings: string[] = []
   const indexes = new Map<string, number>()
   const routes: number[] = []
@@ -75,7 +79,7 @@ export function encodeEnvelopes(claim: Claim, envelopes: readonly Envelope[]): U
     messages.push(envelope.message)
   }
   const fields = [envelopesKind, claim.incarnation, claim.turn, strings, routes, messages, extras ?? null]
-  return encode(fields)
+  return encoder(fields)
 }
 
 export function encodePing({ incarnation, turn }: Claim, stampMs: number, purpose?: PingPurpose): Uint8Array {

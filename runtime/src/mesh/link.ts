@@ -4,6 +4,7 @@
  */
 import type { RawData, WebSocket } from 'ws'
 import type { NodeId } from '../address.ts'
+import { encode, encodeUnshared } from '../codec.ts'
 import type { Envelope } from '../kernel/ports.ts'
 import { isLongerThan } from '../length.ts'
 import { position } from '../recorder/layout.ts'
@@ -22,6 +23,7 @@ import {
 } from './frame.ts'
 import { FrameError } from './frame-error.ts'
 import type { Met } from './handshake.ts'
+import { freeWhenWritten, largeFrameBytes, SocketReads } from './large-frames.ts'
 import { LinkDelay } from './link-delay.ts'
 import type { Lost, MeshLimits, MeshPorts } from './options.ts'
 import { PeerClock } from './peer-clock.ts'
@@ -38,9 +40,6 @@ export interface Traffic {
 
 /** How many messages are encoded at a time. They may turn out much larger than the messages before them. */
 const mostInFrame = 512
-
-/** A larger frame exceeds one read of the socket, so it has a buffer of its own. */
-const largeFrameBytes = 128 << 10
 
 /** A peer that does not answer our closing must not keep the socket open. */
 const closingMs = 1_000
@@ -64,6 +63,7 @@ export class Link {
   readonly #receive: (frame: MeshFrame) => void
   readonly #leaving: LeavingPieces
   readonly #arriving: ArrivingPieces
+  readonly #reads = new SocketReads()
   /** The positions of the next message in either direction, for recordings. */
   readonly #next: { sent: number; received: number }
   /** The average size of recent messages, so that a turn is split near `frameBytes` without encoding it twice. */
@@ -92,11 +92,14 @@ export class Link {
     this.#arriving = new ArrivingPieces(limits.messageBytes)
     this.lastHeardAt = ports.monotonicMs()
     // Runs before the listener of the WebSocket, which emits the frames that these bytes complete.
-    transports.get(socket)?.prependListener('data', () => {
+    transports.get(socket)?.prependListener('data', (read: Buffer) => {
+      if (this.closedFor === undefined) this.#reads.add(read)
       this.lastHeardAt = ports.monotonicMs()
       this.delay.onBytes(this.lastHeardAt)
     })
     socket.on('message', (data, isBinary) => this.#hear(data, isBinary))
+    // A proxy may send these. The response to a ping is a view of its read.
+    for (const control of ['ping', 'pong']) socket.on(control, () => this.#reads.clear())
     this.closed = new Promise(resolve => socket.once('close', () => resolve()))
   }
 
@@ -152,11 +155,12 @@ export class Link {
   }
 
   #sendPart(part: readonly Envelope[], claim: Claim): void {
-    const bytes = this.#encode(part, claim)
+    const isLarge = this.#bytesEach > largeFrameBytes
+    const bytes = this.#encode(part, claim, isLarge)
     if (bytes !== undefined && bytes.length <= this.#limits.maxPayloadBytes) {
       this.#bytesEach = Math.max(bytes.length / part.length, this.#bytesEach * 0.9, 1)
       this.#count(part)
-      this.#write(bytes)
+      this.#write(bytes, isLarge ? freeWhenWritten(bytes) : undefined)
       return
     }
     if (part.length === 1) {
@@ -222,9 +226,9 @@ export class Link {
   }
 
   /** Returns undefined if a message cannot be encoded, because it contains a symbol or itself. */
-  #encode(part: readonly Envelope[], claim: Claim): Uint8Array | undefined {
+  #encode(part: readonly Envelope[], claim: Claim, isLarge: boolean): Uint8Array | undefined {
     try {
-      return encodeEnvelopes(claim, part)
+      return encodeEnvelopes(claim, part, isLarge ? encodeUnshared : encode)
     } catch (error) {
       this.#ports.log('debug', 'encoding failed', { peer: this.peer, error: String(error) })
       return undefined
@@ -264,9 +268,8 @@ export class Link {
     this.#traffic.receivedBytes += data.length
     const bytes = new Uint8Array(data.buffer, data.byteOffset, data.length)
     const frame = decodeFrame(bytes, this.peer, this.#ports.node)
-    // Decoding has copied all bytes. Dead buffers would trigger a full garbage collection every few dozen megabytes.
-    if (data.length > largeFrameBytes && data.length === data.buffer.byteLength)
-      (data.buffer as ArrayBuffer).transfer(0)
+    // Decoding has copied all bytes.
+    this.#reads.release(data)
     return frame
   }
 }
