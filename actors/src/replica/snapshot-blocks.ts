@@ -1,5 +1,11 @@
 /** A capture as the block stream of a checkpoint (RP32). The host reads it in the background, one page ahead. */
-import type { BlockChunk, BlockStream, StateFile } from '@synod/runtime/protocol'
+import {
+  type BlockChunk,
+  type BlockStream,
+  disposableCopy,
+  freeBuffer,
+  type StateFile,
+} from '@synod/runtime/protocol'
 import { localPrefix } from '../replicated/store-format.ts'
 import type { ChunkBody } from './messages.ts'
 
@@ -27,11 +33,12 @@ export function readBlocks(source: BlockSource, offset: number, maxBytes: number
   const page = loadPage(source, start)
   if (!page?.isLast) loadPage(source, start + pageBytes)
   if (page === undefined) return 'pending'
-  // The receiver's codec would copy a plain `Uint8Array`.
-  const data = Buffer.from(page.data.buffer, page.data.byteOffset, page.data.length)
-  const entries = data.subarray(offset - start, offset - start + maxBytes)
+  const entries = disposableCopy(page.data.subarray(offset - start, offset - start + maxBytes))
   const pageEnd = start + page.data.length
-  if (offset + entries.length >= pageEnd) pages.delete(start)
+  if (offset + entries.length >= pageEnd) {
+    pages.delete(start)
+    freeBuffer(page.data)
+  }
   const total = page.isLast ? pageEnd : pageEnd + 1
   return { offset, total, entries, count: entries.length, blockBytes: pin.estimatedBytes }
 }

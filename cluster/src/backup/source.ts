@@ -1,6 +1,7 @@
 /** A member of a running cluster, from which backups come. */
 import type { ShardMap } from '@synod/actors'
 import { newestLevel, type RunningNode } from '@synod/runtime/host'
+import { freeBuffer } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { collect } from './collect.ts'
 import type { DataDisk } from './disk-space.ts'
@@ -125,7 +126,7 @@ function encoded(first: BackupFrame[], others: AsyncGenerator<BackupFrame>): Asy
       const frame: BackupFrame | undefined = first.shift() ?? (await others.next()).value
       if (frame === undefined) return { done: true, value: undefined }
       const value = encodeFrame(frame)
-      if (frame.type === 'blocks') free(frame.blocks)
+      if (frame.type === 'blocks') freeBuffer(frame.blocks)
       return { value }
     },
     async return() {
@@ -135,17 +136,12 @@ function encoded(first: BackupFrame[], others: AsyncGenerator<BackupFrame>): Asy
   }
 }
 
-/** Dead buffers would trigger a full garbage collection for every few frames. Small ones share their memory. */
-function free({ buffer, length }: Uint8Array): void {
-  if (length > Buffer.poolSize && length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0)
-}
-
 /** For a consumer that is done with each piece when it requests the next. */
 function freeing(stream: BackupStream): BackupStream {
   const pieces = stream[Symbol.asyncIterator]()
   let last: Uint8Array | undefined
   const next = async (): Promise<IteratorResult<Uint8Array>> => {
-    if (last !== undefined) free(last)
+    if (last !== undefined) freeBuffer(last)
     const result = await pieces.next()
     last = result.value
     return result

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { encode, encodeUnshared } from '../codec.ts'
+import { disposableCopy } from '../disposable.ts'
 import { freeWhenWritten, SocketReads } from './large-frames.ts'
 import { connected, envelope, n1, n2, until } from './mesh.fixture.ts'
 
@@ -17,6 +18,17 @@ test('[MS53] queued frames of mixed sizes arrive intact, and their messages can 
     const received = receiver.received.map(({ envelope }) => envelope.message as Uint8Array)
     expect(received.map((bytes, at) => messages[at]?.equals(bytes) && bytes.length)).toEqual(sizes)
   }
+})
+
+test('[MS53] only the disposable fields of a sent message are freed', async () => {
+  const [a, b] = await connected()
+  const kept = randomBytes(200_000)
+  const message = { kept, copy: disposableCopy(kept) }
+  a.mesh.transmit(n2, [envelope(n1, n2, message)])
+  await until(() => b.received.length === 1, 'it arrived')
+  expect([kept.length, message.copy.length]).toEqual([200_000, 0])
+  const received = b.received[0]?.envelope.message as typeof message
+  expect(kept.equals(received.copy)).toBe(true)
 })
 
 test('[MS53] a written frame is freed, and no other encoded value', () => {

@@ -1,18 +1,14 @@
 /** Frees the memory of large frames at once (MS53). */
+import { freeBuffer } from '../disposable.ts'
 
 /** A larger frame exceeds one read of the socket, so it has a buffer of its own. */
 export const largeFrameBytes: number = 128 << 10
 const minReadBytes = 8 << 10
 
-/** Does nothing if the bytes share their buffer. */
-function free({ buffer, length }: Uint8Array): void {
-  if (length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0)
-}
-
 /** A callback for a socket. After an error, the socket may still hold the frame. */
 export function freeWhenWritten(frame: Uint8Array): (error?: Error | null) => void {
   return error => {
-    if (!error) free(frame)
+    if (!error) freeBuffer(frame)
   }
 }
 
@@ -30,7 +26,8 @@ export class SocketReads {
 
   /** Nothing may use `frame` afterwards. The last read stays, because it can contain the start of the next frame. */
   release(frame: Uint8Array): void {
-    if (frame.length > largeFrameBytes) for (const bytes of [frame, ...this.#reads.slice(0, -1)]) free(bytes)
+    if (frame.length > largeFrameBytes)
+      for (const bytes of [frame, ...this.#reads.slice(0, -1)]) freeBuffer(bytes)
     this.clear()
   }
 }

@@ -5,6 +5,7 @@
 import type { RawData, WebSocket } from 'ws'
 import type { NodeId } from '../address.ts'
 import { encode, encodeUnshared } from '../codec.ts'
+import { freeDisposables } from '../disposable.ts'
 import type { Envelope } from '../kernel/ports.ts'
 import { isLongerThan } from '../length.ts'
 import { position } from '../recorder/layout.ts'
@@ -161,6 +162,7 @@ export class Link {
       this.#bytesEach = Math.max(bytes.length / part.length, this.#bytesEach * 0.9, 1)
       this.#count(part)
       this.#write(bytes, isLarge ? freeWhenWritten(bytes) : undefined)
+      if (bytes.length > largeFrameBytes) for (const { message } of part) freeDisposables(message)
       return
     }
     if (part.length === 1) {

@@ -399,7 +399,7 @@ class MemoryStream extends MemoryPin implements BlockStream {
     this.reads.delete(request)
     const isLast = offset + maxBytes >= stream.length
     if (isLast) this.checkDigest()
-    return { data: stream.subarray(offset, offset + maxBytes), isLast }
+    return { data: new Uint8Array(stream.subarray(offset, offset + maxBytes)), isLast }
   }
 
   finishReads(): void {

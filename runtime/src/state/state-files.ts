@@ -39,6 +39,7 @@ export interface StateSnapshot extends StateReader {
 }
 
 export interface BlockChunk {
+  /** The caller owns its buffer. */
   readonly data: Uint8Array
   readonly isLast: boolean
 }

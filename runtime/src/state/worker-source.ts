@@ -6,5 +6,6 @@ import { fileURLToPath } from 'node:url'
 
 export function workerSource(): string {
   const entry = fileURLToPath(new URL('./worker.ts', import.meta.url))
-  return `require('node:module').enableCompileCache(); require(${JSON.stringify(entry)})`
+  // The thread rarely exits by itself, which is when the cache would be written.
+  return `require('node:module').enableCompileCache(); require(${JSON.stringify(entry)}); require('node:module').flushCompileCache()`
 }

@@ -1,0 +1,21 @@
+/** Frees large buffers early. Dead ones trigger a full garbage collection every few megabytes. */
+
+const disposables = new WeakSet<Uint8Array>()
+
+/** Nothing may use the bytes afterwards. Does nothing if they are only a part of their buffer. */
+export function freeBuffer({ buffer, length }: Uint8Array): void {
+  if (length > 0 && length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0)
+}
+
+/** [MS53] A copy for a top-level field of a message that is sent only once. The mesh may free it after encoding. */
+export function disposableCopy(bytes: Uint8Array): Uint8Array {
+  // The receiver's codec would copy a plain `Uint8Array` twice.
+  const copy = Buffer.from(bytes)
+  disposables.add(copy)
+  return copy
+}
+
+export function freeDisposables(message: unknown): void {
+  if (typeof message !== 'object' || message === null || ArrayBuffer.isView(message)) return
+  for (const field of Object.values(message)) if (disposables.delete(field)) freeBuffer(field)
+}
