@@ -212,7 +212,7 @@ export class Application {
     this.#sequencer = new Sequencer(this.#store, level)
     this.#level = level
     this.#cells = new ActorCalls(this.#store, groups, level, this.#drops)
-    this.#largeStates = new LargeStateQueues(outside.nowMs, 'transactions')
+    this.#largeStates = new LargeStateQueues(outside, 'transactions')
     this.#bodies = new Bodies(outside, this.#deadlineMs, bodyGraceMs)
     this.#cluster = cluster ?? this
     this.#calls = new CallRunner({

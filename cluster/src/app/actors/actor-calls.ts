@@ -65,6 +65,8 @@ interface Batch {
   readonly caller: Caller
 }
 
+type ReadKind = 'linearizable' | 'stale'
+
 interface Ran {
   readonly draft: Draft
   /** Tell the callers once the changes are kept. */
@@ -82,6 +84,8 @@ export class ActorCalls {
   readonly #drops: DropRecorder
   readonly #level: () => number
   readonly #queues: LargeStateQueues
+  /** Separate, because a call may wait for a transaction that reads, and only stale reads work without a quorum. */
+  readonly #readQueues: Readonly<Record<ReadKind, LargeStateQueues>>
   readonly #cells = new Map<string, Cell>()
   /** Higher while that many cells are busy. */
   #maxCells = cellLimits.known
@@ -95,7 +99,11 @@ export class ActorCalls {
     this.#drops = drops
     this.#level = level
     this.#store = store
-    this.#queues = new LargeStateQueues(store.outside.nowMs, 'calls')
+    this.#queues = new LargeStateQueues(store.outside, 'calls')
+    this.#readQueues = {
+      linearizable: new LargeStateQueues(store.outside, 'calls'),
+      stale: new LargeStateQueues(store.outside, 'calls'),
+    }
     this.#groups = groups
     for (const { feed } of groups.all) {
       feed.follow({
@@ -120,10 +128,16 @@ export class ActorCalls {
   }
 
   /** [CQ5] Runs a read within the limit for large states. A remote state is in use only once it arrives. */
-  admitRead<Result>(row: string, caller: Caller, read: () => Promise<Result>): Promise<Result> {
+  admitRead<Result>(
+    row: string,
+    kind: ReadKind,
+    caller: Caller,
+    read: () => Promise<Result>,
+  ): Promise<Result> {
     const { isHere, feed } = this.#groups.of(row)
-    const queue = isHere ? this.#queues.forSize(heapSizeOf(feed.kept(row)?.row?.state)) : undefined
-    return queue === undefined ? read() : queue.run(caller, read)
+    const queues = this.#readQueues[kind]
+    const queue = isHere ? queues.forSize(heapSizeOf(feed.kept(row)?.row?.state)) : undefined
+    return queue === undefined ? read() : queues.run(queue, caller, read)
   }
 
   /** A transaction has changed the actor. Its next call here would otherwise find that the replica is behind. */

@@ -9,9 +9,11 @@ import type { Outside } from '../environment.ts'
 import { saga } from '../sagas/definition.ts'
 import { Process, type ProcessOptions } from '../simulation/process.ts'
 
+const heap = vi.hoisted(() => ({ hasSpace: false }))
 vi.mock(import('../../node/fullness/heap-limit.ts'), async original => ({
   ...(await original()),
   oldLimitBytes: () => 8 << 20,
+  oldUsedBytes: () => (heap.hasSpace ? 0 : 8 << 20),
 }))
 
 interface Member {
@@ -53,6 +55,7 @@ function play(sagas: ProcessOptions['sagas'], program: (member: Member) => Promi
     logger: (level, message) => void (level === 'error' && errors.push(message)),
   }
   fired.length = 0
+  heap.hasSpace = false
   return sim.play(outside => {
     const [app] = sim.nodes.map(
       node => new Process({ sim, node, outside, asleepMs: () => 0 }, options).application,
@@ -195,3 +198,60 @@ test('[BW6] an erasure reports the rows that it has deleted', () =>
     await app.erase('acme/')
     expect(ended).toMatchObject([{ name: 'erasure', progress: { done: 2, unit: 'rows' } }])
   }))
+
+test.each([
+  ['transactions', 4, 16],
+  ['sagas', 2, 20],
+])('[BW7] more large %s start while the heap has space, up to a limit', (kind, share, limit) => {
+  const gate = Promise.withResolvers<void>()
+  let running = 0
+  const block = (): Promise<void> => {
+    running += 1
+    return gate.promise
+  }
+  const Slow = saga({ type: 'slow', steps: { only: { call: (_: { text: string }) => block() } } })
+  return play([Slow], async ({ app, outside }) => {
+    await app.get(File, 'a').set({ text: large })
+    const results = Array.from({ length: 22 }, (_, at) =>
+      app.transaction(async tx => {
+        if (kind === 'sagas') await tx.run(Slow, `${at}`, { text: large }, { delayMs: 100 })
+        else await tx.get(File, 'a').set({}).then(block)
+      }),
+    )
+    await outside.sleep(1_000)
+    expect(running).toBe(share)
+    heap.hasSpace = true
+    await outside.sleep(1_500)
+    expect(running).toBe(limit)
+    gate.resolve()
+    await Promise.all(results)
+  })
+})
+
+test('[BW8] large results that wait for their commit are serialized, and arrive intact', () => {
+  const gate = Promise.withResolvers<void>()
+  let calls = 0
+  const Fetch = saga({
+    type: 'fetches',
+    steps: {
+      get: {
+        call: ({ key }: { key: string }) =>
+          gate.promise.then(() => {
+            calls += 1
+            return `${key}\u20ac${large}`
+          }),
+      },
+    },
+  })
+  return play([Fetch], async ({ app, outside }) => {
+    const keys = [...'abcd']
+    const results = Promise.all(keys.map(key => app.run(Fetch, key, { key })))
+    await outside.sleep(500)
+    const from = vi.spyOn(Buffer, 'from')
+    gate.resolve()
+    expect(await results).toEqual(keys.map(key => ({ get: `${key}\u20ac${large}` })))
+    const serialized = from.mock.calls.filter(([text]) => `${text}`.startsWith('{"type":"succeeded"'))
+    from.mockRestore()
+    expect([serialized.length, calls]).toEqual([3, 4])
+  })
+})

@@ -3,6 +3,8 @@ import type { Activities } from '@synod/runtime/protocol'
 
 /** Rows up to this heap size are limited only by their number. */
 export const smallRowBytes = 8 << 10
+/** [BW7] The hard limit, as a multiple of the allowance. */
+const maxOvercommit = 5
 
 export class HeapAllowance {
   readonly #name: string
@@ -19,6 +21,10 @@ export class HeapAllowance {
 
   get freeBytes(): number {
     return this.#limitBytes - this.#usedBytes
+  }
+
+  get canOvercommit(): boolean {
+    return this.#usedBytes < maxOvercommit * this.#limitBytes
   }
 
   /** The first item always fits, so a rejected one can wait for the next `remove`. */
@@ -43,7 +49,8 @@ export class HeapAllowance {
     }
   }
 
-  #reserve(heapBytes: number): boolean {
-    return this.#activities.reserve(this.#name, { heapBytes })
+  /** Overcommitted bytes are not taken from other activities. */
+  #reserve(bytes: number): boolean {
+    return this.#activities.reserve(this.#name, { heapBytes: Math.min(bytes, this.#limitBytes) })
   }
 }

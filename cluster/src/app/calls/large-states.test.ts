@@ -60,3 +60,20 @@ test('[CQ6] few transactions hold large actors at once, and all finish, also aft
     expect(await app.get(File, 'a').append('')).toBe(100_007)
   })
 })
+
+test('[CQ5] a stale read of a large actor does not wait for calls and reads that lack a quorum', () => {
+  const File = actor({
+    type: 'files',
+    state: () => ({ text: '' }),
+    on: { set: (file, text: string) => void Object.assign(file, { text }) },
+  })
+  return play([File], async ({ apps: [, , app], sim, outside }) => {
+    await app.get(File, 'a').set('x'.repeat(100_000))
+    await app.read(File, 'a', { maxAgeMs: 0 })
+    sim.partition(sim.nodes.slice(0, 2), sim.nodes.slice(2))
+    const blocked = [app.get(File, 'a').set(''), app.read(File, 'a')].map(call => call.catch(String))
+    await outside.sleep(100)
+    const stale = app.read(File, 'a', { maxAgeMs: 60_000 }).then(({ state }) => state.text.length)
+    expect(await Promise.race([stale, ...blocked])).toBe(100_000)
+  })
+})

@@ -1,20 +1,25 @@
 /** [CQ5, CQ6] Limits how many large actors are in use at once. Their size is not known when a call is admitted. */
 import { oldLimitBytes } from '../../node/fullness/heap-limit.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
-import type { Caller } from '../environment.ts'
+import { Overcommit } from '../budget/overcommit.ts'
+import type { Caller, Outside } from '../environment.ts'
 import { CallQueue } from '../transactions/call-queue.ts'
 
 /** Divided among the size classes in use. A call holds several copies of a state, and a transaction may wait for other services. */
 const heapShares = { calls: 1 / 64, transactions: 1 / 16 } as const
+/** [BW7] The hard limit of one size class, as a multiple of that share. */
+const maxOvercommit = 4
 
 export class LargeStateQueues {
   readonly #nowMs: () => number
   readonly #limitBytes: number
   readonly #queues = new Map<number, CallQueue>()
+  readonly #overcommit: Overcommit
 
-  constructor(nowMs: () => number, kind: keyof typeof heapShares) {
+  constructor(outside: Pick<Outside, 'nowMs' | 'schedule'>, kind: keyof typeof heapShares) {
     this.#limitBytes = heapShares[kind] * oldLimitBytes()
-    this.#nowMs = nowMs
+    this.#nowMs = outside.nowMs
+    this.#overcommit = new Overcommit(outside, bytes => this.#admitMore(bytes))
   }
 
   /** By heap size. Undefined for a small state. */
@@ -26,6 +31,23 @@ export class LargeStateQueues {
       new CallQueue(this.#nowMs, () => Math.ceil(this.#limitBytes / this.#busyClasses() / classBytes))
     this.#queues.set(classBytes, queue)
     return queue
+  }
+
+  /** Runs `work` in a queue from `forSize`. */
+  run<Result>(queue: CallQueue, caller: Caller, work: () => Promise<Result>): Promise<Result> {
+    const result = queue.run(caller, work)
+    if (queue.hasWaiting) this.#overcommit.request()
+    return result
+  }
+
+  #admitMore(bytes: number): boolean {
+    const waiting = [...this.#queues].filter(([, queue]) => queue.hasWaiting)
+    for (const [classBytes, queue] of waiting) {
+      const limit = (maxOvercommit * this.#limitBytes) / classBytes
+      let leftBytes = bytes / waiting.length
+      while (leftBytes > 0 && queue.admitNext(limit)) leftBytes -= classBytes
+    }
+    return waiting.length > 0
   }
 
   #busyClasses(): number {
@@ -81,7 +103,7 @@ export class StateReservation {
       resolve()
       return released
     }
-    queue.run(this.#caller, hold).catch(reject)
+    this.#queues.run(queue, this.#caller, hold).catch(reject)
     return this.#pending
   }
 }

@@ -31,7 +31,8 @@ export async function readState<On extends Methods, State extends object>(
   checkKey(actor.type, key)
   checkOptions(options)
   const bound = ageBoundOf(options)
-  const { row, counters, ageMs } = await cells.admitRead(rowKey(actor.type, key), caller, () =>
+  const kind = (bound?.maxAgeMs ?? 0) === 0 ? 'linearizable' : 'stale'
+  const { row, counters, ageMs } = await cells.admitRead(rowKey(actor.type, key), kind, caller, () =>
     store.readWithin(actor, key, bound, caller),
   )
   const values = [...firstState(actor).counters].map(([name, initial]) => {

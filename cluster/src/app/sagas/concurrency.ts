@@ -1,9 +1,13 @@
 /** [SG8, SG9] Limits how many tasks of a kind a process runs at once. Waiting workers are admitted in order. */
 import { type HeapAllowance, smallRowBytes } from '../budget/heap-allowance.ts'
+import { Overcommit } from '../budget/overcommit.ts'
+import type { Outside } from '../environment.ts'
 
 export interface Pool {
   readonly name: string
   readonly size: number
+  /** Its holders have reserved their heap in another pool. */
+  readonly isWeightless?: boolean
 }
 
 export interface SlotHolder {
@@ -14,6 +18,7 @@ export interface SlotHolder {
 }
 
 interface Slots {
+  readonly isWeightless: boolean
   size: number
   bytes: number
   /** The expected heap size of a result. */
@@ -31,8 +36,10 @@ const resultDecay = 0.9
 export class ConcurrencyLimiter {
   readonly #pools = new Map<string, Slots>()
   readonly #allowance: HeapAllowance
+  readonly #overcommit: Overcommit
 
-  constructor(allowance: HeapAllowance) {
+  constructor(allowance: HeapAllowance, outside: Pick<Outside, 'schedule'>) {
+    this.#overcommit = new Overcommit(outside, bytes => this.#admitMore(bytes))
     this.#allowance = allowance
   }
 
@@ -50,6 +57,7 @@ export class ConcurrencyLimiter {
   /** Returns whether the holder has a slot. If not, it is queued until it is woken or calls `release`. Idempotent. */
   acquire(pool: Pool, holder: SlotHolder): boolean {
     const slots = this.#pools.get(pool.name) ?? {
+      isWeightless: pool.isWeightless === true,
       holders: new Map(),
       queue: new Set(),
       size: 0,
@@ -59,7 +67,7 @@ export class ConcurrencyLimiter {
     this.#pools.set(pool.name, slots)
     slots.size = pool.size
     if (slots.holders.has(holder)) return true
-    const mayOvertake = slots.queue.size === 0 || weightOf(holder.payloadBytes + slots.resultBytes) === 0
+    const mayOvertake = slots.queue.size === 0 || weightOf(slots, holder) === 0
     if (mayOvertake && this.#grant(slots, holder)) return true
     slots.queue.add(holder)
     return false
@@ -93,13 +101,32 @@ export class ConcurrencyLimiter {
     }
   }
 
-  #grant(slots: Slots, holder: SlotHolder): boolean {
+  /** [BW7] */
+  #admitMore(bytes: number): boolean {
+    const waiting = [...this.#pools.values()].filter(
+      ({ queue, holders, size }) => queue.size > 0 && holders.size < size,
+    )
+    for (const slots of waiting) {
+      const targetBytes = slots.bytes + bytes / waiting.length
+      for (const next of slots.queue) {
+        if (slots.bytes >= targetBytes || !this.#grant(slots, next, this.#allowance.canOvercommit)) break
+        next.wake()
+      }
+    }
+    return waiting.length > 0
+  }
+
+  #grant(slots: Slots, holder: SlotHolder, overcommits = false): boolean {
     if (slots.holders.size >= slots.size) return false
-    const bytes = weightOf(holder.payloadBytes + slots.resultBytes)
+    const bytes = weightOf(slots, holder)
     if (bytes > 0) {
       // [BW2] A step leaves as much as it uses, and can always run one saga, so a step that hangs blocks no other.
-      if (slots.bytes > 0 && !(slots.bytes < this.#allowance.freeBytes && this.#allowance.fits(bytes)))
+      const fits =
+        slots.bytes === 0 || (slots.bytes < this.#allowance.freeBytes && this.#allowance.fits(bytes))
+      if (!fits && !overcommits) {
+        this.#overcommit.request()
         return false
+      }
       this.#allowance.add(bytes)
     }
     slots.bytes += bytes
@@ -110,6 +137,7 @@ export class ConcurrencyLimiter {
 }
 
 /** A running step holds the journal, and a copy as its input. */
-function weightOf(payloadBytes: number): number {
+function weightOf({ isWeightless, resultBytes }: Slots, holder: SlotHolder): number {
+  const payloadBytes = isWeightless ? 0 : holder.payloadBytes + resultBytes
   return payloadBytes > smallRowBytes ? 2 * payloadBytes : 0
 }

@@ -84,7 +84,7 @@ export class SagaEngine {
   constructor(registry: Registry, ports: SagaEnginePorts) {
     this.#registry = registry
     this.#ports = ports
-    this.#limiter = new ConcurrencyLimiter(ports.budget.sagas)
+    this.#limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.outside)
     this.outcomes = new Outcomes(ports.store)
     for (const type of registry.sagas.keys()) this.#countersOf(type)
   }

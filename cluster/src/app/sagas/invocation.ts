@@ -33,6 +33,11 @@ export class Invocation {
     return this.#controller.signal.reason
   }
 
+  /** Lets the returned value be garbage-collected. */
+  dropValue(): void {
+    if (this.hasSucceeded) this.end = { value: undefined }
+  }
+
   /** The first reason counts, and the earliest time. */
   abort(message: string, abandonAtMs: number, name: 'AbortError' | 'TimeoutError' = 'AbortError'): void {
     this.abandonAtMs = Math.min(this.abandonAtMs, abandonAtMs)

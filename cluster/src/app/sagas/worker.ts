@@ -5,8 +5,10 @@
 import { heapSizeOf } from '@synod/actors'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type CallSpan, inSpan } from '../../client/tracing.ts'
+import { oldLimitBytes } from '../../node/fullness/heap-limit.ts'
 import type { Log } from '../../node/log/log.ts'
 import { NewerState } from '../actors/row.ts'
+import { smallRowBytes } from '../budget/heap-allowance.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
 import { AccessDenied } from '../connect/errors.ts'
 import type { Outside } from '../environment.ts'
@@ -49,6 +51,8 @@ export interface WorkerPorts {
 
 /** [SG8] */
 const quarantine: Pool = { name: 'quarantine', size: 1 }
+/** [BW8] For the results of one step and size class that are being committed. */
+const committingBytes = oldLimitBytes() / 64
 /** [SG10] */
 const shutdownGraceMs = 1_000
 const never = Number.POSITIVE_INFINITY
@@ -195,11 +199,30 @@ export class Worker {
       span?.end()
     }
     const isAbandoned = call.end === undefined
-    const committed = client.commit(this.#eventsFor(this.#outcomeOf(call, task), fence))
+    const committed = this.#commitOutcome(this.#outcomeOf(call, task), task, fence)
+    call.dropValue()
     // No `await`, which would retain the returned value beside its copy.
     if (!isAbandoned || !isForward) return committed
     await committed
     call.ended.then(() => client.commit([{ type: 'returned', attempt: fence.attempt }])).catch(this.#logError)
+  }
+
+  /** [BW8] Not `async`, which would retain `outcome`. */
+  #commitOutcome(outcome: TaskOutcome, task: Task, fence: Fence): Promise<void> {
+    if (outcome.type === 'succeeded') {
+      const bytes = heapSizeOf(outcome.result)
+      const stepPool = poolOf(this.#saga, task)
+      this.#ports.limiter.recordResult(stepPool, bytes)
+      const pool = bytes > smallRowBytes ? resultPool(stepPool, bytes) : undefined
+      if (pool !== undefined && !this.#acquire([pool]))
+        return this.#commitLater(Buffer.from(JSON.stringify(outcome)), pool, fence)
+    }
+    return this.client.commit(this.#eventsFor(outcome, fence))
+  }
+
+  async #commitLater(outcome: Buffer, pool: Pool, fence: Fence): Promise<void> {
+    while (!this.#acquire([pool])) await this.#wait(fence, never)
+    return this.client.commit(this.#eventsFor(JSON.parse(outcome.toString()), fence))
   }
 
   /** Resolves when the call has returned, or must be abandoned. */
@@ -254,7 +277,6 @@ export class Worker {
     if ('value' in end) {
       if (task.type !== 'execute') return { type: 'compensated', steps: task.steps }
       const succeeded = callSucceeded(this.#saga, this.client.journal, name, end.value)
-      this.#ports.limiter.recordResult(poolOf(this.#saga, task), heapSizeOf(succeeded.result))
       if (succeeded.resultError === undefined) return succeeded
       this.#unstored.set(name, end.value)
       this.#warn(`step ${name} succeeded, but its result was not stored: ${succeeded.resultError}`)
@@ -337,6 +359,15 @@ export class Worker {
 
   readonly #logError = (error: unknown): void => {
     this.#warn(`its journal could not be updated, and another worker will retry: ${messageOf(error)}`)
+  }
+}
+
+function resultPool({ name }: Pool, bytes: number): Pool {
+  const classBytes = 2 ** Math.ceil(Math.log2(bytes))
+  return {
+    name: `${name} results ${classBytes}`,
+    size: Math.ceil(committingBytes / classBytes),
+    isWeightless: true,
   }
 }
 

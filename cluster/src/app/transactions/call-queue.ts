@@ -28,6 +28,19 @@ export class CallQueue {
     return this.#working > 0
   }
 
+  get hasWaiting(): boolean {
+    return this.#waiting.next !== Number.POSITIVE_INFINITY
+  }
+
+  /** Starts the next call, if fewer than `limit` are running. Returns whether it did. */
+  admitNext(limit: number): boolean {
+    const next = this.#working < limit ? this.#waiting.takeDue(Number.POSITIVE_INFINITY) : undefined
+    if (next === undefined) return false
+    this.#working += 1
+    next.go()
+    return true
+  }
+
   /** Throws `Unavailable` if the turn of `work` comes so late that it could not end in time. */
   async run<Result>({ dueAt }: Caller, work: () => Promise<Result>): Promise<Result> {
     if (this.#working < this.#most()) this.#working += 1
@@ -55,11 +68,6 @@ export class CallQueue {
   /** The next one takes the place. */
   #leave(): void {
     this.#working -= 1
-    while (this.#working < this.#most()) {
-      const next = this.#waiting.takeDue(Number.POSITIVE_INFINITY)
-      if (next === undefined) return
-      this.#working += 1
-      next.go()
-    }
+    while (this.admitNext(this.#most()));
   }
 }
