@@ -9,6 +9,7 @@ import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { Log } from '../../node/log/log.ts'
 import type { ApplicationBudget } from '../budget/application-budget.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
+import { LargeTimerQueue } from '../budget/large-timers.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
 import type { Outside } from '../environment.ts'
 import type { ClusterTime } from '../groups/cluster-clock.ts'
@@ -72,6 +73,7 @@ export class TimerScheduler {
   readonly #heap = new DueHeap<Waiting>()
   readonly #waiting = new Map<string, Waiting>()
   readonly #dates = new DateQueue()
+  readonly #large: LargeTimerQueue
   /** The rows that are firing, and whether each has come due again since. */
   readonly #firing = new Map<string, boolean>()
   #window: TimerWindow
@@ -89,6 +91,7 @@ export class TimerScheduler {
 
   constructor(ports: TimerSchedulerPorts) {
     this.#ports = ports
+    this.#large = new LargeTimerQueue(ports.budget.timers)
     this.#window = this.#newWindow()
     ports.feed.follow({
       changed: ({ changes }) => {
@@ -189,9 +192,9 @@ export class TimerScheduler {
       void this.#fire(waiting, nowMs)
       return
     }
-    const { budget, skips } = this.#ports
+    const { skips } = this.#ports
     const due = Object.keys(timers).filter(name => (timers[name] as number) <= nowMs)
-    if (!skips?.(row, due, nowMs - dueMs)) budget.timers.add(row, bytes, () => this.#fireLarge(waiting))
+    if (!skips?.(row, due, nowMs - dueMs)) this.#large.add(row, bytes, () => this.#fireLarge(waiting))
     // Otherwise the large rows would keep small ones out of the window.
     this.#window.attempted(row)
   }
@@ -305,7 +308,7 @@ export class TimerScheduler {
   #remove(waiting: Waiting): void {
     this.#heap.remove(waiting)
     this.#waiting.delete(waiting.row)
-    this.#ports.budget.timers.delete(waiting.row)
+    this.#large.delete(waiting.row)
   }
 
   /** `admitted`: the time, if the row's due dates join its delays now. */

@@ -3,6 +3,7 @@ import { Simulation } from '@synod/runtime/simulation'
 import { expect, test, vi } from 'vitest'
 import { leaves } from '../../node/fullness/growth.ts'
 import { actor } from '../actors/definition.ts'
+import { keyIn, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application.ts'
 import { WorkOffers } from '../connect/work.ts'
 import type { Outside } from '../environment.ts'
@@ -255,3 +256,23 @@ test('[BW8] large results that wait for their commit are serialized, and arrive 
     expect([serialized.length, calls]).toEqual([3, 4])
   })
 })
+
+test('[BW1] the large timers of a group without a quorum do not block those of another group', () =>
+  playGroups(
+    () => [File],
+    async ({ sim, outside, apps: [, , app] }) => {
+      heap.hasSpace = true
+      fired.length = 0
+      // A call before its node has started would fail over to another node.
+      await outside.sleep(500)
+      for (const name of 'abc') await app.get(File, keyIn(0, name)).set({ name, text: large })
+      await app.get(File, keyIn(2)).set({ name: 'healthy', text: large })
+      for (const name of 'abc') await app.get(File, keyIn(0, name)).plan('grow')
+      await outside.sleep(500)
+      for (const at of [1, 2]) sim.partition(sim.nodes.slice(0, at), sim.nodes.slice(at))
+      await outside.sleep(12_000)
+      await app.get(File, keyIn(2)).plan('grow')
+      await outside.sleep(2_000)
+      expect(fired).toContain('healthy')
+    },
+  ))

@@ -3,12 +3,11 @@ import { Budget, heapShares } from '@synod/runtime/protocol'
 import { oldLimitBytes } from '../../node/fullness/heap-limit.ts'
 import type { NoRoom } from '../transactions/store.ts'
 import { HeapAllowance } from './heap-allowance.ts'
-import { LargeTimerQueue } from './large-timers.ts'
 import { SharedActivity } from './shared-activity.ts'
 import { StoragePause } from './storage-pause.ts'
 
 export interface ApplicationBudget {
-  readonly timers: LargeTimerQueue
+  readonly timers: HeapAllowance
   readonly sagas: HeapAllowance
   readonly storage: StoragePause
   readonly cleanup: SharedActivity
@@ -20,7 +19,7 @@ export function applicationBudget(nodeBudget?: Budget, noRoom?: NoRoom): Applica
   const { backgroundBytes } = heapShares(oldLimitBytes())
   const activities = (nodeBudget ?? new Budget({ heapBytes: () => backgroundBytes })).of('')
   return {
-    timers: new LargeTimerQueue(new HeapAllowance('timers of large actors', activities, backgroundBytes / 4)),
+    timers: new HeapAllowance('timers of large actors', activities, backgroundBytes / 4),
     sagas: new HeapAllowance('steps of large sagas', activities, (3 * backgroundBytes) / 4),
     storage: new StoragePause(activities, noRoom),
     cleanup: new SharedActivity('collection cleanup', activities),

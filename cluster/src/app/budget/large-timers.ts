@@ -1,4 +1,4 @@
-/** [BW1] Admits the timers of large rows in order, for all groups of a process. A waiting timer holds no row. */
+/** [BW1] Admits the timers of a group's large rows in order. A waiting timer holds no row. */
 import type { HeapAllowance } from './heap-allowance.ts'
 
 /** The row, its draft, and the value in the commit. */
@@ -7,7 +7,9 @@ const copies = 3
 export class LargeTimerQueue {
   readonly #allowance: HeapAllowance
   readonly #waiting = new Map<string, { readonly bytes: number; readonly fire: () => Promise<void> }>()
+  #firing = 0
 
+  /** The groups of a process share `allowance`. */
   constructor(allowance: HeapAllowance) {
     this.#allowance = allowance
   }
@@ -24,10 +26,14 @@ export class LargeTimerQueue {
 
   readonly #admit = (): void => {
     for (const [row, { bytes, fire }] of this.#waiting) {
-      if (!this.#allowance.fits(bytes)) return
+      if (this.#firing > 0 && !this.#allowance.fits(bytes)) return
       this.#waiting.delete(row)
       this.#allowance.add(bytes)
-      void fire().finally(() => this.#allowance.remove(bytes, this.#admit))
+      this.#firing += 1
+      void fire().finally(() => {
+        this.#firing -= 1
+        this.#allowance.remove(bytes, this.#admit)
+      })
     }
   }
 }
