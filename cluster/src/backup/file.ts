@@ -48,17 +48,22 @@ async function openBackup(
   options?: LoadOptions,
 ): Promise<OpenedBackup> {
   if (path !== '-' && !(await isStream(path))) {
-    const { file, bytes, warnings } = await momentIn(path, atMs, timeline)
-    return {
-      file,
-      // Temporary files keep no reference to the blocks.
-      frames: framesOf(file, () =>
-        options?.scratch
-          ? framesInPlace(file, bytes)
-          : createReadStream(file, { end: bytes - 1, highWaterMark: 1 << 20 }),
-      ),
-      warnings,
+    const { file, bytes, warnings } = await momentIn(path, atMs, timeline, { checksFrames: true })
+    async function* frames(): AsyncGenerator<BackupFrame> {
+      try {
+        // Temporary files keep no reference to the blocks.
+        yield* framesOf(file, () =>
+          options?.scratch
+            ? framesInPlace(file, bytes)
+            : createReadStream(file, { end: bytes - 1, highWaterMark: 1 << 20 }),
+        )
+      } catch (error) {
+        // The full check throws a more precise error.
+        if (error instanceof Failure) await momentIn(path, atMs, timeline)
+        throw error
+      }
     }
+    return { file, frames: frames(), warnings }
   }
   if (atMs !== undefined || timeline !== undefined) {
     throw new Failure('--at and --timeline need a file or folder: save the stream to a file', exitCode.usage)

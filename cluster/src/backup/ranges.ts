@@ -57,14 +57,23 @@ export async function rangesIn(path: string): Promise<readonly Range[]> {
 /**
  * The last restore point that is not later than `atMs`, or the last of all. `timeline` is the name or ID prefix of a
  * timeline, or the name of a cluster. Throws `Failure` if there is no such point, if several timelines have one, or if
- * damage may hide a later one.
+ * damage may hide a later one. With `checksFrames`, the caller checks the base backup while it reads it, so that is
+ * checked here only if another file could replace it.
  */
-export async function momentIn(path: string, atMs?: number, timeline?: string): Promise<RestorePoint> {
+export async function momentIn(
+  path: string,
+  atMs?: number,
+  timeline?: string,
+  { checksFrames = false } = {},
+): Promise<RestorePoint> {
   let entries = ofTimeline(path, await entriesIn(path, true), timeline)
   for (;;) {
     const best = select(path, entries, atMs, timeline)
     const { file, fromMs, toMs } = best
-    const checked = await inspectBackup(file, { untilMs: atMs ?? toMs })
+    const checked = await inspectBackup(file, {
+      untilMs: atMs ?? toMs,
+      skipBase: checksFrames && entries.length === 1,
+    })
     if (checked.bytes !== undefined) {
       const torn = entries.filter(entry => atMs === undefined && (entry.file === file || entry.last))
       const warnings = [
