@@ -202,7 +202,7 @@ test('[BW6] an erasure reports the rows that it has deleted', () =>
 
 test.each([
   ['transactions', 4, 16],
-  ['sagas', 2, 20],
+  ['sagas', 2, 8],
 ])('[BW7] more large %s start while the heap has space, up to a limit', (kind, share, limit) => {
   const gate = Promise.withResolvers<void>()
   let running = 0
@@ -213,7 +213,7 @@ test.each([
   const Slow = saga({ type: 'slow', steps: { only: { call: (_: { text: string }) => block() } } })
   return play([Slow], async ({ app, outside }) => {
     await app.get(File, 'a').set({ text: large })
-    const results = Array.from({ length: 22 }, (_, at) =>
+    const results = Array.from({ length: limit + 2 }, (_, at) =>
       app.transaction(async tx => {
         if (kind === 'sagas') await tx.run(Slow, `${at}`, { text: large }, { delayMs: 100 })
         else await tx.get(File, 'a').set({}).then(block)

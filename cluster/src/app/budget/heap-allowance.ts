@@ -3,8 +3,8 @@ import type { Activities } from '@synod/runtime/protocol'
 
 /** Rows up to this heap size are limited only by their number. */
 export const smallRowBytes = 8 << 10
-/** [BW7] The hard limit, as a multiple of the allowance. */
-const maxOvercommit = 5
+/** [BW7] The hard limit, as a multiple of the allowance. It is low, because each lease renewal rewrites a saga. */
+const maxOvercommit = 2
 
 export class HeapAllowance {
   readonly #name: string

@@ -5,7 +5,7 @@ import type { Outside } from '../environment.ts'
 
 const intervalMs = 100
 /** Fractions of the heap limit. */
-const shares = { usedBelow: 1 / 2, perInterval: 1 / 32 } as const
+const shares = { usedBelow: 0.4, perInterval: 1 / 32 } as const
 
 export class Overcommit {
   readonly #outside: Pick<Outside, 'schedule'>
