@@ -254,9 +254,7 @@ describe('the journal', () => {
       tamper(store.file, `${change} WHERE turn = 2`)
       const refused = refusal(() => openSqlite(folder))
       expect(refused).toMatch(words)
-      expect(refused).toMatch(
-        /^[^\n]*turn 2 .*the node recovers from its peers.*$/,
-      )
+      expect(refused).toMatch(/^[^\n]*turn 2 .*the node recovers from its peers.*$/)
       expect(refused).toContain(store.file)
     }
   })
