@@ -3,8 +3,7 @@ import { expect, test } from 'vitest'
 import { breakingChangesSince } from './exports/releases.fixture.ts'
 
 const changedSinceD7cd9f5c = [
-  // Their internal state moved to disk.
-  '@synod/actors acceptor',
+  // Its internal state moved to disk.
   '@synod/actors replica',
   // No guarantee has the status `coming`.
   '@synod/cluster PromiseRow',
