@@ -7,7 +7,7 @@ import { openIndexes } from '../../replicated/index-backfill.ts'
 import { attachFile } from '../../replicated/store-file.ts'
 import { placement } from '../../sharding/shard-map.ts'
 import { client, leaderBench, prepareOf, submit } from '../leader-bench.fixture.ts'
-import type { Heated } from '../messages.ts'
+import type { OutgoingStatus } from '../messages.ts'
 import { put, scan } from '../one-shard.fixture.ts'
 import { placementIndexes } from '../placement-index.ts'
 
@@ -192,7 +192,9 @@ test('[RP33] [MV4] the file is verified before the first piece of a move, and no
     bench.applyForeign({ type: 'assign', assignment: { epoch, shards: [own], groups, ...move } })
   const isReady = () => {
     bench.message(other, { type: 'heat' })
-    return bench.takeType('heated').some(({ message }) => (message as Heated).outgoing?.rows !== undefined)
+    return bench
+      .takeType('heated')
+      .some(({ message }) => (message.outgoing as OutgoingStatus).rows !== undefined)
   }
   assign(2, { outgoing: map })
   const indexes = placementIndexes(map)
