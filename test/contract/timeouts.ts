@@ -31,7 +31,7 @@ const timeouts: Readonly<Record<string, readonly string[]>> = {
   'cluster/src/app/remote/client.ts': ['travelMs'],
   'cluster/src/app/remote/protocol.ts': ['mostWaitMs'],
   'cluster/src/app/remote/responder.ts': ['replyTimeoutMs'],
-  'cluster/src/app/remote/server.ts': ['longLimits.waitMs'],
+  'cluster/src/app/remote/server.ts': ['maxPortionMs'],
   'cluster/src/client/routes.ts': ['askMs'],
   'cluster/src/node/tokens/routes.ts': ['changeTimeoutMs'],
   // Failure detection. An election or a new connection would drop claims and repeat requests.
