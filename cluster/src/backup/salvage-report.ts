@@ -11,6 +11,8 @@ export interface Salvage {
   readonly recovering: readonly string[]
   /** One sentence for each loss that damaged files have caused, or may have. Absent if there is none. */
   readonly damage?: readonly string[]
+  /** Set if the folder was a copy that lacked the last writes of its original. */
+  readonly warning?: string
 }
 
 interface Origin {
@@ -20,7 +22,7 @@ interface Origin {
 /** What a backup from one data folder lacks. */
 export function salvageWarnings({ salvage }: Origin): readonly string[] {
   if (salvage === undefined) return []
-  const { node, missing, incompleteKeyspaces, recovering, damage = [] } = salvage
+  const { node, missing, incompleteKeyspaces, recovering, damage = [], warning } = salvage
   const warnings = [
     `this backup has only the data of ${node}: writes acknowledged without ${node} are missing`,
   ]
@@ -33,7 +35,7 @@ export function salvageWarnings({ salvage }: Origin): readonly string[] {
   if (recovering.length > 0) {
     warnings.push(`${node} had lost its data and may not have recovered ${recovering.join(', ')}`)
   }
-  return [...warnings, ...damage]
+  return [...warnings, ...(warning === undefined ? [] : [warning]), ...damage]
 }
 
 /** The parts that a backup lacks. Empty if it has all data of the cluster that its node knew of. */

@@ -21,6 +21,8 @@ export class StoppedNode {
   readonly storage: Pick<SqliteStorage, 'identity' | 'rows' | 'close'>
   /** Undefined unless `node.db` is intact. */
   readonly level: number | undefined
+  /** [ST51] Set if the folder is a copy that lacks the last commits of its original. */
+  readonly warning: string | undefined
   readonly scratch: Scratch
   readonly #folder: string
   readonly #files: { close(): void }[] = []
@@ -36,6 +38,7 @@ export class StoppedNode {
     if (storage && !isReplaced && !storage.isOlderThanState() && storage.hole() === undefined) {
       this.storage = storage
       this.level = storage.level()
+      this.warning = storage.warning
       return
     }
     if (storage) this.#files.push(storage)

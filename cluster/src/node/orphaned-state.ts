@@ -75,6 +75,7 @@ export function openStore(config: Node, log: Log, options?: Parameters<typeof op
   const storage = openSqlite(data, options)
   for (const repair of storage.repairs)
     log('warn', 'the write-ahead log was repaired; check the disk', { repair })
+  if (storage.warning !== undefined) log('warn', storage.warning, {})
   let paths: string[] = []
   try {
     if (storage.isOlderThanState()) {

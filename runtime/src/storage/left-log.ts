@@ -90,6 +90,16 @@ function copyPrefix(from: number, to: number, bytes: number): void {
   fsyncSync(to)
 }
 
+/** Whether the log has damage that neither a crash nor a copy of a running node leaves. */
+export function isDamagedLog(path: string): boolean {
+  const log = openSync(path, 'r')
+  try {
+    return !new Frames(readHeader(log)).isLog || scan(log).hasHole
+  } finally {
+    closeSync(log)
+  }
+}
+
 function scan(log: number): { readonly committedBytes: number; readonly hasHole: boolean } {
   const frames = new Frames(readHeader(log))
   if (!frames.isLog) return { committedBytes: 0, hasHole: false }

@@ -77,6 +77,8 @@ export class SqliteStorage implements Storage {
   readonly file: string
   /** What the open has repaired, for the log. */
   readonly repairs: readonly string[]
+  /** [ST51] Set if the folder is a copy that lacks the last commits of its original. */
+  readonly warning: string | undefined
   readonly #database: Database.Database
   readonly #guard: Guard
   readonly #statements: Statements
@@ -139,7 +141,9 @@ export class SqliteStorage implements Storage {
       })
       this.#table.check(this.#turn)
       const isBackup = claim !== undefined && unpackState(database, dirname(file), this.#turn)
-      const hasLoss = !isBackup && claim?.hasLoss(this.#turn, this.#identity) === true
+      const missing = isBackup ? 'none' : claim?.missingTurns(this.#turn, this.#identity)
+      const hasLoss = missing === 'lost'
+      this.warning = missing === 'copied' ? incompleteCopyWarning(dirname(file)) : undefined
       this.#holePath = hasLoss && readOnly ? commitMarkerPath(dirname(file)) : holeOf(file)
       if (hasLoss && readOnly !== true) recordHole(file)
       if (readOnly !== true) unlessDiskFull(() => this.#moveAll())
@@ -416,6 +420,13 @@ export class SqliteStorage implements Storage {
       this.#limits.largeBytes,
     )
   }
+}
+
+function incompleteCopyWarning(folder: string): string {
+  return (
+    `${folder} is a copy that lacks the last acknowledged writes of its original: it was copied while the node ran, ` +
+    'or node.db-wal is damaged. To keep those writes, stop the original node, and copy its folder again'
+  )
 }
 
 /** For work that can be repeated later. */

@@ -106,6 +106,9 @@ it('[ST51] an outdated marker, that of another store, and that of a slow copy in
   const outdated = readFileSync(markerOf(folder))
   commit(store)
   writeFileSync(markerOf(copy), readFileSync(markerOf(folder)))
+  const reader = open(copy, true)
+  expect(reader.warning).toContain('lacks the last acknowledged writes')
+  reader.close()
   expect(reopened(copy)).toEqual([3, false])
   crash(folder, store)
   writeFileSync(markerOf(folder), outdated)
@@ -116,6 +119,22 @@ it('[ST51] an outdated marker, that of another store, and that of a slow copy in
   other.close()
   writeFileSync(markerOf(folder), outdated)
   expect(reopened(folder)).toEqual([0, false])
+})
+
+it.each<[string, (wal: Buffer) => Buffer]>([
+  ['first sector', wal => wal.fill(0, 0, 512)],
+  ['first page', wal => wal.fill(7, 100, 600)],
+])('[ST51] a copied log with a damaged %s is a loss, also for a reader', (_, damage) => {
+  const { folder, store } = running()
+  const wal = crash(folder, store)
+  const copy = newFolder()
+  cpSync(folder, copy, { recursive: true })
+  writeFileSync(walOf(copy), damage(wal))
+  utimesSync(walOf(copy), 1, 1)
+  const reader = open(copy, true)
+  expect(reader.hole()).toBe(markerOf(copy))
+  reader.close()
+  expect(reopened(copy)).toEqual([0, true])
 })
 
 it('[ST52] a stale log does not overwrite newer turns', () => {

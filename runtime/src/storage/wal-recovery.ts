@@ -4,6 +4,7 @@ import { dirname } from 'node:path'
 import Database from 'better-sqlite3'
 import { commitMarkerPath, ownerOf, readCommitMarker, type StoredCommit } from './commit-marker.ts'
 import { lockWait_ms } from './directory-lock.ts'
+import { isDamagedLog } from './left-log.ts'
 import { isSqliteError } from './sqlite-error.ts'
 import type { Identity } from './storage.ts'
 import { syncFolder } from './sync-folders.ts'
@@ -12,8 +13,11 @@ import { repairWal } from './wal-repair.ts'
 
 export interface WalRecovery {
   readonly repairs: readonly string[]
-  /** Whether a store that opens at this turn may lack acknowledged turns. */
-  hasLoss(turn: number, identity: Identity | undefined): boolean
+  /**
+   * Whether a store that opens at this turn lacks acknowledged turns. `copied`: it does, but the folder is a copy, and
+   * may have been read before they were written.
+   */
+  missingTurns(turn: number, identity: Identity | undefined): 'none' | 'lost' | 'copied'
 }
 
 /** A log that may have turns which the store lacks. The next open applies or deletes it. */
@@ -26,16 +30,21 @@ export function inspectWal(file: string): WalRecovery {
   const marker = readCommitMarker(dirname(file))
   const wal = statSync(`${file}-wal`, { throwIfNoEntry: false })
   const hasWal = wal !== undefined && wal.size > 0
-  // A copy of a running node may have read the log before the marker. A closed store needs no log.
-  const mayBeBehind = hasWal
-    ? marker?.state === 'open' && marker.isCopy && wal.mtimeMs <= marker.modifiedMs
-    : marker?.state === 'closed'
+  // A copy of a running node may have read the log before the marker.
+  const mayBeLiveCopy =
+    hasWal &&
+    marker?.state === 'open' &&
+    marker.isCopy &&
+    wal.mtimeMs <= marker.modifiedMs &&
+    !isDamagedLog(`${file}-wal`)
   return {
     repairs: [],
-    hasLoss(turn, identity): boolean {
-      if (marker === undefined || mayBeBehind) return false
-      if (identity !== undefined && marker.owner !== ownerOf(identity)) return false
-      return marker.state === 'contended' ? turn !== marker.turn : turn < marker.turn
+    missingTurns(turn, identity): 'none' | 'lost' | 'copied' {
+      // A closed store needs no log.
+      if (marker === undefined || (!hasWal && marker.state === 'closed')) return 'none'
+      if (identity !== undefined && marker.owner !== ownerOf(identity)) return 'none'
+      if (marker.state === 'contended' ? turn === marker.turn : turn >= marker.turn) return 'none'
+      return mayBeLiveCopy ? 'copied' : 'lost'
     },
   }
 }
@@ -52,7 +61,7 @@ export function recoverWal(file: string): WalRecovery {
     syncFolder(dirname(file))
     return { ...inspectWal(file), repairs: [`moved ${wal} to ${wal}.orphaned, because ${file} is a backup`] }
   }
-  const { hasLoss } = inspectWal(file)
+  const { missingTurns } = inspectWal(file)
   const marker = readCommitMarker(dirname(file))
   const { header, repairs = [] } = sizeOf(wal) > 0 ? repairWal(wal, marker?.walHeader) : {}
   if (marker !== undefined && existsSync(saved)) {
@@ -60,7 +69,7 @@ export function recoverWal(file: string): WalRecovery {
   } else if (marker !== undefined && header !== undefined && discardIfStale(file, header, marker)) {
     repairs.push(`discarded ${wal}, which was older than ${file}`)
   }
-  return { repairs, hasLoss }
+  return { repairs, missingTurns }
 }
 
 /** A backup is not in WAL mode (bytes 18 and 19 of its header). SQLite would still apply any log beside it. */
