@@ -27,7 +27,7 @@ export interface Rebuild {
   /** How long no member has responded to the request for a snapshot. */
   unansweredMs: number
   /** The log is truncated, and the group has no other member. */
-  hasNoSource?: true
+  hasNoSource?: boolean
   /** Absent if the file was discarded. */
   readonly repair?: Repair
 }
@@ -146,6 +146,7 @@ export function endRebuild(state: ReplicaState, out: Outbox): void {
 }
 
 /** The log is truncated, and the group has no other member. */
-export function onNoSource(_state: ReplicaState, rebuild: Rebuild): void {
+export function onNoSource(rebuild: Rebuild, logBase: number): void {
   rebuild.hasNoSource = true
+  if (rebuild.repair !== undefined) rebuild.repair.logBase = logBase
 }

@@ -8,7 +8,7 @@ const truncated = { type: 'log.needSnapshot', node: 'n1', slot: 1 }
 const lostIndex = [{ from: 'l1', to: 'm' }]
 
 /** A replica with a truncated log and a corrupt file, whose scan yields `report`, and one entry per read. */
-function corrupted(report: Partial<DamageReport>, members = 1): Replica {
+function corrupted(report: Partial<DamageReport>, members = 1, isOutdated = false): Replica {
   const replica = aReplica(
     listMachine,
     {},
@@ -18,6 +18,7 @@ function corrupted(report: Partial<DamageReport>, members = 1): Replica {
   const { files } = replica.rows
   files.open('1').writeSync({ keys: ['l0'], values: [Uint8Array.of(1)], commit: true })
   const { keys, values } = files.open('1').page({ from: '', maxRows: Infinity, maxBytes: Infinity })
+  if (isOutdated) decidedSettled(replica, 3, [slot('c')])
   const scan = (): DamageScan => ({
     fileBytes: 1_000,
     scannedBytes: 1_000,
@@ -83,4 +84,30 @@ test('[RP71] a repair waits for disk space', () => {
   expect(replica.rows.files.names()).toEqual(['1'])
   freeBytes = 1_000
   expect(() => run(replica)).toThrow(Restart)
+})
+
+/** The file ends at slot 2, the pointer names slot 3, and the repair has made its copy. */
+function outdated(): Replica {
+  const replica = corrupted({}, 1, true)
+  run(replica)
+  expect([items(replica), replica.state.rebuild?.slot]).toEqual([['a', 'b'], 3])
+  return replica
+}
+
+test('[RP72] an outdated file is completed from the log', () => {
+  const replica = outdated()
+  decidedSettled(replica, 3, [slot('c')])
+  expect(replica.state.rebuild).toBeUndefined()
+  replica.restart()
+  expect([items(replica), replica.rows.files.names()]).toEqual([['a', 'b', 'c'], ['2']])
+})
+
+test('[RP72] an outdated file is kept, and not used, if the log does not cover the rest', () => {
+  const replica = outdated()
+  tell(replica, { ...truncated, slot: 3 })
+  expect(() => run(replica)).toThrow('synod backup --from')
+  replica.restart()
+  tell(replica, { ...truncated, slot: 3 })
+  expect(() => run(replica)).toThrow('ends at slot 2, but slot 3 was written')
+  expect(replica.rows.files.names()).toEqual(['1'])
 })

@@ -21,6 +21,10 @@ export interface Repair {
   readonly pointer: StatePointer
   scan?: DamageScan | undefined
   copy?: Copy | undefined
+  /** The slot up to which the log is truncated. Known if the group has no other member. */
+  logBase?: number
+  /** [RP72] Set if the file ends before the pointer's slot, and the log covers the rest. */
+  isOutdated?: boolean
   /** Why the file cannot be repaired. */
   failure?: string
 }
@@ -30,7 +34,7 @@ interface Copy {
   /** Undefined once the last batch is submitted. */
   next: string | undefined
   bytes: number
-  isInstalled: boolean
+  isComplete: boolean
 }
 
 const activity = 'state file repair'
@@ -51,6 +55,16 @@ export function repairStep(state: ReplicaState, repair: Repair, out: Outbox): bo
   }
 }
 
+/** [RP72] The complete copy of an outdated file, once. The repair then ends, because a second one would find no more. */
+export function takeOutdatedCopy(repair: Repair): StatePointer | undefined {
+  if (!repair.isOutdated || !repair.copy?.isComplete) return undefined
+  const { name } = repair.copy
+  repair.scan = undefined
+  repair.copy = undefined
+  repair.failure = 'the log no longer covers the slots that it lacks'
+  return { name, id: repair.pointer.id, applied: 0 }
+}
+
 export function abandonRepair({ files }: ReplicaState, repair: Repair, out: Outbox): void {
   repair.scan?.close()
   if (repair.copy) writeState(out, { remove: repair.copy.name })
@@ -60,7 +74,7 @@ export function abandonRepair({ files }: ReplicaState, repair: Repair, out: Outb
 }
 
 function advance(state: ReplicaState, repair: Repair, out: Outbox): boolean {
-  if (repair.copy?.isInstalled) throw new Restart('its state file was repaired')
+  if (repair.copy?.isComplete) throw new Restart('its state file was repaired')
   const work = activitiesOf(state.files)
   repair.scan ??= state.files.scan?.(repair.pointer.name)
   const { scan, pointer } = repair
@@ -75,20 +89,23 @@ function advance(state: ReplicaState, repair: Repair, out: Outbox): boolean {
   if (repair.copy === undefined) {
     if (!report.lost.every(isDerived)) throw new StateCorrupt('the damage is not limited to indexes')
     if (!report.isVerified) throw new StateCorrupt('its remaining rows may be outdated')
-    requireCheckpoint(scannedMeta<CheckpointMeta>(scan), pointer)
+    const meta = scannedMeta<CheckpointMeta>(scan)
+    const isCovered = meta !== undefined && meta.applied >= (repair.logBase ?? pointer.applied)
+    repair.isOutdated = isCovered && meta.applied < pointer.applied
+    requireCheckpoint(meta, isCovered ? { ...pointer, applied: meta.applied } : pointer)
   }
   const diskBytes = Math.max(0, scan.fileBytes - copiedBytes)
   if (!work.reserve(activity, { diskBytes, heapBytes, priority: 'recovery' })) return false
-  repair.copy ??= { name: createFile(state, out).writer.name, next: '', bytes: 0, isInstalled: false }
+  repair.copy ??= { name: createFile(state, out).writer.name, next: '', bytes: 0, isComplete: false }
   const { copy } = repair
   const dropsIndexes = report.lost.length > 0
   if (copy.next !== undefined) copyBatch(scan, copy, copy.next, dropsIndexes, out)
   else {
     // The restart removes the corrupt file, once this row is durable.
-    out.save(pointerRow, { ...pointer, name: copy.name } satisfies StatePointer)
+    if (!repair.isOutdated) out.save(pointerRow, { ...pointer, name: copy.name } satisfies StatePointer)
     out.note('state file repaired', { group: state.place.group, rebuildsIndexes: dropsIndexes })
     out.setTimer('rebuild', 0)
-    copy.isInstalled = true
+    copy.isComplete = true
     scan.close()
     work.release(activity)
   }

@@ -45,6 +45,7 @@ import {
   onSourceReachable,
   renewTransferSpace,
 } from './snapshot-fetching.ts'
+import { resumeFromOutdatedCopy } from './snapshot-installing.ts'
 import { isServeTimer, onServeTimer, onSnapshotAsked, serveDeferredReads } from './snapshot-serving.ts'
 import { startReplica } from './start.ts'
 import { askForReplay, type ReplicaState, toLead } from './state.ts'
@@ -293,6 +294,7 @@ function onTimer(
       return
     case 'rebuild':
       onRebuildTimer(state, out)
+      resumeFromOutdatedCopy(state, machine, out)
       return
     default:
       if (isCompletion(event.name)) onWritten(state, machine, event.name, out)

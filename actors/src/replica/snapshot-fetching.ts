@@ -87,7 +87,7 @@ export function fetchSnapshot(
   // The source may have left the group.
   const from = source === undefined || source === place.node ? place.others[0]?.node : source
   if (from === undefined) {
-    if (rebuild !== undefined) onNoSource(state, rebuild)
+    if (rebuild !== undefined) onNoSource(rebuild, minSlot)
     return
   }
   out.note('needs a snapshot', { group: place.group, slot, from })

@@ -8,6 +8,7 @@ import { pointerTo, savePointer } from './checkpoint.ts'
 import { startSideWhenCurrent, stopSide } from './leader-side.ts'
 import { discardMirror, installMirror } from './legacy/mirror.ts'
 import { endRebuild } from './rebuild.ts'
+import { takeOutdatedCopy } from './repair.ts'
 import { releaseCaptures } from './snapshot-captures.ts'
 import type { Incoming } from './snapshot-fetching.ts'
 import { transferActivity } from './snapshot-space.ts'
@@ -37,6 +38,19 @@ export function install(
   askForReplay(state, out)
   // The snapshot may already contain our own first slot, and then no later slot need come.
   startSideWhenCurrent(state, machine, out)
+}
+
+/** [RP72] Continues a rebuild from the copy of an outdated file. The pointer stays until the log is replayed. */
+export function resumeFromOutdatedCopy(state: ReplicaState, machine: StateMachine, out: Outbox): void {
+  const { rebuild } = state
+  const copy = rebuild?.repair && takeOutdatedCopy(rebuild.repair)
+  if (rebuild === undefined || copy === undefined) return
+  const { name, id, host } = openState(state.files, copy, machine)
+  replaceHost(state, machine, host, out)
+  state.file = { name, id, inFlight: new Set() }
+  rebuild.hasNoSource = false
+  follow(state.clock, host.timeMs)
+  askForReplay(state, out)
 }
 
 /** Erases the applied state, and any snapshot that is arriving. */
