@@ -1,6 +1,6 @@
 /** Damage to the files of a single process: it repairs them, or `backup --from` saves the rest and names the loss. */
 import { spawnSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { saga } from '@synod/cluster/app'
 import { beforeAll, beforeEach, expect, test } from 'vitest'
@@ -143,4 +143,24 @@ test('[BU74] a damaged node.db still contributes its intact log entries', async 
   overwrite(`${data}/node.db`, 'amnesiac')
   expect(await salvage()).toMatch(/^node\.db was damaged.*$/)
   expect(await withApp(restored(), app => app.get(Doc, 'a').text())).toBe('last')
+})
+
+test('[BU70] the log is saved if the state file is gone', async () => {
+  await withApp({ data }, app => app.get(Doc, 'new').set('only in the log'))
+  rmSync(`${data}/state`, { recursive: true })
+  expect(await salvage()).toContain('lost')
+  expect(await withApp(restored(), app => app.get(Doc, 'new').text())).toBe('only in the log')
+})
+
+test('[RP72] a state file from an earlier checkpoint is completed from the log', async () => {
+  const earlier = readFileSync(stateFileIn(data))
+  await withApp({ data }, async app => {
+    for (const text of ['checkpoint one', 'checkpoint two']) {
+      await app.get(Doc, 'b').set(text)
+      await until('a checkpoint', () => hasText(data, text))
+    }
+  })
+  writeFileSync(stateFileIn(data), earlier)
+  expect(await withApp({ data }, app => app.get(Doc, 'b').text())).toBe('checkpoint two')
+  expect(await withApp({ data }, missingIds)).toEqual([])
 })

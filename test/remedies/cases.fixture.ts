@@ -350,7 +350,10 @@ const tools: readonly Case[] = [
   },
   {
     says: ['has no intact data'],
-    provoke: backupAfter(site => rmSync(stateFileIn(site.data))),
+    provoke: backupAfter(site => {
+      rmSync(stateFileIn(site.data))
+      truncateSync(site.store)
+    }),
     remedies: ['use the data folder of', 'into a new data folder'],
   },
   {
@@ -367,6 +370,11 @@ const tools: readonly Case[] = [
     says: ['is not the data folder of one node'],
     provoke: site => site.shell('synod backup --from . a.synod'),
     remedies: ['such as .synod/n1'],
+  },
+  {
+    says: ['is missing; start the node once with the configuration'],
+    provoke: backupAfter(site => rmSync(`${site.data}/map.json`)),
+    remedies: ['start the node once with'],
   },
   {
     says: ['for temporary files'],

@@ -113,6 +113,11 @@ export const remedies = {
   'move or delete those': deleteOrphaned,
   'use the data folder of': backUpOther,
   'such as .synod/n1': backUpOther,
+  async 'start the node once with'(site) {
+    await site.start()
+    await site.stop()
+    await site.shell('synod backup --from data a.synod && synod verify a.synod')
+  },
   'set TMPDIR': site => site.shell('TMPDIR=. synod export own.synod --output rows.ndjson'),
   'each node needs'(site) {
     vi.restoreAllMocks()

@@ -106,7 +106,8 @@ function fromDamagedFiles(source: Source): SalvagedGroup {
   for (const rows of file ? scannedRows(file.scan) : []) copy.add(encode(rows))
   copy.complete([])
   const found = withLog(source, copy, pointer?.group)
-  const isEmpty = copy.store.size === 0
+  const isEmpty =
+    copy.store.size === 0 && found.values.every(value => decodeBatch(value).commands.length === 0)
   const damage: string[] = []
   if (file?.isVerified === false)
     damage.push(`${group}: the state file does not match its digest, so any of its rows may be outdated`)

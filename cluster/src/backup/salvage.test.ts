@@ -90,6 +90,37 @@ test('[BU41] state files are read without a change', async () => {
   const state = paths().find(path => /app\.0.*\.db$/.test(path)) ?? ''
   writeFileSync(state, readFileSync(state, 'latin1').replaceAll('counters', '????????'), 'latin1')
   const damaged = contents()
-  expect(() => salvaged(data)).toThrow('has no intact data')
+  const { pieces, damage } = salvaged(data)
+  await writeBackup(file, pieces)
+  expect(damage?.join()).toContain('lost')
   expect(contents()).toEqual(damaged)
+})
+
+test.each(['node.db', 'state/app.0.1.db'])(
+  '[BU41] the write-ahead log of an empty %s is kept',
+  async name => {
+    const data = inFolder(folder, 'next')
+    await writeBackup(inFolder(folder, 'a.synod'), salvaged(await stoppedNode()).pieces)
+    const app = await join({
+      actors: [Counter],
+      data,
+      restore: inFolder(folder, 'a.synod'),
+      deadlineMs: 60_000,
+    })
+    await app.get(Counter, 'b').add()
+    await app.leave()
+    expect(statSync(inFolder(data, name)).size).toBeGreaterThan(0)
+    writeFileSync(inFolder(data, name), '')
+    writeFileSync(inFolder(data, `${name}-wal`), 'the last commits')
+    await writeBackup(inFolder(folder, 'b.synod'), salvaged(data).pieces)
+    expect(readFileSync(inFolder(data, `${name}-wal`), 'utf8')).toBe('the last commits')
+  },
+)
+
+test('[BU8] a missing or invalid map.json is named', async () => {
+  const data = await stoppedNode()
+  writeFileSync(inFolder(data, 'map.json'), '')
+  expect(() => salvaged(data)).toThrow('map.json is not valid JSON')
+  rmSync(inFolder(data, 'map.json'))
+  expect(() => salvaged(data)).toThrow('map.json is missing')
 })

@@ -1,11 +1,11 @@
 /** A backup from the folder of one stopped member, after a loss of quorum or damage to its files (SPEC.md, BU8 and BU70). */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { dataGroups, quorumReplicaType, type ShardMap, storedReplica } from '@synod/actors'
 import type { Identity } from '@synod/runtime/host'
 import { actorId, type NodeId, newestLevel } from '@synod/runtime/protocol'
-import type { Learned } from '../config/kept-map.ts'
-import { codeOf, exitCode, Failure } from '../process/failure.ts'
+import { keptMap, type Learned } from '../config/kept-map.ts'
+import { exitCode, Failure } from '../process/failure.ts'
 import { type BackupFrame, backupFormat, encodeFrame, guardFrames, type Salvage } from './format.ts'
 import { salvageGroup } from './salvage-group.ts'
 import type { KeyspaceModel } from './salvage-losses.ts'
@@ -110,6 +110,7 @@ function contentsOf(
       ...hostedSets.filter(({ isRecovering }) => isRecovering).map(({ set }) => set),
     ],
     ...(damage.length > 0 && { damage }),
+    ...(stopped.warning !== undefined && { warning: stopped.warning }),
   }
   function* frames(): Iterable<BackupFrame> {
     yield {
@@ -157,10 +158,11 @@ function guessedIdentity(folder: string, map: ShardMap): Identity {
 }
 
 function mapIn(folder: string): ShardMap & Learned {
-  try {
-    return JSON.parse(readFileSync(join(folder, 'map.json'), 'utf8')) as ShardMap & Learned
-  } catch (error) {
-    if (codeOf(error) !== 'ENOENT' && codeOf(error) !== 'ENOTDIR') throw error
-    throw new Failure(`${folder} is not the data folder of one node, such as .synod/n1`, exitCode.usage)
-  }
+  const map = keptMap(folder)
+  if (map !== undefined) return map
+  if (existsSync(join(folder, 'node.db')))
+    throw new Failure(
+      `${join(folder, 'map.json')} is missing; start the node once with the configuration that created the data, and try again`,
+    )
+  throw new Failure(`${folder} is not the data folder of one node, such as .synod/n1`, exitCode.usage)
 }

@@ -11,6 +11,7 @@ import {
   readSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
@@ -110,6 +111,8 @@ export function deleteFile(path: string, { waitsForSpace = true } = {}): void {
 export function openReader(path: string): BlockReader {
   // For a missing folder, better-sqlite3 throws an error without a code.
   accessSync(path)
+  // Even a read-only connection deletes the write-ahead log of an empty file.
+  if (statSync(path).size < pageBytes) throw new InvalidData('it is empty or truncated')
   const database = new Sqlite(path, { readonly: true })
   try {
     prepareConnection(database, minPageCacheBytes)

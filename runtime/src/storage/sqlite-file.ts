@@ -39,6 +39,7 @@ const firstFormat = fileOfLevel(oldestLevel)
 export const checkpointPages = 4_096
 /** The checkpoint comes with the commit that passes the mark, so the log gets a little longer. */
 const walBytes = 18 << 20
+const minPageBytes = 512
 
 const journalSchema = `
   CREATE TABLE journal (turn INTEGER NOT NULL PRIMARY KEY, entry BLOB NOT NULL, crc INTEGER NOT NULL);
@@ -269,6 +270,8 @@ function notOurs(file: string, cause?: unknown): StorageError {
 function prepareFolder(folder: string, file: string, options: OpenOptions): void {
   if (options.readOnly) {
     if (!existsSync(file)) throw new StorageError(`${file}: there is no store here`)
+    // Even a read-only connection deletes the write-ahead log of an empty file.
+    if (sizeOf(file) < minPageBytes) throw notOurs(file)
     return
   }
   try {
