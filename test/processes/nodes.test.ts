@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { newestLevel } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { keptMap } from '../../cluster/src/config/kept-map.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
@@ -95,12 +96,12 @@ describe('nodes without a launcher', () => {
   test('[LV3] an emptied node has the cluster level before its actors start', async () => {
     const writtenLevel = (id: string) => keptMap(nodes.data(id))?.written
     await nodes.startAll()
-    await expect.poll(() => nodes.ids.map(writtenLevel)).toEqual([3, 3, 3])
+    await expect.poll(() => nodes.ids.map(writtenLevel)).toEqual([newestLevel, newestLevel, newestLevel])
     expect((await fetch(`${url('n1')}/kv/kv/a`, { method: 'PUT', body: '1' })).status).toBe(200)
     for (const id of ['n2', 'n3']) await nodes.stop(id)
     rmSync(nodes.data('n3'), { recursive: true })
     const waiting = nodes.start('n3')
-    await expect.poll(() => writtenLevel('n3')).toBe(3)
+    await expect.poll(() => writtenLevel('n3')).toBe(newestLevel)
     expect(waiting.said()).not.toContain('new incarnation')
     await nodes.stop('n3', 'SIGKILL')
     for (const id of ['n2', 'n3']) nodes.start(id)
