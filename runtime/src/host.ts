@@ -39,11 +39,17 @@ export { Tape, tapeFile } from './recorder/tape.ts'
 export { EntryCursor, encodeBlock, InvalidData, type StoredBlock } from './state/block.ts'
 export { BlockFilter } from './state/block-filter.ts'
 export { blockRecord, parseBlocks, type StreamPosition, streamStart } from './state/block-stream.ts'
+export type { StreamSource } from './state/deferred-blocks.ts'
 export { MemoryStateFiles } from './state/memory-files.ts'
 export { scanStateFile } from './state/sqlite-damage-scan.ts'
 export { stateFileNames, stateFilePath } from './state/sqlite-lifecycle.ts'
 export { nodeStateBudget } from './state/sqlite-limits.ts'
-export { openStateFile, type StandaloneStateFile, type StateFileMode } from './state/sqlite-standalone.ts'
+export {
+  openDeferredFile,
+  openStateFile,
+  type StandaloneStateFile,
+  type StateFileMode,
+} from './state/sqlite-standalone.ts'
 export type { HostedStateFiles } from './state/state-files.ts'
 export { DamagedRow } from './storage/damage.ts'
 export { tryLockFolder } from './storage/folder-lock.ts'

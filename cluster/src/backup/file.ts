@@ -6,9 +6,10 @@ import { hostname } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
+import type { BlockLocations } from './block-locations.ts'
 import { type Copies, copiesIn, type LoadOptions } from './copies.ts'
 import { DiskReservation, type ReservationOptions } from './disk-space.ts'
-import { type BackupFrame, readEncodedFrames, readFrames, salvageWarnings, signature } from './format.ts'
+import { type BackupFrame, readEncodedFrames, salvageWarnings, signature } from './format.ts'
 import { momentIn } from './ranges.ts'
 import { framesInPlace, inspectBackup } from './tail.ts'
 
@@ -52,10 +53,13 @@ async function openBackup(
     async function* frames(): AsyncGenerator<BackupFrame> {
       try {
         // Temporary files keep no reference to the blocks.
-        yield* framesOf(file, () =>
-          options?.scratch
-            ? framesInPlace(file, bytes)
-            : createReadStream(file, { end: bytes - 1, highWaterMark: 1 << 20 }),
+        yield* framesOf(
+          file,
+          () =>
+            options?.scratch
+              ? framesInPlace(file, bytes)
+              : createReadStream(file, { end: bytes - 1, highWaterMark: 1 << 20 }),
+          options?.scratch?.deferBlocksOf(file),
         )
       } catch (error) {
         // The full check throws a more precise error.
@@ -73,8 +77,18 @@ async function openBackup(
 }
 
 /** Opens the stream on the first read, because an earlier error would have no listener. */
-async function* framesOf(name: string, stream: () => AsyncIterable<Uint8Array>): AsyncGenerator<BackupFrame> {
-  yield* readFrames(name, stream(), true)
+async function* framesOf(
+  name: string,
+  stream: () => AsyncIterable<Uint8Array>,
+  locations?: BlockLocations,
+): AsyncGenerator<BackupFrame> {
+  let end = 0
+  for await (const { frame, parts } of readEncodedFrames(name, stream(), true)) {
+    for (const { length } of parts) end += length
+    // The blocks are the last bytes of their frame.
+    if (frame.type === 'blocks') locations?.add(frame.group, end - frame.blocks.length, frame.blocks.length)
+    yield frame
+  }
 }
 
 export async function isBackupFile(path: string): Promise<boolean> {

@@ -6,8 +6,9 @@ import { join } from 'node:path'
 import { setImmediate as nextRound } from 'node:timers/promises'
 import { getHeapStatistics } from 'node:v8'
 import type { CopyDisk, Walk } from '@synod/actors'
-import { openStateFile, type StandaloneStateFile, StorageError } from '@synod/runtime/host'
+import { openDeferredFile, openStateFile, type StandaloneStateFile, StorageError } from '@synod/runtime/host'
 import { codeOf, Failure, systemProblem } from '../process/failure.ts'
+import { BlockLocations } from './block-locations.ts'
 import { DiskReservation, DiskShortage } from './disk-space.ts'
 
 /** For the dirty rows of all groups, and again for their caches. */
@@ -19,6 +20,8 @@ export interface ScratchOptions {
   readonly folder?: string
   readonly signal?: AbortSignal | undefined
   readonly memoryBytes?: number
+  /** [BU49] For a reader that may need few rows. Only without `folder`. */
+  readonly defersBlocks?: boolean
 }
 
 export class Scratch {
@@ -30,6 +33,7 @@ export class Scratch {
   readonly #id = randomUUID()
   readonly #space: DiskReservation
   #pausedMs = performance.now()
+  #locations: BlockLocations | undefined
 
   constructor(options: ScratchOptions = {}) {
     this.#options = options
@@ -41,17 +45,21 @@ export class Scratch {
     return join(this.#folder, `synod-${this.#id}-${encodeURIComponent(group)}.db`)
   }
 
+  /** Call it before the groups of a backup file are created. The caller adds the blocks of each frame to the result. */
+  deferBlocksOf(file: string): BlockLocations | undefined {
+    if (this.#options.defersBlocks) this.#locations = new BlockLocations(file)
+    return this.#locations
+  }
+
   create(group: string): CopyDisk {
     const { folder, memoryBytes = Math.min(maxMemoryBytes, getHeapStatistics().heap_size_limit / 32) } =
       this.#options
     if (folder === undefined) accessSync(this.#folder, constants.W_OK)
     else process.off('exit', this.close).on('exit', this.close)
     try {
-      const file = openStateFile(
-        this.pathOf(group),
-        folder === undefined ? 'scratch' : 'create',
-        folder !== undefined,
-      )
+      const file = this.#locations
+        ? openDeferredFile(this.pathOf(group), this.#locations.sourceOf(group))
+        : openStateFile(this.pathOf(group), folder === undefined ? 'scratch' : 'create', folder !== undefined)
       const share = memoryBytes / this.#files.push(file)
       Object.assign(this.budget, { cacheBytes: share, dirtyBytes: share })
       return { file, budget: this.budget }
@@ -63,7 +71,7 @@ export class Scratch {
 
   /** [BU47] Throws `DiskShortage` unless the disk can take this many more bytes. */
   async reserve(bytes: number): Promise<void> {
-    await this.#space.take(bytes).catch((error: unknown) => {
+    await this.#space.take(bytes + (this.#locations?.unreadBytes ?? 0)).catch((error: unknown) => {
       throw error instanceof DiskShortage ? new DiskShortage(this.#problem('the disk is full')) : error
     })
     this.#pausedMs = performance.now()
@@ -89,6 +97,8 @@ export class Scratch {
   /** Files in a `folder` stay until `close`. */
   closeFiles(): void {
     for (const file of this.#files.splice(0)) file.close()
+    this.#locations?.close()
+    this.#locations = undefined
   }
 
   /** Removes all files. New ones can be created afterwards. */

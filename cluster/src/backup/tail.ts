@@ -73,30 +73,36 @@ export async function tailIn(source: ByteSource): Promise<Tail | undefined> {
  */
 export async function* framesInPlace(file: string, size: number): AsyncGenerator<Buffer> {
   const handle = await open(file)
-  const spare = Buffer.alloc(2 * blockBytes)
+  // The next piece is read into one buffer while the caller uses the other.
+  const spares = [Buffer.alloc(2 * blockBytes), Buffer.alloc(2 * blockBytes)]
   const marker = markerOf('blocks')
-  const read = async (at: number, length: number, into: Buffer = Buffer.alloc(length)): Promise<Buffer> =>
-    into.subarray(0, (await handle.read(into, 0, length, at)).bytesRead)
+  const headBytes = typeOffset + marker.length
+  /** With the head of the following frame. */
+  const read = (at: number, length: number, isTransient: boolean): Promise<Buffer> => {
+    const spare = spares.reverse()[0] as Buffer
+    const total = length + headBytes
+    const into = isTransient && total <= spare.length ? spare : Buffer.alloc(total)
+    const result = handle.read(into, 0, total, at).then(({ bytesRead }) => into.subarray(0, bytesRead))
+    // Its error is thrown when the caller requests the piece.
+    result.catch(() => {})
+    return result
+  }
   try {
-    let at = signature.length
-    yield await read(0, at)
-    for (let isBase = true; at < size; ) {
-      // Restore points are small, so they are read in bulk.
-      const head: Buffer = isBase ? await read(at, typeOffset + marker.length) : Buffer.alloc(0)
-      isBase &&= head.length > typeOffset && head.indexOf(markerOf('end'), typeOffset) !== typeOffset
-      const length = Math.min(
-        isBase ? headerBytes + head.readUInt32LE(0) : blockBytes,
-        size - at,
-        maxFrameBytes,
-      )
-      const isTransient = length <= spare.length && marker.equals(head.subarray(typeOffset))
-      const piece = await read(at, length, isTransient ? spare : undefined)
+    let length = signature.length
+    let next: Promise<Buffer> | undefined = read(0, length, false)
+    for (let at = 0, isBase = true; next !== undefined; ) {
+      const bytes: Buffer = await next
+      const [piece, head] = [bytes.subarray(0, length), bytes.subarray(length)]
       if (piece.length === 0) return
-      isBase &&= piece.length === length
       at += piece.length
+      // Restore points are small, so they are read in bulk.
+      isBase &&= head.length > typeOffset && head.indexOf(markerOf('end'), typeOffset) !== typeOffset
+      length = Math.min(isBase ? headerBytes + head.readUInt32LE(0) : blockBytes, size - at, maxFrameBytes)
+      next = at < size ? read(at, length, isBase && marker.equals(head.subarray(typeOffset))) : undefined
       yield piece
     }
   } finally {
+    // This waits for a running read.
     await handle.close()
   }
 }

@@ -15,6 +15,7 @@ import {
   type StoredBlock,
 } from './block.ts'
 import { BlockSource } from './block-stream.ts'
+import type { DeferredBlocks } from './deferred-blocks.ts'
 import { type BlockLookup, type Head, hasChecksumTable, readHead, selectBlocks } from './sqlite-schema.ts'
 import type { PageRequest, StatePage, StateReader } from './state-files.ts'
 
@@ -22,12 +23,14 @@ export class BlockReader implements StateReader {
   readonly database: Database
   /** As of the construction. */
   readonly hasChecksums: boolean
+  readonly #deferred: DeferredBlocks | undefined
   readonly #covering: BlockLookup
   readonly #ascending: BlockLookup
   readonly #descending: BlockLookup
 
-  constructor(database: Database) {
+  constructor(database: Database, deferred?: DeferredBlocks) {
     this.database = database
+    this.#deferred = deferred
     this.hasChecksums = hasChecksumTable(database)
     const select = (where: string): BlockLookup => selectBlocks(database, this.hasChecksums, where)
     this.#covering = select('low <= ? ORDER BY low DESC LIMIT 1')
@@ -37,6 +40,7 @@ export class BlockReader implements StateReader {
 
   get(key: string): Uint8Array | undefined {
     const wanted = keyBytes(key)
+    this.#deferred?.load(wanted)
     const row = this.#covering.get(wanted)
     const block = decodeBlock(row?.[0], row?.[1])
     const data = block.data as Buffer<ArrayBuffer>
@@ -104,25 +108,29 @@ export class BlockReader implements StateReader {
 
   *#blocksUp(low: Buffer, high: Buffer): Generator<StoredBlock> {
     let fence: Buffer | undefined
-    for (const [data, checksum] of this.#ascending.iterate(low)) {
-      const block = decodeBlock(data, checksum)
-      if (!(fence ? block.low.equals(fence) : covers(block, low))) break
-      yield block
-      fence = block.high
-      if (fence.compare(high) >= 0) return
-    }
+    do {
+      for (const [data, checksum] of this.#ascending.iterate(fence ?? low)) {
+        const block = decodeBlock(data, checksum)
+        if (!(fence ? block.low.equals(fence) : covers(block, low))) break
+        yield block
+        fence = block.high
+        if (fence.compare(high) >= 0) return
+      }
+    } while (this.#deferred?.load(fence ?? low))
     throw missingBlock()
   }
 
   *#blocksDown(low: Buffer, high: Buffer): Generator<StoredBlock> {
     let fence: Buffer | undefined
-    for (const [data, checksum] of this.#descending.iterate(high)) {
-      const block = decodeBlock(data, checksum)
-      if (!(fence ? block.high.equals(fence) : block.high.compare(high) >= 0)) break
-      yield block
-      fence = block.low
-      if (fence.compare(low) <= 0) return
-    }
+    do {
+      for (const [data, checksum] of this.#descending.iterate(fence ?? high)) {
+        const block = decodeBlock(data, checksum)
+        if (!(fence ? block.high.equals(fence) : block.high.compare(high) >= 0)) break
+        yield block
+        fence = block.low
+        if (fence.compare(low) <= 0) return
+      }
+    } while (this.#deferred?.load(fence ?? high, 'below'))
     throw missingBlock()
   }
 }

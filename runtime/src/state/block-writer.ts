@@ -18,6 +18,7 @@ import {
 } from './block.ts'
 import { BlockReader, missingBlock } from './block-reader.ts'
 import { importMarker, importPosition, parseBlocks, type StreamPosition } from './block-stream.ts'
+import type { DeferredBlocks } from './deferred-blocks.ts'
 import {
   type BlockLookup,
   encodeHead,
@@ -52,6 +53,7 @@ export class BlockWriter {
   #freedBytes = 0
   #committedImport: StreamPosition | undefined
   readonly #database: Database
+  readonly #deferred: DeferredBlocks | undefined
   readonly #covering: BlockLookup
   readonly #preceding: BlockLookup
   readonly #insert: Statement<[Buffer, Buffer]>
@@ -65,8 +67,9 @@ export class BlockWriter {
   /** The checksum table has all blocks up to this ID. Undefined if it is complete, or absent. */
   #listedTo: number | undefined
 
-  constructor(database: Database) {
+  constructor(database: Database, deferred?: DeferredBlocks) {
     this.#database = database
+    this.#deferred = deferred
     this.head = readHead(database)
     const hasChecksums = hasChecksumTable(database)
     const last = (where: string): BlockLookup =>
@@ -164,6 +167,10 @@ export class BlockWriter {
   #import(bytes: Uint8Array): void {
     const before = this.#importing ?? importPosition(new BlockReader(this.#database))
     if (before === undefined) throw new InvalidData('data follows its last block')
+    if (this.#deferred) {
+      this.#defer(this.#deferred, before, bytes)
+      return
+    }
     if (!before.isComplete) this.#remove(this.#blockOf(before.fence))
     const after = parseBlocks(before, bytes, ({ low, data }) => this.#store(low, data))
     this.#importing = after
@@ -171,6 +178,13 @@ export class BlockWriter {
     const low = after.fence
     const entries = mergeEntries(noBytes, [{ key: low, value: importMarker(after) }])
     this.#store(low, encodeBlock({ low, high: maxKey, entries }))
+  }
+
+  /** [DF12] The digest includes the blocks that the file lacks. */
+  #defer(deferred: DeferredBlocks, before: StreamPosition, bytes: Uint8Array): void {
+    if (this.#importing === undefined) this.#remove(this.#blockOf(noBytes))
+    this.#importing = parseBlocks(before, bytes, ({ low, checksum }) => this.#addToDigests(low, checksum))
+    deferred.extend(this.#importing)
   }
 
   #change(old: BlockRow, changes: readonly Change[]): void {
@@ -193,6 +207,7 @@ export class BlockWriter {
       this.#remove(next)
     }
     while (merged.entries.length < minBlockBytes && merged.low.length > 0) {
+      this.#deferred?.load(merged.low, 'below')
       const previous = readRow(this.#preceding, merged.low)
       if (previous.entries.length > largeEntryBytes) break
       merged = concatenate(previous, merged)
@@ -230,6 +245,7 @@ export class BlockWriter {
   }
 
   #blockOf(key: Buffer): BlockRow {
+    this.#deferred?.load(key)
     const block = readRow(this.#covering, key)
     if (!covers(block, key)) throw missingBlock()
     return block

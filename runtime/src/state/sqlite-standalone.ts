@@ -3,8 +3,10 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname } from 'node:path'
 import Sqlite from 'better-sqlite3'
 import { StorageError } from '../storage/storage.ts'
+import type { StoredBlock } from './block.ts'
 import { BlockReader } from './block-reader.ts'
 import { BlockWriter } from './block-writer.ts'
+import { DeferredBlocks, type StreamSource } from './deferred-blocks.ts'
 import { deleteFile, emptyImage, openReader, recoverFile } from './sqlite-lifecycle.ts'
 import { checksumTable, prepareConnection, stateError, withStateErrors } from './sqlite-schema.ts'
 import { markerPath } from './sqlite-sync-marker.ts'
@@ -42,6 +44,30 @@ export function openStateFile(path: string, mode: StateFileMode, hasChecksums = 
   const reader = withStateErrors(path, () =>
     mode === 'read' ? openReader(path) : openStaging(path, mode, hasChecksums),
   )
+  return standaloneFile(path, mode, reader)
+}
+
+/** [DF12] A scratch file that imports the stream of `source`, if it imports any. */
+export function openDeferredFile(path: string, source: StreamSource): StandaloneStateFile {
+  return withStateErrors(path, () => {
+    const { database } = openStaging(path, 'scratch', false)
+    const insert = database.prepare('INSERT INTO blocks (low, data) VALUES (?, ?)')
+    const deferred = new DeferredBlocks(
+      source,
+      database.transaction((blocks: readonly StoredBlock[]) => {
+        for (const { low, data } of blocks) insert.run(low, data)
+      }),
+    )
+    return standaloneFile(path, 'scratch', new BlockReader(database, deferred), deferred)
+  })
+}
+
+function standaloneFile(
+  path: string,
+  mode: StateFileMode,
+  reader: BlockReader,
+  deferred?: DeferredBlocks,
+): StandaloneStateFile {
   let writer: BlockWriter | undefined
   let writeError: StorageError | undefined
   const read = <T>(work: () => T): T => {
@@ -72,7 +98,7 @@ export function openStateFile(path: string, mode: StateFileMode, hasChecksums = 
       if (mode === 'read') throw new StorageError(`${path}: the state file was opened read-only`)
       if (writeError) throw writeError
       try {
-        writer ??= new BlockWriter(reader.database)
+        writer ??= new BlockWriter(reader.database, deferred)
         writer.write(batch)
       } catch (error) {
         writeError = stateError(error, path)

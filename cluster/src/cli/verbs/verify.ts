@@ -91,10 +91,13 @@ async function ofBackup(path: string, { at, timeline }: Options): Promise<Judged
   const { salvageGaps } = await import('../../backup/salvage-report.ts')
   const { timelineName } = await import('../../backup/format.ts')
   const { withScratch } = await import('../../backup/scratch.ts')
-  const { begin, file, warnings, findings } = await withScratch(async scratch => {
-    const backup = await readBackup(path, at, timeline, { scratch })
-    return { ...backup, findings: judgeBackup(backup) }
-  })
+  const { begin, file, warnings, findings } = await withScratch(
+    async scratch => {
+      const backup = await readBackup(path, at, timeline, { scratch })
+      return { ...backup, findings: judgeBackup(backup) }
+    },
+    { defersBlocks: true },
+  )
   const source = {
     atMs: begin.madeMs,
     file,
