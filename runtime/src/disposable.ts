@@ -9,10 +9,15 @@ export function freeBuffer({ buffer, length }: Uint8Array): void {
 
 /** [MS53] A copy for a top-level field of a message that is sent only once. The mesh may free it after encoding. */
 export function disposableCopy(bytes: Uint8Array): Uint8Array {
+  return disposable(Buffer.from(bytes))
+}
+
+/** Like `disposableCopy`, for bytes that the caller no longer uses. */
+export function disposable({ buffer, byteOffset, length }: Uint8Array): Uint8Array {
   // The receiver's codec would copy a plain `Uint8Array` twice.
-  const copy = Buffer.from(bytes)
-  disposables.add(copy)
-  return copy
+  const view = Buffer.from(buffer, byteOffset, length)
+  disposables.add(view)
+  return view
 }
 
 export function freeDisposables(message: unknown): void {

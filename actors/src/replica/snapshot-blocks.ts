@@ -2,6 +2,7 @@
 import {
   type BlockChunk,
   type BlockStream,
+  disposable,
   disposableCopy,
   freeBuffer,
   type StateFile,
@@ -33,11 +34,13 @@ export function readBlocks(source: BlockSource, offset: number, maxBytes: number
   const page = loadPage(source, start)
   if (!page?.isLast) loadPage(source, start + pageBytes)
   if (page === undefined) return 'pending'
-  const entries = disposableCopy(page.data.subarray(offset - start, offset - start + maxBytes))
+  const part = page.data.subarray(offset - start, offset - start + maxBytes)
+  const isWholePage = part.length === page.data.length
+  const entries = isWholePage ? disposable(part) : disposableCopy(part)
   const pageEnd = start + page.data.length
   if (offset + entries.length >= pageEnd) {
     pages.delete(start)
-    freeBuffer(page.data)
+    if (!isWholePage) freeBuffer(page.data)
   }
   const total = page.isLast ? pageEnd : pageEnd + 1
   return { offset, total, entries, count: entries.length, blockBytes: pin.estimatedBytes }

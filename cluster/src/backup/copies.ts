@@ -77,6 +77,7 @@ export async function replay(
     if (frame.type === 'group' && isGuardGroup(frame.group)) continue
     const bytes = dataBytes(frame)
     if (bytes > 0) await scratch?.reserve(bytes)
+    if ('group' in frame) scratch?.willWrite(frame.group, bytes)
     await scratch?.pause()
     done += bytes
     onProgress?.({

@@ -18,7 +18,7 @@ import { initialMap } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { copiesIn } from './copies.ts'
-import { readBackup, writeBackup } from './file.ts'
+import { readBackup, writeBackup, writeOwnBackup } from './file.ts'
 import { type BackupFrame, type Begin, backupFormat, encodeFrame, readFrames } from './format.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-backup-'))
@@ -160,4 +160,13 @@ test('[BU18] the next backup removes only the temporary files of killed writers'
   expect(readdirSync(at())).toEqual(['a', draft, remote, foreign])
   live.resume()
   await live.written
+})
+
+test('[BU4] frames of this process are read back before they replace a file', async () => {
+  async function* own(damagedAt?: number) {
+    for (const [at, frame] of frames.entries()) yield encodeFrame(frame).fill(0, 4, at === damagedAt ? 8 : 4)
+  }
+  await expect(writeOwnBackup(file, own(2), {})).rejects.toThrow('is corrupt')
+  await writeOwnBackup(file, own(), {})
+  expect(readFileSync(file).equals(bytes)).toBe(true)
 })

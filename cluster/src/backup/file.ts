@@ -5,7 +5,9 @@ import { type FileHandle, open, readdir, readlink, realpath, rename, rm, stat } 
 import { hostname } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
 import { crc32 } from 'node:zlib'
+import { freeBuffer } from '@synod/runtime/protocol'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
+import { BackgroundSync } from './background-sync.ts'
 import type { BlockLocations } from './block-locations.ts'
 import { type Copies, copiesIn, type LoadOptions } from './copies.ts'
 import { DiskReservation, type ReservationOptions } from './disk-space.ts'
@@ -128,6 +130,30 @@ export function writeBackup(
   return writeOutput(file, pieces, sendBackup, { ...options, name: 'backup file', check: checkBackup })
 }
 
+/** Like `writeBackup`, for frames that this process has just encoded. It frees their buffers. */
+export function writeOwnBackup(
+  file: string,
+  frames: AsyncIterable<Uint8Array>,
+  options: WriteOptions,
+): Promise<void> {
+  return writeOutput(file, frames, sendFrames, { ...options, name: 'backup file', check: checkBackup })
+}
+
+/** Writes each frame while the next one is produced. */
+async function sendFrames(
+  frames: AsyncIterable<Uint8Array>,
+  write: (bytes: Uint8Array) => Promise<void>,
+): Promise<void> {
+  const source = frames[Symbol.asyncIterator]()
+  for (let frame = await source.next(); frame.done !== true; ) {
+    const [written, next] = await Promise.allSettled([write(frame.value), source.next()])
+    if (written.status === 'rejected') throw written.reason
+    if (next.status === 'rejected') throw next.reason
+    freeBuffer(frame.value)
+    frame = next.value
+  }
+}
+
 interface OutputOptions extends WriteOptions {
   /** For messages. */
   readonly name?: string
@@ -146,12 +172,15 @@ export async function writeOutput<Piece, Result>(
   const source = pieces[Symbol.asyncIterator]()
   const next = () => abortable(() => source.next(), signal)
   const fill = async (handle: FileHandle, space?: DiskReservation) => {
+    const kind = await handle.stat()
+    const sync = kind.isFile() || kind.isBlockDevice() ? new BackgroundSync(() => handle.sync()) : undefined
     const written = await send({ [Symbol.asyncIterator]: () => ({ next }) }, async bytes => {
       await space?.take(bytes.length)
-      await handle.writeFile(bytes)
+      // `writeFile` would split it into calls of 512 KiB.
+      for (let at = 0; at < bytes.length; ) at += (await handle.write(bytes, at)).bytesWritten
+      sync?.add(bytes.length)
     })
-    const kind = await handle.stat()
-    if (kind.isFile() || kind.isBlockDevice()) await handle.sync()
+    await sync?.finish()
     return written
   }
   try {

@@ -1,7 +1,7 @@
 /** Writes the stores from which the nodes of a new cluster start (SPEC.md, BU5 and BU40). */
 import { randomUUID } from 'node:crypto'
 import { closeSync, constants, existsSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync } from 'node:fs'
-import { copyFile, open, stat } from 'node:fs/promises'
+import { copyFile, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import {
   type ChangeListener,
@@ -28,6 +28,7 @@ import { keepMap, keyspacesOf, learn, settingsOf } from '../config/kept-map.ts'
 import { type KeyspaceSettings, written } from '../config/keyspaces.ts'
 import { syncFolder } from '../process/durable-file.ts'
 import { exitCode, Failure } from '../process/failure.ts'
+import { syncFile } from './background-sync.ts'
 import type { Carried } from './carrying.ts'
 import { type Copies, type IndexesOf, openCopy } from './copies.ts'
 import { DiskReservation } from './disk-space.ts'
@@ -115,7 +116,7 @@ export async function stageBackup(
     return { config: map.groups[group] as GroupConfig, position, path: scratch.pathOf(group) }
   })
   scratch.closeFiles()
-  for (const { path } of groups) await syncFile(path)
+  for (const { config } of groups) await scratch.sync(config.group)
   return { begin, keys, indexesOf, highestVersion: highest, groups }
 }
 
@@ -132,11 +133,6 @@ export async function copyStaged(staged: StagedBackup, { data, node }: RestoreTa
     groups.push({ ...group, path })
   }
   return { ...staged, groups }
-}
-
-async function syncFile(path: string): Promise<void> {
-  const handle = await open(path, 'r+')
-  await handle.sync().finally(() => handle.close())
 }
 
 /** Creates the store of a node that has none. */

@@ -8,6 +8,7 @@ import { getHeapStatistics } from 'node:v8'
 import type { CopyDisk, Walk } from '@synod/actors'
 import { openDeferredFile, openStateFile, type StandaloneStateFile, StorageError } from '@synod/runtime/host'
 import { codeOf, Failure, systemProblem } from '../process/failure.ts'
+import { BackgroundSync, syncFile } from './background-sync.ts'
 import { BlockLocations } from './block-locations.ts'
 import { DiskReservation, DiskShortage } from './disk-space.ts'
 
@@ -34,6 +35,8 @@ export class Scratch {
   readonly #space: DiskReservation
   #pausedMs = performance.now()
   #locations: BlockLocations | undefined
+  /** By group. Only files in a `folder` are synced. */
+  readonly #syncs = new Map<string, BackgroundSync>()
 
   constructor(options: ScratchOptions = {}) {
     this.#options = options
@@ -60,6 +63,8 @@ export class Scratch {
       const file = this.#locations
         ? openDeferredFile(this.pathOf(group), this.#locations.sourceOf(group))
         : openStateFile(this.pathOf(group), folder === undefined ? 'scratch' : 'create', folder !== undefined)
+      const path = this.pathOf(group)
+      if (folder !== undefined) this.#syncs.set(group, new BackgroundSync(() => syncFile(path)))
       const share = memoryBytes / this.#files.push(file)
       Object.assign(this.budget, { cacheBytes: share, dirtyBytes: share })
       return { file, budget: this.budget }
@@ -75,6 +80,16 @@ export class Scratch {
       throw error instanceof DiskShortage ? new DiskShortage(this.#problem('the disk is full')) : error
     })
     this.#pausedMs = performance.now()
+  }
+
+  /** [BU50] Counts the bytes that are added to the file of a group. */
+  willWrite(group: string, bytes: number): void {
+    this.#syncs.get(group)?.add(bytes)
+  }
+
+  /** Makes the closed file of a group durable. */
+  async sync(group: string): Promise<void> {
+    await this.#syncs.get(group)?.finish()
   }
 
   /** Lets the process handle signals and health checks. Throws the reason of an abort. */

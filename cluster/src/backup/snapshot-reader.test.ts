@@ -1,13 +1,17 @@
 /** Backups of simulated replicas, as blocks and as rows. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type GroupCopy, valuesIn } from '@synod/actors'
 import { actorId, address, Budget, nodeId } from '@synod/runtime/protocol'
 import type { Application } from '@synod/runtime/simulation'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { Bank, sumOf, total } from './bank.fixture.ts'
 import { type CollectOptions, collect } from './collect.ts'
 import { copiesIn } from './copies.ts'
-import type { BackupFrame } from './format.ts'
+import { readBackup } from './file.ts'
+import { type BackupFrame, encodeFrame } from './format.ts'
 import type { Asking } from './requests.ts'
 import { withScratch } from './scratch.ts'
 import { SnapshotLost } from './snapshot-reader.ts'
@@ -129,3 +133,39 @@ test('[BU46] a backup waits for heap, outlasts a slow consumer, and releases its
     expect((await Readable.from(frames).toArray()).at(-1)?.type).toBe('end')
     expect(budget.activities()).toEqual([])
   }))
+
+test('[BU49] deferred blocks are all checked at once, and are copied from the file on demand', async () => {
+  const notes = Array.from(
+    { length: 20 },
+    (_, at) => [`note${10 + at}`, `${10 + at}`.repeat(50_000)] as const,
+  )
+  const frames = await play(async (bank, app) => {
+    for (const [key, value] of notes) await put(app, key, value)
+    const all: BackupFrame[] = []
+    for await (const frame of backup(bank, app, { blocks: true })) all.push(frame)
+    return all
+  })
+  const folder = mkdtempSync(join(tmpdir(), 'synod-deferred-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const file = join(folder, 'a.synod')
+  const read = (afterLoad = () => {}) =>
+    withScratch(
+      async scratch => {
+        const { store } = (await readBackup(file, undefined, undefined, { scratch })).groups.get(
+          'notes.0',
+        ) as GroupCopy
+        afterLoad()
+        return [...valuesIn(store, 'notes')]
+      },
+      { defersBlocks: true },
+    )
+  const damage = () => {
+    const bytes = readFileSync(file)
+    const at = bytes.indexOf('20'.repeat(100))
+    writeFileSync(file, bytes.fill(0, at, at + 1))
+  }
+  writeFileSync(file, Buffer.concat(frames.map(encodeFrame)))
+  expect(await read()).toEqual(notes)
+  await expect(read(damage)).rejects.toThrow(`${file} changed while it was read`)
+  await expect(read()).rejects.toThrow('is corrupt')
+})

@@ -7,7 +7,7 @@ import {
   type SnapshotChunk,
 } from '@synod/actors'
 import { BlockFilter, InvalidData } from '@synod/runtime/host'
-import type { NodeId } from '@synod/runtime/protocol'
+import { freeBuffer, type NodeId } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import type { BackupFrame } from './format.ts'
 import { redactResponses, responseEdits } from './redact.ts'
@@ -130,6 +130,7 @@ export class SnapshotReader {
       return { type: 'entries', group, entries: this.#options.redacts ? redactResponses(bytes) : bytes }
     try {
       const blocks = this.#filter.push(bytes)
+      freeBuffer(bytes)
       if (this.isEnded && !this.#filter.isComplete) throw new InvalidData('its last block is missing')
       return { type: 'blocks', group, blocks }
     } catch (error) {

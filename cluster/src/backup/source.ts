@@ -5,7 +5,7 @@ import { freeBuffer } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { collect } from './collect.ts'
 import type { DataDisk } from './disk-space.ts'
-import { isStream, writeBackup } from './file.ts'
+import { isStream, writeOwnBackup } from './file.ts'
 import { type BackupFrame, type Begin, blocksLevel, encodeFrame, guardFrames } from './format.ts'
 import { nextSecond } from './moment-time.ts'
 import type { Asking } from './requests.ts'
@@ -75,7 +75,7 @@ export class BackupSource {
     for (let attempt = 1; ; attempt++) {
       const stream = await this.begin()
       try {
-        await writeBackup(file, freeing(stream), {
+        await writeOwnBackup(file, stream, {
           dataDisk: this.#ports.dataDisk,
           estimatedBytes: stream.estimatedBytes,
         })
@@ -134,19 +134,6 @@ function encoded(first: BackupFrame[], others: AsyncGenerator<BackupFrame>): Asy
       return { done: true, value: undefined }
     },
   }
-}
-
-/** For a consumer that is done with each piece when it requests the next. */
-function freeing(stream: BackupStream): BackupStream {
-  const pieces = stream[Symbol.asyncIterator]()
-  let last: Uint8Array | undefined
-  const next = async (): Promise<IteratorResult<Uint8Array>> => {
-    if (last !== undefined) freeBuffer(last)
-    const result = await pieces.next()
-    last = result.value
-    return result
-  }
-  return { [Symbol.asyncIterator]: () => ({ ...pieces, next }) }
 }
 
 function every(intervalMs: number, run: () => void): () => void {

@@ -38,10 +38,14 @@ const input: Blocks = [
 ]
 const edits: EntryEdits = { dd: () => Buffer.from('redacted'), 'l1:': () => undefined }
 
-test.each([7, 1 << 20])('[BU43] fences derive from the remaining keys, in pieces of %i bytes', size => {
+test.each([7, 50, 1 << 20])('[BU43] fences derive from the remaining keys, in pieces of %i bytes', size => {
   const [stream, filter] = [streamOf(input), new BlockFilter(edits)]
   const output: Buffer[] = []
-  for (let at = 0; at < stream.length; at += size) output.push(filter.push(stream.subarray(at, at + size)))
+  for (let at = 0; at < stream.length; at += size) {
+    output.push(filter.push(stream.subarray(at, at + size)))
+    // The caller may free each piece.
+    stream.subarray(at, at + size).fill(0)
+  }
   const expected = streamOf([
     ['', {}],
     ['d', { da: '1' }],

@@ -2,6 +2,7 @@
 import {
   type Block,
   type Change,
+  decodeBlock,
   EntryCursor,
   encodeBlock,
   keyBytes,
@@ -29,7 +30,10 @@ export class BlockFilter {
   #position: StreamPosition = streamStart
   #digest = 0
   /** Ends at the first key of the next block that has entries. */
-  #held: Omit<Block, 'high'> & { readonly source?: StoredBlock } = { low: noBytes, entries: noBytes }
+  #held: Omit<Block, 'high'> & { readonly source?: StoredBlock | undefined } = {
+    low: noBytes,
+    entries: noBytes,
+  }
 
   constructor(edits: EntryEdits) {
     this.#edits = Object.entries(edits).map(([prefix, edit]) => {
@@ -43,10 +47,18 @@ export class BlockFilter {
     return this.#position.isComplete
   }
 
-  /** Returns the next bytes of the output. `bytes` must not change afterwards. Throws `InvalidData`. */
+  /** Returns the next bytes of the output. It keeps no reference to `bytes`. Throws `InvalidData`. */
   push(bytes: Uint8Array): Buffer {
     this.#position = parseBlocks(this.#position, bytes, block => this.#add(block))
+    this.#copyHeld()
     return Buffer.concat(this.#output.splice(0))
+  }
+
+  #copyHeld(): void {
+    const { low, entries, source } = this.#held
+    const copy = source?.entries === entries ? decodeBlock(Buffer.from(source.data)) : undefined
+    // Edited entries are already a copy.
+    this.#held = { low: Buffer.from(low), entries: copy?.entries ?? entries, source: copy }
   }
 
   #add(source: StoredBlock): void {
