@@ -136,7 +136,7 @@ test('[BU46] a backup waits for heap, outlasts a slow consumer, and releases its
 
 test('[BU49] deferred blocks are all checked at once, and are copied from the file on demand', async () => {
   const notes = Array.from(
-    { length: 20 },
+    { length: 50 },
     (_, at) => [`note${10 + at}`, `${10 + at}`.repeat(50_000)] as const,
   )
   const frames = await play(async (bank, app) => {
@@ -161,7 +161,7 @@ test('[BU49] deferred blocks are all checked at once, and are copied from the fi
     )
   const damage = () => {
     const bytes = readFileSync(file)
-    const at = bytes.indexOf('20'.repeat(100))
+    const at = bytes.indexOf('35'.repeat(100))
     writeFileSync(file, bytes.fill(0, at, at + 1))
   }
   writeFileSync(file, Buffer.concat(frames.map(encodeFrame)))
