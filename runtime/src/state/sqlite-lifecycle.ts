@@ -135,7 +135,8 @@ export function recoverFile(path: string): BlockReader {
   for (const suffix of suffixes) restrictToOwner(path + suffix)
   const hasCommitsInWal = renewLog(path)
   if (existsSync(holeOf(path))) throw new InvalidData('its write-ahead log is damaged')
-  if (!isWal || existsSync(`${path}-journal`)) switchToWal(path)
+  const journal = statSync(`${path}-journal`, { throwIfNoEntry: false })
+  if (!isWal || journal) switchToWal(path)
   checkFreeList(path)
   const reader = openReader(path)
   try {
@@ -143,7 +144,8 @@ export function recoverFile(path: string): BlockReader {
     const marker = readMarker(path)
     if (marker && commits < marker.commits) throw new InvalidData('its last commits are missing')
     const copied = commitsIn(headPageIn(firstPages))
-    const mayLackPages = marker && (marker.isComplete ? copied < marker.commits : !hasCommitsInWal)
+    const wasRepaired = hasCommitsInWal || (journal?.size ?? 0) > 0
+    const mayLackPages = marker && (marker.isComplete ? copied < marker.commits : !wasRepaired)
     if (mayLackPages || copied > commits || marker?.hasStaleBlocks) {
       reader.verify()
       rmSync(markerPath(path), { force: true })

@@ -75,6 +75,8 @@ export class SqliteStateFile implements StateFile {
   #isImporting = false
   /** The last commit may have added the checksum table. */
   #isReaderOutdated = false
+  /** [DF33] The writer may be using a rollback journal. The reader is closed from then until its next use. */
+  #mayUseJournal = false
   #isClosed = false
   #pageCacheBytes = 0
   readonly #activities: Activities
@@ -100,7 +102,8 @@ export class SqliteStateFile implements StateFile {
     this.#compaction = new Compaction(
       {
         space: () => this.space,
-        isIdle: () => !this.#isInTransaction && !this.#isImporting && !this.isWaitingForSpace,
+        isIdle: () =>
+          !this.#isInTransaction && !this.#isImporting && !this.#mayUseJournal && !this.isWaitingForSpace,
         hasSnapshots: () => this.#hasSnapshots,
         send: (request, succeeded) => {
           this.#moveWriterToBackground()
@@ -203,6 +206,7 @@ export class SqliteStateFile implements StateFile {
       return
     }
     this.#moveWriterToBackground()
+    if (batch.blocks !== undefined) this.#prepareImport()
     // A snapshot may have blocked the last checkpoint.
     if (!this.#isInTransaction && !isBarrier(batch)) this.#send(this.#checkpointRequest())
     const completion = (): void => done()
@@ -251,6 +255,7 @@ export class SqliteStateFile implements StateFile {
   }
 
   limitPageCache(bytes: number): void {
+    if (!this.#reader.database.open) return
     if (bytes !== this.#pageCacheBytes && !this.failure) limitPageCache(this.#reader.database, bytes)
     this.#pageCacheBytes = bytes
   }
@@ -305,6 +310,24 @@ export class SqliteStateFile implements StateFile {
     return { type: 'write', batch: packBatch(batch), mayBuffer, mayWait, level: this.#settings.level }
   }
 
+  /** [DF33] */
+  #prepareImport(): void {
+    if (this.#isImporting || this.#mayUseJournal || this.#isInTransaction) return
+    if (this.#hasSnapshots || this.isWaitingForSpace) return
+    this.#reader.database.close()
+    this.#mayUseJournal = true
+    this.#send({ type: 'useJournal' })
+  }
+
+  /** [DF33] With a rollback journal, reads and writes would block each other. */
+  #reopenReader(): void {
+    if (this.#mayUseJournal) this.#record(this.#writer.call({ type: 'useWal' }))
+    this.#mayUseJournal = false
+    if (this.failure) throw this.failure
+    this.#reader = openingFiles(this.path, () => openReader(this.path))
+    this.#pageCacheBytes = 0
+  }
+
   /** [DF60] */
   #trackWait(isWaiting: boolean): void {
     if (isWaiting === this.isWaitingForSpace) return
@@ -351,6 +374,7 @@ export class SqliteStateFile implements StateFile {
     this.#checkOpen()
     try {
       if (this.failure) throw this.failure
+      if (!this.#reader.database.open) this.#reopenReader()
       if (this.#isReaderOutdated) this.#reader = new BlockReader(this.#reader.database)
       this.#isReaderOutdated = false
       return work()
@@ -387,7 +411,7 @@ export class SqliteStateFile implements StateFile {
   /** A node that is starting writes on its own thread. A transaction ends on the connection that began it. */
   #moveWriterToBackground(): void {
     if (!this.#writer.isLocal || this.#isInTransaction || this.#completions.size > 0) return
-    if (this.#isImporting || this.#streams.size > 0) return
+    if (this.#isImporting || this.#mayUseJournal || this.#streams.size > 0) return
     const writer = backgroundWriter(this.#writerOptions)
     if (writer === undefined) return
     this.#writer.call({ type: 'close', isLast: false })
@@ -416,7 +440,8 @@ export class SqliteStateFile implements StateFile {
     })
   }
 
-  #record({ error, space, hasUnzeroedPages }: WriterResponse): void {
+  #record({ error, space, hasUnzeroedPages, hasReturnedToWal }: WriterResponse): void {
+    if (hasReturnedToWal) this.#mayUseJournal = false
     if (hasUnzeroedPages) this.#compaction.isUrgent = true
     if (space) {
       this.space = space

@@ -1,6 +1,7 @@
 /**
  * [DF23] Records how far the write-ahead log has been copied into a state file. If the log is then damaged or deleted,
- * SQLite silently shows pages of different commits, each with valid checksums.
+ * SQLite silently shows pages of different commits, each with valid checksums. A rollback journal has the same risk
+ * during each transaction (DF33).
  *
  * The marker is not synced: a missing or older one only leaves the detection to the scrub.
  */

@@ -43,6 +43,8 @@ export type WriterRequest =
   /** For `installCopy`, no other connection may be open. */
   | { readonly type: 'installCopy' | 'discardCopy' }
   | { readonly type: 'barrier' }
+  /** [DF33] From `useJournal` until the file has returned to WAL mode, no other connection may be open. */
+  | { readonly type: 'useJournal' | 'useWal' }
   /** Opens or closes a block stream, on a connection of its own. */
   | { readonly type: 'pin' | 'unpin'; readonly stream: number }
   | { readonly type: 'read'; readonly stream: number; readonly offset: number; readonly maxBytes: number }
@@ -66,6 +68,8 @@ export interface WriterResponse {
   /** After the last step of a scrub. */
   readonly isScrubbed?: boolean
   readonly chunk?: BlockChunk
+  /** After the end of an import that used the journal. */
+  readonly hasReturnedToWal?: boolean
   /** In every response, while batches wait for disk space. */
   readonly isWaiting?: boolean
   /** After a commit that has freed pages without zeroing them. */
@@ -151,6 +155,8 @@ export class FileWriter {
   #writtenGroups = 0
   #isWaiting = false
   #level = 0
+  /** [DF33] */
+  #usesJournal = false
   #rewrite: FileRewrite | undefined
   /** Answers all later requests. Otherwise a queued batch could commit half of a transaction. */
   #failure: WriterResponse | undefined
@@ -212,6 +218,10 @@ export class FileWriter {
         return this.#discardCopy()
       case 'barrier':
         return {}
+      case 'useJournal':
+        return this.#useJournal()
+      case 'useWal':
+        return withBallast(this.#dataFolder, () => this.#useWal())
       case 'pin':
         return openingFiles(this.#options.path, () => this.#pin(request.stream))
       case 'read':
@@ -242,6 +252,46 @@ export class FileWriter {
     if (reader.hasChecksums || database.inTransaction || writer.isImporting) return
     database.exec(checksumTable)
     this.#connection = { database, writer: new BlockWriter(database), reader: new BlockReader(database) }
+  }
+
+  /** [DF33] Between two transactions. The import can also use the write-ahead log, so a shortage is no error. */
+  #useJournal(): WriterResponse {
+    const { database } = this.#connect()
+    this.#checkpoint(0, false)
+    try {
+      // Unlike deleting the journal, truncating it is durable without a sync of the folder.
+      database.pragma('journal_mode = TRUNCATE')
+    } catch (error) {
+      const isBusy = (error as NodeJS.ErrnoException).code?.startsWith('SQLITE_BUSY')
+      if (!isBusy && !isOutOfSpace(error) && !lacksDescriptors(stateError(error, this.#options.path)))
+        throw error
+    }
+    this.#usesJournal = this.#journalMode() !== 'wal'
+    return {}
+  }
+
+  /** [DF33] The next write repeats the batches of an open transaction. */
+  #useWal(): WriterResponse {
+    if (!this.#usesJournal) return {}
+    const { database } = this.#connect()
+    const { path } = this.#options
+    this.#undo()
+    this.#markJournal({ isComplete: true })
+    openingFiles(path, () => database.exec('PRAGMA journal_mode = DELETE; PRAGMA journal_mode = WAL'))
+    if (this.#journalMode() !== 'wal')
+      throw new StorageError(`${path}: SQLite rejected journal_mode = wal; use a local file system`)
+    this.#usesJournal = false
+    return { hasReturnedToWal: true, space: openingFiles(path, () => fileSpace(database)) }
+  }
+
+  #journalMode(): unknown {
+    const { database } = this.#connect()
+    return openingFiles(this.#options.path, () => database.pragma('journal_mode', { simple: true }))
+  }
+
+  #markJournal({ isComplete }: { readonly isComplete: boolean }): void {
+    if (this.#usesJournal)
+      writeMarker(this.#options.path, { commits: this.#connect().writer.head.commits, isComplete })
   }
 
   #pin(stream: number): WriterResponse {
@@ -292,16 +342,37 @@ export class FileWriter {
 
   /** Frees the space that a failed transaction has used. */
   #rewind(): void {
-    this.#connection?.writer.rewind()
-    this.#writtenGroups = 0
+    this.#undo()
     this.#discardCopy()
     this.#checkpoint(0, false)
   }
 
+  /** Ends the open transaction, but keeps its batches. */
+  #undo(): void {
+    this.#connection?.writer.rewind()
+    this.#writtenGroups = 0
+  }
+
   #writeGroups(): WriterResponse {
+    if (!this.#usesJournal) return this.#writePending()
+    // [ST54] Each transaction opens the journal.
+    const response = openingFiles(this.#options.path, () => {
+      try {
+        return this.#writePending()
+      } catch (error) {
+        this.#undo()
+        throw error
+      }
+    })
+    const { database, writer } = this.#connect()
+    return writer.isImporting || database.inTransaction ? response : { ...response, ...this.#useWal() }
+  }
+
+  #writePending(): WriterResponse {
     this.#isWaiting = false
     let response: WriterResponse = {}
     for (let group = this.#groups[this.#writtenGroups]; group; group = this.#groups[this.#writtenGroups]) {
+      if (this.#writtenGroups === 0) this.#markJournal({ isComplete: false })
       if (this.#level >= checksumTableLevel) this.#addChecksumTable()
       const { database, writer } = this.#connect()
       if (!database.inTransaction)
@@ -314,6 +385,7 @@ export class FileWriter {
       for (const { data } of this.#groups.splice(0, this.#writtenGroups).flat()) data.transfer(0)
       this.#writtenGroups = 0
       this.#requireFiles()
+      this.#markJournal({ isComplete: true })
       database.pragma('shrink_memory')
       response = {
         space: fileSpace(database),
@@ -378,7 +450,7 @@ export class FileWriter {
     const { path } = this.#options
     // Commits to a deleted file succeed, and would let the replica truncate its log.
     if (!existsSync(path)) throw new StateCorrupt(`${path} was deleted or moved while in use`)
-    if (existsSync(`${path}-wal`)) return
+    if (this.#usesJournal || existsSync(`${path}-wal`)) return
     // The open descriptor may hold the only copy of earlier commits.
     this.#checkpoint(0, false)
     throw new StorageError(
@@ -397,6 +469,7 @@ export class FileWriter {
 
   /** If the file cannot grow, the commits stay in the write-ahead log. */
   #checkpoint(minBytes: number, hasSnapshots: boolean): WriterResponse {
+    if (this.#usesJournal) return {}
     const isLow = freeBytesAt(this.#dataFolder) < lowDiskBytes
     try {
       return withBallast(this.#dataFolder, () => this.#copyWal(isLow ? 0 : minBytes, hasSnapshots))
@@ -434,6 +507,7 @@ export class FileWriter {
     const { path } = this.#options
     if (isLast) {
       this.#connect().writer.rollBack()
+      this.#useWal()
       this.#checkpoint(0, false)
     }
     this.#connection?.database.close()
