@@ -170,3 +170,18 @@ test('[BU4] frames of this process are read back before they replace a file', as
   await writeOwnBackup(file, own(), {})
   expect(readFileSync(file).equals(bytes)).toBe(true)
 })
+
+test.each(['ENOSPC', 'EMFILE'])(
+  'a backup that fails with %s keeps that code, and names a remedy',
+  async code => {
+    async function* failing() {
+      yield bytes.subarray(0, 7)
+      throw Object.assign(new Error(code), { code })
+    }
+    await expect(writeBackup(file, failing())).rejects.toMatchObject({
+      code,
+      message: expect.stringMatching(/a\.synod was not written .*; (free some space|try again)/),
+    })
+    expect(readFileSync(file)).toEqual(bytes)
+  },
+)

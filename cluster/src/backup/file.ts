@@ -219,12 +219,12 @@ async function replace<Result>(
   { name = 'output file', signal, check, dataDisk, estimatedBytes }: OutputOptions,
 ): Promise<Result> {
   const folder = dirname(file)
-  await removeAbandoned(folder)
   const tag = `${hostTag()}-${process.pid}-${randomBytes(4).toString('hex')}`
   // Shortened, so that the tag fits within the limit for file names.
   const draft = join(folder, `${basename(file).slice(0, 64)}.${tag}.partial`)
   const space = new DiskReservation({ name, folder, dataDisk, estimatedBytes })
   try {
+    await removeAbandoned(folder)
     const written = await withHandle(draft, 'wx', handle => fill(handle, space)).finally(() =>
       space.release(),
     )
@@ -235,8 +235,24 @@ async function replace<Result>(
     return written
   } catch (error) {
     await rm(draft, { force: true })
-    throw error
+    throw withRemedy(error, file)
   }
+}
+
+const shortages: Readonly<Record<string, string>> = {
+  ENOSPC: 'the disk is full; free some space, or choose another disk',
+  EDQUOT: 'the disk quota is exceeded; free some space, or choose another disk',
+  EMFILE: 'too many files are open; try again later, or raise the limit (ulimit -n)',
+}
+
+/** Keeps the `code` of the system's error, which callers may test. */
+function withRemedy(error: unknown, file: string): unknown {
+  const code = codeOf(error)
+  if (shortages[code] === undefined) return error
+  return Object.assign(new Failure(`${file} was not written (${code}): ${shortages[code]}`), {
+    code,
+    cause: error,
+  })
 }
 
 /** Unlike `realpath`, this also follows a dangling link. The caller's `stat` has rejected loops. */
