@@ -2,6 +2,8 @@ import { existsSync, readFileSync, statSync } from 'node:fs'
 import Sqlite from 'better-sqlite3'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Budget } from '../budget/budget.ts'
+import { DiskFull } from '../storage/disk-space.ts'
+import { BlockReader } from './block-reader.ts'
 import { BlockWriter } from './block-writer.ts'
 import { batchOf, newFolder, numbered, type Row, rowsOf, start } from './sqlite.fixture.ts'
 import { FileWriter, packBatch } from './sqlite-writer.ts'
@@ -110,4 +112,32 @@ test('[DF60] a transaction that does not fit waits with its successors, and is t
     ['a', 'a'],
     ['b', 'b'],
   ])
+})
+
+function failOnce(target: object, method: string): void {
+  const spy = vi.spyOn(target as Record<string, () => void>, method).mockImplementationOnce(() => {
+    throw new Sqlite.SqliteError('full', 'SQLITE_FULL')
+  })
+  onTestFinished(() => spy.mockRestore())
+}
+
+test('[DF60] a scrub that lacks space for the pages of an open transaction loses none of its batches', () => {
+  const { folder, path } = filled()
+  const { writer, write } = writerOf(path)
+  write(numbered(100, undefined), false)
+  failOnce(BlockReader.prototype, 'scrub')
+  expect(writer.execute({ type: 'scrub', maxBytes: 1e6 })).toEqual({})
+  expect(write([['a', 'a']])).not.toHaveProperty('error')
+  writer.execute({ type: 'close', isLast: true })
+  expect(verifiedRows(folder)).toEqual([['a', 'a']])
+})
+
+test('[DF60] a file whose writer has failed for lack of space is usable after a restart of its actor', () => {
+  const { files } = start(filled().folder)
+  const file = files.open('a')
+  failOnce(BlockWriter.prototype, 'write')
+  expect(() => file.writeSync(batchOf([['a', 'lost']]))).toThrow(DiskFull)
+  files.reset(() => {})
+  files.open('a').writeSync(batchOf([['b', 'kept']]))
+  expect(rowsOf(files.open('a'))).toEqual([['b', 'kept'], ...numbered(100, value)])
 })

@@ -2,7 +2,7 @@
 
 import { dirname } from 'node:path'
 import type { Activities } from '../budget/activities.ts'
-import { freeBytesAt, shrinksInPlace } from '../storage/disk-space.ts'
+import { DiskFull, freeBytesAt, shrinksInPlace } from '../storage/disk-space.ts'
 import { DescriptorsExhausted, StorageError, type StoreSpace } from '../storage/storage.ts'
 import { noBytes } from './block.ts'
 import { BlockReader } from './block-reader.ts'
@@ -448,6 +448,7 @@ export class SqliteStateFile implements StateFile {
       this.#isReaderOutdated = !this.#reader.hasChecksums && this.#settings.level >= checksumTableLevel
     }
     if (error?.lacksDescriptors) this.failure ??= new DescriptorsExhausted(error.message)
+    if (error?.lacksSpace) this.failure ??= new DiskFull(error.message)
     if (error) this.failure ??= new (error.isCorrupt ? StateCorrupt : StorageError)(error.message)
   }
 

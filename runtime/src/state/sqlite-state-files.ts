@@ -5,6 +5,7 @@ import type { Activities } from '../budget/activities.ts'
 import { activitiesOf } from '../budget/budget.ts'
 import { oldestLevel } from '../levels.ts'
 import { withBallast } from '../storage/ballast.ts'
+import { DiskFull } from '../storage/disk-space.ts'
 import { DescriptorsExhausted, StorageError, type StoreSpace } from '../storage/storage.ts'
 import type { DamageScan } from './damage-scan.ts'
 import { scanStateFile } from './sqlite-damage-scan.ts'
@@ -144,7 +145,9 @@ class ActorFiles implements HostedStateFiles {
     const path = this.#path(name)
     this.#finishRemoval(name)
     const previous = this.#open.get(name)
-    if (previous?.failure instanceof DescriptorsExhausted && previous.wasReset) {
+    const isTransient =
+      previous?.failure instanceof DescriptorsExhausted || previous?.failure instanceof DiskFull
+    if (isTransient && previous.wasReset) {
       previous.close({ mergesWal: false })
       this.#open.delete(name)
     }

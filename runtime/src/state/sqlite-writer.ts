@@ -60,6 +60,7 @@ export interface WriterResponse {
     readonly message: string
     readonly isCorrupt: boolean
     readonly lacksDescriptors: boolean
+    readonly lacksSpace?: true
   }
   /** After a commit. */
   readonly space?: StoreSpace
@@ -177,6 +178,7 @@ export class FileWriter {
           message: error.message,
           isCorrupt: error instanceof StateCorrupt,
           lacksDescriptors: lacksDescriptors(error),
+          ...(this.#mayRetry(error) && { lacksSpace: true }),
         },
       }
       this.#connection?.database.close()
@@ -332,7 +334,7 @@ export class FileWriter {
       try {
         return this.#writeGroups()
       } catch (error) {
-        if (!isOutOfSpace(error) || this.#options.maxFileBytes !== undefined) throw error
+        if (!this.#mayRetry(error)) throw error
         this.#rewind()
       }
     } while (releaseBallast(this.#dataFolder))
@@ -498,9 +500,21 @@ export class FileWriter {
 
   #scrub(maxBytes: number): WriterResponse {
     const { database, writer, reader } = this.#connect()
-    const isScrubbed = reader.scrub(writer.head, maxBytes)
-    database.pragma('shrink_memory')
-    return { isScrubbed }
+    try {
+      const isScrubbed = reader.scrub(writer.head, maxBytes)
+      database.pragma('shrink_memory')
+      return { isScrubbed }
+    } catch (error) {
+      // [DF60] A read can evict the dirty pages of an open transaction to the write-ahead log.
+      if (!this.#mayRetry(error)) throw error
+      this.#rewind()
+      return {}
+    }
+  }
+
+  /** A file that has reached its size limit gains nothing from free space. */
+  #mayRetry(error: unknown): boolean {
+    return isOutOfSpace(error) && this.#options.maxFileBytes === undefined
   }
 
   #close(isLast: boolean): WriterResponse {
