@@ -432,6 +432,7 @@ export const exemptions: Readonly<Record<string, readonly string[]>> = {
     'mark it as external',
   ],
   'needs gigabytes of concurrent writes': ['its snapshots were closed repeatedly'],
+  'needs an overwrite between two reads of one command (DF12)': ['changed while it was read'],
   'the node continues': ['the write-ahead log was repaired'],
   'the first step of the case "no other node has the changes"': ['was truncated or overwritten'],
   'a restart, as after any crash': ['the storage thread failed'],

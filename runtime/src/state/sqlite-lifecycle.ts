@@ -135,8 +135,9 @@ export function recoverFile(path: string): BlockReader {
   for (const suffix of suffixes) restrictToOwner(path + suffix)
   const hasCommitsInWal = renewLog(path)
   if (existsSync(holeOf(path))) throw new InvalidData('its write-ahead log is damaged')
-  const journal = statSync(`${path}-journal`, { throwIfNoEntry: false })
-  if (!isWal || journal) switchToWal(path)
+  const hasJournal = existsSync(`${path}-journal`)
+  const wasRepaired = hasCommitsInWal || (hasJournal && statSync(`${path}-journal`).size > 0)
+  if (!isWal || hasJournal) switchToWal(path)
   checkFreeList(path)
   const reader = openReader(path)
   try {
@@ -144,7 +145,6 @@ export function recoverFile(path: string): BlockReader {
     const marker = readMarker(path)
     if (marker && commits < marker.commits) throw new InvalidData('its last commits are missing')
     const copied = commitsIn(headPageIn(firstPages))
-    const wasRepaired = hasCommitsInWal || (journal?.size ?? 0) > 0
     const mayLackPages = marker && (marker.isComplete ? copied < marker.commits : !wasRepaired)
     if (mayLackPages || copied > commits || marker?.hasStaleBlocks) {
       reader.verify()

@@ -280,8 +280,7 @@ export class FileWriter {
     this.#undo()
     this.#markJournal({ isComplete: true })
     openingFiles(path, () => database.exec('PRAGMA journal_mode = DELETE; PRAGMA journal_mode = WAL'))
-    if (this.#journalMode() !== 'wal')
-      throw new StorageError(`${path}: SQLite rejected journal_mode = wal; use a local file system`)
+    if (this.#journalMode() !== 'wal') throw rejectedSetting(path, 'journal_mode', 'wal')
     this.#usesJournal = false
     return { hasReturnedToWal: true, space: openingFiles(path, () => fileSpace(database)) }
   }
@@ -542,7 +541,7 @@ export class FileWriter {
       for (const [name, value] of Object.entries(settings)) {
         database.pragma(`${name} = ${value}`)
         if (database.pragma(name, { simple: true }) === value) continue
-        throw new StorageError(`${path}: SQLite rejected ${name} = ${value}; use a local file system`)
+        throw rejectedSetting(path, name, value)
       }
       if (maxFileBytes !== undefined)
         database.pragma(`max_page_count = ${Math.ceil(maxFileBytes / pageBytes)}`)
@@ -553,6 +552,10 @@ export class FileWriter {
       throw error
     }
   }
+}
+
+function rejectedSetting(path: string, name: string, value: string | number): StorageError {
+  return new StorageError(`${path}: SQLite rejected ${name} = ${value}; use a local file system`)
 }
 
 /** Numbers of pages in the write-ahead log. */
