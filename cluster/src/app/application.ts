@@ -248,7 +248,8 @@ export class Application {
       log: logger,
       spanAttributes,
       traced: (name, key, run, span) => (log === undefined ? run() : log.run(name, key, run, span)),
-      transaction: (name, key, body, span) => this.#calls.record(name, key, this.#transact(body), span),
+      transaction: (name, key, body, span) => this.#calls.record(name, key, this.#transact(body, true), span),
+      transact: (body, caller) => this.#transact(body)(caller),
     })
     this.sagas = sagaControl(this.#journals, (name, key, call) =>
       withCallSite(() => this.#calls.run(name, key, call)),
@@ -308,6 +309,7 @@ export class Application {
     return new JournalStore({
       groups: this.#groups,
       settings: this.#retention,
+      cells: this.#cells,
       definitionOf: type => this.#registry.sagas.get(type)?.specs,
       get: (actor, key) => this.#internalRef(actor, key),
       read: async key => {
@@ -368,12 +370,8 @@ export class Application {
    */
   run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<ResultsOf<Saga<Of>>> {
     const [args, options] = input as [args?: object, options?: RunOptions]
-    const run = async (caller: Caller): Promise<ResultsOf<Saga<Of>>> => {
-      const start = this.#transact(tx => this.#sagas.start(tx, saga, key, args, options, caller.spans?.[0]))
-      const started = await start(caller)
-      this.#sagas.assign({ ...started, isAwaited: true })
-      return (await this.#sagas.outcomes.of({ type: saga.type, key }, started.journal)) as ResultsOf<Saga<Of>>
-    }
+    const run = (caller: Caller): Promise<ResultsOf<Saga<Of>>> =>
+      this.#sagas.run(caller, saga, key, args, options) as Promise<ResultsOf<Saga<Of>>>
     const cost = { argumentBytes: argumentBytesOf(args), kind: 'saga' } as const
     return withCallSite(() => this.#calls.run(saga.type, key, run, cost, `${saga.type} run`))
   }
@@ -436,7 +434,10 @@ export class Application {
     if (group !== undefined) queueMicrotask(() => void respond(group, question, request, this.#responder))
   }
 
-  #transact<Result>(body: (tx: Transaction) => Promise<Result>): (caller: Caller) => Promise<Result> {
+  #transact<Result>(
+    body: (tx: Transaction) => Promise<Result>,
+    hasFastReads = false,
+  ): (caller: Caller) => Promise<Result> {
     const parts = {
       store: this.#store,
       registry: this.#registry,
@@ -449,6 +450,7 @@ export class Application {
       groups: this.#groups,
       catchUp: (caller: Caller) => this.#catchUp(caller),
       sagas: this.#sagas,
+      hasFastReads,
     }
     const own = (tx: Transaction) => asBody(this.#cluster, () => body(tx))
     return caller => transact(parts, own, caller)

@@ -27,7 +27,8 @@ import { copyOf } from './copy.ts'
 import type { Actor } from './definition.ts'
 import { Draft, type Method } from './draft.ts'
 import { keyspace, rowKey } from './keys.ts'
-import type { Kept } from './row.ts'
+import { PinnedRows } from './pinned-rows.ts'
+import type { Kept, Row } from './row.ts'
 
 interface Call {
   readonly method: Method | undefined
@@ -79,6 +80,7 @@ const cellLimits = { known: 10_000, forgotten: 1_000, together: 100 }
 const largeStates = { minBytes: 1_024, totalBytes: 8 << 20 } as const
 
 export class ActorCalls {
+  readonly pinned = new PinnedRows()
   readonly #store: Store
   readonly #groups: Groups
   readonly #drops: DropRecorder
@@ -144,20 +146,35 @@ export class ActorCalls {
   changed(draft: Draft, version: number): void {
     if (this.#groups.of(draft.rowKey).isHere)
       this.#keep(this.#cellOf(draft.actor, draft.rowKey), draft, version)
+    else this.pinned.update(draft.rowKey, () => draft.keptAs(version))
   }
 
   /** [TB2] The latest row that this process knows of an actor without counters. */
   local(row: string): Found | undefined {
     const group = this.#groups.of(row)
-    if (!group.isHere) return undefined
+    if (!group.isHere) return foundOf(this.pinned.get(row))
     const cell = this.#cells.get(row)
-    const kept = cell === undefined ? group.feed.kept(row) : this.#known(cell, row)
-    return kept && { value: (kept.row ?? null) as Found['value'], version: kept.version }
+    return foundOf(cell === undefined ? group.feed.kept(row) : this.#known(cell, row))
+  }
+
+  /** [TB3] Whether a row exists, from the cheapest source. The result may be stale. */
+  async mayExist(row: string, caller: Caller): Promise<boolean> {
+    const store = this.#store
+    const isResponsive = store.isResponsive(row)
+    const local = isResponsive ? this.local(row) : undefined
+    if (local !== undefined) return local.version !== 0
+    const read = isResponsive ? store.guessRows : store.readRows
+    const [found] = await store.line.run(caller, () => read([{ keyspace, key: row }], caller))
+    const { value, version } = found as Found
+    this.pinned.update(row, () => ({ row: version === 0 ? undefined : (value as unknown as Row), version }))
+    return version !== 0
   }
 
   #keep(cell: Cell, draft: Draft, version: number): void {
-    cell.known = draft.keptAs(version)
-    cell.knownAt = Math.max(version, cell.known.version)
+    const kept = draft.keptAs(version)
+    cell.known = kept
+    cell.knownAt = Math.max(version, kept.version)
+    this.pinned.update(draft.rowKey, () => kept)
     this.#replicated(draft.rowKey, cell.group.feed.kept(draft.rowKey)?.version ?? 0)
     if (countersOf(cell.actor).length > 0) this.#limitLargeStates(cell)
   }
@@ -301,7 +318,8 @@ export class ActorCalls {
 
   /** The newer one of what this process did last and what its replica has. */
   #known({ group, known, knownAt, actor }: Cell, row: string): Kept | undefined {
-    if (countersOf(actor).length > 0 || !group.isHere) return known
+    if (countersOf(actor).length > 0) return known
+    if (!group.isHere) return known ?? this.pinned.get(row)
     const replicated = group.feed.kept(row)
     return known === undefined || (replicated?.version ?? 0) > knownAt ? replicated : known
   }
@@ -341,6 +359,10 @@ export class ActorCalls {
     if (ahead.size > 0) return undefined
     return batch.reservation.growTo(heapSizeOf(value))?.then(() => this.#attempt(batch, ahead))
   }
+}
+
+function foundOf(kept: Kept | undefined): Found | undefined {
+  return kept && { value: (kept.row ?? null) as Found['value'], version: kept.version }
 }
 
 /** Counters change without the row's version, and a timer may have become due during the read. */

@@ -24,7 +24,7 @@ const Tombstone = {
 
 const SagaTombstone = { ...Tombstone }
 
-/** [TB3] The body of a repeated `once` must not run. A saga runs only after its start has committed. */
+/** [TB3] The body of a repeated `once` must not run. A saga makes no call until its start has committed. */
 export function needsLeaderRead(actor: Actor): boolean {
   return actor.type === onceType && actor !== SagaTombstone
 }
@@ -35,6 +35,12 @@ function tombstoneKey(type: string, key: string): string | undefined {
   const row = rowKey(type, key)
   const digest = createHash('sha256').update(row).digest('base64url')
   return `${placement(row).toString(16).padStart(8, '0')}~${digest}`
+}
+
+/** Undefined if the key cannot have a tombstone. */
+export function tombstoneRow(type: string, key: string): string | undefined {
+  const tombstone = tombstoneKey(type, key)
+  return tombstone && rowKey(onceType, tombstone)
 }
 
 /** `expiresAtMs`: by the clock of the record's group. */
@@ -83,8 +89,7 @@ export function foldTombstoneChecks(operations: readonly Operation[]): readonly 
   const folded = new Set<string>()
   const guarded = operations.map((operation): Operation => {
     const name = actorIn(operation.key)
-    const tombstone = name && tombstoneKey(name.type, name.key)
-    const row = tombstone && rowKey(onceType, tombstone)
+    const row = name && tombstoneRow(name.type, name.key)
     if (row === undefined || !absent.has(row)) return operation
     folded.add(row)
     return operation.op === 'put' && operation.version === 0 ? { ...operation, unlessExists: row } : operation

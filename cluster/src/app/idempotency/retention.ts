@@ -47,9 +47,13 @@ export class Retention implements RecordSettings {
     return Math.floor(this.#ports.groups.of(rowKey(type, key)).now().earliestMs)
   }
 
+  hasCapacity(group: Group): boolean {
+    return group.keyCount < this.perGroup.maxKeys
+  }
+
   requireCapacity(type: string, key: string): void {
     const group = this.#ports.groups.of(rowKey(type, key))
-    if (group.keyCount < this.perGroup.maxKeys) return
+    if (this.hasCapacity(group)) return
     this.counters.rejectedKeys += 1
     throw new CapacityExceeded(
       `group ${group.name} has reached its limit of ${this.perGroup.maxKeys} idempotency keys; no changes were applied. ` +

@@ -1,41 +1,37 @@
 /** Starts sagas, and gives a worker to those that this process has started, or whose timer it fires. */
 
 import type { Attributes } from '@opentelemetry/api'
-import { sizeOf } from '@synod/actors'
-import { type Json, milliseconds, usageError } from '@synod/runtime/protocol'
-import { Refused } from '../../client/errors.ts'
 import { type CallSpan, detached, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/log/log.ts'
+import { checkKey } from '../actors/keys.ts'
 import type { Registry } from '../actors/registry.ts'
 import type { Row } from '../actors/row.ts'
 import type { ApplicationBudget } from '../budget/application-budget.ts'
-import type { Outside } from '../environment.ts'
+import type { Caller } from '../environment.ts'
 import { requireSagaNotErased } from '../erasure/tombstones.ts'
 import { overdueMs as timerOverdueMs } from '../schedules/timers.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import { ConcurrencyLimiter } from './concurrency.ts'
+import { DeferredStart, type StartPorts } from './deferred-start.ts'
 import { poolOf, type RescheduleOptions, type RunOptions, type Saga, workOf } from './definition.ts'
 import { messageOf } from './errors.ts'
-import { unixMsOf } from './evaluation.ts'
-import { awaitsReporter, hasIncident, isPlain, sagaLimits, type Task } from './journal.ts'
-import { needsLevel3 } from './journal-actor.ts'
+import type { Start } from './events.ts'
+import { awaitsReporter, hasIncident, sagaLimits, type Task } from './journal.ts'
+import { needsLevel3, newJournal } from './journal-actor.ts'
 import { JournalClient } from './journal-client.ts'
 import { bufferedSignals, type StoredJournal, timerNames } from './journal-format.ts'
-import type { JournalStore, SagaName } from './journal-store.ts'
-import { checkRunOptions } from './option-names.ts'
+import type { SagaName } from './journal-store.ts'
 import { Outcomes } from './outcomes.ts'
-import { maxPayloadBytes, requireJson } from './results.ts'
 import { reschedule, sendSignal } from './signals.ts'
+import { checkedStart, firstTask, isDeferrable } from './start-request.ts'
 import { statusOf } from './status.ts'
 import { type StepOrigin, spanContextOf, startStepSpan, storedTraceOf } from './step-spans.ts'
-import { preview } from './transitions.ts'
+import { noEffects, preview } from './transitions.ts'
 import type { SignalOutcome } from './waits.ts'
 import { claimFor, Worker } from './worker.ts'
 
-export interface SagaEnginePorts {
-  readonly store: JournalStore
+export interface SagaEnginePorts extends StartPorts {
   readonly budget: Pick<ApplicationBudget, 'sagas' | 'storage'>
-  readonly outside: Outside
   readonly log: Log
   /** Whether this process runs steps. Otherwise it only starts sagas, and applies their deadlines. */
   readonly isWorker?: boolean | undefined
@@ -59,6 +55,8 @@ export interface Assignment extends StepOrigin {
   readonly owner: string
   /** No lease of this owner started earlier, by the clock of this process. */
   readonly sinceMs: number
+  /** [SG36] Set if `journal` is only a preview. */
+  readonly deferred?: DeferredStart
 }
 
 /** What the workers of this process have seen since it started. */
@@ -66,6 +64,8 @@ export type SagaCounters = Record<'completed' | 'failed' | 'parked' | 'failedAtt
 
 /** [SG10] For sagas to finish; then for running calls to return; then for their outcomes to commit. */
 const shutdown = { drainMs: 1_000, callsMs: 4_000, commitMs: 1_000 } as const
+/** [SG39] */
+const maxFollowDelayMs = 500
 const levelWait = { timeoutMs: 8_000, pollMs: 50 } as const
 
 export class SagaEngine {
@@ -85,7 +85,7 @@ export class SagaEngine {
     this.#registry = registry
     this.#ports = ports
     this.#limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.outside)
-    this.outcomes = new Outcomes(ports.store)
+    this.outcomes = new Outcomes(ports.store, ports.outside)
     for (const type of registry.sagas.keys()) this.#countersOf(type)
   }
 
@@ -98,52 +98,83 @@ export class SagaEngine {
     return this.#workers.has(row)
   }
 
+  /** Starts a saga, or finds the one with this key, and resolves to the results of its steps. */
+  async run(
+    caller: Caller,
+    requested: Saga,
+    key: string,
+    args?: object,
+    options?: RunOptions,
+  ): Promise<Record<string, unknown>> {
+    const { store } = this.#ports
+    const saga = this.#registry.require(requested)
+    const start = checkedStart(saga, args, options)
+    checkKey(saga.type, key)
+    const name = { type: saga.type, key }
+    const { row } = store.locate(name)
+    const journal = await this.#startAwaited(caller, saga, key, start)
+    const worker = this.#workers.get(row)
+    const followAfterMs = Math.min(maxFollowDelayMs, start.withinMs ?? maxFollowDelayMs)
+    return this.outcomes.of(name, journal, worker && { ended: worker.ended, followAfterMs })
+  }
+
+  async #startAwaited(caller: Caller, saga: Saga, key: string, start: Start): Promise<StoredJournal> {
+    const { store, transact } = this.#ports
+    const name = { type: saga.type, key }
+    const unpin = store.pin(name)
+    try {
+      const isReady = (): boolean => this.#canRunFirstStep(saga) && !this.#workers.has(store.locate(name).row)
+      const mayDefer = isDeferrable(start) && !(needsLevel3(start) && store.writesLegacyFormat)
+      // Other sagas may take the last slot during the read.
+      if (mayDefer && isReady() && (await store.isUnused(name, caller)) && isReady())
+        return await this.#startWithFirstChange(caller, saga, key, start)
+      const started = await transact(tx => this.#startIn(tx, saga, key, start, caller.spans?.[0]), caller)
+      this.assign({ ...started, isAwaited: true })
+      return started.journal
+    } finally {
+      unpin()
+    }
+  }
+
+  /** [SG36] The worker takes its slot before this returns. */
+  #startWithFirstChange(caller: Caller, saga: Saga, key: string, start: Start): Promise<StoredJournal> {
+    const { outside } = this.#ports
+    const span = caller.spans?.[0]
+    const [owner, sinceMs] = [outside.unique(), outside.nowMs()]
+    const request = { ...start, id: owner, claim: claimFor(saga, owner), trace: span && storedTraceOf(span) }
+    const deferred = new DeferredStart(this.#ports, { type: saga.type, key }, request, caller)
+    const journal = newJournal(request, noEffects)
+    this.assign({ saga, key, owner, sinceMs, journal, context: span?.context, isAwaited: true, deferred })
+    return span === undefined ? deferred.committed : deferred.committed.then(stored => linked(span, stored))
+  }
+
   /** Starts a saga in `tx`, or finds the one with this key. Call `assign` once `tx` has committed. */
   async start(
     tx: Transaction,
     requested: Saga,
     key: string,
-    given: object = {},
-    options: RunOptions = {},
+    args?: object,
+    options?: RunOptions,
     span?: CallSpan,
   ): Promise<Assignment> {
     const saga = this.#registry.require(requested)
-    const { type, specs: definition } = saga
-    checkRunOptions(options)
-    const { delayMs, withinMs, at } = options
-    for (const [name, ms] of Object.entries({ delayMs, withinMs })) {
-      if (ms !== undefined) milliseconds(name, ms, { least: 0 })
-    }
-    const atMs = at === undefined ? undefined : unixMsOf(`the start date of ${type}`, at)
-    if (at !== undefined && delayMs !== undefined)
-      throw usageError(`saga ${type}: use either delayMs or \`at\``)
-    const args = requireJson(given, `the arguments of ${type}`) as Json
-    const maxBytes = maxPayloadBytes(definition.length)
-    if (sizeOf(args) > maxBytes) {
-      throw new Refused(
-        'tooLarge',
-        0,
-        `the arguments of ${type} exceed ${maxBytes} bytes; the saga did not start`,
-      )
-    }
+    return await this.#startIn(tx, saga, key, checkedStart(saga, args, options), span)
+  }
+
+  async #startIn(
+    tx: Transaction,
+    saga: Saga,
+    key: string,
+    start: Start,
+    span?: CallSpan,
+  ): Promise<Assignment> {
     const { outside, store } = this.#ports
-    if (needsLevel3({ args, definition, atMs })) await this.#awaitLevel()
+    if (needsLevel3(start)) await this.#awaitLevel()
     const [owner, sinceMs] = [outside.unique(), outside.nowMs()]
     const claim = this.#canStartAtOnce(saga) ? claimFor(saga, owner) : undefined
-    const request = {
-      id: owner,
-      args,
-      definition,
-      hasOnFailure: saga.onFailure !== undefined,
-      delayMs,
-      withinMs,
-      atMs,
-      claim,
-      trace: span && storedTraceOf(span),
-    }
-    await requireSagaNotErased(tx, store.actor(type), key)
-    const journal = await tx.get(store.actor(type), key).start(request)
-    if (journal.trace !== undefined) span?.link(spanContextOf(journal.trace), 'saga_start')
+    const request = { ...start, id: owner, claim, trace: span && storedTraceOf(span) }
+    await requireSagaNotErased(tx, store.actor(saga.type), key)
+    const journal = linked(span, await tx.get(store.actor(saga.type), key).start(request))
     return { saga, key, owner, sinceMs, journal, context: journal.id === owner ? span?.context : undefined }
   }
 
@@ -178,13 +209,15 @@ export class SagaEngine {
 
   /** [SG9] A slot cannot be reserved for a transaction that may not commit. So a step with a limit claims later. */
   #canStartAtOnce(saga: Saga): boolean {
-    const first = saga.specs.find(({ retired }) => !retired)
-    if (first === undefined || !isPlain(first)) return false
-    const task: Task = { type: 'execute', steps: [first.name] }
+    return this.#canRunFirstStep(saga) && workOf(saga, firstTask(saga) as Task).concurrency === undefined
+  }
+
+  #canRunFirstStep(saga: Saga): boolean {
+    const task = firstTask(saga)
     return (
+      task !== undefined &&
       this.#ports.isWorker !== false &&
       this.#shutdownMs === Number.POSITIVE_INFINITY &&
-      workOf(saga, task).concurrency === undefined &&
       this.#limiter.hasFreeSlot(poolOf(saga, task))
     )
   }
@@ -230,12 +263,17 @@ export class SagaEngine {
     }
   }
 
-  assign({ saga, key, journal, owner, sinceMs, context, isAwaited }: Assignment, isLastResort = false): void {
+  assign(assignment: Assignment, isLastResort = false): void {
+    const { saga, key, journal, owner, sinceMs, context, isAwaited, deferred } = assignment
     if (this.#ports.isWorker === false && this.#registry.sagas.has(saga.type)) return
     const { store, outside, log, traced, transaction, spanAttributes } = this.#ports
     const name = { type: saga.type, key }
     const { row, group } = store.locate(name)
     if (journal.lease?.owner !== owner && (!journal.isDue || this.#workers.has(row))) return
+    const onError = (error: unknown): void => {
+      const text = `its journal could not be updated, and another worker will retry: ${messageOf(error)}`
+      log('warn', `saga ${saga.type} ${key}: ${text}`, { saga: saga.type, key })
+    }
     const client = new JournalClient(
       {
         outside,
@@ -244,10 +282,12 @@ export class SagaEngine {
         onCommitted: committed => group.journals.publish(row, committed),
         storage: this.#ports.budget.storage,
         hasStopped: () => this.#hasStopped,
+        onError,
       },
       journal,
       owner,
       sinceMs,
+      deferred,
     )
     const worker = new Worker(saga, key, client, {
       outside,
@@ -260,10 +300,15 @@ export class SagaEngine {
         startStepSpan(saga.type, client.journal, task, { context, isAwaited }, spanAttributes),
       report: (failed, span) => this.#report(saga, key, failed, span),
       count: event => void this.#countersOf(saga.type)[event]++,
+      onError,
     })
     const unsubscribe = store.subscribe(name, newer => client.observe(newer))
+    const unpin = store.pin(name)
     const ended = detached(() => worker.run(isLastResort)).then(() => {
       unsubscribe()
+      unpin()
+      // The caller needs an outcome, even if the worker has stopped before its first commit.
+      void deferred?.commit()
       if (this.#workers.get(row)?.client === client) this.#workers.delete(row)
     })
     this.#workers.set(row, { client, ended })
@@ -327,4 +372,10 @@ export class SagaEngine {
     this.counters.set(type, counters)
     return counters
   }
+}
+
+/** [OT5] Links the span of a call to the one that started the saga. */
+function linked(span: CallSpan | undefined, journal: StoredJournal): StoredJournal {
+  if (journal.trace !== undefined) span?.link(spanContextOf(journal.trace), 'saga_start')
+  return journal
 }

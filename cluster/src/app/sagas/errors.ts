@@ -50,6 +50,9 @@ export class SagaCommandRejected extends DefiniteError {
   override readonly name = 'SagaCommandRejected'
 }
 
+/** [SG3] Aborts a transaction whose event the journal did not accept. */
+export class Fenced extends Error {}
+
 export const maxMessageLength = 1_000
 
 /** A text that a journal can store, for any thrown value. */

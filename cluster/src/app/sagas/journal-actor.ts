@@ -37,11 +37,15 @@ export interface EventBatch {
   /** The events apply only to the saga with this id. */
   readonly id: string
   readonly events: readonly SagaEvent[]
+  /** [SG36] Applies first, unless the key has a saga. */
+  readonly start?: StartRequest | undefined
+  /** [SG35] An earlier batch, which may have been applied already. */
+  readonly deferred?: readonly SagaEvent[] | undefined
 }
 
 export interface Applied {
   readonly journal: StoredJournal | undefined
-  /** Whether the first event applied. If not, the others were ignored. */
+  /** Whether the first of `events` applied. If not, the others were ignored. */
   readonly isAccepted: boolean
 }
 
@@ -69,23 +73,44 @@ export function journalActor(
     if (journal.trace !== undefined && isFinished(journal)) delete journal.trace
     replaceState(state, encodeJournal(journal, settings.writesLegacyFormat()))
   }
-  const update = (
-    state: object,
-    journal: StoredJournal,
+  const applyBatch = (
+    journal: Journal,
     [first, ...others]: readonly SagaEvent[],
-    context: Context,
+    out: SagaEffects,
   ): boolean => {
-    const out = effectsOn(context, settings)
-    const before = progressOf(journal)
     const isAbort = first?.type === 'cancel' || first?.type === 'deadline'
     const leading = isAbort ? { ...first, definition: deployed() } : first
     if (leading === undefined || !transition(journal, leading, out)) return false
     for (const event of others) transition(journal, event, out)
+    return true
+  }
+  const update = (
+    state: object,
+    journal: StoredJournal,
+    events: readonly SagaEvent[],
+    context: Context,
+    deferred: readonly SagaEvent[] = [],
+  ): boolean => {
+    const out = effectsOn(context, settings)
+    const before = progressOf(journal)
+    const isChanged = applyBatch(journal, deferred, out)
+    const isAccepted = applyBatch(journal, events, out)
+    if (!isChanged && !isAccepted) return false
     if (journal.progressMs === undefined || progressOf(journal) !== before) {
       journal.progressMs = settings.nowMs(type, context.key)
     }
     save(state, journal)
-    return true
+    return isAccepted
+  }
+  const create = (state: object, request: StartRequest, context: Context): StoredJournal => {
+    if (needsLevel3(request)) requireLevel(type, settings)
+    const signals = bufferedSignals(state)
+    if (signals === undefined) settings.requireCapacity(type, context.key)
+    else context.cancelTimer(timerNames.expire)
+    const journal = newJournal(request, effectsOn(context, settings), signals)
+    journal.progressMs = settings.nowMs(type, context.key) + (request.delayMs ?? 0)
+    if (signals !== undefined || !journal.steps.every(isPlain)) requireSignalSpace(type, journal)
+    return journal
   }
   const onTimer = (timer: SagaTimer) => (state: object, context: Context) => {
     const journal = decodeJournal(state)
@@ -114,28 +139,14 @@ export function journalActor(
           const message = `${type} ${context.key} was already started with other arguments: use another key`
           throw withCode(new TypeError(message), 'SYNOD_KEY_REUSED')
         }
-        if (needsLevel3(request)) requireLevel(type, settings)
-        const signals = bufferedSignals(state)
-        if (signals === undefined) settings.requireCapacity(type, context.key)
-        else context.cancelTimer(timerNames.expire)
-        const out = effectsOn(context, settings)
-        const progressMs = settings.nowMs(type, context.key) + (request.delayMs ?? 0)
-        const journal: StoredJournal = {
-          ...startSaga({ ...request, signals }, out),
-          id: request.id,
-          revision: 0,
-          progressMs,
-        }
-        if (signals !== undefined || !journal.steps.every(isPlain)) requireSignalSpace(type, journal)
-        if (request.trace !== undefined) journal.trace = request.trace
-        if (request.claim !== undefined) transition(journal, request.claim, out)
+        const journal = create(state, request, context)
         save(state, journal)
         return journal
       },
-      apply(state, { id, events }: EventBatch, context: Context): Applied {
-        const journal = decodeJournal(state)
+      apply(state, { id, events, start, deferred }: EventBatch, context: Context): Applied {
+        const journal = decodeJournal(state) ?? (start && create(state, start, context))
         if (journal?.id !== id) return { journal: undefined, isAccepted: false }
-        return { journal, isAccepted: update(state, journal, events, context) }
+        return { journal, isAccepted: update(state, journal, events, context, deferred) }
       },
       signal(state, signal: Signal, context: Context): Signalled {
         const journal = decodeJournal(state)
@@ -158,6 +169,19 @@ export function journalActor(
     },
   })
   return { type, definition: defined.definition, isInternal: true }
+}
+
+/** `signals`: those that arrived before the start. */
+export function newJournal(
+  request: StartRequest,
+  out: SagaEffects,
+  signals?: readonly Signal[],
+): StoredJournal {
+  const started = startSaga(signals === undefined ? request : { ...request, signals }, out)
+  const journal: StoredJournal = Object.assign(started, { id: request.id, revision: 0 })
+  if (request.trace !== undefined) journal.trace = request.trace
+  if (request.claim !== undefined) transition(journal, request.claim, out)
+  return journal
 }
 
 /** [SG24] */

@@ -5,11 +5,13 @@ import type { CallSpan } from '../../client/tracing.ts'
 import { isStorageFull, type StoragePause } from '../budget/storage-pause.ts'
 import type { Outside } from '../environment.ts'
 import type { Transaction } from '../transactions/transaction.ts'
+import type { DeferredStart } from './deferred-start.ts'
+import { Fenced } from './errors.ts'
 import type { Fence, SagaEvent } from './events.ts'
 import { sagaLimits } from './journal.ts'
 import type { Applied, EventBatch } from './journal-actor.ts'
 import type { StoredJournal } from './journal-format.ts'
-import { holdsLease } from './transitions.ts'
+import { holdsLease, preview } from './transitions.ts'
 
 export interface JournalPorts {
   readonly outside: Outside
@@ -24,22 +26,31 @@ export interface JournalPorts {
   ): Promise<Result>
   /** Notifies the callers of `run`. A follower's replica may not learn of the commit until the next heartbeat. */
   onCommitted(journal: StoredJournal): void
+  /** A commit that no caller awaits has failed. */
+  onError(error: unknown): void
   /** Whether the process has left its cluster. */
   hasStopped(): boolean
 }
 
-/** [SG3] Aborts a transaction whose event the journal did not accept. */
-export class Fenced extends Error {}
+/** [SG35, SG36] A write that waits for the commit of the next change. */
+type Deferred = { flushed?: Promise<void> } & (
+  | { readonly start: DeferredStart; readonly events?: undefined }
+  | { readonly start?: undefined; readonly events: readonly SagaEvent[] }
+)
 
 /** [SG6] */
 export const renewIntervalMs = 3_000
+/** [SG37] */
+export const maxDeferralMs = 250
 const commitRetryMs = 200
 const maxFullRetryMs = 5_000
 
 export class JournalClient {
   readonly owner: string
   readonly #ports: JournalPorts
+  /** While a write is deferred, a preview of its result, with the revision of the stored journal. */
   #journal: StoredJournal
+  #deferred: Deferred | undefined
   /** When the last acknowledged claim or renewal was sent. The lease cannot have started earlier. */
   #leaseFromMs: number
   #isRenewing = false
@@ -47,7 +58,15 @@ export class JournalClient {
   #unloaded: { readonly journal: StoredJournal; readonly bytes: number } | undefined
   #wake: (() => void) | undefined
 
-  constructor(ports: JournalPorts, journal: StoredJournal, owner: string, leaseFromMs: number) {
+  /** With `start`, the journal is a preview. */
+  constructor(
+    ports: JournalPorts,
+    journal: StoredJournal,
+    owner: string,
+    leaseFromMs: number,
+    start?: DeferredStart,
+  ) {
+    this.#deferred = start && { start }
     this.#ports = ports
     this.#journal = journal
     this.owner = owner
@@ -89,8 +108,40 @@ export class JournalClient {
   /** Accepts a copy from any source, unless it is older. */
   observe(journal: StoredJournal | undefined): void {
     if (journal?.id !== this.#journal.id || journal.revision <= this.#journal.revision) return
-    this.#journal = journal
+    this.#accept(journal)
     this.wake()
+  }
+
+  #accept(stored: StoredJournal): void {
+    const events = this.#deferred?.events
+    this.#journal = (events && preview(stored, ...events)) ?? stored
+  }
+
+  get hasDeferredWrite(): boolean {
+    return this.#deferred !== undefined
+  }
+
+  /** [SG35] Leaves the events to the next `commitWith` or `flush`. `previewed`: the journal after them. */
+  defer(events: readonly SagaEvent[], previewed: StoredJournal): void {
+    this.#deferred = { events }
+    this.#journal = previewed
+  }
+
+  /** [SG37] Commits the deferred write alone. */
+  async flush(): Promise<void> {
+    const deferred = this.#deferred
+    if (deferred === undefined) return
+    deferred.flushed ??= deferred.start ? this.#commitStart(deferred.start) : this.#send(deferred.events)
+    await deferred.flushed
+    if (this.#deferred === deferred) this.#deferred = undefined
+  }
+
+  async #commitStart(start: DeferredStart): Promise<void> {
+    const end = await start.commit()
+    if ('value' in end && end.value.id === this.#journal.id) this.#onJournal(end.value)
+    // This worker may hold the claim of a call, which would lose an attempt. An empty batch reads the journal.
+    else if ('error' in end && end.error instanceof IndefiniteError) await this.#send([])
+    else this.#detach()
   }
 
   wake(): void {
@@ -110,7 +161,7 @@ export class JournalClient {
   }
 
   /** Like `wait`, but renews the lease meanwhile. It may resolve early. */
-  waitRenewing(fence: Fence, untilMs: number, onError: (error: unknown) => void): Promise<void> {
+  waitRenewing(fence: Fence, untilMs: number): Promise<void> {
     if (this.#isRenewing || !this.holds(fence)) return this.wait(untilMs)
     const renewMs = this.#leaseFromMs + renewIntervalMs
     if (this.#ports.outside.nowMs() < renewMs) return this.wait(Math.min(untilMs, renewMs))
@@ -122,14 +173,18 @@ export class JournalClient {
       },
       error => {
         this.#detach()
-        onError(error)
+        this.#ports.onError(error)
       },
     )
     return this.wait(untilMs)
   }
 
+  commit(events: readonly SagaEvent[]): Promise<void> {
+    return this.#deferred === undefined ? this.#send(events) : this.flush().then(() => this.#send(events))
+  }
+
   /** Retries while the cluster is unavailable or full. That is safe because an event that was applied fences its own repetition. */
-  async commit(events: readonly SagaEvent[]): Promise<void> {
+  async #send(events: readonly SagaEvent[]): Promise<void> {
     const { outside, apply, hasStopped } = this.#ports
     let rejections = 0
     while (!hasStopped()) {
@@ -152,21 +207,38 @@ export class JournalClient {
     while (!hasStopped() && storage.pauses('sagas')) await outside.sleep(commitRetryMs)
   }
 
-  /** [SG3] Commits the changes of `body` together with the events that it returns. Throws `Fenced` if they do not apply. */
+  /**
+   * [SG3] Commits the changes of `body` together with the deferred write, and the events that it returns. Throws `Fenced`
+   * if those events do not apply. After an error, the write is still deferred.
+   */
   async commitWith(
     name: string,
     span: CallSpan | undefined,
     body: (tx: Transaction) => Promise<readonly SagaEvent[]>,
   ): Promise<void> {
     const { outside, apply, transaction } = this.#ports
-    const response = await transaction(name, span, async tx => {
-      const events = await body(tx)
+    const start = this.#deferred?.start
+    const attempt = async (tx: Transaction): Promise<readonly [Applied, readonly SagaEvent[], number]> => {
+      const events = await (this.#deferred === undefined ? body(tx) : this.#flushIfSlow(body(tx)))
       const sentMs = outside.nowMs()
-      const applied = await apply({ id: this.#journal.id, events }, tx)
+      const batch = { id: this.#journal.id, events, deferred: this.#deferred?.events }
+      const applied = await (start === undefined ? apply(batch, tx) : start.applyWith(batch, tx))
       if (!applied.isAccepted) throw new Fenced('the saga changed during this step')
-      return [applied, events, sentMs] as const
+      return [applied, events, sentMs]
+    }
+    const response = await transaction(name, span, attempt).catch((error: unknown) => {
+      start?.onEnded({ error })
+      throw error
     })
+    start?.onEnded({ value: response[0].journal as StoredJournal })
+    this.#deferred = undefined
     this.#onResponse(...response)
+  }
+
+  /** [SG37] Only the function is timed: a second commit would make a slow one slower. */
+  #flushIfSlow<Result>(running: Promise<Result>): Promise<Result> {
+    const { outside, onError } = this.#ports
+    return running.finally(outside.schedule(maxDeferralMs, () => void this.flush().catch(onError)))
   }
 
   #onResponse({ journal, isAccepted }: Applied, events: readonly SagaEvent[], sentMs: number): void {
@@ -174,9 +246,13 @@ export class JournalClient {
       this.#leaseFromMs = Math.max(this.#leaseFromMs, sentMs)
     }
     if (journal === undefined) this.#detach()
+    else this.#onJournal(journal)
+  }
+
+  #onJournal(journal: StoredJournal): void {
     // The same revision can differ: a worker may start from a preview, and 0.2.0 does not count revisions.
-    else if (journal.revision >= this.#journal.revision) this.#journal = journal
-    if (journal !== undefined) this.#ports.onCommitted(journal)
+    if (journal.revision >= this.#journal.revision) this.#accept(journal)
+    this.#ports.onCommitted(journal)
   }
 
   /** The journal is gone or unreachable, so this worker has nothing more to do. */

@@ -1,9 +1,12 @@
 /** Reads, updates and follows the journals of an application, in whichever group they are stored. */
+import type { ActorCalls } from '../actors/actor-calls.ts'
 import type { Actor, Methods, Ref } from '../actors/definition.ts'
 import { rowKey } from '../actors/keys.ts'
 import type { Row } from '../actors/row.ts'
+import type { Caller } from '../environment.ts'
+import { tombstoneRow } from '../erasure/tombstones.ts'
 import type { Group, Groups } from '../groups/groups.ts'
-import type { RecordSettings } from '../idempotency/records.ts'
+import type { Retention } from '../idempotency/retention.ts'
 import type { Transaction } from '../transactions/transaction.ts'
 import type { Update } from '../watch/watch.ts'
 import type { StepSpec } from './journal.ts'
@@ -19,7 +22,8 @@ export interface SagaName {
 /** These work while the process leaves, too. */
 export interface JournalStorePorts {
   readonly groups: Groups
-  readonly settings: RecordSettings
+  readonly settings: Retention
+  readonly cells: Pick<ActorCalls, 'pinned' | 'mayExist'>
   /** The steps of a saga type in the code of this process. */
   definitionOf(type: string): readonly StepSpec[] | undefined
   get<On extends Methods>(actor: Actor<On>, key: string): Ref<On>
@@ -43,6 +47,15 @@ export class JournalStore {
     return this.#ports.settings.writesLegacyFormat()
   }
 
+  get retentionMs(): number {
+    return this.#ports.settings.retentionMs
+  }
+
+  /** Whether some changes reach this process only through `follow`. */
+  get needsFollowing(): boolean {
+    return this.#ports.watch !== undefined
+  }
+
   actor(type: string): JournalActor {
     const actor =
       this.#actors.get(type) ?? journalActor(type, this.#ports.settings, () => this.#ports.definitionOf(type))
@@ -58,6 +71,22 @@ export class JournalStore {
   async read(name: SagaName): Promise<StoredJournal | undefined> {
     const { row, group } = this.locate(name)
     return group.journals.decode(row, await this.#ports.read(row))
+  }
+
+  /** [SG36] Whether a start would probably create a journal. Only its commit can tell for certain. */
+  async isUnused(name: SagaName, caller: Caller): Promise<boolean> {
+    const { cells, settings } = this.#ports
+    const found = await Promise.all(rowsOf(name).map(row => cells.mayExist(row, caller)))
+    return !found.includes(true) && settings.hasCapacity(this.locate(name).group)
+  }
+
+  /** [SG39] Remembers what this process reads and writes of a saga. Returns the function that stops it. */
+  pin(name: SagaName): () => void {
+    const rows = this.locate(name).group.isHere ? [] : rowsOf(name)
+    const unpins = rows.map(row => this.#ports.cells.pinned.pin(row))
+    return () => {
+      for (const unpin of unpins) unpin()
+    }
   }
 
   /** Fires the journal's due timers first. */
@@ -87,4 +116,10 @@ export class JournalStore {
     forward().catch(onError)
     return () => controller.abort()
   }
+}
+
+/** The rows that a start reads. */
+function rowsOf({ type, key }: SagaName): string[] {
+  const tombstone = tombstoneRow(type, key)
+  return tombstone === undefined ? [rowKey(type, key)] : [rowKey(type, key), tombstone]
 }

@@ -242,6 +242,11 @@ export function isRunnable({ parked, backoffMs }: StepRecord): boolean {
   return parked === undefined && backoffMs === undefined
 }
 
+/** [SG35] Whether losing the current attempt of a call would only repeat it. */
+export function isSafeToRepeat({ crashes, failures = 0, maxAttempts }: StepRecord): boolean {
+  return crashes === undefined && (maxAttempts === undefined || failures + 1 < maxAttempts)
+}
+
 /** Undefined if the saga is finished, parked, or waiting for a retry, a signal or a date. */
 export function nextTask(journal: Journal): Task | undefined {
   const rollback = pendingRollback(journal).filter(isRunnable)

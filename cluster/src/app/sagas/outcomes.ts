@@ -1,5 +1,6 @@
 /** The callers of `run`: each waits until its saga has an outcome, whichever process works on it. */
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import type { Outside } from '../environment.ts'
 import { ResultExpired } from '../idempotency/records.ts'
 import { messageOf, SagaParked, Undone } from './errors.ts'
 import { hasOutcome, isTerminal, outstanding } from './journal.ts'
@@ -8,18 +9,27 @@ import type { JournalStore, SagaName } from './journal-store.ts'
 import { resultsOf } from './results.ts'
 import { waitingFor } from './status.ts'
 
+/** [SG39] A worker in this process, whose commits report the progress of the saga. */
+export interface LocalWorker {
+  readonly ended: Promise<void>
+  /** How long changes by other processes may go unnoticed. */
+  readonly followAfterMs: number
+}
+
 export class Outcomes {
   readonly #store: JournalStore
+  readonly #outside: Outside
   readonly #waiters = new Set<PromiseWithResolvers<StoredJournal>>()
   #isClosed = false
 
-  constructor(store: JournalStore) {
+  constructor(store: JournalStore, outside: Outside) {
+    this.#outside = outside
     this.#store = store
   }
 
   /** Resolves to the results of the steps. `started`: the journal as the caller's own transaction saw it. */
-  async of(name: SagaName, started: StoredJournal): Promise<Record<string, unknown>> {
-    const journal = hasOutcome(started) ? started : await this.#wait(name, started)
+  async of(name: SagaName, started: StoredJournal, worker?: LocalWorker): Promise<Record<string, unknown>> {
+    const journal = hasOutcome(started) ? started : await this.#wait(name, started, worker)
     const { failure } = journal
     const saga = `saga ${name.type} ${name.key}`
     if (failure !== null) {
@@ -43,7 +53,11 @@ export class Outcomes {
     for (const { reject } of this.#waiters) reject(unknownOutcome(leaving))
   }
 
-  async #wait(name: SagaName, started: StoredJournal): Promise<StoredJournal> {
+  async #wait(
+    name: SagaName,
+    started: StoredJournal,
+    worker: LocalWorker | undefined,
+  ): Promise<StoredJournal> {
     if (this.#isClosed) throw unknownOutcome(leaving)
     const waiter = Promise.withResolvers<StoredJournal>()
     // The saga has started, so no error may claim that nothing happened.
@@ -65,8 +79,15 @@ export class Outcomes {
         )
     }
     this.#waiters.add(waiter)
-    const stops = [this.#store.subscribe(name, onJournal), this.#store.follow(name, giveUp)]
+    const stops = [this.#store.subscribe(name, onJournal)]
     try {
+      if (worker !== undefined && this.#store.needsFollowing) {
+        const timeout = Promise.withResolvers<void>()
+        stops.push(this.#outside.schedule(worker.followAfterMs, timeout.resolve))
+        const journal = await Promise.race([waiter.promise, worker.ended, timeout.promise])
+        if (journal !== undefined) return journal
+      }
+      stops.push(this.#store.follow(name, giveUp))
       return await waiter.promise
     } finally {
       this.#waiters.delete(waiter)

@@ -2,7 +2,7 @@
 import { Simulation } from '@synod/runtime/simulation'
 import { actor } from '../actors/definition.ts'
 import type { Application } from '../application.ts'
-import { nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
+import { immortal, nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
 import { type Saga, type Step, type StepContext, type Steps, saga } from './definition.ts'
 import type { SagaStatus } from './status.ts'
 
@@ -58,6 +58,16 @@ export class Service {
     )
     this.apps[at] = app
     if (order) this.#sagas.set(app, order)
+  }
+
+  /** Connects a client with the saga of the first process, and returns its number for `at`. */
+  connect(): number {
+    const order = this.saga()
+    const client = (this.#processes[0] as Process).connect(this.#processes, immortal, () => false, {
+      sagas: [order],
+    })
+    this.#sagas.set(client, order)
+    return this.apps.push(client) - 1
   }
 
   pause(at: number, until: Promise<void>): void {

@@ -103,7 +103,7 @@ export function transition(journal: Journal, event: SagaEvent, out: SagaEffects)
   }
 }
 
-const noEffects: SagaEffects = { setTimer() {}, cancelTimer() {}, retain() {} }
+export const noEffects: SagaEffects = { setTimer() {}, cancelTimer() {}, retain() {} }
 
 /** The journal as these events would leave it, or undefined if one of them does not apply. */
 export function preview<Of extends Journal>(journal: Of, ...events: readonly SagaEvent[]): Of | undefined {

@@ -27,6 +27,7 @@ test('[SG1] a worker that wakes after a takeover cannot fail the saga', () =>
         charge: { call: charge, undo: { call: refund } },
         sell: append('sold'),
       }))
+      await service.app().transaction(tx => tx.run(service.saga(), 'a', {} as never))
       expect(await service.run()).not.toBeInstanceOf(Error)
       expect(await service.ledger()).toEqual(['held', 'sold'])
       expect(refund).not.toHaveBeenCalled()

@@ -15,13 +15,14 @@ import type { Outside } from '../environment.ts'
 import { CapacityExceeded } from '../idempotency/records.ts'
 import type { ConcurrencyLimiter, Pool } from './concurrency.ts'
 import { backoffMs, defaultTimeoutMs, poolOf, type Saga, workOf } from './definition.ts'
-import { Impossible, messageOf, ResultUnavailable } from './errors.ts'
+import { Fenced, Impossible, messageOf, ResultUnavailable } from './errors.ts'
 import { evaluate } from './evaluation.ts'
-import type { Claim, Failed, Fence, SagaEvent, TaskOutcome } from './events.ts'
+import type { Claim, Failed, Fence, SagaEvent, Succeeded, TaskOutcome } from './events.ts'
 import { Invocation } from './invocation.ts'
 import {
   isFinished,
   isRunnable,
+  isSafeToRepeat,
   type Journal,
   pendingRollback,
   sagaLimits,
@@ -30,7 +31,7 @@ import {
   supports,
   type Task,
 } from './journal.ts'
-import { Fenced, type JournalClient, renewIntervalMs } from './journal-client.ts'
+import { type JournalClient, renewIntervalMs } from './journal-client.ts'
 import type { StoredJournal } from './journal-format.ts'
 import { callSucceeded, inputFor, requireResult } from './results.ts'
 import { preview } from './transitions.ts'
@@ -47,6 +48,7 @@ export interface WorkerPorts {
   /** [SG14] */
   report(journal: StoredJournal, span: CallSpan | undefined): Promise<void>
   count(event: 'completed' | 'failedAttempt'): void
+  onError(error: unknown): void
 }
 
 /** [SG8] */
@@ -83,11 +85,13 @@ export class Worker {
       for (;;) {
         const { lease, attempt } = leaseOf(client)
         const fence = { owner: client.owner, attempt }
-        if (lease !== null && client.holds(fence)) await this.#perform(lease.task, fence)
+        // [SG37] Only a change may start from a preview.
+        if (client.hasDeferredWrite && !this.#isChange(lease?.task)) await client.flush()
+        else if (lease !== null && client.holds(fence)) await this.#perform(lease.task, fence)
         else if (!(await this.#claim(attempt === overdueAttempt))) return
       }
     } catch (error) {
-      this.#logError(error)
+      this.#ports.onError(error)
     } finally {
       this.#releaseExcept([])
     }
@@ -110,11 +114,23 @@ export class Worker {
 
   /** The outcome, and a claim of the next task in the same commit if there is capacity for it. */
   #eventsFor(outcome: TaskOutcome, fence: Fence): SagaEvent[] {
+    return this.#plan(outcome, fence).events
+  }
+
+  /** `claimed`: the journal after the events, if they include a claim. */
+  #plan(outcome: TaskOutcome, fence: Fence): { events: SagaEvent[]; claimed?: StoredJournal } {
     const event = { ...outcome, ...fence }
     const claim = claimFor(this.#saga, fence.owner)
     const claimed = this.#isLeaving ? undefined : preview(this.client.journal, event, claim)
-    if (!claimed?.lease || !this.#acquire(this.#poolsFor(claimed))) return [event]
-    return [event, { ...claim, only: claimed.lease.task }]
+    if (!claimed?.lease || !this.#acquire(this.#poolsFor(claimed))) return { events: [event] }
+    return { events: [event, { ...claim, only: claimed.lease.task }], claimed }
+  }
+
+  #isChange(task: Task | undefined): boolean {
+    const { steps } = this.client.journal
+    return (
+      task?.type === 'execute' && steps.some(({ name, kind }) => name === task.steps[0] && kind === 'change')
+    )
   }
 
   async #perform(task: Task, fence: Fence): Promise<void> {
@@ -146,7 +162,7 @@ export class Worker {
   /** [SG3] */
   async #change(task: Task, fence: Fence): Promise<void> {
     const { client } = this
-    const { journal } = client
+    const { journal, hasDeferredWrite } = client
     const isForward = task.type === 'execute'
     const [first = ''] = task.steps
     let culprits = task.steps
@@ -168,6 +184,11 @@ export class Worker {
     } catch (error) {
       span?.fail(error)
       span?.end()
+      if (hasDeferredWrite) {
+        await client.flush()
+        // [SG37] The preview was wrong, so this was not an attempt of the step.
+        if (error instanceof Fenced || !client.holds(fence)) return
+      }
       const outcome: TaskOutcome = isInterruption(error)
         ? this.#failed(task, 'interrupted', error)
         : isForward && !(error instanceof ResultUnavailable)
@@ -204,20 +225,33 @@ export class Worker {
     // No `await`, which would retain the returned value beside its copy.
     if (!isAbandoned || !isForward) return committed
     await committed
-    call.ended.then(() => client.commit([{ type: 'returned', attempt: fence.attempt }])).catch(this.#logError)
+    call.ended
+      .then(() => client.commit([{ type: 'returned', attempt: fence.attempt }]))
+      .catch(this.#ports.onError)
   }
 
   /** [BW8] Not `async`, which would retain `outcome`. */
-  #commitOutcome(outcome: TaskOutcome, task: Task, fence: Fence): Promise<void> {
+  #commitOutcome(outcome: TaskOutcome, task: Task, fence: Fence): Promise<void> | undefined {
     if (outcome.type === 'succeeded') {
       const bytes = heapSizeOf(outcome.result)
       const stepPool = poolOf(this.#saga, task)
       this.#ports.limiter.recordResult(stepPool, bytes)
       const pool = bytes > smallRowBytes ? resultPool(stepPool, bytes) : undefined
-      if (pool !== undefined && !this.#acquire([pool]))
-        return this.#commitLater(Buffer.from(JSON.stringify(outcome)), pool, fence)
+      if (pool === undefined) return this.#commitOrDefer(outcome, task, fence)
+      if (!this.#acquire([pool])) return this.#commitLater(Buffer.from(JSON.stringify(outcome)), pool, fence)
     }
     return this.client.commit(this.#eventsFor(outcome, fence))
+  }
+
+  /** [SG35] */
+  #commitOrDefer(outcome: Succeeded, task: Task, fence: Fence): Promise<void> | undefined {
+    const { client } = this
+    const { events, claimed } = this.#plan(outcome, fence)
+    const isRepeatable = isSafeToRepeat(stepNamed(client.journal, task.steps[0]))
+    if (claimed === undefined || !isRepeatable || !this.#isChange(claimed.lease?.task))
+      return client.commit(events)
+    client.defer(events, claimed)
+    return undefined
   }
 
   async #commitLater(outcome: Buffer, pool: Pool, fence: Fence): Promise<void> {
@@ -321,7 +355,7 @@ export class Worker {
   }
 
   #wait(fence: Fence, untilMs: number): Promise<void> {
-    return this.client.waitRenewing(fence, untilMs, this.#logError)
+    return this.client.waitRenewing(fence, untilMs)
   }
 
   #poolsFor(journal: Journal): Pool[] {
@@ -355,10 +389,6 @@ export class Worker {
   #warn(text: string): void {
     const { type } = this.#saga
     this.#ports.log('warn', `saga ${type} ${this.#key}: ${text}`, { saga: type, key: this.#key })
-  }
-
-  readonly #logError = (error: unknown): void => {
-    this.#warn(`its journal could not be updated, and another worker will retry: ${messageOf(error)}`)
   }
 }
 

@@ -38,6 +38,8 @@ export interface Parts extends Pick<DraftPorts, 'groups' | 'registry' | 'level'>
   readonly drops?: DropRecorder
   readonly bodies: Bodies
   readonly largeStates: LargeStateQueues
+  /** [SG39] Whether a speculative attempt reads from the leader without a quorum round. */
+  readonly hasFastReads?: boolean
   catchUp(caller: Caller): Promise<Points>
 }
 
@@ -202,8 +204,11 @@ class Execution<Result> {
 
   /** [TB3] */
   #local(actor: Actor, row: string): Found | undefined {
-    const { store, cells } = this.#parts
-    return !needsLeaderRead(actor) && store.isResponsive(row) ? cells.local(row) : undefined
+    return this.#mayGuess(actor, row) ? this.#parts.cells.local(row) : undefined
+  }
+
+  #mayGuess(actor: Actor, row: string): boolean {
+    return !needsLeaderRead(actor) && this.#parts.store.isResponsive(row)
   }
 
   async #attempt(ahead: Ahead, guess?: DraftPorts['guess']): Promise<Run<Result>> {
@@ -215,12 +220,17 @@ class Execution<Result> {
     this.#hasGuessed = false
     const startedMs = store.tickMs()
     let readMs = 0
-    const read: DraftPorts['read'] = async rows => {
+    const hasFastReads = this.#parts.hasFastReads === true && guess !== undefined
+    const read: DraftPorts['read'] = async (rows, guessable) => {
       if (this.#isLate) throw bodies.late()
       const sentMs = store.tickMs()
-      const found = await this.#inTurn(ahead.size > 0, () => store.readRows(rows, caller))
+      const { key } = rows[0] as OnKey
+      const isFast = hasFastReads && guessable !== undefined && this.#mayGuess(guessable, key)
+      this.#hasGuessed ||= isFast
+      const readRows = isFast ? store.guessRows : store.readRows
+      const found = await this.#inTurn(ahead.size > 0, () => readRows(rows, caller))
       readMs += store.tickMs() - sentMs
-      this.#fetched.set((rows[0] as OnKey).key, found[0] as Found)
+      this.#fetched.set(key, found[0] as Found)
       return found
     }
     const timeFor: DraftPorts['timeFor'] = (group, row) => {

@@ -58,7 +58,7 @@ export class Store {
   /** The rows of one actor, as they are at one time. */
   readonly readRows: Read
   /** The same as their leader has them, without a round of the group. Good only if a commit checks them. */
-  readonly #guessRows: Read
+  readonly guessRows: Read
   readonly paces = new Paces(() => this.outside.nowMs())
   readonly #groupOf: GroupOf
   /** By group: when a quorum last served this process. */
@@ -85,13 +85,17 @@ export class Store {
       groupOf,
       this.defer,
     )
-    const joint = (read: Read) => batchedReads(read, this.#groupOf, this.defer)
-    this.readRows = joint((rows, caller, isShared) =>
-      isShared && !this.hasOneGroup
-        ? this.#untilStalled(caller, dueAt => this.read(rows, { ...caller, dueAt }))
-        : this.read(rows, caller),
-    )
-    this.#guessRows = joint((rows, caller) => this.read(rows, caller, () => ({ fast: true })))
+    const joint = (how?: () => How): Read =>
+      batchedReads(
+        (rows, caller, isShared) =>
+          isShared && !this.hasOneGroup
+            ? this.#untilStalled(caller, dueAt => this.read(rows, { ...caller, dueAt }, how))
+            : this.read(rows, caller, how),
+        this.#groupOf,
+        this.defer,
+      )
+    this.readRows = joint()
+    this.guessRows = joint(() => ({ fast: true }))
     this.#noRoom = noRoom
     this.#client = new SessionClient(doors, outside)
     this.outside = outside
@@ -190,7 +194,7 @@ export class Store {
 
   /** [AP78] The actor as its leader has it. It may be outdated. */
   async guessActor(actor: Actor, key: string, caller: Caller): Promise<Kept> {
-    return keptOf(actor, await this.#guessRows(rowsOf(actor, key), caller))
+    return keptOf(actor, await this.guessRows(rowsOf(actor, key), caller))
   }
 
   /** An actor with its counters, and their age. */

@@ -91,7 +91,8 @@ export interface Transaction {
 /** Far below the number of rows that `checks` can validate. */
 const maxGuessedRows = 500
 
-type ReadRows = (rows: readonly OnKey[]) => Promise<readonly Found[]>
+/** `guessable`: the actor, if a stale row would do, as for `guess`. */
+type ReadRows = (rows: readonly OnKey[], guessable?: Actor) => Promise<readonly Found[]>
 
 export interface DraftPorts {
   readonly read: ReadRows
@@ -313,7 +314,10 @@ export class Drafts implements Transaction {
     const { ahead, guess, read, reserve } = this.#ports
     const canGuess = rows.length === 1 && this.#checks.own.length < maxGuessedRows
     const guessed = canGuess ? guess?.(actor, (rows[0] as OnKey).key) : undefined
-    const found = guessed === undefined ? (foundIn(ahead, rows) ?? (await read(rows))) : [guessed]
+    const found =
+      guessed === undefined
+        ? (foundIn(ahead, rows) ?? (await read(rows, canGuess ? actor : undefined)))
+        : [guessed]
     const reserved = isReserved ? undefined : reserve((rows[0] as OnKey).key, found[0])
     if (reserved !== undefined) return reserved.then(() => this.#open(actor, key, true))
     this.#check(rows, found)
