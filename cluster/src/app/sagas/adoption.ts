@@ -3,28 +3,32 @@ import { isPlain, type Journal, type StepRecord, type StepSpec } from './journal
 
 /** [SG5, SG17] Takes from the worker's code what may change while the saga runs. */
 export function adopt(journal: Journal, definition: readonly StepSpec[]): void {
-  const specs = new Map(definition.map(spec => [spec.name, spec]))
   if (!journal.hasStepList) {
+    const specs = new Map(definition.map(spec => [spec.name, spec]))
     // [SG28]
     for (const { name, kind } of definition) if (kind === 'wait') specs.delete(name)
     if (journal.steps.every(({ name }) => specs.has(name))) completeStepList(journal, specs)
     return
   }
-  if (journal.attempt === 0 && journal.steps.every(isPlain)) {
+  if (journal.attempt === 0 && definition.length > journal.steps.length && journal.steps.every(isPlain)) {
     const steps = activeSteps(definition).filter(({ name }) => !journal.retiredSteps?.includes(name))
     const keepsAll = journal.steps.every(({ name }) => steps.some(step => step.name === name))
     if (keepsAll && steps.length > journal.steps.length && steps.every(isPlain)) {
       journal.steps = steps.map(step => journal.steps.find(({ name }) => name === step.name) ?? step)
     }
   }
-  for (const step of journal.steps) {
-    const spec = specs.get(step.name)
+  for (const [at, step] of journal.steps.entries()) {
+    const spec =
+      definition[at]?.name === step.name ? definition[at] : definition.find(({ name }) => name === step.name)
     if (spec === undefined || (spec.kind === 'wait') !== (step.kind === 'wait')) continue
     // A compensation can be added, but not dropped: this worker may have the older code.
     const undo = step.state === 'pending' ? (spec.undo ?? step.undo) : (step.undo ?? spec.undo)
-    const kind = step.state === 'pending' ? spec.kind : step.kind
-    const { byKey, maxAttempts, maxUndoAttempts } = spec
-    Object.assign(step, { kind, undo, byKey, maxAttempts, maxUndoAttempts })
+    if (step.state === 'pending') step.kind = spec.kind
+    // Only differences: every copy of the journal would pay for added undefined fields.
+    if (step.undo !== undo) step.undo = undo
+    if (step.byKey !== spec.byKey) step.byKey = spec.byKey
+    if (step.maxAttempts !== spec.maxAttempts) step.maxAttempts = spec.maxAttempts
+    if (step.maxUndoAttempts !== spec.maxUndoAttempts) step.maxUndoAttempts = spec.maxUndoAttempts
     // [SG21]
     if (spec.irreversible) step.irreversible = true
   }

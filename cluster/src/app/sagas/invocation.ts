@@ -8,17 +8,23 @@ export class Invocation {
   readonly ended: Promise<void>
   /** When the supervisor stops waiting. */
   abandonAtMs = Number.POSITIVE_INFINITY
-  readonly #controller = new AbortController()
+  /** Created on demand, because only calls need a signal, and it is expensive. */
+  #controller: AbortController | undefined
 
-  constructor(supervisor: { wake(): void }, run: (signal: AbortSignal) => Promise<unknown>) {
+  constructor(supervisor: { wake(): void }, run: (self: Pick<Invocation, 'signal'>) => Promise<unknown>) {
     const finish = (end: CallResult<unknown>): void => {
       this.end = end
       supervisor.wake()
     }
-    this.ended = run(this.#controller.signal).then(
+    this.ended = run(this).then(
       value => finish({ value }),
       error => finish({ error }),
     )
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController()
+    return this.#controller.signal
   }
 
   get hasSucceeded(): boolean {
@@ -30,7 +36,7 @@ export class Invocation {
   }
 
   get abortReason(): Error | undefined {
-    return this.#controller.signal.reason
+    return this.#controller?.signal.reason
   }
 
   /** Lets the returned value be garbage-collected. */
@@ -41,6 +47,7 @@ export class Invocation {
   /** The first reason counts, and the earliest time. */
   abort(message: string, abandonAtMs: number, name: 'AbortError' | 'TimeoutError' = 'AbortError'): void {
     this.abandonAtMs = Math.min(this.abandonAtMs, abandonAtMs)
+    this.#controller ??= new AbortController()
     if (this.abortReason === undefined) this.#controller.abort(new DOMException(message, name))
   }
 }

@@ -146,8 +146,10 @@ export type SagaState = 'running' | 'waiting' | 'compensating' | 'parked' | 'com
 
 /** The next step, or after a failure all steps that still need compensation, the last one first. */
 export function outstanding({ steps, failure }: Journal): StepRecord[] {
-  if (failure === null) return steps.filter(step => !isPassed(step)).slice(0, 1)
-  return steps.filter(step => step.undo !== undefined && mayHaveHappened(step)).reverse()
+  if (failure !== null)
+    return steps.filter(step => step.undo !== undefined && mayHaveHappened(step)).reverse()
+  const next = steps.find(step => !isPassed(step))
+  return next === undefined ? [] : [next]
 }
 
 /** Whether a saga that has not failed continues after this step. */

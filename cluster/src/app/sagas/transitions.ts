@@ -395,6 +395,7 @@ function schedule(journal: Journal, out: SagaEffects): true {
 
 /** [SG4, SG12] */
 function enforceMaxAttempts(journal: Journal): void {
+  if (journal.steps.every(step => step.failures === undefined && step.undoFailures === undefined)) return
   const isExhausted = (step: StepRecord): boolean => {
     const counter = failureCounter(journal, step)
     const max = counter === 'failures' ? step.maxAttempts : step.maxUndoAttempts

@@ -208,7 +208,7 @@ export class Worker {
     const attempt = 1 + ((isForward ? step.failures : step.undoFailures) ?? 0)
     const input = inputFor(this.#saga, client.journal, step.name, this.#unstored)
     const span = this.#ports.startSpan(task)
-    const call = new Invocation(client, signal =>
+    const call = new Invocation(client, ({ signal }) =>
       this.#ports.traced(`${type}.${step.name}${isForward ? '' : ' undo'}`, span, async () =>
         work.call?.(input, `${type}/${this.#key}/${step.name}`, { signal, attempt }),
       ),
