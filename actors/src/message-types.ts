@@ -12,7 +12,7 @@ import type { HasGroupEnded } from './replicated/group-life.ts'
 import type { MessageKind, Messages } from './replicated/log.ts'
 import { fromLogMessages } from './replicated/log-messages.ts'
 import { replications } from './replications.ts'
-import type { SessionAnswer, SessionRequest } from './sessions/messages.ts'
+import type { LeaderElected, SessionAnswer, SessionRequest } from './sessions/messages.ts'
 import { session } from './sessions/session.ts'
 import type { DirectoryMessage, MapAnswer } from './sharding/messages.ts'
 import { orders, payment, stock } from './shop/shop.ts'
@@ -28,6 +28,10 @@ const toDirectory: Record<DirectoryMessage['type'], MessageKind> = {
 const toMapReader: Record<(MapAnswer | HasGroupEnded)['type'], MessageKind> = {
   map: shardMap,
   hasGroupEnded: { ...shardMap, reach: 'local' },
+}
+
+const fromHost: Record<LeaderElected['type'], MessageKind> = {
+  leaderElected: { reach: 'local', about: 'election' },
 }
 
 const asked = { reach: 'local', about: 'transaction', call: 'asks' } as const
@@ -60,7 +64,7 @@ export const messages: Messages = {
     ...replicaMessages,
     ...fromRelayMessages,
   },
-  [session.type]: { ...requests, ...toSessionMessages, ...toMapReader, ...fromRelayMessages },
+  [session.type]: { ...requests, ...toSessionMessages, ...toMapReader, ...fromHost, ...fromRelayMessages },
   [relayType]: relayMessages,
   ...Object.fromEntries([orders, stock, payment].map(({ type }) => [type, toService])),
 }

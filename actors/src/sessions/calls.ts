@@ -118,7 +118,25 @@ export function closedUpTo(call: SessionCall, closed: number | undefined): boole
 /** The group answered the call, through this node. */
 export function answered(context: SessionContext, call: SessionCall, by: NodeId): void {
   noteAnswer(context.state.answerTimes, call.group, context.nowMs - call.askedAt, call.silent)
+  if (call.target !== by) return
+  const { confirmedLeaders } = context.state
+  const previous = confirmedLeaders.get(call.group)
+  if (previous === undefined) confirmedLeaders.set(call.group, by)
+  else if (previous !== by) onLeaderElected(context, call.group, by)
   heardBy(context, call, by)
+}
+
+/** [EX41] */
+export function onLeaderElected(context: SessionContext, group: string, leader: NodeId): void {
+  const { state, nowMs } = context
+  state.confirmedLeaders.set(group, leader)
+  learnLeader(state, group, leader)
+  for (const call of state.calls.values()) {
+    if (call.group !== group || call.target === leader || isTooLate(context, call)) continue
+    if (call.phase !== 'sent' && call.phase !== 'refused') continue
+    call.askedAt = nowMs
+    sendTo(context, call, leader)
+  }
 }
 
 /** The same for an answer that is not final. It shows the leader, but says nothing about answer times. */
@@ -146,7 +164,8 @@ export function onNotLeader(context: SessionContext, call: SessionCall, from: No
   settle(context, call, message.send)
   // This answers an earlier send, so its hint is older than our latest step.
   if (call.phase !== 'sent' || call.target !== from) return
-  forgetLeader(state, call.group, from)
+  // [EX42]
+  if (message.leader !== from) forgetLeader(state, call.group, from)
   const hinted = state.map.groups[call.group]?.members.find(member => member === message.leader)
   if (hinted === undefined || hinted === from || state.down.has(hinted) || call.hops >= maxHops) {
     return waitAfter(context, call, `${call.group} has no leader at the moment`)

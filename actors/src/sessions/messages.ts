@@ -80,6 +80,13 @@ export type SessionRequest =
    */
   | { readonly type: 'routes'; readonly deadlineMs: number; readonly tag?: number }
 
+/** [EX41] From the host: the replica on this node has learned who leads its group. */
+export interface LeaderElected {
+  readonly type: 'leaderElected'
+  readonly group: string
+  readonly leader: NodeId
+}
+
 export type ReadClaim = Pick<Claim, 'holder' | 'triedMs' | 'over'>
 
 /** Part of the response to a request with `maxAgeMs`. */

@@ -19,9 +19,9 @@ import type { ToSession } from '../transactions/messages.ts'
 import { txKey } from '../transactions/rows.ts'
 import { type Asker, answer } from './asker.ts'
 import { onBulk, onBulkDeadline } from './bulk.ts'
-import { keepTicking, onNotLeader, onOverloaded, onPeer, retryCalls } from './calls.ts'
+import { keepTicking, onLeaderElected, onNotLeader, onOverloaded, onPeer, retryCalls } from './calls.ts'
 import { onLookedUp, onLookup, onLookupDeadline } from './lookup.ts'
-import type { SessionRequest } from './messages.ts'
+import type { LeaderElected, SessionRequest } from './messages.ts'
 import { onHasGroupEnded, onMap, onWrongEpoch } from './new-map.ts'
 import { openSession } from './own-session.ts'
 import { check, describe } from './picture.ts'
@@ -38,7 +38,7 @@ import {
 } from './state.ts'
 import { giveUp, onSubmitted, onTransact, onTransactDeadline } from './transact.ts'
 
-export type SessionMessage = SessionRequest | ToSession | MapAnswer | HasGroupEnded
+export type SessionMessage = SessionRequest | ToSession | MapAnswer | HasGroupEnded | LeaderElected
 
 export const session: ActorType<SessionState, SessionMessage, SessionConfig> = {
   type: 'session',
@@ -49,6 +49,7 @@ export const session: ActorType<SessionState, SessionMessage, SessionConfig> = {
     own: openSession(start, out),
     leaders: new Map(),
     heardAt: new Map(),
+    confirmedLeaders: new Map(),
     detours: { self: start.self, over: new Map() },
     cut: undefined,
     down: new Set(),
@@ -150,6 +151,8 @@ function onAnswer(context: SessionContext, from: NodeId, message: Exclude<Sessio
       return onMap(context, from, message)
     case 'hasGroupEnded':
       return onHasGroupEnded(context, message)
+    case 'leaderElected':
+      return onLeaderElected(context, message.group, message.leader)
     case 'keysRead':
       return onCall(context, message, call => onKeysRead(context, call, from, message))
     case 'keysScanned':

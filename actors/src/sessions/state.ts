@@ -39,6 +39,8 @@ export interface SessionState {
   readonly leaders: Map<string, NodeId>
   /** When an answer last confirmed that leader. */
   readonly heardAt: Map<string, number>
+  /** The leader of each group by the last election or final response. Unlike `leaders`, it ignores hints. */
+  readonly confirmedLeaders: Map<string, NodeId>
   readonly detours: Detours
   /** The last cut of which it has heard (../replica/SPEC.md, RP9). */
   cut: CutMark | undefined
