@@ -2,6 +2,7 @@ export type { Predicate } from './concurrency/predicates.ts'
 export { type ActorToSpawn, learner, paxosGroupActors } from './deprecated.ts'
 export { type Exact, exact, plus } from './exact.ts'
 export {
+  type Leadership,
   pendingIndex,
   pendingRebuild,
   quorumReplicaNow,
@@ -11,6 +12,7 @@ export {
   replicaAudit,
   replicaAuditAt,
   replicaData,
+  replicaLeadership,
   replicaNow,
   sessionMap,
   trackedVoters,

@@ -75,6 +75,27 @@ export function pendingRebuild(
   return rebuild && { path: rebuild.path, hasPeers: place.others.length > 0, isStalled: isStalled(rebuild) }
 }
 
+/** A replica's statement about the leader of its group. */
+export interface Leadership {
+  readonly leader: NodeId
+  /** A Paxos ballot or a VR view, which both start with their number. */
+  readonly ballot: string
+  /** How often the group's members have been reconfigured. Ballots are comparable only within one configuration. */
+  readonly succession: number
+}
+
+/**
+ * `state`: of the actor `replicaType` of a group. Undefined unless it is a voter that knows a leader. A member names itself
+ * only once it serves requests.
+ */
+export function replicaLeadership(state: unknown): Leadership | undefined {
+  if (state === undefined) return undefined
+  const { place, leader, term, side } = state as ReplicaState
+  if (!place.isMember || leader === undefined || (leader === place.node && side === undefined))
+    return undefined
+  return { leader, ballot: term, succession: place.config.succession ?? 0 }
+}
+
 export interface ReplicaNow extends GroupStatus {
   /** Slot → digest of the log up to it, for some of the last slots. */
   readonly digests: Readonly<Record<number, number>>

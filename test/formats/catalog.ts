@@ -53,6 +53,7 @@ import type { Discovery } from '../../cluster/src/node/members/discovery.ts'
 import type { runNode } from '../../cluster/src/node/process.ts'
 import type { recordedIdempotency } from '../../cluster/src/node/routes/idempotency.ts'
 import type { SecretRotation } from '../../cluster/src/node/secret-rotation.ts'
+import type { LeaderReport } from '../../cluster/src/node/socket/leaders.ts'
 import type { SocketFailure } from '../../cluster/src/node/socket/socket-frame.ts'
 import type { TokenService } from '../../cluster/src/node/tokens/token-service.ts'
 import type { ToLauncher } from '../../cluster/src/process/parent.ts'
@@ -99,7 +100,11 @@ type ShardRow<Name extends keyof typeof table> = RowIn<ReturnType<(typeof table)
 export interface DeclaredTypes {
   'backup frame': BackupFrame
   'client request': ClientRequest | SessionRequest
-  'client response': Exclude<MemberResponse, { type: 'noAnswer' }> | SessionAnswer | SocketFailure
+  'client response':
+    | Exclude<MemberResponse, { type: 'noAnswer' }>
+    | SessionAnswer
+    | SocketFailure
+    | LeaderReport
   'file cluster.json': RunningCluster
   'file layout.json': FolderLayout
   'file map.json': ShardMap | Learned

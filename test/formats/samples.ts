@@ -43,7 +43,11 @@ import { hashToken, tokenPrefix } from '../../cluster/src/node/http/token-verifi
 import { idOf as idempotencyId } from '../../cluster/src/node/routes/idempotency.ts'
 import { writeHandle } from '../../cluster/src/node/routes/tx-id.ts'
 import { clientPath } from '../../cluster/src/node/socket/client-socket.ts'
-import { briefAnswers, closeCodes as clientCloseCodes } from '../../cluster/src/node/socket/socket-codes.ts'
+import {
+  briefAnswers,
+  closeCodes as clientCloseCodes,
+  leaderReports,
+} from '../../cluster/src/node/socket/socket-codes.ts'
 import { actorId, address, nodeId } from '../../runtime/src/address.ts'
 import { levels } from '../../runtime/src/levels.ts'
 import { closeCodes } from '../../runtime/src/mesh/close-codes.ts'
@@ -93,6 +97,7 @@ function constants(): Record<string, unknown> {
   return {
     'backup file': { signature: signature.toString(), guard: guardGroups[3], guard4: guardGroups[4] },
     'client socket': { path: clientPath, protocol: briefAnswers },
+    'client socket leader reports': leaderReports,
     'client socket close codes': clientCloseCodes,
     'cluster versions and file formats': levels.map(({ level, file }) => `${level}/${file}`),
     'codec shapes of earlier releases': Object.values(replaced),

@@ -80,7 +80,7 @@ export function serve(
   { log, output }: Logs,
   tokens: TokenService,
 ): Served {
-  const { running, records, map, present, registers, level, fullness } = actors
+  const { running, records, map, present, registers, level, fullness, leaders } = actors
   const { metrics, events, tape } = records
   const { recordings } = records.recording
   const { cluster, statusPage, deadlineMs, limits } = config
@@ -144,6 +144,7 @@ export function serve(
     refusal: () => fullness.told().refusal,
   })
   const admission = new Admission({ ...defaultAdmission, waitMs: limits.waitMs }, () => performance.now())
+  leaders.subscribe(() => admission.onLeaderChange())
   let application: ApplicationAdmin | undefined
   const health = new HealthMonitor(() => [
     ...metrics.monitored(running),
@@ -195,7 +196,7 @@ export function serve(
   const handle: ApplicationHandler = (request, principal) => clientHandler(request, principal)
   const closeClients = serveClients(
     door.server,
-    { ...sockets, dashboard, application: config.isApplication ? handle : undefined },
+    { ...sockets, dashboard, leaders, application: config.isApplication ? handle : undefined },
     onDefect,
   )
   const shop = hasShop(map)

@@ -3,6 +3,7 @@ import type { Server } from 'node:http'
 import {
   type ChangeListener,
   type GroupConfig,
+  type LeaderElected,
   laterActors,
   nodeActors,
   type ShardMap,
@@ -16,7 +17,7 @@ import {
   type SqliteStorage,
   startNode,
 } from '@synod/runtime/host'
-import { nodeId, type Placement } from '@synod/runtime/protocol'
+import { address, nodeId, type Placement } from '@synod/runtime/protocol'
 import type { Timeline } from '../backup/format.ts'
 import { agreementOf, type NodeAgreement } from '../config/agreement.ts'
 import type { Member, NodeConfig } from '../config/config.ts'
@@ -35,6 +36,7 @@ import { recordAddress } from './members/nodes.ts'
 import { PresentMap } from './members/present-map.ts'
 import { awaitedReadReplicas, firstWitnesses } from './members/witnesses.ts'
 import { awaitedPeerWithData, openStore } from './orphaned-state.ts'
+import { LocalLeaders, readLeaders } from './socket/leaders.ts'
 import type { Records } from './start-recording.ts'
 import { watchLinks } from './state/link-watch.ts'
 import { type WatchOptions, watch } from './state/observer.ts'
@@ -70,6 +72,7 @@ export interface StartedActors {
   readonly agreement: NodeAgreement
   readonly level: ClusterLevel
   readonly fullness: FullnessWatch
+  readonly leaders: LocalLeaders
   /** Undefined if the cluster was never restored. Known once the node takes part. */
   timeline(): Timeline | undefined
   stop(): Promise<void>
@@ -148,6 +151,7 @@ export async function startActors(
   const tuning = changes === undefined ? lagging : {}
   const hosted = { node, map, present: present.now, registers, machine, tuning }
   const actors: Placement[] = nodeActors(hosted)
+  const leaders = new LocalLeaders(node)
   let hasFailed = false
   const running = await startNode({
     cluster: config.cluster,
@@ -174,7 +178,7 @@ export async function startActors(
     server,
     actors: [...actors, ...beside, fullness.placement, recording.placement],
     activate: laterActors(hosted),
-    observer: watch({ node, events, metrics, log, hopeless }),
+    observer: watch({ node, events, metrics, log, hopeless, onTurn: () => leaders.onTurn() }),
     recorder: recording.recordings.recorder,
     faults: config.faults ? firstFaults(process.env, monotonicMs()) : undefined,
     onCrash: ({ id }) => parent.tell({ type: 'crashes', fault: id }),
@@ -195,12 +199,14 @@ export async function startActors(
   bootstrap.complete(running).catch(onFatal)
   present.begin(running)
   recording.begin(running)
+  followLeaders(running, leaders)
   void discovery.begin(running)
   const discoveryTimer = setInterval(() => void discovery.tick(), discoveryIntervalMs).unref()
   const endWatch = watchLinks(() => running.links(), log)
   void running.whenReady.then(() => fullness.begin(running))
   const stop = async () => {
     endWatch()
+    leaders.stop()
     clearInterval(discoveryTimer)
     discovery.stop()
     present.stop()
@@ -210,7 +216,30 @@ export async function startActors(
     if (hasFailed) storage?.close()
   }
   const timeline = (): Timeline | undefined => bootstrap.timeline()
-  return { running, timeline, records, map, present, discovery, registers, agreement, level, fullness, stop }
+  return {
+    running,
+    timeline,
+    records,
+    map,
+    present,
+    discovery,
+    registers,
+    agreement,
+    level,
+    fullness,
+    leaders,
+    stop,
+  }
+}
+
+/** [EX41] */
+function followLeaders(running: RunningNode, leaders: LocalLeaders): void {
+  const session = address(running.node, 'session', 'main')
+  leaders.subscribe((_report, elected) => {
+    for (const [group, { leader }] of elected)
+      running.tell(session, { type: 'leaderElected', group, leader } satisfies LeaderElected)
+  })
+  leaders.start(() => readLeaders(running.kernel))
 }
 
 /** How many members are on this node's machine, by their addresses. */

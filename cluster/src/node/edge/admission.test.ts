@@ -272,6 +272,63 @@ describe("beyond the node's capacity", () => {
   })
 })
 
+describe('during a failover', () => {
+  test('[GW42] an outage of any length leaves the limit as it was', () => {
+    const server = new Server()
+    server.run(10_000, 0.5, 2)
+    const limit = server.admission.limit()
+    server.run(20_000, 0.5, 0)
+    expect(server.admission.limit()).toBe(limit)
+  })
+
+  test('[GW42] so does a pause of the process, but not an idle period', () => {
+    const limitAfterGap = (open: number) => {
+      const server = new Server()
+      server.run(10_000, 0.5, 2)
+      server.arrive(open)
+      server.now += 20_000
+      server.arrive(1)
+      return server.admission.limit()
+    }
+    expect([limitAfterGap(1), limitAfterGap(0)]).toEqual([500, 16])
+  })
+
+  test.each([
+    ['routes', { type: 'routes' }],
+    ['transact', { type: 'transacted', outcome: { status: 'unknown' } }],
+    ['read', { type: 'read', status: 'unavailable' }],
+  ])('[GW42] a response to %s with %j does not end an outage', async (type, result) => {
+    const server = new Server()
+    server.run(10_000, 0.5, 2)
+    server.arrive(1)
+    const responding = nodeWhere(() => Promise.resolve({ outcome: 'answered', result }))
+    const node = admitting(responding, server.admission, { edge: testEdge() })
+    for (let second = 0; second < 10; second++) {
+      server.now += 1_000
+      await node.ask(address(nodeId('n1'), 'session', 'main'), { type }, 10)
+    }
+    expect(server.admission.limit()).toBe(500)
+  })
+
+  test('[GW43] a node admits the open requests of clients after each of several elections', () => {
+    const server = new Server()
+    for (let election = 0; election < 3; election++) {
+      server.admission.onLeaderChange()
+      server.tick(300 * 3 ** election, 0)
+      server.run(900, 0, 0)
+      server.run(2_000, 0, 2)
+    }
+    expect(server.refused).toBe(0)
+  })
+
+  test('[GW43] an election does not admit a flood', () => {
+    const server = new Server()
+    server.run(20_000, 10, 1)
+    server.admission.onLeaderChange()
+    expect(server.run(5_000, 10, 1).longest).toBeLessThan(waitMs)
+  })
+})
+
 test('[GW2] a request that is blocked by something else keeps nobody out', () => {
   const server = new Server()
   const stuck = Array.from({ length: 150 }, () => server.admission.enter())

@@ -1,5 +1,5 @@
 /**
- * Decides which requests may wait (SPEC.md, GW1–GW3). By Little's law, a new request waits as long as the number of
+ * Decides which requests may wait (SPEC.md, GW1–GW3, GW42, GW43). By Little's law, a new request waits as long as the number of
  * waiting requests divided by the answers per second. So an overloaded node admits only as many requests as it can
  * answer within `waitMs`, at the best rate of its last seconds. It refuses the others at the door, where a refusal
  * costs almost nothing.
@@ -53,7 +53,7 @@ const floodShare = 1 / 4
 const quickestOf = 120
 /** A request that takes longer is late for its client. */
 const lateMs = 1_000
-/** How many seconds to look back. A leader may be away for some of them. */
+/** How many seconds to look back, not counting those of an outage. */
 const lookBack = 5
 
 export class Admission {
@@ -71,6 +71,8 @@ export class Admission {
   readonly #answered = new Array<number>(lookBack + 1).fill(0)
   readonly #turnedAway = new Array<number>(lookBack + 1).fill(0)
   #second: number
+  /** Whether a request has succeeded in this second. */
+  #hasSucceeded = false
   /** The total time of all requests that were answered in this second. */
   #tookMs = 0
   /** The mean times of the last seconds, in milliseconds. Seconds without an answer are absent. */
@@ -141,11 +143,22 @@ export class Admission {
     return ticket
   }
 
-  /** `answered`: the request was neither refused nor timed out. Returns how long it took, in milliseconds. */
-  leave(ticket: Ticket, answered: boolean): number {
+  /**
+   * `answered`: an actor responded in time. `hasSucceeded`: its response shows that there is no outage. Returns how long
+   * the request took, in milliseconds.
+   */
+  leave(ticket: Ticket, answered: boolean, hasSucceeded: boolean = answered): number {
     const now = this.#now()
+    this.#turnTo(now)
+    this.#hasSucceeded ||= hasSucceeded
     this.#settle(ticket, answered, now)
     return now - ticket.enteredAt
+  }
+
+  /** [GW43] */
+  onLeaderChange(): void {
+    this.#turnTo(this.#now())
+    if (!this.#isFlood()) this.#crowdedAt = Number.NEGATIVE_INFINITY
   }
 
   #settle(ticket: Ticket, answered: boolean, now: number): void {
@@ -155,7 +168,6 @@ export class Admission {
       return
     }
     this.#waiting--
-    this.#turnTo(now)
     if (!answered) return
     this.#tookMs += now - ticket.enteredAt
     this.#answered[lookBack] = (this.#answered[lookBack] ?? 0) + 1
@@ -198,9 +210,9 @@ export class Admission {
   }
 
   #isFull(now: number): boolean {
+    this.#turnTo(now)
     this.#forget()
     if (this.#waiting < Math.min(this.#limits.few, fewest)) return false
-    this.#turnTo(now)
     if (this.#waiting < this.limit()) return false
     if (now - this.#crowdedAt > lookBack * 1_000) {
       this.#crowdedSince = now
@@ -240,13 +252,28 @@ export class Admission {
     if (second === this.#second) return
     this.#noteMean(second)
     if (now - this.#crowdedSince > lookBack * 1_000) this.#burstResponses = 0
-    for (let passed = Math.min(second - this.#second, lookBack + 1); passed > 0; passed--) {
-      for (const seconds of [this.#answered, this.#turnedAway]) {
-        seconds.shift()
-        seconds.push(0)
+    // No request has entered or left since the last call, so the later seconds had no success.
+    const isWaiting = this.#waiting + this.#stuck > 0
+    if (isWaiting && !this.#hasSucceeded) this.#discardSecond()
+    else this.#advance(isWaiting ? 1 : second - this.#second)
+    this.#second = second
+    this.#hasSucceeded = false
+  }
+
+  #advance(seconds: number): void {
+    for (let passed = Math.min(seconds, lookBack + 1); passed > 0; passed--) {
+      for (const counts of [this.#answered, this.#turnedAway]) {
+        counts.shift()
+        counts.push(0)
       }
     }
-    this.#second = second
+  }
+
+  /** [GW42] Failed responses may still raise the limit, because they too free their places. */
+  #discardSecond(): void {
+    this.#answered[lookBack - 1] = Math.max(...this.#answered.slice(lookBack - 1))
+    this.#answered[lookBack] = 0
+    this.#turnedAway[lookBack] = 0
   }
 
   #noteMean(now: number): void {
@@ -291,14 +318,18 @@ export function admitting(
       return new Promise(resolve => this.request(to, message, timeoutMs, resolve))
     },
     request(to, message, timeoutMs, done) {
+      const { type } = message as { readonly type: string }
       const ticket = admission.enter()
       if (ticket === undefined) {
-        latencies?.record((message as { readonly type: string }).type, 'unavailable', 0)
+        latencies?.record(type, 'unavailable', 0)
         done({ outcome: 'refused', reason: 'overloaded' })
       } else {
         node.request(to, message, timeoutMs, answer => {
-          const tookMs = admission.leave(ticket, answer.outcome === 'answered')
-          latencies?.record((message as { readonly type: string }).type, outcomeOfAnswer(answer), tookMs)
+          const outcome = outcomeOfAnswer(answer)
+          // [GW42] The session knows the routes without a leader.
+          const hasSucceeded = type !== 'routes' && outcome !== 'unavailable' && outcome !== 'unknown'
+          const tookMs = admission.leave(ticket, answer.outcome === 'answered', hasSucceeded)
+          latencies?.record(type, outcome, tookMs)
           done(answer)
         })
       }

@@ -1,13 +1,7 @@
 /** One client on `/client`: its requests in progress, and the memory that they use. */
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import {
-  type RoutesAnswer,
-  type SessionAnswer,
-  type SessionRequest,
-  sizeOf,
-  transactionLimits,
-} from '@synod/actors'
+import { type SessionAnswer, type SessionRequest, sizeOf, transactionLimits } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import type { WebSocket } from 'ws'
 import { smallBytes } from '../bounds/room.ts'
@@ -20,10 +14,10 @@ import { parse } from '../edge/parse.ts'
 import { type Principal, principalOf, scopeOf } from '../edge/principal.ts'
 import { BadInput } from '../edge/problem.ts'
 import { AnswerFrames } from './answer-frames.ts'
-import type { LocalLeaders } from './leaders.ts'
+import type { LeaderReport, LocalLeaders } from './leaders.ts'
 import { isPlainTransact } from './plain-request.ts'
 import { type Read, ReadQueue } from './read-queue.ts'
-import { briefAnswers, closeCodes, socketLimits } from './socket-codes.ts'
+import { briefAnswers, closeCodes, leaderReports, socketLimits } from './socket-codes.ts'
 import { applicationRequestSchema, readFrame, requestSchema, type SocketFailure } from './socket-frame.ts'
 import { concluded, describe } from './socket-request.ts'
 
@@ -40,11 +34,11 @@ export type ApplicationHandler = (request: unknown, principal: Principal | undef
 export interface SocketNode extends GatewayNode {
   /** Only on the members of an application. */
   readonly application?: ApplicationHandler | undefined
+  readonly leaders?: LocalLeaders
 }
 
 export interface SocketDeps {
   readonly node: SocketNode
-  readonly leaders: LocalLeaders
   readonly onDefect: (error: Error, path: string) => void
 }
 
@@ -108,6 +102,15 @@ export class ClientSocket {
       this.#reads.stop()
       this.#releaseApplicationBytes(this.#applicationBytes)
     })
+    const { leaders } = door.node
+    if (leaders !== undefined && upgrade.headers[leaderReports.header] !== undefined) this.#subscribe(leaders)
+  }
+
+  /** [GW41] A client that reads no reports is disconnected like one that reads no responses (GW21). */
+  #subscribe(leaders: LocalLeaders): void {
+    const send = (report: LeaderReport): void => this.#frames.add(leaderReports.number, report, 0)
+    send(leaders.report)
+    this.#socket.once('close', leaders.subscribe(send))
   }
 
   /** [CN30] The client's pings are queued behind an incomplete frame, and it would take silence for a failure. */
@@ -270,15 +273,8 @@ export class ClientSocket {
   }
 
   #onAnswer(number: number, answer: SessionAnswer, open: OpenRequest): void {
-    if (answer.type !== 'routes') {
-      this.#answer(number, answer, open)
-      return
-    }
-    const routes: Promise<RoutesAnswer> = this.#door.leaders.corrected(answer)
-    void routes.then(
-      corrected => this.#answer(number, corrected, open),
-      error => this.#answer(number, this.#failure(error), open),
-    )
+    const corrected = answer.type === 'routes' ? this.#door.node.leaders?.corrected(answer) : undefined
+    this.#answer(number, corrected ?? answer, open)
   }
 
   #failure(error: unknown): SocketFailure {

@@ -1,49 +1,87 @@
 /**
- * The leaders that the group members on this node know. A member hears of every election. A session knows a leader
- * only from answers, and until then takes the preferred member for it.
+ * [GW41] The leaders that the replicas on this node know. A replica takes part in every election. A session knows a leader
+ * only from responses, and until then takes the preferred member for it.
  */
-import { frontDoor, type GroupStatus, type RoutesAnswer } from '@synod/actors'
-import type { NodeId } from '@synod/runtime/protocol'
-import type { GatewayNode } from '../edge/node.ts'
+import { isDeepStrictEqual } from 'node:util'
+import { type Leadership, type RoutesAnswer, replicaLeadership, replicaType, sessionMap } from '@synod/actors'
+import { type ActorId, actorId, type NodeId } from '@synod/runtime/protocol'
 
-const askMs = 1_000
-/** Each client asks once a second. */
-const freshMs = 250
+/** What a node sends to subscribed clients. Each report replaces the previous one. */
+export interface LeaderReport {
+  readonly type: 'leaders'
+  readonly node: NodeId
+  /** The groups that have a replica on this node which knows its leader. */
+  readonly groups: Readonly<Record<string, Leadership>>
+}
+
+/** `elected`: the groups of the report that have another leader or ballot than before. */
+type Listener = (report: LeaderReport, elected: readonly (readonly [string, Leadership])[]) => void
+
+/** A busy node reads its replicas once in this time, instead of after each turn. */
+const refreshDelayMs = 5
 
 export class LocalLeaders {
-  readonly #node: GatewayNode
-  #known: Promise<ReadonlyMap<string, NodeId | null>> | undefined
-  #until = 0
+  readonly #listeners = new Set<Listener>()
+  #read: (() => LeaderReport['groups']) | undefined
+  #report: LeaderReport
+  #timer: NodeJS.Timeout | undefined
 
-  constructor(node: GatewayNode) {
-    this.#node = node
+  constructor(node: NodeId) {
+    this.#report = { type: 'leaders', node, groups: {} }
   }
 
-  /** Corrects the leaders in `routes` by the members on this node. A node that no longer leads is removed. */
-  async corrected(routes: RoutesAnswer): Promise<RoutesAnswer> {
-    const now = performance.now()
-    if (this.#known === undefined || now > this.#until) {
-      this.#known = this.#ask(routes)
-      this.#until = now + freshMs
-    }
-    const leaders = { ...routes.leaders }
-    for (const [group, leader] of await this.#known) {
-      if (leader !== null) leaders[group] = leader
-      else if (leaders[group] === this.#node.node) delete leaders[group]
-    }
+  get report(): LeaderReport {
+    return this.#report
+  }
+
+  start(read: () => LeaderReport['groups']): void {
+    this.#read = read
+    this.#refresh()
+  }
+
+  stop(): void {
+    this.#read = undefined
+    clearTimeout(this.#timer)
+  }
+
+  /** Returns the function that unsubscribes. */
+  subscribe(listener: Listener): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  /** Called after each turn of the kernel, because any turn may have changed a leader. */
+  onTurn(): void {
+    if (this.#read !== undefined) this.#timer ??= setTimeout(() => this.#refresh(), refreshDelayMs).unref()
+  }
+
+  /** [EX14] Corrects the session's beliefs by the replicas on this node. This node is removed where it no longer leads. */
+  corrected(routes: RoutesAnswer): RoutesAnswer {
+    const { node, groups } = this.#report
+    const leaders = Object.fromEntries(Object.entries(routes.leaders).filter(([, leader]) => leader !== node))
+    for (const [group, { leader }] of Object.entries(groups)) leaders[group] = leader
     return { ...routes, leaders }
   }
 
-  async #ask({ map }: RoutesAnswer): Promise<ReadonlyMap<string, NodeId | null>> {
-    const { node } = this.#node
-    const here = Object.values(map.groups).filter(({ members }) => members.includes(node))
-    const found = new Map<string, NodeId | null>()
-    await Promise.all(
-      here.map(async ({ group }) => {
-        const answer = await this.#node.ask(frontDoor(node, group), { type: 'group.status' }, askMs)
-        if (answer.outcome === 'answered') found.set(group, (answer.result as GroupStatus).leader)
-      }),
-    )
-    return found
+  #refresh(): void {
+    this.#timer = undefined
+    const previous = this.#report.groups
+    const groups = this.#read?.() ?? previous
+    if (isDeepStrictEqual(groups, previous)) return
+    this.#report = { ...this.#report, groups }
+    const elected = Object.entries(groups).filter(([group, now]) => !isDeepStrictEqual(now, previous[group]))
+    for (const listener of this.#listeners) listener(this.#report, elected)
   }
+}
+
+/** `actors` is undefined until the node has started them. */
+export function readLeaders(actors: { state(id: ActorId): unknown } | undefined): LeaderReport['groups'] {
+  const groups: Record<string, Leadership> = {}
+  const session = actors?.state(actorId('session', 'main'))
+  if (session === undefined) return groups
+  for (const group of Object.keys(sessionMap(session).groups)) {
+    const leadership = replicaLeadership(actors?.state(actorId(replicaType, group)))
+    if (leadership !== undefined) groups[group] = leadership
+  }
+  return groups
 }

@@ -31,3 +31,9 @@ export const webSocketCodes = {
  * takes a twentieth of a leader's time to encode. Nodes of earlier releases ignore it.
  */
 export const briefAnswers = 'synod-brief-answers'
+
+/**
+ * [GW41] With this header, a client subscribes to the leaders that the node knows. Nodes of earlier releases ignore it.
+ * A report takes the place of a response, under a number that no request has.
+ */
+export const leaderReports = { header: 'synod-leader-reports', number: -1 } as const

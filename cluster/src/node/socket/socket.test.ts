@@ -1,14 +1,15 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Answer, EdgeRequest } from '@synod/runtime/host'
-import { decode, encode } from '@synod/runtime/protocol'
+import { decode, encode, nodeId } from '@synod/runtime/protocol'
 import { afterEach, expect, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import type { GatewayNode } from '../edge/node.ts'
 import { type Principal, setPrincipal } from '../edge/principal.ts'
 import { nodeWhere, testEdge } from '../gateway.fixture.ts'
+import { type LeaderReport, LocalLeaders } from './leaders.ts'
 import { serveClients } from './socket.ts'
-import { briefAnswers, closeCodes } from './socket-codes.ts'
+import { briefAnswers, closeCodes, leaderReports } from './socket-codes.ts'
 
 const running: (() => void)[] = []
 afterEach(() => {
@@ -21,17 +22,22 @@ interface Given {
   readonly ended?: (request: EdgeRequest) => void
   readonly principal?: Principal
   readonly headers?: Record<string, string>
+  readonly leaders?: LocalLeaders
 }
 
 /** A client of a server whose node answers as the test defines. `defects` are the errors that the server reported. */
-async function clientOf({ ask, broken, ended, principal, headers = {} }: Given) {
+async function clientOf({ ask, broken, ended, principal, leaders, headers = {} }: Given) {
   const server: Server = createServer()
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
   if (principal !== undefined) server.on('upgrade', request => setPrincipal(request.headers, principal))
   const defects: string[] = []
   const stop = serveClients(
     server,
-    { ...nodeWhere((to, message) => ask(message, to), testEdge(ended)), ...broken },
+    {
+      ...nodeWhere((to, message) => ask(message, to), testEdge(ended)),
+      ...broken,
+      ...(leaders && { leaders }),
+    },
     error => defects.push(error.message),
   )
   const client = new WebSocket(`ws://127.0.0.1:${(server.address() as AddressInfo).port}/client`, { headers })
@@ -84,25 +90,47 @@ test('[TK4] the claims of a scoped token belong to its own sessions', async () =
   expect(await namesWith('two')).toEqual(['two-s/1', 'two-s/1', 'two-s'])
 })
 
+const ledBy = (leader: string, ballot: string) => ({ leader: nodeId(leader), ballot, succession: 0 })
+
+function leadersOf(read: () => LeaderReport['groups']): LocalLeaders {
+  const leaders = new LocalLeaders(nodeId('n1'))
+  leaders.start(read)
+  running.push(() => leaders.stop())
+  return leaders
+}
+
 test('[EX14] for a group with a member on this node, that member names the leader', async () => {
-  const group = (name: string, ...members: string[]) => ({ group: name, members, preferred: members[0] })
-  const routes = {
-    type: 'routes',
-    node: 'n1',
-    map: { groups: { a: group('a', 'n3', 'n1'), b: group('b', 'n1', 'n2'), c: group('c', 'n2', 'n3') } },
-    leaders: { a: 'n3', b: 'n1', c: 'n2' },
-  }
+  const routes = { type: 'routes', node: 'n1', map: {}, leaders: { a: 'n3', b: 'n1', c: 'n2' } }
   const { client, answers } = await clientOf({
-    ask: (message, to) => {
-      if ((message as { type: string }).type === 'routes') {
-        return Promise.resolve({ outcome: 'answered', result: routes })
-      }
-      const leader = to.endsWith('/a') ? 'n2' : null
-      return Promise.resolve({ outcome: 'answered', result: { leader } })
-    },
+    ask: () => Promise.resolve({ outcome: 'answered', result: routes }),
+    leaders: leadersOf(() => ({ a: ledBy('n2', '1.n2.vr') })),
   })
   client.send(encode([[1, { type: 'routes', deadlineMs: 1_000 }]]))
   await vi.waitFor(() => expect(answers.get(1)).toEqual({ ...routes, leaders: { a: 'n2', c: 'n2' } }))
+  expect(answers.has(leaderReports.number)).toBe(false)
+})
+
+test('[GW41] a subscribed client with a scoped token gets the leaders when it connects, and after a change', async () => {
+  let groups = { a: ledBy('n2', '1.n2.vr'), b: ledBy('n2', '1.n2.vr') }
+  const leaders = leadersOf(() => groups)
+  const listener = vi.fn()
+  leaders.subscribe(listener)
+  const principal = { name: 'web', token: { hash: 'one', read: ['kv'], write: [] } } as unknown as Principal
+  const { answers } = await clientOf({
+    ask: vi.fn(),
+    leaders,
+    principal,
+    headers: { [leaderReports.header]: '1' },
+  })
+  const untilReported = () =>
+    vi.waitFor(() =>
+      expect(answers.get(leaderReports.number)).toEqual({ type: 'leaders', node: 'n1', groups }),
+    )
+  await untilReported()
+  groups = { ...groups, b: ledBy('n3', '2.n3.vr') }
+  leaders.onTurn()
+  await untilReported()
+  expect(listener.mock.calls.map(([, elected]) => elected)).toEqual([[['b', groups.b]]])
 })
 
 test('[GW4] an invalid request is refused without affecting others', async () => {
@@ -142,29 +170,14 @@ test.each([
   },
 )
 
-const oneGroup = {
-  type: 'routes',
-  node: 'n1',
-  map: { groups: { a: { group: 'a', members: ['n1'], preferred: 'n1' } } },
-  leaders: {},
-}
-
 test('[GW4] a bug behind a request is reported as unknown, and does not end the node', async () => {
   const request = () => {
     throw new Error('broken')
   }
-  const ask = (_: unknown, to: string): Promise<Answer> =>
-    to.endsWith('/a')
-      ? Promise.reject(new Error('a member is broken'))
-      : Promise.resolve({ outcome: 'answered', result: oneGroup })
-  const { client, answers, defects } = await clientOf({ ask, broken: { request } })
+  const { client, answers, defects } = await clientOf({ ask: vi.fn(), broken: { request } })
   client.send(encode([[1, read]]))
   await vi.waitFor(() => expect(answers.get(1)).toMatchObject({ type: 'failed', status: 'unknown' }))
   expect(defects).toEqual(['broken'])
-  const other = await clientOf({ ask })
-  other.client.send(encode([[2, { type: 'routes', deadlineMs: 1_000 }]]))
-  await vi.waitFor(() => expect(other.answers.get(2)).toMatchObject({ type: 'failed', status: 'unknown' }))
-  expect(other.defects).toEqual(['a member is broken'])
 })
 
 test('[GW25] a client beyond the limit is told to try again', async () => {

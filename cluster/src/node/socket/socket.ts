@@ -10,7 +10,6 @@ import { mostConnections } from '../../process/most-connections.ts'
 import type { Memory } from '../bounds/memory.ts'
 import { lookMs, stuck } from '../bounds/standstill.ts'
 import { ClientSocket, clientPath, type SocketDeps, type SocketNode } from './client-socket.ts'
-import { LocalLeaders } from './leaders.ts'
 import { socketLimits } from './socket-codes.ts'
 
 const refusal =
@@ -31,7 +30,7 @@ export function serveClients(
     perMessageDeflate: false,
     maxPayload: socketLimits.frameBytes,
   })
-  const door: SocketDeps = { node, leaders: new LocalLeaders(node), onDefect }
+  const door: SocketDeps = { node, onDefect }
   const clients = new Set<ClientSocket>()
   const onUpgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     if ((request.url ?? '').split('?', 1)[0] !== clientPath) return

@@ -13,6 +13,7 @@ export interface WatchOptions {
   readonly log: Log
   /** Told why the node cannot take part, although all others are there. */
   readonly hopeless?: ((why: string) => void) | undefined
+  readonly onTurn?: () => void
 }
 
 const consequences: Readonly<Record<Escalation, string>> = {
@@ -24,7 +25,7 @@ const consequences: Readonly<Record<Escalation, string>> = {
 /** Thousands of events are kept, and a message may quote an actor's input. */
 const briefly = ({ message }: Error) => message.slice(0, 1_000)
 
-export function watch({ node, events, metrics, log, hopeless }: WatchOptions): NodeObserver {
+export function watch({ node, events, metrics, log, hopeless, onTurn }: WatchOptions): NodeObserver {
   return {
     note(actor, name, attributes, now) {
       // This note accompanies timed-out requests, for their traces. It would flood the event log.
@@ -53,7 +54,10 @@ export function watch({ node, events, metrics, log, hopeless }: WatchOptions): N
       events.add(Date.now(), actor, step, { error: briefly(error) })
       log('error', `an actor failed too often: ${consequences[step]}`, { actor, err: error })
     },
-    turnEnded: turn => metrics.kernel.turnEnded(turn),
+    turnEnded(turn) {
+      metrics.kernel.turnEnded(turn)
+      onTurn?.()
+    },
     roundTrip: (peer, tookMs) => metrics.roundTrips.record(peer, tookMs),
     waits(wait) {
       const why = waitText(node, wait)
