@@ -7,6 +7,8 @@ import type { Attributes } from '@opentelemetry/api'
 import type { OperationResult } from '@synod/actors'
 import { decodeReceived, hasDoubtfulText } from '@synod/runtime/protocol'
 import { WebSocket } from 'ws'
+import type { LeaderReport } from '../node/socket/leaders.ts'
+import { leaderReports } from '../node/socket/socket-codes.ts'
 import { committed } from './answers.ts'
 import { socketTo, statusIn, troubleWith } from './dial.ts'
 import { flawIn } from './flaw.ts'
@@ -40,6 +42,9 @@ export function graceMsOf(timeoutMs: number): number {
 
 const closed = 'the client was closed'
 
+/** [GW41] */
+type ReportListener = (report: LeaderReport, connection: Connection) => void
+
 export class Connection {
   readonly #url: string
   /** For error messages: without credentials. */
@@ -49,6 +54,7 @@ export class Connection {
   readonly #ca: string[] | undefined
   /** Called when the connection opens, and when it is lost. */
   readonly #changed: (connection: Connection) => void
+  readonly #onReport: ReportListener | undefined
   readonly #pending = new Pending(number => this.#onOverdue(number))
   /** Requests to send, in order. A node takes a limited number at a time, and the others wait here. */
   #outgoing: number[] = []
@@ -79,7 +85,9 @@ export class Connection {
     token: string | undefined,
     changed: (connection: Connection) => void,
     ca?: string[],
+    onReport?: ReportListener,
   ) {
+    this.#onReport = onReport
     this.#ca = ca
     this.#url = url
     this.#displayUrl = url.replace(/(?<=\/\/)[^/?#]*@/, '')
@@ -142,11 +150,20 @@ export class Connection {
   passOn(to: Connection): void {
     for (const number of this.#pending.numbers()) {
       if (this.#pending.get(number)?.request.fields.type === 'routes') this.#giveUp(number)
-      const waiting = this.#pending.take(number)
-      if (waiting === undefined) continue
-      const { request, done, due, nodeDue, sends } = waiting
-      to.#post(to.#pending.add(request, done, due, nodeDue, sends))
+      this.#move(number, to)
     }
+  }
+
+  /** [CL23] Moves the unanswered requests of one group. Returns those that this node may have received. */
+  passOnGroup(group: string, to: Connection): Request[] {
+    const sent: Request[] = []
+    for (const number of this.#pending.numbers()) {
+      const { request, over } = this.#pending.get(number) as Waiting
+      if (request.group !== group) continue
+      if (over === this.#socket) sent.push(request)
+      this.#move(number, to)
+    }
+    return sent
   }
 
   close(): void {
@@ -174,13 +191,26 @@ export class Connection {
     this.#settle(number, { type: 'noAnswer', sent, behindOthers, trouble: this.#trouble } satisfies NoAnswer)
   }
 
-  #settle(number: number, answer: unknown): void {
+  /** A later response to this number is ignored. */
+  #take(number: number): Waiting | undefined {
     const waiting = this.#pending.take(number)
-    if (waiting === undefined) return
-    if (waiting.over !== undefined && waiting.over === this.#socket) {
+    if (waiting?.over !== undefined && waiting.over === this.#socket) {
       this.#inFlight.answered(waiting.place)
       if (this.#outgoing.length > 0) this.#flushSoon()
     }
+    return waiting
+  }
+
+  #move(number: number, to: Connection): void {
+    const waiting = this.#take(number)
+    if (waiting === undefined) return
+    const { request, done, due, nodeDue, sends } = waiting
+    to.#post(to.#pending.add(request, done, due, nodeDue, sends))
+  }
+
+  #settle(number: number, answer: unknown): void {
+    const waiting = this.#take(number)
+    if (waiting === undefined) return
     waiting.request.span?.setAttributes(this.#server)
     waiting.done(answer, waiting.sends > 1)
   }
@@ -207,6 +237,7 @@ export class Connection {
     socket.on('message', (data: Buffer) => {
       for (const [number, answer] of decodeReceived(data) as [number, Traced | OperationResult[]][]) {
         if (Array.isArray(answer)) this.#settle(number, committed(answer))
+        else if (number === leaderReports.number) this.#receiveReport(answer as LeaderReport)
         else this.#settle(number, answer.trace === undefined ? answer : { ...answer, url: this.#displayUrl })
       }
     })
@@ -216,6 +247,13 @@ export class Connection {
       this.#rejectedWith = statusIn(error)
     })
     socket.on('close', () => this.#lost(socket))
+  }
+
+  /** A socket that is closing still delivers messages. */
+  #receiveReport(report: LeaderReport): void {
+    if (!this.isOpen) return
+    this.#node = report.node
+    this.#onReport?.(report, this)
   }
 
   /** A cut link or a dead machine does not end a connection, so only silence reveals it. */

@@ -1,7 +1,7 @@
 /** Opens the socket to a node, and explains a failure. */
 import { WebSocket } from 'ws'
 import { handshakeProblem } from '../config/tls-client.ts'
-import { briefAnswers } from '../node/socket/socket-codes.ts'
+import { briefAnswers, leaderReports } from '../node/socket/socket-codes.ts'
 
 /** How long a node that does not answer our close may hold up the end of this process. */
 const closeMs = 1_000
@@ -21,6 +21,7 @@ export function socketTo(
     headers: {
       'User-Agent': 'synod-client',
       [briefAnswers]: '1',
+      [leaderReports.header]: '1',
       ...(token === undefined ? {} : { Authorization: `Bearer ${token}` }),
     },
   }

@@ -31,7 +31,8 @@ export type { Transaction, Versioned } from './transaction.ts'
 
 /**
  * Creates a client for some or all nodes of a cluster. It sends each request to the leader of the key's replication
- * group if it can, and otherwise to any node. If a connection fails, pending requests are resent to another node.
+ * group if it can, and otherwise to any node. If a connection fails or the leader changes, pending requests are
+ * resent to another node.
  *
  * @example
  * const db = connect(['http://127.0.0.1:8001', 'http://127.0.0.1:8002'])
@@ -155,7 +156,9 @@ export class Client {
     const more = after === undefined ? {} : { after }
     const fields = { type: 'scan', keyspace, prefix, limit, ...more, deadlineMs: toBeFilledIn }
     return this.#start('scan', keyspace, async call => {
-      const answer = await this.#query(this.#routes.anywhere, { ...ageBoundOf(options), ...fields }, call)
+      const bound = ageBoundOf(options)
+      const place = bound === undefined ? { keyspace, key: prefix } : undefined
+      const answer = await this.#query(place, { ...bound, ...fields }, call)
       if (answer.type === 'scanned' && answer.status === 'ok') return answer
       throw readError(answer)
     })
@@ -221,8 +224,8 @@ export class Client {
       )
       session.begin(id)
       const first = operations[0]
-      const connection = first ? this.#routes.to(first.keyspace, placedBy(first)) : this.#routes.anywhere
-      this.#send(connection, { request, until, attempt: 0, isInDoubt: false }, answer => {
+      if (first) request.group = this.#routes.groupOf(first.keyspace, placedBy(first))
+      this.#send(this.#routes.to(request.group), { request, until, attempt: 0, isInDoubt: false }, answer => {
         session.end(id)
         try {
           resolve(pick(results(inOwnWords(answer, request))))
@@ -262,7 +265,7 @@ export class Client {
   /** Asks the node at `startAt`, whichever node leads. */
   async #followerRead(key: OnKey, bound: AgeBound, call: Call): Promise<Versioned> {
     const fields = { type: 'read', keys: [key], ...bound, deadlineMs: toBeFilledIn }
-    const answer = await this.#query(this.#routes.anywhere, fields, call)
+    const answer = await this.#query(undefined, fields, call)
     if (answer.type !== 'read' || answer.status !== 'ok') throw readError(answer)
     const { values, ageMs = 0, local = false } = answer
     return { value: null, version: 0, ...values[0], ageMs, local }
@@ -271,7 +274,7 @@ export class Client {
   async #readAll(keys: readonly OnKey[], call: Call, claim?: ReadClaim): Promise<Found> {
     const fields = { type: 'read', keys, ...(claim && { claim }), deadlineMs: toBeFilledIn }
     const [first = { keyspace: '', key: '' }] = keys
-    const answer = await this.#query(this.#routes.to(first.keyspace, first.key), fields, call)
+    const answer = await this.#query(first, fields, call)
     if (answer.type === 'read' && answer.status === 'ok') return answer
     throw readError(answer)
   }
@@ -291,22 +294,24 @@ export class Client {
       // A node that has used all its time leaves too little for a new outcome, but enough to learn a recorded one.
       const reserveMs = wasInDoubt ? 0 : graceMsOf(this.#deadlineMs)
       const isLate = answer.type === 'noAnswer' || performance.now() + pauseMs + reserveMs > until
-      if (isLate || !(isInDoubt || this.#routes.hasOther(tried)))
+      if (isLate || !(isInDoubt || this.#routes.hasOther(tried, request.group)))
         return done(isInDoubt ? unknownOutcome(answer) : answer)
       request.span?.retry('unavailable')
       const retry = (): void => {
-        const other = this.#routes.except(tried)
+        const other = this.#routes.except(tried, request.group)
         const next = { request, until, attempt: sending.attempt + 1, isInDoubt, tried: other && tried }
-        this.#send(other ?? this.#routes.anywhere, next, done)
+        this.#send(other ?? this.#routes.to(request.group), next, done)
       }
       setTimeout(retry, pauseMs * (0.5 + Math.random() / 2))
     })
   }
 
-  #query(connection: Connection, fields: Request['fields'], { until, span }: Call): Promise<CallAnswer> {
+  /** `place`: the key whose leader should get the request. */
+  #query(place: OnKey | undefined, fields: Request['fields'], { until, span }: Call): Promise<CallAnswer> {
     const request = requestOf(fields, undefined, callerTrace(span), undefined, span)
+    if (place !== undefined) request.group = this.#routes.groupOf(place.keyspace, place.key)
     return new Promise(resolve =>
-      this.#send(connection, { request, until, attempt: 0, isInDoubt: false }, resolve),
+      this.#send(this.#routes.to(request.group), { request, until, attempt: 0, isInDoubt: false }, resolve),
     )
   }
 }

@@ -10,7 +10,10 @@ function clientTold(outcome: Outcome): Client {
     call: (_request: unknown, _sent: unknown, done: (answer: unknown) => void) =>
       done({ type: 'transacted', id: { session: 's', sequence: 1 }, outcome }),
   }
-  return new Client({ to: () => connection, anywhere: connection, close: () => undefined } as never, 1_000)
+  return new Client(
+    { groupOf: () => undefined, to: () => connection, anywhere: connection, close: () => undefined } as never,
+    1_000,
+  )
 }
 
 test('cas is false only if the value differs', async () => {

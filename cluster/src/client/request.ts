@@ -3,7 +3,7 @@
  * sent again. Its last field is the remaining time for the node. In a transaction, the field before is the first number
  * of its session that has no answer. Both are written at each sending.
  */
-import type { Operation } from '@synod/actors'
+import type { Operation, ReadClaim } from '@synod/actors'
 import { encode, encodeKept } from '@synod/runtime/protocol'
 import { socketLimits } from '../node/socket/socket-codes.ts'
 import { DefiniteError } from './errors.ts'
@@ -28,6 +28,8 @@ export interface Request {
   readonly span: CallSpan | undefined
   /** Of a transaction. */
   readonly session: Pick<Session, 'firstIncomplete'> | undefined
+  /** [CL23] The replication group whose leader the request follows. Set when it is routed. */
+  group: string | undefined
 }
 
 /** A placeholder for `deadlineMs`, the last field. It takes five bytes, and the last four are the number. */
@@ -47,7 +49,7 @@ export function requestOf(
   span?: CallSpan,
 ): Request {
   const bytes = encodeKept(fields) ?? encodeDoubtful(fields, names)
-  const request: Request = { fields, names, bytes, trace, session, span }
+  const request: Request = { fields, names, bytes, trace, session, span, group: undefined }
   const { operations } = fields
   if (Array.isArray(operations)) {
     checkFrameLimits(request, operations)
@@ -56,6 +58,14 @@ export function requestOf(
   if (spaceOf(request) <= mostBytes) return request
   const limit = `the limit is ${socketLimits.frameBytes}`
   throw new DefiniteError(`invalid: a request of ${bytes.length} bytes; ${limit}`)
+}
+
+/** [CL23] The request that ends the claim of a read. Undefined for all other requests. */
+export function releaseOf({ fields }: Request): Request | undefined {
+  const claim = fields.claim as ReadClaim | undefined
+  return claim === undefined || claim.over
+    ? undefined
+    : requestOf({ ...fields, claim: { ...claim, over: true } })
 }
 
 /** [CL21] Only the key-value client passes a session. Its code for these errors is `SYNOD_DEFINITE`, and codes are stable. */

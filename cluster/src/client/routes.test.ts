@@ -4,19 +4,30 @@ import { createServer, type Server } from 'node:http'
 import { createServer as createTlsServer } from 'node:https'
 import { initialMap, locate, type ShardMap } from '@synod/actors'
 import { decode, encode, nodeId } from '@synod/runtime/protocol'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { type Credentials, createCa, issueCertificate } from '../launcher/certificates.ts'
+import { leaderReports } from '../node/socket/socket-codes.ts'
 import { type Client, connect } from './index.ts'
 
 const names = ['n1', 'n2', 'n3'] as const
 type Name = (typeof names)[number] | 'n4'
 const map: ShardMap = initialMap({
   nodes: names.map(nodeId),
-  keyspaces: { kv: { shards: 3, replicas: 3 } },
+  keyspaces: {
+    kv: { shards: 3, replicas: 3 },
+    presence: { shards: 1, replicas: 3, replication: 'registers' },
+  },
   directoryReplicas: 3,
 })
 const groups = Object.keys(map.groups)
+
+interface Received {
+  readonly type: string
+  readonly id?: unknown
+  readonly claim?: { readonly over?: true }
+  readonly operations: { key: string }[]
+}
 
 /** A node that names the leaders, and records the keys that it is asked for. */
 class FakeNode {
@@ -29,6 +40,11 @@ class FakeNode {
   port = 0
   /** The status with which it fails reads and commits. */
   failure: string | undefined
+  /** A frozen node records its requests, and responds to none. */
+  isFrozen = false
+  /** Without the requests for routes. */
+  readonly received: Received[] = []
+  onReceive: ((request: Received) => void) | undefined
 
   constructor(name: Name) {
     this.name = name
@@ -46,6 +62,17 @@ class FakeNode {
     this.port = typeof at === 'object' ? (at?.port ?? 0) : 0
   }
 
+  /** Pushes one leader for all groups. */
+  report(leader: Name, round: number): void {
+    const leadership = { leader, ballot: `${round}.${leader}.0-a`, succession: 0 }
+    const report = {
+      type: 'leaders',
+      node: this.name,
+      groups: Object.fromEntries(groups.map(group => [group, leadership])),
+    }
+    for (const socket of this.#sockets) socket.send(encode([[leaderReports.number, report]]))
+  }
+
   /** Resolves when no client is connected. */
   async left(): Promise<void> {
     await Promise.all(
@@ -59,10 +86,10 @@ class FakeNode {
   }
 
   #receive(socket: WebSocket, data: Buffer): void {
-    for (const [number, request] of decode(data) as [
-      number,
-      { type: string; operations: { key: string }[] },
-    ][]) {
+    for (const [number, request] of decode(data) as [number, Received][]) {
+      if (request.type !== 'routes') this.received.push(request)
+      this.onReceive?.(request)
+      if (this.isFrozen) continue
       if (request.type === 'routes') {
         socket.send(
           encode([[number, { type: 'routes', node: this.name, map: this.map, leaders: this.leaders }]]),
@@ -151,6 +178,68 @@ test('[EX14] a client leaves a leader that is cut off and still believes that it
     if (node !== undefined) node.leaders = Object.fromEntries(groups.map(group => [group, 'n3']))
   }
   await putUntilAsked(n3)
+})
+
+/** n1 is the client's home node and leads. It freezes once the client knows that. */
+async function withFrozenLeader(): Promise<[FakeNode, FakeNode, FakeNode]> {
+  const [n1, n2, n3] = (await start('n2')) as [FakeNode, FakeNode, FakeNode]
+  await putUntilAsked(n2)
+  for (const node of nodes) node.report('n3', 1)
+  await putUntilAsked(n3)
+  for (const node of nodes) node.report('n1', 2)
+  await putUntilAsked(n1)
+  for (const node of nodes) node.received.length = 0
+  n1.isFrozen = true
+  return [n1, n2, n3]
+}
+
+const untilReceived = (node: FakeNode, count: number) =>
+  vi.waitFor(() => expect(node.received).toHaveLength(count), { timeout: 20_000 })
+
+test('[CL23] open requests follow a reported leader under their IDs; follower reads and quorum writes stay', async () => {
+  const [n1, n2, n3] = await withFrozenLeader()
+  const staying = Promise.allSettled([
+    client?.put('presence', 'a', 1),
+    client?.get('kv', 'a', { maxAgeMs: 9 }),
+  ])
+  const moving = Promise.all([client?.put('kv', 'a', 1), client?.get('kv', 'a')])
+  await untilReceived(n1, 4)
+  n2.report('n3', 3)
+  expect(await moving).toMatchObject([1, { value: 'n3' }])
+  expect(n3.received.map(({ type, id }) => [type, id])).toEqual([
+    ['transact', n1.received[2]?.id],
+    ['read', undefined],
+  ])
+  client?.close()
+  expect(await staying).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }])
+})
+
+test('[CL23] a resent commit stays in doubt, and its retry avoids the deposed leader', async () => {
+  const [n1, n2, n3] = await withFrozenLeader()
+  const put = client?.put('kv', 'a', 1)
+  await untilReceived(n1, 1)
+  n3.failure = 'invalid'
+  n2.report('n3', 3)
+  expect(await put).toBe(1)
+  expect(nodes.map(({ received }) => received.length)).toEqual([1, 1, 1])
+})
+
+test('[CL23] a claim that moves is released on the connection that it leaves', async () => {
+  const [n1, n2] = await withFrozenLeader()
+  n1.isFrozen = false
+  let isClaiming = false
+  n1.onReceive = ({ claim }) => {
+    isClaiming ||= claim !== undefined
+    n1.isFrozen = isClaiming
+  }
+  // A key that changes without pause is claimed (CL13).
+  const changes = (async () => {
+    while (!isClaiming) await client?.transaction(async tx => tx.put('kv', 'a', `${await tx.get('kv', 'a')}`))
+  })()
+  await vi.waitFor(() => expect(isClaiming).toBe(true), { timeout: 20_000 })
+  n2.report('n2', 3)
+  await changes
+  await vi.waitFor(() => expect(n1.received.at(-1)?.claim?.over).toBe(true), { timeout: 20_000 })
 })
 
 test.each(['unavailable', 'overloaded', 'unknown'])(

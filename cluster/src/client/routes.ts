@@ -8,19 +8,13 @@ import type { NodeId } from '@synod/runtime/protocol'
 import { urlOfMember } from '../config/endpoint.ts'
 import type { OnKey } from './attempts.ts'
 import { Connection } from './connection.ts'
-import { requestOf, toBeFilledIn } from './request.ts'
+import type { LeaderChange } from './leader-reports.ts'
+import { LeaderTable } from './leader-table.ts'
+import { releaseOf, requestOf, toBeFilledIn } from './request.ts'
 
-/** How long known leaders are used before asking again. */
+/** How often the routes are polled. Changes of leader do not wait for this, except on nodes of release 0.3.0. */
 const freshMs = 1_000
 const askMs = 2_000
-/** How long one node's statements count as evidence against another's. */
-const saidMs = 3 * freshMs
-
-/** A node's latest statement about all groups. */
-interface Said {
-  readonly at: number
-  readonly leaders: Readonly<Record<string, string>>
-}
 
 /** A node whose address this client has learnt. */
 interface Joined {
@@ -36,12 +30,21 @@ export class Routes {
   readonly #isSecure: boolean
   readonly #home: number
   #map: ShardMap | undefined
-  readonly #leaders = new Map<string, string>()
-  readonly #said = new Map<string, Said>()
+  readonly #leaders = new LeaderTable<Connection>({
+    nowMs: () => performance.now(),
+    nodeCount: () => this.#connections.length,
+  })
   #askAt = 0
 
   constructor(urls: readonly string[], startAt: number, token?: string, ca?: string[]) {
-    this.#dial = url => new Connection(url, token, it => this.#changed(it), ca)
+    this.#dial = url =>
+      new Connection(
+        url,
+        token,
+        it => this.#changed(it),
+        ca,
+        (report, it) => this.#follow(this.#leaders.onReport(it, report)),
+      )
     this.#connections = urls.map(this.#dial)
     this.#isSecure = urls.some(url => /^(http|ws)s:/.test(new URL(url).protocol))
     this.#home = startAt % urls.length
@@ -51,21 +54,26 @@ export class Routes {
    * The home connection or, while it is down, the next one that is open. For requests that belong to no single place.
    */
   get anywhere(): Connection {
-    const connections = this.#connections
-    for (let more = 0; more < connections.length; more++) {
-      const connection = connections[(this.#home + more) % connections.length]
-      if (connection?.isOpen) return connection
-    }
-    return connections[this.#home] as Connection
+    return this.#firstOpen(() => true) ?? (this.#connections[this.#home] as Connection)
   }
 
-  /** The connection to the node that leads the key's group, if known. */
-  to(keyspace: string, key: string): Connection {
+  /** The replication group of a key. Undefined without a shard map, and in a quorum keyspace. */
+  groupOf(keyspace: string, key: string): string | undefined {
     // If a key is not a string, the node's answer explains the error.
-    if (this.#connections.length === 1 || typeof key !== 'string') return this.anywhere
+    if (this.#connections.length === 1 || typeof key !== 'string') return undefined
     this.#askWhenDue()
-    const group = this.#map === undefined ? undefined : locate(this.#map, keyspace, key)?.group
-    return group === undefined ? this.anywhere : this.#toGroup(group)
+    return this.#map === undefined ? undefined : locate(this.#map, keyspace, key)?.group
+  }
+
+  /** The connection to the group's leader, or else to a node that knows the leader, or else any. */
+  to(group: string | undefined): Connection {
+    const leader = group === undefined ? undefined : this.#leaders.leaderOf(group)
+    if (group === undefined || leader === undefined) return this.anywhere
+    return (
+      this.#connections.find(connection => connection.node === leader) ??
+      this.#firstOpen(connection => this.#leaders.agrees(connection, group)) ??
+      this.anywhere
+    )
   }
 
   /** Whether the keys may lie in several groups. A client with one URL has no shard map. */
@@ -76,25 +84,44 @@ export class Routes {
   }
 
   /** [CL19] A connection for a request that these have failed. */
-  except(tried: ReadonlySet<Connection>): Connection | undefined {
-    return this.#connections.find(one => one.isOpen && !tried.has(one))
+  except(tried: ReadonlySet<Connection>, group: string | undefined): Connection | undefined {
+    return this.#connections.find(
+      one => one.isOpen && !tried.has(one) && (group === undefined || !this.#leaders.isOutdated(one, group)),
+    )
   }
 
   /** Whether `except` has a result, or may soon have one. */
-  hasOther(tried: ReadonlySet<Connection>): boolean {
-    return this.#connections.some(one => (one.isOpen && !tried.has(one)) || one.isStarting)
+  hasOther(tried: ReadonlySet<Connection>, group: string | undefined): boolean {
+    return this.except(tried, group) !== undefined || this.#connections.some(one => one.isStarting)
   }
 
-  #toGroup(group: string): Connection {
-    const leader = this.#leaders.get(group)
-    const found =
-      leader === undefined ? undefined : this.#connections.find(connection => connection.node === leader)
-    return found ?? this.anywhere
+  /** Searches from the home connection on. */
+  #firstOpen(isSuitable: (connection: Connection) => boolean): Connection | undefined {
+    const connections = this.#connections
+    for (let offset = 0; offset < connections.length; offset++) {
+      const connection = connections[(this.#home + offset) % connections.length]
+      if (connection?.isOpen && isSuitable(connection)) return connection
+    }
+    return undefined
+  }
+
+  /** [CL23] */
+  #follow(changes: readonly LeaderChange[]): void {
+    for (const change of changes) {
+      const to = this.to(change.group)
+      for (const from of this.#connections) {
+        if (from === to || !this.#leaders.mustLeave(from, from.node, change)) continue
+        const releases = from.passOnGroup(change.group, to).flatMap(request => releaseOf(request) ?? [])
+        // If a release is lost, its claim expires.
+        for (const release of releases) from.call(release, performance.now() + askMs, () => undefined)
+      }
+    }
   }
 
   /** If a connection is down while another is open, its requests move there. */
   #changed(changed: Connection): void {
-    if (changed.isOpen && this.#connections.length > 1) this.#ask(changed)
+    if (!changed.isOpen) this.#leaders.onDisconnect(changed)
+    else if (this.#connections.length > 1) this.#ask(changed)
     const to = this.anywhere
     if (!to.isOpen) return
     for (const connection of this.#connections) if (!connection.isOpen) connection.passOn(to)
@@ -134,13 +161,8 @@ export class Routes {
         if (!Object.hasOwn(nodes, node) || hasLeft(routes.map, node as NodeId)) this.#part(node)
       }
     }
-    this.#said.set(routes.node, { at: performance.now(), leaders: routes.leaders })
-    for (const [group, leader] of Object.entries(routes.leaders)) {
-      const asked = this.#toGroup(group).node
-      // The node that we ask has learnt who leads, while another may still hold an outdated belief.
-      if (asked === routes.node) this.#leaders.set(group, leader)
-      else if (asked !== undefined && this.#isPassedBy(asked, group)) this.#leaders.set(group, leader)
-    }
+    // The new map may have retired this connection.
+    if (connection.isOpen) this.#follow(this.#leaders.onRoutes(connection, routes))
   }
 
   /** [CL16] */
@@ -154,8 +176,7 @@ export class Routes {
     if (known === undefined) this.#connections.push(connection)
     else {
       this.#connections[this.#connections.indexOf(known.connection)] = connection
-      known.connection.passOn(connection)
-      known.connection.close()
+      this.#retire(known.connection, connection)
     }
   }
 
@@ -165,20 +186,12 @@ export class Routes {
     if (known === undefined || at < 0) return
     this.#joined.delete(node)
     this.#connections.splice(at, 1)
-    known.connection.passOn(this.anywhere)
-    known.connection.close()
+    this.#retire(known.connection, this.anywhere)
   }
 
-  /**
-   * Whether all other nodes that answer, and they are a majority, go to a different leader. Then the node may be cut
-   * off without knowing it.
-   */
-  #isPassedBy(node: string, group: string): boolean {
-    const since = performance.now() - saidMs
-    const others = [...this.#said].filter(([name, { at }]) => name !== node && at > since)
-    return (
-      others.length > this.#connections.length / 2 &&
-      others.every(([, { leaders }]) => leaders[group] !== node)
-    )
+  #retire(connection: Connection, successor: Connection): void {
+    connection.passOn(successor)
+    connection.close()
+    this.#leaders.onDisconnect(connection)
   }
 }
