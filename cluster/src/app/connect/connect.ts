@@ -75,7 +75,12 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
   const ca = checkedCa(urls, { ca: options.ca })
   const { outside, releaseTimers } = releasableTimers(system)
   const log = withLogger(logger === undefined ? logToStandardError : () => undefined, 'client', () => logger)
-  const pool = new MemberPool({ urls, outside, log, dial: url => new SocketLink(url, token, ca) })
+  const pool = new MemberPool({
+    urls,
+    outside,
+    log,
+    dial: (url, onReport) => new SocketLink(url, token, ca, onReport),
+  })
   const release = (): void => {
     pool.close()
     releaseTimers()

@@ -2,8 +2,10 @@
 import { placement } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
+import { LeaderReports } from '../../client/leader-reports.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/log/log.ts'
+import type { LeaderReport } from '../../node/socket/leaders.ts'
 import type { Outside } from '../environment.ts'
 import { AccessDenied } from './errors.ts'
 import { type ClientRequest, clientLevel, type MemberInfo, type MemberResponse } from './protocol.ts'
@@ -14,6 +16,8 @@ export interface Link {
   readonly isClosed: boolean
   /** [CN30] Grows while a large frame is in transit in either direction. */
   readonly receivedBytes?: number
+  /** [GW41] The member's latest report. */
+  readonly leaders?: LeaderReport | undefined
   /** Never rejects. [CN31] While responses are arriving, the timeout extends up to `maxWaitMs`. */
   request(
     request: ClientRequest,
@@ -28,7 +32,8 @@ export interface PoolPorts {
   readonly urls: readonly string[]
   readonly outside: Outside
   readonly log?: Log
-  dial(url: string): Link
+  /** `onReport` is called when `leaders` of the link has changed. */
+  dial(url: string, onReport: () => void): Link
 }
 
 /** A connection that has passed its handshake. */
@@ -72,6 +77,7 @@ export class MemberPool {
   readonly #ports: PoolPorts
   readonly #endpoints: readonly Endpoint[]
   readonly #ready = Promise.withResolvers<void>()
+  readonly #leaders = new LeaderReports<Member>()
   #first: MemberInfo | undefined
   #latest: { readonly info: MemberInfo; readonly atMs: number } | undefined
   #logged: 'connected' | 'disconnected' | 'denied' = 'connected'
@@ -126,27 +132,38 @@ export class MemberPool {
     return [...new Set(known.flatMap(({ name, members }) => (name === group ? members : [])))]
   }
 
-  /** Prefers the leader of the row's group, which saves a hop. */
-  forRow(row: string): Member | undefined {
+  groupOf(row: string): string | undefined {
     const at = placement(row)
-    const group = this.#first?.groups.findIndex(({ shards }) =>
-      shards.some(({ from, to }) => at >= from && at < to),
+    return this.#first?.groups.find(({ shards }) => shards.some(({ from, to }) => at >= from && at < to))
+      ?.name
+  }
+
+  /** [CN32] Prefers the leader, which saves a hop. */
+  forGroup(group: string | undefined): Member | undefined {
+    const healthy = this.#healthy(group)
+    if (group === undefined) return healthy[0]
+    const leader = this.#leaders.leaderOf(group)
+    return (
+      healthy.find(({ info }) => info.node === leader) ??
+      healthy.find(member => this.#leaders.namedBy(member, group) !== undefined) ??
+      healthy.find(({ info }) => info.groups.some(({ name, isLeader }) => isLeader && name === group)) ??
+      healthy[0]
     )
-    const healthy = this.#healthy()
-    return healthy.find(({ info }) => info.groups[group ?? 0]?.isLeader) ?? healthy[0]
   }
 
   /** The member itself, or any that can forward to it. */
-  forNode(node: NodeId): Member | undefined {
+  forNode(node: NodeId, group?: string): Member | undefined {
     const direct = this.#connected().find(({ info }) => info.node === node)
     if (direct !== undefined) return direct
-    const healthy = this.#healthy()
+    const healthy = this.#healthy(group)
     return healthy[Math.floor(this.#ports.outside.random() * healthy.length)]
   }
 
-  /** [CN13] Whether this client has lost contact with a member, but not with another replica of the group. */
+  /** [CN13, CN32] Whether a member is silent or outdated, while another replica of the group is not. */
   shouldSkip(node: NodeId, group: string): boolean {
-    const live = this.#connected().flatMap(({ stalls, info }) => (stalls.isSilent ? [] : [info]))
+    const live = this.#connected().flatMap(member =>
+      member.stalls.isSilent || this.#leaders.isOutdated(member, group) ? [] : [member.info],
+    )
     if (live.some(info => info.node === node) || !this.#endpoints.some(one => one.node === node)) return false
     return live.some(info => !info.isIsolated && this.membersOf(group).includes(info.node))
   }
@@ -172,13 +189,18 @@ export class MemberPool {
     return this.#endpoints.flatMap(({ member }) => (member?.link.isClosed === false ? [member] : []))
   }
 
-  /** Those that are not isolated and have no recent failure, or else the one whose failure is the oldest. */
-  #healthy(): Member[] {
+  /**
+   * Those that are not isolated and have no recent failure, or else the one whose failure is the oldest. Silent and outdated
+   * members count only if there are no others.
+   */
+  #healthy(group: string | undefined): Member[] {
     const sinceMs = this.#ports.outside.nowMs() - avoidMs
     const failedMs = ({ failures }: Member): number => failures?.lastMs ?? sinceMs
-    const all = this.#connected()
-    const responsive = all.filter(({ stalls }) => !stalls.isSilent)
-    const connected = responsive.length > 0 ? responsive : all
+    const responsive = prefer(this.#connected(), ({ stalls }) => !stalls.isSilent)
+    const connected = prefer(
+      responsive,
+      member => group === undefined || !this.#leaders.isOutdated(member, group),
+    )
     const healthy = connected.filter(member => !member.info.isIsolated && failedMs(member) <= sinceMs)
     return healthy.length > 0 ? healthy : connected.sort((a, b) => failedMs(a) - failedMs(b)).slice(0, 1)
   }
@@ -186,7 +208,8 @@ export class MemberPool {
   async #maintain(endpoint: Endpoint): Promise<void> {
     const { outside, dial } = this.#ports
     for (let retryMs = firstRetryMs; !this.#isClosed; ) {
-      if (endpoint.link?.isClosed !== false) endpoint.link = dial(endpoint.url)
+      if (endpoint.link?.isClosed !== false)
+        endpoint.link = dial(endpoint.url, () => this.#onReport(endpoint))
       const { link } = endpoint
       this.#onHandshake(endpoint, link, await link.request({ type: 'app.hello' }, handshakeTimeoutMs))
       const isUsable = endpoint.member !== undefined
@@ -201,6 +224,7 @@ export class MemberPool {
   #onHandshake(endpoint: Endpoint, link: Link, response: MemberResponse): void {
     // Under load, a refresh can wait behind other requests. The link detects a silent member itself.
     if (response.type === 'noAnswer' && endpoint.member?.link.isClosed === false) return
+    const previous = endpoint.member
     endpoint.problem = problemWith(endpoint.url, response, this.#first)
     if (response.type === 'member' && endpoint.problem === undefined) {
       if (endpoint.member?.link === link) endpoint.member.info = response
@@ -217,12 +241,30 @@ export class MemberPool {
       endpoint.member = undefined
       link.close()
     }
+    if (endpoint.member !== previous) {
+      if (previous !== undefined) this.#leaders.update(previous, undefined)
+      this.#onReport(endpoint)
+    }
     const problems = this.#endpoints.map(({ problem }) => problem)
     if (!problems.includes(undefined) && problems.some(problem => problem?.isDenied)) {
       this.#access.abort(new AccessDenied(`${this.problems}; no changes were applied`))
       this.#ready.resolve()
     } else if (this.access.aborted) this.#access = new AbortController()
     this.#logState()
+  }
+
+  /** [CN33] A report counts only after the handshake of its connection (CN4). */
+  #onReport({ member: reporter }: Endpoint): void {
+    if (reporter === undefined) return
+    for (const [group, previous] of this.#leaders.update(reporter, reporter.link.leaders)) {
+      const leader = this.#leaders.leaderOf(group)
+      if (previous === undefined || previous === leader) continue
+      for (const member of this.#connected()) {
+        const { node } = member.info
+        if (node === leader) member.failures = undefined
+        else if (this.#leaders.mustLeave(member, node, { group, previous })) member.stalls.abandon(group)
+      }
+    }
   }
 
   #stallDetector(endpoint: Endpoint): StallDetector {
@@ -255,6 +297,12 @@ export class MemberPool {
     else if (isDown) log('warn', `no member is reachable; reconnecting (${this.problems})`)
     else log('info', 'reconnected to the cluster')
   }
+}
+
+/** The members that pass the test, or all if none does. */
+function prefer(members: Member[], test: (member: Member) => boolean): Member[] {
+  const preferred = members.filter(test)
+  return preferred.length > 0 ? preferred : members
 }
 
 /** [CN4] */

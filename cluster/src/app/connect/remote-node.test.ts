@@ -176,7 +176,7 @@ test('[CN30] a large commit is sent once while its connection makes progress', a
     if (request.type !== 'transact') return undefined
     return request.deadlineMs < 16_000 ? lost : outside.sleep(16_000).then(() => committed)
   })
-  Object.defineProperty(pool.forRow('a')?.link, 'receivedBytes', { get: Date.now })
+  Object.defineProperty(pool.forGroup('app.0')?.link, 'receivedBytes', { get: Date.now })
   const put = { op: 'put', keyspace: 'app', key: 'a', value: 'x'.repeat(1_000_000) } as const
   const end = store.commitAlone([put], { dueAt: Date.now() + 60_000 }, false)
   await vi.advanceTimersByTimeAsync(17_000)
@@ -249,10 +249,10 @@ test('[CN10] an idle client replaces its connection to an isolated member', asyn
 test('[CN2] a request replaces a broken connection before the next refresh', async () => {
   const pool = poolOf(['balancer'], () => info)
   await vi.advanceTimersByTimeAsync(200)
-  pool.forRow('a')?.link.close()
-  expect(pool.forRow('a')).toBeUndefined()
+  pool.forGroup('app.0')?.link.close()
+  expect(pool.forGroup('app.0')).toBeUndefined()
   await vi.advanceTimersByTimeAsync(100)
-  expect(pool.forRow('a')).toBeDefined()
+  expect(pool.forGroup('app.0')).toBeDefined()
 })
 
 test('[CN11] an outage, a rejected token and the recovery are logged once each', async () => {

@@ -15,6 +15,7 @@ import type { AttemptOptions, SessionEndpoint } from '../transactions/session-cl
 import { AccessDenied } from './errors.ts'
 import type { MemberPool } from './member-pool.ts'
 import type { MemberInfo, MemberResponse } from './protocol.ts'
+import { deposed } from './stall-detector.ts'
 
 /** Not a valid member name. */
 const clientNode = '(client)' as NodeId
@@ -84,13 +85,14 @@ class RemoteNode implements SessionEndpoint {
     { maxWaitMs }: AttemptOptions,
   ): Promise<MemberResponse | undefined> {
     const kind = 'question' in message ? message.question.type : undefined
+    const group = 'group' in message ? message.group : undefined
     // Only the leader has work.
-    if ('group' in message && kind !== 'work' && this.#pool.shouldSkip(to, message.group)) return undefined
-    const member = this.#pool.forNode(to)
+    if (group !== undefined && kind !== 'work' && this.#pool.shouldSkip(to, group)) return undefined
+    const member = this.#pool.forNode(to, group)
     if (member === undefined) return undefined
     const pending = member.link.request({ type: 'app.forward', to, message }, timeoutMs, undefined, maxWaitMs)
     // Calls wait for the time. Other queries may be long polls.
-    const response = await (kind === 'time' ? member.stalls.race(pending) : pending)
+    const response = await (kind === 'time' ? member.stalls.race(pending, group) : pending)
     if (kind === 'choice' || kind === 'page' || kind === 'snapshot') throwRejection(response)
     return response
   }
@@ -103,13 +105,13 @@ class RemoteNode implements SessionEndpoint {
   ): Promise<CallAnswer | Denied> {
     const pool = this.#pool
     if (pool.access.aborted) return { type: 'denied', detail: pool.access.reason.message }
-    const member = pool.forRow(firstRow(request))
+    const group = pool.groupOf(firstRow(request))
+    const member = pool.forGroup(group)
     if (member === undefined) return { type: 'noAnswer', sent: false, trouble: pool.problems }
     if (!member.info.canWrite && isWrite(request)) return { type: 'denied', detail: readOnly }
     const pending = member.link.request(request, request.deadlineMs, span, maxWaitMs)
-    // On a slow network, a large request makes every member look stalled.
-    const response = (await (isRetry ? pending : member.stalls.race(pending))) as CallAnswer | Denied
-    pool.report(member, retryDecision(response, false) === 'final')
+    const response = (await member.stalls.race(pending, group, isRetry)) as CallAnswer | Denied
+    if (response !== deposed) pool.report(member, retryDecision(response, false) === 'final')
     if (response.type === 'noAnswer' && request.type === 'read' && request.claim && !request.claim.over) {
       // [CN14]
       void member.link.request({ ...request, claim: { ...request.claim, over: true } }, request.deadlineMs)

@@ -4,6 +4,7 @@ import { Refused } from '../../client/errors.ts'
 import type { Done } from '../../client/pending.ts'
 import { type Request, requestOf, toBeFilledIn } from '../../client/request.ts'
 import { type CallSpan, callerTrace } from '../../client/tracing.ts'
+import type { LeaderReport } from '../../node/socket/leaders.ts'
 import { messageOf } from '../sagas/errors.ts'
 import type { Link } from './member-pool.ts'
 import type { ClientRequest, MemberResponse } from './protocol.ts'
@@ -16,17 +17,21 @@ const denials: Readonly<Record<string, string>> = {
 
 export class SocketLink implements Link {
   isClosed = false
+  leaders: LeaderReport | undefined
   readonly #connection: Connection
   #trouble: string | undefined
 
-  constructor(url: string, token: string, ca: string[] | undefined) {
+  constructor(url: string, token: string, ca: string[] | undefined, onReport?: () => void) {
     const onChange = ({ isOpen, trouble }: Connection): void => {
       if (isOpen) return
       this.#trouble =
         trouble?.replace('connect(urls, { ca })', 'connect({ ca })') ?? `${url}: connection lost`
       this.close()
     }
-    this.#connection = new Connection(url, token, onChange, ca)
+    this.#connection = new Connection(url, token, onChange, ca, report => {
+      this.leaders = report
+      onReport?.()
+    })
   }
 
   get receivedBytes(): number {

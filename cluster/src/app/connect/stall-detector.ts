@@ -1,4 +1,4 @@
-/** [CN13] Finds a frozen or partitioned member while requests wait for it, long before they time out. */
+/** [CN13, CN33] Ends the wait for a frozen, partitioned or deposed member, long before its requests time out. */
 import type { Outside } from '../environment.ts'
 import type { MemberResponse } from './protocol.ts'
 
@@ -15,11 +15,17 @@ export interface StallPorts {
 const quietMs = 250
 const probeMs = 500
 const stalled: MemberResponse = { type: 'noAnswer', sent: true, trouble: 'the member stopped responding' }
+export const deposed: MemberResponse = { type: 'noAnswer', sent: true, trouble: 'the leader changed' }
+
+type Resolve = (response: MemberResponse) => void
 
 /** For one connection. */
 export class StallDetector {
   readonly #ports: StallPorts
-  readonly #waiting = new Set<(response: MemberResponse) => void>()
+  /** The requests that end when the member stalls. */
+  readonly #waiting = new Set<Resolve>()
+  /** All open requests, with their groups. */
+  readonly #groups = new Map<Resolve, string | undefined>()
   #isWatching = false
   heardMs: number = Number.NEGATIVE_INFINITY
   /** From an unanswered probe until the next response. */
@@ -35,17 +41,35 @@ export class StallDetector {
     this.isSilent = false
   }
 
-  /** Resolves to the response, or to `noAnswer` if the member stalls first. */
-  race(pending: Promise<MemberResponse>): Promise<MemberResponse> {
+  /**
+   * Resolves to the response, or to `noAnswer` if the member stalls or its group is abandoned first. A retry ignores stalls,
+   * because on a slow network a large request makes every member look stalled.
+   */
+  race(
+    pending: Promise<MemberResponse>,
+    group: string | undefined,
+    isRetry = false,
+  ): Promise<MemberResponse> {
     return new Promise(resolve => {
-      this.#waiting.add(resolve)
+      this.#groups.set(resolve, group)
+      if (!isRetry) this.#waiting.add(resolve)
       void pending.then(response => {
-        this.#waiting.delete(resolve)
         this.onResponse(response)
-        resolve(response)
+        this.#end(resolve, response)
       })
-      if (!this.#isWatching) void this.#watch()
+      if (!this.#isWatching && !isRetry) void this.#watch()
     })
+  }
+
+  /** [CN33] */
+  abandon(group: string): void {
+    for (const [resolve, own] of this.#groups) if (own === group) this.#end(resolve, deposed)
+  }
+
+  #end(resolve: Resolve, response: MemberResponse): void {
+    this.#waiting.delete(resolve)
+    this.#groups.delete(resolve)
+    resolve(response)
   }
 
   async #watch(): Promise<void> {
@@ -63,8 +87,7 @@ export class StallDetector {
       if (!hasAlternative(probedMs)) continue
       this.isSilent = this.heardMs === heardMs && receivedBytes() === bytes
       if (!this.isSilent && !isIsolated()) continue
-      for (const resolve of this.#waiting) resolve(stalled)
-      this.#waiting.clear()
+      for (const resolve of this.#waiting) this.#end(resolve, stalled)
     }
     this.#isWatching = false
   }
