@@ -294,7 +294,7 @@ export class Client {
       // A node that has used all its time leaves too little for a new outcome, but enough to learn a recorded one.
       const reserveMs = wasInDoubt ? 0 : graceMsOf(this.#deadlineMs)
       const isLate = answer.type === 'noAnswer' || performance.now() + pauseMs + reserveMs > until
-      if (isLate || !(isInDoubt || this.#routes.hasOther(tried, request.group)))
+      if (isLate || !(isInDoubt || this.#routes.shouldRetry(tried, request.group)))
         return done(isInDoubt ? unknownOutcome(answer) : answer)
       request.span?.retry('unavailable')
       const retry = (): void => {

@@ -5,8 +5,10 @@ import { LeaderTable } from './leader-table.ts'
 
 const group = 'kv.0'
 let table: LeaderTable<string>
+let nowMs: number
 beforeEach(() => {
-  table = new LeaderTable({ nowMs: () => 0, nodeCount: () => 3 })
+  nowMs = 0
+  table = new LeaderTable({ nowMs: () => nowMs, nodeCount: () => 3 })
 })
 
 const leadership = (ballot: string, succession = 0) => ({
@@ -79,4 +81,13 @@ test('[CL23] requests leave a deposed leader that reports no ballots', () => {
   poll('n1', 'n1')
   expect(report('n2', '2.n2.vr')).toEqual([{ group, previous: 'n1' }])
   expect(table.mustLeave('n1', 'n1', { group, previous: 'n1' })).toBe(true)
+})
+
+test('[CL24] a group recovers for a limited time after a change of leader, but not after its first report', () => {
+  agreeOn('1.n1.vr')
+  expect(table.isRecovering(group)).toBe(false)
+  report('n2', '2.n2.vr')
+  expect(table.isRecovering(group)).toBe(true)
+  nowMs += 10_000
+  expect(table.isRecovering(group)).toBe(false)
 })

@@ -5,6 +5,8 @@ import { type LeaderChange, LeaderReports } from './leader-reports.ts'
 
 /** How long one node's routes count as evidence against another's. */
 const evidenceMs = 3_000
+/** [CL24] How long a new leader may take to drain the backlog of an outage. */
+const recoveryMs = 10_000
 
 type PolledRoutes = Pick<RoutesAnswer, 'node' | 'leaders'>
 
@@ -20,6 +22,7 @@ export class LeaderTable<Source> {
   readonly #reports = new LeaderReports<Source>()
   readonly #polled = new Map<Source, PolledRoutes & { readonly atMs: number }>()
   readonly #leaders = new Map<string, string>()
+  readonly #changedAtMs = new Map<string, number>()
 
   constructor(ports: LeaderTablePorts) {
     this.#ports = ports
@@ -27,6 +30,11 @@ export class LeaderTable<Source> {
 
   leaderOf(group: string): string | undefined {
     return this.#leaders.get(group)
+  }
+
+  /** [CL24] */
+  isRecovering(group: string): boolean {
+    return this.#ports.nowMs() - (this.#changedAtMs.get(group) ?? Number.NEGATIVE_INFINITY) < recoveryMs
   }
 
   onReport(source: Source, report: LeaderReport): LeaderChange[] {
@@ -68,7 +76,9 @@ export class LeaderTable<Source> {
   #set(group: string, leader: string): LeaderChange[] {
     const previous = this.#leaders.get(group)
     this.#leaders.set(group, leader)
-    return previous === undefined || previous === leader ? [] : [{ group, previous }]
+    if (previous === undefined || previous === leader) return []
+    this.#changedAtMs.set(group, this.#ports.nowMs())
+    return [{ group, previous }]
   }
 
   #acceptsReported(group: string, leader: string): boolean {

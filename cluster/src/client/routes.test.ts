@@ -224,6 +224,18 @@ test('[CL23] a resent commit stays in doubt, and its retry avoids the deposed le
   expect(nodes.map(({ received }) => received.length)).toEqual([1, 1, 1])
 })
 
+test('[CL24] after an election, a put outlasts the overload of all nodes', async () => {
+  const [, n2, n3] = await withFrozenLeader()
+  n2.report('n3', 3)
+  await putUntilAsked(n3)
+  for (const node of nodes) node.failure = 'overloaded'
+  n3.received.length = 0
+  n3.onReceive = () => {
+    if (n3.received.length === 3) n3.failure = undefined
+  }
+  expect(await client?.put('kv', 'a', 1)).toBe(1)
+})
+
 test('[CL23] a claim that moves is released on the connection that it leaves', async () => {
   const [n1, n2] = await withFrozenLeader()
   n1.isFrozen = false

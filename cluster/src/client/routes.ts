@@ -90,8 +90,9 @@ export class Routes {
     )
   }
 
-  /** Whether `except` has a result, or may soon have one. */
-  hasOther(tried: ReadonlySet<Connection>, group: string | undefined): boolean {
+  /** Whether `except` has a result or may soon have one, or the group is recovering from a failover (CL24). */
+  shouldRetry(tried: ReadonlySet<Connection>, group: string | undefined): boolean {
+    if (group !== undefined && this.#leaders.isRecovering(group)) return true
     return this.except(tried, group) !== undefined || this.#connections.some(one => one.isStarting)
   }
 
