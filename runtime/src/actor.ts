@@ -6,6 +6,7 @@
  * The same code runs in a production node, in the simulator, in a bounded search and in a unit test.
  */
 import type { Address, NodeId } from './address.ts'
+import type { NodeDelays } from './delays.ts'
 import type { StateEffect, StateFiles } from './state/state-files.ts'
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json }
@@ -57,13 +58,20 @@ export interface KeyRange {
   readonly to: string
 }
 
+export interface SaveOptions {
+  /** False if nothing that the actor sends depends on this row, so its messages need not wait for it. */
+  readonly closesGate?: boolean
+}
+
 /**
- * Records the effects that an actor asks for. When `receive` throws, all of them are dropped. Otherwise rows are
- * committed first, and only then do messages, replies and timers leave. Do not change a value after passing it in.
+ * Records the effects that an actor asks for. When `receive` throws, all of them are dropped. Otherwise messages,
+ * replies and notes leave once the actor's rows are durable. Do not change a value after passing it in.
  */
 export interface Outbox<Message = unknown> {
   /** What all nodes of the cluster understand (levels.ts). Missing: the newest level that this release knows. */
   readonly level?: number
+  /** Undefined while this node's disk and event loop are normal. */
+  readonly delays?: NodeDelays | undefined
   /**
    * Delivers at most once, and unordered across peers. A message is lost when the peer is unreachable or full, so
    * protocols send again. Give the copies of a possibly large message the same `dedupKey`: the host then drops a copy
@@ -78,11 +86,11 @@ export interface Outbox<Message = unknown> {
    * Writes one of this actor's durable rows. The value is anything that can be structured-cloned, `Uint8Array`
    * included, of at most `mostRowBytes`: a longer value ends the node.
    */
-  save(key: string, value: unknown): void
+  save(key: string, value: unknown, options?: SaveOptions): void
   erase(key: string | KeyRange): void
-  /** Reads one of this actor's committed rows. Writes of the running turn may not be visible yet. */
+  /** Reads one of this actor's rows, durable or not. It may wait for the disk: see `ActorType.readsRows`. */
   read?(key: string): unknown
-  /** Writes or removes one of this actor's state files, after the turn's rows are durable. */
+  /** Writes or removes one of this actor's state files, after all earlier rows of the node are durable. */
   state?(effect: StateEffect): void
   /**
    * Arms a timer, or re-arms it. Timers are volatile: `start` must arm them again. A delay of 0 fires in the next
@@ -156,6 +164,10 @@ export interface ActorType<State = unknown, Message = unknown, Config = unknown>
   figures?(state: State, now: Now): Figures
   /** Marks messages such as heartbeats, which are handled before all others. */
   urgent?(message: Message): boolean
+  /** Marks outgoing messages that stay true if the actor's latest rows are lost. They overtake those that wait. */
+  bypassesGate?(sent: unknown): boolean
+  /** Marks events that may call `out.read`. The actor then waits for the running commit, so the event loop does not. */
+  readsRows?(state: State, event: Event<Message>): boolean
   /** How many messages may wait (default 10,000). Beyond the limit, messages are dropped and requests refused. */
   readonly mailboxLimit?: number
   /** Whether the actor wants `PeerEvent`s. */

@@ -4,12 +4,13 @@ import type { Outbox } from './actor.ts'
 export function forwardingOutbox(out: Outbox): Outbox {
   return {
     ...(out.level !== undefined && { level: out.level }),
+    ...(out.delays && { delays: out.delays }),
     ...(out.read && { read: out.read.bind(out) }),
     ...(out.state && { state: out.state.bind(out) }),
     ...(out.linkTimeoutMs && { linkTimeoutMs: out.linkTimeoutMs.bind(out) }),
     send: (to, message, dedupKey) => out.send(to, message, dedupKey),
     reply: (request, result) => out.reply(request, result),
-    save: (key, value) => out.save(key, value),
+    save: (key, value, options) => out.save(key, value, options),
     erase: key => out.erase(key),
     setTimer: (name, delayMs) => out.setTimer(name, delayMs),
     cancelTimer: name => out.cancelTimer(name),

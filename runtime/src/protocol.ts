@@ -11,6 +11,7 @@ export {
   ChurnMap as SlabMap,
 } from './churn-map.ts'
 export { decode, decodeReceived, encode, encodeKept, hasDoubtfulText } from './codec.ts'
+export * from './delays.ts'
 export { disposable, disposableCopy, freeBuffer } from './disposable.ts'
 export { milliseconds } from './duration.ts'
 export { isErrorOfClass, rangeError, SynodError, usageError, withCode } from './errors.ts'

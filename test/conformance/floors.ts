@@ -282,6 +282,7 @@ const cells: Readonly<Record<string, readonly string[]>> = {
   'runtime/src/kernel': [
     'runtime/src/actor.ts',
     'runtime/src/address.ts',
+    'runtime/src/delays.ts',
     'runtime/src/levels.ts',
     'runtime/src/churn-map.ts',
     'runtime/src/length.ts',

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { searched } from '../../cluster/src/cli/verbs/sim.ts'
 import { commitModel, conflictModel } from '../simulation/search/commit-model.ts'
 import { models } from '../simulation/search/models.ts'
-import { paxosModel } from '../simulation/search/paxos-model.ts'
+import { paxosModel, slowCommitModel } from '../simulation/search/paxos-model.ts'
 import { sagaBugs } from '../simulation/search/saga-bugs.ts'
 import { type SagaModelName, sagaModel, sagaScenarios } from '../simulation/search/saga-model.ts'
 
@@ -16,6 +16,11 @@ const timeout = 90_000
 
 test('[PX1, PX2, PX5, PX6, PX9] Paxos with 3 acceptors, 2 proposers and 1 crash', { timeout }, () => {
   const { broken, missed, depth } = search(paxosModel(), { depth: 6, states })
+  expect({ broken, missed, depth }).toEqual({ broken: undefined, missed: [], depth: 6 })
+})
+
+test('[PX60, SE12] Paxos with a commit that ends late, and 1 crash', { timeout }, () => {
+  const { broken, missed, depth } = search(slowCommitModel(), { depth: 6, states })
   expect({ broken, missed, depth }).toEqual({ broken: undefined, missed: [], depth: 6 })
 })
 
@@ -67,7 +72,9 @@ const planted = [
   ['paxos', 'promiseNotSaved', 'PX2 a promise never goes back', 1],
   ['paxos', 'quorumOneShort', 'PX9 what is vouched for is chosen', 0],
   ['paxos', 'promisesIgnored', 'PX6 one value is chosen in a slot', 6],
-  ['commit', 'abortWithoutTombstone', 'TX7 an aborted attempt is not prepared again', 5],
+  ['slow-commit', 'acceptedBypassesGate', 'PX9 what is vouched for is chosen', undefined],
+  ['slow-commit', 'promiseBypassesGate', 'PX60 a promise in flight is durable', 1],
+  ['commit', 'abortWithoutTombstone', 'TX7 an aborted attempt is not prepared again', 6],
   ['commit', 'abortNotRecorded', 'TX14 answers stay true', undefined],
   ['commit', 'commitHeardAsAbort', 'TX4 TX5 all or nothing', undefined],
 ] as const
@@ -146,7 +153,7 @@ describe('the command', () => {
   })
 
   test.each([
-    [[], 'there are paxos, commit, conflict'],
+    [[], 'there are paxos, slow-commit, commit, conflict'],
     [['--model', 'paxos', '--depth', 'x'], 'must be an integer'],
     [['--model', 'paxos', '--planted', 'nope'], 'has no planted bug nope'],
     [['--model', 'paxos', '--rule', 'XX1'], 'PX2 a promise never goes back'],

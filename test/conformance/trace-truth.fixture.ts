@@ -1,7 +1,7 @@
 /** Compares request traces with the simulator's own event log, which is independent of the flight recorder. */
 import { messages } from '@synod/actors'
 import { assemble, Recording, type Span, spansOf } from '@synod/cluster/recording'
-import { type Committed, readBlocks } from '@synod/runtime/host'
+import { readBlocks } from '@synod/runtime/host'
 import { Recording as Recorder, type TraceLine } from '@synod/runtime/simulation'
 import { described } from '../../cluster/src/recording/described.ts'
 import { runSeed } from '../simulation/runner/one-seed.ts'
@@ -12,10 +12,8 @@ const precisionMs = 0.02
 class Truth {
   readonly #lines: Map<string, TraceLine[]>
   readonly #byMs: Map<number, TraceLine[]>
-  readonly #commits: readonly Committed[]
 
-  constructor(lines: readonly TraceLine[], commits: readonly Committed[]) {
-    this.#commits = commits
+  constructor(lines: readonly TraceLine[]) {
     this.#byMs = Map.groupBy(lines, ({ at }) => Math.floor(at))
     this.#lines = Map.groupBy(lines, ({ node, kind }) => `${node} ${kind}`)
   }
@@ -40,14 +38,7 @@ class Truth {
   wasDown({ node, startMs, endMs }: Span): boolean {
     const boots = this.within(node, ['boot'], 0, startMs + precisionMs)
     const crash = this.within(node, ['crash'], 0, endMs - precisionMs)[boots.length - 1]
-    if (crash === undefined) return boots.length === 0
-    // A simulated commit completes, and is recorded in full, even if its node crashes meanwhile.
-    return !this.#commits.some(
-      commit =>
-        commit.node === node &&
-        commit.atMs <= crash.at + epochMs &&
-        endMs <= commit.atMs + commit.tookMs + precisionMs,
-    )
+    return crash !== undefined || boots.length === 0
   }
 }
 
@@ -124,10 +115,7 @@ export async function checkTraces(suite: string, seed: number) {
   const blocks = [...readBlocks(Buffer.concat(recorder.blocks()))]
   const clocks = Object.fromEntries(blocks.map(({ node }) => [node, { offsetMs: 0 }]))
   const entries = blocks.flatMap(block => [...block.entries()])
-  const truth = new Truth(
-    lines,
-    entries.filter(entry => entry.kind === 'committed'),
-  )
+  const truth = new Truth(lines)
   const missing = lines.find(({ kind }) => kind === 'crash')?.node ?? 'n1'
   const whole = new Recording(entries, { '': clocks })
   const partial = new Recording(

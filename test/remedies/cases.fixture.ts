@@ -414,6 +414,8 @@ export const cases: readonly Case[] = [
 export const exemptions: Readonly<Record<string, readonly string[]>> = {
   'a misuse of the storage API': [
     'the state file was opened read-only',
+    // With and without a commit thread.
+    'the store is closed',
     'the store is closed',
     'the store was opened read-only',
     'there is no store here',

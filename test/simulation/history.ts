@@ -9,6 +9,8 @@ import type { TraceLine } from '@synod/runtime/simulation'
 interface Moment {
   readonly at: number | undefined
   readonly text: string
+  /** The node ended soon afterwards, so the other history may lack it. */
+  isOptional?: boolean
 }
 
 /** What happened, in order, for each node or link. */
@@ -16,16 +18,41 @@ export type History = ReadonlyMap<string, readonly Moment[]>
 
 /** Recordings count in microseconds, and in Unix milliseconds with fractions. */
 const precisionMs = 0.004
+/** Two commits on a slow disk. */
+const maxHeldMs = 250
 
 /** The first difference in each list, as text. */
 export function differences(one: History, other: History): string[] {
   const lists = new Set([...one.keys(), ...other.keys()])
   return [...lists].flatMap(list => {
-    const [left, right] = [one.get(list) ?? [], other.get(list) ?? []]
+    const [left, right] = withoutOptional(one.get(list) ?? [], other.get(list) ?? [])
     const longer = left.length > right.length ? left : right
     const at = longer.findIndex((_, index) => !isSame(left[index], right[index]))
     return at < 0 ? [] : [`${list} ${at}: ${JSON.stringify([left[at], right[at]])}`]
   })
+}
+
+/** Removes the optional moments that only one list has. */
+function withoutOptional(one: readonly Moment[], other: readonly Moment[]): [Moment[], Moment[]] {
+  const [left, right] = [[...one], [...other]]
+  for (let at = 0; at < Math.max(left.length, right.length); ) {
+    if (isSame(left[at], right[at])) {
+      at++
+      continue
+    }
+    // An optional moment may have been matched in place of an equal one after it.
+    const optionalIn = (list: readonly Moment[]): number =>
+      list.findLastIndex(
+        (moment, index) =>
+          index <= at &&
+          moment.isOptional &&
+          list.slice(index, at + 1).every(({ text }) => text === list[at]?.text),
+      )
+    const longer = [left, right].find(list => optionalIn(list) >= 0)
+    if (longer === undefined) break
+    longer.splice(optionalIn(longer), 1)
+  }
+  return [left, right]
 }
 
 function isSame(one: Moment | undefined, other: Moment | undefined): boolean {
@@ -34,6 +61,9 @@ function isSame(one: Moment | undefined, other: Moment | undefined): boolean {
 }
 
 class Lists extends Map<string, Moment[]> {
+  /** By link: the messages that are listed as sent, and wait for its bandwidth. */
+  readonly queued = new Map<string, number>()
+
   add(list: string, at: number | undefined, ...text: readonly unknown[]): void {
     const moment = { at, text: text.join(' ') }
     const known = this.get(list)
@@ -53,6 +83,7 @@ interface Line extends TraceLine {
   readonly sender?: string
   readonly receiver?: string
   readonly b?: number
+  readonly fate?: unknown
   readonly turn?: number
   readonly writes?: readonly unknown[]
   readonly answer?: { readonly outcome: string; readonly reason?: string }
@@ -71,11 +102,16 @@ function addLine(lists: Lists, line: Line): void {
       if (line.event === 'start') return
       lists.add(`${node} handled`, at, line.actor, nameOf(line), line.from)
       return
+    case 'queue':
     case 'lose':
     case 'send': {
       const link = `${node}>${line.peer}`
-      lists.add(`${link} sent`, at, line.sender, line.receiver, typeOf(message))
-      if (kind === 'lose') lists.add(`${link} lost`, at, line.sender, line.receiver, typeOf(message))
+      const queued = lists.queued.get(link) ?? 0
+      const wasQueued = kind !== 'queue' && queued > 0 && line.fate !== 'cut'
+      lists.queued.set(link, queued + Number(kind === 'queue') - Number(wasQueued))
+      if (!wasQueued) lists.add(`${link} sent`, at, line.sender, line.receiver, typeOf(message))
+      if (kind === 'lose' && line.fate !== 'unreachable')
+        lists.add(`${link} lost`, at, line.sender, line.receiver, typeOf(message))
       return
     }
     case 'deliver':
@@ -85,12 +121,17 @@ function addLine(lists: Lists, line: Line): void {
       lists.add(`${node} committed`, undefined, line.turn, line.writes?.length)
       return
     case 'note':
-      lists.add(`${node} note`, undefined, line.actor, line.name)
+      lists.add(`${node} note ${line.actor}`, undefined, line.name)
       return
     case 'boot':
     case 'crash':
-      lists.add(`${node} lives`, at, kind)
+    case 'settled': {
+      // The kernel may not have learned that its last commit has ended.
+      const last = lists.get(`${node} committed`)?.at(-1)
+      if (last !== undefined) last.isOptional = true
+      if (kind !== 'settled') lists.add(`${node} lives`, at, kind)
       return
+    }
     case 'fault':
     case 'heal':
       // These are about the life of a node, which has notes of its own.
@@ -121,14 +162,20 @@ export function recorded(bytes: Uint8Array, startMs: number): History {
   for (const block of readBlocks(bytes)) {
     for (const entry of block.entries()) addEntry(lists, entry, entry.atMs - startMs)
   }
-  // The trace has the notes of a turn once its messages leave, so it lacks those of a turn that crashed.
+  // The trace has a note once it has passed the gate, so it lacks those that were held at a crash or at the end.
   for (const [list, notes] of lists) {
-    if (!list.endsWith(' note')) continue
-    const lives = lists.get(list.replace(/note$/, 'lives')) ?? []
-    lists.set(
-      list,
-      notes.filter(({ at }) => !lives.some(life => isSame(life, { at, text: 'crash' }))),
+    const [node, kind] = list.split(' ')
+    if (kind !== 'note') continue
+    const crashes = lists.get(`${node} lives`)?.filter(({ text }) => text === 'crash') ?? []
+    // A paused node releases nothing, so its last event counts.
+    const handled = lists.get(`${node} handled`) ?? []
+    const ends = [...crashes.map(({ at = 0 }) => at), Number.POSITIVE_INFINITY].map(
+      endMs => handled.findLast(({ at = 0 }) => at <= endMs + precisionMs)?.at ?? 0,
     )
+    for (const note of notes) {
+      const fromMs = (note.at ?? 0) - precisionMs
+      note.isOptional = ends.some(at => at >= fromMs && at <= fromMs + maxHeldMs)
+    }
   }
   return lists
 }
@@ -164,7 +211,7 @@ function addEntry(lists: Lists, entry: RecordingEntry, at: number): void {
       if (entry.actor === 'fault') lists.add('faults', at)
       else if (entry.name === 'starts') lists.add(`${entry.actor} lives`, at, 'boot')
       else if (entry.name === 'ended') lists.add(`${entry.actor} lives`, at, 'crash')
-      else if (node !== '') lists.add(`${node} note`, at, entry.actor, entry.name)
+      else if (node !== '') lists.add(`${node} note ${entry.actor}`, at, entry.name)
       return
     case 'request':
       lists.add(`${node} answer`, at + entry.tookMs, entry.route.split(' ')[1], entry.outcome)

@@ -30,13 +30,17 @@ export class Overheard implements Outbox {
     return this.#real.level ?? newestLevel
   }
 
+  get delays(): Outbox['delays'] {
+    return this.#real.delays
+  }
+
   send(to: Address, message: unknown, dedupKey?: string | number): void {
     if (this.#types.includes((message as Fields).type)) this.messages.push(message as Fields)
     this.#real.send(to, message, dedupKey)
   }
   linkTimeoutMs = (node: NodeId): number => linkTimeoutMs(this.#real, node)
   reply: Outbox['reply'] = (request, result) => this.#real.reply(request, result)
-  save: Outbox['save'] = (key, value) => this.#real.save(key, value)
+  save: Outbox['save'] = (key, value, options) => this.#real.save(key, value, options)
   erase: Outbox['erase'] = key => this.#real.erase(key)
   read = (key: string): unknown => this.#real.read?.(key)
   state = (effect: StateEffect): void => writeState(this.#real, effect)

@@ -141,17 +141,13 @@ function readSlot(state: AcceptorState, key: string, row: unknown): void {
   const [round, by, value, vouched] = row as SlotRow
   remember(state, slotOf(key), { ballot: { round, by }, value })
   state.vouched = Math.max(state.vouched, vouched)
-  evictValues(state, () => true)
+  evictValues(state)
 }
 
-function evictValues(
-  { log, eviction, logBytes, base, vouched, place }: AcceptorState,
-  isDurable: (slot: number, entry: Entry) => boolean,
-): void {
+function evictValues({ log, eviction, logBytes, base, vouched, place }: AcceptorState): void {
   evict(
     { entries: log, eviction, bytes: logBytes, base, chosen: vouched },
     residentLimit({ eviction, base }, place.tuning),
-    isDurable,
   )
 }
 
@@ -185,10 +181,7 @@ export function store(state: AcceptorState, slot: number, entry: Entry, out: Out
   remember(state, slot, entry)
   const row: SlotRow = [entry.ballot.round, entry.ballot.by, entry.value, state.vouched]
   out.save(slotKey(slot), row)
-  evictValues(state, (older, { ballot }) => {
-    const stored = out.read?.(slotKey(older)) as SlotRow | undefined
-    return stored?.[0] === ballot.round && stored[1] === ballot.by
-  })
+  evictValues(state)
 }
 
 /** Drops the log up to `base`, in memory and in the rows. */

@@ -129,7 +129,8 @@ export function onConfirm(
 ): void {
   if (!state.votes || refused(state, from, message.ballot, now, out)) return
   const { ballot, round } = message
-  send(from, { type: 'confirmed', ballot, round, vouched: state.vouched }, out)
+  const delays = out.delays?.recent
+  send(from, { type: 'confirmed', ballot, round, vouched: state.vouched, ...(delays && { delays }) }, out)
 }
 
 /**

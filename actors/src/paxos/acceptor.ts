@@ -5,6 +5,7 @@
 import { type ActorType, assert, type Event, type Outbox, unreachable } from '@synod/runtime/protocol'
 import { abstain, abstainsFrom } from '../replicated/abstention.ts'
 import { recordFlushed } from '../replicated/log-backpressure.ts'
+import { isEvicted } from '../replicated/log-eviction.ts'
 import {
   claimChosen,
   handOverHeld,
@@ -58,6 +59,18 @@ export const acceptor: ActorType<AcceptorState, AcceptorMessage, PaxosConfig> = 
   },
 
   urgent: message => message.type === 'heartbeat',
+
+  // [PX60]
+  bypassesGate: ({ type }: { type: string }) =>
+    type === 'log.decided' || type === 'confirmed' || type === 'heard',
+
+  readsRows(state, event) {
+    if (!isEvicted(state)) return false
+    if (event.kind !== 'message') return event.kind === 'timer' && state.pendingTrim !== undefined
+    const { message } = event
+    if (message.type === 'accept') return isEvicted(state, message.slot)
+    return message.type === 'flushed' || ('from' in message && isEvicted(state, message.from))
+  },
 
   check(state) {
     assert(state.base <= state.vouched, 'PX10: compacted slots are known to be chosen')

@@ -105,6 +105,7 @@ export function onHeard(state: ProposerState, message: Of<'heard'>, now: Now, ou
   state.leaderBallot = message.ballot
   state.heardAt = now.monotonicMs
   state.lostLink = false
+  if (state.scoutBackoff !== undefined) state.scoutBackoff = 1
   awaitLeader(state, electionMinMs, electionMaxMs, out)
   if (isNew) tellWhoLeads(state, out)
 }

@@ -2,7 +2,15 @@
  * The work of the leader (PMMC Fig. 6): takes over, sends heartbeats, and repeats unanswered messages. It steps down
  * when no majority answers, and hands over to the preferred member, or to the one that somebody asked for.
  */
-import { ChurnMap, linkTimeoutMs, type NodeId, type Now, type Outbox } from '@synod/runtime/protocol'
+import {
+  ChurnMap,
+  type DelayCause,
+  linkTimeoutMs,
+  type NodeId,
+  type Now,
+  type Outbox,
+} from '@synod/runtime/protocol'
+import { isSlowerThanLeader, successorOfSlowLeader } from '../replicated/slow-leader.ts'
 import { type Ballot, printBallot } from './ballot.ts'
 import { fillWindow } from './commander.ts'
 import { stepDown } from './following.ts'
@@ -51,6 +59,7 @@ export function beginLeading(
     ticks: 0,
     silentTicks: 0,
     handOverTicks: 0,
+    slowTicks: 0,
     heldUntilTick: 0,
   }
   const begin = whyLeading(state, chosen, now)
@@ -84,6 +93,7 @@ export function onLeaderTick(state: ProposerState, phase: Leading, now: Now, out
     return
   }
   resend(state, phase, out)
+  leaveIfSlow(state, phase, out)
   returnLead(state, phase, out)
   phase.flushing = false
   startReadRound(state, phase, out)
@@ -147,10 +157,22 @@ function resend(state: ProposerState, phase: Leading, out: Outbox): void {
 function returnLead(state: ProposerState, phase: Leading, out: Outbox): void {
   const { preferred, node, tuning } = state.place
   if (preferred === node || state.reason === 'asked') return
-  phase.handOverTicks = keepsUp(phase, preferred, tuning.window) ? phase.handOverTicks + 1 : 0
+  const isReady =
+    keepsUp(phase, preferred, tuning.window) && !isSlowerThanLeader(phase.heard.get(preferred)?.delays, out)
+  phase.handOverTicks = isReady ? phase.handOverTicks + 1 : 0
   if (phase.handOverTicks * tuning.heartbeatMs < tuning.handOverMs) return
   phase.handOverTicks = 0
   transfer(state, phase, preferred, {}, out)
+}
+
+/** [PX61] */
+function leaveIfSlow(state: ProposerState, phase: Leading, out: Outbox): void {
+  const { others, preferred, tuning } = state.place
+  const candidates = others
+    .filter(({ node }) => keepsUp(phase, node, tuning.window))
+    .map(({ node }) => ({ node, delays: phase.heard.get(node)?.delays }))
+  const successor = successorOfSlowLeader(phase, candidates, preferred, tuning, out)
+  if (successor !== undefined) transfer(state, phase, successor.node, { slow: successor.cause }, out)
 }
 
 /** [PX29] Somebody wants `to` to lead. */
@@ -165,14 +187,14 @@ function transfer(
   { place }: ProposerState,
   phase: Leading,
   to: NodeId,
-  asked: { readonly isAsked?: true },
+  { slow, ...asked }: { readonly isAsked?: true; readonly slow?: DelayCause },
   out: Outbox,
 ): void {
   const target = place.members.find(member => member.node === to)
   if (target === undefined) return
   phase.heldUntilTick = phase.ticks + holdTicks
   sendToSpares(phase, out)
-  out.note('hands over', { group: place.group, to })
+  out.note('hands over', { group: place.group, to, ...(slow && { slow }) })
   const message: ProposerMessage = { type: 'transfer', ballot: phase.ballot, ...asked }
   out.send(target.proposer, message)
 }

@@ -3,7 +3,7 @@
  * to and from the replica are in `replicated/log.ts`. The names are those of Paxos Made Moderately Complex (PMMC) where
  * it has one. Its p1a, p1b, p2a, p2b are `prepare`, `promise`, `accept`, `accepted` (Paxos Made Simple).
  */
-import type { NodeId } from '@synod/runtime/protocol'
+import type { Delays, NodeId } from '@synod/runtime/protocol'
 import type { Abstain } from '../replicated/abstention.ts'
 import type { Lives } from '../replicated/lives.ts'
 import type { ToLead, ToLog } from '../replicated/log.ts'
@@ -96,6 +96,8 @@ export type ProposerMessage =
       readonly ballot: Ballot
       readonly round: number
       readonly vouched: number
+      /** The sender's recent delays, unless they are normal. */
+      readonly delays?: Delays
     }
   /** Acceptor → scout, commander, leader: I promised `ballot`, which is above yours. */
   | { readonly type: 'preempted'; readonly ballot: Ballot }

@@ -2,6 +2,7 @@
  * The state of a proposer. In PMMC, the leader spawns scouts and commanders as separate processes. Here they are phases
  * and slots in the state of one actor.
  */
+import type { Delays } from '@synod/runtime/protocol'
 import { type NodeId, type Outbox, type Rows, type Start, unreachable } from '@synod/runtime/protocol'
 import type { Abstention } from '../replicated/abstention.ts'
 import type { Lives } from '../replicated/lives.ts'
@@ -40,6 +41,8 @@ export interface ProposerState extends Abstention {
   campaign: number
   /** The reason for the last campaign. */
   reason: Reason
+  /** The factor of a scout's timeout. Default: 1. */
+  scoutBackoff?: number
   phase: ProposerPhase
 }
 
@@ -131,6 +134,8 @@ export interface Leading {
   silentTicks: number
   /** Ticks for which the preferred member has been up to date. */
   handOverTicks: number
+  /** See `successorOfSlowLeader`. */
+  slowTicks: number
   /** Until this tick nothing new is proposed, because the lead was handed over. */
   heldUntilTick: number
 }
@@ -156,6 +161,7 @@ export interface Heard {
   readonly round: number
   readonly vouched: number
   readonly tick: number
+  readonly delays: Delays | undefined
 }
 
 export function startProposer(start: Start<PaxosConfig>, rows: Rows): ProposerState {

@@ -27,7 +27,7 @@ export function onConfirmed(
   if (phase.name !== 'leading' || !sameBallot(message.ballot, phase.ballot)) return
   const node = nodeOf(from)
   const round = Math.max(message.round, phase.heard.get(node)?.round ?? 0)
-  phase.heard.set(node, { round, vouched: message.vouched, tick: phase.ticks })
+  phase.heard.set(node, { round, vouched: message.vouched, tick: phase.ticks, delays: message.delays })
   const confirmed = quorumRound(phase, state.place.majority)
   const isConfirmed = () => (phase.reads[0]?.round ?? Number.POSITIVE_INFINITY) <= confirmed
   if (!isConfirmed()) return

@@ -13,6 +13,7 @@ import {
 } from '@synod/runtime/protocol'
 import { lifeOf } from '../replicated/lives.ts'
 import { encodeBatch, rulesFor } from '../replicated/machine-host.ts'
+import { electionDiskMs } from '../replicated/slow-leader.ts'
 import { compareBallots, maxBallot, type Pvalue, sameBallot } from './ballot.ts'
 import { stepDown } from './following.ts'
 import { beginLeading } from './leading.ts'
@@ -25,6 +26,8 @@ type Of<Type extends ProposerMessage['type']> = Extract<ProposerMessage, { type:
 
 /** After this many ticks without progress, a scout starts again with a pre-vote. */
 const scoutTicks = 10
+/** [PX63] That time doubles with each scout that fails in a row, up to this factor. */
+const maxBackoff = 16
 /** The ticks that a catch-up may take, if nobody else takes the lead. */
 const catchUpTicks = 100
 
@@ -46,7 +49,9 @@ export function onScoutTick(state: ProposerState, phase: Scouting, out: Outbox):
   const { others, tuning } = state.place
   // [PX51] A promise may still be in transit.
   const isDelayed = others.some(({ node }) => phase.ticks * tuning.heartbeatMs < linkTimeoutMs(out, node))
-  if (phase.ticks > scoutTicks && !isDelayed) {
+  const maxTicks = scoutTicks * (state.scoutBackoff ?? 1) + electionDiskMs(out) / tuning.heartbeatMs
+  if (phase.ticks > maxTicks && !isDelayed) {
+    state.scoutBackoff = Math.min(2 * (state.scoutBackoff ?? 1), maxBackoff)
     stepDown(state, { why: 'no majority promised' }, out)
     return
   }
@@ -142,6 +147,7 @@ function lead(
   now: Now,
   out: Outbox,
 ): void {
+  if (state.scoutBackoff !== undefined) state.scoutBackoff = 1
   const noOp = encodeBatch({ timeMs: 0, wallMs: now.wallMs, commands: [], rules: rulesFor(out) })
   let last = chosen
   for (const slot of pvalues.keys()) if (slot > last) last = slot

@@ -2,6 +2,7 @@
  * Checkpoints (RP1). The dirty rows are frozen at one slot, encoded in slices, and committed to the state file in one
  * transaction. Only then may the log be truncated.
  */
+import type { SaveOptions } from '@synod/runtime/protocol'
 import { activitiesOf, isLongerThan, type Outbox } from '@synod/runtime/protocol'
 import type { PlacedRow } from '../replicated/captured-rows.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
@@ -174,15 +175,22 @@ export function onBatchWritten(state: ReplicaState, file: FileWriter, out: Outbo
   // [RP26] The pointer never moves back.
   if (rebuild !== undefined && position.applied < rebuild.slot) return true
   commitMirror(state.mirror, position, out)
-  savePointer(state, pointer, out)
+  // [RP73] Commits keep their order, so the log's truncation cannot become durable before this row.
+  const closesGate = rebuild !== undefined || state.succession !== undefined || state.lacking !== undefined
+  savePointer(state, pointer, out, { closesGate })
   reportFlushed(state, out)
   reportGapCovered(state, out)
   return true
 }
 
 /** The file that `pointer` names must be durable. */
-export function savePointer(state: ReplicaState, pointer: StatePointer, out: Outbox): void {
-  out.save(pointerRow, pointer)
+export function savePointer(
+  state: ReplicaState,
+  pointer: StatePointer,
+  out: Outbox,
+  options?: SaveOptions,
+): void {
+  out.save(pointerRow, pointer, options)
   state.flushed = pointer.applied
   finishRebuild(state, out)
 }

@@ -24,16 +24,14 @@ interface Log<Entry> {
 
 const maxResidentSlots = 40_000
 
-/** `isDurable`: whether the committed row of a slot holds this entry. Rows of the current turn cannot be read yet. */
 export function evict<Entry extends LogEntry>(
   { entries, eviction, bytes, base, chosen }: Log<Entry>,
   maxResidentBytes: number,
-  isDurable: (slot: number, entry: Entry) => boolean,
 ): void {
   for (let slot = Math.max(eviction.slot, base) + 1; slot <= chosen; slot++) {
     if (bytes - eviction.bytes <= maxResidentBytes && entries.size <= maxResidentSlots) return
     const entry = entries.get(slot)
-    if (entry === undefined || !isDurable(slot, entry)) return
+    if (entry === undefined) return
     entries.delete(slot)
     eviction.slot = slot
     eviction.bytes += entry.value.length
@@ -64,6 +62,11 @@ export function removeEntries(
     entries.delete(slot)
   }
   return bytes
+}
+
+/** Whether reading the log from this slot on needs its rows. */
+export function isEvicted({ eviction, base }: Pick<Log<unknown>, 'eviction' | 'base'>, slot = 0): boolean {
+  return Math.max(slot, base + 1) <= eviction.slot
 }
 
 /** Undefined unless the slot is in the log, and evicted. */

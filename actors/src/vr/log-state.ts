@@ -79,6 +79,10 @@ export interface LogState extends Abstention, Backpressure {
   delivered: number | undefined
   isDeliveryScheduled: boolean
   flushed: number
+  /** The primary actor has led since this actor started. So `votes` is durable, and `follow` need not wait. */
+  hasLed?: true
+  /** The next tick continues to erase the log. */
+  isTrimming?: boolean
 }
 
 /** Copies the log of `node` up to `op`, as long as that log has this `view` and `lastNormal`. */
@@ -109,7 +113,6 @@ export function loadLog(start: Start<LogConfig>, rows: Rows, out: Outbox): LogSt
     evict(
       { entries, eviction, bytes, base, chosen: commit },
       residentLimit({ eviction, base }, member.tuning),
-      () => true,
     )
   }
   const op = Math.max(base, eviction.slot) + entries.size
@@ -209,7 +212,7 @@ export function compact(state: LogState, out: Outbox): void {
   }
   const limit = Math.min(state.flushed, state.delivered ?? commit)
   const firstLeased = Math.min(...Array.from(leases.values(), ({ from }) => from))
-  const { base } = compactionPoint(
+  const { base, stoppedBy } = compactionPoint(
     {
       bytesAt: op => bytesAt(state, op, out),
       evicted: state.eviction.slot,
@@ -223,11 +226,11 @@ export function compact(state: LogState, out: Outbox): void {
     member.tuning,
     out,
   )
+  state.isTrimming = stoppedBy === 'trimBytes'
   if (base > state.base) advanceBase(state, base, out)
   evict(
     { entries, eviction: state.eviction, bytes: state.bytes, base, chosen: commit },
     residentLimit(state, member.tuning),
-    (op, { view }) => (out.read?.(slotKey(op)) as EntryRow | undefined)?.[0] === view,
   )
 }
 

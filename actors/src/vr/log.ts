@@ -1,4 +1,5 @@
 /** The log actor: holds all durable state of a member, and acts as a backup (VR Revisited §4.1), also on the primary. */
+
 import {
   type ActorType,
   assert,
@@ -11,6 +12,7 @@ import {
 import { abstain, abstainsFrom } from '../replicated/abstention.ts'
 import type { LogConfig } from '../replicated/log.ts'
 import { recordFlushed } from '../replicated/log-backpressure.ts'
+import { isEvicted } from '../replicated/log-eviction.ts'
 import { eraseLog } from '../replicated/log-life.ts'
 import { advanceBase, advanceCommit, chunkOf, compact, deliver, type LogState, loadLog } from './log-state.ts'
 import { initialView, logType, primaryOf, termOf, toPrimary, toReplica } from './member.ts'
@@ -82,6 +84,18 @@ export const vrLog: ActorType<LogState, LogMessage, LogConfig> = {
   },
 
   urgent: message => message.type === 'commit',
+
+  // [VR30]
+  bypassesGate: ({ type, op, hasLed }: { type: string; op?: number; hasLed?: true }) =>
+    type === 'log.decided' || (type === 'follow' && hasLed === true) || (type === 'commitOk' && op === 0),
+
+  readsRows(state, event) {
+    if (!isEvicted(state)) return false
+    if (event.kind !== 'message')
+      return event.kind === 'timer' && event.name === 'tick' && state.isTrimming === true
+    const { message } = event
+    return message.type === 'flushed' || ('from' in message && isEvicted(state, message.from))
+  },
 
   check({ base, commit, matched, op, entries, eviction, view, lastNormal }) {
     assert(base <= commit && commit <= matched && matched <= op, 'VR6: committed entries are in the log')
@@ -194,6 +208,7 @@ function followPrimary(
     state.leader = from
     reportFollowing(state, out)
   }
+  if (from === state.member.node) state.hasLed = true
   state.previousLeader = from
   state.heardMs = now.monotonicMs
   state.failedViews = 0
@@ -230,15 +245,27 @@ function onPrepare(state: LogState, from: NodeId, message: Of<'prepareOp'>, now:
 function onHeartbeat(
   state: LogState,
   from: NodeId,
-  message: Position & { readonly round: number },
+  message: Of<'startView' | 'commit' | 'confirm'>,
   now: Now,
   out: Outbox,
 ): void {
   if (!followPrimary(state, from, message, now, out)) return
   catchUp(state, from, message.op, now, out)
   const { member, view, lives } = state
-  const op = state.lastNormal === view ? state.op : 0
-  toPrimary(member, from, { type: 'commitOk', view, op, round: message.round, life: member.life, lives }, out)
+  const delays = out.delays?.recent
+  const response = {
+    type: 'commitOk',
+    view,
+    op: 0,
+    round: message.round,
+    life: member.life,
+    lives,
+    ...(delays && { delays }),
+  } as const
+  const op = state.lastNormal === view && message.type !== 'confirm' ? state.op : 0
+  // [VR30, VR32] A response that acknowledges no entry does not wait for the disk.
+  if (op === 0 || op > message.commit) toPrimary(member, from, response, out)
+  if (op > 0) toPrimary(member, from, { ...response, op }, out)
 }
 
 function onTakeOver(state: LogState, { view, isRequested }: Of<'takeOver'>, out: Outbox): void {

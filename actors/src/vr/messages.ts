@@ -1,5 +1,5 @@
 /** The messages of Viewstamped Replication. `op` is the paper's op-number, which the log contract calls a slot. */
-import type { Json, NodeId } from '@synod/runtime/protocol'
+import type { Delays, Json, NodeId } from '@synod/runtime/protocol'
 import type { Abstain } from '../replicated/abstention.ts'
 import type { Lives } from '../replicated/lives.ts'
 import type { ToLead, ToLog } from '../replicated/log.ts'
@@ -66,13 +66,26 @@ export type PrimaryMessage =
   | ToLead
   /** The sender has stored the log of `view` up to `op`. */
   | ({ readonly type: 'prepareOk'; readonly view: number; readonly op: number } & Vote)
-  | ({ readonly type: 'commitOk'; readonly view: number; readonly op: number; readonly round: number } & Vote)
+  /** `delays`: the sender's recent ones, unless they are normal. */
+  | ({
+      readonly type: 'commitOk'
+      readonly view: number
+      readonly op: number
+      readonly round: number
+      readonly delays?: Delays
+    } & Vote)
   | TakeOver
   /** To itself, to collect the proposals of one turn. */
   | { readonly type: 'flush'; readonly seen: number }
   // From the log actor of the same member.
   | ({ readonly type: 'lead'; readonly cause: Cause } & Position)
-  | { readonly type: 'follow'; readonly view: number; readonly leader?: NodeId; readonly votes: boolean }
+  | {
+      readonly type: 'follow'
+      readonly view: number
+      readonly leader?: NodeId
+      readonly votes: boolean
+      readonly hasLed?: true
+    }
 
 export type Of<Type extends (LogMessage | PrimaryMessage)['type']> = (LogMessage | PrimaryMessage) & {
   readonly type: Type

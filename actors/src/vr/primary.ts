@@ -1,10 +1,13 @@
 /**
  * The primary actor: assigns op-numbers and counts acknowledgements (VR Revisited §4.1). It writes no rows, so its
- * messages leave before the turn commits, and all members write to their disks concurrently.
+ * messages wait for no commit, and all members write to their disks concurrently.
  */
+
 import {
   type ActorType,
   ChurnMap,
+  type DelayCause,
+  type Delays,
   linkTimeoutMs,
   type NodeId,
   type Now,
@@ -18,6 +21,7 @@ import { type Lives, mergeLives } from '../replicated/lives.ts'
 import type { LogConfig } from '../replicated/log.ts'
 import { eraseLog, hasEnded } from '../replicated/log-life.ts'
 import { encodeBatch, rulesFor } from '../replicated/machine-host.ts'
+import { isSlowerThanLeader, successorOfSlowLeader } from '../replicated/slow-leader.ts'
 import {
   dropStaleVotes,
   type Member,
@@ -76,6 +80,8 @@ interface Leading {
   /** An operator chose this primary, so leadership does not return to the preferred member. */
   isPinned: boolean
   preferredReadyTicks: number
+  /** See `successorOfSlowLeader`. */
+  slowTicks: number
   pausedUntilTick: number
 }
 
@@ -85,6 +91,7 @@ interface Progress {
   readonly op: number
   readonly round: number
   readonly tick: number
+  readonly delays: Delays | undefined
 }
 
 export const vrPrimary: ActorType<PrimaryState, PrimaryMessage, LogConfig> = {
@@ -132,7 +139,8 @@ function onMessage(state: PrimaryState, from: NodeId, message: PrimaryMessage, n
       if (leading?.view === message.view) onAcknowledged(leading, from, message, now, out)
       return
     case 'lead':
-      startView(state, message, now, out)
+      // [VR30] The report of a later view may have overtaken it.
+      if (message.view >= state.following.view) startView(state, message, now, out)
       return
     case 'follow':
       onFollow(state, message, out)
@@ -190,7 +198,7 @@ function startView(
     ...{ member, view, term: termOf(member, view), op, commit, readyAt: op + 1 },
     ...{ inFlight: new ChurnMap(), bytesInFlight: 0, progress: new Map(), lives: {} },
     ...{ side: 0, waiting: [], tokens: [], timeMs: 0, proposals: 0, round: 0, reads: [] },
-    ...{ ticks: 0, commitAtLastTick: commit, preferredReadyTicks: 0, pausedUntilTick: 0 },
+    ...{ ticks: 0, commitAtLastTick: commit, preferredReadyTicks: 0, slowTicks: 0, pausedUntilTick: 0 },
     isPinned: cause.why === 'asked to hand over',
   }
   state.leading = leading
@@ -295,6 +303,7 @@ function onAcknowledged(
     op: Math.max(before.op, Math.min(message.op, leading.op)),
     round: Math.max(before.round, message.type === 'commitOk' ? message.round : 0),
     tick: leading.ticks,
+    delays: message.type === 'commitOk' ? message.delays : known?.delays,
   })
   leading.lives = mergeLives(leading.lives, message.lives)
   dropStaleVotes(progress, leading.lives)
@@ -329,7 +338,12 @@ function onTick(state: PrimaryState, leading: Leading, now: Now, out: Outbox): v
     toLog(member, member.node, { type: 'resign', view }, out)
     return
   }
-  const mayReturn = preferred !== member.node && !leading.isPinned && isCaughtUp(leading, preferred)
+  leaveIfSlow(leading, out)
+  const mayReturn =
+    preferred !== member.node &&
+    !leading.isPinned &&
+    isCaughtUp(leading, preferred) &&
+    !isSlowerThanLeader(leading.progress.get(preferred)?.delays, out)
   leading.preferredReadyTicks = mayReturn ? leading.preferredReadyTicks + 1 : 0
   if (mayReturn && leading.preferredReadyTicks * heartbeatMs >= handOverMs)
     handOver(leading, preferred, false, out)
@@ -338,6 +352,16 @@ function onTick(state: PrimaryState, leading: Leading, now: Now, out: Outbox): v
   fillWindow(leading, now, out)
   startRound(leading, 'commit', out)
   out.setTimer('tick', heartbeatMs)
+}
+
+/** [VR31] */
+function leaveIfSlow(leading: Leading, out: Outbox): void {
+  const { others, config, tuning } = leading.member
+  const candidates = others
+    .filter(node => isCaughtUp(leading, node))
+    .map(node => ({ node, delays: leading.progress.get(node)?.delays }))
+  const successor = successorOfSlowLeader(leading, candidates, config.preferred, tuning, out)
+  if (successor !== undefined) handOver(leading, successor.node, false, out, successor.cause)
 }
 
 /** [VR20] Whether busy links explain the silence of enough members. */
@@ -354,12 +378,12 @@ function isCaughtUp({ progress, ticks, commitAtLastTick, member }: Leading, node
   return known !== undefined && ticks - known.tick <= 2 && known.op >= commitAtLastTick - member.tuning.window
 }
 
-function handOver(leading: Leading, to: NodeId, isRequested: boolean, out: Outbox): void {
+function handOver(leading: Leading, to: NodeId, isRequested: boolean, out: Outbox, slow?: DelayCause): void {
   const { member, view } = leading
   if (to === member.node) leading.isPinned = true
   if (to === member.node || !isCaughtUp(leading, to)) return
   leading.preferredReadyTicks = 0
   leading.pausedUntilTick = leading.ticks + transferTicks
-  out.note('hands over', { group: member.config.group, to })
+  out.note('hands over', { group: member.config.group, to, ...(slow && { slow }) })
   toPrimary(member, to, { type: 'takeOver', view, isRequested }, out)
 }

@@ -1,5 +1,7 @@
 /** Failure detection, and leaving one view for the next (VR Revisited §4.2). */
+
 import { linkTimeoutMs, type NodeId, type Now, type Outbox } from '@synod/runtime/protocol'
+import { electionDiskMs } from '../replicated/slow-leader.ts'
 import { type LogState, saveView, summaryOf } from './log-state.ts'
 import { initialView, nextView, primaryOf, toLog, toPrimary } from './member.ts'
 import type { Cause } from './messages.ts'
@@ -20,13 +22,20 @@ export function resetTimeout(state: LogState): void {
 export function extendTimeout(state: LogState, out: Outbox): void {
   const { member, ticks } = state
   const awaited = state.transfer?.node ?? primaryOf(member, state.view)
-  if ((ticks - state.progressTick) * member.tuning.heartbeatMs < linkTimeoutMs(out, awaited))
+  // [VR32]
+  const diskMs = state.leader === undefined ? electionDiskMs(out) : 0
+  if ((ticks - state.progressTick) * member.tuning.heartbeatMs < linkTimeoutMs(out, awaited) + diskMs)
     state.timeoutTick = ticks + 1
 }
 
 /** Tells the primary actor that it does not lead. It informs the replica. */
-export function reportFollowing({ member, view, leader, votes }: LogState, out: Outbox): void {
-  toPrimary(member, member.node, { type: 'follow', view, votes, ...(leader && { leader }) }, out)
+export function reportFollowing({ member, view, leader, votes, hasLed }: LogState, out: Outbox): void {
+  toPrimary(
+    member,
+    member.node,
+    { type: 'follow', view, votes, ...(leader && { leader }), ...(hasLed && { hasLed }) },
+    out,
+  )
 }
 
 /** [VR3] From now on, this member rejects the messages of earlier views. */

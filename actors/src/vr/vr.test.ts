@@ -233,7 +233,9 @@ function primaryAheadOfItsLog() {
 
 test('[VR13] a primary resigns if its own log has missed the last entry', () => {
   const { log, deliverRequest } = primaryAheadOfItsLog()
-  expect(messages(deliverRequest(), 'follow')).toEqual([{ type: 'follow', view: 2, votes: true }])
+  expect(messages(deliverRequest(), 'follow')).toEqual([
+    { type: 'follow', view: 2, votes: true, hasLed: true },
+  ])
   expect(log.describe()).toMatchObject({ primary: null, copyingFrom: null })
 })
 
@@ -247,5 +249,5 @@ test('[VR13] a primary stays if its heartbeat has only overtaken the entry', () 
 test('[VR13] a resignation is repeated while the primary actor sends heartbeats', () => {
   const { log, heartbeat } = primaryAheadOfItsLog()
   expect(messages(log.message(primaryOn('n2'), prepare(2, 3)), 'follow')).toHaveLength(1)
-  expect(messages(heartbeat(), 'follow')).toEqual([{ type: 'follow', view: 2, votes: true }])
+  expect(messages(heartbeat(), 'follow')).toEqual([{ type: 'follow', view: 2, votes: true, hasLed: true }])
 })

@@ -114,8 +114,8 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
       `--at: there is no message type "reply"; message types between nodes: ${types.replace(' reply,', '')}`,
     ],
     [
-      ['fault', 'slow-disk', 'n1', '501'],
-      "error: command-argument value '501' is invalid for argument 'ms'. It must be from 0 to 500.",
+      ['fault', 'slow-disk', 'n1', '60001'],
+      "error: command-argument value '60001' is invalid for argument 'ms'. It must be from 0 to 60000.",
     ],
     [['fault', 'partition', 'n1|n1,n2'], 'n1|n1,n2 names n1 twice: a node can be on one side only'],
     ...['abc', '1.5'].map((ms): [string[], string] => [
@@ -164,7 +164,7 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
     [['verify', '--history', folder], `${folder}: it is a folder`],
     [
       ['sim', '--search', 'foo'],
-      '--search: there is no model "foo"; known: paxos, commit, conflict, saga, saga-small, saga-upgrade, saga-attempts, saga-by-key, saga-undo, saga-results, saga-abandoned, saga-crashes, saga-irreversible, saga-irreversible-added, saga-no-definition',
+      '--search: there is no model "foo"; known: paxos, slow-commit, commit, conflict, saga, saga-small, saga-upgrade, saga-attempts, saga-by-key, saga-undo, saga-results, saga-abandoned, saga-crashes, saga-irreversible, saga-irreversible-added, saga-no-definition',
     ],
     [['sim', '--search', 'comit'], '--search: there is no model "comit"; did you mean "commit"?'],
   ])('%j', async (argv, message) => {

@@ -40,6 +40,7 @@ function clauseOf({ step, outcome }: Move<unknown>): string {
   const who = spokenOf(step.node)
   if (step.kind === 'leave') return `${who} crashes permanently`
   if (step.kind === 'crash') return `${who} crashes and restarts`
+  if (step.kind === 'commit') return `${who} completes a commit`
   const notes = (outcome?.notes ?? []).map(({ name }) => name)
   if (notes.length > 0) return `${who} ${notes.join('. It ')}`
   const heard =

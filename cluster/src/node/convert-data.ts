@@ -6,7 +6,7 @@ import { existsSync, statfsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { bytesToImport, importSegments, machineOf, replicaType } from '@synod/actors'
-import { monotonicMs, openSqlite, type SqliteStorage, StorageError } from '@synod/runtime/host'
+import { type DiskStorage, monotonicMs, openSqlite, StorageError } from '@synod/runtime/host'
 import { actorId } from '@synod/runtime/protocol'
 import { markConversion, unmarkConversion } from '../process/conversion-marker.ts'
 import { Failure } from '../process/failure.ts'
@@ -18,7 +18,7 @@ type Folder = Pick<OpenData, 'folder' | 'isNew' | 'map'>
 
 interface Ports {
   readonly freeBytes?: (folder: string) => number
-  readonly open?: (folder: string) => SqliteStorage
+  readonly open?: (folder: string) => DiskStorage
 }
 
 /** From this cluster version on, `node.db` has no segments to import. */
@@ -53,7 +53,7 @@ export async function convertData(
 }
 
 async function importGroups(
-  storage: SqliteStorage,
+  storage: DiskStorage,
   { folder, map }: Folder,
   log: Log,
   freeBytes: (folder: string) => number,

@@ -3,11 +3,11 @@ import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileKeptAtStart, replicaType } from '@synod/actors'
 import {
+  type DiskStorage,
   hasOrphanedState,
   type NodeOptions,
-  openSqlite,
+  openThreaded,
   orphanedStates,
-  type SqliteStorage,
   StorageError,
   setAsideOrphanedState,
   setAsideStateFiles,
@@ -70,9 +70,9 @@ function hasPeers({ data, node, members, later = [] }: Node): boolean {
 }
 
 /** [LV13] Opens the store. Throws `Failure` if a start would discard newer state files, and the node has no peers. */
-export function openStore(config: Node, log: Log, options?: Parameters<typeof openSqlite>[1]): SqliteStorage {
+export function openStore(config: Node, log: Log, options?: Parameters<typeof openThreaded>[1]): DiskStorage {
   const { data } = config
-  const storage = openSqlite(data, options)
+  const storage = openThreaded(data, options)
   for (const repair of storage.repairs)
     log('warn', 'the write-ahead log was repaired; check the disk', { repair })
   if (storage.warning !== undefined) log('warn', storage.warning, {})
@@ -100,10 +100,10 @@ export function openStore(config: Node, log: Log, options?: Parameters<typeof op
     )
   }
   log('warn', setAsideWarning, { folder: setAsideStateFiles(data, paths) })
-  return openSqlite(data, options)
+  return openThreaded(data, options)
 }
 
-function discardedFiles(storage: SqliteStorage, data: string): string[] {
+function discardedFiles(storage: DiskStorage, data: string): string[] {
   const kept = storage
     .actors()
     .filter(actor => actor.startsWith(actorId(replicaType, '')))

@@ -10,11 +10,11 @@ import {
   tellingMachines,
 } from '@synod/actors'
 import {
+  type DiskStorage,
   monotonicMs,
   type NodeOptions,
   oldestLevel,
   type RunningNode,
-  type SqliteStorage,
   startNode,
 } from '@synod/runtime/host'
 import { address, nodeId, type Placement } from '@synod/runtime/protocol'
@@ -116,7 +116,7 @@ export async function startActors(
   })
   const onThisMachine = nodesBeside(self, present)
   const groups = () => Object.values(present.now.groups)
-  let storage: SqliteStorage | undefined
+  let storage: DiskStorage | undefined
   const fullness = new FullnessWatch({
     node,
     folder,

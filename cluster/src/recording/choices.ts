@@ -59,8 +59,12 @@ function choiceOf(recording: Recording, story: Slot, path: CriticalPath): Choice
   const again = accepts.find(({ process, cause }) => process === applied.process && cause > 0)
   // A value is chosen when a majority has stored it under the same ballot.
   const storedMs = ballots.flatMap(ballot => disksOf(recording, ballot, path)[majority - 1]?.toMs ?? [])
-  // A leader counts its own vote before its disk has it; only what follows from the vote waits.
-  const knownMs = Math.max(heardMs, disks.find(({ node }) => node === applied.node)?.toMs ?? heardMs)
+  // In earlier releases, a leader counts its own vote before its commit, which then blocks the node.
+  const ownDisk = disks.find(({ node }) => node === applied.node)
+  const isBackground = accepts.some(
+    step => step.node === applied.node && recording.commitOf(step)?.isBackground,
+  )
+  const knownMs = isBackground ? heardMs : Math.max(heardMs, ownDisk?.toMs ?? heardMs)
   const term = accepted?.subject.term
   return {
     group,

@@ -60,6 +60,8 @@ class Walk {
   readonly #messages: readonly Message[]
   readonly #repeats: Repeats
   readonly #segments: Segment[] = []
+  /** Of the events with which segments begin. */
+  readonly #actors = new Map<Segment, string>()
   readonly #events = new Set<Handled>()
   readonly #onPath = new Set<Committed>()
   /** The request's events by actor and by node, in the order of time. */
@@ -88,7 +90,7 @@ class Walk {
     for (let step = 0; event !== undefined && step < mostSteps; step++) {
       if (this.#events.has(event)) break
       this.#events.add(event)
-      this.#back(this.#recording.at(event), event.node, 'code')
+      this.#backTo(event)
       if (event === root || this.#knownMs <= beganMs) break
       event = this.#before(event)
     }
@@ -96,7 +98,9 @@ class Walk {
     const segments = this.#segments
       .reverse()
       .flatMap(segment => withCause(this.#recording, this.#story, this.#messages, segment))
-      .flatMap(segment => withDisk(this.#recording, segment, commit => this.#onPath.add(commit)))
+      .flatMap(segment =>
+        withDisk(this.#recording, segment, this.#actors.get(segment), commit => this.#onPath.add(commit)),
+      )
     return { segments, events: this.#events, commits: this.#onPath }
   }
 
@@ -133,6 +137,13 @@ class Walk {
     if (fromMs >= this.#knownMs) return
     this.#segments.push({ fromMs, toMs: this.#knownMs, node, spent, ...(wait && { wait }) })
     this.#knownMs = fromMs
+  }
+
+  #backTo(event: Handled): void {
+    const { length } = this.#segments
+    this.#back(this.#recording.at(event), event.node, 'code')
+    const added = this.#segments[length]
+    if (added !== undefined) this.#actors.set(added, event.actor)
   }
 
   #before(event: Handled): Handled | undefined {
@@ -176,7 +187,7 @@ class Walk {
     const accept = this.#sender(accepted)
     if (accept === undefined) return this.#lastOwn(applied.actor, accepted)
     this.#events.add(accept)
-    this.#back(this.#recording.at(accept), accept.node, 'code')
+    this.#backTo(accept)
     const flushed = this.#sender(accept)
     const begun = steps.find(({ type, process }) => isAccept(type) && process === applied.process)
     if (begun !== undefined) {

@@ -1,19 +1,32 @@
-/** While a node commits, it does nothing else. So commits within a part of the path are time for the disk. */
+/** Finds the time that a part of the path has spent waiting for commits. */
 import type { Committed } from '@synod/runtime/host'
 import type { Segment } from './critical-path.ts'
 import type { Recording } from './recording.ts'
+import { roundingMs } from './timeline.ts'
 
-/** Splits a part of the path at the commits of its node, and calls `visit` with each of them. */
+/**
+ * Splits a part of the path at the commits that it waited for, and calls `visit` with each of them. `actor` handled the
+ * event with which the part begins, if there is one.
+ */
 export function withDisk(
   recording: Recording,
   segment: Segment,
+  actor: string | undefined,
   visit: (commit: Committed) => void,
 ): readonly Segment[] {
   if (segment.spent === 'waiting') return [segment]
   const { node, toMs } = segment
   const parts: Segment[] = []
   let { fromMs } = segment
-  for (const commit of recording.commitsWithin(node, fromMs, toMs)) {
+  const commits = [...recording.commitsWithin(node, fromMs, toMs)]
+  // A message that left before the end of a commit has not waited for it.
+  const lastAwaited = commits.findLastIndex(
+    commit =>
+      commit.writers.some(writer => `${node}/${writer.actor}` === actor) &&
+      recording.at(commit) + commit.tookMs <= toMs + roundingMs,
+  )
+  for (const [at, commit] of commits.entries()) {
+    if (commit.isBackground === true && at > lastAwaited) break
     const beganMs = recording.at(commit)
     const start = Math.max(fromMs, beganMs)
     const end = Math.min(toMs, beganMs + commit.tookMs)

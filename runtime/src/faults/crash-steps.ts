@@ -66,8 +66,9 @@ export class CrashSteps implements TurnSteps {
     }
   }
 
-  handled(): void {
+  handled(): boolean {
     this.#reached('handled')
+    return this.#due.length > 0
   }
 
   committed(): void {

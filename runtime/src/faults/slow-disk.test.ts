@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { actorId } from '../address.ts'
+import { BackgroundCommits } from '../kernel/background-commits.fixture.ts'
 import { MemoryStorage } from '../storage/memory.ts'
 import { SlowDisk, type SlowDiskRule } from './slow-disk.ts'
 import { SlowedStorage } from './slowed-storage.ts'
@@ -8,15 +9,34 @@ function rule(changes: Partial<SlowDiskRule> = {}): SlowDiskRule {
   return { id: 'f', action: 'slow-disk', delayMs: 40, jitterMs: 0, seed: 1, ...changes }
 }
 
-test('[FT1] a commit returns after the extra time, and its rows are there', () => {
+test.each([
+  ['blocks', () => new MemoryStorage()],
+  ['commits in the background', () => new BackgroundCommits()],
+])('[FT1, FT2] in a store that %s, a commit ends after the extra time, or with the fault', (_, open) => {
+  vi.useFakeTimers({ now: 0 })
+  onTestFinished(() => void vi.useRealTimers())
   const disk = new SlowDisk()
-  const store = new SlowedStorage(new MemoryStorage(), disk, () => 0)
-  const actor = actorId('a', 'x')
-  disk.add(rule())
-  const began = performance.now()
-  store.commit(1, [{ actor, key: 'k', value: 1 }])
-  expect(performance.now() - began).toBeGreaterThanOrEqual(39)
-  expect([store.turn(), store.rows(actor).get('k'), store.actors()]).toEqual([1, 1, [actor]])
+  const inner = open()
+  const store = new SlowedStorage(inner, disk, () => Date.now())
+  const results: unknown[] = []
+  const commitAndWait = (ms: number) => {
+    store.beginCommit(
+      store.turn() + 1,
+      [{ actor: actorId('a', 'x'), key: 'k', value: 1 }],
+      undefined,
+      result => results.push(result),
+    )
+    if (inner instanceof BackgroundCommits) inner.finish(0)
+    vi.advanceTimersByTime(ms)
+  }
+  disk.add(rule({ delayMs: 5_000 }))
+  commitAndWait(4_999)
+  expect(results).toEqual([])
+  vi.advanceTimersByTime(1)
+  commitAndWait(1_000)
+  disk.remove('f')
+  vi.advanceTimersByTime(50)
+  expect(results).toEqual([{ tookMs: 5_000 }, { tookMs: 1_050 }])
 })
 
 test('[FT2] the slowest rule counts until it ends or is removed', () => {
@@ -41,9 +61,9 @@ test('[FT2] jitter is added at random, from the seed', () => {
   expect(new Set(extra).size).toBeGreaterThan(40)
 })
 
-test.each([{ delayMs: 501 }, { jitterMs: 501 }, { delayMs: Number.NaN }, { delayMs: -1 }])(
+test.each([{ delayMs: 60_001 }, { jitterMs: 60_001 }, { delayMs: Number.NaN }, { delayMs: -1 }])(
   '[FT2] %j is refused',
   changes => {
-    expect(() => new SlowDisk().add(rule(changes))).toThrow('must be from 0 to 500 ms')
+    expect(() => new SlowDisk().add(rule(changes))).toThrow('must be from 0 to 60000 ms')
   },
 )

@@ -12,11 +12,8 @@ export interface SlowDiskRule {
   readonly endsAt?: number
 }
 
-/**
- * For `delayMs` and for `jitterMs`. A node hears that the fault is over only between two commits, and its caller does
- * not wait for long.
- */
-export const slowestDiskMs = 500
+/** For `delayMs` and for `jitterMs`. */
+export const slowestDiskMs = 60_000
 
 interface ActiveRule {
   readonly rule: SlowDiskRule
@@ -44,6 +41,10 @@ export class SlowDisk {
 
   rules(): readonly SlowDiskRule[] {
     return this.#rules.map(({ rule }) => rule)
+  }
+
+  isSlow(nowMs: number): boolean {
+    return this.#rules.some(({ rule }) => nowMs < (rule.endsAt ?? Number.POSITIVE_INFINITY))
   }
 
   /** How much longer a commit takes now. The slowest rule counts. */

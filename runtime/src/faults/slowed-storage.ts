@@ -1,21 +1,21 @@
-/**
- * A store on a disk that may be slow. SQLite waits for the disk on the thread that runs the turns, and so does this: a
- * node with a slow disk does nothing else meanwhile.
- */
+/** [FT1] A store whose commits end later while its disk is slow. */
 import type { Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
 import { newestLevel } from '../levels.ts'
 import type { HostedStateFiles } from '../state/state-files.ts'
-import type { Identity, Sighting, Storage, StoreSpace, Write } from '../storage/storage.ts'
+import type { CommitResult, Identity, Sighting, Storage, StoreSpace, Write } from '../storage/storage.ts'
 import type { SlowDisk } from './slow-disk.ts'
 
-const clock = new Int32Array(new SharedArrayBuffer(4))
+/** A delayed commit notices within this time that its fault has ended. */
+const pollMs = 50
 
 export class SlowedStorage implements Storage {
   readonly files?: (actor: ActorId) => HostedStateFiles
   readonly #storage: Storage
   readonly #disk: SlowDisk
   readonly #monotonicMs: () => number
+  /** Ends the delay of the running commit. */
+  #finish: (() => void) | undefined
 
   constructor(storage: Storage, disk: SlowDisk, monotonicMs: () => number) {
     this.#storage = storage
@@ -26,12 +26,35 @@ export class SlowedStorage implements Storage {
 
   commit(turn: number, writes: readonly Write[], sightings?: ReadonlyMap<NodeId, Sighting>): void {
     this.#storage.commit(turn, writes, sightings)
-    this.#wait()
+  }
+
+  beginCommit(
+    turn: number,
+    writes: readonly Write[],
+    sightings: ReadonlyMap<NodeId, Sighting> | undefined,
+    done: (result: CommitResult) => void,
+  ): void {
+    const beganMs = this.#monotonicMs()
+    if (this.#storage.beginCommit !== undefined) {
+      this.#storage.beginCommit(turn, writes, sightings, result => {
+        const extraMs = this.#disk.extraMs(beganMs)
+        if ('error' in result || extraMs === 0) done(result)
+        else this.#delay(beganMs + result.tookMs, extraMs, result.tookMs, done)
+      })
+      return
+    }
+    this.#storage.commit(turn, writes, sightings)
+    const endedMs = this.#monotonicMs()
+    this.#delay(endedMs, this.#disk.extraMs(beganMs), endedMs - beganMs, done)
+  }
+
+  awaitCommit(): void {
+    this.#storage.awaitCommit?.()
+    this.#finish?.()
   }
 
   setIdentity(identity: Identity, sightings?: ReadonlyMap<NodeId, Sighting>): void {
     this.#storage.setIdentity(identity, sightings)
-    this.#wait()
   }
 
   identity(): Identity | undefined {
@@ -60,7 +83,6 @@ export class SlowedStorage implements Storage {
 
   raise(level: number): void {
     this.#storage.raise?.(level)
-    this.#wait()
   }
 
   hole(): string | undefined {
@@ -72,11 +94,22 @@ export class SlowedStorage implements Storage {
   }
 
   close(): void {
+    this.awaitCommit()
     this.#storage.close()
   }
 
-  #wait(): void {
-    const extraMs = this.#disk.extraMs(this.#monotonicMs())
-    if (extraMs > 0) Atomics.wait(clock, 0, 0, extraMs)
+  #delay(fromMs: number, extraMs: number, tookMs: number, done: (result: CommitResult) => void): void {
+    const remainingMs = (): number => fromMs + extraMs - this.#monotonicMs()
+    const finish = (): void => {
+      clearTimeout(timer)
+      this.#finish = undefined
+      done({ tookMs: tookMs + Math.min(extraMs, this.#monotonicMs() - fromMs) })
+    }
+    const poll = (): void => {
+      if (remainingMs() <= 0 || !this.#disk.isSlow(this.#monotonicMs())) finish()
+      else timer = setTimeout(poll, Math.min(pollMs, remainingMs()))
+    }
+    let timer = setTimeout(poll, Math.max(0, Math.min(pollMs, remainingMs())))
+    this.#finish = finish
   }
 }

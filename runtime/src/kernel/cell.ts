@@ -4,6 +4,7 @@ import { type ActorId, type Address, actorId, address, type NodeId } from '../ad
 import { ChurnMap } from '../churn-map.ts'
 import type { HostedStateFiles } from '../state/state-files.ts'
 import type { Due } from './due-heap.ts'
+import type { Batch } from './gate.ts'
 import { Mailbox } from './mailbox.ts'
 import type { Envelope } from './ports.ts'
 
@@ -14,7 +15,7 @@ export interface Timer extends Due {
   readonly cell: Cell
   readonly name: string
   delayMs: number
-  /** Set by this turn and waiting for its commit. */
+  /** Set by this turn and waiting for its end. */
   pending: boolean
   /** For the completion event of a write: the state file. */
   file: string | undefined
@@ -28,6 +29,7 @@ export class Cell {
   /** Of `type`, for each message: actor types have so many shapes that their fields are slow to read. */
   readonly typeName: string
   readonly hasUrgent: boolean
+  readonly readsRows: boolean
   readonly config: unknown
   /**
    * Actors of one node that are useless without each other. Undefined: the whole node is useless without this actor.
@@ -45,12 +47,10 @@ export class Cell {
   queued = false
   queuedUrgent = false
   handled = 0
-  /**
-   * The last turn in which this actor wrote rows, or heard from an actor of this node that had. Until that turn is
-   * committed, the actor's state may rest on rows that a crash would lose (KN30). `Delivery.serial` counts these
-   * turns.
-   */
-  basis = 0
+  /** The commit that contains this actor's latest rows (KN30). */
+  awaits: Batch | undefined = undefined
+  /** The actor handles no events until a commit begins or ends (KN48, KN49). */
+  isPaused = false
   restarts = 0
   /** The times of its failures within the supervisor's window. */
   failures: number[] = []
@@ -67,6 +67,7 @@ export class Cell {
     this.type = type
     this.typeName = type.type
     this.hasUrgent = type.urgent !== undefined
+    this.readsRows = type.readsRows !== undefined
     this.config = config
     this.group = group
     this.limit = type.mailboxLimit ?? defaultLimit
@@ -80,9 +81,7 @@ export class Peer {
   readonly node: NodeId
   /** The destination of answers to the peer's requests. Its kernel looks at the request, not at the address. */
   readonly asker: Address
-  /** `leaving` waits for the commit; `early` need not. */
   leaving: Envelope[] = []
-  early: Envelope[] = []
   /** How many messages the groups of actors have sent here. */
   readonly sent = new Map<string, { count: number }>()
 

@@ -2,10 +2,14 @@
 import type { Now } from '../actor.ts'
 import type { ActorId, Address } from '../address.ts'
 import type { StateEffect } from '../state/state-files.ts'
-import type { StorageError, Write } from '../storage/storage.ts'
+import type { StorageError } from '../storage/storage.ts'
 import type { Cell } from './cell.ts'
+import { canBeginCommit, type RunningCommit } from './commits.ts'
 import { DeadLetters } from './dead-letters.ts'
+import { DelayMonitor } from './delay-monitor.ts'
 import { Delivery } from './delivery.ts'
+import { hasDueStateEffect } from './files.ts'
+import { type Batch, Gate } from './gate.ts'
 import { EffectBuffer, type Note } from './outbox.ts'
 import type { DeadLetterReason, Envelope, KernelPorts, Limits } from './ports.ts'
 import { Requests } from './requests.ts'
@@ -18,6 +22,7 @@ const defaults: Limits = {
   mailbox: 10_000,
   requests: 100_000,
   stoppedGroups: 2,
+  commitBytes: 16 << 20,
 }
 
 export interface Core {
@@ -32,15 +37,22 @@ export interface Core {
   readonly out: EffectBuffer
   /** Actors that want hints about peers. */
   readonly observers: Set<Cell>
-  /** Rows and notes merged since the last commit. */
-  writes: Write[]
+  readonly gate: Gate
+  readonly delays: DelayMonitor
+  commit: RunningCommit | undefined
+  /** The host has sightings to persist, even if no actor writes. */
+  wantsCommit: boolean
+  /** Notes that have passed the gate. */
   notes: Note[]
-  stateEffects: { readonly cell: Cell; readonly effect: StateEffect }[]
+  stateEffects: { readonly cell: Cell; readonly effect: StateEffect; readonly after: Batch | undefined }[]
   /** Errors that state files have reported, until the kernel acts on them. */
   readonly stateErrors: Map<Cell, StorageError>
   /** The last reading of the clock. */
   now: Now
+  /** When the next turn is due, as of the end of the last one. */
+  dueMs: number
   /** Of the running turn. */
+  committed: { readonly writes: number; readonly tookMs: number } | undefined
   began: number
   events: number
   outOfTime: boolean
@@ -51,22 +63,32 @@ export function createCore(
   ports: KernelPorts,
   activate: (to: Address, first: unknown) => Cell | undefined,
 ): Core {
+  const limits = { ...defaults, ...ports.limits }
+  const gate = new Gate()
+  const delays = new DelayMonitor()
   const core: Core = {
     ports,
     cells: new Map(),
-    limits: { ...defaults, ...ports.limits },
-    delivery: new Delivery(ports.node, activate, (envelope, reason) => bury(core, envelope, reason)),
+    limits,
+    delivery: new Delivery(ports.node, limits.commitBytes / 2, activate, (envelope, reason) =>
+      bury(core, envelope, reason),
+    ),
     timers: new Timers(),
     requests: new Requests(ports.random()),
     supervisor: new Supervisor(),
     deadLetters: new DeadLetters(),
-    out: new EffectBuffer(ports),
+    out: new EffectBuffer(ports, gate, delays),
     observers: new Set(),
-    writes: [],
+    gate,
+    delays,
+    commit: undefined,
+    wantsCommit: false,
     notes: [],
     stateEffects: [],
     stateErrors: new Map(),
     now: ports.clock(),
+    dueMs: Number.POSITIVE_INFINITY,
+    committed: undefined,
     began: 0,
     events: 0,
     outOfTime: false,
@@ -81,6 +103,12 @@ export function bury(core: Core, envelope: Envelope, reason: DeadLetterReason): 
   core.ports.observer?.deadLetter?.(envelope, reason)
 }
 
+/** -Infinity if work is ready, Infinity if the kernel is idle. */
+export function nextTurnAt(core: Core): number {
+  if (hasWork(core)) return Number.NEGATIVE_INFINITY
+  return Math.min(core.timers.next, core.supervisor.next, core.requests.next, core.delays.probeMs)
+}
+
 export function hasWork(core: Core): boolean {
   const { delivery, timers, requests, supervisor } = core
   return (
@@ -88,6 +116,9 @@ export function hasWork(core: Core): boolean {
     supervisor.startsSoon ||
     requests.hasCompleted ||
     timers.hasPending ||
-    core.writes.length + core.notes.length + core.stateEffects.length + core.stateErrors.size > 0
+    core.notes.length + core.stateErrors.size > 0 ||
+    core.commit?.result !== undefined ||
+    canBeginCommit(core) ||
+    hasDueStateEffect(core)
   )
 }

@@ -7,6 +7,7 @@ import type { Request } from '../actor.ts'
 import type { Address, NodeId } from '../address.ts'
 import { nodeOf } from '../address.ts'
 import { type Cell, Peer } from './cell.ts'
+import { estimateBytes } from './gate.ts'
 import { notYet, type WaitingEvent, type WaitingMessage } from './mailbox.ts'
 import type { Answer, DeadLetterReason, Envelope, KernelPorts } from './ports.ts'
 import { Ring } from './ring.ts'
@@ -23,27 +24,27 @@ export class Delivery {
   readonly #remote = new Map<Address, Peer>()
   readonly #peers = new Map<NodeId, Peer>()
   #leaving: Peer[] = []
-  #leavingEarly: Peer[] = []
   /** Envelopes that leave in this turn. */
   leaving = 0
   /** The cause of the messages that come now, for recordings; see `Envelope`. */
   cause = 0
   /** The group of the actor that sends now, for counts. */
   group: string | undefined = undefined
-  /**
-   * The number of the running turn, or of the next one. A message whose `basis` equals it may rest on rows of this
-   * turn, so it waits for the commit (KN30). Any other message need not.
-   */
-  serial = 1
+  readonly #paused: Cell[] = []
+  /** Of the messages that peers have sent to the paused actors. */
+  #backlogBytes = 0
+  readonly #maxBacklogBytes: number
   readonly #activate: (to: Address, first: unknown) => Cell | undefined
   readonly #deadLetter: (envelope: Envelope, reason: DeadLetterReason) => void
 
   constructor(
     node: NodeId,
+    maxBacklogBytes: number,
     activate: (to: Address, first: unknown) => Cell | undefined,
     deadLetter: (envelope: Envelope, reason: DeadLetterReason) => void,
   ) {
     this.#node = node
+    this.#maxBacklogBytes = maxBacklogBytes
     this.#activate = activate
     this.#deadLetter = deadLetter
   }
@@ -54,7 +55,7 @@ export class Delivery {
   }
 
   get hasWork(): boolean {
-    return this.ready.length + this.readyUrgent.length + this.#leaving.length + this.#leavingEarly.length > 0
+    return this.ready.length + this.readyUrgent.length + this.#leaving.length > 0
   }
 
   add(cell: Cell): void {
@@ -62,22 +63,22 @@ export class Delivery {
   }
 
   /** Sends a message of an actor of this node. */
-  send(from: Address, to: Address, message: unknown, trace: string | undefined, basis: number): void {
-    if (this.deliver(from, to, message, trace, basis)) return
+  send(from: Address, to: Address, message: unknown, trace: string | undefined): void {
+    if (this.deliver(from, to, message, trace)) return
     const { cause } = this
     const envelope = trace === undefined ? { to, from, message, cause } : { to, from, message, cause, trace }
     const peer = this.#route(to)
     if (peer === undefined) this.#deadLetter(envelope, 'no such actor')
-    else this.#leave(peer, envelope, basis)
+    else this.#leave(peer, envelope)
   }
 
   /** Returns false if the actor is not on this node. */
-  deliver(from: Address, to: Address, message: unknown, trace: string | undefined, basis: number): boolean {
+  deliver(from: Address, to: Address, message: unknown, trace: string | undefined): boolean {
     const cell = this.#cells.get(to) ?? this.#absent(to, message)
     if (cell === undefined) return false
     const reason = this.#enqueue(
       cell,
-      { kind: 'message', from, message, now: notYet, basis, cause: this.cause },
+      { kind: 'message', from, message, now: notYet, cause: this.cause },
       trace,
     )
     if (reason !== undefined) this.#deadLetter({ to, from, message, cause: this.cause }, reason)
@@ -93,29 +94,25 @@ export class Delivery {
   ): DeadLetterReason | undefined {
     const cell = this.#cells.get(to) ?? this.#absent(to, message)
     if (cell !== undefined)
-      return this.#enqueue(
-        cell,
-        { kind: 'request', request, message, now: notYet, basis: 0, cause: this.cause },
-        trace,
-      )
+      return this.#enqueue(cell, { kind: 'request', request, message, now: notYet, cause: this.cause }, trace)
     const peer = request.node === this.#node ? this.#route(to) : undefined
     if (peer === undefined) return 'no such actor'
     const envelope = { to, from: '' as Address, message, request, cause: this.cause }
-    this.#leave(peer, trace === undefined ? envelope : { ...envelope, trace }, 0)
+    this.#leave(peer, trace === undefined ? envelope : { ...envelope, trace })
     return undefined
   }
 
   /** Answers a peer's request. */
-  answer(from: Address, request: Request, answer: Answer, trace: string | undefined, basis: number): void {
+  answer(from: Address, request: Request, answer: Answer, trace: string | undefined): void {
     const peer = this.#peer(request.node)
     const { cause } = this
     const envelope = { to: peer.asker, from, message: answer, request, isReply: true as const, cause }
-    this.#leave(peer, trace === undefined ? envelope : { ...envelope, trace }, basis)
+    this.#leave(peer, trace === undefined ? envelope : { ...envelope, trace })
   }
 
   /** Gives a hint to an actor that watches its peers. */
   observe(cell: Cell, node: NodeId, reachable: boolean): void {
-    const event: WaitingEvent = { kind: 'peer', node, reachable, now: notYet, basis: 0, cause: 0 }
+    const event: WaitingEvent = { kind: 'peer', node, reachable, now: notYet, cause: 0 }
     if (cell.status === 'stopped' || cell.urgent.length >= cell.limit) return
     cell.urgent.push(event, undefined)
     this.#queueUrgent(cell)
@@ -127,42 +124,42 @@ export class Delivery {
     if (cell.urgent.length > 0) this.#queueUrgent(cell)
   }
 
-  /** Before the commit: sends the messages that rest on no row of this turn (KN30). */
-  releaseEarly(ports: Pick<KernelPorts, 'transmit'>): void {
-    if (this.#leavingEarly.length === 0) return
-    const leaving = this.#leavingEarly
-    this.#leavingEarly = []
-    for (const peer of leaving) {
-      const envelopes = peer.early
-      peer.early = []
-      ports.transmit(peer.node, envelopes, true)
-    }
+  /** The actor's messages wait in its mailbox. */
+  pause(cell: Cell): void {
+    if (cell.isPaused) return
+    cell.isPaused = true
+    this.#paused.push(cell)
   }
 
-  /** After the commit: sends everything else. */
-  release(ports: Pick<KernelPorts, 'transmit'>): void {
-    this.serial++
-    this.#joinEarly()
-    this.leaving = 0
+  /** Returns the actors that were paused. */
+  unpauseAll(): readonly Cell[] {
+    const paused = this.#paused.splice(0)
+    this.#backlogBytes = 0
+    for (const cell of paused) {
+      cell.isPaused = false
+      this.resume(cell)
+    }
+    return paused
+  }
+
+  /** [KN49] False if a message from a peer must be dropped, because too many bytes wait for paused actors. */
+  admits(to: Address, message: unknown): boolean {
+    if (this.#paused.length === 0 || this.#cells.get(to)?.isPaused !== true) return true
+    if (this.#backlogBytes >= this.#maxBacklogBytes) return false
+    this.#backlogBytes += estimateBytes(message)
+    return true
+  }
+
+  /** Sends the messages that have passed the gate. */
+  transmit(ports: Pick<KernelPorts, 'transmit'>, isBeforeCommit: boolean): void {
     if (this.#leaving.length === 0) return
     const leaving = this.#leaving
     this.#leaving = []
     for (const peer of leaving) {
       const envelopes = peer.leaving
       peer.leaving = []
-      ports.transmit(peer.node, envelopes, false)
+      ports.transmit(peer.node, envelopes, isBeforeCommit)
     }
-  }
-
-  /** Without a commit to wait for, all messages leave in one piece. */
-  #joinEarly(): void {
-    if (this.#leavingEarly.length === 0) return
-    for (const peer of this.#leavingEarly) {
-      if (peer.leaving.length === 0) this.#leaving.push(peer)
-      peer.leaving = peer.early.concat(peer.leaving)
-      peer.early = []
-    }
-    this.#leavingEarly = []
   }
 
   #enqueue(cell: Cell, event: WaitingMessage, trace: string | undefined): DeadLetterReason | undefined {
@@ -180,27 +177,22 @@ export class Delivery {
   }
 
   #queue(cell: Cell): void {
-    if (cell.queued || cell.status !== 'running') return
+    if (cell.queued || cell.isPaused || cell.status !== 'running') return
     cell.queued = true
     this.ready.push(cell)
   }
 
   #queueUrgent(cell: Cell): void {
-    if (cell.queuedUrgent || cell.status !== 'running') return
+    if (cell.queuedUrgent || cell.isPaused || cell.status !== 'running') return
     cell.queuedUrgent = true
     this.readyUrgent.push(cell)
   }
 
-  #leave(peer: Peer, envelope: Envelope, basis: number): void {
+  #leave(peer: Peer, envelope: Envelope): void {
     this.leaving++
     if (this.group !== undefined) countSent(peer, this.group)
-    if (basis === this.serial) {
-      if (peer.leaving.length === 0) this.#leaving.push(peer)
-      peer.leaving.push(envelope)
-    } else {
-      if (peer.early.length === 0) this.#leavingEarly.push(peer)
-      peer.early.push(envelope)
-    }
+    if (peer.leaving.length === 0) this.#leaving.push(peer)
+    peer.leaving.push(envelope)
   }
 
   /**

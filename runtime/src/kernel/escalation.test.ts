@@ -95,7 +95,7 @@ test('[KN34] the third time the whole group is stopped, and requests to it are r
   const answers = node.ask(at('mate'), 'm')
   node.settle()
   expect(answers).toEqual([{ outcome: 'refused', reason: 'stopped' }])
-  node.advance(600_000)
+  for (let ms = 0; ms < 600_000; ms += 50) node.advance(50)
   expect(statuses(node)).toEqual(['stopped', 'stopped', 'running'])
   expect(node.kernel.nextTurnAt()).toBe(Number.POSITIVE_INFINITY)
 })

@@ -5,9 +5,6 @@ import { bury, type Core } from './core.ts'
 import { deepFreeze } from './freeze.ts'
 import type { Answer, DeadLetterReason, Envelope } from './ports.ts'
 
-/** The basis of a message from outside: it rests on no row of this turn. */
-const noBasis = 0
-
 /** The sender address of messages that no actor sent. */
 export const outside = '' as Address
 
@@ -15,8 +12,11 @@ export function receive(core: Core, envelope: Envelope): void {
   const { to, from, message, request, trace, cause = 0 } = envelope
   if (core.ports.freeze) deepFreeze(message)
   core.delivery.cause = cause
-  if (request === undefined) {
-    if (!core.delivery.deliver(from, to, message, trace, noBasis)) bury(core, envelope, 'no such actor')
+  if (!core.delivery.admits(to, message)) {
+    if (request === undefined) bury(core, envelope, 'overloaded')
+    else refuse(core, to, request, message, 'overloaded')
+  } else if (request === undefined) {
+    if (!core.delivery.deliver(from, to, message, trace)) bury(core, envelope, 'no such actor')
   } else if (envelope.isReply) complete(core, from, request.id, message as Answer)
   else {
     const reason = core.delivery.request(to, request, message, trace)
@@ -27,7 +27,7 @@ export function receive(core: Core, envelope: Envelope): void {
 export function tell(core: Core, to: Address, message: unknown, trace: string | undefined): void {
   if (core.ports.freeze) deepFreeze(message)
   core.delivery.cause = core.ports.recorder?.event ?? 0
-  core.delivery.send(outside, to, message, trace, noBasis)
+  core.delivery.send(outside, to, message, trace)
 }
 
 export function ask(
@@ -60,7 +60,13 @@ export function refuse(
   reason: DeadLetterReason,
 ): void {
   bury(core, { to, from: outside, message, request, cause: core.delivery.cause }, reason)
-  answer(core, to, request, { outcome: 'refused', reason }, undefined, core.delivery.serial)
+  recordAnswer(core, to, request)
+  answer(core, to, request, { outcome: 'refused', reason }, undefined)
+}
+
+/** Call it during the event that responds, even if the response is held. */
+export function recordAnswer({ ports }: Core, from: Address, request: Request): void {
+  if (request.node === ports.node) ports.recorder?.replied(from, request)
 }
 
 export function answer(
@@ -69,12 +75,9 @@ export function answer(
   request: Request,
   result: Answer,
   trace: string | undefined,
-  basis: number,
 ): void {
-  if (request.node === core.ports.node) {
-    core.ports.recorder?.replied(from, request)
-    complete(core, from, request.id, result)
-  } else core.delivery.answer(from, request, result, trace, basis)
+  if (request.node === core.ports.node) complete(core, from, request.id, result)
+  else core.delivery.answer(from, request, result, trace)
 }
 
 /** The message was not sent: its asker need not wait for an answer (KN36). */
@@ -85,7 +88,7 @@ export function unsent(core: Core, envelope: Envelope, reason: DeadLetterReason)
   if (isReply !== true) core.requests.complete(request.id, { outcome: 'refused', reason })
   else if (reason === 'cannot be sent') {
     // The request was handled, and a refusal would say that nothing happened.
-    core.delivery.answer(from, request, { outcome: 'timeout', reason }, trace, noBasis)
+    core.delivery.answer(from, request, { outcome: 'timeout', reason }, trace)
   }
 }
 

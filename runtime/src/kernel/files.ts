@@ -35,12 +35,22 @@ export function detachFiles(core: Core, cell: Cell): void {
 
 export function mergeStateEffect(core: Core, cell: Cell, effect: StateEffect): void {
   if ('remove' in effect) core.timers.cancelCompletions(cell, effect.remove)
-  core.stateEffects.push({ cell, effect })
+  // A batch without a commit does not survive a crash.
+  const isDurable = 'remove' in effect || effect.batch.commit
+  core.stateEffects.push({ cell, effect, after: isDurable ? core.gate.latest : undefined })
 }
 
-/** Called once the rows of the turn are durable. */
+export function hasDueStateEffect({ stateEffects }: Core): boolean {
+  return stateEffects.length > 0 && stateEffects[0]?.after?.isDurable !== false
+}
+
+/** [KN43] Performs the effects up to the first one that waits for a commit. */
 export function performStateEffects(core: Core): void {
-  for (const { cell, effect } of core.stateEffects.splice(0)) {
+  const waiting = core.stateEffects.findIndex(({ after }) => after?.isDurable === false)
+  for (const { cell, effect } of core.stateEffects.splice(
+    0,
+    waiting < 0 ? Number.POSITIVE_INFINITY : waiting,
+  )) {
     const files = cell.files ?? core.ports.storage.files?.(cell.id)
     assert(files !== undefined, `${cell.id} writes a state file, but the storage has none`)
     if ('remove' in effect) {

@@ -1,11 +1,12 @@
 /**
- * The kernel runs the turns of one node: a batch of events, one commit, and only then the messages that leave the
- * node. Its ports are its only sockets, files and clocks, so production and the simulator run the very same code. The
+ * The kernel runs the turns of one node: batches of events, whose rows are committed while later turns run.
+ * Its ports are its only sockets, files and clocks, so production and the simulator run the very same code. The
  * rules are in SPEC.md, the parts of a turn in turn.ts, the life of an actor in life.ts.
  */
 import { assert, type Figures, type Placement } from '../actor.ts'
 import { type ActorId, type Address, actorId, type NodeId } from '../address.ts'
-import { bury, type Core, createCore, hasWork } from './core.ts'
+import type { NodeDelays } from '../delays.ts'
+import { bury, type Core, createCore, hasWork, nextTurnAt } from './core.ts'
 import type { DeadLetter } from './dead-letters.ts'
 import * as exchange from './exchange.ts'
 import * as life from './life.ts'
@@ -14,6 +15,9 @@ import { commit, handle, release } from './turn.ts'
 import { type ActorSummary, type ActorView, summary, view } from './view.ts'
 
 type Phase = 'idle' | 'handling' | 'releasing' | 'dead'
+
+/** Reading rows waits for the running commit, so an inspection omits them if that commit is older. */
+const maxInspectWaitMs = 100
 
 export interface KernelStats {
   readonly turns: number
@@ -66,6 +70,8 @@ export class Kernel {
     const cell = this.#core.cells.get(id)
     if (cell === undefined || cell.status === 'stopped') return
     life.stop(this.#core, cell)
+    // Its timers are gone, so the next turn may be due later.
+    this.#core.dueMs = Number.POSITIVE_INFINITY
     this.#core.ports.wake()
   }
 
@@ -92,7 +98,7 @@ export class Kernel {
   }
 
   /**
-   * Sends a request to an actor here or on a peer. `done` is called once, at the end of a turn, after its commit. It
+   * Sends a request to an actor here or on a peer. `done` is called once, at the end of a turn. It
    * may ask again, but must not throw.
    */
   ask(
@@ -104,6 +110,13 @@ export class Kernel {
   ): void {
     this.#enter()
     exchange.ask(this.#core, to, message, timeoutMs, done, trace)
+    this.#poke()
+  }
+
+  /** Commits the host's sightings soon, even if no actor writes. */
+  commitSightings(): void {
+    this.#enter()
+    this.#core.wantsCommit = true
     this.#poke()
   }
 
@@ -125,9 +138,7 @@ export class Kernel {
   /** The time of the next turn (`monotonicMs`): -Infinity if work is ready, Infinity if the kernel is idle. */
   nextTurnAt(): number {
     this.#alive()
-    const core = this.#core
-    if (hasWork(core)) return Number.NEGATIVE_INFINITY
-    return Math.min(core.timers.next, core.supervisor.next, core.requests.next)
+    return nextTurnAt(this.#core)
   }
 
   /**
@@ -160,7 +171,19 @@ export class Kernel {
     const cell = this.#core.cells.get(id)
     if (cell === undefined) return undefined
     const { storage, clock } = this.#core.ports
-    return view(cell, withRows ? storage.rows(id) : undefined, clock().monotonicMs)
+    const isReadable = withRows && this.commitAgeMs() < maxInspectWaitMs
+    return view(cell, isReadable ? storage.rows(id) : undefined, clock().monotonicMs)
+  }
+
+  /** Undefined while the disk and the event loop are normal. */
+  delays(): NodeDelays | undefined {
+    return this.#core.delays.delays
+  }
+
+  /** Of the running commit, or 0. */
+  commitAgeMs(): number {
+    const { commit, ports } = this.#core
+    return commit === undefined ? 0 : Math.max(0, ports.clock().monotonicMs - commit.beganMs)
   }
 
   /** The numbers of all running actors that have some. No actor handles an event for it, so a busy node answers, too. */
@@ -184,7 +207,7 @@ export class Kernel {
     return cell === undefined || cell.status === 'running' ? undefined : cell.lastError?.message
   }
 
-  /** The live state itself, for readers outside the actor. Undefined once one of its state files has failed. */
+  /** The live state itself, for readers outside the actor. It may be ahead of the actor's durable rows. Undefined once one of its state files has failed. */
   state(id: ActorId): unknown {
     const cell = this.#core.cells.get(id)
     return cell === undefined || this.#core.stateErrors.has(cell) ? undefined : cell.state

@@ -39,7 +39,7 @@ export function known(core: Core, id: ActorId, first?: unknown): Placement | und
   return found
 }
 
-/** Builds the state from the actor's rows, including the rows written in this turn so far. */
+/** Builds the state from the actor's rows, including those that are not durable yet. */
 export function start(core: Core, cell: Cell): void {
   const { node, incarnation, amnesiac, storage, freeze } = core.ports
   const { out } = core
@@ -47,7 +47,7 @@ export function start(core: Core, cell: Cell): void {
   try {
     cell.state = cell.type.start(
       { config: cell.config, self: cell.address, node, incarnation, amnesiac, now: core.now },
-      withFiles(core, cell, readThrough(storage.rows(cell.id), core.writes, cell.id)),
+      withFiles(core, cell, readThrough(storage.rows(cell.id), core.gate.pendingWrites(cell.id))),
       out,
     )
     if (freeze) cell.type.check?.(cell.state)
@@ -59,7 +59,7 @@ export function start(core: Core, cell: Cell): void {
   }
   out.close()
   cell.status = 'running'
-  if (core.writes.length > 0) cell.basis = core.delivery.serial
+  core.gate.closeIfPending(cell)
   merge(core, cell, undefined)
   core.timers.armOverdue(cell, core.now.monotonicMs)
   core.delivery.resume(cell)

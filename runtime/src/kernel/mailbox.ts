@@ -6,12 +6,10 @@ import type { MessageEvent, Now, PeerEvent, RequestEvent } from '../actor.ts'
 import { Ring } from './ring.ts'
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
-/**
- * `basis` is the turn whose rows the message may rest on; see `Cell.basis`. `cause` is for recordings; see `Envelope`.
- */
-type Based<T> = Mutable<T> & { readonly basis: number; readonly cause: number }
-export type WaitingMessage = Based<MessageEvent<unknown>> | Based<RequestEvent<unknown>>
-export type WaitingEvent = WaitingMessage | Based<PeerEvent>
+/** `cause` is for recordings; see `Envelope`. */
+type Waiting<T> = Mutable<T> & { readonly cause: number }
+export type WaitingMessage = Waiting<MessageEvent<unknown>> | Waiting<RequestEvent<unknown>>
+export type WaitingEvent = WaitingMessage | Waiting<PeerEvent>
 
 /** Stands in for `now` until the event is handled. */
 export const notYet: Now = Object.freeze({ monotonicMs: 0, wallMs: 0 })
@@ -34,6 +32,10 @@ export class Mailbox {
     }
     this.#events.push(event)
     if (this.#traces !== undefined) this.#traces.push(trace)
+  }
+
+  peek(): WaitingEvent | undefined {
+    return this.#events.peek()
   }
 
   shift(): WaitingEvent | undefined {

@@ -1,34 +1,72 @@
-/** Adds the effects of a handled event to the turn. */
+/** Adds the effects of a handled event to the turn, or holds them behind the gate. */
+import type { Request } from '../actor.ts'
+import type { Address } from '../address.ts'
 import type { Cell } from './cell.ts'
 import type { Core } from './core.ts'
-import { answer } from './exchange.ts'
+import { answer, recordAnswer } from './exchange.ts'
 import { mergeStateEffect } from './files.ts'
+import type { Batch } from './gate.ts'
 
 export function merge(core: Core, cell: Cell, trace: string | undefined): void {
-  const { out, delivery } = core
+  const { out, delivery, gate } = core
   const { sendTo, sendMessage } = out
-  if (out.writes.length > 0) cell.basis = delivery.serial
-  const { basis } = cell
+  const hasRows = out.writes.length > 0
+  for (const write of out.writes) gate.add(write)
+  if (out.closesGate) cell.awaits = gate.open
+  const awaited = gate.awaitedBy(cell)
   delivery.group = cell.group
   for (let i = 0; i < sendTo.length; i++) {
-    const to = sendTo[i]
-    if (to !== undefined) delivery.send(cell.address, to, sendMessage[i], trace, basis)
+    const to = sendTo[i] as Address
+    const message = sendMessage[i]
+    if (awaited === undefined || cell.type.bypassesGate?.(message) === true)
+      delivery.send(cell.address, to, message, trace)
+    else hold(core, awaited, message, () => delivery.send(cell.address, to, message, trace))
   }
   if (out.hasRareEffects) mergeRare(core, cell, trace)
   delivery.group = undefined
   out.clear()
+  // [KN49]
+  if ((awaited ?? (hasRows ? gate.open : noBatch)).bytes >= core.limits.commitBytes) delivery.pause(cell)
+}
+
+const noBatch = { bytes: 0 }
+
+export function reply(
+  core: Core,
+  cell: Cell,
+  request: Request,
+  result: unknown,
+  trace: string | undefined,
+): void {
+  const awaited = core.gate.awaitedBy(cell)
+  const answered = { outcome: 'answered', result } as const
+  recordAnswer(core, cell.address, request)
+  if (awaited === undefined) answer(core, cell.address, request, answered, trace)
+  else hold(core, awaited, result, () => answer(core, cell.address, request, answered, trace))
+}
+
+/** The effect is later counted and recorded as if it had happened now. */
+function hold({ delivery, gate }: Core, batch: Batch, payload: unknown, effect: () => void): void {
+  const { cause, group } = delivery
+  gate.hold(batch, payload, () => {
+    delivery.cause = cause
+    delivery.group = group
+    effect()
+    delivery.group = undefined
+  })
 }
 
 function mergeRare(core: Core, cell: Cell, trace: string | undefined): void {
-  const { writes, timers, replies, notes, stateEffects } = core.out
-  for (const write of writes) core.writes.push(write)
+  const { timers, replies, notes, stateEffects } = core.out
   for (const { name, delayMs } of timers) {
     if (delayMs === undefined) core.timers.cancel(cell, name)
     else core.timers.set(cell, name, delayMs)
   }
-  for (const { request, result } of replies) {
-    answer(core, cell.address, request, { outcome: 'answered', result }, trace, cell.basis)
-  }
+  for (const { request, result } of replies) reply(core, cell, request, result, trace)
   for (const effect of stateEffects) mergeStateEffect(core, cell, effect)
-  for (const note of notes) core.notes.push(note)
+  const awaited = core.gate.awaitedBy(cell)
+  for (const note of notes) {
+    if (awaited === undefined) core.notes.push(note)
+    else core.gate.hold(awaited, note, () => core.notes.push(note))
+  }
 }

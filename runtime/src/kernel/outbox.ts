@@ -2,13 +2,17 @@
  * The outbox handed to every actor. It holds the effects of one event until the kernel merges them into the turn, or
  * drops them because the actor threw. One object serves all events.
  */
-import { assert, type Json, type KeyRange, type Outbox, type Request } from '../actor.ts'
+import { assert, type Json, type KeyRange, type Outbox, type Request, type SaveOptions } from '../actor.ts'
 import type { Address, NodeId } from '../address.ts'
+import type { NodeDelays } from '../delays.ts'
 import { newestLevel } from '../levels.ts'
 import type { StateEffect } from '../state/state-files.ts'
 import type { Write } from '../storage/storage.ts'
 import type { Cell } from './cell.ts'
+import type { DelayMonitor } from './delay-monitor.ts'
 import { deepFreeze } from './freeze.ts'
+import type { Gate } from './gate.ts'
+import { readThrough } from './overlay.ts'
 import type { KernelPorts } from './ports.ts'
 import { RecentSends, type RecentSendsPorts } from './recent-sends.ts'
 
@@ -41,13 +45,19 @@ export class EffectBuffer implements Outbox {
   readonly timers: TimerChange[] = []
   readonly notes: Note[] = []
   readonly stateEffects: StateEffect[] = []
+  /** Whether the actor's messages must wait for `writes`. */
+  closesGate = false
   #cell: Cell | undefined = undefined
+  readonly #gate: Gate
+  readonly #monitor: DelayMonitor
   readonly #ports: OutboxPorts
   readonly #freeze: boolean
   readonly #recentSends: RecentSends
   readonly #recorder: OutboxPorts['recorder']
 
-  constructor(ports: OutboxPorts) {
+  constructor(ports: OutboxPorts, gate: Gate, monitor: DelayMonitor) {
+    this.#gate = gate
+    this.#monitor = monitor
     this.#ports = ports
     this.#recentSends = new RecentSends(ports)
     this.#freeze = ports.freeze === true
@@ -56,6 +66,10 @@ export class EffectBuffer implements Outbox {
 
   get level(): number {
     return this.#ports.level?.() ?? newestLevel
+  }
+
+  get delays(): NodeDelays | undefined {
+    return this.#monitor.delays
   }
 
   open(cell: Cell): void {
@@ -84,6 +98,7 @@ export class EffectBuffer implements Outbox {
     empty(this.sendMessage)
     empty(this.replies)
     empty(this.writes)
+    this.closesGate = false
     empty(this.timers)
     empty(this.notes)
     empty(this.stateEffects)
@@ -108,19 +123,24 @@ export class EffectBuffer implements Outbox {
     this.replies.push({ request, result })
   }
 
-  save(key: string, value: unknown): void {
+  save(key: string, value: unknown, options?: SaveOptions): void {
     const actor = this.#owner().id
     assert(typeof key === 'string', 'the key of a row must be a string')
     if (this.#freeze) deepFreeze(value)
     this.writes.push({ actor, key, value })
+    this.closesGate ||= options?.closesGate !== false
   }
 
   erase(key: string | KeyRange): void {
     this.writes.push({ actor: this.#owner().id, erase: key })
+    this.closesGate = true
   }
 
   read(key: string): unknown {
-    return this.#ports.storage.rows(this.#owner().id).get(key)
+    const { id } = this.#owner()
+    return readThrough(this.#ports.storage.rows(id), [...this.#gate.pendingWrites(id), ...this.writes]).get(
+      key,
+    )
   }
 
   state(effect: StateEffect): void {

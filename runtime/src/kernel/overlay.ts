@@ -1,11 +1,9 @@
-/** An actor's rows as they will be in storage once the turn's writes so far are committed. */
+/** An actor's rows as they will be in storage once its pending writes are committed. */
 import type { KeyRange, Rows } from '../actor.ts'
-import type { ActorId } from '../address.ts'
 import type { Write } from '../storage/storage.ts'
 
-export function readThrough(committed: Rows, writes: readonly Write[], actor: ActorId): Rows {
-  const own = writes.filter(write => write.actor === actor)
-  return own.length === 0 ? committed : overlay(committed, own)
+export function readThrough(committed: Rows, writes: readonly Write[]): Rows {
+  return writes.length === 0 ? committed : overlay(committed, writes)
 }
 
 function overlay(committed: Rows, writes: readonly Write[]): Rows {
@@ -20,7 +18,8 @@ function overlay(committed: Rows, writes: readonly Write[]): Rows {
     return [...found].sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))
   }
   const get = (key: string): unknown => {
-    for (const write of writes.toReversed()) {
+    for (let at = writes.length - 1; at >= 0; at--) {
+      const write = writes[at] as Write
       if ('key' in write) {
         if (write.key === key) return write.value
       } else if (typeof write.erase === 'string' ? write.erase === key : within(key, write.erase))

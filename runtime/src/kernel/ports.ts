@@ -64,7 +64,7 @@ export interface Observer {
   refused?(actor: Address, refusal: Refusal): void
   /** The actor failed too often. */
   escalated?(actor: Address, error: Error, step: Escalation): void
-  /** After the commit of a turn, before its messages leave. */
+  /** At the end of a turn, before its messages leave. */
   turnEnded?(turn: TurnReport): void
   /** A peer answered a heartbeat. Told by hosts that have links. */
   roundTrip?(peer: NodeId, tookMs: number): void
@@ -74,32 +74,39 @@ export interface Observer {
 export type Escalation = 'groupRestarted' | 'groupStopped' | 'nodeEnds'
 
 export interface TurnReport {
+  /** The number of the last durable commit. */
   readonly turn: number
   readonly events: number
-  readonly writes: number
   readonly sent: number
+  /** Of the commit that ended in this turn, or 0. */
+  readonly writes: number
   readonly commitMs: number
-  /** From its first event to the end of its commit. Messages that arrive meanwhile wait. */
+  /** For how long the turn occupied the event loop. Messages that arrive meanwhile wait. */
   readonly tookMs: number
 }
 
 export interface Limits {
   /** How many events one turn handles, local deliveries included. */
   readonly turnEvents: number
-  /** How long a turn handles events before it commits. */
+  /** How long a turn handles events. */
   readonly turnMs: number
   readonly mailbox: number
   readonly requests: number
   /** How many groups may stop on this node within 10 minutes before the node ends (KN35). */
   readonly stoppedGroups: number
+  /** An actor pauses when the rows and held effects of its commit reach this size (KN49). */
+  readonly commitBytes: number
 }
 
 /** Follows the steps of each turn, so that a node can die on purpose at one of them (KN41). */
 export interface TurnSteps {
   /** An actor is about to handle a message or request. `group`: of the actor. */
   handling(group: string | undefined, message: unknown): void
-  /** All events of the turn are handled. Nothing is on disk, and nothing has left the node. */
-  handled(): void
+  /**
+   * All events of the turn are handled. None of their effects is on disk or has left the node. If it returns true, the
+   * turn waits for its commit and calls `committed`.
+   */
+  handled(): boolean
   /** The rows of the turn are on disk. Messages that waited for this have not left. */
   committed(): void
 }
@@ -139,8 +146,14 @@ export interface TurnRecorder {
   lost(envelope: Envelope, reason: DeadLetterReason): void
   /** An actor answered a request of this node. */
   replied(actor: Address, request: Request): void
-  /** The rows of a turn are durable. */
-  committed(turn: number, writes: readonly Write[], beganMs: number): void
+  /** A commit has ended. It contains the rows of the events that began before it. */
+  committed(
+    turn: number,
+    writes: readonly Write[],
+    beganMs: number,
+    endedMs?: number,
+    isBackground?: boolean,
+  ): void
   /** The turn is over. */
   flush(): void
   /** Called instead, if it exists. Must call `answer`, which hands on the answers of the turn. */
@@ -157,15 +170,14 @@ export interface KernelPorts {
   /** What all nodes of the cluster understand. Missing: the newest level. */
   level?(): number
   /**
-   * Sends envelopes to a peer; they may get lost. Called at most twice per peer and turn. Before the commit
-   * (`early`), it gets the messages that rest on no row of this turn, and after the commit the others. A turn that
-   * writes nothing sends all in one piece.
+   * Sends envelopes to a peer; they may get lost. Called at most twice per peer and turn: just before a commit
+   * begins (`early`), and at the end of the turn.
    */
   transmit(peer: NodeId, envelopes: readonly Envelope[], early: boolean): void
   /** See `linkTimeoutMs` in ../actor.ts. Missing: links have no delay. */
   linkTimeoutMs?(peer: NodeId): number
-  /** The host's sightings of its peers since the last call. They go into the turn's commit (amnesia rule). */
-  sightings?(): ReadonlyMap<NodeId, Sighting> | undefined
+  /** The host's sightings of its peers since the last call. They go into the next commit (amnesia rule). */
+  sightings?(hasRows: boolean): ReadonlyMap<NodeId, Sighting> | undefined
   /** There is work, or a nearer timer: the host should run a turn at `nextTurnAt()`. */
   wake(): void
   /**

@@ -20,6 +20,10 @@ export class Ring<T> {
     this.#length++
   }
 
+  peek(): T | undefined {
+    return this.#slots[this.#head]
+  }
+
   shift(): T | undefined {
     if (this.#length === 0) return undefined
     const item = this.#slots[this.#head]

@@ -1,5 +1,5 @@
 /**
- * The timers of all actors of a node. A timer is armed when its turn commits, so it fires in a later turn at the
+ * The timers of all actors of a node. A timer is armed when its turn ends, so it fires in a later turn at the
  * earliest. Cancelling a timer or setting it again disarms it at once, so that it cannot fire by its old time.
  */
 import type { Cell, Timer } from './cell.ts'
@@ -54,11 +54,21 @@ export class Timers {
     for (const timer of cell.timers.values()) if (timer.file === file) this.cancel(cell, timer.name)
   }
 
+  /** Keeps a due timer of a paused actor until `unpark`. */
+  park(timer: Timer): void {
+    timer.cell.timers.set(timer.name, timer)
+  }
+
+  unpark(cell: Cell): void {
+    for (const timer of cell.timers.values())
+      if (timer.place < 0 && !timer.pending) this.#heap.add(timer, timer.due)
+  }
+
   clear(cell: Cell): void {
     for (const name of cell.timers.keys()) this.cancel(cell, name)
   }
 
-  /** The turn is durable, so its timers start to run. */
+  /** The turn has ended, so its timers start to run. */
   arm(now: number): void {
     if (this.#pending.length === 0) return
     for (const timer of this.#pending) {

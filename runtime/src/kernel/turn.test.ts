@@ -140,7 +140,7 @@ test('[KN4] actors of one node exchange messages within one turn, in order', () 
 test('[KN4] endless local messages cannot hold back a commit: the budget of events ends the turn', () => {
   const node = testNode({ limits: { turnEvents: 10 } })
   const pong = probe('pong', (_event, out) => {
-    out.save('count', 1)
+    out.save('count', 1, { closesGate: false })
     out.send(at('pong'), 'again')
   })
   node.spawn(pong)

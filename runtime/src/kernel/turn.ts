@@ -1,12 +1,13 @@
-/** The three parts of a turn: handle a batch of events, commit what they wrote, release what they sent. */
+/** The three parts of a turn: handle a batch of events, begin to commit what they wrote, release what has passed the gate. */
 import { Refusal, type TimerEvent } from '../actor.ts'
 import type { Cell, Timer } from './cell.ts'
-import type { Core } from './core.ts'
-import { answer, refuse } from './exchange.ts'
+import { beginCommit, commitEverything, endCommit, isDiskBusy } from './commits.ts'
+import { type Core, nextTurnAt } from './core.ts'
+import { refuse } from './exchange.ts'
 import { performStateEffects } from './files.ts'
 import { failed, start } from './life.ts'
 import type { Mailbox, WaitingEvent } from './mailbox.ts'
-import { merge } from './merge.ts'
+import { merge, reply } from './merge.ts'
 import type { TurnReport } from './ports.ts'
 
 /** How many messages an actor handles before the next actor has its turn. Each change of actor empties some caches. */
@@ -15,12 +16,17 @@ const quantum = 64
 const clockEvery = 16
 /** How many events of one actor pass between two checks of its invariants, outside tests; a power of two. */
 const checkEvery = 1024
+/** If a turn is this late, the whole process may have been stopped, including its commit. */
+const minFrozenMs = 100
 /** Stands for "nothing was thrown": an actor may throw anything, `undefined` included. */
 const handled = Symbol('handled')
 
 export function handle(core: Core): void {
   core.now = core.ports.clock()
   core.began = core.now.monotonicMs
+  core.committed = undefined
+  endCommit(core)
+  measureDelays(core)
   core.ports.recorder?.turn(core.began)
   core.outOfTime = false
   core.events = 0
@@ -30,6 +36,12 @@ export function handle(core: Core): void {
   while (core.events < core.limits.turnEvents && !core.outOfTime) {
     if (!handleNext(core)) break
   }
+}
+
+function measureDelays({ delays, commit, began, dueMs }: Core): void {
+  const lateMs = Math.max(0, began - dueMs)
+  if (commit !== undefined && lateMs >= minFrozenMs) commit.beganMs += lateMs
+  delays.turnBegan(lateMs, commit === undefined ? 0 : began - commit.beganMs, began)
 }
 
 /**
@@ -72,24 +84,33 @@ function handleNext(core: Core): boolean {
   return true
 }
 
-function fire(core: Core, { cell, name }: Timer): void {
-  dispatch(core, cell, { kind: 'timer', name, now: core.now }, undefined)
+function fire(core: Core, timer: Timer): void {
+  const event: TimerEvent = { kind: 'timer', name: timer.name, now: core.now }
+  if (mustWait(core, timer.cell, event)) core.timers.park(timer)
+  else dispatch(core, timer.cell, event, undefined)
+}
+
+/** [KN48] Pauses an actor that would read its rows while the disk is busy. Returns whether the actor is paused. */
+function mustWait(core: Core, cell: Cell, event: WaitingEvent | TimerEvent): boolean {
+  if (cell.readsRows && isDiskBusy(core) && cell.type.readsRows?.(cell.state, event) === true)
+    core.delivery.pause(cell)
+  return cell.isPaused
 }
 
 /** Fires an actor's own due timers before its next message, however many other timers are due. */
 function handleFrom(core: Core, cell: Cell, mailbox: Mailbox, most: number): void {
   const limit = Math.min(core.limits.turnEvents, core.events + most)
   const isUrgent = mailbox === cell.urgent
-  while (core.events < limit && cell.status === 'running' && !core.outOfTime) {
+  while (core.events < limit && cell.status === 'running' && !cell.isPaused && !core.outOfTime) {
     const timer = isUrgent ? undefined : core.timers.takeDueOf(cell, core.now.monotonicMs)
     if (timer !== undefined) {
       fire(core, timer)
       continue
     }
-    const event = mailbox.shift()
-    if (event === undefined) return
+    const event = mailbox.peek()
+    if (event === undefined || mustWait(core, cell, event)) return
+    mailbox.shift()
     event.now = core.now
-    if (event.basis === core.delivery.serial) cell.basis = event.basis
     dispatch(core, cell, event, mailbox.trace)
   }
 }
@@ -133,10 +154,7 @@ function refusedBy(
 ): void {
   core.out.clear()
   if (event.kind !== 'request') core.ports.observer?.refused?.(cell.address, refusal)
-  else {
-    const result = { outcome: 'answered', result: refusal.answer } as const
-    answer(core, cell.address, event.request, result, trace, cell.basis)
-  }
+  else reply(core, cell, event.request, refusal.answer, trace)
 }
 
 function readClock(core: Core): void {
@@ -144,30 +162,25 @@ function readClock(core: Core): void {
   core.outOfTime = core.now.monotonicMs - core.began >= core.limits.turnMs
 }
 
-/** Commits all rows of the turn in one transaction. A turn that wrote nothing costs none. */
+/** Rows that find a commit running wait for the next one. */
 export function commit(core: Core): TurnReport {
-  const { ports, writes, events } = core
-  let turn = ports.storage.turn()
-  const began = core.now.monotonicMs
-  ports.steps?.handled()
-  if (writes.length > 0) {
-    turn++
-    core.delivery.releaseEarly(ports)
-    ports.crashPoint?.('beforeCommit', turn)
-    const written = ports.recorder?.clock() ?? 0
-    ports.storage.commit(turn, writes, ports.sightings?.())
-    ports.recorder?.committed(turn, writes, written)
-    core.writes = []
-    ports.crashPoint?.('afterCommit', turn)
-  }
-  ports.steps?.committed()
+  const { ports, events } = core
+  if (ports.steps?.handled() === true) {
+    commitEverything(core)
+    ports.steps.committed()
+  } else beginCommit(core)
   core.now = ports.clock()
-  const commitMs = core.now.monotonicMs - began
-  const tookMs = core.now.monotonicMs - core.began
-  return { turn, events, writes: writes.length, sent: core.delivery.leaving, commitMs, tookMs }
+  return {
+    turn: ports.storage.turn(),
+    events,
+    writes: core.committed?.writes ?? 0,
+    sent: core.delivery.leaving,
+    commitMs: core.committed?.tookMs ?? 0,
+    tookMs: core.now.monotonicMs - core.began,
+  }
 }
 
-/** The turn is durable: its timers start to run, and its messages and answers leave. */
+/** The turn's timers start to run, and the messages and answers that have passed the gate leave. */
 export function release(core: Core, report: TurnReport): void {
   const { ports, notes } = core
   const { observer } = ports
@@ -177,7 +190,8 @@ export function release(core: Core, report: TurnReport): void {
     for (const note of notes) observer?.note?.(note.actor, note.name, note.attributes, core.now)
   }
   observer?.turnEnded?.(report)
-  core.delivery.release(ports)
+  core.delivery.leaving = 0
+  core.delivery.transmit(ports, false)
   if (core.stateEffects.length > 0) performStateEffects(core)
   const { recorder } = ports
   if (recorder?.flushAfter !== undefined) recorder.flushAfter(() => core.requests.release())
@@ -185,4 +199,5 @@ export function release(core: Core, report: TurnReport): void {
     recorder?.flush()
     core.requests.release()
   }
+  core.dueMs = Math.max(core.now.monotonicMs, nextTurnAt(core))
 }

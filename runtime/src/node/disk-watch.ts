@@ -24,10 +24,6 @@ export class DiskWatch {
     this.#onFatal = onFatal
   }
 
-  get isWaiting(): boolean {
-    return this.#retry !== undefined
-  }
-
   start(): void {
     this.#timer = setInterval(() => this.#tick(), tickMs).unref()
     // On a small disk, this writes the ballast before the first request.

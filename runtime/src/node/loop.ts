@@ -1,6 +1,6 @@
 /**
  * Runs a kernel's turns on the event loop of its process. The event loop runs between two turns. So everything that
- * arrived during the fsync is first read from the sockets, and then shares the next turn.
+ * arrived meanwhile is first read from the sockets, and then shares the next turn.
  */
 import type { Kernel } from '../kernel/kernel.ts'
 

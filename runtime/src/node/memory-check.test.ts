@@ -53,6 +53,11 @@ function settled() {
   return { storage, check }
 }
 
+function flush(check: MemoryCheck, storage: MemoryStorage): void {
+  const sightings = check.takeSightings(false)
+  if (sightings !== undefined) storage.commit(storage.turn() + 1, [], sightings)
+}
+
 describe('the amnesia rule on a node', () => {
   test('[AM10] a late witness that saw more makes the node settle again', () => {
     const { storage, check } = settled()
@@ -83,11 +88,11 @@ describe('the amnesia rule on a node', () => {
   test('[AM8] each sighting is persisted once', () => {
     const { storage, check } = settled()
     check.sightings.claimed(n2, '4-b', 9)
-    check.flush()
+    flush(check, storage)
     expect(storage.sightings().get(n2)).toEqual({ incarnation: '4-b', turn: 9 })
     const turn = storage.turn()
     check.sightings.claimed(n2, '4-b', 9)
-    check.flush()
+    flush(check, storage)
     expect(storage.turn()).toBe(turn)
   })
 
@@ -95,7 +100,7 @@ describe('the amnesia rule on a node', () => {
     const { storage, check } = settled()
     for (const seen of [1, 2]) {
       check.sightings.claimed(n2, '4-b', seen)
-      check.flush()
+      flush(check, storage)
     }
     expect(storage.turn()).toBe(3)
     expect(check.claim()).toEqual({ incarnation: '1-a', turn: 1 })
@@ -175,7 +180,7 @@ describe('the amnesia rule on a node', () => {
   test('[AM16] nothing is written before the node has settled', () => {
     const { check, storage } = asking()
     check.sightings.claimed(n2, '4-b', 9)
-    check.flush()
+    flush(check, storage)
     expect(storage.turn()).toBe(1)
     check.witnessed(met(n2, { incarnation: '1-a', turn: 2 }), 0)
     expect(check.settle()).toMatchObject({ settled: false, wait: { to: 'recover' } })

@@ -8,7 +8,7 @@ import { noIncarnation, provesLossLater, type Standing, settle, type Wait } from
 import { type Life, type Testimony, Witnesses, type WitnessLists } from '../membership/witnesses.ts'
 import type { Claim } from '../mesh/frame.ts'
 import type { Met } from '../mesh/handshake.ts'
-import type { Identity, Storage } from '../storage/storage.ts'
+import type { Identity, Sighting, Storage } from '../storage/storage.ts'
 import type { NodeOptions } from './options.ts'
 
 export class MemoryCheck {
@@ -25,7 +25,7 @@ export class MemoryCheck {
   #identity: Identity | undefined
   #settled = false
   #wait: Wait | undefined
-  /** Set after a turn that only persisted sightings. Such a turn is not claimed towards peers (AM11). */
+  /** Set for a turn that only persists sightings. Such a turn is not claimed towards peers (AM11). */
   #unclaimed: { readonly turn: number; readonly claimed: number } | undefined
 
   constructor(options: NodeOptions, storage: Storage) {
@@ -44,7 +44,8 @@ export class MemoryCheck {
 
   claim(): Claim {
     const turn = this.#storage.turn()
-    const claimed = this.#unclaimed?.turn === turn ? this.#unclaimed.claimed : turn
+    const claimed =
+      this.#unclaimed !== undefined && turn <= this.#unclaimed.turn ? this.#unclaimed.claimed : turn
     return { incarnation: this.#identity?.incarnation ?? noIncarnation, turn: claimed }
   }
 
@@ -158,14 +159,11 @@ export class MemoryCheck {
     }
   }
 
-  /** Persists sightings that no turn has carried yet (AM8). Writes nothing before the node has settled (AM16). */
-  flush(): void {
-    if (!this.#settled) return
-    const news = this.sightings.takeNews()
-    if (news === undefined) return
-    const claimed = this.claim().turn
-    const turn = this.#storage.turn() + 1
-    this.#storage.commit(turn, [], news)
-    this.#unclaimed = { turn, claimed }
+  /** The sightings for the commit that begins now (AM8). None before the node has settled (AM16). */
+  takeSightings(hasRows: boolean): ReadonlyMap<NodeId, Sighting> | undefined {
+    const news = this.#settled ? this.sightings.takeNews() : undefined
+    if (news !== undefined && !hasRows)
+      this.#unclaimed = { turn: this.#storage.turn() + 1, claimed: this.claim().turn }
+    return news
   }
 }

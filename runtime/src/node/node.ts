@@ -71,7 +71,7 @@ export class ProductionNode implements RunningNode {
     this.#flushes = setInterval(
       () =>
         this.#orDie(() => {
-          if (!this.#disk.isWaiting) this.#orSuspend(() => this.#memory.flush())
+          this.kernel?.commitSightings()
           // The host's reason to wait can expire without any message.
           if (this.#memory.wait?.reason !== undefined) this.#settle()
         }),
@@ -183,6 +183,7 @@ export class ProductionNode implements RunningNode {
     this.#loop.stop()
     this.#inbox.clear()
     this.kernel?.abandon()
+    this.#storage.awaitCommit?.()
     const kernel = new Kernel(this.#kernelPorts(identity))
     this.kernel = kernel
     for (const actor of this.#options.actors) kernel.spawn(actor)
@@ -215,7 +216,7 @@ export class ProductionNode implements RunningNode {
       level: () => this.writtenLevel,
       transmit: (peer, envelopes) => this.#mesh.transmit(peer, envelopes),
       linkTimeoutMs: peer => this.#mesh.timeoutMs(peer),
-      sightings: () => this.#memory.sightings.takeNews(),
+      sightings: hasRows => this.#memory.takeSightings(hasRows),
       wake: this.#loop.wake,
       ...(observer && { observer }),
       recorder,
@@ -328,6 +329,7 @@ export class ProductionNode implements RunningNode {
       this.#orSuspend(() => {
         const { identity, settled } = this.#memory
         if (this.kernel !== undefined || !settled || identity === undefined) return
+        this.#storage.awaitCommit?.()
         error.repeatCommit?.()
         this.#startActors(identity)
         this.#options.log('info', 'the node has resumed after a full disk', {})

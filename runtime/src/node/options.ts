@@ -102,7 +102,7 @@ export interface NodeOptions {
    * end. Called at most once, and not during `startNode`, which rejects instead.
    */
   readonly onFatal: (error: unknown) => void
-  /** Opens the store in the data folder. Default: SQLite. */
+  /** Opens the store in the data folder. Default: SQLite, with a commit thread. */
   readonly openStorage?: (folder: string) => Storage
   /** For tests: makes protocols fail that change a value after passing it on. */
   readonly freeze?: boolean

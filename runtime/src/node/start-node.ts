@@ -1,6 +1,6 @@
 /** Starts a node: checks its options and opens its store. */
-import { openSqlite } from '../storage/sqlite.ts'
 import type { Identity } from '../storage/storage.ts'
+import { openThreaded } from '../storage/threaded.ts'
 import { ProductionNode } from './node.ts'
 import type { NodeOptions, RunningNode } from './options.ts'
 
@@ -13,7 +13,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   if (self === undefined) throw new Error(`node ${options.node} is not in the list of members`)
   if (options.secret === '') throw new Error('the cluster secret is empty: give all nodes the same one')
   options.port?.close()
-  const storage = (options.openStorage ?? openSqlite)(options.folder)
+  const storage = (options.openStorage ?? openThreaded)(options.folder)
   try {
     checkOwner(storage.identity(), options)
   } catch (error) {

@@ -231,7 +231,7 @@ class Copier {
   /** Events about our transactions. The events that they cause on this node show when they went on. */
   readonly #own = new NumberSet()
   #block: RawBlock | undefined
-  #owesCommit = false
+  #wroteMs: number | undefined
   #words = 0
 
   constructor(selection: Selection, kept: BlockWriter) {
@@ -248,10 +248,12 @@ class Copier {
       return
     }
     const isCommit = record.kind === kinds.committed
-    const isWanted = (isCommit && this.#owesCommit) || this.#isOurs(block, record)
-    if (isCommit) this.#owesCommit = false
+    const isWanted = (isCommit && this.#wroteMs !== undefined) || this.#isOurs(block, record)
+    // A commit that began earlier has only delayed the one with these rows.
+    if (isCommit && block.timeOf(record) >= (this.#wroteMs ?? 0)) this.#wroteMs = undefined
     if (!isWanted || (this.#selection.all && this.#words > mostAround)) return
-    if (record.kind === kinds.handled && (record.flags & flags.wrote) !== 0) this.#owesCommit = true
+    if (record.kind === kinds.handled && (record.flags & flags.wrote) !== 0)
+      this.#wroteMs = block.timeOf(record)
     this.#words += record.end - record.at
     if (record.kind === kinds.handled) this.#copyArrival(block, block.cause(record))
     const isStory = record.kind === kinds.request && !this.#selection.all

@@ -41,6 +41,9 @@ export const flags = {
   wrote: 32,
   threw: 64,
   answered: 128,
+  /** `committed`: turns ran meanwhile; the duration is in microseconds. */
+  background: 32,
+  long: 64,
   /** `concerns` */
   run: 32,
   /** `request` */

@@ -18,6 +18,8 @@ import { type FullSubject, type MessageSubjects, noSubject, SubjectTable, Subjec
 
 /** The most actors that a commit names. The rows of all others are counted under no name. */
 const mostWriters = 64
+/** A longer duration does not fit into a word as nanoseconds. */
+const maxShortCommitMs = 2_000
 
 export class Recorder implements TurnRecorder {
   /** Whether anything is recorded. Only measurements turn it off. */
@@ -155,19 +157,30 @@ export class Recorder implements TurnRecorder {
     this.#block.close(kinds.replied, this.#subject.flags, end)
   }
 
-  /** The rows of a turn are durable. */
-  committed(turn: number, writes: readonly Write[], beganMs: number, endedMs = this.clock()): void {
+  /** A commit has ended. It contains the rows of the events that began before it. */
+  committed(
+    turn: number,
+    writes: readonly Write[],
+    beganMs: number,
+    endedMs = this.clock(),
+    isBackground = false,
+  ): void {
     if (!this.isOn) return
     this.#isNoticeable = true
     this.#events.restart(beganMs)
     this.#block.reserve()
     const { words, at } = this.#block
     words[at + 1] = this.#block.since(beganMs)
-    words[at + 2] = nanoseconds(endedMs - beganMs)
+    const isLong = endedMs - beganMs > maxShortCommitMs
+    words[at + 2] = nanoseconds((endedMs - beganMs) / (isLong ? 1_000 : 1))
     words[at + 3] = low(turn)
     words[at + 4] = high(turn)
     words[at + 5] = writes.length
-    this.#block.close(kinds.committed, 0, this.#writers(at + 6, writes))
+    this.#block.close(
+      kinds.committed,
+      (isBackground ? flags.background : 0) | (isLong ? flags.long : 0),
+      this.#writers(at + 6, writes),
+    )
     this.#events.restart(endedMs)
   }
 

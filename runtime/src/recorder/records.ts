@@ -65,6 +65,8 @@ export interface Replied extends Recorded {
 }
 export interface Committed extends Recorded {
   readonly kind: 'committed'
+  /** The node went on meanwhile, so only its writers waited. Otherwise the commit blocked the whole node. */
+  readonly isBackground?: boolean
   readonly tookMs: number
   readonly turn: number
   readonly rows: number

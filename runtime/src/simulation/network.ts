@@ -197,13 +197,16 @@ export class Network {
       if (trace.written) this.#write('lose', from, to, envelopes, 'cut')
       return
     }
+    let isQueued = true
     this.#transmitter(from, to).send(bytes.length, this.#bytesPerMs(from, to), isTransmitted => {
+      isQueued = false
       if (isTransmitted) this.#propagate(from, to, direction, frame, bytes)
       else {
         recording?.lost(to, envelopes, 'unreachable')
         if (trace.written) this.#write('lose', from, to, envelopes, 'unreachable')
       }
     })
+    if (isQueued && trace.written) this.#write('queue', from, to, envelopes)
   }
 
   #propagate(from: NodeId, to: NodeId, direction: number, frame: TurnFrame, bytes: Uint8Array): void {
@@ -303,7 +306,7 @@ export class Network {
   }
 
   #write(
-    kind: 'send' | 'lose',
+    kind: 'queue' | 'send' | 'lose',
     from: NodeId,
     to: NodeId,
     envelopes: readonly Envelope[],

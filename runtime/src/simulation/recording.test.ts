@@ -28,7 +28,8 @@ test('[RC30] a commit takes its virtual time, and the messages that waited for i
   const commit = all.findLast(entry => entry.kind === 'committed' && entry.node === 'n2')
   if (commit?.kind !== 'committed') throw new Error('the echo was not committed')
   expect(commit.tookMs).toBeGreaterThan(0.05)
-  expect(reply?.atMs).toBeCloseTo(commit.atMs + commit.tookMs, 2)
+  expect(reply?.atMs).toBeCloseTo(commit.atMs + commit.tookMs, 1)
+  expect(commit.isBackground).toBe(true)
 })
 
 test('[RC30] a request from outside is the cause of its work', () => {

@@ -2,8 +2,7 @@
  * One simulated node: the production kernel over memory, virtual time and the seeded network. It lives like a
  * process: it boots, settles its standing (amnesia rule), runs turns, dies at any moment and boots again.
  *
- * A turn's commit takes virtual time, and its messages leave afterwards. A crash in between loses them, as it does
- * between SQLite's commit and the socket.
+ * A commit takes virtual time, during which turns continue. A crash in between loses the commit or keeps it.
  */
 import type { Now, Placement } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
@@ -18,14 +17,14 @@ import { endNamed, type PlannedEnd, SimulatedCrash } from './life-end.ts'
 import type { SimulatedFrame, TurnFrame } from './network.ts'
 import { PausedInbox } from './paused-inbox.ts'
 import { type PendingAsk, PendingAsks } from './pending-asks.ts'
+import { SimCommits } from './sim-commits.ts'
 import { SimMembership } from './sim-membership.ts'
 import { StateDisk } from './state-disk.ts'
-import { watched, watchedStorage } from './watched.ts'
+import { watched } from './watched.ts'
 import type { World } from './world.ts'
 
-/** How long a turn takes, and how long its commit. */
+/** How long a turn takes. */
 const turnMs = { from: 0.005, to: 0.03 }
-const commitMs = { from: 0.05, to: 1 }
 
 export class SimNode {
   readonly id: NodeId
@@ -61,8 +60,7 @@ export class SimNode {
   #busyUntil = 0
   #turnDue = Number.POSITIVE_INFINITY
   #inTurn = false
-  /** The disk without the last turn. Only used with the planted fault. */
-  #beforeTurn: MemoryStorage | undefined
+  readonly #commits: SimCommits
   #outgoing: { peer: NodeId; envelopes: readonly Envelope[] }[] = []
   #answers: (() => void)[] = []
   readonly #inbox: PausedInbox
@@ -76,6 +74,7 @@ export class SimNode {
     this.storage = new MemoryStorage(id)
     this.#membership = new SimMembership(world, this, this.#random.fork('membership'))
     this.stateDisk = new StateDisk(world, this, this.#random.fork('state files'))
+    this.#commits = new SimCommits(world, this, this.#random.fork('commits'), error => this.#died(error))
     this.#asks = new PendingAsks()
     this.#inbox = new PausedInbox(world.scheduler, this.#random, this)
   }
@@ -120,7 +119,7 @@ export class SimNode {
   crash(why: string): void {
     if (this.status === 'down') return
     this.status = 'down'
-    this.storage = (this.#beforeTurn ?? this.storage).crash()
+    this.storage = this.#commits.crash()
     this.#record('crash', this.boot, this.storage.turn(), { why })
     this.#world.recording?.note(this.id, 'ended', { why })
     this.#membership.clear()
@@ -237,6 +236,8 @@ export class SimNode {
   }
 
   settled(standing: Extract<Standing, { settled: true }>, learnt?: ReadonlyMap<NodeId, Sighting>): void {
+    this.#commits.finish()
+    if (this.status === 'down') return
     if (standing.how !== 'kept') this.storage.setIdentity(standing.identity, learnt)
     this.#record('settled', this.boot, this.storage.turn(), { ...standing })
     if (this.status === 'settling') this.#world.recording?.note(this.id, 'ready', {})
@@ -288,12 +289,12 @@ export class SimNode {
 
   #ports(identity: Identity): KernelPorts {
     const random = this.#random.fork(`boot ${this.boot} ${identity.incarnation}`)
-    const { activate, limits, trace, scheduler } = this.#world
+    const { activate, limits } = this.#world
     return {
       node: this.id,
       incarnation: identity.incarnation,
       amnesiac: identity.amnesiac,
-      storage: watchedStorage(this, trace, scheduler),
+      storage: this.#commits.storage(),
       clock: () => this.now(),
       random: () => random.next(),
       level: () => this.level,
@@ -316,6 +317,7 @@ export class SimNode {
       freeze: true,
       crashPoint: at => {
         if (at === this.plannedEnd) throw new SimulatedCrash(at)
+        if (at === 'afterCommit') return
         if (this.plannedEnd === 'failedCommit') this.storage.failNextCommit('error')
         if (this.diskFull) this.storage.failNextCommit('full')
       },
@@ -350,8 +352,6 @@ export class SimNode {
       this.#schedule()
       return
     }
-    const before = this.storage.turn()
-    if (this.#world.planted === 'ackBeforeCommit') this.#beforeTurn = this.storage.copy()
     this.#inTurn = true
     try {
       kernel.turn()
@@ -361,20 +361,11 @@ export class SimNode {
     } finally {
       this.#inTurn = false
     }
-    this.#busyUntil = scheduler.now + this.#cost(this.storage.turn() !== before)
+    this.#busyUntil = scheduler.now + this.#random.between(turnMs.from, turnMs.to) + this.slowTurnMs
     this.#record('turn', this.storage.turn(), this.#outgoing.length)
     this.#releaseLater()
     this.#world.turnEnded(this)
     this.#schedule()
-  }
-
-  #cost(wrote: boolean): number {
-    const turn = this.#random.between(turnMs.from, turnMs.to) + this.slowTurnMs
-    if (!wrote) return turn
-    const both = turn + this.#random.between(commitMs.from, commitMs.to) + this.slowDiskMs
-    const { monotonicMs } = this.now()
-    this.#world.recording?.of(this.id)?.commitTook(monotonicMs + turn, monotonicMs + both)
-    return both
   }
 
   #died(error: unknown): void {
@@ -385,7 +376,7 @@ export class SimNode {
     this.crash(error instanceof Error ? error.message : String(error))
   }
 
-  /** Messages and answers leave when the commit is over, unless the node has died in the meantime. */
+  /** Messages and answers leave when the turn is over, unless the node has died in the meantime. */
   #releaseLater(): void {
     if (this.#outgoing.length === 0 && this.#answers.length === 0) return
     const outgoing = this.#outgoing

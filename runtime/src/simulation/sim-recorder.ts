@@ -6,7 +6,6 @@ import type { BlockWriter } from '../recorder/block-writer.ts'
 import type { EdgeRequest } from '../recorder/edge-request.ts'
 import { Recorder } from '../recorder/recorder.ts'
 import type { MessageSubjects } from '../recorder/subjects.ts'
-import type { Write } from '../storage/storage.ts'
 import type { Random } from './random.ts'
 
 /** The fields that depend on the protocol. An edge of a real node knows them. */
@@ -27,7 +26,6 @@ export class SimRecorder extends Recorder {
   readonly #random: Random
   readonly #describe: Describe | undefined
   readonly #open = new Map<EdgeRequest, { readonly to: Address; readonly message: unknown }>()
-  #commit: { readonly turn: number; readonly writes: readonly Write[] } | undefined
 
   /** `random` only names traces. */
   constructor(
@@ -40,20 +38,6 @@ export class SimRecorder extends Recorder {
     super(block, subjects, clock)
     this.#random = random
     this.#describe = describe
-  }
-
-  /** The kernel commits in no time. The simulated duration is known after the turn. */
-  override committed(turn: number, writes: readonly Write[]): void {
-    this.#commit = { turn, writes }
-  }
-
-  /** The turn ended: its commit, if there was one, takes this time. */
-  commitTook(beganMs: number, endedMs: number): void {
-    if (this.#commit === undefined) return
-    const { turn, writes } = this.#commit
-    this.#commit = undefined
-    super.committed(turn, writes, beganMs, endedMs)
-    this.turn(this.clock())
   }
 
   asked(to: Address, message: unknown): OpenRequest {
@@ -98,9 +82,8 @@ export class SimRecorder extends Recorder {
     this.request({ ...request, ...this.#describe?.(asked.to, asked.message, answer) })
   }
 
-  /** The node dies or starts anew: its last commit is over, and its askers wait in vain. */
+  /** The node dies or starts anew: its askers wait in vain. */
   died(): void {
-    this.commitTook(this.clock(), this.clock())
     for (const request of [...this.#open.keys()]) this.#answered(request, { outcome: 'timeout' })
   }
 

@@ -9,6 +9,8 @@ export type TraceKind =
   | 'settled'
   | 'turn'
   | 'send'
+  /** A message waits for the bandwidth of its link. `send` or `lose` follows. */
+  | 'queue'
   | 'lose'
   | 'deliver'
   | 'event'

@@ -1,9 +1,7 @@
-/** Records for a written trace: every event of every actor, and the rows of every commit. Changes no behaviour. */
+/** Records for a written trace: every event of every actor. Changes no behaviour. */
 import type { AnyActorType, Placement } from '../actor.ts'
 import { address, type NodeId } from '../address.ts'
-import type { Storage } from '../storage/storage.ts'
 import type { Scheduler } from './scheduler.ts'
-import type { SimNode } from './sim-node.ts'
 import type { Trace } from './trace.ts'
 
 export function watched(placement: Placement, node: NodeId, trace: Trace, clock: Scheduler): Placement {
@@ -23,26 +21,4 @@ export function watched(placement: Placement, node: NodeId, trace: Trace, clock:
     },
   }
   return { ...placement, type: watchedType }
-}
-
-/** The storage as the kernel sees it, with its state files on the simulated disk. */
-export function watchedStorage(
-  { storage, stateDisk, id: node }: SimNode,
-  trace: Trace,
-  clock: Scheduler,
-): Storage {
-  return {
-    files: actor => stateDisk.files(actor),
-    identity: () => storage.identity(),
-    setIdentity: (identity, sightings) => storage.setIdentity(identity, sightings),
-    turn: () => storage.turn(),
-    rows: actor => storage.rows(actor),
-    actors: () => storage.actors(),
-    commit(turn, writes, sightings) {
-      storage.commit(turn, writes, sightings)
-      if (trace.written) trace.line({ at: clock.now, kind: 'commit', node, turn, writes })
-    },
-    sightings: () => storage.sightings(),
-    close: () => storage.close(),
-  }
 }

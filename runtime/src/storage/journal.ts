@@ -12,7 +12,7 @@ import type { ActorId, NodeId } from '../address.ts'
 import { entryChecksum } from './checksum.ts'
 import { damagedTurn, missingTurn } from './damaged-turn.ts'
 import { type Move, Moving, type RowWriter, writeStraight } from './journal-move.ts'
-import { type PendingActor, PendingRows } from './pending-rows.ts'
+import { type PendingActor, PendingRows, type Touched } from './pending-rows.ts'
 import type { Sighting } from './storage.ts'
 import type { StoreLimits } from './store-limits.ts'
 import { type ActorEntry, decodeEntry, type TurnEntry } from './turn-entry.ts'
@@ -118,12 +118,10 @@ export class Journal {
   noted(
     turn: number,
     entry: Uint8Array,
-    merged: ReadonlyMap<ActorId, ActorWrites>,
+    touched: readonly Touched[],
     sightings?: ReadonlyMap<NodeId, Sighting>,
   ): void {
-    for (const [actor, { ranges, keys }] of merged) {
-      this.#pending.note(turn, { actor, ranges, keys: keys.keys() })
-    }
+    for (const one of touched) this.#pending.note(turn, one)
     this.#keep(turn, entry.byteLength, sightings ?? none)
     this.appendedBytes += entry.byteLength
   }
@@ -251,7 +249,7 @@ export class Journal {
 
 const none: ReadonlyMap<NodeId, Sighting> = new Map()
 
-function touchedBy({ actor, ranges, erased, puts }: ActorEntry) {
+export function touchedBy({ actor, ranges, erased, puts }: ActorEntry): Touched {
   return { actor, ranges, keys: [...erased, ...puts.keys()] }
 }
 

@@ -62,21 +62,36 @@ export interface OpenOptions {
   readonly readOnly?: boolean
   /** The largest size of the file. A commit that needs more fails as on a full disk. */
   readonly maxBytes?: number
+  /** Another thread of this process has called `lockFolder`. */
+  readonly isLocked?: boolean
 }
 
 export interface ClaimedFolder extends WalRecovery {
   release(): void
 }
 
-/** Locks the folder, which is created if necessary, and recovers its write-ahead log. Throws `StorageError`. */
+/** Creates the folder if necessary. Returns the function that releases the lock. Throws `StorageError`. */
+export function lockFolder(folder: string): () => void {
+  const file = join(folder, fileName)
+  if (!existsSync(folder)) prepareFolder(folder, file, {})
+  try {
+    const release = tryLockDirectory(folder)
+    if (release === undefined) throw new StorageError(`${file}: ${inUse} (while opening it; SQLITE_BUSY)`)
+    return release
+  } catch (error) {
+    throw explained(error, file, 'opening it')
+  }
+}
+
+/** Locks the folder, and recovers its write-ahead log. Throws `StorageError`. */
 export function claimFolder(folder: string, options: OpenOptions): ClaimedFolder {
   const file = join(folder, fileName)
-  if (options.readOnly || !existsSync(folder)) prepareFolder(folder, file, options)
+  if (options.readOnly) prepareFolder(folder, file, options)
   let release: (() => void) | undefined
   try {
     // A running node has a log.
-    release = options.readOnly && sizeOf(`${file}-wal`) === 0 ? () => {} : tryLockDirectory(folder)
-    if (release === undefined) throw new StorageError(`${file}: ${inUse} (while opening it; SQLITE_BUSY)`)
+    const needsLock = options.readOnly ? sizeOf(`${file}-wal`) > 0 : options.isLocked !== true
+    release = needsLock ? lockFolder(folder) : () => {}
     if (!options.readOnly) {
       makeRoomForStart(folder)
       return { ...recoverWal(file), release }

@@ -16,11 +16,12 @@ import { withBallast } from './ballast.ts'
 import { commitMarkerPath } from './commit-marker.ts'
 import { refillDescriptors, reserveDescriptors } from './descriptors.ts'
 import { DiskFull, isOutOfSpace } from './disk-space.ts'
-import { Journal } from './journal.ts'
+import { Journal, touchedBy } from './journal.ts'
 import { holeOf, recordHole } from './left-log.ts'
 import { LiveFiles } from './live-files.ts'
 import { throughJournal } from './overlay-rows.ts'
 import { unpackState } from './packed-state.ts'
+import type { Touched } from './pending-rows.ts'
 import { SpaceKeeper } from './space-keeper.ts'
 import { writeBackup } from './sqlite-backup.ts'
 import { refuseDamagedStructure } from './sqlite-damage.ts'
@@ -44,7 +45,7 @@ import { Table } from './sqlite-table.ts'
 import type { Identity, Sighting, Storage, StoreSpace, Write } from './storage.ts'
 import { type StoreLimits, storeLimits } from './store-limits.ts'
 import { TableDigest } from './table-digest.ts'
-import { entryUpTo } from './turn-entry.ts'
+import { decodeEntry, entryUpTo } from './turn-entry.ts'
 import { type ActorWrites, mergeWrites } from './turn-writes.ts'
 
 /**
@@ -71,6 +72,8 @@ const maintenanceMs = 1_000
 export interface SqliteOptions extends OpenOptions {
   readonly limits?: Partial<StoreLimits>
   readonly state?: Partial<StateLimits>
+  /** [ST54] */
+  readonly spareDescriptors?: number
 }
 
 export class SqliteStorage implements Storage {
@@ -106,7 +109,7 @@ export class SqliteStorage implements Storage {
   constructor(
     file: string,
     database: Database.Database,
-    { readOnly, limits, state, maxBytes }: SqliteOptions = {},
+    { readOnly, limits, state, maxBytes, spareDescriptors }: SqliteOptions = {},
     claim?: ClaimedFolder,
   ) {
     this.file = file
@@ -149,7 +152,7 @@ export class SqliteStorage implements Storage {
       if (readOnly !== true) unlessDiskFull(() => this.#moveAll())
       if (!this.#table.damage.isNone) this.#table.findDamage()
       else if (readOnly !== true) compact(database, file)
-      if (readOnly !== true) this.#live = this.#watchFiles()
+      if (readOnly !== true) this.#live = this.#watchFiles(spareDescriptors)
     } catch (error) {
       this.#release()
       throw explained(error, file, "reading the node's own data")
@@ -222,24 +225,55 @@ export class SqliteStorage implements Storage {
     const merged = mergeWrites(writes)
     const { turnBytes, rowBytes } = this.#limits
     const entry = entryUpTo(turnBytes, rowBytes, merged, sightings)
-    const doing = `committing turn ${turn}`
-    if (entry === undefined) this.#write(doing, () => this.#pass(turn, merged, sightings), turn)
-    else {
-      if (this.#journal.mustMove) {
-        this.#write(
-          doing,
-          () => {
-            this.#journal.append(turn, entry)
-            this.#moved(this.#journal.moveSome(this.#table.writer))
-          },
-          turn,
-        )
-      } else this.#durably(doing, () => this.#journal.append(turn, entry), turn)
-      this.#journal.noted(turn, entry, merged, sightings)
+    if (entry === undefined) {
+      this.#write(`committing turn ${turn}`, () => this.#pass(turn, merged, sightings), turn)
+      this.#committed(turn, merged.keys(), sightings)
+    } else {
+      const touched = [...merged].map(([actor, { ranges, keys }]) => ({ actor, ranges, keys: keys.keys() }))
+      this.#append(turn, entry, touched, sightings)
     }
+  }
+
+  /** Like `commit`, for a turn that `entryUpTo` has encoded. */
+  commitEntry(turn: number, entry: Uint8Array): void {
+    assert(turn === this.#turn + 1, `turn ${turn} cannot follow turn ${this.#turn}`)
+    const { actors, sightings } = decodeEntry(entry)
+    this.#append(turn, entry, actors.map(touchedBy), sightings)
+  }
+
+  #append(
+    turn: number,
+    entry: Uint8Array,
+    touched: readonly Touched[],
+    sightings: ReadonlyMap<NodeId, Sighting> | undefined,
+  ): void {
+    const doing = `committing turn ${turn}`
+    if (this.#journal.mustMove) {
+      this.#write(
+        doing,
+        () => {
+          this.#journal.append(turn, entry)
+          this.#moved(this.#journal.moveSome(this.#table.writer))
+        },
+        turn,
+      )
+    } else this.#durably(doing, () => this.#journal.append(turn, entry), turn)
+    this.#journal.noted(turn, entry, touched, sightings)
+    this.#committed(
+      turn,
+      touched.map(({ actor }) => actor),
+      sightings,
+    )
+  }
+
+  #committed(
+    turn: number,
+    actors: Iterable<ActorId>,
+    sightings: ReadonlyMap<NodeId, Sighting> | undefined,
+  ): void {
     if (sightings) for (const [node, sighting] of sightings) this.#sightings.set(node, { ...sighting })
     this.#turn = turn
-    if (this.#table.damage.isOf(merged.keys())) this.#repair()
+    if (this.#table.damage.isOf(actors)) this.#repair()
   }
 
   sightings(): ReadonlyMap<NodeId, Sighting> {
@@ -285,8 +319,8 @@ export class SqliteStorage implements Storage {
     this.#hasSizeLimit = true
   }
 
-  maintainSpace(): void {
-    if (!this.#guard.hasFailed) unlessDiskFull(() => this.#keeper.tick(this.stateSpace().usedBytes))
+  maintainSpace(stateBytes: number = this.stateSpace().usedBytes): void {
+    if (!this.#guard.hasFailed) unlessDiskFull(() => this.#keeper.tick(stateBytes))
   }
 
   /** Of `node.db`. */
@@ -315,7 +349,7 @@ export class SqliteStorage implements Storage {
     for (const cleanup of this.#cleanups.splice(0).reverse()) cleanup()
   }
 
-  #watchFiles(): LiveFiles {
+  #watchFiles(spareDescriptors: number | undefined): LiveFiles {
     const live = new LiveFiles(this.file, this.#database)
     const timer = setInterval(() => {
       this.#checkFiles()
@@ -325,7 +359,7 @@ export class SqliteStorage implements Storage {
     this.#cleanups.push(
       () => live.close(!this.#guard.hasFailed),
       () => clearInterval(timer),
-      reserveDescriptors(this.#state.dataFolder),
+      reserveDescriptors(this.#state.dataFolder, spareDescriptors),
     )
     live.setOwner(this.#identity, this.#turn)
     return live

@@ -33,6 +33,9 @@ export interface StoreSpace {
   readonly spareBytes: number
 }
 
+/** `tookMs` ends when the commit was durable, however late the caller learns of it. */
+export type CommitResult = { readonly tookMs: number } | { readonly error: unknown }
+
 export interface Storage {
   /** Undefined in a new store. */
   identity(): Identity | undefined
@@ -50,6 +53,18 @@ export interface Storage {
    * same key win. Throws `StorageError`: then nothing of the turn was written, and the caller must stop.
    */
   commit(turn: number, writes: readonly Write[], sightings?: ReadonlyMap<NodeId, Sighting>): void
+  /**
+   * [ST70] Like `commit`, but in the background. `done` is called once, after `turn()` has advanced, and never before this
+   * call returns. Only one commit may run at a time. Reads and other writes block until it has ended.
+   */
+  beginCommit?(
+    turn: number,
+    writes: readonly Write[],
+    sightings: ReadonlyMap<NodeId, Sighting> | undefined,
+    done: (result: CommitResult) => void,
+  ): void
+  /** Blocks until the running commit, if there is one, has called `done`. */
+  awaitCommit?(): void
   sightings(): ReadonlyMap<NodeId, Sighting>
   /** The level whose format the store has (../levels.ts). Missing in a store that has none. */
   level?(): number

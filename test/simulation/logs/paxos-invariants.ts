@@ -1,5 +1,5 @@
 /** The invariants of Paxos actors after every turn, checked on their live states. */
-import { address, assert, type NodeId } from '@synod/runtime/protocol'
+import { actorId, address, assert, type NodeId } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import type { AcceptorState } from '../../../actors/src/paxos/acceptor-state.ts'
 import { type Ballot, compareBallots, noBallot, printBallot } from '../../../actors/src/paxos/ballot.ts'
@@ -17,7 +17,9 @@ export function promisesNeverGoBack(group: string): (sim: Simulation, node: Node
     const before = highest.get(life) ?? noBallot
     if (state.promise === before) return
     promiseKept(before, state)
-    highest.set(life, state.promise)
+    // Other actors learn of a promise only when it is durable.
+    const [round, by] = (sim.storage(node).rows(actorId('acceptor', group)).get('promise') ?? []) as unknown[]
+    if (round === state.promise.round && by === state.promise.by) highest.set(life, state.promise)
   }
 }
 

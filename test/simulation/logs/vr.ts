@@ -1,5 +1,5 @@
 /** Viewstamped Replication in the suite for all logs. */
-import { address, assert, type NodeId } from '@synod/runtime/protocol'
+import { actorId, address, assert, type NodeId } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import type { LogState } from '../../../actors/src/vr/log-state.ts'
 import { vr as replication } from '../../../actors/src/vr/replication.ts'
@@ -16,7 +16,11 @@ function invariants(group: string): (sim: Simulation, node: NodeId) => void {
     const { view, commit, entries, member } = state
     const life = `${node} ${member.incarnation}`
     assert(view >= (views.get(life) ?? 0), `VR3: the view of ${node} decreased to ${view}`)
-    views.set(life, view)
+    // Other actors learn of a view only when it is durable.
+    if (view > (views.get(life) ?? 0)) {
+      const row = sim.storage(node).rows(actorId(replication.log, group)).get('view') as number[] | undefined
+      views.set(life, row?.[0] ?? 0)
+    }
     const entry = entries.get(commit)
     if (entry === undefined) return
     assert(

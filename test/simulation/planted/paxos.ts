@@ -4,11 +4,12 @@ import type { AcceptorState } from '../../../actors/src/paxos/acceptor-state.ts'
 import { maxBallot, noBallot } from '../../../actors/src/paxos/ballot.ts'
 import type { ProposerState } from '../../../actors/src/paxos/proposer-state.ts'
 import type { ActorBugs } from './logs.ts'
-import { forgets, misbuilt, mishears } from './wrappers.ts'
+import { bypassing, forgets, misbuilt, mishears } from './wrappers.ts'
 
 export const paxosBugs: ActorBugs = {
   promiseNotSaved: type => (type.type === 'acceptor' ? forgets(type, key => key === 'promise') : type),
   acceptedNotSaved: type => (type.type === 'acceptor' ? forgets(type, key => key.startsWith('slot/')) : type),
+  acceptedBypassesGate: type => (type.type === 'acceptor' ? bypassing(type, 'accepted') : type),
   /** A new leader ignores the values that others have accepted. */
   promisesIgnored: type =>
     type.type === 'proposer'

@@ -2,7 +2,7 @@
 import type { AnyActorType } from '@synod/runtime/protocol'
 import { logType, type Member, primaryType } from '../../../actors/src/vr/member.ts'
 import type { ActorBugs } from './logs.ts'
-import { forgets, misbuilt, mishears } from './wrappers.ts'
+import { bypassing, forgets, misbuilt, mishears } from './wrappers.ts'
 
 type Bug = ActorBugs[string]
 
@@ -25,6 +25,9 @@ function withSmallerQuorum(type: AnyActorType): AnyActorType {
 export const vrBugs: ActorBugs = {
   viewNotSaved: only(logType, type => forgets(type, key => key === 'view')),
   entriesNotSaved: only(logType, type => forgets(type, key => key.startsWith('slot/'))),
+  prepareOkBypassesGate: only(logType, type => bypassing(type, 'prepareOk')),
+  /** Also a response that acknowledges entries. */
+  commitOkBypassesGate: only(logType, type => bypassing(type, 'commitOk')),
   commitQuorumOneShort: only(primaryType, withSmallerQuorum),
   viewQuorumOneShort: only(logType, withSmallerQuorum),
   /** A new primary always keeps its own log. */

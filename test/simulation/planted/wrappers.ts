@@ -12,8 +12,8 @@ type AnyEvent = Event<Record<string, unknown>>
 export function forgets(type: Part, lost: (key: string) => boolean): Part {
   const forgetful = (out: Outbox): Outbox => ({
     ...forwardingOutbox(out),
-    save: (key, value) => {
-      if (!lost(key)) out.save(key, value)
+    save: (key, value, options) => {
+      if (!lost(key)) out.save(key, value, options)
     },
   })
   return {
@@ -46,4 +46,13 @@ export function misled(type: Part, change: (start: Start<unknown>) => Start<unkn
 export function misbuilt<State extends object>(type: Part, change: (state: State) => State): Part {
   const built: ActorType<State, unknown, unknown> = type
   return { ...type, start: (start, rows, out) => change(built.start(start, rows, out)) }
+}
+
+/** Messages of this type no longer wait for the actor's rows. */
+export function bypassing(type: Part, messageType: string): Part {
+  return {
+    ...type,
+    bypassesGate: sent =>
+      (sent as { type: string }).type === messageType || type.bypassesGate?.(sent) === true,
+  }
 }

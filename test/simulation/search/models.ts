@@ -2,7 +2,7 @@
 import type { SearchModel } from '@synod/runtime/simulation'
 import { commitBugs } from './commit-groups.ts'
 import { commitModel, conflictModel } from './commit-model.ts'
-import { paxosModel } from './paxos-model.ts'
+import { paxosModel, slowCommitModel } from './paxos-model.ts'
 import { sagaBugs } from './saga-bugs.ts'
 import { type SagaModelName, sagaModel, sagaScenarios } from './saga-model.ts'
 
@@ -35,6 +35,7 @@ const paxosBugs = [
 
 export const models: readonly ModelEntry[] = [
   entry('paxos', 6, paxosBugs, paxosModel),
+  entry('slow-commit', 6, ['acceptedBypassesGate', 'promiseBypassesGate'], slowCommitModel),
   entry('commit', 8, commitBugs, commitModel),
   entry('conflict', 8, commitBugs, conflictModel),
   // These are finite, and end before this depth.

@@ -15,6 +15,7 @@ import {
   assert,
   type NodeId,
   nodeId,
+  nodeOf,
 } from '@synod/runtime/protocol'
 import {
   type Flight,
@@ -29,10 +30,11 @@ import { type Ballot, compareBallots, printBallot, sameBallot } from '../../../a
 import type { ProposerMessage } from '../../../actors/src/paxos/messages.ts'
 import { ownBallot, type ProposerState } from '../../../actors/src/paxos/proposer-state.ts'
 import type { ReplicaState } from '../../../actors/src/replica/state.ts'
+import { allSlots, slotKey, slotOf } from '../../../actors/src/replicated/log-storage.ts'
 import { decodeBatch } from '../../../actors/src/replicated/machine-host.ts'
 import { promiseKept } from '../logs/paxos-invariants.ts'
 import { paxosBugs } from '../planted/paxos.ts'
-import { forgets } from '../planted/wrappers.ts'
+import { bypassing, forgets } from '../planted/wrappers.ts'
 import { inPlace } from './in-place.ts'
 
 const group = 'g'
@@ -84,6 +86,42 @@ export function paxosModel(planted?: string): SearchModel<Votes> {
   }
 }
 
+/** [SE12] One commit ends in a step of its own, so other events may overtake it. */
+export function slowCommitModel(planted?: string): SearchModel<Votes> {
+  const model = paxosModel(planted)
+  return {
+    ...model,
+    name: 'slow-commit',
+    about: `${model.about}, and a commit that ends late`,
+    bounds: { crashes: 1, losses: 0, copies: 0, slowCommits: 1, timers: {} },
+    rules: { ...model.rules, 'PX60 a promise in flight is durable': promisesAreDurable },
+    goals: {
+      'a crash loses a running commit': ({ before, step }) =>
+        step.kind === 'crash' && before.node(step.node)?.running !== undefined,
+      'a learner is ahead of the disk of its acceptor': ({ after }) =>
+        nodes.some(node => applied(after, node) > 0 && storedBallot(after, node, slotKey(1)) === undefined),
+    },
+  }
+}
+
+/** The ballot with which a row of an acceptor begins. */
+function storedBallot(world: World<Votes>, node: NodeId, key: string): Ballot | undefined {
+  const row = world.node(node)?.rows.rows(actorId('acceptor', group)).get(key) as [number, string] | undefined
+  return row && { round: row[0], by: row[1] }
+}
+
+function promisesAreDurable(world: World<Votes>): void {
+  for (const { from, message } of world.flights) {
+    const sent = message as ProposerMessage
+    if (sent.type !== 'promise') continue
+    const stored = storedBallot(world, nodeOf(from), 'promise')
+    assert(
+      stored !== undefined && compareBallots(stored, sent.ballot) >= 0,
+      `${from} has not stored its promise`,
+    )
+  }
+}
+
 function actorsOf(node: NodeId, planted: string | undefined) {
   // Each proposer is configured as the preferred one, so both campaign when they start.
   const config: GroupConfig = { group, protocol: 'paxos', members: nodes, preferred: node }
@@ -96,6 +134,7 @@ function actorsOf(node: NodeId, planted: string | undefined) {
 
 function plant(type: AnyActorType, bug: string | undefined): AnyActorType {
   if (bug === 'roundNotSaved') return type.type === 'proposer' ? forgets(type, key => key === 'round') : type
+  if (bug === 'promiseBypassesGate') return type.type === 'acceptor' ? bypassing(type, 'promise') : type
   return paxosBugs[bug ?? '']?.(type) ?? type
 }
 
@@ -146,8 +185,11 @@ function remembered(ghost: Votes, { before, after }: Seen<Votes>): Votes {
   let votes = ghost
   for (const node of nodes) {
     if (before.node(node) === after.node(node)) continue
-    for (const [slot, { ballot, value }] of acceptor(after, node)?.log ?? []) {
-      votes = withVote(votes, node, slot, printBallot(ballot), spelled(value as Uint8Array))
+    // A vote counts only when it is durable.
+    for (const [key, row] of after.node(node)?.rows.rows(actorId('acceptor', group)).entries(allSlots) ??
+      []) {
+      const [round, by, value] = row as [number, string, Uint8Array]
+      votes = withVote(votes, node, slotOf(key), printBallot({ round, by }), spelled(value))
     }
   }
   return votes

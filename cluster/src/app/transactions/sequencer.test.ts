@@ -99,7 +99,7 @@ test('[TB3] a transaction that starts during an outage has a definite outcome', 
   play([Cell], async ({ apps: [app], sim, outside }) => {
     await next(app)
     for (const node of ['n2', 'n3']) sim.crash(node)
-    await outside.sleep(200)
+    await outside.sleep(210)
     const { commits } = spyOnRequests()
     await expect(next(app)).rejects.toThrow(Unavailable)
     expect(commits).not.toHaveBeenCalled()

@@ -68,7 +68,7 @@ export const fault: Verb = {
 
 /** The limits of the launcher (fault-requests.ts). */
 const mostMs = 600_000
-const mostDiskMs = 500
+const mostDiskMs = 60_000
 const mostSeconds = 86_400
 
 const processFaults = [

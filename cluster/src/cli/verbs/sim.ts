@@ -15,6 +15,7 @@ const models = fileURLToPath(new URL('../../../../test/simulation/search.ts', im
 /** The models of the test package (simulation/search/models.ts), which is not part of every installation. */
 export const searched: readonly string[] = [
   'paxos',
+  'slow-commit',
   'commit',
   'conflict',
   'saga',

@@ -327,7 +327,7 @@ describe('faults', () => {
     ['no such action', { id: 'a', action: 'explode' }],
     ['a probability above 1', { id: 'a', action: 'drop', probability: 2 }],
     ['an unknown member', { id: 'a', action: 'drop', nodes: [] }],
-    ['a disk slower than a node can bear', { id: 'a', action: 'slow-disk', delayMs: 501 }],
+    ['a disk delay above the limit', { id: 'a', action: 'slow-disk', delayMs: 60_001 }],
     ['a crash at an answer, which no actor handles', { id: 'a', action: 'crash', messageType: 'reply' }],
     ['a cut of one type, which the plane refuses', { id: 'a', action: 'cut', messageType: 'accept' }],
   ])('%s is 400 and changes nothing', async (_what, body) => {

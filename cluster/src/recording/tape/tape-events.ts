@@ -43,7 +43,7 @@ const inGroups: ReadonlySet<string> = new Set([
   'needs a snapshot',
   'installed a snapshot',
 ])
-/** Notes that another one tells better: who leads now says whose lead ended. */
+/** Notes that another one tells better: who leads now says whose lead ended, unless the old leader was slow. */
 const silent: ReadonlySet<string> = new Set([
   'hands over',
   'clocks',
@@ -108,7 +108,7 @@ class Story {
 
   /** Undefined: it is no news. */
   tell(note: TapeNote): TapeNote | undefined {
-    if (silent.has(note.name)) return undefined
+    if (silent.has(note.name) && note.attributes.slow === undefined) return undefined
     this.#follow(note)
     switch (note.name) {
       case 'link up':

@@ -20,7 +20,10 @@ const known: Readonly<Record<string, (about: Attributes, who: string) => Words>>
     text: `${who} stepped down as leader of ${group}`,
     ...because(whyLost(end)),
   }),
-  'hands over': ({ group, to }, who) => ({ text: `${who} is transferring leadership of ${group} to ${to}` }),
+  'hands over': ({ group, to, slow }, who) => ({
+    text: `${who} is transferring leadership of ${group} to ${to}`,
+    ...because(slow && `its ${slow} is slow`),
+  }),
   'link up': ({ peer }, who) => ({ text: `${who} and ${peer} reconnected` }),
   'link down': ({ peer, why }, who) => ({ text: `${who} and ${peer} disconnected`, ...because(why) }),
   'takes part': ({ memory }, who) =>

@@ -76,7 +76,7 @@ export function firstDraft(nodes: readonly string[]): Draft {
 }
 
 /** The limits of the launcher. */
-const slowestDiskMs = 500
+const slowestDiskMs = 60_000
 const longestDelayMs = 600_000
 
 /** Why a number that was typed cannot be used, by the name of the choice. */

@@ -21,6 +21,8 @@ export interface Bounds {
   readonly losses: number
   /** Messages that stay in flight after they are delivered. */
   readonly copies: number
+  /** Steps whose commit keeps running, so that its end is a step of its own (SE12). Default: 0. */
+  readonly slowCommits?: number
   /**
    * How often a timer may fire over all nodes, by `type name` ("proposer election"). `*` is the bound of each timer that
    * is not listed; without it, they never fire.
@@ -101,8 +103,8 @@ export interface Seen<Ghost> {
   readonly outside: readonly Flight[]
 }
 
-/** How the turn of a step ends. */
-export type End = 'whole' | 'beforeCommit' | 'afterCommit'
+/** How the turn of a step ends. `running`: its commit has not ended yet. */
+export type End = 'whole' | 'running' | 'beforeCommit' | 'afterCommit'
 
 export type Step =
   | {
@@ -120,6 +122,8 @@ export type Step =
       readonly name: string
       readonly end: End
     }
+  /** A running commit ends. */
+  | { readonly kind: 'commit'; readonly node: NodeId }
   | { readonly kind: 'crash'; readonly node: NodeId }
   /** The node never returns. */
   | { readonly kind: 'leave'; readonly node: NodeId }
@@ -129,6 +133,7 @@ export interface Used {
   readonly crashes: number
   readonly losses: number
   readonly copies: number
+  readonly slowCommits?: number
   readonly timers: Readonly<Record<string, number>>
 }
 

@@ -16,6 +16,7 @@ export interface ArmedTimer {
 }
 
 const deaths: readonly End[] = ['beforeCommit', 'afterCommit']
+const slow: readonly End[] = ['running']
 
 export class Moves<Ghost> {
   readonly turns: Turns
@@ -56,18 +57,20 @@ export class Moves<Ghost> {
 
   /** In an order that depends only on the world. */
   *from(world: World<Ghost>): Iterable<Move<Ghost>> {
-    const { crashes, losses, copies } = this.#model.bounds
+    const { crashes, losses, copies, slowCommits = 0 } = this.#model.bounds
     const mayCrash = world.used.crashes < crashes
+    const ends = [...(mayCrash ? deaths : []), ...((world.used.slowCommits ?? 0) < slowCommits ? slow : [])]
     for (const flight of new Set(world.flights)) {
-      yield* withDeaths(mayCrash, end => this.deliver(world, flight, end))
+      yield* withEnds(ends, end => this.deliver(world, flight, end))
       if (world.used.copies < copies) yield this.deliver(world, flight, 'whole', true)
       if (world.used.losses < losses) yield this.#lose(world, flight)
     }
     for (const node of world.nodes) {
       for (const timer of armedTimers(node)) {
         if (!this.#mayFire(world, timer)) continue
-        yield* withDeaths(mayCrash, end => this.fire(world, node, timer, end))
+        yield* withEnds(ends, end => this.fire(world, node, timer, end))
       }
+      if (node.running !== undefined) yield this.#endCommit(world, node)
       if (mayCrash) yield this.#crash(world, node)
     }
   }
@@ -107,6 +110,11 @@ export class Moves<Ghost> {
   #most(key: string): number {
     const { timers } = this.#model.bounds
     return timers[key] ?? timers['*'] ?? 0
+  }
+
+  #endCommit(world: World<Ghost>, node: SearchNode): Move<Ghost> {
+    const outcome = this.turns.take(node, { kind: 'commit' }, 'whole')
+    return this.#became(world, { kind: 'commit', node: node.id }, outcome, world.flights, world.used)
   }
 
   #crash(world: World<Ghost>, node: SearchNode): Move<Ghost> {
@@ -184,15 +192,12 @@ export class Moves<Ghost> {
   }
 }
 
-/**
- * The step itself. If its turn writes and the node may die, also the same step with a death before the commit, and
- * after it.
- */
-function* withDeaths<Ghost>(mayCrash: boolean, take: (end: End) => Move<Ghost>): Iterable<Move<Ghost>> {
+/** The step itself. If it makes a whole commit, also the same step with each of these ends. */
+function* withEnds<Ghost>(ends: readonly End[], take: (end: End) => Move<Ghost>): Iterable<Move<Ghost>> {
   const whole = take('whole')
   yield whole
-  if (!mayCrash || whole.outcome?.wrote !== true) return
-  for (const end of deaths) yield take(end)
+  if (whole.outcome?.wrote !== true || whole.outcome.node.running !== undefined) return
+  for (const end of ends) yield take(end)
 }
 
 /** What came of a turn, and of the next one, which it caused at once, perhaps by `flight`. */
@@ -213,6 +218,7 @@ function together(
 }
 
 function spent(used: Used, end: End): Used {
+  if (end === 'running') return { ...used, slowCommits: (used.slowCommits ?? 0) + 1 }
   return end === 'whole' ? used : { ...used, crashes: used.crashes + 1 }
 }
 

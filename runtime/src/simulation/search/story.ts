@@ -24,6 +24,8 @@ function stepText(step: Step, tell: Tell): string {
       return `lost: ${tell(step.flight.message)} from ${step.flight.from} to ${step.flight.to}`
     case 'timer':
       return `${step.node}: timer ${step.name} of ${step.actor} fires${death[step.end]}`
+    case 'commit':
+      return `the commit of ${step.node} ends`
     case 'crash':
       return `${step.node} dies between two turns, and starts again`
     case 'leave':
@@ -33,6 +35,7 @@ function stepText(step: Step, tell: Tell): string {
 
 const death = {
   whole: '',
+  running: ', and its commit keeps running',
   beforeCommit: ', and dies before the commit; starts again',
   afterCommit: ', and dies after the commit, before anything that waited for it leaves; starts again',
 }

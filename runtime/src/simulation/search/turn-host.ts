@@ -4,6 +4,7 @@ import type { NodeId } from '../../address.ts'
 import { Kernel } from '../../kernel/kernel.ts'
 import type { Envelope } from '../../kernel/ports.ts'
 import type { MemoryStorage } from '../../storage/memory.ts'
+import type { Storage } from '../../storage/storage.ts'
 import { ArmedTimers } from './armed-timers.ts'
 import type { End } from './model.ts'
 
@@ -27,6 +28,8 @@ export class TurnHost {
   crashed = false
   /** An actor that threw. */
   broken: { readonly rule: string; readonly error: Error } | undefined
+  /** Ends the running commit. */
+  endCommit: (() => void) | undefined
   readonly #now: Now
 
   constructor(id: NodeId, rows: MemoryStorage, nowMs: number, wallMs: number, end: End) {
@@ -37,7 +40,7 @@ export class TurnHost {
       node: id,
       incarnation: '1-searched',
       amnesiac: false,
-      storage: rows,
+      storage: end === 'running' ? this.#withSlowCommits(rows) : rows,
       clock: () => this.#now,
       // Draws only decide when to try again and how to name things, and the search tries every order anyway.
       random: () => 0.5,
@@ -60,6 +63,27 @@ export class TurnHost {
         },
       },
     })
+  }
+
+  #withSlowCommits(rows: MemoryStorage): Storage {
+    return {
+      identity: () => rows.identity(),
+      setIdentity: identity => rows.setIdentity(identity),
+      turn: () => rows.turn(),
+      rows: actor => rows.rows(actor),
+      files: actor => rows.files(actor),
+      actors: () => rows.actors(),
+      commit: (turn, writes) => rows.commit(turn, writes),
+      beginCommit: (turn, writes, _sightings, done) => {
+        this.endCommit = () => {
+          this.endCommit = undefined
+          rows.commit(turn, writes)
+          done({ tookMs: 0 })
+        }
+      },
+      sightings: () => rows.sightings(),
+      close: () => rows.close(),
+    }
   }
 
   run(work: () => void): void {

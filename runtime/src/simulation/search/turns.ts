@@ -27,10 +27,13 @@ export interface SearchNode {
   readonly timers: ReadonlyMap<ActorId, readonly string[]>
   /** How far fired timers have moved its clocks. */
   readonly passedMs: number
+  /** [SE12] While a commit runs, the node's kernel is rebuilt by replaying the steps since the last state without one. */
+  readonly running?: { readonly from: SearchNode; readonly causes: readonly TurnCause[] } | undefined
 }
 
 export type TurnCause =
   | { readonly kind: 'message'; readonly flight: Flight }
+  | { readonly kind: 'commit' }
   | { readonly kind: 'timer'; readonly actor: Address; readonly name: string; readonly advanceMs: number }
 
 export interface TurnOutcome {
@@ -85,11 +88,9 @@ export class Turns {
     return this.#remembered(node, 'restart', () => this.#boot(node.id, node.rows.copy(), node.passedMs))
   }
 
-  /** Runs one turn. If `end` is not `whole`, the node dies in it and starts again in the same step. */
+  /** Runs one turn. With a crash as its `end`, the node dies in it and starts again in the same step. */
   take(node: SearchNode, cause: TurnCause, end: End): TurnOutcome {
-    const what =
-      cause.kind === 'message' ? cause.flight.hash : `${cause.actor} ${cause.name} ${cause.advanceMs}`
-    return this.#remembered(node, `${what} ${end}`, () => this.#take(node, cause, end))
+    return this.#remembered(node, `${textOfCause(cause)} ${end}`, () => this.#take(node, cause, end))
   }
 
   #remembered(node: SearchNode, what: string, run: () => TurnOutcome): TurnOutcome {
@@ -103,7 +104,8 @@ export class Turns {
   }
 
   #checked(before: SearchNode, outcome: TurnOutcome): TurnOutcome {
-    if (outcome.broken !== undefined) return outcome
+    // Until its commit ends, the memory of a node is ahead of its rows, and a crash takes it back.
+    if (outcome.broken !== undefined || before.running || outcome.node.running) return outcome
     for (const [rule, holds] of this.#rules) {
       try {
         holds(before, outcome.node)
@@ -114,10 +116,18 @@ export class Turns {
     return outcome
   }
 
-  #take(node: SearchNode, cause: TurnCause, end: End): TurnOutcome {
-    const passedMs = node.passedMs + (cause.kind === 'timer' ? cause.advanceMs : 0)
-    const host = new TurnHost(node.id, node.rows.copy(), epochMs + passedMs, this.#wallMs(node.id), end)
-    const due = cause.kind === 'timer' ? cause : undefined
+  #take(current: SearchNode, cause: TurnCause, end: End): TurnOutcome {
+    const node = current.running?.from ?? current
+    const causes = [...(current.running?.causes ?? []), cause]
+    const due = causes.find(one => one.kind === 'timer')
+    const passedMs = node.passedMs + (due?.advanceMs ?? 0)
+    const host = new TurnHost(
+      node.id,
+      node.rows.copy(),
+      epochMs + passedMs,
+      this.#wallMs(node.id),
+      current.running ? 'running' : end,
+    )
     host.run(() => {
       for (const actor of this.#placedOn(node.id)) {
         const id = actorId(actor.type.type, actor.name)
@@ -128,11 +138,16 @@ export class Turns {
       }
       // This turn arms the timers. Nothing has been written or sent yet.
       host.kernel.turn()
-      if (cause.kind === 'message') host.kernel.receive(node.id, [cause.flight])
-      host.runTurns()
+      for (const [at, one] of causes.entries()) {
+        // Earlier steps have already had these effects.
+        if (at > 0) host.sent.length = host.notes.length = 0
+        if (one.kind === 'message') host.kernel.receive(node.id, [one.flight])
+        if (one.kind === 'commit') host.endCommit?.()
+        host.runTurns()
+      }
     })
     this.ran += 1
-    if (!host.crashed) return this.#outcome(host, passedMs, node)
+    if (!host.crashed) return this.#outcome(host, passedMs, node, host.endCommit && { from: node, causes })
     const again = this.#boot(node.id, host.rows.crash(), passedMs)
     const sent = [...this.#sent(host), ...again.sent]
     const { early, notes } = host
@@ -160,23 +175,33 @@ export class Turns {
     return host.sent.map(envelope => this.flight(envelope))
   }
 
-  #outcome(host: TurnHost, passedMs: number, before?: SearchNode): TurnOutcome {
+  #outcome(
+    host: TurnHost,
+    passedMs: number,
+    before?: SearchNode,
+    running?: SearchNode['running'],
+  ): TurnOutcome {
     const { id, rows, early, wrote, notes, broken } = host
     const { states, stateHashes } = statesOf(host.kernel, before)
     const rowsHash = wrote || before === undefined ? hashOfRows(rows, states.keys()) : before.rowsHash
-    const timers = host.timers.armed
+    const timers: SearchNode['timers'] = running ? new Map() : host.timers.armed
     const files = textOf(
       new Map(
         [...rows.allFiles].map(([actor, { data }]) => [actor, [...data].map(file => textOf(file)).sort()]),
       ),
     )
     const text = `${id} ${passedMs} ${textOf(timers)} ${rowsHash} ${files} ${[...stateHashes.values()].join()}`
-    const hash = hashOf(text)
+    const hash = hashOf(running ? `${running.from.hash} ${running.causes.map(textOfCause).join()}` : text)
     const known = this.#nodes.get(hash)
-    const node = known ?? { id, hash, states, stateHashes, rows, rowsHash, timers, passedMs }
+    const node = known ?? { id, hash, states, stateHashes, rows, rowsHash, timers, passedMs, running }
     this.#nodes.set(hash, node)
     return { node, sent: this.#sent(host), early, wrote, notes, broken }
   }
+}
+
+function textOfCause(cause: TurnCause): string {
+  if (cause.kind === 'timer') return `${cause.actor} ${cause.name} ${cause.advanceMs}`
+  return cause.kind === 'message' ? String(cause.flight.hash) : cause.kind
 }
 
 /** Reuses the state and hash of an actor that handled no event. */
