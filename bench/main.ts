@@ -156,6 +156,16 @@ await new Command('bench')
   .addOption(listOption('--parts <list>', 'size: run only some of', sizeParts))
   .addOption(listOption('--workloads <list>', 'service: run only some of', Object.keys(workloads)))
   .addOption(listOption('--systems <list>', 'service: run Synod and only some of', systemNames))
+  .option(
+    '--fsync-delay-ms <n>',
+    'service: add this to each fsync of all systems (needs a C compiler)',
+    positive,
+  )
+  .addOption(
+    new Option('--rate <n>', 'service: measure latencies at this many calls per second')
+      .argParser(positive)
+      .conflicts('workloads'),
+  )
   .option('--profile <folder>', "service: write CPU profiles of Synod's processes, from an extra round")
   .option('--against <commit>', 'put, checkout, service, size: compare with another commit')
   .option('--json', 'print one JSON object instead of tables')

@@ -24,6 +24,10 @@ export interface BenchOptions {
   /** The workloads and systems of the service benchmark. Default: all. */
   readonly workloads?: readonly string[]
   readonly systems?: readonly string[]
+  /** Added to each fsync of all systems in the service benchmark. */
+  readonly fsyncDelayMs?: number
+  /** Its calls per second, instead of its workloads. */
+  readonly rate?: number
   /** A folder for CPU profiles of the service benchmark. */
   readonly profile?: string
   /** A commit to compare with. */

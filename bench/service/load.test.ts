@@ -25,7 +25,14 @@ async function roundWith(times: number, failure?: string) {
   )
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const urls = [`http://127.0.0.1:${(server.address() as AddressInfo).port}`]
-  const load = new ServiceLoad({ name: 'memory', urls, cpuSeconds: () => 0, profile: unused, stop: unused })
+  const load = new ServiceLoad({
+    name: 'memory',
+    urls,
+    pids: [],
+    cpuSeconds: () => 0,
+    profile: unused,
+    stop: unused,
+  })
   onTestFinished(async () => {
     await load.close()
     await once(server.close(), 'close')

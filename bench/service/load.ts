@@ -1,11 +1,21 @@
-/** Closed-loop HTTP callers for one system. Requests go to its processes round-robin, as from a load balancer. */
+/** HTTP callers for one system. Requests go to its processes round-robin, as from a load balancer. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Pool } from 'undici'
 import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
 import { ExpectedBalances, type Outcome } from './balances.ts'
 import { rejectedStatus } from './routes.ts'
 import type { System } from './systems.ts'
-import { accounts, add, type Operation, read, type Workload } from './workloads.ts'
+import {
+  accounts,
+  add,
+  type MixedKind,
+  mixedCall,
+  type Operation,
+  ping,
+  read,
+  type Workload,
+} from './workloads.ts'
 
 const initialBalance = 1_000_000_000
 const setupCallers = 64
@@ -32,6 +42,23 @@ export class Totals {
     }
   }
 }
+
+/** The sum of several rounds at a fixed rate. */
+export class MixedTotals {
+  readonly latencies: Readonly<Record<MixedKind, Latencies>> = {
+    write: new Latencies(),
+    read: new Latencies(),
+    saga: new Latencies(),
+    ping: new Latencies(),
+  }
+  /** Without pings. */
+  calls = 0
+  serverCpuSeconds = 0
+}
+
+const pingShare = 0.2
+
+const exponential = (mean: number): number => -mean * Math.log(1 - Math.random())
 
 export class ServiceLoad {
   readonly system: System
@@ -80,6 +107,28 @@ export class ServiceLoad {
     totals.loadCpuSeconds += (user + system) / 1e6
     totals.serverCpuSeconds += this.system.cpuSeconds() - serverBefore
     totals.rates.push(((totals.outcomes.done - doneBefore) * callers * 1_000) / callerMs)
+  }
+
+  /** Open loop: calls arrive at random times, `rate` a second on average, whether or not earlier ones have ended. */
+  async roundAtRate(rate: number, seconds: number, totals: MixedTotals): Promise<void> {
+    const serverBefore = this.system.cpuSeconds()
+    const calls: Promise<void>[] = []
+    const call = async (kind: MixedKind, operation: Operation): Promise<void> => {
+      const start = performance.now()
+      if ((await this.#send(operation)) === 'done') totals.latencies[kind].add(performance.now() - start)
+    }
+    const until = performance.now() + seconds * 1_000
+    for (let due = performance.now(); due < until; due += exponential(1_000 / rate / (1 + pingShare))) {
+      if (due > performance.now()) await sleep(due - performance.now())
+      const [kind, operation] =
+        Math.random() < pingShare / (1 + pingShare) ? (['ping', ping] as const) : mixedCall()
+      if (kind !== 'ping') totals.calls++
+      calls.push(call(kind, operation))
+      // Its error is thrown at the end of the round.
+      calls.at(-1)?.catch(() => {})
+    }
+    await Promise.all(calls)
+    totals.serverCpuSeconds += this.system.cpuSeconds() - serverBefore
   }
 
   async close(): Promise<void> {

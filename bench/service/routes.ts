@@ -31,6 +31,8 @@ export async function charge(): Promise<string> {
 function route(backend: Backend, url: string): Promise<unknown> {
   const [, name, first = '', second = '', id = ''] = url.split('/')
   switch (name) {
+    case 'ping':
+      return Promise.resolve()
     case 'add':
       return backend.add(first, Number(second))
     case 'read':

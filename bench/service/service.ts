@@ -3,14 +3,17 @@ import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { removeFolder } from '../../cluster/src/launcher/places.ts'
 import { checkOut } from '../../test/releases/released.ts'
+import { withSlowdown } from '../../test/runner/slowdown.ts'
 import type { BenchReport } from '../figures/figure.ts'
 import { atExit } from '../leftovers.ts'
 import type { BenchOptions } from '../options.ts'
 import { missingPackages } from '../peers/packages.ts'
 import { findPostgres, missingPostgres } from '../peers/postgres.ts'
 import { restatePackages } from '../peers/restate.ts'
-import { ServiceLoad, Totals } from './load.ts'
+import { compareAtRate, residentMemory } from './fixed-rate.ts'
+import { MixedTotals, ServiceLoad, Totals } from './load.ts'
 import {
+  connectSystem,
   dbosPackages,
   dbosSystem,
   interactivePostgresSystem,
@@ -35,6 +38,7 @@ interface Baseline {
 
 const needsPostgres = (): string | undefined => (findPostgres() === undefined ? missingPostgres : undefined)
 const baselines: Readonly<Record<string, Baseline>> = {
+  connect: { missing: () => undefined, start: connectSystem },
   postgres: { missing: needsPostgres, start: postgresSystem },
   'postgres-interactive': { missing: needsPostgres, start: interactivePostgresSystem },
   restate: { missing: () => missingPackages('Restate', restatePackages), start: restateSystem },
@@ -49,42 +53,94 @@ interface Side {
 type Result = Side & { readonly totals: Totals }
 type Comparison = Required<Pick<BenchReport, 'figures' | 'values' | 'notes'>>
 
-export async function benchService(options: BenchOptions): Promise<BenchReport> {
-  const { seconds, warmUp = serviceWarmUpSeconds, profile, progress } = options
+export function benchService(options: BenchOptions): Promise<BenchReport> {
+  return withSlowdown({ fsyncDelayMs: options.fsyncDelayMs }, async env => {
+    const { LD_PRELOAD = '' } = process.env
+    // The web processes and the database servers inherit it.
+    Object.assign(process.env, env)
+    try {
+      return await compareSystems(options)
+    } finally {
+      Object.assign(process.env, { LD_PRELOAD })
+    }
+  })
+}
+
+async function compareSystems(options: BenchOptions): Promise<BenchReport> {
+  const { rate, fsyncDelayMs, progress } = options
   const { starts, notes } = await selectSystems(options)
   const sides: Side[] = []
-  const comparisons: Comparison[] = []
+  let comparisons: Comparison[]
   try {
     for (const [id, start] of starts) {
       progress(`service: starting ${id}`)
       sides.push({ id, load: new ServiceLoad(await start()) })
     }
     for (const { load } of sides) await load.createAccounts()
-    for (const [name, workload] of Object.entries(workloads)) {
-      if (options.workloads?.includes(name) === false) continue
-      progress(`service: ${workload.title}`)
-      await interleave(sides, workload, comparisons.length === 0 ? firstWarmUpFactor * warmUp : warmUp)
-      comparisons.push(compare(workload, await interleave(sides, workload, seconds)))
-      for (const { id, load } of sides) {
-        if (profile !== undefined && !(id in baselines)) {
-          mkdirSync(profile, { recursive: true })
-          await load.system.profile(resolve(profile, `${id}-${name}`), () => load.round(workload, seconds))
-        }
-        await load.verify()
-      }
-    }
+    comparisons =
+      rate === undefined ? await runWorkloads(sides, options) : [await runAtRate(sides, rate, options)]
+    comparisons.push({ figures: [], values: residentMemory((sides[0] as Side).load.system), notes: [] })
   } finally {
     for (const { load } of sides) {
       await load.close()
       await load.system.stop()
     }
   }
+  const callers = rate === undefined ? '64 HTTP callers' : `${rate} calls/s`
+  const disk = fsyncDelayMs === undefined ? '' : `, ${fsyncDelayMs} ms added to each fsync`
   return {
     bench: 'service',
-    title: '3 web processes, 64 HTTP callers, 10,000 accounts; final balances checked',
+    title: `3 web processes, ${callers}, 10,000 accounts${disk}; final balances checked`,
     figures: comparisons.flatMap(one => one.figures),
     values: comparisons.flatMap(one => one.values),
     notes: [...comparisons.flatMap(one => one.notes), ...sides.flatMap(failureNotes), ...notes],
+  }
+}
+
+async function runWorkloads(sides: readonly Side[], options: BenchOptions): Promise<Comparison[]> {
+  const { seconds, warmUp = serviceWarmUpSeconds, fsyncDelayMs, progress } = options
+  const comparisons: Comparison[] = []
+  for (const [name, workload] of Object.entries(workloads)) {
+    if (options.workloads?.includes(name) === false) continue
+    progress(`service: ${workload.title}`)
+    const run = (forSeconds: number): Promise<Result[]> =>
+      interleave(
+        sides.map(side => ({ ...side, totals: new Totals() })),
+        forSeconds,
+        ({ load, totals }, roundSeconds) => load.round(workload, roundSeconds, totals),
+      )
+    await run(comparisons.length === 0 ? firstWarmUpFactor * warmUp : warmUp)
+    const target = fsyncDelayMs === undefined ? workload.target : workload.slowDiskTarget
+    comparisons.push(compare(workload, target, await run(seconds)))
+    await profileAndVerify(sides, name, options, load => load.round(workload, seconds))
+  }
+  return comparisons
+}
+
+async function runAtRate(sides: readonly Side[], rate: number, options: BenchOptions): Promise<Comparison> {
+  const { seconds, warmUp = serviceWarmUpSeconds, fsyncDelayMs, progress } = options
+  progress(`service: ${rate} calls/s`)
+  const fresh = () => sides.map(side => ({ ...side, system: side.load.system, totals: new MixedTotals() }))
+  const round = ({ load, totals }: Side & { totals: MixedTotals }, roundSeconds: number): Promise<void> =>
+    load.roundAtRate(rate, roundSeconds, totals)
+  await interleave(fresh(), firstWarmUpFactor * warmUp, round)
+  const values = compareAtRate(await interleave(fresh(), seconds, round), fsyncDelayMs !== undefined)
+  await profileAndVerify(sides, 'rate', options, load => load.roundAtRate(rate, seconds, new MixedTotals()))
+  return { figures: [], values, notes: [] }
+}
+
+async function profileAndVerify(
+  sides: readonly Side[],
+  name: string,
+  { profile }: BenchOptions,
+  round: (load: ServiceLoad) => Promise<void>,
+): Promise<void> {
+  for (const { id, load } of sides) {
+    if (profile !== undefined && !(id in baselines)) {
+      mkdirSync(profile, { recursive: true })
+      await load.system.profile(resolve(profile, `${id}-${name}`), () => round(load))
+    }
+    await load.verify()
   }
 }
 
@@ -112,18 +168,24 @@ async function selectSystems({
 }
 
 /** Each side runs for `seconds` in total. The first side rotates, so that none always has the same position. */
-async function interleave(sides: readonly Side[], workload: Workload, seconds: number): Promise<Result[]> {
-  const results = sides.map(side => ({ ...side, totals: new Totals() }))
+async function interleave<One extends Side>(
+  sides: One[],
+  seconds: number,
+  run: (side: One, seconds: number) => Promise<void>,
+): Promise<One[]> {
   const rounds = Math.ceil(seconds / maxRoundSeconds)
   for (let round = 0; round < rounds; round++) {
-    const first = round % results.length
-    for (const { load, totals } of [...results.slice(first), ...results.slice(0, first)])
-      await load.round(workload, seconds / rounds, totals)
+    const first = round % sides.length
+    for (const side of [...sides.slice(first), ...sides.slice(0, first)]) await run(side, seconds / rounds)
   }
-  return results
+  return sides
 }
 
-function compare({ title: what, target, maxP99Ratio }: Workload, results: readonly Result[]): Comparison {
+function compare(
+  { title: what, maxP99Ratio }: Workload,
+  target: number | undefined,
+  results: readonly Result[],
+): Comparison {
   const [synod, ...others] = results as [Result, ...Result[]]
   const ours = synod.totals.measured()
   if (others.length === 0) return { figures: [{ what, ours }], values: [], notes: [] }
@@ -131,7 +193,7 @@ function compare({ title: what, target, maxP99Ratio }: Workload, results: readon
     what,
     ours,
     peer: { name: load.system.name, ...totals.measured() },
-    ...(id === 'postgres' && { floor: { ratio: target } }),
+    ...(id === 'postgres' && target !== undefined && { floor: { ratio: target } }),
   }))
   const values = figures.flatMap(({ floor, peer: { name, p99Ms = 0 } }) => {
     if (floor === undefined || maxP99Ratio === undefined) return []

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { removeFolder } from '../../cluster/src/launcher/places.ts'
+import { adminToken } from '../../cluster/src/node/http/access.ts'
 import { keepScript } from '../children.ts'
 import { treeCpuSeconds } from '../figures/cpu.ts'
 import { scratchFolder } from '../leftovers.ts'
@@ -11,6 +12,7 @@ import { packageVersion } from '../peers/packages.ts'
 import { type PostgresCluster, startPostgres } from '../peers/postgres.ts'
 import { startRestate } from '../peers/restate.ts'
 import { freePorts } from '../ports.ts'
+import { waitFor } from '../wait.ts'
 import type { Command } from './routes.ts'
 import type { PostgresSettings } from './servers/postgres.ts'
 import type { RestateSettings } from './servers/restate.ts'
@@ -19,6 +21,8 @@ import type { SynodSettings } from './servers/synod.ts'
 export interface System {
   readonly name: string
   readonly urls: readonly string[]
+  /** Of the web processes. */
+  readonly pids: readonly number[]
   /** Of the web processes and their servers. Always 0 where it cannot be read. */
   cpuSeconds(): number
   /** Writes a CPU profile of each web process to `PREFIX-N.cpuprofile`. */
@@ -45,10 +49,12 @@ async function startWeb<Settings>(
   const send = (command: (at: number) => Command<Settings>): Promise<unknown> =>
     Promise.all(children.map((child, at) => child.ask(command(at), 120_000)))
   await send(at => ({ type: 'start', port: port + at, settings: settings(at, port + processes) }))
+  const pids = children.flatMap(child => child.pid ?? [])
   return {
     name: servers.name,
+    pids,
     urls: children.map((_, at) => `http://127.0.0.1:${port + at}`),
-    cpuSeconds: () => treeCpuSeconds([...servers.pids, ...children.flatMap(child => child.pid ?? [])]),
+    cpuSeconds: () => treeCpuSeconds([...servers.pids, ...pids]),
     async profile(prefix, during) {
       await send(() => ({ type: 'startProfile' }))
       await during()
@@ -61,24 +67,49 @@ async function startWeb<Settings>(
   }
 }
 
+const root = join(import.meta.dirname, '../..')
+const libraryOf = (checkout: string): string => pathToFileURL(join(checkout, 'cluster/src/app/index.ts')).href
+
 /** `checkout`: the root folder of the sources. */
-export function synodSystem(name = 'Synod', checkout = join(import.meta.dirname, '../..')): Promise<System> {
+export async function synodSystem(
+  name = 'Synod',
+  checkout: string = root,
+): Promise<System & { readonly secret: string; readonly memberUrls: string[] }> {
   const folder = scratchFolder('service')
   const secret = randomUUID()
-  return startWeb<SynodSettings>(
+  let addresses: string[] = []
+  const system = await startWeb<SynodSettings>(
     'synod',
     { name, pids: [], stop: () => removeFolder(folder) },
-    (at, port) => ({
-      library: pathToFileURL(join(checkout, 'cluster/src/app/index.ts')).href,
-      name: `n${at + 1}`,
-      members: Object.fromEntries(
-        Array.from({ length: processes }, (_, n) => [`n${n + 1}`, `127.0.0.1:${port + n}`]),
-      ),
-      peerPort: port + at,
-      data: join(folder, `n${at + 1}`),
-      secret,
-    }),
+    (at, port) => {
+      addresses = Array.from({ length: processes }, (_, n) => `127.0.0.1:${port + n}`)
+      return {
+        library: libraryOf(checkout),
+        name: `n${at + 1}`,
+        members: Object.fromEntries(addresses.map((address, n) => [`n${n + 1}`, address])),
+        peerPort: port + at,
+        data: join(folder, `n${at + 1}`),
+        secret,
+      }
+    },
   )
+  return { ...system, secret, memberUrls: addresses.map(address => `http://${address}`) }
+}
+
+/** Three dedicated members, and three web processes that `connect` to them with a scoped token. */
+export async function connectSystem(): Promise<System> {
+  const members = await synodSystem('Synod with connect')
+  const urls = members.memberUrls
+  // A new cluster rejects the request until it has agreed on its version.
+  const token = await waitFor('a scoped token', 60_000, async () => {
+    const response = await fetch(`${urls[0]}/_synod/admin/tokens/web`, {
+      method: 'PUT',
+      headers: { authorization: `Bearer ${adminToken(members.secret)}`, 'content-type': 'application/json' },
+      body: JSON.stringify({ write: ['app'] }),
+    })
+    return ((await response.json()) as { token?: string }).token
+  })
+  return startWeb<SynodSettings>('synod', members, () => ({ library: libraryOf(root), urls, token }))
 }
 
 function startDatabase(): Promise<PostgresCluster> {

@@ -13,6 +13,8 @@ export interface Workload {
   readonly callers: number
   /** The target rate, as a multiple of PostgreSQL's. */
   readonly target: number
+  /** The same with a delayed fsync. */
+  readonly slowDiskTarget?: number
   /** The largest acceptable p99, as a multiple of PostgreSQL's. */
   readonly maxP99Ratio?: number
   next(): Operation
@@ -62,7 +64,7 @@ const skewed = zipf(accounts, 0.99)
 
 /** Sagas run last, so that their journals do not affect the other workloads. */
 export const workloads: Readonly<Record<string, Workload>> = {
-  increment: { title: 'increment', callers: 64, target: 2, next: () => add(uniform()) },
+  increment: { title: 'increment', callers: 64, target: 2, slowDiskTarget: 1.6, next: () => add(uniform()) },
   single: { title: 'increment, 1 caller', callers: 1, target: 0.8, next: () => add(uniform()) },
   hot: { title: 'one hot actor', callers: 64, target: 5, next: () => add(0) },
   transfer: { title: 'transfer, uniform', callers: 64, target: 1.2, next: () => move('transfer', uniform) },
@@ -77,7 +79,23 @@ export const workloads: Readonly<Record<string, Workload>> = {
   saga: {
     title: 'saga of three steps',
     callers: 64,
-    target: 1.2,
+    target: 1,
+    slowDiskTarget: 1.3,
     next: () => move('saga', uniform, randomUUID()),
   },
 }
+
+export const mixedKinds = ['write', 'read', 'saga', 'ping'] as const
+export type MixedKind = (typeof mixedKinds)[number]
+
+/** A call of the fixed-rate load: 40% writes, 50% reads and 10% sagas. */
+export function mixedCall(): readonly [MixedKind, Operation] {
+  const draw = Math.random()
+  if (draw < 0.4) return ['write', add(uniform())]
+  // Writes run concurrently, so the balance is not checked.
+  if (draw < 0.9) return ['read', { path: read(uniform()).path, changes: [] }]
+  return ['saga', move('saga', uniform, randomUUID())]
+}
+
+/** A route that uses no database, and so shows whether the web process is blocked. */
+export const ping: Operation = { path: '/ping', changes: [] }

@@ -1,11 +1,15 @@
-/** The service on Synod, with default settings. It uses only the API of release d7cd9f5c, so that `--against` can run it. */
+/** The service on Synod, with default settings. A member uses only the API of release d7cd9f5c, so that `--against` can run it. */
 import { createServer } from 'node:http'
 import type * as Synod from '../../../cluster/src/app/index.ts'
 import { charge, serve } from '../routes.ts'
 
-export interface SynodSettings {
-  /** The URL of the library's entry module. */
-  readonly library: string
+/** `library`: the URL of its entry module. */
+export type SynodSettings = { readonly library: string } & (
+  | Member
+  | { readonly urls: string[]; readonly token: string }
+)
+
+interface Member {
   readonly name: string
   readonly members: Readonly<Record<string, string>>
   readonly peerPort: number
@@ -18,8 +22,8 @@ interface Payment {
   to: string
 }
 
-serve<SynodSettings>(async ({ library, peerPort, ...member }) => {
-  const { actor, saga, join, DefiniteError } = (await import(library)) as typeof Synod
+serve<SynodSettings>(async ({ library, ...settings }) => {
+  const { actor, saga, join, connect, DefiniteError } = (await import(library)) as typeof Synod
   const Account = actor({
     type: 'accounts',
     state: () => ({ balance: 0 }),
@@ -43,9 +47,13 @@ serve<SynodSettings>(async ({ library, peerPort, ...member }) => {
       credit: { change: (tx, { to }: Payment) => tx.get(Account, to).add({ amount: 1 }) },
     },
   })
-  const server = createServer().listen(peerPort, '127.0.0.1')
-  const app = await join({ ...member, server, actors: [Account], sagas: [Pay] })
-  await app.ready
+  const model = { actors: [Account], sagas: [Pay] }
+  const joinAs = async ({ peerPort, ...member }: Member): Promise<Synod.Application> => {
+    const app = await join({ ...member, ...model, server: createServer().listen(peerPort, '127.0.0.1') })
+    await app.ready
+    return app
+  }
+  const app = 'urls' in settings ? await connect({ ...settings, ...model }) : await joinAs(settings)
   return {
     add: (account, amount) => app.get(Account, account).add({ amount }),
     read: account => app.get(Account, account).balance(),
