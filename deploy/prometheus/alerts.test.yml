@@ -69,6 +69,33 @@ tests:
           - exp_labels: { node: n1 }
             exp_annotations: { summary: "p99 disk commit latency on n1 is above 100 ms" }
 
+  - name: the disk of n1 stalls for three minutes, while n2 blocks its event loop
+    interval: 15s
+    input_series:
+      - { series: 'synod_commit_age_seconds{node="n1"}', values: "0x7 15+15x11 0x10" }
+      - { series: 'synod_commit_age_seconds{node="n2"}', values: "0x9 6 0x20" }
+      - { series: 'synod_delay_seconds{node="n1", cause="disk"}', values: "0.1x7 15+15x11 0.1x10" }
+      - { series: 'synod_delay_seconds{node="n2", cause="disk"}', values: "0.06x30" }
+      - { series: 'synod_delay_seconds{node="n1", cause="event loop"}', values: "0.5x30" }
+      - { series: 'synod_delay_seconds{node="n2", cause="event loop"}', values: "0x7 2x11 0x10" }
+      - { series: 'synod_delay_seconds{node="n3", cause="event loop"}', values: "0x30" }
+    alert_rule_test:
+      - { alertname: NodeSlow, eval_time: 105s }
+      - alertname: DiskStalled
+        eval_time: 165s
+        exp_alerts:
+          - exp_labels: { node: n1 }
+            exp_annotations: { summary: "a disk commit on n1 has been running for over 5 s" }
+      - alertname: NodeSlow
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: { node: n1, cause: disk }
+            exp_annotations: { summary: "n1 has a high disk delay; see `synod status`" }
+          - exp_labels: { node: n2, cause: event loop }
+            exp_annotations: { summary: "n2 has a high event loop delay; see `synod status`" }
+      - { alertname: DiskStalled, eval_time: 6m }
+      - { alertname: NodeSlow, eval_time: 6m }
+
   - name: orders are parked, payouts stall, and the keys of a group reach their limit
     interval: 1m
     input_series:
@@ -214,7 +241,7 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: { node: n1 }
-            exp_annotations: { summary: "the queueing delay on n1 is above 50 ms" }
+            exp_annotations: { summary: "n1 has a high queueing delay; see `synod status`" }
       - alertname: ReplicaLagging
         eval_time: 7m
         exp_alerts:

@@ -72,9 +72,11 @@ groups:
         expr: >
           synod_queue_delay_seconds > 0.05
           and synod_queue_delay_seconds >= 3 * scalar(min(synod_queue_delay_seconds))
+          or (synod_delay_seconds{cause="disk"} > 0.045 or synod_delay_seconds{cause="event loop"} > 0.81)
+          >= on (cause) group_left () 3 * min by (cause) (synod_delay_seconds)
         for: 1m
         annotations:
-          summary: "the queueing delay on {{ $labels.node }} is above 50 ms"
+          summary: "{{ $labels.node }} has a high {{ or $labels.cause `queueing` }} delay; see `synod status`"
       - alert: ReplicaLagging
         expr: synod_group_lag_seconds > 2
         for: 1m
@@ -84,6 +86,10 @@ groups:
         expr: histogram_quantile(0.99, sum by (node, le) (rate(synod_commit_duration_seconds_bucket[1m]))) > 0.1
         for: 5m
         annotations: { summary: "p99 disk commit latency on {{ $labels.node }} is above 100 ms" }
+      - alert: DiskStalled
+        expr: synod_commit_age_seconds > 5
+        for: 15s
+        annotations: { summary: "a disk commit on {{ $labels.node }} has been running for over 5 s" }
       - alert: ActorFailed
         expr: increase(synod_actor_failures_total[5m]) > 0
         annotations:

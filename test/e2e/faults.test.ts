@@ -19,7 +19,7 @@ test('a sentence is changed by keyboard, causes what it says, and is undone', as
     await expect(page.getByRole(role, { name })).toBeFocused()
   }
   const extra = page.getByRole('textbox', { name: 'Added latency in milliseconds' })
-  await extra.fill('501')
+  await extra.fill('60001')
   await expect(page.getByRole('button', { name: 'Inject', exact: true })).toBeDisabled()
   await extra.fill('60')
   await expect(page.getByText('cluster fault slow-disk n2 60 --seconds 30')).toBeVisible()

@@ -13,6 +13,7 @@ import {
   commitQuantile,
   type HealthRule,
   healthRules,
+  slowAboveMs,
   slowFactor,
 } from '../node/state/health-rules.ts'
 import { nodeNow, toldBy } from '../node/state/node-now.fixture.ts'
@@ -41,6 +42,7 @@ const shipped: Alert[] = parse(readFileSync(file, 'utf8')).groups.flatMap(
 
 const stale = (time: string, interval: string) =>
   `time() - max by (job) (${time}) > $T * max by (job) (${interval} > 0) + ${backupGraceSeconds}`
+const longDelay = `(synod_delay_seconds{cause="disk"} > ${slowAboveMs.diskMs / 1_000} or synod_delay_seconds{cause="event loop"} > ${slowAboveMs.loopMs / 1_000})`
 /** What each health rule computes, in PromQL. `$T` is its threshold, and `$W` its window. */
 const expressions: Record<AlertName, string> = {
   ConsistencyCheckFailed: 'synod_consistency_check_failed > $T',
@@ -60,7 +62,8 @@ const expressions: Record<AlertName, string> = {
   NoRoom: 'synod_full > $T',
   PausedForDisk: 'synod_background_paused{resource="disk"} > $T',
   PausedForMemory: 'synod_background_paused{resource="heap"} > $T',
-  NodeSlow: `synod_queue_delay_seconds > $T and synod_queue_delay_seconds >= ${slowFactor} * scalar(min(synod_queue_delay_seconds))`,
+  NodeSlow: `synod_queue_delay_seconds > $T and synod_queue_delay_seconds >= ${slowFactor} * scalar(min(synod_queue_delay_seconds)) or ${longDelay} >= on (cause) group_left () ${slowFactor} * min by (cause) (synod_delay_seconds)`,
+  DiskStalled: 'synod_commit_age_seconds > $T',
   ReplicaLagging: 'synod_group_lag_seconds > $T',
   SlowDisk: `histogram_quantile(${commitQuantile}, sum by (node, le) (rate(synod_commit_duration_seconds_bucket[$W]))) > $T`,
   ActorFailed: 'increase(synod_actor_failures_total[$W]) > $T',
@@ -163,6 +166,7 @@ test.for(Object.keys(monitored) as MonitoredAlert[])('[OV29] the status follows 
 const measured = {
   TransactionInDoubt: value => ({ member: { inDoubt: 1, oldestDoubtMs: value * 1_000 } }),
   NodeSlow: value => ({ now: { slowForMs: 60_000, second: { node: { waitMs: value * 1_000 } } } }),
+  DiskStalled: value => ({ now: { slowForMs: 60_000, second: { node: { commitAgeMs: value * 1_000 } } } }),
   ReplicaLagging: value => ({ member: { behindForMs: value * 1_000 } }),
   RequestsFailing: value => ({ now: { second: { requests: { 'PUT /kv': { unknown: Math.ceil(value) } } } } }),
   ReplicasDiffer: value => ({ now: value > 0 ? { mismatch: { id: 'a', detail: 'kv.0', sinceMs: 0 } } : {} }),
@@ -191,6 +195,15 @@ test.for(['NodeSlow', 'ReplicaLagging', 'RequestsFailing', 'NodeNotReady'] as co
     }
   },
 )
+
+test('[OV28] the metric of the delays has the values that the status uses', () => {
+  const now = nodeNow('n1', { now: { second: { node: { diskMs: 200, loopMs: 900 } } } })
+  const metrics = new HealthMonitor(() => []).metrics(now)
+  expect(metrics.find(({ name }) => name === 'synod_delay_seconds')?.samples).toEqual([
+    { labels: { cause: 'disk' }, value: 0.2 },
+    { labels: { cause: 'event loop' }, value: 0.9 },
+  ])
+})
 
 const checks = { 'replicas equal': 'violated', money: 'ok', goods: 'ok', locks: 'ok', reads: 'ok' } as const
 /** Clusters in which the remaining alerts fire. */

@@ -8,7 +8,7 @@ import { linksOf } from './links.ts'
 import type { FaultView, Judged, LinkView, NodeState, NodeView, Overview, ProofView } from './overview.ts'
 import { progressOf } from './progress.ts'
 import { replicaSetsOf } from './replica-sets.ts'
-import { waitsLong } from './slow.ts'
+import { slownessOf } from './slow.ts'
 import { unlistedOf } from './unlisted.ts'
 import { verdictOf } from './verdict.ts'
 import { proofOf } from './violations.ts'
@@ -130,8 +130,7 @@ function stateOf({ atMs, nodes, launcher, before }: ClusterAnswers, told: NodeTo
     (isLaunched ? launched?.sinceMs : undefined) ??
     (known?.state === state ? known.sinceMs : undefined) ??
     (known === undefined ? silentSince(id, nodes, atMs) : atMs)
-  const waits = nodes.flatMap(other => (other.id === id || !other.now ? [] : [waitOf(other.now)]))
-  const isSlow = now?.slowForMs !== undefined && waitsLong(waitOf(now), waits)
+  const others = nodes.flatMap(other => (other.id === id ? [] : (other.now ?? [])))
   const behindForMs = Math.max(0, ...(now?.groups ?? []).map(({ member }) => member?.behindForMs ?? 0))
   return {
     place,
@@ -145,7 +144,7 @@ function stateOf({ atMs, nodes, launcher, before }: ClusterAnswers, told: NodeTo
     ...(now && { clients: clientsOf(now) }),
     waitMs: now === undefined ? 0 : waitOf(now),
     hears: 0,
-    ...(isSlow ? { slowSinceMs: atMs - (now?.slowForMs ?? 0) } : {}),
+    ...(now && slownessOf(now, others, atMs)),
     ...(behindForMs > (now?.readReplicas?.includes(id) ? normalLagMs : 0)
       ? { behindSinceMs: atMs - behindForMs }
       : {}),

@@ -1,4 +1,5 @@
 /** The figures of the last second, from the sections of NOTES.md. */
+import type { DelayFigures } from '../node/state/health-rules.ts'
 import type { NodeNow } from '../node/state/node-now.ts'
 import type { ClientsView, FiguresView, GroupView } from './overview.ts'
 
@@ -19,6 +20,13 @@ export function perSecond(node: Figured, count: number): number {
 
 export function waitOf(node: Figured): number {
   return sectionOf<number>(node, 'node').waitMs ?? 0
+}
+
+/** Older nodes, and those whose disk is fast, report no disk delay. Their median commit stands in for it. */
+export function delaysOf(node: Figured): DelayFigures {
+  const figures: DelayFigures = sectionOf<number>(node, 'node')
+  const { commits } = sectionOf<{ readonly medianMs: number }>(node, 'node')
+  return { ...figures, diskMs: figures.diskMs || (commits?.medianMs ?? 0) }
 }
 
 export function requestsOf(node: Figured, which: readonly (keyof Requests)[] = outcomes): number {

@@ -2,6 +2,7 @@
  * The state of a running cluster in one value. All lists are records by id and no value is null, so that a change is a
  * short merge patch (RFC 7396). Times are Unix milliseconds. Nothing here needs Node.js.
  */
+import type { DelayCause } from '@synod/runtime/protocol'
 import type { FaultOrderInput } from '../launcher/fault-requests.ts'
 import type { ReplicaSetView, UnlistedNow } from '../node/state/node-now.ts'
 
@@ -69,12 +70,16 @@ export interface NodeView {
   readonly requestsPerSecond: number
   /** Absent if it does not answer. */
   readonly clients?: ClientsView
-  /** How long a message waits on average before the node handles it: for the turns and commits before it. */
+  /** How long a message waits on average before the node handles it: for the turn before it. */
   readonly waitMs: number
   /** How many other nodes it hears. */
   readonly hears: number
-  /** Since when messages have waited long, and much longer than at the other nodes. */
+  /** Since when one of its delays has been long, and much longer than at another node. */
   readonly slowSinceMs?: number
+  /** Absent if it is not slow, or if its release does not report the cause. */
+  readonly slowCause?: DelayCause
+  /** The measurement that makes it slow, in a sentence. */
+  readonly slowReason?: string
   /** Since when it has lacked a slot that was chosen by then. */
   readonly behindSinceMs?: number
 }

@@ -80,6 +80,8 @@ test('[OV17] its verdict is the one of then, and offers no way out', () => {
 test('[OV6, OV17] a node that was slow then is slow, although it is not now', () => {
   const slow = lines('n3', 9, { node: { waitMs: 80 } })
   expect(seenAt(5_000, lines('n1', 9), lines('n2', 9), slow)?.verdict.headline).toBe('n3 is slow.')
+  const disk = lines('n3', 9, { node: { waitMs: 0.1, diskMs: 200, loopMs: 0 } })
+  expect(seenAt(5_000, lines('n1', 9), lines('n2', 9), disk)?.verdict.headline).toBe('n3 has a slow disk.')
 })
 
 test('[OV18] a node without a line is silent, and without any line there is no overview', () => {

@@ -3,7 +3,7 @@
  * told then is put together again, so that the same rules judge it.
  */
 import type { FaultOrder } from '../launcher/fault-requests.ts'
-import { slowWaitMs } from '../node/state/health-rules.ts'
+import { type DelayFigures, longDelays } from '../node/state/health-rules.ts'
 import type { MemberNow, NodeNow } from '../node/state/node-now.ts'
 import type { Down, Lead, Past, TapeNote } from '../recording/index.ts'
 import { type ClusterAnswers, type NodeTold, overviewOf } from './assemble.ts'
@@ -189,12 +189,12 @@ function linksIn(lines: readonly TapeNote[]): NodeNow['links'] {
   return mapped(links, ({ down }) => (down === true ? { silentForMs: 0 } : {}))
 }
 
-/** For how long messages had waited long, as far as the lines reach. */
+/** For how long a delay had been long, as far as the lines reach. */
 function slowIn(lines: readonly TapeNote[], atMs: number): Pick<NodeNow, 'slowForMs'> {
   const seconds = lines.filter(({ name }) => name === 'second')
-  const waitsLong = ({ attributes }: TapeNote) =>
-    Number((attributes.node as { readonly waitMs?: number } | undefined)?.waitMs ?? 0) > slowWaitMs
-  const fine = seconds.findLastIndex(line => !waitsLong(line))
+  const fine = seconds.findLastIndex(
+    ({ attributes }) => longDelays(attributes.node as DelayFigures | undefined).length === 0,
+  )
   const first = seconds[fine + 1]
   return first === undefined ? {} : { slowForMs: Math.max(0, Math.round(atMs - first.atMs + 1_000)) }
 }

@@ -259,12 +259,11 @@ test('[OV24] the silence of all nodes is no outage, unless too many are known to
 })
 
 test('[OV6] a node is slow or behind after two seconds', () => {
-  const slow = (forMs: number) => node('n3', { waitMs: 74.2, slowSinceMs: nowMs - forMs })
+  const slow = (forMs: number) => node('n3', { slowSinceMs: nowMs - forMs })
   expect(verdictOf(overviewWith(3, slow(1_900))).trouble).toBe('none')
   expect(verdictOf(overviewWith(3, slow(2_100)))).toMatchObject({
     level: 'warn',
     headline: 'n3 is slow.',
-    reason: 'Its queueing delay is 74 ms, compared with 0.1 ms on the fastest node.',
   })
   const behind = node('n2', { behindSinceMs: nowMs - 3_000 })
   expect(verdictOf(overviewWith(3, behind, group('kv.0', { behind: { n2: 1 } })))).toMatchObject({

@@ -12,7 +12,7 @@ import { hasMajority, inPlace, isAside, largestPart, majorityOf, mayFail, takesP
 import { downNodes, missing, separationOf } from './missing.ts'
 import type { GroupView, Judged, NodeView, Verdict } from './overview.ts'
 import { canRead, canWrite, spareIn, sumOfVotes, votesFor } from './replica-sets.ts'
-import { slowNode } from './slow.ts'
+import { slowNode, slowNodes } from './slow.ts'
 import { unlistedMembers } from './unlisted.ts'
 import { violated } from './violations.ts'
 import { waysOut } from './ways-out.ts'
@@ -28,16 +28,19 @@ export function verdictOf(all: Judged): Verdict {
   for (const judge of judges) {
     const verdict = judge(overview)
     if (verdict === undefined) continue
-    const independent = [
+    const independent: (Pick<Verdict, 'headline'> | undefined)[] = [
       full(overview),
       failingBackups(overview),
+      ...slowNodes(overview),
       ...alertVerdicts(overview),
       unlistedMembers(overview),
     ]
     // A violation can last for days, and must not hide an outage.
     if (judge === violated)
       independent.unshift(unavailable(overview) ?? leaderless(overview) ?? down(overview))
-    const also = independent.flatMap(other => other?.headline ?? []).filter(text => text !== verdict.headline)
+    const also = independent
+      .flatMap(other => other?.headline ?? [])
+      .filter(text => text !== verdict.headline && !verdict.reason.includes(text))
     return also.length === 0 ? verdict : { ...verdict, also }
   }
   return fine(overview)
@@ -355,12 +358,13 @@ const refusing: Judge = overview => {
 const slow: Judge = overview => {
   const found = slowNode(overview)
   if (found === undefined) return undefined
-  const { headline, reason, sinceMs } = found
+  const { headline, reason, remedy, sinceMs } = found
   return {
     trouble: 'slow',
     level: 'warn',
     headline,
     reason,
+    ...(remedy !== undefined && { requests: remedy }),
     wayOut: waysOut(overview, () => false),
     atMs: sinceMs,
   }

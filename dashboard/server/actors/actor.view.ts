@@ -62,7 +62,10 @@ export const actor = view({
 export const rows = view({
   query,
   async read(query, { cluster }): Promise<ActorRows> {
-    return (await inspect(cluster, query, true)).rows ?? { count: 0, first: [] }
+    const { rows } = await inspect(cluster, query, true)
+    if (rows === undefined)
+      throw new Unreadable(503, `The disk of ${query.node} is too busy to read the stored rows.`)
+    return rows
   },
 })
 

@@ -31,6 +31,11 @@ test('[NP2] a step keeps the worst values', () => {
   expect(history.between('n1', 0, 9_000, 10_000).at(-1)).toMatchObject({ cpuPercent: 90, freeBytes: 5 })
 })
 
+test('[NP2] a stalled commit counts with its age', () => {
+  const history = historyOf(note(1), note(2, { node: { commits: { p99Ms: 0 }, commitAgeMs: 7_000 } }))
+  expect(history.between('n1', 0, 9_000, 10_000).at(-1)).toMatchObject({ commitMs: 7_000 })
+})
+
 test('[NP2] the history is bounded', () => {
   const history = historyOf(...Array.from({ length: maxSamples + 50 }, (_, index) => note(10 * index)))
   expect(history.between('n1', 0, 1e12, 10_000)).toHaveLength(maxSamples)

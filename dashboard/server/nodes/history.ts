@@ -28,6 +28,7 @@ interface Sections {
   readonly process?: ResourceUsage
   readonly node?: {
     readonly busy?: number
+    readonly commitAgeMs?: number
     readonly ms?: number
     readonly commits?: { readonly p99Ms: number }
   }
@@ -104,6 +105,6 @@ function valuesOf({ process, node = {}, requests = {} }: Sections): Values {
     ...usage,
     ...(node.busy !== undefined && { loopPercent: Math.round(node.busy * 1_000) / 10 }),
     requests: (counts.reduce((sum, count) => sum + count, 0) * 1_000) / (node.ms ?? 1_000),
-    commitMs: node.commits?.p99Ms ?? 0,
+    commitMs: Math.max(node.commits?.p99Ms ?? 0, node.commitAgeMs ?? 0),
   }
 }

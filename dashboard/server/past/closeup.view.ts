@@ -1,5 +1,5 @@
 /** What happened between the nodes in some seconds or milliseconds, from their recordings. */
-import { subjectOf } from '@synod/cluster/edge'
+import { type RecordingEntry, subjectOf } from '@synod/cluster/edge'
 import type { ReplicaSetView } from '@synod/cluster/overview'
 import {
   type Closeup,
@@ -15,6 +15,7 @@ import { z } from 'zod'
 import { recordedBy } from '../cluster/recorded.ts'
 import { breather } from '../traces/breather.ts'
 import { Unreadable, view } from '../views/view.ts'
+import { longCommits, maxCommitMs } from './long-commits.ts'
 
 /** Of each node. Of busy nodes, only what they kept on purpose is read, because this process has other work. */
 const mostDetail = 8 << 20
@@ -49,7 +50,7 @@ export const closeup = view({
   }),
   everyMs: 4_000,
   isFinal: ({ isNew }: CloseupView) => !isNew,
-  async read({ from, to, groups, kinds }, { cluster }): Promise<CloseupView> {
+  async read({ from, to, groups, kinds }, { cluster, tapes }): Promise<CloseupView> {
     if (to <= from) throw new Unreadable(400, '`from` must be before `to`')
     if (to - from > longestCloseupMs)
       throw new Unreadable(400, `messages are available for ranges of up to ${longestCloseupMs / 1_000} s`)
@@ -59,6 +60,17 @@ export const closeup = view({
     const [node = ''] = Object.keys(nodes)
     const { blocks } = await recorded.blocks({ node, ...around }, mostDetail)
     const { entries, clocks } = entriesOf(blocks, around)
+    const urls = Object.entries(nodes).map(([id, { url }]) => ({ id, url }))
+    const commits = await longCommits(
+      await tapes.told(urls, from, to + maxCommitMs),
+      { fromMs: from, toMs: to },
+      marginMs,
+      async second => (await (await recordedBy(cluster, second.node)).blocks(second, mostDetail)).blocks,
+    )
+    function* all(): Iterable<RecordingEntry> {
+      yield* entries
+      yield* commits
+    }
     const query = {
       fromMs: from,
       toMs: to,
@@ -68,7 +80,7 @@ export const closeup = view({
       ...(groups !== undefined && { groups: new Set(groups) }),
       replicaSets: Object.fromEntries(Object.entries(replicaSets).map(([name, set]) => [name, votesIn(set)])),
     }
-    const found = await closeupOf(entries, clocks, query, breather())
+    const found = await closeupOf(all(), clocks, query, breather())
     return { fromMs: from, toMs: to, ...found, isNew: Date.now() - to < settledMs }
   },
 })

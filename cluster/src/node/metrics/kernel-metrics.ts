@@ -59,10 +59,15 @@ export class KernelMetrics {
       counter('synod_rows_written_total', 'Rows written to disk', this.#rows),
       {
         name: 'synod_commit_duration_seconds',
-        help: 'Time to write the rows of a turn and sync them to disk',
+        help: 'Time to write a batch of rows and sync it to disk',
         type: 'histogram',
         samples: this.#commits.samples(),
       },
+      gauge(
+        'synod_commit_age_seconds',
+        'Time for which the current commit has been running, or 0',
+        (node.kernel?.commitAgeMs() ?? 0) / 1_000,
+      ),
       counter(
         'synod_actor_failures_total',
         'Errors that restarted an actor from its durable state',

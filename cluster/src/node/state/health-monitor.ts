@@ -109,7 +109,8 @@ export class HealthMonitor {
   /** The inputs of the health status that no other metric has. */
   metrics({ node, ready, groups, second }: NodeNow): readonly Metric[] {
     const own = groups.filter(({ members, isReadReplica }) => isReadReplica || members.includes(node))
-    const { waitMs = 0, overloaded = 0, late = 0 } = (second.node ?? {}) as Readonly<Record<string, number>>
+    const figures = (second.node ?? {}) as Readonly<Record<string, number>>
+    const { waitMs = 0, diskMs = 0, loopMs = 0, overloaded = 0, late = 0 } = figures
     const requests = Object.values(second.requests ?? {}) as readonly Readonly<Record<string, number>>[]
     const failed = requests.reduce((sum, { unavailable = 0, unknown = 0 }) => sum + unavailable + unknown, 0)
     return [
@@ -123,6 +124,10 @@ export class HealthMonitor {
         'Mean queueing delay of messages in the last second',
         waitMs / 1_000,
       ),
+      gauge('synod_delay_seconds', 'Typical commit duration, or recent pauses of the event loop', [
+        { labels: { cause: 'disk' }, value: diskMs / 1_000 },
+        { labels: { cause: 'event loop' }, value: loopMs / 1_000 },
+      ]),
       gauge(
         'synod_requests_failing',
         'Requests rejected, timed out or delayed in the last second',

@@ -31,6 +31,7 @@ export const healthRules = {
   NodeSlow: { threshold: 0.05, forSeconds: 60 },
   ReplicaLagging: { threshold: 2, forSeconds: 60 },
   SlowDisk: { threshold: 0.1, forSeconds: 300, windowSeconds: 60 },
+  DiskStalled: { threshold: 5, forSeconds: 15 },
   ActorFailed: { threshold: 0, forSeconds: 0, windowSeconds: 300 },
   ClockOff: { threshold: 1, forSeconds: 60 },
   CertificateExpiring: { threshold: 0, forSeconds: 0 },
@@ -46,9 +47,25 @@ export const healthRules = {
 
 export type AlertName = keyof typeof healthRules
 
-/** `NodeSlow`: the queueing delay is above this, and at least `slowFactor` times that of the fastest node. */
-export const slowWaitMs: number = healthRules.NodeSlow.threshold * 1_000
+/** The delays among a node's figures of a second (recording/NOTES.md). Nodes before 0.4.0 report only `waitMs`. */
+export type Delay = 'commitAgeMs' | 'diskMs' | 'loopMs' | 'waitMs'
+export type DelayFigures = Readonly<Partial<Record<Delay, number>>>
+
+/** `NodeSlow`: a delay is above its threshold, and at least `slowFactor` times that of the fastest node. */
+export const slowAboveMs: Readonly<Record<Delay, number>> = {
+  commitAgeMs: healthRules.DiskStalled.threshold * 1_000,
+  // At these two, a leader hands over (PX61).
+  diskMs: 45,
+  loopMs: 810,
+  waitMs: healthRules.NodeSlow.threshold * 1_000,
+}
 export const slowFactor = 3
+
+/** The delays that are above their thresholds, the most specific first. */
+export function longDelays(figures: DelayFigures = {}): readonly Delay[] {
+  return (Object.keys(slowAboveMs) as Delay[]).filter(delay => (figures[delay] ?? 0) > slowAboveMs[delay])
+}
+
 /** `SlowDisk` applies to this quantile of the commit latency. */
 export const commitQuantile = 0.99
 /** `BackupStale`, `RestorePointStale`: the threshold is a number of intervals, to which this is added. */

@@ -42,7 +42,7 @@ export interface NodeNow {
   readonly alerts?: readonly ActiveAlert[]
   readonly mismatch?: Mismatch | undefined
   readonly unlisted?: UnlistedNow | undefined
-  /** For how long the queueing delay has been above `slowWaitMs`. */
+  /** For how long a delay has been above `slowAboveMs`. */
   readonly slowForMs?: number
   /** The figures of the last second, by section (recording/NOTES.md). */
   readonly second: Readonly<Record<string, Readonly<Record<string, Json>>>>

@@ -103,12 +103,15 @@ test('[OV6] a member under load lacks the newest slots, and only one that stands
   expect(member()?.behindForMs).toBeGreaterThanOrEqual(3_000)
 })
 
-test('[OV6] it is slow for as long as messages wait long', () => {
-  const { look, told } = watched()
-  told.second = { node: { waitMs: 80 } }
-  expect(look().slowForMs).toBe(0)
-  vi.advanceTimersByTime(2_000)
-  expect(look().slowForMs).toBe(2_000)
-  told.second = { node: { waitMs: 2 } }
-  expect(look()).not.toHaveProperty('slowForMs')
-})
+test.for([{ waitMs: 80 }, { diskMs: 80 }, { loopMs: 900 }])(
+  '[OV6] it is slow for as long as it has %o',
+  node => {
+    const { look, told } = watched()
+    told.second = { node }
+    expect(look().slowForMs).toBe(0)
+    vi.advanceTimersByTime(2_000)
+    expect(look().slowForMs).toBe(2_000)
+    told.second = { node: { waitMs: 2 } }
+    expect(look()).not.toHaveProperty('slowForMs')
+  },
+)

@@ -7,7 +7,7 @@ import type { LinkStatus, RunningNode } from '@synod/runtime/host'
 import { actorId } from '@synod/runtime/protocol'
 import type { BackupStatus } from '../../backup/scheduler.ts'
 import { release } from '../../config/release.ts'
-import { slowWaitMs } from './health-rules.ts'
+import { longDelays } from './health-rules.ts'
 import { moveNow } from './move-now.ts'
 import type { GroupNow, LevelNow, LinkNow, MemberNow, NodeNow } from './node-now.ts'
 import type { Readiness } from './readiness.ts'
@@ -50,7 +50,7 @@ export class Now {
     const full = refusal()
     const links = new Map(this.#node.links().map(link => [String(link.peer), link]))
     const figuresNow = second()
-    const slowForMs = this.#forMs('wait', Number(figuresNow.node?.waitMs ?? 0) > slowWaitMs)
+    const slowForMs = this.#forMs('slow', longDelays(figuresNow.node).length > 0)
     const figures = this.#node.kernel?.figures()
     const { groups: all, phases } = map()
     const isReadReplica = this.#told.isReadReplica?.() === true

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events'
 import type { RunningNode } from '@synod/runtime/host'
-import { nodeId } from '@synod/runtime/protocol'
+import { type Delays, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { NodeMetrics } from '../metrics/node-metrics.ts'
 import { Seconds, waitsOf } from './second.ts'
@@ -9,6 +9,8 @@ interface State {
   handled: number
   figures: Record<string, number>
   sent: number
+  delays?: Delays
+  commitAgeMs?: number
   clock?: { offsetMs: number; errorMs: number }
 }
 
@@ -21,10 +23,14 @@ function nodeWith(state: State, answers: Readonly<Record<string, unknown>> = {})
     kernel: {
       actors: () => ['acceptor/kv.0', 'learner/kv.0'].map(id => ({ id, handled: state.handled })),
       figures: () => new Map([['learner/kv.0', state.figures]]),
+      delays: () => state.delays && { current: state.delays, recent: { diskMs: 9_000, loopMs: 9_000 } },
+      commitAgeMs: () => state.commitAgeMs ?? 0,
+      stats: () => undefined,
       sentByGroups: () => new Map([['n2', new Map([['kv.0', { count: state.sent }]])]]),
     },
     links: () => [{ peer: 'n2', sent: state.sent, clock: state.clock, ...none }],
     faults: undefined,
+    ready: () => true,
     ask: (to: string) => Promise.resolve({ outcome: 'answered', result: answers[to] }),
   } as unknown as RunningNode
 }
@@ -77,6 +83,27 @@ test('[OV23] what operators order and look at is no request of a client, whateve
   expect(seconds.take(false)).toEqual({})
   ended('PUT', '/kv/kv/a', 503, 1)
   expect(seconds.take(false).requests).toMatchObject({ 'PUT /kv': { unavailable: 1 } })
+})
+
+test('[OV33] an otherwise idle second reports the current delays while they are above normal', () => {
+  const state: State = { handled: 0, figures: {}, sent: 0, delays: { diskMs: 200, loopMs: 900 } }
+  const seconds = new Seconds(nodeWith(state), new NodeMetrics(new EventEmitter()), clients)
+  expect(seconds.take(false).node).toMatchObject({ diskMs: 200, loopMs: 900 })
+  state.delays = { diskMs: 0, loopMs: 0 }
+  expect(seconds.take(false)).toEqual({})
+})
+
+test('[OV34] a long commit is reported while it runs, and in the second of its end', () => {
+  const state: State = { handled: 0, figures: {}, sent: 0, commitAgeMs: 7_000 }
+  const [node, metrics] = [nodeWith(state), new NodeMetrics(new EventEmitter())]
+  const seconds = new Seconds(node, metrics, clients)
+  expect(seconds.take(false).node).toMatchObject({ diskMs: 7_000, commitAgeMs: 7_000 })
+  const gauge = metrics.kernel.metrics(node).find(({ name }) => name === 'synod_commit_age_seconds')
+  expect(gauge?.samples).toMatchObject([{ value: 7 }])
+  state.commitAgeMs = 300
+  metrics.kernel.turnEnded({ turn: 1, events: 0, writes: 1, sent: 0, commitMs: 7_700, tookMs: 0 })
+  expect(seconds.take(false).node).toMatchObject({ diskMs: 7_700 })
+  expect(seconds.take(false)).toEqual({})
 })
 
 test('a whole second says how far the clocks of peers are off', () => {

@@ -1,7 +1,7 @@
 /** The figures of a node in the second that has just passed, for its tape (recording/NOTES.md). */
 import { frontDoor, replicaType, type TransactionsStatus } from '@synod/actors'
 import type { RunningNode } from '@synod/runtime/host'
-import { actorId, type Figures, type Json } from '@synod/runtime/protocol'
+import { actorId, type Delays, type Figures, isSlow, type Json } from '@synod/runtime/protocol'
 import type { Durations } from '../metrics/histogram.ts'
 import type { NodeMetrics } from '../metrics/node-metrics.ts'
 
@@ -55,6 +55,7 @@ export class Seconds {
     )
     const commits = this.#metrics.kernel.commitsLately()
     const waitMs = rounded(this.#waitMs())
+    const delays = this.#delays(commits.longestMs)
     const { groups, changes } = this.#takeGroups()
     const links = this.#takeLinks(whole)
     const busy = this.#busy()
@@ -62,13 +63,14 @@ export class Seconds {
     const late = this.#clients.late()
     const isBusy = Object.keys(requests).length > 0 || commits.count > 0 || overloaded + late > 0
     const waits = Object.values(groups).some(({ waiting, inDoubt }) => (waiting ?? inDoubt) !== undefined)
-    if (!isBusy && !waits && !whole) return {}
+    if (!isBusy && !waits && !isSlow(delays, 1) && !whole) return {}
     return {
       ...filled('requests', requests),
       node: {
         commits: { count: commits.count, ...times(commits) },
         busy,
         waitMs,
+        ...delays,
         ...(overloaded > 0 && { overloaded }),
         ...(late > 0 && { late }),
       },
@@ -83,6 +85,19 @@ export class Seconds {
     const beganMs = this.#atMs
     this.#atMs = performance.now()
     return this.#metrics.kernel.waitLately(this.#atMs - beganMs)
+  }
+
+  /** A long commit also counts in the second of its end, so that a series of them has no gaps. */
+  #delays(longestCommitMs: number): Delays & { readonly commitAgeMs?: number } {
+    const { kernel } = this.#node
+    const { diskMs = 0, loopMs = 0 } = kernel?.delays()?.current ?? {}
+    const commitAgeMs = Math.round(kernel?.commitAgeMs() ?? 0)
+    const longMs = [commitAgeMs, Math.round(longestCommitMs)].filter(ms => ms >= longCommitMs)
+    return {
+      diskMs: Math.max(diskMs, ...longMs),
+      loopMs,
+      ...(commitAgeMs >= longCommitMs && { commitAgeMs }),
+    }
   }
 
   #busy(): number {
@@ -181,6 +196,7 @@ export async function waitsOf(node: RunningNode, groups: readonly string[]): Pro
 
 /** Neither looking at a node nor an operator's order is work of the cluster. What is refused to them, no client misses. */
 const ofObservers = /^(\w+ \/admin|GET \/(metrics|healthz|readyz|openapi\.json|$))/
+const longCommitMs = 1_000
 const changesOf = 'changes '
 const answerWithinMs = 800
 const waitsPerGroup = 20

@@ -23,7 +23,7 @@ test.each<[FaultDraftKind, Partial<Draft>, object]>([
 })
 
 test.each<[FaultDraftKind, Partial<Draft>, string]>([
-  ['slow-disk', { diskMs: '501' }, 'an integer from 0 to 500'],
+  ['slow-disk', { diskMs: '60001' }, 'an integer from 0 to 60000'],
   ['delay', { leastMs: '' }, 'an integer from 0 to 600000'],
   ['delay', { leastMs: '80' }, 'an integer from 80 to 600000'],
 ])('a wrong number orders nothing, and says why: %s with %j', (kind, choices, why) => {

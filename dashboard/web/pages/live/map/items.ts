@@ -8,7 +8,8 @@ import type { Item } from '../../../parts/menu.tsx'
 export const isDown = ({ state, hears }: NodeView) =>
   !['ready', 'starting'].includes(state) && !(state === 'silent' && hears > 0)
 
-const slowDiskMs = 40
+/** Enough for a leader to hand over. */
+const slowDiskMs = 200
 
 /** The first item in the menu of a node. */
 export function useDetailsItem(): (node: string) => Item {

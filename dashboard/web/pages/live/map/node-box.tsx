@@ -80,6 +80,7 @@ export function othersIn({ nodes }: Overview): number {
 }
 
 const changes = { joins: 'joining', leaves: 'draining', left: 'removed' } as const
+const slowLabels = { disk: 'slow disk', 'event loop': 'slow loop' } as const
 
 interface ConditionProps {
   readonly node: NodeView
@@ -94,7 +95,7 @@ export function Condition({
   others,
   healthy = <Clients node={node} isShort />,
 }: ConditionProps): ReactNode {
-  const { state, hears, slowSinceMs, behindSinceMs, change } = node
+  const { state, hears, slowSinceMs, slowCause, slowReason, behindSinceMs, change } = node
   if (change !== undefined && (isAside(node) || state === 'ready'))
     return <span className="text-ink2">{changes[change]}</span>
   if (isDown(node)) return <span className="text-bad">{state}</span>
@@ -108,7 +109,12 @@ export function Condition({
         title={`${hears} of ${others} peers reachable`}
       >{`${hears} of ${others} peers`}</span>
     )
-  if (slowSinceMs !== undefined) return <span className="text-warntext">slow</span>
+  if (slowSinceMs !== undefined)
+    return (
+      <span className="text-warntext" title={slowReason}>
+        {slowCause === undefined ? 'slow' : slowLabels[slowCause]}
+      </span>
+    )
   if (behindSinceMs !== undefined) return <span className="text-warntext">lagging</span>
   return healthy
 }
