@@ -1,5 +1,5 @@
 /** The worker's side of a `StorageThread`. */
-import { type MessagePort, workerData } from 'node:worker_threads'
+import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 
 export interface WorkerData {
   readonly port: MessagePort
@@ -17,6 +17,7 @@ export function serve<Request, Response>(
   transferred: (response: Response) => ArrayBuffer[] = () => [],
 ): void {
   const { port, responses } = workerData as WorkerData
+  process.on('warning', warning => parentPort?.postMessage(warning))
   port.on('message', (request: Request) => {
     const response = execute(request)
     port.postMessage(response, transferred(response))

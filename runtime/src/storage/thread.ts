@@ -91,9 +91,13 @@ export class StorageThread<Request, Response> {
       transferList: [port2],
       // The application's preloaded modules must not run again.
       execArgv: [],
-      env: { ...process.env, NODE_OPTIONS: '' },
+      env: { ...process.env, NODE_OPTIONS: '', NODE_NO_WARNINGS: '1' },
+      // Otherwise Node.js pipes them, which adds listeners to the application's streams.
+      stdout: true,
+      stderr: true,
       resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMb[name] },
     })
+      .on('message', (warning: Error) => process.emitWarning(warning))
       .on('error', error => this.#end(String(error)))
       .on('exit', code => this.#end(`exit code ${code}`))
       .unref()
