@@ -29,7 +29,7 @@ export interface Request {
   /** Of a transaction. */
   readonly session: Pick<Session, 'firstIncomplete'> | undefined
   /** [CL23] The replication group whose leader the request follows. Set when it is routed. */
-  group: string | undefined
+  group?: string | undefined
 }
 
 /** A placeholder for `deadlineMs`, the last field. It takes five bytes, and the last four are the number. */

@@ -103,10 +103,11 @@ export interface TurnSteps {
   /** An actor is about to handle a message or request. `group`: of the actor. */
   handling(group: string | undefined, message: unknown): void
   /**
-   * All events of the turn are handled. None of their effects is on disk or has left the node. If it returns true, the
+   * All events of the turn are handled. None of their effects is on disk or has left the node. Unless it returns false, the
    * turn waits for its commit and calls `committed`.
    */
-  handled(): boolean
+  // biome-ignore lint/suspicious/noConfusingVoidType: hosts of earlier releases return nothing.
+  handled(): boolean | void
   /** The rows of the turn are on disk. Messages that waited for this have not left. */
   committed(): void
 }
@@ -177,7 +178,7 @@ export interface KernelPorts {
   /** See `linkTimeoutMs` in ../actor.ts. Missing: links have no delay. */
   linkTimeoutMs?(peer: NodeId): number
   /** The host's sightings of its peers since the last call. They go into the next commit (amnesia rule). */
-  sightings?(hasRows: boolean): ReadonlyMap<NodeId, Sighting> | undefined
+  sightings?(hasRows?: boolean): ReadonlyMap<NodeId, Sighting> | undefined
   /** There is work, or a nearer timer: the host should run a turn at `nextTurnAt()`. */
   wake(): void
   /**

@@ -165,7 +165,7 @@ function readClock(core: Core): void {
 /** Rows that find a commit running wait for the next one. */
 export function commit(core: Core): TurnReport {
   const { ports, events } = core
-  if (ports.steps?.handled() === true) {
+  if (ports.steps !== undefined && ports.steps.handled() !== false) {
     commitEverything(core)
     ports.steps.committed()
   } else beginCommit(core)

@@ -216,7 +216,7 @@ export class ProductionNode implements RunningNode {
       level: () => this.writtenLevel,
       transmit: (peer, envelopes) => this.#mesh.transmit(peer, envelopes),
       linkTimeoutMs: peer => this.#mesh.timeoutMs(peer),
-      sightings: hasRows => this.#memory.takeSightings(hasRows),
+      sightings: (hasRows = true) => this.#memory.takeSightings(hasRows),
       wake: this.#loop.wake,
       ...(observer && { observer }),
       recorder,

@@ -161,7 +161,7 @@ export class Recorder implements TurnRecorder {
   committed(
     turn: number,
     writes: readonly Write[],
-    beganMs: number,
+    beganMs = this.clock(),
     endedMs = this.clock(),
     isBackground = false,
   ): void {
