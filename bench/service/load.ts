@@ -119,7 +119,8 @@ export class ServiceLoad {
     }
     const until = performance.now() + seconds * 1_000
     for (let due = performance.now(); due < until; due += exponential(1_000 / rate / (1 + pingShare))) {
-      if (due > performance.now()) await sleep(due - performance.now())
+      const waitMs = due - performance.now()
+      if (waitMs > 0) await sleep(waitMs)
       const [kind, operation] =
         Math.random() < pingShare / (1 + pingShare) ? (['ping', ping] as const) : mixedCall()
       if (kind !== 'ping') totals.calls++
