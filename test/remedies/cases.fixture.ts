@@ -98,7 +98,13 @@ const environment: readonly Case[] = (
   ] as const
 ).map(([text, file, code, remedy]) => ({
   says: [text],
-  provoke: startAfter(() => fail(file, code)),
+  // The simulated error does not reach a node's commit thread, so this opens the same store in this thread.
+  provoke: file.test('node.db')
+    ? (site: Site) => {
+        fail(file, code)
+        return site.withStore(() => {})
+      }
+    : startAfter(() => fail(file, code)),
   remedies: [remedy],
 }))
 
