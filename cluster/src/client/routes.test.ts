@@ -194,7 +194,7 @@ async function withFrozenLeader(): Promise<[FakeNode, FakeNode, FakeNode]> {
 }
 
 const untilReceived = (node: FakeNode, count: number) =>
-  vi.waitFor(() => expect(node.received).toHaveLength(count), { timeout: 20_000 })
+  vi.waitFor(() => expect(node.received).toHaveLength(count))
 
 test('[CL23] open requests follow a reported leader under their IDs; follower reads and quorum writes stay', async () => {
   const [n1, n2, n3] = await withFrozenLeader()
@@ -248,10 +248,10 @@ test('[CL23] a claim that moves is released on the connection that it leaves', a
   const changes = (async () => {
     while (!isClaiming) await client?.transaction(async tx => tx.put('kv', 'a', `${await tx.get('kv', 'a')}`))
   })()
-  await vi.waitFor(() => expect(isClaiming).toBe(true), { timeout: 20_000 })
+  await vi.waitFor(() => expect(isClaiming).toBe(true))
   n2.report('n2', 3)
   await changes
-  await vi.waitFor(() => expect(n1.received.at(-1)?.claim?.over).toBe(true), { timeout: 20_000 })
+  await vi.waitFor(() => expect(n1.received.at(-1)?.claim?.over).toBe(true))
 })
 
 test.each(['unavailable', 'overloaded', 'unknown'])(
