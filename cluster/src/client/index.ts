@@ -225,14 +225,18 @@ export class Client {
       session.begin(id)
       const first = operations[0]
       if (first) request.group = this.#routes.groupOf(first.keyspace, placedBy(first))
-      this.#send(this.#routes.to(request.group), { request, until, attempt: 0, isInDoubt: false }, answer => {
-        session.end(id)
-        try {
-          resolve(pick(results(inOwnWords(answer, request))))
-        } catch (error) {
-          reject(error)
-        }
-      })
+      this.#send(
+        this.#routes.toGroup(request.group),
+        { request, until, attempt: 0, isInDoubt: false },
+        answer => {
+          session.end(id)
+          try {
+            resolve(pick(results(inOwnWords(answer, request))))
+          } catch (error) {
+            reject(error)
+          }
+        },
+      )
     })
   }
 
@@ -300,7 +304,7 @@ export class Client {
       const retry = (): void => {
         const other = this.#routes.except(tried, request.group)
         const next = { request, until, attempt: sending.attempt + 1, isInDoubt, tried: other && tried }
-        this.#send(other ?? this.#routes.to(request.group), next, done)
+        this.#send(other ?? this.#routes.toGroup(request.group), next, done)
       }
       setTimeout(retry, pauseMs * (0.5 + Math.random() / 2))
     })
@@ -311,7 +315,11 @@ export class Client {
     const request = requestOf(fields, undefined, callerTrace(span), undefined, span)
     if (place !== undefined) request.group = this.#routes.groupOf(place.keyspace, place.key)
     return new Promise(resolve =>
-      this.#send(this.#routes.to(request.group), { request, until, attempt: 0, isInDoubt: false }, resolve),
+      this.#send(
+        this.#routes.toGroup(request.group),
+        { request, until, attempt: 0, isInDoubt: false },
+        resolve,
+      ),
     )
   }
 }

@@ -65,8 +65,13 @@ export class Routes {
     return this.#map === undefined ? undefined : locate(this.#map, keyspace, key)?.group
   }
 
+  /** Like `toGroup`, for the group of a key. */
+  to(keyspace: string, key: string): Connection {
+    return this.toGroup(this.groupOf(keyspace, key))
+  }
+
   /** The connection to the group's leader, or else to a node that knows the leader, or else any. */
-  to(group: string | undefined): Connection {
+  toGroup(group: string | undefined): Connection {
     const leader = group === undefined ? undefined : this.#leaders.leaderOf(group)
     if (group === undefined || leader === undefined) return this.anywhere
     return (
@@ -84,7 +89,7 @@ export class Routes {
   }
 
   /** [CL19] A connection for a request that these have failed. */
-  except(tried: ReadonlySet<Connection>, group: string | undefined): Connection | undefined {
+  except(tried: ReadonlySet<Connection>, group?: string): Connection | undefined {
     return this.#connections.find(
       one => one.isOpen && !tried.has(one) && (group === undefined || !this.#leaders.isOutdated(one, group)),
     )
@@ -94,6 +99,11 @@ export class Routes {
   shouldRetry(tried: ReadonlySet<Connection>, group: string | undefined): boolean {
     if (group !== undefined && this.#leaders.isRecovering(group)) return true
     return this.except(tried, group) !== undefined || this.#connections.some(one => one.isStarting)
+  }
+
+  /** @deprecated Use `shouldRetry`. */
+  hasOther(tried: ReadonlySet<Connection>): boolean {
+    return this.shouldRetry(tried, undefined)
   }
 
   /** Searches from the home connection on. */
@@ -109,7 +119,7 @@ export class Routes {
   /** [CL23] */
   #follow(changes: readonly LeaderChange[]): void {
     for (const change of changes) {
-      const to = this.to(change.group)
+      const to = this.toGroup(change.group)
       for (const from of this.#connections) {
         if (from === to || !this.#leaders.mustLeave(from, from.node, change)) continue
         const releases = from.passOnGroup(change.group, to).flatMap(request => releaseOf(request) ?? [])
