@@ -11,7 +11,12 @@ function clientTold(outcome: Outcome): Client {
       done({ type: 'transacted', id: { session: 's', sequence: 1 }, outcome }),
   }
   return new Client(
-    { groupOf: () => undefined, to: () => connection, anywhere: connection, close: () => undefined } as never,
+    {
+      groupOf: () => undefined,
+      toGroup: () => connection,
+      anywhere: connection,
+      close: () => undefined,
+    } as never,
     1_000,
   )
 }
