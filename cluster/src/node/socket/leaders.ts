@@ -18,7 +18,7 @@ export interface LeaderReport {
 type Listener = (report: LeaderReport, elected: readonly (readonly [string, Leadership])[]) => void
 
 /** A busy node reads its replicas once in this time, instead of after each turn. */
-const refreshDelayMs = 5
+const refreshDelayMs = 25
 
 export class LocalLeaders {
   readonly #listeners = new Set<Listener>()
