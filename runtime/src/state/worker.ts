@@ -26,5 +26,5 @@ serve<WorkerMessage, WriterResponse>(
     else writers.set(writerId, writer)
     return writer.execute(request)
   },
-  ({ chunk }) => (chunk ? [chunk.data.buffer as ArrayBuffer] : []),
+  { transferred: ({ chunk }) => (chunk ? [chunk.data.buffer as ArrayBuffer] : []) },
 )

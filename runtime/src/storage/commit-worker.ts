@@ -93,11 +93,13 @@ const methods = {
 }
 export type CommitWorker = typeof methods
 
-serve<CommitRequest, CommitResponse>(([method, ...parameters]) => {
+function execute([method, ...parameters]: CommitRequest): CommitResponse {
   try {
     const result = (methods[method] as (...parameters: unknown[]) => unknown)(...parameters)
     return [turn, result]
   } catch (error) {
     return [turn, undefined, sentError(error)]
   }
-})
+}
+
+serve(execute, { blockMs: 100 })

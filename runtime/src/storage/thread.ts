@@ -70,6 +70,7 @@ export class StorageThread<Request, Response> {
   /** Called when the thread ends, unless it was idle. */
   onEnd: ((end: ThreadEnded) => void) | undefined
   readonly #port: MessagePort
+  readonly #requests = new Int32Array(new SharedArrayBuffer(4))
   readonly #responses = new Int32Array(new SharedArrayBuffer(4))
   readonly #phase = new Int32Array(new SharedArrayBuffer(4))
   readonly #pending: Callback<Response>[] = []
@@ -81,6 +82,7 @@ export class StorageThread<Request, Response> {
     const workerData: WorkerData = {
       port: port2,
       sqlitePath: sqlitePath(),
+      requests: this.#requests,
       responses: this.#responses,
       phase: this.#phase,
     }
@@ -123,6 +125,8 @@ export class StorageThread<Request, Response> {
       return
     }
     this.#port.postMessage(request, transferred)
+    Atomics.add(this.#requests, 0, 1)
+    Atomics.notify(this.#requests, 0)
     if (this.#pending.push(callback) === 1) this.#port.ref()
     clearTimeout(this.#idleTimer)
   }
