@@ -7,7 +7,8 @@ import type { Random } from '@synod/runtime/simulation'
 export function drawTuning(random: Random): Partial<Tuning> {
   const handOverMs = random.pick([200, 1000, 3000])
   // As on the nodes of a cluster, or on those of an application.
-  const times = handOverMs === 1000 ? { handOverMs } : { handOverMs, lagMs: 20, spareMs: 5 }
+  const times =
+    handOverMs === 1000 ? { handOverMs, collectMs: 20 } : { handOverMs, lagMs: 20, spareMs: 5, collectMs: 20 }
   return random.chance(0.6) ? { ...times, ...smallLimits(random) } : times
 }
 

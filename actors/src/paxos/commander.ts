@@ -26,6 +26,8 @@ type Of<Type extends ProposerMessage['type']> = Extract<ProposerMessage, { type:
  */
 const firstResendTicks = 2
 
+export const collectTimer = 'collect'
+
 /** The commands of one turn go into one slot. The flush message returns to this actor until no more commands arrive. */
 export function onPropose(state: ProposerState, message: Of<'propose'>, out: Outbox): void {
   const { phase } = state
@@ -91,10 +93,23 @@ function newCommander(value: Uint8Array, tick: number): Commander {
 
 function nextBatch(state: ProposerState, phase: Leading, now: Now, out: Outbox): Uint8Array | undefined {
   if (phase.flushing || phase.ticks < phase.heldUntilTick) return undefined
+  const { tuning } = state.place
+  if (phase.isCollecting && phase.waiting.length < tuning.batchCommands) return undefined
   const { side } = phase
-  return nextValue(phase, { wallMs: now.wallMs, rules: rulesFor(out) }, state.place.tuning, (command, why) =>
+  const waited = phase.waiting.length
+  const value = nextValue(phase, { wallMs: now.wallMs, rules: rulesFor(out) }, tuning, (command, why) =>
     toReplica(state, { type: 'log.refused', side, command, why }, out),
   )
+  const { collectMs = 0 } = tuning
+  phase.isCollecting = collectMs > 0 && value !== undefined && waited > 1 && phase.waiting.length === 0
+  if (phase.isCollecting) out.setTimer(collectTimer, collectMs)
+  return value
+}
+
+/** [PX64] */
+export function onCollectTimer(state: ProposerState, phase: Leading, now: Now, out: Outbox): void {
+  phase.isCollecting = false
+  fillWindow(state, phase, now, out)
 }
 
 export function onAccepted(
@@ -127,5 +142,9 @@ function advance(state: ProposerState, phase: Leading, now: Now, out: Outbox): v
   }
   toOwnAcceptor(state, { type: 'chosen', ballot: phase.ballot, chosen: phase.chosen }, out)
   awaitMajority(state, phase, out)
+  if (phase.isCollecting && phase.commanders.size === 0) {
+    phase.isCollecting = false
+    out.cancelTimer(collectTimer)
+  }
   fillWindow(state, phase, now, out)
 }

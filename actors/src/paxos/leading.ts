@@ -61,6 +61,7 @@ export function beginLeading(
     handOverTicks: 0,
     slowTicks: 0,
     heldUntilTick: 0,
+    isCollecting: false,
   }
   const begin = whyLeading(state, chosen, now)
   state.phase = phase

@@ -21,6 +21,7 @@ const tuning = {
   handOverMs: 1_000,
   candidateLagSlots: 20,
   spareMs: 5,
+  collectMs: 20,
 }
 const client: Address = address(nodeId('client'), 'client', 'c')
 

@@ -125,6 +125,8 @@ export interface Leading {
   /** The number of proposals so far, which shows whether more arrive in this turn. */
   asked: number
   flushing: boolean
+  /** [PX64] Whether new commands wait for the open slots. */
+  isCollecting: boolean
   /** The number of the last heartbeat or confirmation round. */
   confirmRound: number
   readonly reads: ReadRound[]

@@ -164,6 +164,39 @@ describe('phase 2 (PMMC Fig. 5 and 6, commander and leader)', () => {
     expect(decodeBatch(accept?.value as Uint8Array).commands).toEqual(['b', 'c'])
   })
 
+  describe('[PX64] after a slot with several commands, the next one waits', () => {
+    const commandsOf = (effects: Parameters<typeof accepts>[0]) =>
+      accepts(effects).map(({ value }) => decodeBatch(value as Uint8Array).commands)
+    const offer = (proposer: ReturnType<typeof leading>, commands: string[]) => {
+      propose(proposer, commands)
+      return commandsOf(flush(proposer))
+    }
+    const collecting = () => {
+      const proposer = leading({ collectMs: 20, batchCommands: 4 })
+      expect(offer(proposer, ['a', 'b'])).toEqual([['a', 'b']])
+      expect(offer(proposer, ['c'])).toEqual([])
+      return proposer
+    }
+
+    test('until the open slots are chosen', () => {
+      const proposer = collecting()
+      expect(offer(proposer, ['d'])).toEqual([])
+      for (const node of ['n1', 'n2']) expect(commandsOf(accepted(proposer, node, 1))).toEqual([])
+      accepted(proposer, 'n1', 2)
+      expect(commandsOf(accepted(proposer, 'n2', 2))).toEqual([['c', 'd']])
+    })
+
+    test('until its batch is full; a backlog does not wait', () => {
+      expect(offer(collecting(), ['d', 'e', 'f', 'g'])).toEqual([['c', 'd', 'e', 'f'], ['g']])
+    })
+
+    test('for collectMs at most; after a single command, nothing waits', () => {
+      const proposer = collecting()
+      expect(commandsOf(proposer.timer('collect'))).toEqual([['c']])
+      expect(offer(proposer, ['d'])).toEqual([['d']])
+    })
+  })
+
   test('[PX7] the bytes in flight are bounded, and more follow when some are chosen', () => {
     const proposer = leading({ windowBytes: 200, batchBytes: 100 })
     const [noOp] = [...(proposer.state.phase as Leading).commanders.values()].map(({ value }) => value.length)

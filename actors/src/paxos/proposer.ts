@@ -5,7 +5,7 @@
 import { type ActorType, assert, type Event, type Outbox, unreachable } from '@synod/runtime/protocol'
 import { abstain, abstainsFrom } from '../replicated/abstention.ts'
 import { printBallot } from './ballot.ts'
-import { onAccepted, onFlush, onPropose } from './commander.ts'
+import { collectTimer, onAccepted, onCollectTimer, onFlush, onPropose } from './commander.ts'
 import type { PaxosConfig } from './config.ts'
 import {
   endElections,
@@ -165,6 +165,10 @@ function onTimer(
   const { phase } = state
   if (event.name === 'election') {
     onElectionTimer(state, out)
+    return
+  }
+  if (event.name === collectTimer) {
+    if (phase.name === 'leading') onCollectTimer(state, phase, event.now, out)
     return
   }
   if (event.name === sparesTimer) {

@@ -1,4 +1,4 @@
-/** The timeouts and limits of a log. Only Paxos uses `electionMaxMs`, `voteFirstBytes`, `spareMs` and `retryMs`. */
+/** The timeouts and limits of a log. Only Paxos uses `electionMaxMs`, `voteFirstBytes`, `spareMs`, `collectMs` and `retryMs`. */
 
 /** Durations in milliseconds; sizes in bytes. */
 export interface LogTuning {
@@ -23,6 +23,8 @@ export interface LogTuning {
   readonly lagMs: number
   /** How long a busy leader waits for a majority before it asks the spares, too. 0: it always asks all members. */
   readonly spareMs: number
+  /** For how long a leader collects commands for its next slot while earlier slots are open. The default is 0. */
+  readonly collectMs?: number
   /** The limits of one message of a promise, a catch-up or a recovery. */
   readonly chunkSlots: number
   readonly chunkBytes: number

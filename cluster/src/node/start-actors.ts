@@ -148,7 +148,7 @@ export async function startActors(
     return listener && tellingMachines(map, listener)(group)
   }
   // An application reads its own replica, so that must not lag.
-  const tuning = changes === undefined ? lagging : {}
+  const tuning = { collectMs, ...(changes === undefined && lagging) }
   const hosted = { node, map, present: present.now, registers, machine, tuning }
   const actors: Placement[] = nodeActors(hosted)
   const leaders = new LocalLeaders(node)
@@ -260,3 +260,5 @@ function briefly(error: unknown): string {
 
 /** [PX31, PX32] A follower lags anyway: it learns with the next heartbeat that the last slot is chosen. */
 const lagging = { lagMs: 20, spareMs: 5 }
+/** [PX64] */
+const collectMs = 20
