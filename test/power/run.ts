@@ -13,7 +13,7 @@ import { Writers } from '../chaos/writers.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import { expectKept, losePower } from './losses.ts'
 import { onVolumes, type Site } from './site.ts'
-import { stateFileSurvives } from './state-file.ts'
+import { importSurvives, stateFileSurvives } from './state-file.ts'
 import { missing } from './volume.ts'
 
 const { numbers } = readArguments(['cycles', 'control'], {
@@ -93,6 +93,7 @@ if (problem !== undefined) {
 let passed = 0
 const parts = [
   ['state file', () => stateFileSurvives(cycles)],
+  ['import', () => importSurvives(cycles)],
   ['power', kept],
   ['control at NORMAL', control],
 ] as const

@@ -40,13 +40,14 @@ export function storedVersion(folder: string): number {
   }
 }
 
-/** Kills the writer after this many commits and `beforeKill`. Returns the last acknowledged version. */
+/** Kills the writer after this many commits and `beforeKill`. Returns the last number that it printed. */
 export async function writeUntilKilled(
   folder: string,
   commits: number,
   beforeKill?: () => Promise<void>,
+  program: string = writerProgram,
 ): Promise<number> {
-  const child = spawn(process.execPath, [writerProgram, folder, '100000'])
+  const child = spawn(process.execPath, [program, folder, '100000'])
   const closed = once(child, 'close')
   const stderr = text(child.stderr)
   const versions: number[] = []

@@ -5,6 +5,7 @@ import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { newFolder } from './sqlite.fixture.ts'
 import { storedVersion, writerProgram, writeUntilKilled } from './sqlite-crash.fixture.ts'
+import { importWithCrashes } from './sqlite-import-crash.fixture.ts'
 
 test('[DF22] after kill -9, a file holds one whole commit, and every acknowledged one', async () => {
   const folder = newFolder()
@@ -13,6 +14,9 @@ test('[DF22] after kill -9, a file holds one whole commit, and every acknowledge
     expect([acknowledged, acknowledged + 1]).toContain(storedVersion(folder))
   }
 })
+
+test('[DF33] after kill -9, an import continues at its last commit', () =>
+  importWithCrashes(newFolder(), () => 2))
 
 async function runWithPreload(source: string) {
   const folder = newFolder()
