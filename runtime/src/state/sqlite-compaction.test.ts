@@ -6,7 +6,8 @@ import { DiskFull } from '../storage/disk-space.ts'
 import { BlockReader } from './block-reader.ts'
 import { BlockWriter } from './block-writer.ts'
 import { batchOf, newFolder, numbered, type Row, rowsOf, start } from './sqlite.fixture.ts'
-import { FileWriter, packBatch } from './sqlite-writer.ts'
+import { FileWriter } from './sqlite-writer.ts'
+import { packBatch } from './writer-protocol.ts'
 
 const value = 'v'.repeat(10_000)
 const eager = { scrubStepMs: 5, minCompactionBytes: 100_000 }

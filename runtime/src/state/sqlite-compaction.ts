@@ -2,7 +2,7 @@
 import type { Activities, WorkPriority } from '../budget/activities.ts'
 import { lowDiskBytes } from '../storage/disk-space.ts'
 import type { StoreSpace } from '../storage/storage.ts'
-import type { WriterRequest, WriterResponse } from './sqlite-writer.ts'
+import type { WriterRequest, WriterResponse } from './writer-protocol.ts'
 
 export interface CompactedFile {
   space(): StoreSpace

@@ -7,8 +7,9 @@ import { importedBytes } from './block-stream.ts'
 import { BlockWriter } from './block-writer.ts'
 import { batchOf, newFolder, numbered, pathIn, rowsOf, start } from './sqlite.fixture.ts'
 import { openStateFile } from './sqlite-standalone.ts'
-import { FileWriter, packBatch } from './sqlite-writer.ts'
+import { FileWriter } from './sqlite-writer.ts'
 import { type StateBatch, StateCorrupt } from './state-files.ts'
+import { packBatch } from './writer-protocol.ts'
 
 const mb = 1 << 20
 const value = 'v'.repeat(3_000)

@@ -11,13 +11,7 @@ import { openReader, recoverFile } from './sqlite-lifecycle.ts'
 import type { StateLimits } from './sqlite-limits.ts'
 import { checksumTableLevel, limitPageCache, openingFiles, readHead, stateError } from './sqlite-schema.ts'
 import { SqliteStream, type StreamHost } from './sqlite-stream.ts'
-import {
-  fileSpace,
-  packBatch,
-  type WriterOptions,
-  type WriterRequest,
-  type WriterResponse,
-} from './sqlite-writer.ts'
+import { fileSpace } from './sqlite-writer.ts'
 import {
   type BlockStream,
   isBarrier,
@@ -29,6 +23,7 @@ import {
   type StateSnapshot,
 } from './state-files.ts'
 import { backgroundWriter, localWriter, type WriterClient } from './worker-client.ts'
+import { packBatch, type WriterOptions, type WriterRequest, type WriterResponse } from './writer-protocol.ts'
 
 export interface FileSettings {
   readonly limits: StateLimits

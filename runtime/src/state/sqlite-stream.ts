@@ -1,6 +1,7 @@
 /** The event loop's side of a block stream. The file's writer holds the pinned connection, and reads the chunks. */
-import type { WriterRequest, WriterResponse } from './sqlite-writer.ts'
+
 import type { BlockChunk, BlockStream } from './state-files.ts'
+import type { WriterRequest, WriterResponse } from './writer-protocol.ts'
 
 export interface StreamHost {
   send(request: WriterRequest, succeeded?: (response: WriterResponse) => void): void

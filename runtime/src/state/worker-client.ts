@@ -3,8 +3,9 @@
 import Sqlite from 'better-sqlite3'
 import { hasFreeDescriptors } from '../storage/descriptors.ts'
 import { type StorageThread, startThread, ThreadEnded, threadDescriptors } from '../storage/thread.ts'
-import { FileWriter, type WriterOptions, type WriterRequest, type WriterResponse } from './sqlite-writer.ts'
+import { FileWriter } from './sqlite-writer.ts'
 import type { WorkerMessage } from './worker.ts'
+import type { WriterOptions, WriterRequest, WriterResponse } from './writer-protocol.ts'
 
 type Callback = (response: WriterResponse) => void
 

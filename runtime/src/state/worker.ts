@@ -5,7 +5,8 @@ import { workerData } from 'node:worker_threads'
 import type Sqlite from 'better-sqlite3'
 import { refillDescriptors, reserveDescriptors } from '../storage/descriptors.ts'
 import { serve, type WorkerData } from '../storage/thread-server.ts'
-import { FileWriter, type WriterOptions, type WriterRequest, type WriterResponse } from './sqlite-writer.ts'
+import { FileWriter } from './sqlite-writer.ts'
+import type { WriterOptions, WriterRequest, WriterResponse } from './writer-protocol.ts'
 
 export interface WorkerMessage {
   readonly writerId: number
