@@ -250,6 +250,8 @@ export abstract class Cluster {
     this.network.mendAll()
     this.faults.clear()
     for (const host of this.hosts.values()) {
+      // Otherwise the node would crash after its repair, and stay down.
+      host.endFailingCommit()
       host.slowDiskMs = 0
       host.slowTurnMs = 0
       host.diskFull = false

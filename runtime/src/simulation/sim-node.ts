@@ -52,6 +52,7 @@ export class SimNode {
   /** Actors that run here after every boot. */
   readonly placed: Placement[] = []
   readonly #world: World
+  #isCommitFailing = false
   readonly #random
   readonly #membership: SimMembership
   readonly #asks: PendingAsks
@@ -137,6 +138,7 @@ export class SimNode {
     this.kernel = undefined
     this.stateDisk.detach()
     this.plannedEnd = undefined
+    this.#isCommitFailing = false
     this.#turnDue = Number.POSITIVE_INFINITY
     this.#outgoing = []
     this.#answers = []
@@ -320,6 +322,7 @@ export class SimNode {
         if (at === 'afterCommit') return
         if (this.plannedEnd === 'failedCommit') this.storage.failNextCommit('error')
         if (this.diskFull) this.storage.failNextCommit('full')
+        this.#isCommitFailing = this.diskFull || this.plannedEnd === 'failedCommit'
       },
     }
   }
@@ -366,6 +369,11 @@ export class SimNode {
     this.#releaseLater()
     this.#world.turnEnded(this)
     this.#schedule()
+  }
+
+  /** Ends the running commit now if a fault makes it fail, which ends the node. */
+  endFailingCommit(): void {
+    if (this.#isCommitFailing) this.#commits.finish()
   }
 
   #died(error: unknown): void {

@@ -129,6 +129,19 @@ describe('a full disk', () => {
     sim.run(() => after.length === 1)
     expect(after).toEqual([{ outcome: 'answered', result: 'y' }])
   })
+
+  it('leaves no node down if the faults end during a commit that fails', () => {
+    const { sim, ask } = echoes(13)
+    sim.run(100)
+    sim.fillDisk('n2')
+    sim.slowDisk('n2', 500)
+    ask('n2', 'n2', 'x')
+    sim.run(sim.now + 100)
+    expect(sim.status('n2')).toBe('running')
+    sim.heal()
+    sim.run(sim.now + 2_000)
+    expect([sim.status('n2'), sim.happened.of('disk full')]).toEqual(['running', 1])
+  })
 })
 
 describe('a flipped bit', () => {
