@@ -105,6 +105,17 @@ describe.each(['paxos', 'vr'])('%s', replication => {
     },
   )
 
+  test('[PX61, VR31] a leader with a stalled disk hands over to a member with a slow event loop', () => {
+    const { sim, preferred, causes, run } = loaded(replication)
+    for (const [at, node] of nodes.filter(node => node !== preferred).entries()) {
+      for (let pause = 0; pause < 50; pause++) sim.after(900 * pause + 450 * at, () => sim.pause(node, 145))
+    }
+    run(20_000)
+    sim.slowDisk(preferred, 60_000)
+    const { leaders } = run(20_000)
+    expect([leaders.length, causes]).toEqual([1, ['disk']])
+  })
+
   test('[PX62, VR31] a member that blocks every 6 s causes one leader change', () => {
     const { sim, preferred, run } = loaded(replication)
     for (let pause = 0; pause < 7; pause++) sim.after(6_000 * pause, () => sim.pause(preferred, 1_200))

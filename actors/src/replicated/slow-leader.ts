@@ -1,5 +1,12 @@
 /** How a slow disk or event loop affects leadership (PX61 to PX63). */
-import { type DelayCause, type Delays, type NodeId, type Outbox, slowerBy } from '@synod/runtime/protocol'
+import {
+  type DelayCause,
+  type Delays,
+  type NodeId,
+  type Outbox,
+  slowerBy,
+  slowFactor,
+} from '@synod/runtime/protocol'
 import type { LogTuning } from './log-tuning.ts'
 
 /** A member that is up to date, and the recent delays that it has reported. */
@@ -21,7 +28,11 @@ export function successorOfSlowLeader(
 ): { readonly node: NodeId; readonly cause: DelayCause } | undefined {
   const faster = candidates.flatMap(({ node, delays }) => {
     const cause = slowerBy(out.delays?.current, delays)
-    return cause === undefined || isSlowerThanLeader(delays, out) ? [] : [{ node, cause }]
+    if (cause === undefined) return []
+    // Otherwise a stalled disk would keep the leadership for as long as the other members have slow event loops.
+    const outweighsLoop =
+      cause === 'disk' && (out.delays?.current.diskMs ?? 0) > slowFactor * (delays?.loopMs ?? 0)
+    return outweighsLoop || !isSlowerThanLeader(delays, out) ? [{ node, cause }] : []
   })
   const successor = faster.find(({ node }) => node === preferred) ?? faster[0]
   leader.slowTicks = successor === undefined ? 0 : leader.slowTicks + 1
