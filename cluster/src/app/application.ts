@@ -248,8 +248,9 @@ export class Application {
       log: logger,
       spanAttributes,
       traced: (name, key, run, span) => (log === undefined ? run() : log.run(name, key, run, span)),
-      transaction: (name, key, body, span) => this.#calls.record(name, key, this.#transact(body, true), span),
-      transact: (body, caller) => this.#transact(body)(caller),
+      transaction: (name, key, body, span) =>
+        this.#calls.record(name, key, this.#transact(body, { hasFastReads: true }), span),
+      transact: (body, caller, skipsQueue) => this.#transact(body, { skipsQueue })(caller),
     })
     this.sagas = sagaControl(this.#journals, (name, key, call) =>
       withCallSite(() => this.#calls.run(name, key, call)),
@@ -436,7 +437,10 @@ export class Application {
 
   #transact<Result>(
     body: (tx: Transaction) => Promise<Result>,
-    hasFastReads = false,
+    {
+      hasFastReads = false,
+      skipsQueue = false,
+    }: Partial<Record<'hasFastReads' | 'skipsQueue', boolean | undefined>> = {},
   ): (caller: Caller) => Promise<Result> {
     const parts = {
       store: this.#store,
@@ -451,6 +455,7 @@ export class Application {
       catchUp: (caller: Caller) => this.#catchUp(caller),
       sagas: this.#sagas,
       hasFastReads,
+      skipsQueue,
     }
     const own = (tx: Transaction) => asBody(this.#cluster, () => body(tx))
     return caller => transact(parts, own, caller)

@@ -13,7 +13,11 @@ export interface StartPorts {
   readonly store: JournalStore
   readonly outside: Outside
   /** Runs a transaction as part of an API call. */
-  transact<Result>(body: (tx: Transaction) => Promise<Result>, caller: Caller): Promise<Result>
+  transact<Result>(
+    body: (tx: Transaction) => Promise<Result>,
+    caller: Caller,
+    skipsQueue?: boolean,
+  ): Promise<Result>
 }
 
 /** The transaction of the first change, once an attempt of it includes the start. */
@@ -21,7 +25,12 @@ interface SharedCommit extends PromiseWithResolvers<CallResult<StoredJournal>> {
   readonly sinceMs: number
 }
 
+/** [SG37] */
+const maxDeferredMs = 3_000
+
 export class DeferredStart {
+  /** When the start must commit alone, so that it has time to do so before the caller's deadline. */
+  readonly flushAtMs: number
   readonly #ports: StartPorts
   readonly #name: SagaName
   readonly #request: StartRequest
@@ -38,6 +47,7 @@ export class DeferredStart {
     this.#request = request
     this.#caller = caller
     this.#sinceMs = ports.outside.nowMs()
+    this.flushAtMs = this.#sinceMs + Math.min(maxDeferredMs, (caller.dueAt - this.#sinceMs) / 2)
   }
 
   /** Resolves to the stored journal, which another caller may have started. */
@@ -84,7 +94,8 @@ export class DeferredStart {
 
   async #commitAlone(): Promise<StoredJournal> {
     const { store, outside, transact } = this.#ports
-    const timeoutMs = this.#caller.dueAt - this.#sinceMs
+    // A change that blocks or pauses the process must not use up the time that was left for this commit.
+    const timeoutMs = this.#caller.dueAt - Math.min(outside.nowMs(), this.flushAtMs)
     const expiresMs = (this.#shared?.sinceMs ?? Number.POSITIVE_INFINITY) + store.retentionMs
     const earlier = outside.nowMs() + timeoutMs >= expiresMs ? await this.#awaitShared() : undefined
     if (earlier !== undefined) return earlier
@@ -94,7 +105,8 @@ export class DeferredStart {
       return tx.get(actor, this.#name.key).start(this.#currentRequest())
     }
     try {
-      return await transact(start, { ...this.#caller, dueAt: outside.nowMs() + timeoutMs })
+      // The change may be queued for a contended actor, and the start would wait behind it.
+      return await transact(start, { ...this.#caller, dueAt: outside.nowMs() + timeoutMs }, true)
     } catch (error) {
       const journal = await this.#awaitShared()
       if (journal === undefined) throw error

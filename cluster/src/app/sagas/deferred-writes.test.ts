@@ -210,6 +210,47 @@ test('[SG37] a saga starts although its first change has exceeded the timeout of
     { deadlineMs: 200 },
   ))
 
+test.each([1_000, 10_000])('[SG37] without a quorum, a start fails at its deadline of %i ms', deadlineMs =>
+  withService(
+    async service => {
+      service.deploy({ debit })
+      await service.sleep(2_000)
+      await service.ledger()
+      vi.spyOn(Store.prototype, 'commitAlone').mockImplementation((_, { dueAt }) =>
+        service.sleep(Math.max(0, dueAt - service.nowMs())).then(unavailable),
+      )
+      const beganMs = service.nowMs()
+      expect(await service.run()).toMatchObject({ name: 'Unavailable' })
+      expect(service.nowMs() - beganMs).toBeLessThan(deadlineMs + 100)
+    },
+    { deadlineMs },
+  ),
+)
+
+test('[SG37] a saga starts within a short deadline if the commit of its first change hangs', () =>
+  withService(
+    async service => {
+      service.deploy({ debit })
+      await service.sleep(2_000)
+      injectFaults(hang)
+      void service.run()
+      await service.sleep(1_000)
+      expect(await statesOf(service)).toEqual(['pending'])
+    },
+    { deadlineMs: 1_000 },
+  ))
+
+test('[SG20, SG37] a saga starts if its process is paused beyond the deadline during the first change', () =>
+  withService(async service => {
+    const pause = vi.fn().mockImplementationOnce(() => {
+      const resumed = service.sleep(25_000)
+      service.pause(0, resumed)
+      return resumed
+    })
+    service.deploy({ debit: after(pause, 'debited') })
+    expect([await service.run(), await service.ledger()]).toEqual([{}, ['debited']])
+  }))
+
 test('[SG8, SG35] a change that crashes its process is parked, and repeats the call before it only once', () =>
   withService(async service => {
     const call = vi.fn(() => 'c1')

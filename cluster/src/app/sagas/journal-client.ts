@@ -163,7 +163,9 @@ export class JournalClient {
   /** Like `wait`, but renews the lease meanwhile. It may resolve early. */
   waitRenewing(fence: Fence, untilMs: number): Promise<void> {
     if (this.#isRenewing || !this.holds(fence)) return this.wait(untilMs)
-    const renewMs = this.#leaseFromMs + renewIntervalMs
+    // [SG37] A renewal first commits the deferred write.
+    const flushAtMs = this.#deferred?.start?.flushAtMs ?? Number.POSITIVE_INFINITY
+    const renewMs = Math.min(this.#leaseFromMs + renewIntervalMs, flushAtMs)
     if (this.#ports.outside.nowMs() < renewMs) return this.wait(Math.min(untilMs, renewMs))
     this.#isRenewing = true
     this.commit([{ type: 'renew', ...fence }]).then(

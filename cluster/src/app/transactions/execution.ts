@@ -40,6 +40,8 @@ export interface Parts extends Pick<DraftPorts, 'groups' | 'registry' | 'level'>
   readonly largeStates: LargeStateQueues
   /** [SG39] Whether a speculative attempt reads from the leader without a quorum round. */
   readonly hasFastReads?: boolean
+  /** [SG37] Whether it may overtake this process's other transactions on its rows. */
+  readonly skipsQueue?: boolean
   catchUp(caller: Caller): Promise<Points>
 }
 
@@ -99,7 +101,8 @@ class Execution<Result> {
   async run(): Promise<Result> {
     try {
       const first = await this.#speculate()
-      if (first?.shareable !== undefined && first.changed.length > 0 && first.waitedMs <= maxBodyWaitMs) {
+      const mayQueue = this.#parts.skipsQueue !== true && (first?.waitedMs ?? 0) <= maxBodyWaitMs
+      if (mayQueue && first?.shareable !== undefined && first.changed.length > 0) {
         await this.#commitShared(first.shareable)
       } else await this.#commitAlone([], first)
       const { result, begun } = this.#last as Run<Result>
