@@ -1,5 +1,5 @@
 /** A snapshot travels in chunks and is staged; then a single row switches to it (RP3). */
-import { Budget, encode, nodeId, Restart, StateCorrupt } from '@synod/runtime/protocol'
+import { Budget, encode, nodeId, Restart, type SaveOptions, StateCorrupt } from '@synod/runtime/protocol'
 import { expect, test, vi } from 'vitest'
 import { at, groupOf, sent } from '../replicated/group.fixture.ts'
 import { indexOf } from '../replicated/index-reader.ts'
@@ -61,6 +61,19 @@ function pull(
   }
   return undefined
 }
+
+test('[RP73] the pointer row of a snapshot holds back messages, unlike that of a checkpoint', () => {
+  const replica = list({ flushSlots: 1 })
+  const save = vi.spyOn(replica.out, 'save')
+  const closesGate = (): boolean[] =>
+    save.mock.calls.flatMap(([key, , options]: unknown[]) =>
+      key === 'file' ? [(options as SaveOptions | undefined)?.closesGate !== false] : [],
+    )
+  pull(replica, server())
+  expect(closesGate()).toEqual([true])
+  decided(replica, 3, [slot('e')])
+  expect(closesGate()).toEqual([true, false])
+})
 
 test('[RP3] chunks are staged, and one row switches to them', () => {
   const replica = list()
