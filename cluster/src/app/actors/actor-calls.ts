@@ -21,7 +21,7 @@ import { type Caller, callerOf, dueSecond } from '../environment.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { BacklogGate } from '../schedules/backlog.ts'
 import type { DropRecorder } from '../schedules/dropped-runs.ts'
-import { countersOf, type Store } from '../transactions/store.ts'
+import { countersOf, keptOf, type Store } from '../transactions/store.ts'
 import { commitOperations, counterClaims } from '../transactions/validated-reads.ts'
 import { copyOf } from './copy.ts'
 import type { Actor } from './definition.ts'
@@ -45,6 +45,8 @@ interface Cell {
   readonly group: Group
   readonly waiting: Call[]
   isBusy: boolean
+  /** A rejected batch runs again in parts. A waiting call must not overtake any of them. */
+  isSplitting: boolean
   /** The row after the last call of this process. Another process may have changed it since. */
   known: Kept | undefined
   /** The place of that call in the history. A row that it has deleted has no version. */
@@ -59,7 +61,8 @@ interface Batch {
   readonly cell: Cell
   readonly actor: Actor
   readonly key: string
-  readonly calls: readonly Call[]
+  /** [AP119] Later calls may join. */
+  readonly calls: Call[]
   readonly gate: BacklogGate
   readonly reservation: StateReservation
   /** Asks for all of them. */
@@ -78,6 +81,7 @@ interface Ran {
 const cellLimits = { known: 10_000, forgotten: 1_000, together: 100 }
 /** The replica does not replace a known state that has counters, so large ones share a budget. */
 const largeStates = { minBytes: 1_024, totalBytes: 8 << 20 } as const
+const noRows: Ahead = new Map()
 
 export class ActorCalls {
   readonly pinned = new PinnedRows()
@@ -220,7 +224,10 @@ export class ActorCalls {
 
   async #work(cell: Cell, key: string): Promise<void> {
     cell.isBusy = true
-    while (cell.waiting.length > 0) await this.#serve(cell, cell.actor, key, takeTogether(cell.waiting))
+    while (cell.waiting.length > 0) {
+      await this.#serve(cell, cell.actor, key, takeTogether(cell.waiting))
+      cell.isSplitting = false
+    }
     cell.isBusy = false
     if (cell.group.isHere) return
     // Nothing would tell that others have changed the row, and a conflict costs more than a read.
@@ -228,7 +235,7 @@ export class ActorCalls {
     cell.isContended = false
   }
 
-  async #serve(cell: Cell, actor: Actor, key: string, calls: readonly Call[]): Promise<void> {
+  async #serve(cell: Cell, actor: Actor, key: string, calls: Call[]): Promise<void> {
     try {
       const caller = callerOf(calls)
       const { line, outside } = this.#store
@@ -249,6 +256,7 @@ export class ActorCalls {
         return
       }
       // One of them has made the state too large. Nothing has happened, so the others try again without it.
+      cell.isSplitting = true
       const half = Math.floor(calls.length / 2)
       await this.#serve(cell, actor, key, calls.slice(0, half))
       await this.#serve(cell, actor, key, calls.slice(half))
@@ -293,7 +301,8 @@ export class ActorCalls {
     const attempt = (ahead: Ahead) => {
       const claimed = ahead.get(placeOf(at))
       if (claimed !== undefined) cell.isContended = claimed.version !== before
-      const first = claimed === undefined ? known : undefined
+      let first = known
+      if (claimed !== undefined) first = addLateCalls(batch) ? keptOf(actor, [claimed]) : undefined
       // If this attempt fails, the row was outdated.
       known = undefined
       cell.known = undefined
@@ -339,7 +348,7 @@ export class ActorCalls {
     const isChecked = draft.isChanged && !draft.isDoubtful
     // No commit would show that these answers are outdated.
     if (known !== undefined && !isChecked) {
-      const current = await this.#store.readActor(actor, key, caller, ahead)
+      const current = await this.#store.readActor(actor, key, caller, noRows)
       if (!givesSameResults(known, current)) return this.#attempt(batch, ahead, undefined, current)
     }
     if (draft.isChanged)
@@ -380,6 +389,7 @@ function newCell(actor: Actor, group: Group): Cell {
     group,
     waiting: [],
     isBusy: false,
+    isSplitting: false,
     known: undefined,
     knownAt: 0,
     actor,
@@ -389,11 +399,28 @@ function newCell(actor: Actor, group: Group): Cell {
 }
 
 /** Takes the next calls that share a commit. */
-function takeTogether(waiting: Call[]): readonly Call[] {
+function takeTogether(waiting: Call[]): Call[] {
   const next = waiting.slice(0, cellLimits.together)
   const due = next.map(({ caller }) => dueSecond(caller))
   const later = due.findIndex(second => second !== due[0])
   return waiting.splice(0, later < 0 ? next.length : later)
+}
+
+/** [AP119] Moves waiting calls into a batch that has its claim. Returns whether there were any. */
+function addLateCalls({ cell, actor, calls, caller }: Batch): boolean {
+  // Timers and saga journals reserve memory for their own batch (CQ5).
+  const isOpen = cell.actor === actor && !actor.isInternal && calls[0]?.method !== undefined
+  if (!isOpen || cell.isSplitting || countersOf(actor).length > 0) return false
+  const next = cell.waiting.slice(0, cellLimits.together - calls.length)
+  const end = next.findIndex(
+    call => call.method === undefined || dueSecond(call.caller) !== dueSecond(caller),
+  )
+  const late = cell.waiting.splice(0, end < 0 ? next.length : end)
+  if (late.length === 0) return false
+  calls.push(...late)
+  // The committer holds this object, and must apply the later deadline.
+  Object.assign(caller, callerOf(calls))
+  return true
 }
 
 /** [WT18] The scheduler must not wait for a backlog, because it drains the outbox that the backlog fills. */
