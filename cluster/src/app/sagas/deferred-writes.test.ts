@@ -3,6 +3,7 @@ import { afterEach, expect, test, vi } from 'vitest'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { Store } from '../transactions/store.ts'
 import type { Step, Steps } from './definition.ts'
+import { JournalStore } from './journal-store.ts'
 import { append, hang, Ledger, type Service, withService } from './sagas.fixture.ts'
 
 const debit = { ...append('debited'), undo: append('refunded') }
@@ -226,6 +227,22 @@ test.each([1_000, 10_000])('[SG37] without a quorum, a start fails at its deadli
     { deadlineMs },
   ),
 )
+
+test('[SG36] a slow read of the key does not postpone the deadline of a start', () =>
+  withService(
+    async service => {
+      service.deploy({ debit })
+      await service.sleep(2_000)
+      vi.spyOn(JournalStore.prototype, 'isUnused').mockReturnValue(service.sleep(3_000).then(() => true))
+      vi.spyOn(Store.prototype, 'commitAlone').mockImplementation((_, { dueAt }) =>
+        service.sleep(Math.max(0, dueAt - service.nowMs())).then(unavailable),
+      )
+      const beganMs = service.nowMs()
+      expect(await service.run()).toMatchObject({ name: 'Unavailable' })
+      expect(service.nowMs() - beganMs).toBeLessThan(5_100)
+    },
+    { deadlineMs: 5_000 },
+  ))
 
 test('[SG37] a saga starts within a short deadline if the commit of its first change hangs', () =>
   withService(

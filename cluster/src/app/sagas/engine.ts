@@ -18,7 +18,7 @@ import { messageOf } from './errors.ts'
 import type { Start } from './events.ts'
 import { awaitsReporter, hasIncident, sagaLimits, type Task } from './journal.ts'
 import { needsLevel3, newJournal } from './journal-actor.ts'
-import { JournalClient } from './journal-client.ts'
+import { JournalClient, maxDeferralMs } from './journal-client.ts'
 import { bufferedSignals, type StoredJournal, timerNames } from './journal-format.ts'
 import type { SagaName } from './journal-store.ts'
 import { Outcomes } from './outcomes.ts'
@@ -119,11 +119,15 @@ export class SagaEngine {
   }
 
   async #startAwaited(caller: Caller, saga: Saga, key: string, start: Start): Promise<StoredJournal> {
-    const { store, transact } = this.#ports
+    const { store, transact, outside } = this.#ports
     const name = { type: saga.type, key }
     const unpin = store.pin(name)
     try {
-      const isReady = (): boolean => this.#canRunFirstStep(saga) && !this.#workers.has(store.locate(name).row)
+      const deferUntilMs = outside.nowMs() + maxDeferralMs
+      const isReady = (): boolean =>
+        outside.nowMs() <= deferUntilMs &&
+        this.#canRunFirstStep(saga) &&
+        !this.#workers.has(store.locate(name).row)
       const mayDefer = isDeferrable(start) && !(needsLevel3(start) && store.writesLegacyFormat)
       // Other sagas may take the last slot during the read.
       if (mayDefer && isReady() && (await store.isUnused(name, caller)) && isReady())
