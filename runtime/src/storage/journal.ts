@@ -140,10 +140,10 @@ export class Journal {
   }
 
   /** Call inside a transaction. Moves whole turns: few enough for the reserved write-ahead log. */
-  movePart(rows: RowWriter): number | undefined {
+  movePart(rows: RowWriter, isSmall = false): number | undefined {
     return this.#moveTurns(
       rows,
-      this.isDiskLow ? this.#limits.moveBytes : moveAllBytes,
+      isSmall || this.isDiskLow ? this.#limits.moveBytes : moveAllBytes,
       Number.POSITIVE_INFINITY,
     )
   }

@@ -59,3 +59,19 @@ test('[ST62] an idle store returns the space of rows whose erasure is still in t
   expect(statSync(store.file).size).toBeLessThan(6 << 20)
   store.close()
 })
+
+test('[ST62] under a light load, the journal empties in small parts', () => {
+  const store = openSqlite(newFolder())
+  const write = (bytes: number) =>
+    store.commit(store.turn() + 1, [{ actor, key: `${store.turn()}`, value: new Uint8Array(bytes) }])
+  while (store.journalBytes < 5 << 20) write(200_000)
+  const moved = Array.from({ length: 35 }, () => {
+    write(10_000)
+    const before = store.journalBytes
+    store.maintainSpace()
+    return before - store.journalBytes
+  })
+  expect(Math.max(...moved)).toBeLessThanOrEqual(256 << 10)
+  expect(store.journalBytes).toBe(0)
+  store.close()
+})

@@ -14,7 +14,7 @@ export interface KeptStore {
   /** Runs statements that write, each in its own transaction. */
   write(doing: string, work: () => void): void
   /** Moves one part of the journal into the table. */
-  moveJournal(): void
+  moveJournal(isSmall: boolean): void
 }
 
 const mb = 2 ** 20
@@ -22,8 +22,8 @@ const pageBytes = 4_096
 /** The free pages that stay in the file. A busy log reuses them within seconds. */
 const keptSpareBytes = { busy: 128 * mb, idle: 4 * mb }
 const lowDiskCheckpointPages = 256
-/** An idle node still stores sightings and clock entries. */
-const idleGrowthBytes = 64 << 10
+/** Of the journal in one tick. An idle node still stores peer progress and clock entries. */
+const maxGrowthBytes = { idle: 4 << 10, lightLoad: 64 << 10 }
 const minIdleTicks = 3
 const maxTickMs = 50
 /** A file of an earlier release is rewritten at once, which blocks the node. */
@@ -61,19 +61,25 @@ export class SpaceKeeper {
     const { database, journal } = this.#store
     const freeBytes = freeBytesAt(this.#folder)
     this.#setLow(freeBytes < lowDiskBytes)
-    this.#idleTicks = journal.appendedBytes - this.#appendedBytes < idleGrowthBytes ? this.#idleTicks + 1 : 0
+    const growthBytes = journal.appendedBytes - this.#appendedBytes
+    this.#idleTicks = growthBytes < maxGrowthBytes.lightLoad ? this.#idleTicks + 1 : 0
     this.#appendedBytes = journal.appendedBytes
-    this.#shrink(this.#isLow || this.#idleTicks >= minIdleTicks)
+    this.#shrink(
+      this.#isLow || this.#idleTicks >= minIdleTicks,
+      !this.#isLow && growthBytes > maxGrowthBytes.idle,
+    )
     if (++this.#ticks > ampleDelayTicks || freeBytes < ampleBytes)
       resizeBallast(this.#folder, stateBytes + spaceOf(database).usedBytes)
   }
 
-  #shrink(isThorough: boolean): void {
+  #shrink(isThorough: boolean, isThrottled: boolean): void {
     const { database, journal, file } = this.#store
     const endMs = performance.now() + maxTickMs
     // Erased rows occupy the table until their turn leaves the journal.
-    if (isThorough && spaceOf(database).usedBytes > keptSpareBytes.idle)
-      while (!journal.isEmpty && performance.now() < endMs) this.#store.moveJournal()
+    if (isThorough && !journal.isEmpty && spaceOf(database).usedBytes > keptSpareBytes.idle) {
+      do this.#store.moveJournal(isThrottled)
+      while (!isThrottled && !journal.isEmpty && performance.now() < endMs)
+    }
     if (shrinksInPlace(database)) this.#truncate(keptSpareBytes[isThorough ? 'idle' : 'busy'])
     else if (isThorough && isSparse(spaceOf(database), maxRewrittenBytes))
       this.#store.write('compacting it', () => compact(database, file))

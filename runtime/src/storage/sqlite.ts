@@ -140,7 +140,7 @@ export class SqliteStorage implements Storage {
         database,
         journal: this.#journal,
         write: (doing, work) => this.#durably(doing, work, this.#turn),
-        moveJournal: () => this.#movePart(),
+        moveJournal: isSmall => this.#movePart(isSmall),
       })
       this.#table.check(this.#turn)
       const isBackup = claim !== undefined && unpackState(database, dirname(file), this.#turn)
@@ -390,10 +390,10 @@ export class SqliteStorage implements Storage {
     while (!this.#journal.isEmpty) this.#movePart()
   }
 
-  #movePart(): void {
+  #movePart(isSmall = false): void {
     this.#write(
       'checkpointing the journal',
-      () => this.#moved(this.#journal.movePart(this.#table.writer)),
+      () => this.#moved(this.#journal.movePart(this.#table.writer, isSmall)),
       this.#turn,
     )
   }
