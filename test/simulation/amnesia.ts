@@ -195,3 +195,8 @@ class Amnesia {
     })
   }
 }
+
+/** Whether the node runs, and has never lost durable state. */
+export function hasIntactDisk(sim: Run['sim'], node: NodeId): boolean {
+  return sim.status(node) === 'running' && sim.storage(node).identity()?.amnesiac === false
+}

@@ -6,10 +6,12 @@ import type { Random } from '@synod/runtime/simulation'
 
 export function drawTuning(random: Random): Partial<Tuning> {
   const handOverMs = random.pick([200, 1000, 3000])
-  // As on the nodes of a cluster, or on those of an application.
-  const times =
-    handOverMs === 1000 ? { handOverMs, collectMs: 20 } : { handOverMs, lagMs: 20, spareMs: 5, collectMs: 20 }
-  return random.chance(0.6) ? { ...times, ...smallLimits(random) } : times
+  // As on the nodes of an application, or on those of a cluster.
+  const isApplication = handOverMs === 1000
+  const times = { handOverMs, collectMs: 20, ...(!isApplication && { lagMs: 20, spareMs: 5 }) }
+  if (random.chance(0.6)) return { ...times, ...smallLimits(random) }
+  // The defaults, with which the actors run outside a node.
+  return isApplication ? { handOverMs } : times
 }
 
 function smallLimits(random: Random): Partial<Tuning> {

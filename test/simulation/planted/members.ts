@@ -1,7 +1,8 @@
 /** Planted bugs of successions (actors/src/replica/SPEC.md) that the suite `members` must find. */
 import type { LogConfig } from '@synod/actors'
+import { pointerRow } from '../../../actors/src/replica/state-pointer.ts'
 import type { ActorBugs } from './logs.ts'
-import { mishears, misled } from './wrappers.ts'
+import { mishears, misled, savingWithoutGate } from './wrappers.ts'
 
 function unborn(config: unknown): unknown {
   const { group, ...rest } = config as LogConfig
@@ -16,6 +17,8 @@ export const memberBugs: ActorBugs = {
           message.type === 'replica.succeeds' ? { ...message, isOver: true } : message,
         )
       : type,
+  /** [RP73] Also the pointer of a snapshot or a reconfiguration. */
+  pointerBypassesGate: type => (type.type === 'learner' ? savingWithoutGate(type, pointerRow) : type),
   /** [PX30] Nobody knows that the members of a new log have forgotten nothing of it. */
   bornForgotten: type =>
     ['acceptor', 'vr-log'].includes(type.type)

@@ -28,6 +28,8 @@ export const vrBugs: ActorBugs = {
   prepareOkBypassesGate: only(logType, type => bypassing(type, 'prepareOk')),
   /** Also a response that acknowledges entries. */
   commitOkBypassesGate: only(logType, type => bypassing(type, 'commitOk')),
+  /** Like `follow`, it reports a new view, but other members rely on it. */
+  doViewChangeBypassesGate: only(logType, type => bypassing(type, 'doViewChange')),
   commitQuorumOneShort: only(primaryType, withSmallerQuorum),
   viewQuorumOneShort: only(logType, withSmallerQuorum),
   /** A new primary always keeps its own log. */

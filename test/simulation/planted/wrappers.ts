@@ -56,3 +56,12 @@ export function bypassing(type: Part, messageType: string): Part {
       (sent as { type: string }).type === messageType || type.bypassesGate?.(sent) === true,
   }
 }
+
+/** No message waits for a row with this key. */
+export function savingWithoutGate(type: Part, rowKey: string): Part {
+  const ungated = (out: Outbox): Outbox => ({
+    ...forwardingOutbox(out),
+    save: (key, value, options) => out.save(key, value, key === rowKey ? { closesGate: false } : options),
+  })
+  return { ...type, receive: (state, event, out) => type.receive(state, event, ungated(out)) }
+}

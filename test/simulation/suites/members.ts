@@ -15,13 +15,16 @@ import {
 import {
   type ActorId,
   type AnyActorType,
+  actorId,
   assert,
   type Json,
   type NodeId,
   type Placement,
 } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
-import { loseMemory } from '../amnesia.ts'
+import type { ReplicaState } from '../../../actors/src/replica/state.ts'
+import { pointerRow, type StatePointer } from '../../../actors/src/replica/state-pointer.ts'
+import { hasIntactDisk, loseMemory } from '../amnesia.ts'
 import { corruptStateFiles } from '../corruption.ts'
 import { crashAtChanges } from '../crash-at-change.ts'
 import { drawTuning } from '../drawn-tuning.ts'
@@ -103,6 +106,7 @@ function runMembers(run: Run, protocol: string): void {
     return client
   })
   sim.check((_sim, node) => witness.check(node, sim.life(node)))
+  sim.check(reportedStateIsDurable)
   run.setup.mix = run.faults(() => leaderOf(sim, group))
   corruptStateFiles(run, drawn.faultsMs)
   const planner = new Planner(run, initial, drawn.faultsMs, command => witness.proposes(command))
@@ -128,6 +132,23 @@ function runMembers(run: Run, protocol: string): void {
   appendsHold(sim, present, clients)
   onlyMembersAreLeft(sim, planner.present)
   run.reached('members changed', planner.present.succession ?? 0)
+}
+
+/** [RP73] A new member counts toward the end of the former log only once its pointer row is durable. */
+function reportedStateIsDurable(sim: Simulation, node: NodeId): void {
+  const replicaOn = (at: NodeId) => sim.state(frontDoor(at, group)) as ReplicaState | undefined
+  const succession = replicaOn(node)?.succession
+  if (succession === undefined || succession.isOver) return
+  const { slot } = succession.after
+  for (const member of succession.done) {
+    const replica = hasIntactDisk(sim, member) ? replicaOn(member) : undefined
+    // It may have left since its report, and erased its state.
+    if (!replica?.place.isMember || replica.succession?.after.slot !== slot) continue
+    const pointer = sim.storage(member).rows(actorId('learner', group)).get(pointerRow) as
+      | StatePointer
+      | undefined
+    assert((pointer?.applied ?? 0) >= slot, `RP73: ${member} reported slot ${slot} before it was durable`)
+  }
 }
 
 /** Chooses other members at random times. At least one of them stays. */
