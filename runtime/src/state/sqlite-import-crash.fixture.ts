@@ -16,6 +16,8 @@ const keys = Array.from({ length: 12_000 }, (_, at) => `k${String(at).padStart(6
 const rowValue = (key: string): Buffer => Buffer.alloc(3_000, key)
 /** Exceeds the page cache, so that the file receives pages before their commit. */
 const commitBytes = 2 << 20
+/** Less than half of the stream, so that both writers have work however late they are killed. */
+const maxCommitsPerWriter = 8
 /** A commit omits the block in which it ends. */
 const maxBlockBytes = 10_000
 
@@ -31,9 +33,14 @@ function sourceStream(): Uint8Array {
   }
 }
 
-async function importFrom(offset: number, files: HostedStateFiles, report: (end: number) => void) {
+async function importFrom(
+  offset: number,
+  files: HostedStateFiles,
+  report: (end: number) => void,
+  maxCommits = Number.POSITIVE_INFINITY,
+): Promise<void> {
   const stream = sourceStream()
-  for (let at = offset; at < stream.length; at += commitBytes) {
+  for (let at = offset; at < Math.min(stream.length, offset + maxCommits * commitBytes); at += commitBytes) {
     const blocks = stream.subarray(at, at + commitBytes)
     await new Promise<void>(done => files.write('a', { keys: [], values: [], blocks, commit: true }, done))
     report(at + blocks.length)
@@ -46,10 +53,14 @@ export async function importWithCrashes(
   commits: () => number,
   { beforeKill, afterKill }: { beforeKill?: () => Promise<void>; afterKill?: () => void } = {},
 ): Promise<void> {
-  await writeUntilKilled(folder, commits(), beforeKill, import.meta.filename)
-  afterKill?.()
-  const acknowledged = await writeUntilKilled(folder, commits(), beforeKill, import.meta.filename)
-  afterKill?.()
+  for (const isLast of [false, true]) {
+    const acknowledged = await writeUntilKilled(folder, commits(), beforeKill, import.meta.filename)
+    afterKill?.()
+    await checkImport(folder, acknowledged, isLast)
+  }
+}
+
+async function checkImport(folder: string, acknowledged: number, shouldComplete: boolean): Promise<void> {
   const directory = new StateDirectory(folder)
   try {
     const files = directory.files(owner)
@@ -57,6 +68,7 @@ export async function importWithCrashes(
     const file = files.open('a')
     const offset = importedBytes(file) ?? Number.POSITIVE_INFINITY
     assert.ok(offset > acknowledged - maxBlockBytes, `${acknowledged} bytes were acknowledged, not ${offset}`)
+    if (!shouldComplete) return
     await Promise.race([importFrom(offset, files, () => {}), failed])
     for (const key of keys) assert.ok(rowValue(key).equals(file.get(key) ?? new Uint8Array()), key)
   } finally {
@@ -71,5 +83,12 @@ if (process.argv[1] === import.meta.filename) {
     process.exit(1)
   })
   const file = files.names().includes('a') ? files.open('a') : files.create('a')
-  await importFrom(importedBytes(file) ?? Number.POSITIVE_INFINITY, files, end => writeSync(1, `${end}\n`))
+  await importFrom(
+    importedBytes(file) ?? Number.POSITIVE_INFINITY,
+    files,
+    end => writeSync(1, `${end}\n`),
+    maxCommitsPerWriter,
+  )
+  // Waits for the kill, or for the end of its parent.
+  process.stdin.resume()
 }
