@@ -1,7 +1,7 @@
 import { mkdtempSync, rmdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { DiskGauge, noData, type StoredData } from './disk-gauge.ts'
 
 const mb = 1 << 20
@@ -41,4 +41,12 @@ test('[FU30] each priority leaves its own reserve', () => {
   const { freeBytes } = gauge.use({ ...noData, state: space(5_000) })
   const priorities = ['reclaim', 'recovery', 'normal'] as const
   expect(priorities.map(priority => (freeBytes - gauge.availableBytes(priority)) / mb)).toEqual([0, 64, 256])
+})
+
+test('[FU6] when another program fills the disk, the reserve exceeds the free space but not the disk', () => {
+  const gauge = new DiskGauge(tmpdir(), 1)
+  const { freeBytes } = gauge.use(noData)
+  vi.spyOn(gauge, 'availableBytes').mockReturnValue(10 * freeBytes)
+  gauge.look()
+  expect(gauge.use(noData).lowBytes).toBe(freeBytes + 128 * mb)
 })

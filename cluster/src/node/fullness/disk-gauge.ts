@@ -79,7 +79,8 @@ export class DiskGauge {
     this.#normalReserveBytes = withReserve(startBytes - state.spareBytes)
     return {
       freeBytes,
-      lowBytes: this.#normalReserveBytes + taken,
+      // A larger reserve would reject no further write, and could exceed the size of the disk.
+      lowBytes: this.#normalReserveBytes + Math.min(taken, freeBytes),
       untouchedBytes: withReserve(0),
       // The segments also contain replaced values, which a sweep does not write again.
       sweepBytes: withReserve(sweepTimes * Math.min(segmentBytes, state.usedBytes) - store.spareBytes),
