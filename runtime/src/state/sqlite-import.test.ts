@@ -1,8 +1,7 @@
-import { existsSync, readdirSync, rmSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import Sqlite from 'better-sqlite3'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { BlockReader } from './block-reader.ts'
 import { importedBytes } from './block-stream.ts'
 import { BlockWriter } from './block-writer.ts'
 import { batchOf, newFolder, numbered, pathIn, rowsOf, start } from './sqlite.fixture.ts'
@@ -56,24 +55,28 @@ test('[DF33] a snapshot during an import has its last commit, and the import con
   expect(rowsOf(file)).toEqual(rows)
 })
 
-test('[DF33] a crash returns to the last commit, and a lost journal makes the open check all blocks', async () => {
-  const { rows, part } = source(5_000)
+test('[DF33] a crash returns to the last commit, and the open detects a lost or truncated journal', async () => {
+  const { rows, part } = source(6_000)
   const first = start()
   first.files.create('a')
-  await first.write(part(0, mb))
+  await first.write(part(0, 3 * mb))
   // This transaction exceeds the page cache, so the file has some of its pages.
-  await first.write(part(mb, 14 * mb, false))
-  expect(statSync(first.path).size).toBeGreaterThan(2 * mb)
-  const verify = vi.spyOn(BlockReader.prototype, 'verify')
-  onTestFinished(() => verify.mockRestore())
+  await first.write(part(3 * mb, 16 * mb, false))
+  expect(statSync(first.path).size).toBeGreaterThan(4 * mb)
   const { files, write } = start(newFolder(first.folder))
   const offset = importedBytes(files.open('a')) as number
-  expect([offset > mb - 10_000, offset <= mb, verify.mock.calls.length]).toEqual([true, true, 0])
+  expect([offset > 3 * mb - 10_000, offset <= 3 * mb]).toEqual([true, true])
   await write(part(offset))
   expect(rowsOf(files.open('a'))).toEqual(rows)
   const damaged = newFolder(first.folder)
   rmSync(`${pathIn(damaged)}-journal`)
   expect(() => start(damaged).files.open('a')).toThrow(StateCorrupt)
+  for (const share of [0.25, 0.5, 0.75]) {
+    const copy = newFolder(first.folder)
+    const journal = `${pathIn(copy)}-journal`
+    truncateSync(journal, Math.floor(share * statSync(journal).size))
+    expect(() => start(copy).files.open('a')).toThrow(StateCorrupt)
+  }
 })
 
 test.each(['SQLITE_FULL', 'SQLITE_CANTOPEN'])('[DF33, DF60] an import continues after %s', code => {

@@ -135,9 +135,7 @@ export function recoverFile(path: string): BlockReader {
   for (const suffix of suffixes) restrictToOwner(path + suffix)
   const hasCommitsInWal = renewLog(path)
   if (existsSync(holeOf(path))) throw new InvalidData('its write-ahead log is damaged')
-  const hasJournal = existsSync(`${path}-journal`)
-  const wasRepaired = hasCommitsInWal || (hasJournal && statSync(`${path}-journal`).size > 0)
-  if (!isWal || hasJournal) switchToWal(path)
+  if (!isWal || existsSync(`${path}-journal`)) switchToWal(path)
   checkFreeList(path)
   const reader = openReader(path)
   try {
@@ -145,7 +143,8 @@ export function recoverFile(path: string): BlockReader {
     const marker = readMarker(path)
     if (marker && commits < marker.commits) throw new InvalidData('its last commits are missing')
     const copied = commitsIn(headPageIn(firstPages))
-    const mayLackPages = marker && (marker.isComplete ? copied < marker.commits : !wasRepaired)
+    // [DF33] A rollback is no proof of a repair: SQLite stops silently at damage in its journal.
+    const mayLackPages = marker && (marker.isComplete ? copied < marker.commits : !hasCommitsInWal)
     if (mayLackPages || copied > commits || marker?.hasStaleBlocks) {
       reader.verify()
       rmSync(markerPath(path), { force: true })
