@@ -1,5 +1,7 @@
-import { expect, test } from 'vitest'
-import { BackgroundSync } from './background-sync.ts'
+import { open } from 'node:fs/promises'
+import { devNull } from 'node:os'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { BackgroundSync, syncFile } from './background-sync.ts'
 
 function started() {
   const syncs: PromiseWithResolvers<void>[] = []
@@ -27,4 +29,16 @@ test('[BU50] the error of a background sync fails the file', async () => {
   syncs[0]?.reject(new Error('EIO'))
   await expect(background.finish()).rejects.toThrow('EIO')
   expect(() => background.add(1)).toThrow('EIO')
+})
+
+test('[BU50] a failed sync names its file, and keeps its code', async () => {
+  const handle = await open(devNull)
+  await handle.close()
+  const sync = vi.spyOn(Object.getPrototypeOf(handle), 'sync')
+  onTestFinished(() => sync.mockRestore())
+  sync.mockRejectedValue(Object.assign(new Error('EIO: i/o error, fsync'), { code: 'EIO' }))
+  await expect(syncFile(devNull)).rejects.toMatchObject({
+    code: 'EIO',
+    message: `EIO: i/o error, fsync '${devNull}'`,
+  })
 })

@@ -42,5 +42,13 @@ export class BackgroundSync {
 
 export async function syncFile(path: string): Promise<void> {
   const handle = await open(path, 'r+')
-  await handle.sync().finally(() => handle.close())
+  try {
+    await handle.sync()
+  } catch (error) {
+    // Node.js names no path for a descriptor, so a restore would seem to blame the backup.
+    if (error instanceof Error) error.message += ` '${path}'`
+    throw error
+  } finally {
+    await handle.close()
+  }
 }

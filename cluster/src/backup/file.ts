@@ -51,6 +51,7 @@ async function openBackup(
   options?: LoadOptions,
 ): Promise<OpenedBackup> {
   if (path !== '-' && !(await isStream(path))) {
+    const inode = await inodeOf(path)
     const { file, bytes, warnings } = await momentIn(path, atMs, timeline, { checksFrames: true })
     async function* frames(): AsyncGenerator<BackupFrame> {
       try {
@@ -64,6 +65,9 @@ async function openBackup(
           options?.scratch?.deferBlocksOf(file),
         )
       } catch (error) {
+        // A newer backup has replaced the file since its length was read.
+        if (error instanceof Failure && inode !== (await inodeOf(path)))
+          throw new Failure(`${file} changed while it was read: try again`)
         // The full check throws a more precise error.
         if (error instanceof Failure) await momentIn(path, atMs, timeline)
         throw error
@@ -76,6 +80,10 @@ async function openBackup(
   }
   const file = path === '-' ? 'standard input' : path
   return { file, frames: framesOf(file, () => (path === '-' ? process.stdin : createReadStream(path))) }
+}
+
+async function inodeOf(path: string): Promise<number | undefined> {
+  return (await stat(path).catch(ignoring('ENOENT')))?.ino
 }
 
 /** Opens the stream on the first read, because an earlier error would have no listener. */

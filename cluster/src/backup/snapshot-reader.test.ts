@@ -1,12 +1,12 @@
 /** Backups of simulated replicas, as blocks and as rows. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type GroupCopy, valuesIn } from '@synod/actors'
 import { actorId, address, Budget, nodeId } from '@synod/runtime/protocol'
 import type { Application } from '@synod/runtime/simulation'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Bank, sumOf, total } from './bank.fixture.ts'
 import { type CollectOptions, collect } from './collect.ts'
 import { copiesIn } from './copies.ts'
@@ -168,4 +168,27 @@ test('[BU49] deferred blocks are all checked at once, and are copied from the fi
   expect(await read()).toEqual(notes)
   await expect(read(damage)).rejects.toThrow(`${file} changed while it was read`)
   await expect(read()).rejects.toThrow('is corrupt')
+})
+
+test('[BU49] a backup that a newer one replaces during the read is not reported as damaged', async () => {
+  const [older, newer] = await play(async (bank, app) => {
+    const take = async () =>
+      Buffer.concat((await Readable.from(backup(bank, app, {})).toArray()).map(encodeFrame))
+    const first = await take()
+    await put(app, 'a', 'x'.repeat(50_000))
+    return [first, await take()] as const
+  })
+  const folder = mkdtempSync(join(tmpdir(), 'synod-replaced-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const file = join(folder, 'backup')
+  writeFileSync(file, older)
+  writeFileSync(`${file}.new`, newer)
+  const reading = withScratch(scratch => {
+    vi.spyOn(scratch, 'deferBlocksOf').mockImplementationOnce(() => {
+      renameSync(`${file}.new`, file)
+      return scratch.deferBlocksOf(file)
+    })
+    return readBackup(file, undefined, undefined, { scratch })
+  })
+  await expect(reading).rejects.toThrow(`${file} changed while it was read: try again`)
 })
