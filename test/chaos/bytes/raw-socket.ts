@@ -16,7 +16,7 @@ export interface Message {
   readonly bytes: Buffer
 }
 
-const opcodes = { text: 1, binary: 2, close: 8 } as const
+const opcodes = { text: 1, binary: 2, close: 8, pong: 10 } as const
 const key = 'AAAAAAAAAAAAAAAAAAAAAA=='
 
 export class RawSocket {
@@ -110,6 +110,8 @@ export class RawSocket {
     const bytes = this.#received.subarray(2 + extended, end)
     this.#received = this.#received.subarray(end)
     const opcode = first & 0x0f
+    // [CN30] A node acknowledges the parts of a large frame with unsolicited pongs.
+    if (opcode === opcodes.pong) return true
     if (opcode === opcodes.close) {
       this.#end = {
         ...this.#end,
