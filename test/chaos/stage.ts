@@ -47,7 +47,10 @@ export async function onCluster(
       },
     )
   } catch (error) {
-    await cluster.stop()
+    // A command of the scene may still run. That must not hide why the scene failed.
+    await cluster.stop().catch((stopError: unknown) => {
+      throw new AggregateError([error, stopError], `${error}; then: ${stopError}`)
+    })
     say(`the data of the cluster is kept in ${cluster.data}, histories in ${folder}`)
     throw error
   }

@@ -2,6 +2,7 @@
  * The launcher's API: the state of the cluster, and the faults that only a launcher can cause. The base port forwards
  * requests to it.
  */
+import { join } from 'node:path'
 import { readRecording } from '@synod/runtime/host'
 import { type Context, Hono } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
@@ -16,7 +17,6 @@ import { parse } from '../node/edge/parse.ts'
 import { BadInput } from '../node/edge/problem.ts'
 import type { Log } from '../node/log/log.ts'
 import { exitCode, Failure } from '../process/failure.ts'
-import { nodeFolder } from './data-folder.ts'
 import { faultSchema } from './fault-requests.ts'
 import type { ActiveFault, Faults } from './faults.ts'
 import type { LauncherEvents } from './feed.ts'
@@ -101,7 +101,7 @@ function sendRecording(c: Context, launcher: LauncherPort): Response {
   if (node === undefined) return sendBlocks(launcher.feed.tape?.read(from, to, after) ?? [])
   if (!nodes.some(({ id }) => id === node)) throw new BadInput(`there is no node ${node}`)
   const name = recordingName(c.req.query('file') ?? 'tape')
-  return sendBlocks(readRecording(nodeFolder(data, node), name, from, to, after))
+  return sendBlocks(readRecording(join(data, node), name, from, to, after))
 }
 
 async function cause(c: Context, faults: Faults): Promise<Response> {

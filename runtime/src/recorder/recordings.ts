@@ -171,7 +171,8 @@ export function* readRecording(
     return
   }
   const { blockBytes, blocks } = sizes[name]
-  const file = new RingFile(join(folder, `${name}.rec`), blockBytes, blocks)
+  const file = RingFile.openForReading(join(folder, `${name}.rec`), blockBytes, blocks)
+  if (file === undefined) return
   try {
     yield* excerpt(file, fromMs, toMs, after)
   } finally {

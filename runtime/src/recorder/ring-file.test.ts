@@ -1,6 +1,6 @@
-import { mkdtempSync, rmSync, statSync, truncateSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Address } from '../address.ts'
@@ -10,6 +10,7 @@ import { mostRecordWords } from './layout.ts'
 import { BlockReader, RecordingError } from './reader.ts'
 import { recorded } from './recorder.fixture.ts'
 import { Recorder } from './recorder.ts'
+import { readRecording } from './recordings.ts'
 import { RingFile } from './ring-file.ts'
 
 const a = 'n1/type/a' as Address
@@ -135,4 +136,12 @@ test('whatever the bytes hold, the reader ends', () => {
     }),
     { numRuns: 2_000, examples: [[[[326, 1]], 328]] },
   )
+})
+
+test.each(['tape', 'detail'] as const)('[RC1] reading a missing %s recording creates nothing', name => {
+  const folder = dirname(temporary())
+  for (const path of [folder, join(folder, 'deleted')]) {
+    expect([...readRecording(path, name, 0, Date.now())]).toEqual([])
+    expect(readdirSync(folder)).toEqual([])
+  }
 })

@@ -30,14 +30,23 @@ export class RingFile implements BlockSink {
   /** The block that is being written, and whether it has disk space. */
   #current = { sequence: -1, fits: true }
 
-  /** Creates the file if necessary. A file of another version is written over. */
-  constructor(path: string, blockBytes: number, blocks: number) {
+  /** Undefined if the file does not exist. */
+  static openForReading(path: string, blockBytes: number, blocks: number): RingFile | undefined {
+    try {
+      return new RingFile(path, blockBytes, blocks, true)
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+      return undefined
+    }
+  }
+
+  /** A writer creates the file if necessary. A file of another version is written over. */
+  constructor(path: string, blockBytes: number, blocks: number, isReadOnly = false) {
     this.blockBytes = blockBytes
     this.#blocks = blocks
     this.#path = resolve(path)
-    this.#file = openSync(path, 'a+', 0o600)
-    closeSync(this.#file)
-    this.#file = openSync(path, 'r+')
+    if (!isReadOnly) closeSync(openSync(path, 'a+', 0o600))
+    this.#file = openSync(path, isReadOnly ? 'r' : 'r+')
     this.next = 1 + Math.max(0, ...this.sequences())
   }
 

@@ -61,7 +61,8 @@ export function* readTape(
   toMs: number,
   after?: Position,
 ): Iterable<Uint8Array> {
-  const file = new RingFile(path, blockBytes, blocks[kind])
+  const file = RingFile.openForReading(path, blockBytes, blocks[kind])
+  if (file === undefined) return
   try {
     yield* excerpt(file, fromMs, toMs, after)
   } finally {
