@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest'
+import { callsOf } from './calls.ts'
+import { criticalPathOf } from './critical-path.ts'
 import { assemble, Recording, rootsOf, spansOf, type Trace } from './index.ts'
+import { messagesOf } from './messages.ts'
 import { putsInOneSlot, Tape } from './recording.fixture.ts'
+import { SpanMaker } from './spans.ts'
+import { storyOf } from './story.ts'
 
 function tracesOf(entries: ConstructorParameters<typeof Recording>[0]): readonly Trace[] {
   const recording = new Recording(entries)
@@ -140,6 +145,18 @@ test('[TR4] clocks that differ move no message before its sending', () => {
 test('[TR6] entries may come twice, and in any order', () => {
   const { entries } = putsInOneSlot(2)
   expect(tracesOf([...entries, ...entries].reverse())).toEqual(tracesOf(entries))
+})
+
+test('[TR6] two requests of one trace share no span ID', () => {
+  const recording = new Recording(putsInOneSlot(2).entries, {})
+  const ids = rootsOf(recording).flatMap(root => {
+    const records = storyOf(recording, root)
+    const maker = new SpanMaker(recording, records, criticalPathOf(recording, records), 'a'.repeat(32))
+    maker.root([])
+    for (const call of callsOf(messagesOf(recording, records))) maker.call(call)
+    return maker.spans().map(({ spanId }) => spanId)
+  })
+  expect([ids.length, new Set(ids).size]).toEqual([6, 6])
 })
 
 test('[TR5] a trace that is too large says how much it left out', () => {

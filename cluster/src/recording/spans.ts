@@ -339,7 +339,8 @@ export class SpanMaker {
     return { parentId: parent?.spanId ?? this.#rootId }
   }
 
-  #add(key: string, draft: Draft, spanId = idOf(`${this.#traceId} ${key}`, 2)): Span {
+  /** [TR6] Keys are unique only within a request, and a trace can have several requests. */
+  #add(key: string, draft: Draft, spanId = idOf(`${this.#traceId}${this.#rootId} ${key}`, 2)): Span {
     const span = {
       traceId: this.#traceId,
       spanId,
