@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import { join, relative, resolve as resolvePath } from 'node:path'
 import { lowerPriority } from '../priority.ts'
 
 const root = join(import.meta.dirname, '..', '..')
@@ -77,7 +77,12 @@ function run(folder: string): Promise<void> {
   return new Promise((resolve, reject) => {
     // With any other value, the pages get the development version of React, which is ten times slower.
     const env = { ...process.env, NODE_ENV: 'production' }
-    const child = spawn(process.execPath, [program, folder], { stdio: ['ignore', 'ignore', 'pipe'], env })
+    // The bundler's file names depend on the working directory, and a package may reuse this build.
+    const child = spawn(process.execPath, [program, resolvePath(folder)], {
+      cwd: root,
+      stdio: ['ignore', 'ignore', 'pipe'],
+      env,
+    })
     if (child.pid !== undefined) lowerPriority(child.pid)
     const end = () => child.kill('SIGKILL')
     process.once('exit', end)
