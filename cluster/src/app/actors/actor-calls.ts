@@ -248,7 +248,7 @@ export class ActorCalls {
           reservation.release()
         }
       }
-      await gate.run(outside, caller.dueAt, commit, () => releaseScheduler(calls, cell.waiting))
+      await gate.run(outside, caller, commit, () => releaseScheduler(calls, cell.waiting))
     } catch (error) {
       cell.known = undefined
       if (!isRejection(error) || calls.length === 1) {

@@ -34,10 +34,15 @@ export class BacklogGate {
   }
 
   /** Repeats `commit` until the methods have run. Calls `onHeld` after each commit without them. */
-  async run(outside: Outside, dueAt: number, commit: () => Promise<void>, onHeld: () => void): Promise<void> {
+  async run(
+    outside: Outside,
+    caller: Caller,
+    commit: () => Promise<void>,
+    onHeld: () => void,
+  ): Promise<void> {
     let progressAt = outside.nowMs()
     let minLagMs: number | undefined
-    const stallMs = Math.max((dueAt - progressAt) / 2, minStallMs)
+    const stallMs = Math.max((caller.dueAt - progressAt) / 2, minStallMs)
     for (let waitMs: number = pauseMs.first; ; ) {
       const startedAt = outside.nowMs()
       try {
@@ -53,7 +58,7 @@ export class BacklogGate {
       onHeld()
       const nowMs = outside.nowMs()
       // A commit that is cut short would end in an indefinite error.
-      if (nowMs + 2 * (nowMs - startedAt) + waitMs >= dueAt) throw backlogError(draft)
+      if (nowMs + 2 * (nowMs - startedAt) + waitMs >= caller.dueAt) throw backlogError(draft)
       // A commit alone is no progress: runs may come due faster than they fire.
       minLagMs ??= draft.lagMs
       if (draft.lagMs < minLagMs) [minLagMs, progressAt] = [draft.lagMs, nowMs]

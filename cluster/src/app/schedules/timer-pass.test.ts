@@ -177,7 +177,12 @@ function passGate(
     gate.holds(commit(nowMs / 1_000))
     return sleep(commitMs)
   }
-  return gate.run({ nowMs: () => nowMs, sleep } as Outside, nowMs + deadlineMs, attempt, () => undefined)
+  return gate.run(
+    { nowMs: () => nowMs, sleep } as Outside,
+    { dueAt: nowMs + deadlineMs },
+    attempt,
+    () => undefined,
+  )
 }
 
 const fillOutbox: Handler = ({ run }, runs) => {
