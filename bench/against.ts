@@ -4,15 +4,15 @@
  */
 import { join } from 'node:path'
 import { clusterProgram } from '../cluster/src/config/command.ts'
-import { removeFolder } from '../cluster/src/launcher/places.ts'
+import { removeFolder } from '../cluster/src/launcher/temp-resources.ts'
 import { checkOut } from '../test/releases/released.ts'
-import { checkouts, puts, repeatedCheckouts } from './cluster-loads.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'
-import { atExit } from './leftovers.ts'
-import type { BenchOptions } from './options.ts'
+import { atExit } from './harness/cleanup.ts'
+import { checkouts, puts, repeatedCheckouts } from './harness/cluster-loads.ts'
+import { inTurns, type Load } from './harness/interleave.ts'
+import type { BenchOptions } from './harness/options.ts'
+import { type SynodCluster, startSynod } from './harness/synod-cluster.ts'
 import { warmUpSeconds } from './put.ts'
-import { type SynodCluster, startSynod } from './synod-cluster.ts'
-import { inTurns, type Load } from './turns.ts'
 
 const callerCounts = [1, 64, 512]
 const comparable: ReadonlySet<string> = new Set(['put', 'checkout', 'all'])

@@ -2,9 +2,10 @@
  * What more members bring an application with `replicas: 3`, beside three members, in turns. They share the cores of this
  * machine, so rates say little. The processor time of each process says what machines of their own could do.
  */
-import { startApp } from './app-processes.ts'
+
 import { type BenchReport, count, type Figure, type Measured } from './figures/figure.ts'
-import type { BenchOptions } from './options.ts'
+import { startApp } from './harness/app-processes.ts'
+import type { BenchOptions } from './harness/options.ts'
 import { inRounds, type Side } from './put.ts'
 
 const accounts = 100_000

@@ -1,13 +1,13 @@
 /** Actors of an application beside the client library: three processes each, on the same machine, in turns. */
 
 import { benchMembers } from './app-members.ts'
-import { couriers, startApp } from './app-processes.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'
-import type { BenchOptions } from './options.ts'
+import { couriers, startApp } from './harness/app-processes.ts'
+import type { BenchOptions } from './harness/options.ts'
+import { startSynod } from './harness/synod-cluster.ts'
 import { besidePostgres, missingPostgres } from './peers/postgres.ts'
 import { couriers as couriersTask } from './peers/postgres-tasks.ts'
 import { inRounds, keyspaceSide } from './put.ts'
-import { startSynod } from './synod-cluster.ts'
 
 const processes = 3
 /** In each process. */

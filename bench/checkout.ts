@@ -4,14 +4,14 @@
  */
 
 import type { CheckoutResult } from './checkouts.ts'
-import { runScript } from './children.ts'
 import type { BenchReport, Measured } from './figures/figure.ts'
+import { runScript } from './harness/children.ts'
+import type { BenchOptions } from './harness/options.ts'
+import { startSynod } from './harness/synod-cluster.ts'
 import type { CheckoutLoad } from './loads/checkout-load.ts'
-import type { BenchOptions } from './options.ts'
 import { measureConstant } from './peers/constant.ts'
 import { besidePostgres, missingPostgres } from './peers/postgres.ts'
 import { checkouts } from './peers/postgres-tasks.ts'
-import { startSynod } from './synod-cluster.ts'
 
 const users = 64
 /** For each second of load, so that none runs out of them. */

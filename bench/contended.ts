@@ -3,16 +3,16 @@
  * random pauses. And calls of three processes of an application for the same seat.
  */
 import { join } from 'node:path'
-import { removeFolder } from '../cluster/src/launcher/places.ts'
-import { keepScript, runScript } from './children.ts'
+import { removeFolder } from '../cluster/src/launcher/temp-resources.ts'
 import type { BenchReport } from './figures/figure.ts'
 import { percentile } from './figures/value.ts'
-import { scratchFolder } from './leftovers.ts'
+import { keepScript, runScript } from './harness/children.ts'
+import { scratchFolder } from './harness/cleanup.ts'
+import type { BenchOptions } from './harness/options.ts'
+import { freePorts } from './harness/ports.ts'
+import { startSynod } from './harness/synod-cluster.ts'
 import type { ContendedLoad, ContendedResult } from './loads/contended-load.ts'
 import type { Calls, ContendedMember } from './loads/contended-member.ts'
-import type { BenchOptions } from './options.ts'
-import { freePorts } from './ports.ts'
-import { startSynod } from './synod-cluster.ts'
 
 const clients = 32
 const keys = 6

@@ -6,13 +6,13 @@ import { once } from 'node:events'
 import { WebSocket } from 'ws'
 import { findCluster } from '../cluster/src/admin-client/find-cluster.ts'
 import { readRunning } from '../cluster/src/launcher/running.ts'
-import { checkouts } from './cluster-loads.ts'
 import { cpuSeconds } from './figures/cpu.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'
 import type { Value } from './figures/value.ts'
-import type { BenchOptions } from './options.ts'
-import { type SynodCluster, startSynod } from './synod-cluster.ts'
-import { inTurns, secondsOf } from './turns.ts'
+import { checkouts } from './harness/cluster-loads.ts'
+import { inTurns, secondsOf } from './harness/interleave.ts'
+import type { BenchOptions } from './harness/options.ts'
+import { type SynodCluster, startSynod } from './harness/synod-cluster.ts'
 
 const openPages = 5
 /** The processor time of a watched checkout, as a multiple of the other's. */

@@ -5,8 +5,8 @@ import { answerOf, findCluster, getJson, request } from '../cluster/src/admin-cl
 import { connect } from '../cluster/src/client/index.ts'
 import type { ClusterView } from '../cluster/src/launcher/http.ts'
 import type { GroupRow } from '../cluster/src/node/admin/admin.ts'
+import { startSynod } from './harness/synod-cluster.ts'
 import type { KillTarget, MemberView } from './kills.ts'
-import { startSynod } from './synod-cluster.ts'
 
 const keyspace = 'kv'
 const key = 'failover'

@@ -4,8 +4,8 @@
 import { startSynodTarget } from './failover-synod.ts'
 import type { BenchReport } from './figures/figure.ts'
 import { percentile, type Value } from './figures/value.ts'
+import type { BenchOptions } from './harness/options.ts'
 import { type Fault, type Kills, type KillTarget, killLeaders } from './kills.ts'
-import type { BenchOptions } from './options.ts'
 import { etcdFile, etcdVersion, isEtcdHere } from './peers/etcd.ts'
 import { startEtcdTarget } from './peers/etcd-failover.ts'
 

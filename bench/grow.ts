@@ -7,13 +7,13 @@ import { askAny } from '../cluster/src/admin-client/ask-nodes.ts'
 import { type FoundCluster, findCluster, request } from '../cluster/src/admin-client/find-cluster.ts'
 import { clusterProgram } from '../cluster/src/config/command.ts'
 import type { Balance } from '../cluster/src/node/shards/balance.ts'
-import { run, runScript } from './children.ts'
 import { cpuSeconds } from './figures/cpu.ts'
 import { type BenchReport, count } from './figures/figure.ts'
 import type { Value } from './figures/value.ts'
+import { run, runScript } from './harness/children.ts'
+import type { BenchOptions } from './harness/options.ts'
+import { startSynod } from './harness/synod-cluster.ts'
 import type { PutResult } from './loads/put-load.ts'
-import type { BenchOptions } from './options.ts'
-import { startSynod } from './synod-cluster.ts'
 
 const sizes = [3, 5, 7]
 const keys = 100_000

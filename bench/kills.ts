@@ -2,9 +2,9 @@
  * Kills or freezes leaders one after the other under a light load, and measures how long the group does not acknowledge writes.
  */
 
-import { atExit } from './leftovers.ts'
-import { Probes } from './probes.ts'
-import { waitFor } from './wait.ts'
+import { atExit } from './harness/cleanup.ts'
+import { Probes } from './harness/probes.ts'
+import { waitFor } from './harness/wait.ts'
 
 interface Leader {
   readonly node: string

@@ -1,9 +1,9 @@
 /** `bench put --replication NAME` and `bench put --tls`: the same puts on two configurations, in interleaved rounds. */
 import { quorums } from '@synod/actors'
 import type { BenchReport, Figure } from './figures/figure.ts'
-import type { BenchOptions } from './options.ts'
+import type { BenchOptions } from './harness/options.ts'
+import { startSynod } from './harness/synod-cluster.ts'
 import { inRounds, keyspaceSide, type Side, synodSide } from './put.ts'
-import { startSynod } from './synod-cluster.ts'
 
 const callerCounts = [1, 64, 512]
 const tlsTarget = { callers: 64, ratio: 0.85 }

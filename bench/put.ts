@@ -4,16 +4,16 @@
  * warmed up and then take turns, so that other load on the machine affects both.
  */
 import { quorums } from '@synod/actors'
-import { removeFolder } from '../cluster/src/launcher/places.ts'
-import { keepScript } from './children.ts'
+import { removeFolder } from '../cluster/src/launcher/temp-resources.ts'
 import { cpuSeconds } from './figures/cpu.ts'
 import type { BenchReport, Figure, Measured } from './figures/figure.ts'
-import { scratchFolder } from './leftovers.ts'
+import { keepScript } from './harness/children.ts'
+import { scratchFolder } from './harness/cleanup.ts'
+import type { BenchOptions } from './harness/options.ts'
+import { type SynodCluster, type SynodOptions, startSynod } from './harness/synod-cluster.ts'
 import type { PutLoad, PutResult } from './loads/put-load.ts'
-import type { BenchOptions } from './options.ts'
 import { buildEtcdLoad, etcdVersion, loadEtcd, missingForEtcd, startEtcd } from './peers/etcd.ts'
 import { benchQuorums, benchTls, benchVr } from './put-variants.ts'
-import { type SynodCluster, type SynodOptions, startSynod } from './synod-cluster.ts'
 
 const callerCounts = [1, 64, 512, 2_048]
 /** The floor for these is etcd's own rate. */

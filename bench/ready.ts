@@ -1,13 +1,13 @@
 /** `pnpm bench ready`: how long `cluster start --detach` takes, on an empty folder and on one with 300,000 rows. */
 
-import { removeFolder } from '../cluster/src/launcher/places.ts'
+import { removeFolder } from '../cluster/src/launcher/temp-resources.ts'
 import type { BenchReport } from './figures/figure.ts'
 import { percentile, type Value } from './figures/value.ts'
-import { fillShop } from './fill-shop.ts'
-import { scratchFolder } from './leftovers.ts'
-import type { BenchOptions } from './options.ts'
+import { scratchFolder } from './harness/cleanup.ts'
+import { fillShop } from './harness/fill-shop.ts'
+import type { BenchOptions } from './harness/options.ts'
+import { startSynod } from './harness/synod-cluster.ts'
 import { defaultRows } from './size/shop.ts'
-import { startSynod } from './synod-cluster.ts'
 
 const goalSeconds = 5
 const starts = 3

@@ -3,12 +3,12 @@
  * processor time of one operation says more than the rate, which depends on who else uses the cores.
  */
 import { answerOf, findCluster, request } from '../cluster/src/admin-client/find-cluster.ts'
-import { checkouts, puts } from './cluster-loads.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'
-import type { BenchOptions } from './options.ts'
-import { type SynodCluster, startSynod } from './synod-cluster.ts'
+import { checkouts, puts } from './harness/cluster-loads.ts'
+import { inTurns, secondsOf } from './harness/interleave.ts'
+import type { BenchOptions } from './harness/options.ts'
+import { type SynodCluster, startSynod } from './harness/synod-cluster.ts'
 import { recordedTells } from './tell.ts'
-import { inTurns, secondsOf } from './turns.ts'
 
 const off = 'the same, not recorded'
 

@@ -8,12 +8,12 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { WebSocket } from 'ws'
-import { removeFolder } from '../cluster/src/launcher/places.ts'
-import { stopChild } from './children.ts'
+import { removeFolder } from '../cluster/src/launcher/temp-resources.ts'
 import type { BenchReport } from './figures/figure.ts'
-import { owned, scratchFolder } from './leftovers.ts'
-import type { BenchOptions } from './options.ts'
-import { freePorts } from './ports.ts'
+import { stopChild } from './harness/children.ts'
+import { owned, scratchFolder } from './harness/cleanup.ts'
+import type { BenchOptions } from './harness/options.ts'
+import { freePorts } from './harness/ports.ts'
 
 const messageBytes = 200
 const frameBytes = 8 * 1024

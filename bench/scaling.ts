@@ -4,7 +4,6 @@
  */
 
 import type { CheckoutResult } from './checkouts.ts'
-import { runScript } from './children.ts'
 import type { BenchReport, Measured } from './figures/figure.ts'
 import {
   type Curve,
@@ -13,11 +12,12 @@ import {
   scalingFigures,
   whatItSays,
 } from './figures/scaling-curves.ts'
+import { runScript } from './harness/children.ts'
+import type { BenchOptions } from './harness/options.ts'
+import { type SynodCluster, startSynod } from './harness/synod-cluster.ts'
 import type { CheckoutLoad } from './loads/checkout-load.ts'
 import type { PutResult } from './loads/put-load.ts'
-import type { BenchOptions } from './options.ts'
 import { measuredPuts } from './put.ts'
-import { type SynodCluster, startSynod } from './synod-cluster.ts'
 
 export const scalingSeconds = 4
 const keyspaces = ['orders', 'stock', 'payment', 'kv']

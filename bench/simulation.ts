@@ -3,7 +3,7 @@ import { frontDoor, type GroupConfig, groupActors, type StateMachine } from '@sy
 import { type ActorType, type Address, address, nodeId } from '@synod/runtime/protocol'
 import { Simulation } from '@synod/runtime/simulation'
 import type { BenchReport } from './figures/figure.ts'
-import type { BenchOptions } from './options.ts'
+import type { BenchOptions } from './harness/options.ts'
 
 const nodes = ['n1', 'n2', 'n3'].map(nodeId)
 const floor = { rate: 100_000 }

@@ -5,10 +5,10 @@
 import { EventEmitter } from 'node:events'
 import { Kernel, MemoryStorage, type Recorder, Recordings } from '@synod/runtime/host'
 import { type ActorType, type Address, address, type NodeId } from '@synod/runtime/protocol'
-import { removeFolder } from '../cluster/src/launcher/places.ts'
+import { removeFolder } from '../cluster/src/launcher/temp-resources.ts'
 import type { BenchReport, Measured } from './figures/figure.ts'
-import { scratchFolder } from './leftovers.ts'
-import type { BenchOptions } from './options.ts'
+import { scratchFolder } from './harness/cleanup.ts'
+import type { BenchOptions } from './harness/options.ts'
 
 const node = 'n1' as NodeId
 const inFlight = 1_000

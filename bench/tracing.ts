@@ -2,15 +2,16 @@
  * The cost of the OpenTelemetry hooks without an SDK, in CPU time of the calling process. It is smaller than the noise
  * between two runs of a load, so the hooks are timed separately, and compared with whole calls.
  */
-import { callerOf } from '../cluster/src/app/environment.ts'
+
 import { actor, join } from '../cluster/src/app/index.ts'
+import { callerOf } from '../cluster/src/app/model/environment.ts'
 import { connect } from '../cluster/src/client/index.ts'
 import { callerTrace, detached, inSpan, isTracing } from '../cluster/src/client/tracing.ts'
 import type { BenchReport } from './figures/figure.ts'
 import { percentile, type Value } from './figures/value.ts'
-import { scratchFolder } from './leftovers.ts'
-import type { BenchOptions } from './options.ts'
-import { startSynod } from './synod-cluster.ts'
+import { scratchFolder } from './harness/cleanup.ts'
+import type { BenchOptions } from './harness/options.ts'
+import { startSynod } from './harness/synod-cluster.ts'
 
 const callers = 256
 const maxShare = 0.02

@@ -1,6 +1,19 @@
+export { type Exact, exact, plus } from './big-integer.ts'
+export { type ActorToSpawn, learner, paxosGroupActors } from './compat/deprecated.ts'
+export {
+  type Asker,
+  type ClientOptions,
+  CommandFailed,
+  NoAnswer,
+  ReplicaClient,
+} from './compat/objects/replica-client.ts'
+export {
+  type Definition,
+  type Replicated,
+  type ReplicationOptions,
+  replicated,
+} from './compat/objects/replicated.ts'
 export type { Predicate } from './concurrency/predicates.ts'
-export { type ActorToSpawn, learner, paxosGroupActors } from './deprecated.ts'
-export { type Exact, exact, plus } from './exact.ts'
 export {
   type Leadership,
   pendingIndex,
@@ -16,21 +29,8 @@ export {
   replicaNow,
   sessionMap,
   trackedVoters,
-} from './looking.ts'
+} from './inspection.ts'
 export { messages, messageTypes } from './message-types.ts'
-export {
-  type Asker,
-  type ClientOptions,
-  CommandFailed,
-  NoAnswer,
-  ReplicaClient,
-} from './objects/replica-client.ts'
-export {
-  type Definition,
-  type Replicated,
-  type ReplicationOptions,
-  replicated,
-} from './objects/replicated.ts'
 export { acceptor } from './paxos/acceptor.ts'
 export { proposer } from './paxos/proposer.ts'
 export { paxos } from './paxos/replication.ts'
@@ -48,32 +48,32 @@ export {
 export { coordinatorType, isStrict, replicaType as quorumReplicaType } from './registers/quorum.ts'
 export { counterFloorRow, type QuorumReplicaNow, restoredRow } from './registers/replica-state.ts'
 export { storedReplica } from './registers/stored-replica.ts'
+export { bytesToImport, importSegments } from './replica/compat/import.ts'
 export { type CopyDisk, GroupCopy } from './replica/group-copy.ts'
-export { bytesToImport, importSegments } from './replica/legacy/import.ts'
 export type { SnapshotChunk } from './replica/messages.ts'
 export { replica } from './replica/replica.ts'
 export { fileKeptAtStart } from './replica/start.ts'
 export { type CheckpointMeta, pointerRow, type StatePointer } from './replica/state-pointer.ts'
 export * from './replicated/group.ts'
-export { type IndexReader, type IndexScan, indexOf } from './replicated/index-reader.ts'
-export { endOfPrefix, type IndexDefinition, type Tally } from './replicated/indexes.ts'
 export type * from './replicated/log.ts'
 export { defaultTuning as defaultLogTuning } from './replicated/log-tuning.ts'
 export { decodeBatch } from './replicated/machine-host.ts'
 export type * from './replicated/not-leader.ts'
 export type * from './replicated/queries.ts'
+export type * from './replicated/state-machine.ts'
+export { lostRows, scannedMeta, scannedRows } from './replicated/store/damage.ts'
+export { backupEdits } from './replicated/store/export.ts'
+export { type IndexReader, type IndexScan, indexOf } from './replicated/store/index-reader.ts'
+export { endOfPrefix, type IndexDefinition, type Tally } from './replicated/store/indexes.ts'
 export {
   insertKey,
   keysBetween,
   removeKey,
   type SortedKeys,
   sortedKeys,
-} from './replicated/sorted-keys.ts'
-export type * from './replicated/state-machine.ts'
-export { lostRows, scannedMeta, scannedRows } from './replicated/store-damage.ts'
-export { backupEdits } from './replicated/store-export.ts'
-export { heapSizeOf } from './replicated/stored-value.ts'
-export type { Walk } from './replicated/walk.ts'
+} from './replicated/store/sorted-keys.ts'
+export { heapSizeOf } from './replicated/store/stored-value.ts'
+export type { Walk } from './replicated/store/walk.ts'
 export { groupActors, laterActor, type Replications, replications } from './replications.ts'
 export { anchored, anchorKey } from './services/anchor.ts'
 export type * from './services/messages.ts'
@@ -85,8 +85,8 @@ export {
   type SessionConfig,
   type SessionLimits,
 } from './sessions/state.ts'
-export { mergeAt, rests, splitAt } from './sharding/bounds.ts'
 export { type DirectoryMachine, directoryMachine } from './sharding/directory.ts'
+export { familyOf, laterGroup, needlessGroups } from './sharding/dynamic-groups.ts'
 export {
   assignments,
   fewestGroups,
@@ -95,11 +95,11 @@ export {
   type Layout,
   quorums,
 } from './sharding/initial-map.ts'
-export { familyOf, laterGroup, needlessGroups } from './sharding/later-groups.ts'
 export * from './sharding/messages.ts'
 export { allShards, movingShard, type NamedShard, nextPart, partsOf } from './sharding/moves.ts'
 export { trackingChanges } from './sharding/read-replicas.ts'
 export * from './sharding/shard-map.ts'
+export { mergeAt, rests, splitAt } from './sharding/split-merge.ts'
 export { successorOf } from './sharding/successor.ts'
 export * from './sharding/token-table.ts'
 export { type Measure, measures } from './shop/measures.ts'
@@ -108,15 +108,6 @@ export { shopKeyspaces } from './shop/order.ts'
 export { mostIdLength, mostPrefixLength, mostRows } from './shop/parameters.ts'
 export { orders, payment, stock } from './shop/shop.ts'
 export type { Audit } from './transactions/audit.ts'
-export { addTallies, regroup, regroupInSteps, type ShardPlaces } from './transactions/carry.ts'
-export type { TransactionsStatus } from './transactions/leader/status.ts'
-export { limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'
-export { doubtfulItems, isLost, lostWithin, reconcileShard } from './transactions/lost-rows.ts'
-export { shardMachine } from './transactions/machine.ts'
-export type * from './transactions/messages.ts'
-export type * from './transactions/operations.ts'
-export { talliesIn } from './transactions/rows.ts'
-export { settle, settleInSteps } from './transactions/settle.ts'
 export {
   type ChangeListener,
   telling,
@@ -124,5 +115,14 @@ export {
   valueAt,
   valueCount,
   valuesIn,
-} from './transactions/told.ts'
+} from './transactions/change-listener.ts'
+export type { TransactionsStatus } from './transactions/leader/status.ts'
+export { limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'
+export { doubtfulItems, isLost, lostWithin, reconcileShard } from './transactions/lost-rows.ts'
+export { shardMachine } from './transactions/machine.ts'
+export type * from './transactions/messages.ts'
+export { addTallies, regroup, regroupInSteps, type ShardPlaces } from './transactions/migration/regroup.ts'
+export type * from './transactions/operations.ts'
+export { settle, settleInSteps } from './transactions/resolve-in-doubt.ts'
+export { talliesIn } from './transactions/rows.ts'
 export { predicateLevel } from './transactions/tracked-predicates.ts'

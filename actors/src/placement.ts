@@ -3,10 +3,10 @@
  * node.
  */
 import { type ActorId, address, assert, type NodeId, type Placement } from '@synod/runtime/protocol'
-import { relay } from './detours/relay.ts'
 import type { PaxosTuning } from './paxos/config.ts'
 import { coordinator } from './registers/coordinator.ts'
 import { quorumReplica } from './registers/quorum-replica.ts'
+import { relay } from './relay/relay.ts'
 import type { ReplicaTuning } from './replica/config.ts'
 import { frontDoor, type GroupConfig } from './replicated/group.ts'
 import type { LogConfig } from './replicated/log.ts'
@@ -16,15 +16,15 @@ import type { ServiceConfig } from './services/state.ts'
 import { session } from './sessions/session.ts'
 import type { SessionConfig, SessionLimits } from './sessions/state.ts'
 import { directoryMachine } from './sharding/directory.ts'
-import { familyOf } from './sharding/later-groups.ts'
+import { familyOf } from './sharding/dynamic-groups.ts'
 import { directoryGroup } from './sharding/messages.ts'
 import type { ShardMap } from './sharding/shard-map.ts'
 import { measures } from './shop/measures.ts'
 import { ordersKeyspace, shopKeyspaces } from './shop/order.ts'
 import { plans } from './shop/plans.ts'
 import { orders, payment, stock } from './shop/shop.ts'
+import { type ChangeListener, telling } from './transactions/change-listener.ts'
 import { type ShardMachine, type ShardOptions, shardMachine } from './transactions/machine.ts'
-import { type ChangeListener, telling } from './transactions/told.ts'
 
 /** Settings for the log of a group and for its replicas. */
 export type Tuning = PaxosTuning & ReplicaTuning

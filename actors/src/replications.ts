@@ -8,7 +8,7 @@ import type { ReplicaMessage } from './replica/messages.ts'
 import { replica } from './replica/replica.ts'
 import { type GroupConfig, replicaType, successionOfLog } from './replicated/group.ts'
 import type { FromLog, LogConfig, Replication, ToLog } from './replicated/log.ts'
-import { startedByMessage } from './replicated/log-life.ts'
+import { startedByMessage } from './replicated/log-lifecycle.ts'
 import type { StateMachine } from './replicated/state-machine.ts'
 import { vr } from './vr/replication.ts'
 

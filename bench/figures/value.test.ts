@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { failoverValues } from '../failover.ts'
+import { isSettled } from '../harness/stable-memory.ts'
 import { readyValues } from '../ready.ts'
-import { isSettled } from '../settled.ts'
 import { sizeValues } from '../size/shop.ts'
 import { type BenchReport, misses } from './figure.ts'
 import { meetsGoal, percentile, sized, timesPeer, type Value } from './value.ts'

@@ -1,6 +1,6 @@
 /** The load of the checkout bench, in its own process. */
 import { type CheckoutResult, measureCheckouts, prepareShop, type ShopSize } from '../checkouts.ts'
-import { scriptArgument } from '../children.ts'
+import { scriptArgument } from '../harness/children.ts'
 
 export interface CheckoutLoad extends ShopSize {
   readonly warmUpSeconds: number

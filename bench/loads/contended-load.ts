@@ -9,9 +9,9 @@ import {
   Refused,
   Unavailable,
 } from '../../cluster/src/client/index.ts'
-import { scriptArgument } from '../children.ts'
 import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
+import { scriptArgument } from '../harness/children.ts'
 
 export interface ContendedLoad {
   readonly urls: readonly string[]

@@ -5,9 +5,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, Unavailable } from '../../cluster/src/client/index.ts'
-import { scriptArgument } from '../children.ts'
 import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
+import { scriptArgument } from '../harness/children.ts'
 
 export interface PutLoad {
   readonly urls: readonly string[]

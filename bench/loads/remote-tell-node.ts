@@ -6,7 +6,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { startNode } from '@synod/runtime/host'
 import { type ActorType, type Address, address, type NodeId } from '@synod/runtime/protocol'
-import { scriptArgument } from '../children.ts'
+import { scriptArgument } from '../harness/children.ts'
 import type { PairArgument } from '../remote-tell.ts'
 
 interface Payload {

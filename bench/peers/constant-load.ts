@@ -1,7 +1,7 @@
 /** Loads the constant server over as many connections as the shop has. */
-import { HttpConnection } from '../../cluster/src/trials/workloads/http-connection.ts'
-import { scriptArgument } from '../children.ts'
+import { HttpConnection } from '../../cluster/src/workloads/http-connection.ts'
 import { Latencies } from '../figures/latencies.ts'
+import { scriptArgument } from '../harness/children.ts'
 
 export interface ConstantLoad {
   readonly url: string

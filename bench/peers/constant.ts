@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
-import { runScript, stopChild } from '../children.ts'
 import type { Measured } from '../figures/figure.ts'
-import { owned } from '../leftovers.ts'
+import { runScript, stopChild } from '../harness/children.ts'
+import { owned } from '../harness/cleanup.ts'
 import type { ConstantLoad } from './constant-load.ts'
 
 const server = fileURLToPath(new URL('constant-server.ts', import.meta.url))

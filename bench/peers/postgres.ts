@@ -5,12 +5,12 @@
 import { execFileSync } from 'node:child_process'
 import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { removeFolder } from '../../cluster/src/launcher/places.ts'
-import { run } from '../children.ts'
+import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
 import type { Measured } from '../figures/figure.ts'
 import { Latencies } from '../figures/latencies.ts'
-import { atExit, scratchFolder } from '../leftovers.ts'
-import { waitFor } from '../wait.ts'
+import { run } from '../harness/children.ts'
+import { atExit, scratchFolder } from '../harness/cleanup.ts'
+import { waitFor } from '../harness/wait.ts'
 
 const root = '/usr/lib/postgresql'
 

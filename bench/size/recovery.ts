@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { linkBytesPerMs, SlowLink } from '../../test/processes/slow-link.fixture.ts'
 import { count } from '../figures/figure.ts'
 import type { Value } from '../figures/value.ts'
-import { waitFor } from '../wait.ts'
+import { waitFor } from '../harness/wait.ts'
 import { type SizeCluster, secondsOf, timeoutMs } from './cluster.ts'
 import { peakRss, type SizeRun } from './parts.ts'
 

@@ -3,10 +3,10 @@ import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { BenchReport } from '../figures/figure.ts'
 import type { Value } from '../figures/value.ts'
-import { type Filled, fillShop } from '../fill-shop.ts'
-import type { BenchOptions } from '../options.ts'
-import { residentBytes, settledResident } from '../settled.ts'
-import { startSynod } from '../synod-cluster.ts'
+import { type Filled, fillShop } from '../harness/fill-shop.ts'
+import type { BenchOptions } from '../harness/options.ts'
+import { residentBytes, settledResident } from '../harness/stable-memory.ts'
+import { startSynod } from '../harness/synod-cluster.ts'
 
 export const defaultRows = 100_000
 const initGoalSeconds = 10

@@ -1,11 +1,11 @@
 /** All that views are read from, and that actions change. */
 import { Load } from './actions/load.ts'
-import { Stories } from './actions/stories.ts'
+import { Stories } from './actions/scenarios.ts'
 import { Actors } from './actors/actors.ts'
 import type { Cluster } from './cluster/cluster.ts'
+import { Tapes } from './history/event-logs.ts'
 import { IncidentMonitor } from './incidents/monitor.ts'
 import { NodeMonitor } from './nodes/monitor.ts'
-import { Tapes } from './past/tapes.ts'
 import { Requests } from './requests/requests.ts'
 import type { Sources } from './views/view.ts'
 

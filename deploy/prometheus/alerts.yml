@@ -1,5 +1,5 @@
 # Alert rules for Synod. docs/reference/metrics.md describes each metric and its remedy.
-# The health status uses the same conditions and thresholds (cluster/src/node/state/health-rules.ts).
+# The health status uses the same conditions and thresholds (cluster/src/node/status/health-rules.ts).
 groups:
   - name: synod
     rules:

@@ -7,7 +7,7 @@
  */
 import type { Address, NodeId } from './address.ts'
 import type { NodeDelays } from './delays.ts'
-import type { StateEffect, StateFiles } from './state/state-files.ts'
+import type { StateEffect, StateFiles } from './state-files/state-files.ts'
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json }
 
@@ -68,7 +68,7 @@ export interface SaveOptions {
  * replies and notes leave once the actor's rows are durable. Do not change a value after passing it in.
  */
 export interface Outbox<Message = unknown> {
-  /** What all nodes of the cluster understand (levels.ts). Missing: the newest level that this release knows. */
+  /** What all nodes of the cluster understand (cluster-version.ts). Missing: the newest level that this release knows. */
   readonly level?: number
   /** Undefined while this node's disk and event loop are normal. */
   readonly delays?: NodeDelays | undefined

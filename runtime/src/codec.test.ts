@@ -3,8 +3,8 @@ import fc from 'fast-check'
 import { Packr } from 'msgpackr'
 import { describe, expect, test } from 'vitest'
 import { decode, decodeReceived, encode } from './codec.ts'
+import { replaced, shapes } from './codec-shapes.ts'
 import { wireVersion } from './mesh/handshake.ts'
-import { replaced, shapes } from './shapes.ts'
 
 const plain = fc.anything({
   maxDepth: 4,

@@ -1,10 +1,11 @@
 /**
  * The one encoding for rows, log batches and frames: MessagePack. Each piece of bytes can be read alone, so losing
  * one piece of a stream cannot spoil the next. Objects are written as maps, or, if their shape is listed in
- * `shapes.ts`, as records without field names.
+ * `codec-shapes.ts`, as records without field names.
  */
+
+import { replaced, shapes } from './codec-shapes.ts'
 import { msgpackr } from './private-msgpackr.ts'
-import { replaced, shapes } from './shapes.ts'
 
 const { addExtension, Packr, Unpackr } = msgpackr
 

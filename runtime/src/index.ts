@@ -1,5 +1,5 @@
 /** The API for application developers. */
-export * from './protocol.ts'
+
 export {
   type ActorDefinition,
   type Behaviour,
@@ -9,6 +9,7 @@ export {
   type HandlerContext,
   type Handlers,
   type TimerHandler,
-} from './surface/define-actor.ts'
-export { type ActorRef, AskError, type TellRef } from './surface/ref.ts'
-export { openSystem, type System, type SystemOptions } from './surface/system.ts'
+} from './compat/define-actor.ts'
+export { type ActorRef, AskError, type TellRef } from './compat/ref.ts'
+export { openSystem, type System, type SystemOptions } from './compat/system.ts'
+export * from './protocol.ts'

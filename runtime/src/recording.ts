@@ -1,5 +1,6 @@
 /** For readers of recordings: it loads nothing of a node. */
+
+export { type NewNames, renamed } from './recorder/anonymize.ts'
 export { blocksOfNotes, type NoteAt } from './recorder/blocks-of-notes.ts'
-export { BlockReader, RecordingError, readBlocks } from './recorder/reader.ts'
-export type * from './recorder/records.ts'
-export { type NewNames, renamed } from './recorder/renamed.ts'
+export { BlockReader, RecordingError, readBlocks } from './recorder/format/reader.ts'
+export type * from './recorder/format/records.ts'

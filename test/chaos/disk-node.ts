@@ -5,7 +5,7 @@
 import { join } from 'node:path'
 import { openSqlite, SqliteStorage, type Storage } from '@synod/runtime/host'
 import { runNode } from '../../cluster/src/node/process.ts'
-import { fileName, openFile } from '../../runtime/src/storage/sqlite-file.ts'
+import { fileName, openFile } from '../../runtime/src/storage/sqlite/file.ts'
 
 export interface Disk {
   /** The additional time of each commit, as on a disk with slow syncs. */

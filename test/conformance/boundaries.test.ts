@@ -1,5 +1,5 @@
 /**
- * Imports point one way (floors.ts). These tests plant violations, to show that the linter catches them and accepts
+ * Imports point one way (layers.ts). These tests plant violations, to show that the linter catches them and accepts
  * everything else.
  */
 import { execFile } from 'node:child_process'
@@ -8,7 +8,7 @@ import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { houses, importTables, linterRules, named } from './floors.ts'
+import { houses, importTables, linterRules, named } from './layers.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 const planted: readonly [file: string, from: string, allowed: boolean][] = [
@@ -41,8 +41,8 @@ const planted: readonly [file: string, from: string, allowed: boolean][] = [
   ['actors/src/services/a.ts', '../shop/order.ts', false],
   ['actors/src/services/b.ts', '../sessions/messages.ts', true],
   ['actors/src/shop/a.ts', '../placement.ts', false],
-  ['actors/src/objects/a.ts', '../paxos/replication.ts', false],
-  ['actors/src/objects/b.ts', '../replications.ts', true],
+  ['actors/src/compat/objects/a.ts', '../../paxos/replication.ts', false],
+  ['actors/src/compat/objects/b.ts', '../../replications.ts', true],
   ['actors/src/vr/a.ts', '../paxos/ballot.ts', false],
   ['actors/src/vr/b.ts', '../replica/state.ts', false],
   ['actors/src/vr/c.ts', '../replicated/log.ts', true],
@@ -53,16 +53,16 @@ const planted: readonly [file: string, from: string, allowed: boolean][] = [
   ['cluster/src/b.ts', '@synod/bench', false],
   ['cluster/src/process/a.ts', '../config/config.ts', false],
   ['cluster/src/process/a.test.ts', '../config/config.ts', true],
-  ['cluster/src/node/edge/a.ts', '../routes/kv.ts', false],
-  ['cluster/src/node/edge/b.ts', '../../client/index.ts', false],
-  ['cluster/src/node/edge/c.ts', '../../config/nearest.ts', true],
+  ['cluster/src/node/gateway/a.ts', '../routes/kv.ts', false],
+  ['cluster/src/node/gateway/b.ts', '../../client/index.ts', false],
+  ['cluster/src/node/gateway/c.ts', '../../config/suggestions.ts', true],
   ['cluster/src/node/d.ts', './admin/admin.ts', true],
   ['cluster/src/client/a.ts', '../node/host.ts', false],
-  ['cluster/src/cli/verbs/a.ts', '../output.ts', true],
+  ['cluster/src/cli/commands/a.ts', '../output.ts', true],
   ['cluster/src/new-folder/a.ts', '../config/config.ts', false],
   ['cluster/packages/a.ts', '../../dashboard/server/server.ts', false],
   ['cluster/packages/synod-cli.ts', '../../dashboard/server/server.ts', true],
-  ['cluster/src/cli/verbs/b.ts', '../../../../actors/src/index.ts', false],
+  ['cluster/src/cli/commands/b.ts', '../../../../actors/src/index.ts', false],
   ['cluster/src/c.ts', '@synod/actors', true],
   ['dashboard/server/a.ts', '@synod/runtime/host', false],
   ['dashboard/server/b.ts', '../../cluster/src/edge.ts', false],
@@ -91,9 +91,9 @@ test('the linter forbids clocks and timers to actors, and to nobody else', async
   expect([...refused]).toEqual(['actors/src/a.ts'])
 })
 
-test('biome.floors.json and imports.md are as floors.ts writes them', async () => {
+test('biome.layers.json and imports.md are as layers.ts writes them', async () => {
   const [rules, page] = await Promise.all(
-    ['biome.floors.json', 'imports.md'].map(file => readFile(join(import.meta.dirname, file), 'utf8')),
+    ['biome.layers.json', 'imports.md'].map(file => readFile(join(import.meta.dirname, file), 'utf8')),
   )
   expect(rules).toBe(linterRules())
   expect(page).toBe(importTables(page ?? ''))

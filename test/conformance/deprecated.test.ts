@@ -3,9 +3,9 @@ import { acceptor, frontDoor, learner, paxosGroupActors, proposer } from '@synod
 import { nodeId } from '@synod/runtime/protocol'
 import { Simulation } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
+import { answerTo } from '../simulation/checks/replicated-checks.ts'
 import { leaderOf } from '../simulation/group-status.ts'
 import { type Ask, type Reply, registers } from '../simulation/machines/registers.ts'
-import { answerTo } from '../simulation/replicated-checks.ts'
 
 const nodes = ['n1', 'n2', 'n3'].map(nodeId)
 const config = { group: { group: 'g', protocol: 'paxos', members: nodes, preferred: nodeId('n1') } }

@@ -1,6 +1,6 @@
 /** Compares the static table of the encoding with the data that nodes send and store. A renamed field shows up here. */
 import { expect, it } from 'vitest'
-import { shapes } from '../../runtime/src/shapes.ts'
+import { shapes } from '../../runtime/src/codec-shapes.ts'
 import { Run } from '../simulation/suite.ts'
 import { shop } from '../simulation/suites/shop.ts'
 import { transactions } from '../simulation/suites/transactions.ts'

@@ -14,25 +14,25 @@ export const startedFlag = 'synodContractHasStarted'
 const timeouts: Readonly<Record<string, readonly string[]>> = {
   // Claims and reservations
   'actors/src/transactions/leader/state.ts': ['claimMs', 'claimBeforeOlderMs', 'readPatienceMs'],
-  'cluster/src/app/transactions/round.ts': ['claimTimeoutMs', 'maxSharedWaitMs'],
+  'cluster/src/app/transactions/contended-batch.ts': ['claimTimeoutMs', 'maxSharedWaitMs'],
   'cluster/src/app/transactions/sequencer.ts': ['stalledMs'],
-  'cluster/src/app/queries/choices.ts': ['lentMs'],
+  'cluster/src/app/replica/choices.ts': ['lentMs'],
   // Leases and background work
-  'cluster/src/app/sagas/journal.ts': ['leaseMs', 'definitionWaitMs'],
-  'cluster/src/app/actors/timer-scheduler.ts': ['lateMs'],
-  'cluster/src/app/background.ts': ['offerAfterMs'],
-  'cluster/src/app/connect/work.ts': ['presenceMs', 'resendMs.first', 'resendMs.max'],
+  'cluster/src/app/model/sagas/journal.ts': ['leaseMs', 'definitionWaitMs'],
+  'cluster/src/app/timers/timer-scheduler.ts': ['lateMs'],
+  'cluster/src/app/application/background.ts': ['offerAfterMs'],
+  'cluster/src/app/groups/work-board.ts': ['presenceMs', 'resendMs.first', 'resendMs.max'],
   'cluster/src/app/erasure/marker.ts': ['leaseMs.first', 'leaseMs.max'],
   // Requests
-  'cluster/src/app/application.ts': ['patienceMs'],
-  'cluster/src/app/transactions/store.ts': ['maxSharedMs', 'releaseTimeoutMs'],
+  'cluster/src/app/application/application.ts': ['patienceMs'],
+  'cluster/src/app/store/store.ts': ['maxSharedMs', 'releaseTimeoutMs'],
   'cluster/src/app/connect/member-pool.ts': ['handshakeTimeoutMs'],
   'cluster/src/app/connect/remote-node.ts': ['firstAttemptMs'],
-  'cluster/src/app/remote/client.ts': ['travelMs'],
-  'cluster/src/app/remote/protocol.ts': ['mostWaitMs'],
-  'cluster/src/app/remote/responder.ts': ['replyTimeoutMs'],
-  'cluster/src/app/remote/server.ts': ['maxPortionMs'],
-  'cluster/src/client/routes.ts': ['askMs'],
+  'cluster/src/app/groups/remote/client.ts': ['travelMs'],
+  'cluster/src/app/groups/remote/protocol.ts': ['mostWaitMs'],
+  'cluster/src/app/groups/remote/responder.ts': ['replyTimeoutMs'],
+  'cluster/src/app/groups/remote/server.ts': ['maxPortionMs'],
+  'cluster/src/client/router.ts': ['askMs'],
   'cluster/src/node/tokens/routes.ts': ['changeTimeoutMs'],
   // Failure detection. An election or a new connection would drop claims and repeat requests.
   'actors/src/replicated/log-tuning.ts': ['handOverMs'],
@@ -69,7 +69,7 @@ export const raisedTimeouts: readonly Patch[] = [
     replacement: String(raisedMs),
   },
   // A member must accept the raised timeouts of its clients.
-  { file: 'cluster/src/app/connect/client-service.ts', pattern: '60_000', replacement: String(deadlineMs) },
+  { file: 'cluster/src/app/join/client-service.ts', pattern: '60_000', replacement: String(deadlineMs) },
   // A worker finds a new leader only when its poll ends.
-  { file: 'cluster/src/app/connect/work.ts', pattern: 'mostWaitMs(?=, resolve)', replacement: '1_000' },
+  { file: 'cluster/src/app/groups/work-board.ts', pattern: 'mostWaitMs(?=, resolve)', replacement: '1_000' },
 ]

@@ -2,9 +2,9 @@
 import { createServer, type Server } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { clean } from '../../dashboard/server/traces/clean.ts'
-import { type LegacySpan, legacyTrace } from '../../dashboard/server/traces/legacy-trace.ts'
-import { portionsOf } from '../../dashboard/server/traces/portions.ts'
-import { protobufFormat } from '../../dashboard/server/traces/protobuf.ts'
+import { type LegacySpan, legacyTrace } from '../../dashboard/server/traces/jaeger/trace-v1.ts'
+import { portionsOf } from '../../dashboard/server/traces/otlp/batch-decoder.ts'
+import { protobufFormat } from '../../dashboard/server/traces/otlp/protobuf.ts'
 import type { Tag } from '../../dashboard/server/traces/tags.ts'
 
 export function otlpBridge(collectorUrl: string): Server {

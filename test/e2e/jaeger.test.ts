@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { expect, type Page } from '@playwright/test'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
-import type { LegacyTrace } from '../../dashboard/server/traces/legacy-trace.ts'
+import type { LegacyTrace } from '../../dashboard/server/traces/jaeger/trace-v1.ts'
 import { ensureServer } from '../server-package.ts'
 import { checkout, coordinatorCrash, exportedTrace, test, withServer } from './jaeger.ts'
 

@@ -1,8 +1,8 @@
 /** What people do with the dashboard from their first visit on, each as one path over several pages. */
 import { expect, type Page } from '@playwright/test'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
-import type { PastView } from '../../dashboard/server/past/past.view.ts'
-import { heardIn, pointsOf } from '../../dashboard/web/score/figures.ts'
+import type { PastView } from '../../dashboard/server/history/past.view.ts'
+import { heardIn, pointsOf } from '../../dashboard/web/timeline/figures.ts'
 import { test } from './cluster.ts'
 
 const heading = (page: Page, name: string | RegExp) =>

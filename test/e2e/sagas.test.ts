@@ -1,8 +1,8 @@
 /** An operator finds and settles the sagas of a real application. */
 import AxeBuilder from '@axe-core/playwright'
 import { test as base, expect } from '@playwright/test'
-import { Invoice, startOrders } from '../../cluster/src/app/admin.fixture.ts'
-import { linkTo } from '../../cluster/src/node/http/passes.ts'
+import { Invoice, startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
+import { linkTo } from '../../cluster/src/node/http/auth/signed-sessions.ts'
 import { withDashboard } from './standalone.ts'
 
 const test = base.extend<{ orders: Awaited<ReturnType<typeof startOrders>> & { dashboard: string } }>({

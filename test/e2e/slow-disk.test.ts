@@ -1,6 +1,6 @@
 /** The leader's disk is slowed from the dashboard, under load. */
 import { expect } from '@playwright/test'
-import type { CloseupView } from '../../dashboard/server/past/closeup.view.ts'
+import type { CloseupView } from '../../dashboard/server/history/time-slice.view.ts'
 import { checkAppearance } from './appearance.ts'
 import { test } from './cluster.ts'
 

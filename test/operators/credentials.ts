@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { connect } from 'node:tls'
 import { trustCaFile } from '../../cluster/src/config/tls-client.ts'
 import { createCa, issueCertificate } from '../../cluster/src/launcher/certificates.ts'
-import { adminToken } from '../../cluster/src/node/http/access.ts'
+import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import type { Model, TlsMode } from './model.ts'
 
 /** Concurrent sequences share one CA, because `fetch` has one trust store per process. */

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, expect, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
-import { adminToken } from '../../cluster/src/node/http/access.ts'
+import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
 import type { Report, Start } from './application/member.ts'
 
 type Changed = Extract<Report, { type: 'changed' }>

@@ -1,7 +1,7 @@
 /** The past as pages show it: from far, and from close. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { CloseupView } from '../../dashboard/server/past/closeup.view.ts'
-import type { PastView } from '../../dashboard/server/past/past.view.ts'
+import type { PastView } from '../../dashboard/server/history/past.view.ts'
+import type { CloseupView } from '../../dashboard/server/history/time-slice.view.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { assemble, recordingOf, rootsOf, type Trace } from '../../cluster/src/recording/index.ts'
-import { BlockReader, readBlocks } from '../../runtime/src/recorder/reader.ts'
-import type { Block, Committed } from '../../runtime/src/recorder/records.ts'
+import { BlockReader, readBlocks } from '../../runtime/src/recorder/format/reader.ts'
+import type { Block, Committed } from '../../runtime/src/recorder/format/records.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 
 const blockBytes = 1 << 20

@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest'
-import { createData, missingIds } from '../../cluster/src/app/salvage.fixture.ts'
+import { createData, missingIds } from '../../cluster/src/app/join/salvage.fixture.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { cases } from '../remedies/cases.fixture.ts'
 import { type Remedy, remedies } from '../remedies/remedies.fixture.ts'

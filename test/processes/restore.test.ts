@@ -5,8 +5,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { savedSettings } from '../../cluster/src/launcher/data/saved-settings.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
-import { savedSettings } from '../../cluster/src/launcher/saved-settings.ts'
 import { cli, main, RealCluster, until } from './cluster.fixture.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-restore-'))

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { findCluster } from '../../cluster/src/admin-client/find-cluster.ts'
 import { commandSaga, listSagas } from '../../cluster/src/admin-client/sagas.ts'
-import { Invoice, startOrders } from '../../cluster/src/app/admin.fixture.ts'
+import { Invoice, startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
 import { cluster } from '../../cluster/src/cli/program.fixture.ts'
 import { RealCluster } from './cluster.fixture.ts'
 

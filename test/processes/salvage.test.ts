@@ -16,10 +16,10 @@ import {
   textFor,
   withApp,
   zeroPage,
-} from '../../cluster/src/app/salvage.fixture.ts'
-import { applicationModel } from '../../cluster/src/app/salvage-model.ts'
+} from '../../cluster/src/app/join/salvage.fixture.ts'
+import { applicationModel } from '../../cluster/src/app/model/salvage.ts'
 import { readBackup, writeBackup } from '../../cluster/src/backup/file.ts'
-import { salvaged } from '../../cluster/src/backup/salvage.ts'
+import { salvaged } from '../../cluster/src/backup/salvage/salvage.ts'
 import { cli, until } from './cluster.fixture.ts'
 
 let [root, folder, data, file] = ['', '', '', '']

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { startOrders } from '../../cluster/src/app/admin.fixture.ts'
+import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
 import { root, until } from './cluster.fixture.ts'
 
 test('[BU24, BU26] a service starts without its backup share, reports it, and recovers', async () => {

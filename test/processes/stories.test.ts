@@ -1,9 +1,9 @@
 /** All stories on a real cluster, each in its short form. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
-import type { StoryLine } from '../../cluster/src/trials/stories/line.ts'
-import { stories } from '../../cluster/src/trials/stories/stories.ts'
-import type { StoriesView } from '../../dashboard/server/actions/stories.ts'
+import { stories } from '../../cluster/src/scenarios/catalog.ts'
+import type { StoryLine } from '../../cluster/src/scenarios/line.ts'
+import type { StoriesView } from '../../dashboard/server/actions/scenarios.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { processesWith, RealCluster, until } from './cluster.fixture.ts'
 

@@ -1,7 +1,7 @@
 /** The stories of transactions, as their page gets them from a real cluster. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { OrderOutcome } from '../../cluster/src/trials/workloads/order-something.ts'
-import type { Story } from '../../dashboard/shared/story/story.ts'
+import type { OrderOutcome } from '../../cluster/src/workloads/order-something.ts'
+import type { Story } from '../../dashboard/shared/request-trace/request-trace.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 

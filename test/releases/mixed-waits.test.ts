@@ -6,7 +6,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import * as current from '../../cluster/src/app/index.ts'
-import { Ledger, Plan, plans, Renewal } from '../../cluster/src/app/schedules/plans.fixture.ts'
+import { Ledger, Plan, plans, Renewal } from '../../cluster/src/app/timers/plans.fixture.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { checkOut } from './released.ts'
 

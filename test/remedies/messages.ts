@@ -9,7 +9,7 @@ const sources = [
   'actors/src/replica/{rebuild,repair,start}.ts',
   'cluster/src/node/{open-data,orphaned-state,state/readiness}.ts',
   'cluster/src/backup/{restore,scratch,salvage,stopped-node}.ts',
-  'cluster/src/launcher/restore.ts',
+  'cluster/src/launcher/data/restore.ts',
 ]
 const notProduct = /\.(test|fixture|contract)\.ts$|\/memory[\w-]*\.ts$/
 /** Outside of an error's constructor, a message is recognized by the remedy that follows its cause. */

@@ -8,7 +8,7 @@ import { promisify } from 'node:util'
 import { join } from '@synod/cluster/app'
 import { openSqlite, type SqliteStorage } from '@synod/runtime/host'
 import { expect } from 'vitest'
-import { type App, missingIds, options, withApp } from '../../cluster/src/app/salvage.fixture.ts'
+import { type App, missingIds, options, withApp } from '../../cluster/src/app/join/salvage.fixture.ts'
 import { main } from '../processes/cluster.fixture.ts'
 
 export const memberNames = ['n1', 'n2', 'n3'] as const

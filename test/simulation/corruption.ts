@@ -7,7 +7,7 @@ import type { MemoryStateFiles } from '@synod/runtime/host'
 import { type Address, actorOf, address, type NodeId } from '@synod/runtime/protocol'
 import type { Corruption, Random, Simulation } from '@synod/runtime/simulation'
 import type { ReplicaState } from '../../actors/src/replica/state.ts'
-import { rowPrefix } from '../../actors/src/replicated/store-format.ts'
+import { rowPrefix } from '../../actors/src/replicated/store/format.ts'
 import { memoryFaults } from './amnesia.ts'
 import type { Run } from './suite.ts'
 

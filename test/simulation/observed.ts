@@ -13,10 +13,10 @@ import {
 } from '@synod/runtime/protocol'
 import type { ReplicaState } from '../../actors/src/replica/state.ts'
 import { pointerRow, type StatePointer } from '../../actors/src/replica/state-pointer.ts'
-import { StoreReader } from '../../actors/src/replicated/store.ts'
+import { StoreReader } from '../../actors/src/replicated/store/store.ts'
 import type { Attempt, Finish, Prepare, Submit } from '../../actors/src/transactions/messages.ts'
 import { table, txKey } from '../../actors/src/transactions/rows.ts'
-import { LogEnds } from './log-ends.ts'
+import { LogEnds } from './checks/log-ends.ts'
 import { Overheard } from './overheard.ts'
 
 type Fields = Readonly<Record<string, unknown>>

@@ -14,12 +14,12 @@ import {
 import type { ActorId, NodeId, Placement } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import type { ShardOptions } from '../../actors/src/transactions/machine.ts'
+import { nothingIsLeft, replicasBecomeEqual } from './checks/replicated-checks.ts'
+import { ShardWatch } from './checks/shard-watch.ts'
 import { drawGroups, keyspacesOf } from './drawn-groups.ts'
 import { watchPaxos } from './logs/paxos-watched.ts'
 import { Observed } from './observed.ts'
 import { plantActor, plantedShard } from './planted/transactions.ts'
-import { nothingIsLeft, replicasBecomeEqual } from './replicated-checks.ts'
-import { ShardWatch } from './shard-watch.ts'
 import { nodesOf, type Run } from './suite.ts'
 
 export interface DrawnCluster {

@@ -18,7 +18,7 @@ import {
   type TraceSink,
   without,
 } from '@synod/runtime/simulation'
-import { checkStoredState } from './stored-state.ts'
+import { checkStoredState } from './checks/stored-state.ts'
 
 export interface Suite {
   readonly name: string

@@ -4,7 +4,7 @@
  * Stable Storage (DISC 2017); the nonce from Viewstamped Replication Revisited §4.3.
  */
 import { type Address, linkTimeoutMs, nodeOf, type Outbox } from '@synod/runtime/protocol'
-import { lifeOf, mergeLives } from '../replicated/lives.ts'
+import { lifeOf, mergeLives } from '../replicated/incarnations.ts'
 import { lookFor } from './acceptor-log.ts'
 import {
   type AcceptorState,

@@ -4,11 +4,11 @@
  */
 import { assert, ChurnMap, type NodeId, type Outbox, type Rows, type Start } from '@synod/runtime/protocol'
 import type { Abstention } from '../replicated/abstention.ts'
-import type { Lives } from '../replicated/lives.ts'
+import type { Lives } from '../replicated/incarnations.ts'
 import type { FromLog } from '../replicated/log.ts'
 import type { Backpressure } from '../replicated/log-backpressure.ts'
 import { type Eviction, evict, evictedRow, removeEntries, residentLimit } from '../replicated/log-eviction.ts'
-import { eraseLog, hasEnded } from '../replicated/log-life.ts'
+import { eraseLog, hasEnded } from '../replicated/log-lifecycle.ts'
 import { allSlots, slotKey, slotOf, storedRows, withoutFrame } from '../replicated/log-storage.ts'
 import { type Ballot, compareBallots, noBallot, type Pvalue } from './ballot.ts'
 import { type PaxosConfig, type PaxosMembership, type PaxosTuning, placeOf, remembers } from './config.ts'

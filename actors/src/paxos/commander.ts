@@ -4,10 +4,9 @@
  */
 import { type Address, type Now, nodeOf, type Outbox } from '@synod/runtime/protocol'
 import { nextValue } from '../replicated/batching.ts'
-import { lifeOf } from '../replicated/lives.ts'
+import { lifeOf } from '../replicated/incarnations.ts'
 import { rulesFor } from '../replicated/machine-host.ts'
 import { sameBallot } from './ballot.ts'
-import { isOver, noteLives } from './lives.ts'
 import type { ProposerMessage } from './messages.ts'
 import {
   type Commander,
@@ -17,7 +16,8 @@ import {
   toReplica,
 } from './proposer-state.ts'
 import { startReadRound } from './reads.ts'
-import { askMajority, awaitMajority, noteMajority } from './spares.ts'
+import { isOver, noteLives } from './stale-votes.ts'
+import { askMajority, awaitMajority, noteMajority } from './thrifty-quorum.ts'
 
 type Of<Type extends ProposerMessage['type']> = Extract<ProposerMessage, { type: Type }>
 

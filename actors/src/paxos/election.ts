@@ -3,7 +3,7 @@
  * for safety (Paxos Made Simple §2.4: a distinguished proposer; PMMC §3 "liveness").
  */
 import { type Address, type Now, nodeOf, type Outbox, type PeerEvent } from '@synod/runtime/protocol'
-import { eraseLog } from '../replicated/log-life.ts'
+import { eraseLog } from '../replicated/log-lifecycle.ts'
 import { type Ballot, compareBallots, maxBallot, openerOf, printBallot, sameBallot } from './ballot.ts'
 import { awaitLeader, stepDown } from './following.ts'
 import type { ProposerMessage } from './messages.ts'

@@ -17,7 +17,7 @@ import { stepDown } from './following.ts'
 import type { ProposerMessage } from './messages.ts'
 import { type Leading, type ProposerState, tellWhoLeads, toAcceptors } from './proposer-state.ts'
 import { startReadRound } from './reads.ts'
-import { sendToSpares } from './spares.ts'
+import { sendToSpares } from './thrifty-quorum.ts'
 
 /** The longest wait, in ticks, before an unanswered slot is sent again. */
 const mostResendTicks = 16

@@ -5,7 +5,7 @@
  */
 import type { Delays, NodeId } from '@synod/runtime/protocol'
 import type { Abstain } from '../replicated/abstention.ts'
-import type { Lives } from '../replicated/lives.ts'
+import type { Lives } from '../replicated/incarnations.ts'
 import type { ToLead, ToLog } from '../replicated/log.ts'
 import type { Ballot, Pvalue } from './ballot.ts'
 

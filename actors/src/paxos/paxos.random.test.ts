@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest'
 import { itemsOf, type ListAnswer, listMachine } from '../replica/list-machine.fixture.ts'
 import type { ReplicaState } from '../replica/state.ts'
 import { frontDoor } from '../replicated/group.ts'
-import { StoreReader } from '../replicated/store.ts'
+import { StoreReader } from '../replicated/store/store.ts'
 import { Network } from './network.fixture.ts'
 
 const tuning = {

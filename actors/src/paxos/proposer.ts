@@ -23,7 +23,7 @@ import type { ProposerMessage } from './messages.ts'
 import { endSide, type ProposerState, startProposer, tellWhoLeads, toOwnAcceptor } from './proposer-state.ts'
 import { onConfirmed } from './reads.ts'
 import { onCatchUpTick, onCaughtUp, onPromise, onScoutTick } from './scout.ts'
-import { onSparesTimer, sparesTimer } from './spares.ts'
+import { onSparesTimer, sparesTimer } from './thrifty-quorum.ts'
 
 export const proposer: ActorType<ProposerState, ProposerMessage, PaxosConfig> = {
   type: 'proposer',

@@ -3,7 +3,7 @@ import { type Address, assert, nodeOf, type Outbox } from '@synod/runtime/protoc
 import { sameBallot } from './ballot.ts'
 import type { ProposerMessage } from './messages.ts'
 import { type Leading, type ProposerState, toReplica } from './proposer-state.ts'
-import { askMajority, awaitMajority, noteMajority } from './spares.ts'
+import { askMajority, awaitMajority, noteMajority } from './thrifty-quorum.ts'
 
 type Of<Type extends ProposerMessage['type']> = Extract<ProposerMessage, { type: Type }>
 

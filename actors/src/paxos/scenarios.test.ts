@@ -3,7 +3,7 @@ import { address, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { itemsOf, type ListAnswer, listMachine } from '../replica/list-machine.fixture.ts'
 import { frontDoor } from '../replicated/group.ts'
-import { StoreReader } from '../replicated/store.ts'
+import { StoreReader } from '../replicated/store/store.ts'
 import { Network, type NetworkOptions } from './network.fixture.ts'
 
 const client = address(nodeId('client'), 'client', 'c')

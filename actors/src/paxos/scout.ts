@@ -11,16 +11,16 @@ import {
   nodeOf,
   type Outbox,
 } from '@synod/runtime/protocol'
-import { lifeOf } from '../replicated/lives.ts'
+import { lifeOf } from '../replicated/incarnations.ts'
 import { encodeBatch, rulesFor } from '../replicated/machine-host.ts'
 import { electionDiskMs } from '../replicated/slow-leader.ts'
 import { compareBallots, maxBallot, type Pvalue, sameBallot } from './ballot.ts'
 import { stepDown } from './following.ts'
 import { beginLeading } from './leading.ts'
-import { isOver, noteLives } from './lives.ts'
 import type { ProposerMessage } from './messages.ts'
 import type { CatchingUp, ProposerState, Scouting } from './proposer-state.ts'
 import { toAcceptors, toOwnAcceptor } from './proposer-state.ts'
+import { isOver, noteLives } from './stale-votes.ts'
 
 type Of<Type extends ProposerMessage['type']> = Extract<ProposerMessage, { type: Type }>
 

@@ -3,8 +3,8 @@
  * replicas of a set, which serves many asks.
  */
 import type { Json, NodeId, Outbox } from '@synod/runtime/protocol'
-import type { Lives } from '../replicated/lives.ts'
-import type { Asker } from '../sessions/asker.ts'
+import type { Lives } from '../replicated/incarnations.ts'
+import type { Asker } from '../sessions/caller.ts'
 import type { ReplicaSet } from '../sharding/shard-map.ts'
 import type { TxId } from '../transactions/operations.ts'
 import type { ReplicaAnswer } from './messages.ts'

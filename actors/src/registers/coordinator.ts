@@ -13,8 +13,8 @@ import {
   type Start,
   unreachable,
 } from '@synod/runtime/protocol'
-import { firstNumber } from '../first-number.ts'
-import { type Asker, answer } from '../sessions/asker.ts'
+import { firstNumber } from '../request-numbers.ts'
+import { type Asker, answer } from '../sessions/caller.ts'
 import type { SessionRequest } from '../sessions/messages.ts'
 import type { ShardMap } from '../sharding/shard-map.ts'
 import { giveUp, hasNews, tellAgain, tellCompleted } from './completed.ts'

@@ -1,5 +1,5 @@
 /** The messages of quorum replicas. The names of a read's and a write's phases are those of Attiya, Bar-Noy, Dolev. */
-import type { Lives } from '../replicated/lives.ts'
+import type { Lives } from '../replicated/incarnations.ts'
 import type { Entry } from './stamp.ts'
 
 /** Every answer names the life of its replica, and later lives of other members that it knows of (RG8). */

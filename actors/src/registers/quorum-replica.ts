@@ -11,13 +11,20 @@ import {
   type Start,
   unreachable,
 } from '@synod/runtime/protocol'
-import { type Lives, lifeOf } from '../replicated/lives.ts'
-import { keysBetween, sortedKeys } from '../replicated/sorted-keys.ts'
+import { type Lives, lifeOf } from '../replicated/incarnations.ts'
+import { keysBetween, sortedKeys } from '../replicated/store/sorted-keys.ts'
 import { limits, sizeOfEntry } from '../transactions/limits.ts'
+import {
+  ageOf,
+  beginPasses,
+  exchange,
+  onDigests,
+  onPulled,
+  sendDigests,
+  sendEntries,
+} from './anti-entropy.ts'
 import { isComplete, onCompleted } from './completed.ts'
 import { emptyDigest } from './digest.ts'
-import { ageOf, beginPasses, exchange, onDigests, onPulled, sendDigests, sendEntries } from './exchange.ts'
-import { eraseSome, onCatchUp, onClose, onForget, onForgetTimer, onStepDone } from './forgetting.ts'
 import type { Question, ReplicaAnswer, ReplicaMessage } from './messages.ts'
 import { isTold, membersOf, replicaType } from './quorum.ts'
 import {
@@ -34,6 +41,7 @@ import {
   voteOf,
 } from './replica-state.ts'
 import { type Entry, isNewer, stampOf } from './stamp.ts'
+import { eraseSome, onCatchUp, onClose, onForget, onForgetTimer, onStepDone } from './tombstone-gc.ts'
 
 export const quorumReplica: ActorType<ReplicaState, ReplicaMessage, ReplicaConfig> = {
   type: replicaType,

@@ -1,5 +1,5 @@
 /** Reads ask a quorum, and take the newest answer. If too few have it, they write it back first (RG2). */
-import { type Asker, answer } from '../sessions/asker.ts'
+import { type Asker, answer } from '../sessions/caller.ts'
 import type { ReadAnswer } from '../sessions/messages.ts'
 import { placement } from '../sharding/shard-map.ts'
 import { limits, mebibytes, sizeOf } from '../transactions/limits.ts'

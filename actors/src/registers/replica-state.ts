@@ -1,7 +1,7 @@
 /** The state of a quorum replica: its entries, and the knowledge that lets it vote. */
 import type { Json, NodeId, Outbox } from '@synod/runtime/protocol'
-import type { Lives } from '../replicated/lives.ts'
-import { insertKey, removeKey, type SortedKeys } from '../replicated/sorted-keys.ts'
+import type { Lives } from '../replicated/incarnations.ts'
+import { insertKey, removeKey, type SortedKeys } from '../replicated/store/sorted-keys.ts'
 import type { ReplicaSet } from '../sharding/shard-map.ts'
 import { type Digest, leafOf, toggle } from './digest.ts'
 import type { Vote } from './messages.ts'

@@ -1,6 +1,6 @@
 /** Rounds: a question to all replicas of a set, repeated until enough votes have answered (RG2). */
 import { type Address, linkTimeoutMs, nodeOf, unreachable } from '@synod/runtime/protocol'
-import { mergeLives } from '../replicated/lives.ts'
+import { mergeLives } from '../replicated/incarnations.ts'
 import type {
   CoordinatorContext,
   CoordinatorState,

@@ -1,5 +1,5 @@
 /** Scans join the keys that a quorum of each replica set has (RG10). */
-import { type Asker, answer } from '../sessions/asker.ts'
+import { type Asker, answer } from '../sessions/caller.ts'
 import type { ScanAnswer, SessionRequest } from '../sessions/messages.ts'
 import type {
   CoordinatorContext,

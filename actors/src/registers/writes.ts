@@ -1,5 +1,5 @@
 /** Writes take two phases: the highest counter of a quorum, and then values with higher ones for all replicas (RG3). */
-import { type Asker, answer } from '../sessions/asker.ts'
+import { type Asker, answer } from '../sessions/caller.ts'
 import type { BulkAnswer, TransactAnswer } from '../sessions/messages.ts'
 import { placement } from '../sharding/shard-map.ts'
 import type { Operation, Outcome, TxId } from '../transactions/operations.ts'

@@ -9,14 +9,14 @@ import type { Applied, StateMachine, TellChange, TellStep } from '../replicated/
 import { captureForAudit } from './audit.ts'
 import { checkpointWhenDue, exceedsDirtyBudget } from './checkpoint.ts'
 import { checkpointDiskBytes, isPausedForDisk } from './disk-pressure.ts'
-import { appendToFeed, servePulls } from './feed.ts'
 import { serveFollowerReads } from './follower-reads.ts'
 import { settleTime } from './group-time.ts'
 import { answerReads, startSideWhenCurrent, tellApplied, withSide } from './leader-side.ts'
 import type { Of } from './messages.ts'
 import { pullNext } from './read-replica.ts'
+import { appendToFeed, servePulls } from './read-replica-feed.ts'
+import { succeedWhenDue } from './reconfiguration.ts'
 import { askForReplay, type ReplicaState } from './state.ts'
-import { succeedWhenDue } from './succession.ts'
 
 /** Chosen values that wait to be applied, contiguous from the next slot. */
 export interface Pending {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { finished } from '../replicated/walk.ts'
+import { finished } from '../replicated/store/walk.ts'
 import { auditAt, auditInSteps, expireAudit, landmarksOf, onAudit } from './audit.ts'
 import { listMachine } from './list-machine.fixture.ts'
 import { decided, list, type Replica, settle, slot } from './replica.fixture.ts'

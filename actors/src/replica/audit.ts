@@ -1,10 +1,10 @@
 /** The audit of a member: digests of its log, and sums over all its rows. */
 
-import { type CapturedRows, captureRows } from '../replicated/captured-rows.ts'
 import { hashing } from '../replicated/digest.ts'
 import type { GroupAudit, GroupQuery } from '../replicated/queries.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { finished, type Walk } from '../replicated/walk.ts'
+import { type CapturedRows, captureRows } from '../replicated/store/snapshot.ts'
+import { finished, type Walk } from '../replicated/store/walk.ts'
 import type { ReplicaState } from './state.ts'
 
 /** A requested slot and, once it is applied, its state. */

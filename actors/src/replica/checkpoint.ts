@@ -4,9 +4,7 @@
  */
 import type { SaveOptions } from '@synod/runtime/protocol'
 import { activitiesOf, isLongerThan, type Outbox } from '@synod/runtime/protocol'
-import type { PlacedRow } from '../replicated/captured-rows.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { StoreReader } from '../replicated/store.ts'
 import {
   attachFile,
   dirtyBytes,
@@ -15,13 +13,15 @@ import {
   nextBatch,
   thaw,
   unfreeze,
-} from '../replicated/store-file.ts'
+} from '../replicated/store/file.ts'
+import type { PlacedRow } from '../replicated/store/snapshot.ts'
+import { StoreReader } from '../replicated/store/store.ts'
+import { abortMirror, beginMirror, commitMirror, mirrorSlice } from './compat/mirror.ts'
 import { checkpointDiskBytes, exceedsCheckpointLimit, measureDisk } from './disk-pressure.ts'
 import { canWrite, createFile, type FileWriter, writeBatch } from './file-writer.ts'
-import { abortMirror, beginMirror, commitMirror, mirrorSlice } from './legacy/mirror.ts'
 import { reportFlushed } from './log-retention.ts'
 import { finishRebuild } from './rebuild.ts'
-import { releaseCaptures } from './snapshot-serving.ts'
+import { releaseCaptures } from './snapshots/serving.ts'
 import { askForReplay, hasUnwritableRow, type ReplicaState } from './state.ts'
 import {
   type CheckpointMeta,

@@ -1,7 +1,7 @@
 import type { MemoryStateFiles } from '@synod/runtime/host'
 import { Budget, Restart } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import type { IndexDefinition } from '../replicated/indexes.ts'
+import type { IndexDefinition } from '../replicated/store/indexes.ts'
 import { restartIfCheckpointTooLarge } from './disk-pressure.ts'
 import { aMap, mapMachine, run } from './map-machine.fixture.ts'
 import { settle, tell, tellSettled } from './replica.fixture.ts'

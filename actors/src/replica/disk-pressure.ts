@@ -1,6 +1,6 @@
 /** Keeps a replica's checkpoints within the free disk space, and pauses a follower whose disk is full (RP60 to RP63). */
 import { activitiesOf, type Outbox, Restart } from '@synod/runtime/protocol'
-import { dirtyBytes } from '../replicated/store-file.ts'
+import { dirtyBytes } from '../replicated/store/file.ts'
 import { type ReplicaState, sourcesOf } from './state.ts'
 
 export interface DiskPressure {

@@ -1,8 +1,8 @@
 /** [RP63] A replica whose disk is full stops taking part in a group that can continue without it. */
 import type { Outbox } from '@synod/runtime/protocol'
 import { measureDisk, restartIfCheckpointTooLarge } from './disk-pressure.ts'
-import { fetchSnapshot } from './snapshot-fetching.ts'
-import { abortTransfer } from './snapshot-installing.ts'
+import { fetchSnapshot } from './snapshots/fetching.ts'
+import { abortTransfer } from './snapshots/installing.ts'
 import { type ReplicaState, sourcesOf, toLead } from './state.ts'
 
 /** The host repeats its report every second. */

@@ -4,14 +4,14 @@
  * long as the reader accepts its age. Only the log contract is used, so it works with every log and on read replicas.
  */
 import type { Address, NodeId, Now, Outbox } from '@synod/runtime/protocol'
-import { sendOver } from '../replicated/detour.ts'
 import type { FollowerRead } from '../replicated/follower-read.ts'
 import { frontDoor } from '../replicated/group.ts'
 import { groupTime } from '../replicated/group-clock.ts'
 import type { ToLead } from '../replicated/log.ts'
 import type { NotLeader } from '../replicated/not-leader.ts'
+import { sendOver } from '../replicated/relay-routes.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { StoreReader } from '../replicated/store.ts'
+import { StoreReader } from '../replicated/store/store.ts'
 import type { Of } from './messages.ts'
 import { type ReplicaState, type Side, sourcesOf, toLead } from './state.ts'
 

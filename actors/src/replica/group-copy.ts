@@ -11,18 +11,18 @@ import {
   type StateFile,
   type StateFiles,
 } from '@synod/runtime/protocol'
-import type { PlacedRow } from '../replicated/captured-rows.ts'
 import { applyBatch, encodeBatch, type Host, newHost } from '../replicated/machine-host.ts'
 import type { GroupAudit } from '../replicated/queries.ts'
 import type { Applied, ReadonlyStore, StateMachine, Store } from '../replicated/state-machine.ts'
-import { placedRows, StoreReader, StoreWriter } from '../replicated/store.ts'
-import { checkpointSync, dirtyBytes, openStore, readMeta } from '../replicated/store-file.ts'
-import { headerKey } from '../replicated/store-format.ts'
-import { finishLoad, finishLoadSync, type Loader, loadBatch, newLoader } from '../replicated/store-load.ts'
-import { finished } from '../replicated/walk.ts'
+import { checkpointSync, dirtyBytes, openStore, readMeta } from '../replicated/store/file.ts'
+import { headerKey } from '../replicated/store/format.ts'
+import { finishLoad, finishLoadSync, type Loader, loadBatch, newLoader } from '../replicated/store/load.ts'
+import type { PlacedRow } from '../replicated/store/snapshot.ts'
+import { placedRows, StoreReader, StoreWriter } from '../replicated/store/store.ts'
+import { finished } from '../replicated/store/walk.ts'
+import { segmentPosition, segmentRows } from './compat/import.ts'
+import { appendAll, noSegments, type StateRow, stateRow } from './compat/segments.ts'
 import { defaultReplicaTuning } from './config.ts'
-import { segmentPosition, segmentRows } from './legacy/import.ts'
-import { appendAll, noSegments, type StateRow, stateRow } from './legacy/segments.ts'
 import { type CheckpointMeta, openState, pointerRow, type StatePointer } from './state-pointer.ts'
 
 /** Holds the rows of a copy that may exceed memory. */

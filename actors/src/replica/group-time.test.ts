@@ -1,10 +1,10 @@
 import { encode, nodeId, nodeOf } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import { replicaData } from '../looking.ts'
+import { replicaData } from '../inspection.ts'
 import { at, groupOf, sent } from '../replicated/group.fixture.ts'
 import { encodeBatch } from '../replicated/machine-host.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { StoreReader } from '../replicated/store.ts'
+import { StoreReader } from '../replicated/store/store.ts'
 import { aReplica, decidedSettled as decided, proposer, type Replica, tell } from './replica.fixture.ts'
 
 const hourMs = 3_600_000

@@ -1,8 +1,8 @@
 /** Schedules the steps that build and delete indexes, within the budgets for memory (RP24) and disk space (RP64). */
 import { activitiesOf, type Outbox } from '@synod/runtime/protocol'
-import { backfillStep } from '../replicated/index-backfill.ts'
-import type { Index } from '../replicated/indexes.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
+import { backfillStep } from '../replicated/store/index-backfill.ts'
+import type { Index } from '../replicated/store/indexes.ts'
 import { checkpointWhenDue, exceedsDirtyBudget } from './checkpoint.ts'
 import { checkpointDiskBytes } from './disk-pressure.ts'
 import type { ReplicaState } from './state.ts'

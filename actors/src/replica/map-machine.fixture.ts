@@ -2,7 +2,7 @@
 
 import { batch, groupOf } from '../replicated/group.fixture.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { liveEntries } from '../replicated/store.ts'
+import { liveEntries } from '../replicated/store/store.ts'
 import type { ReplicaTuning } from './config.ts'
 import { aReplica, decided, type Replica } from './replica.fixture.ts'
 

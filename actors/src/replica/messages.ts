@@ -6,7 +6,7 @@
 import type { NodeId, Outbox } from '@synod/runtime/protocol'
 import type { FollowerRead } from '../replicated/follower-read.ts'
 import type { GroupConfig } from '../replicated/group.ts'
-import type { GroupBegins, GroupEnds } from '../replicated/group-life.ts'
+import type { GroupBegins, GroupEnds } from '../replicated/group-lifecycle.ts'
 import type { FormerLog, FromLog, Messages, Term } from '../replicated/log.ts'
 import type { ChunkAsked } from '../replicated/queries.ts'
 

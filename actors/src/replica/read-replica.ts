@@ -6,8 +6,8 @@ import { linkTimeoutMs, type NodeId, type Outbox } from '@synod/runtime/protocol
 import { successionOf } from '../replicated/group.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import type { Of } from './messages.ts'
-import { fetchSnapshot } from './snapshot-fetching.ts'
-import { discardState } from './snapshot-installing.ts'
+import { fetchSnapshot } from './snapshots/fetching.ts'
+import { discardState } from './snapshots/installing.ts'
 import { type ReplicaState, toOtherReplica, type Upstream, upstreamRow } from './state.ts'
 
 const renewalMs = ({ place }: ReplicaState): number => 2 * place.tuning.retryMs

@@ -11,7 +11,7 @@ import {
   salvageRemedy,
   writeState,
 } from '@synod/runtime/protocol'
-import { readMeta } from '../replicated/store-file.ts'
+import { readMeta } from '../replicated/store/file.ts'
 import { abandonRepair, type Repair, repairStep } from './repair.ts'
 import { type ReplicaState, toLead, toOtherReplica } from './state.ts'
 import type { CheckpointMeta, StatePointer } from './state-pointer.ts'

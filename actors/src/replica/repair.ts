@@ -10,8 +10,8 @@ import {
   StateCorrupt,
   writeState,
 } from '@synod/runtime/protocol'
-import { isDerived, scannedMeta } from '../replicated/store-damage.ts'
-import { headerKey, localPrefix } from '../replicated/store-format.ts'
+import { isDerived, scannedMeta } from '../replicated/store/damage.ts'
+import { headerKey, localPrefix } from '../replicated/store/format.ts'
 import { createFile } from './file-writer.ts'
 import type { ReplicaState } from './state.ts'
 import { type CheckpointMeta, pointerRow, requireCheckpoint, type StatePointer } from './state-pointer.ts'

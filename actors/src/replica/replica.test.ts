@@ -2,7 +2,7 @@ import { decode, encode, nodeId } from '@synod/runtime/protocol'
 import { describe, expect, test } from 'vitest'
 import { anAcceptor, ballot } from '../paxos/actors.fixture.ts'
 import { at, sent } from '../replicated/group.fixture.ts'
-import { StoreReader } from '../replicated/store.ts'
+import { StoreReader } from '../replicated/store/store.ts'
 import {
   decidedSettled as decided,
   items,

@@ -11,44 +11,31 @@ import {
   unreachable,
   withStateFiles,
 } from '@synod/runtime/protocol'
-import { arriving, relayOn, type UsesDetours } from '../replicated/detour.ts'
 import { replicaType } from '../replicated/group.ts'
-import { leaderTimer } from '../replicated/leader-box.ts'
+import { leaderTimer } from '../replicated/leader-outbox.ts'
 import type { GroupQuery } from '../replicated/queries.ts'
+import { arriving, relayOn, type UsesDetours } from '../replicated/relay-routes.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { liveEntries } from '../replicated/store.ts'
-import { trimCache } from '../replicated/store-cache.ts'
-import { checkStoreAfter } from '../replicated/store-check.ts'
+import { trimCache } from '../replicated/store/cache.ts'
+import { checkStoreAfter } from '../replicated/store/check.ts'
+import { liveEntries } from '../replicated/store/store.ts'
 import { applyPending, onDecided, onEntries } from './apply.ts'
 import { expireAudit } from './audit.ts'
 import { checkpointOnTick, checkpointWhenDue, onBatchWritten, writeSlice } from './checkpoint.ts'
+import { holdSweeps, onMirrorTimer, tickMirror } from './compat/mirror.ts'
 import type { ReplicaConfig } from './config.ts'
 import { onDiskLow, onDiskTick } from './disk-standby.ts'
-import { expireSubscribers, feedRequestId, onFeedRead, onPull, onSubscribe } from './feed.ts'
 import { isCompletion } from './file-writer.ts'
 import { onFollowerRead, onReadIndex, onReadIndexAsked, onReadIndexTimer } from './follower-reads.ts'
 import { askAgain, onPeer, onTime, onTimeAsked } from './group-time.ts'
 import { backfill } from './index-builds.ts'
 import { onConfirmed, onFollow, onLead, onMachineEvent, onRefused } from './leader-side.ts'
-import { holdSweeps, onMirrorTimer, tickMirror } from './legacy/mirror.ts'
 import { onProgress, reportRetention, tickRetention } from './log-retention.ts'
 import type { OwnMessage } from './messages.ts'
 import { describeReplica, figuresOf, onLogRead, onQuery } from './queries.ts'
 import { onPosition, onTrack, pullNext, renewSubscriptions } from './read-replica.ts'
+import { expireSubscribers, feedRequestId, onFeedRead, onPull, onSubscribe } from './read-replica-feed.ts'
 import { onRebuildTimer, reclaimLead } from './rebuild.ts'
-import { expireCaptures } from './snapshot-captures.ts'
-import {
-  onChunk,
-  onChunkWritten,
-  onNeedSnapshot,
-  onSnapshotTimer,
-  onSourceReachable,
-  renewTransferSpace,
-} from './snapshot-fetching.ts'
-import { resumeFromOutdatedCopy } from './snapshot-installing.ts'
-import { isServeTimer, onServeTimer, onSnapshotAsked, serveDeferredReads } from './snapshot-serving.ts'
-import { startReplica } from './start.ts'
-import { askForReplay, type ReplicaState, toLead } from './state.ts'
 import {
   askWhetherEnded,
   endWhenDone,
@@ -63,7 +50,20 @@ import {
   restartSuccession,
   tellAgain,
   tellOthers,
-} from './succession.ts'
+} from './reconfiguration.ts'
+import { expireCaptures } from './snapshots/captures.ts'
+import {
+  onChunk,
+  onChunkWritten,
+  onNeedSnapshot,
+  onSnapshotTimer,
+  onSourceReachable,
+  renewTransferSpace,
+} from './snapshots/fetching.ts'
+import { resumeFromOutdatedCopy } from './snapshots/installing.ts'
+import { isServeTimer, onServeTimer, onSnapshotAsked, serveDeferredReads } from './snapshots/serving.ts'
+import { startReplica } from './start.ts'
+import { askForReplay, type ReplicaState, toLead } from './state.ts'
 
 type Received = OwnMessage | GroupQuery
 

@@ -2,11 +2,11 @@
 import { Budget, encode, nodeId, Restart, type SaveOptions, StateCorrupt } from '@synod/runtime/protocol'
 import { expect, test, vi } from 'vitest'
 import { at, groupOf, sent } from '../replicated/group.fixture.ts'
-import { indexOf } from '../replicated/index-reader.ts'
-import type { IndexDefinition } from '../replicated/indexes.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { placedRows, StoreReader } from '../replicated/store.ts'
-import { setLevel } from './legacy/mirror.fixture.ts'
+import { indexOf } from '../replicated/store/index-reader.ts'
+import type { IndexDefinition } from '../replicated/store/indexes.ts'
+import { placedRows, StoreReader } from '../replicated/store/store.ts'
+import { setLevel } from './compat/mirror.fixture.ts'
 import { listMachine } from './list-machine.fixture.ts'
 import { aMap, entries, mapMachine, run } from './map-machine.fixture.ts'
 import {
@@ -22,7 +22,7 @@ import {
   tellSettled as tell,
   workTimers,
 } from './replica.fixture.ts'
-import type { Capture } from './snapshot-captures.ts'
+import type { Capture } from './snapshots/captures.ts'
 
 const tuning = { chunkBytes: 20 }
 

@@ -12,16 +12,17 @@ import { successionOf } from '../replicated/group.ts'
 import { follow, newGroupClock } from '../replicated/group-clock.ts'
 import { newHost } from '../replicated/machine-host.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { readMeta } from '../replicated/store-file.ts'
+import { readMeta } from '../replicated/store/file.ts'
 import { pointerTo } from './checkpoint.ts'
+import { matchingFile, unlessCorrupt } from './compat/import.ts'
+import { type Mirror, mirrorRow } from './compat/mirror.ts'
+import { type StateRow, stateRow } from './compat/segments.ts'
+import { startMirror } from './compat/start.ts'
 import { placeIn, placeOf, type ReplicaConfig, type ReplicaMembership } from './config.ts'
 import { newFollowerReads } from './follower-reads.ts'
-import { matchingFile, unlessCorrupt } from './legacy/import.ts'
-import { type Mirror, mirrorRow } from './legacy/mirror.ts'
-import { type StateRow, stateRow } from './legacy/segments.ts'
-import { startMirror } from './legacy/start.ts'
 import { beginRebuild, type Rebuild } from './rebuild.ts'
-import { resumeTransfer } from './snapshot-fetching.ts'
+import { type Left, latest, leftRow } from './reconfiguration.ts'
+import { resumeTransfer } from './snapshots/fetching.ts'
 import { type ReplicaState, type Upstream, upstreamRow } from './state.ts'
 import {
   type CheckpointMeta,
@@ -31,7 +32,6 @@ import {
   requireCheckpoint,
   type StatePointer,
 } from './state-pointer.ts'
-import { type Left, latest, leftRow } from './succession.ts'
 
 export function startReplica(
   start: Start<ReplicaConfig>,

@@ -3,7 +3,7 @@ import { StateCorrupt, type StateFiles } from '@synod/runtime/protocol'
 import type { GroupConfig } from '../replicated/group.ts'
 import type { Host } from '../replicated/machine-host.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { openStore } from '../replicated/store-file.ts'
+import { openStore } from '../replicated/store/file.ts'
 
 export const pointerRow = 'file'
 

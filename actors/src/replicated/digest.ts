@@ -3,7 +3,7 @@
  * same hash over the applied state, whatever the order of keys and of an object's fields.
  */
 import { crc32 } from '@synod/runtime/protocol'
-import { finished, type Walk } from './walk.ts'
+import { finished, type Walk } from './store/walk.ts'
 
 /** CRC-32 of `bytes`, chained: `previous` is the digest of everything before. */
 export function chain(previous: number, bytes: Uint8Array): number {

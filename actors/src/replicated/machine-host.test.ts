@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { chain, hashEntries } from './digest.ts'
 import { applyBatch, currentRules, encodeBatch, newHost } from './machine-host.ts'
 import type { Applied, ApplyContext, StateMachine } from './state-machine.ts'
-import { StoreReader } from './store.ts'
+import { StoreReader } from './store/store.ts'
 
 /** Adds to a counter. It may also write something and then throw. */
 const adder: StateMachine<{ add: number; fail?: string }, number> = {

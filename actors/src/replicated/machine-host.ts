@@ -5,11 +5,11 @@
  */
 import { decode, encode, newestLevel, type Outbox } from '@synod/runtime/protocol'
 import { chain } from './digest.ts'
-import { openIndexes } from './index-backfill.ts'
 import type { Applied, ApplyContext, StateMachine, TellChange } from './state-machine.ts'
-import { StoreWriter } from './store.ts'
-import { newStore, type StoreData } from './store-data.ts'
-import type { Schema } from './store-file.ts'
+import { newStore, type StoreData } from './store/data.ts'
+import type { Schema } from './store/file.ts'
+import { openIndexes } from './store/index-backfill.ts'
+import { StoreWriter } from './store/store.ts'
 
 /**
  * The newest rules for applying batches; each batch names its own. To change the answers or writes of `apply`, or the

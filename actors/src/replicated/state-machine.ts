@@ -8,8 +8,8 @@
  */
 import type { Event, Figures, Json, NodeId, Outbox } from '@synod/runtime/protocol'
 import type { GroupConfig } from './group.ts'
-import type { IndexDefinition } from './indexes.ts'
-import type { Walk } from './walk.ts'
+import type { IndexDefinition } from './store/indexes.ts'
+import type { Walk } from './store/walk.ts'
 
 /** Rows by name. Values are frozen: to change one, put a new one. */
 export interface ReadonlyTable<Row = unknown> {

@@ -3,7 +3,7 @@
  * answer.
  */
 import type { Outbox } from '@synod/runtime/protocol'
-import { answer } from '../sessions/asker.ts'
+import { answer } from '../sessions/caller.ts'
 import type { SessionRequest } from '../sessions/messages.ts'
 import type { Operation, OperationResult, Outcome, TxId } from '../transactions/operations.ts'
 import { anchorKey } from './anchor.ts'

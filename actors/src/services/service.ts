@@ -12,8 +12,8 @@ import {
   type Start,
   unreachable,
 } from '@synod/runtime/protocol'
-import { firstNumber } from '../first-number.ts'
-import { type Asker, answer } from '../sessions/asker.ts'
+import { firstNumber } from '../request-numbers.ts'
+import { type Asker, answer } from '../sessions/caller.ts'
 import type { SessionAnswer } from '../sessions/messages.ts'
 import { uniqueFrom } from './anchor.ts'
 import { begin, resume } from './flow.ts'

@@ -4,13 +4,13 @@
  */
 import type { Operation, Outcome } from '../transactions/operations.ts'
 import { sharesOf } from '../transactions/shares.ts'
-import { type Asker, answer } from './asker.ts'
+import { type Asker, answer } from './caller.ts'
 import { closeCall } from './calls.ts'
 import type { BulkAnswer, SessionRequest } from './messages.ts'
-import { closeId, leaveSession } from './own-session.ts'
 import { planChunks } from './plan.ts'
 import { type BulkAsk, type SessionContext, takeNumber } from './state.ts'
 import { outcomeAtDeadline, submit } from './transact.ts'
+import { closeId, leaveSession } from './transaction-ids.ts'
 
 export function onBulk(
   context: SessionContext,

@@ -1,8 +1,8 @@
 /** Builds the message of a call for its group. */
 import { assert, unreachable } from '@synod/runtime/protocol'
-import { usualMs } from '../answer-times.ts'
+import { usualMs } from '../retransmission-timer.ts'
 import type { GetMap } from '../sharding/messages.ts'
-import { retained } from '../transactions/exactly-once.ts'
+import { retained } from '../transactions/dedup/exactly-once.ts'
 import type { Claim, Lookup, ReadKeys, ScanKeys, Submit } from '../transactions/messages.ts'
 import type { Key, ReadAsk, SessionCall, SessionContext, SubmitWork } from './state.ts'
 

@@ -3,11 +3,11 @@
  * then. Repeating is harmless: reads change nothing, and transactions carry their id (SPEC.md, EX).
  */
 import { isLongerThan, linkTimeoutMs, type NodeId, nodeOf } from '@synod/runtime/protocol'
-import { noteAnswer, noteSilence, patienceMs, plainMs, usualMs } from '../answer-times.ts'
 import { lastingMark, marked } from '../replicated/cut-mark.ts'
-import { sendOver } from '../replicated/detour.ts'
 import { frontDoor } from '../replicated/group.ts'
 import type { NotLeader } from '../replicated/not-leader.ts'
+import { sendOver } from '../replicated/relay-routes.ts'
+import { noteAnswer, noteSilence, patienceMs, plainMs, usualMs } from '../retransmission-timer.ts'
 import { directoryGroup } from '../sharding/messages.ts'
 import type { Overloaded } from '../transactions/messages.ts'
 import { messageOf } from './call-message.ts'

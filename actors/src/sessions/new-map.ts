@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '@synod/runtime/protocol'
 import { frontDoor } from '../replicated/group.ts'
-import type { GroupEnds, HasGroupEnded } from '../replicated/group-life.ts'
+import type { GroupEnds, HasGroupEnded } from '../replicated/group-lifecycle.ts'
 import type { MapAnswer } from '../sharding/messages.ts'
 import type { WrongEpoch } from '../transactions/messages.ts'
 import { sharesOf } from '../transactions/shares.ts'

@@ -10,21 +10,20 @@ import {
   nodeOf,
   unreachable,
 } from '@synod/runtime/protocol'
-import { firstNumber } from '../first-number.ts'
 import { cutLastsMs, markIn } from '../replicated/cut-mark.ts'
-import { arriving } from '../replicated/detour.ts'
-import type { HasGroupEnded } from '../replicated/group-life.ts'
+import type { HasGroupEnded } from '../replicated/group-lifecycle.ts'
+import { arriving } from '../replicated/relay-routes.ts'
+import { firstNumber } from '../request-numbers.ts'
 import type { MapAnswer } from '../sharding/messages.ts'
 import type { ToSession } from '../transactions/messages.ts'
 import { txKey } from '../transactions/rows.ts'
-import { type Asker, answer } from './asker.ts'
 import { onBulk, onBulkDeadline } from './bulk.ts'
+import { type Asker, answer } from './caller.ts'
 import { keepTicking, onLeaderElected, onNotLeader, onOverloaded, onPeer, retryCalls } from './calls.ts'
+import { check, describe } from './invariants.ts'
 import { onLookedUp, onLookup, onLookupDeadline } from './lookup.ts'
 import type { LeaderElected, SessionRequest } from './messages.ts'
 import { onHasGroupEnded, onMap, onWrongEpoch } from './new-map.ts'
-import { openSession } from './own-session.ts'
-import { check, describe } from './picture.ts'
 import { onKeysRead, onRead, onReadDeadline } from './read.ts'
 import { noteQuorumLoss, passBySilent, routesOf } from './routes.ts'
 import { onKeysScanned, onScan, onScanDeadline } from './scan.ts'
@@ -37,6 +36,7 @@ import {
   type SessionState,
 } from './state.ts'
 import { giveUp, onSubmitted, onTransact, onTransactDeadline } from './transact.ts'
+import { openSession } from './transaction-ids.ts'
 
 export type SessionMessage = SessionRequest | ToSession | MapAnswer | HasGroupEnded | LeaderElected
 

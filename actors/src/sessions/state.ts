@@ -4,13 +4,13 @@
  * for it.
  */
 import type { Json, NodeId, Outbox } from '@synod/runtime/protocol'
-import type { AnswerTimes } from '../answer-times.ts'
 import type { CutMark } from '../replicated/cut-mark.ts'
-import type { Detours } from '../replicated/detour.ts'
+import type { Detours } from '../replicated/relay-routes.ts'
+import type { AnswerTimes } from '../retransmission-timer.ts'
 import type { ShardMap } from '../sharding/shard-map.ts'
 import type { Claim, KeysScanned, Share, TxKey } from '../transactions/messages.ts'
 import type { Operation, TxId } from '../transactions/operations.ts'
-import type { Asker } from './asker.ts'
+import type { Asker } from './caller.ts'
 import type { SessionRequest, Staleness } from './messages.ts'
 
 export interface SessionLimits {

@@ -4,12 +4,11 @@ import type { Share, Submitted, TxKey } from '../transactions/messages.ts'
 import type { Operation, Outcome, TxId } from '../transactions/operations.ts'
 import { txKey } from '../transactions/rows.ts'
 import { sharesOf } from '../transactions/shares.ts'
-import { type Asker, answer } from './asker.ts'
 import { onChunkOutcome } from './bulk.ts'
+import { type Asker, answer } from './caller.ts'
 import { answered, closeCall, closedUpTo, heardBy, openCall, troubleOf, waitAfter } from './calls.ts'
 import { onTried } from './lookup.ts'
 import type { SessionRequest, TransactAnswer } from './messages.ts'
-import { closeId, leaveSession, takeId } from './own-session.ts'
 import {
   type Ask,
   openSubmit,
@@ -18,6 +17,7 @@ import {
   type SubmitWork,
   takeNumber,
 } from './state.ts'
+import { closeId, leaveSession, takeId } from './transaction-ids.ts'
 
 type Transact = Extract<SessionRequest, { type: 'transact' }>
 

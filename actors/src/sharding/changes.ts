@@ -1,5 +1,5 @@
 /** What an order makes of the map (SPEC.md, SH9). */
-import { withEnding } from './later-groups.ts'
+import { withEnding } from './dynamic-groups.ts'
 import type { Change } from './messages.ts'
 import { withPiece } from './moves.ts'
 import type { ShardMap } from './shard-map.ts'

@@ -7,7 +7,7 @@
  */
 import { type Address, address, type Event, type NodeId, nodeOf, type Request } from '@synod/runtime/protocol'
 import { frontDoor, type GroupConfig } from '../replicated/group.ts'
-import type { GroupBegins } from '../replicated/group-life.ts'
+import type { GroupBegins } from '../replicated/group-lifecycle.ts'
 import type { NotLeader } from '../replicated/not-leader.ts'
 import type {
   LeaderOutbox,
@@ -17,8 +17,8 @@ import type {
   StateMachine,
 } from '../replicated/state-machine.ts'
 import { withChange } from './changes.ts'
+import { afterPhase } from './dynamic-groups.ts'
 import { assignments } from './initial-map.ts'
-import { afterPhase } from './later-groups.ts'
 import {
   type Assigned,
   type Change,

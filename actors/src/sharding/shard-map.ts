@@ -1,6 +1,6 @@
 /** The map from keys to groups. It is data with an epoch, replicated by the directory group; nodes cache it. */
 import type { NodeId } from '@synod/runtime/protocol'
-import type { Exact } from '../exact.ts'
+import type { Exact } from '../big-integer.ts'
 import type { GroupConfig } from '../replicated/group.ts'
 
 export interface Shard {

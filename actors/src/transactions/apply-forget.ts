@@ -4,9 +4,9 @@
  */
 import type { ApplyContext, Store } from '../replicated/state-machine.ts'
 import type { AssignShards, Forget, ForgetResult } from './commands.ts'
-import { defaultRetentionMs, isExpired, mayExpire } from './exactly-once.ts'
-import { dropRecord, expireResult, mayExpireResult } from './kept-answers.ts'
-import { enterLedger } from './ledger.ts'
+import { dropRecord, expireResult, mayExpireResult } from './dedup/capacity.ts'
+import { defaultRetentionMs, isExpired, mayExpire } from './dedup/exactly-once.ts'
+import { enterLedger } from './dedup/expired-ids.ts'
 import { assignmentOf, rowKey, table, txId, type UnfinishedRow } from './rows.ts'
 
 /**

@@ -1,9 +1,9 @@
 /** A summary of a shard's store, by which the running cluster is verified. Counts everything: O(values). */
 import type { Json } from '@synod/runtime/protocol'
-import { type Exact, plus } from '../exact.ts'
+import { type Exact, plus } from '../big-integer.ts'
 import type { ReadonlyStore } from '../replicated/state-machine.ts'
-import { namesIn } from '../replicated/store.ts'
-import type { Walk } from '../replicated/walk.ts'
+import { namesIn } from '../replicated/store/store.ts'
+import type { Walk } from '../replicated/store/walk.ts'
 import type { Measures } from './changes.ts'
 import { afterPrefix, assignmentOf, rowKey, type TallyRow, table } from './rows.ts'
 

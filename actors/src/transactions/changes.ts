@@ -3,7 +3,7 @@
  * command, so that conservation can be proved: initial + in − out = held.
  */
 import { assert, type Json } from '@synod/runtime/protocol'
-import { plus } from '../exact.ts'
+import { plus } from '../big-integer.ts'
 import type { ApplyContext, Store } from '../replicated/state-machine.ts'
 import { sizeOf } from './limits.ts'
 import type { Operation } from './operations.ts'

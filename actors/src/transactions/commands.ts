@@ -6,7 +6,7 @@ import type { Address } from '@synod/runtime/protocol'
 import type { Age } from '../concurrency/waiting.ts'
 import type { Assignment } from '../sharding/shard-map.ts'
 import type { Attempt, Commitment, Numbered, TxKey } from './messages.ts'
-import type { Portion, RowPlace } from './moved-rows.ts'
+import type { Portion, RowPlace } from './migration/moved-rows.ts'
 import type { OperationResult, Outcome, Refusal } from './operations.ts'
 
 /** How long the answer to a request is kept, and how a retry is recognised. */

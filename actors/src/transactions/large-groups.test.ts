@@ -1,17 +1,17 @@
 /** Moves, measurements and sweeps read a bounded number of rows, whatever the size of the group. */
 import { nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import { backfillStep } from '../replicated/index-backfill.ts'
-import { loadCatalog } from '../replicated/indexes.ts'
+import { backfillStep } from '../replicated/store/index-backfill.ts'
+import { loadCatalog } from '../replicated/store/indexes.ts'
 import { placement } from '../sharding/shard-map.ts'
-import { recordBytes } from './kept-answers.ts'
+import { recordBytes } from './dedup/capacity.ts'
 import { idempotencyFigures } from './leader/status.ts'
 import { sweepLimits } from './leader/sweep.ts'
 import { type Bench, client, leaderBench, leaderOf, submit } from './leader-bench.fixture.ts'
-import { measure, sizeIndex } from './marks.ts'
-import { maxPortionRows } from './moved-rows.ts'
+import { maxPortionRows } from './migration/moved-rows.ts'
+import { outgoingStatus } from './migration/placement-index.ts'
+import { measure, sizeIndex } from './migration/size-samples.ts'
 import { put } from './one-shard.fixture.ts'
-import { outgoingStatus } from './placement-index.ts'
 import { table } from './rows.ts'
 
 const values = (length: number, prefix = '') =>

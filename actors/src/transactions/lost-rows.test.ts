@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { StoreWriter } from '../replicated/store.ts'
-import { storeData } from '../replicated/store-data.ts'
+import { storeData } from '../replicated/store/data.ts'
+import { StoreWriter } from '../replicated/store/store.ts'
 import { doubtfulItems, reconcileShard } from './lost-rows.ts'
 import { tables } from './rows.ts'
 

@@ -3,8 +3,8 @@
  * (leader/) exchanges the messages.
  */
 import { unreachable } from '@synod/runtime/protocol'
-import type { IndexDefinition } from '../replicated/indexes.ts'
 import type { ApplyContext, ReadonlyStore, StateMachine, Store } from '../replicated/state-machine.ts'
+import type { IndexDefinition } from '../replicated/store/indexes.ts'
 import type { OutgoingShard } from '../sharding/shard-map.ts'
 import { applyAbort, applyDecide, applyRefuse } from './apply-decide.ts'
 import { applyAssign, applyForget } from './apply-forget.ts'
@@ -15,10 +15,10 @@ import type { Command, Result } from './commands.ts'
 import { followerSide } from './follower-side.ts'
 import { leaderSide } from './leader/leader-side.ts'
 import type { LeaderOptions, LeaderState } from './leader/state.ts'
-import { needsSizeIndex, sizeIndex } from './marks.ts'
 import type { TransactionMessage } from './messages.ts'
-import { applyAdopt, applyRelease } from './moved-rows.ts'
-import { placementIndexes } from './placement-index.ts'
+import { applyAdopt, applyRelease } from './migration/moved-rows.ts'
+import { placementIndexes } from './migration/placement-index.ts'
+import { needsSizeIndex, sizeIndex } from './migration/size-samples.ts'
 import { assignmentOf, tables } from './rows.ts'
 import { steps } from './steps.ts'
 

@@ -9,7 +9,7 @@ import type { Json, NodeId } from '@synod/runtime/protocol'
 import type { NotLeader } from '../replicated/not-leader.ts'
 import type { Assign } from '../sharding/messages.ts'
 import type { PrepareShare } from './commands.ts'
-import type { Portion, RowPlace } from './moved-rows.ts'
+import type { Portion, RowPlace } from './migration/moved-rows.ts'
 import type { Operation, OperationResult, Outcome, Refusal, TxId } from './operations.ts'
 
 /** `session:sequence`. */

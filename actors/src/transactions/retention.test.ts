@@ -1,6 +1,6 @@
 /** Retention of idempotency keys in a group that is short of capacity. */
 import { expect, test } from 'vitest'
-import { answerCapacity, tightRetentionMs as hourMs, recordBytes } from './kept-answers.ts'
+import { answerCapacity, tightRetentionMs as hourMs, recordBytes } from './dedup/capacity.ts'
 import { idempotencyFigures } from './leader/status.ts'
 import { type Bench, client, leaderBench, submit } from './leader-bench.fixture.ts'
 import { limits } from './limits.ts'

@@ -1,15 +1,15 @@
 /** The rows of a shard's store, with typed access. Values are frozen: to change one, put a new one. */
 
 import type { Json } from '@synod/runtime/protocol'
+import type { Exact } from '../big-integer.ts'
 import type { Pending } from '../concurrency/escrow.ts'
 import type { Age } from '../concurrency/waiting.ts'
-import type { Exact } from '../exact.ts'
-import { numberedName } from '../replicated/series.ts'
 import type { ReadonlyStore, ReadonlyTable, Store, Table } from '../replicated/state-machine.ts'
+import { numberedName } from '../replicated/store/sequence-ring.ts'
 import type { Assignment, Tallies } from '../sharding/shard-map.ts'
 import type { NumberedResult } from './commands.ts'
 import type { Attempt, Numbered, TxKey } from './messages.ts'
-import type { RowPlace } from './moved-rows.ts'
+import type { RowPlace } from './migration/moved-rows.ts'
 import type { Outcome, TxId } from './operations.ts'
 
 /** `v/<keyspace>/<key>` */

@@ -9,12 +9,12 @@ import {
   type Start,
 } from '@synod/runtime/protocol'
 import type { Abstention } from '../replicated/abstention.ts'
-import type { Lives } from '../replicated/lives.ts'
+import type { Lives } from '../replicated/incarnations.ts'
 import type { LogConfig } from '../replicated/log.ts'
 import type { Backpressure } from '../replicated/log-backpressure.ts'
 import { compactionPoint } from '../replicated/log-compaction.ts'
 import { type Eviction, evict, evictedRow, removeEntries, residentLimit } from '../replicated/log-eviction.ts'
-import { hasEnded } from '../replicated/log-life.ts'
+import { hasEnded } from '../replicated/log-lifecycle.ts'
 import {
   allSlots,
   replayChunk,

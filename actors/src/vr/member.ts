@@ -1,7 +1,7 @@
 /** The fixed configuration of one member, and the mapping from views to primaries. */
 import { type Address, address, type NodeId, type Outbox, type Start } from '@synod/runtime/protocol'
 import { frontDoor, type GroupConfig, logName, majority } from '../replicated/group.ts'
-import { type Lives, lifeOf } from '../replicated/lives.ts'
+import { type Lives, lifeOf } from '../replicated/incarnations.ts'
 import type { FormerLog, FromLog, LogConfig, Term } from '../replicated/log.ts'
 import { type LogTuning, resolveTuning } from '../replicated/log-tuning.ts'
 import type { LogMessage, PrimaryMessage, Vote } from './messages.ts'

@@ -1,7 +1,7 @@
 /** The messages of Viewstamped Replication. `op` is the paper's op-number, which the log contract calls a slot. */
 import type { Delays, Json, NodeId } from '@synod/runtime/protocol'
 import type { Abstain } from '../replicated/abstention.ts'
-import type { Lives } from '../replicated/lives.ts'
+import type { Lives } from '../replicated/incarnations.ts'
 import type { ToLead, ToLog } from '../replicated/log.ts'
 
 export interface Entry {

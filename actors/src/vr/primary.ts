@@ -17,9 +17,9 @@ import {
 } from '@synod/runtime/protocol'
 import { type Abstention, abstain, abstainsFrom } from '../replicated/abstention.ts'
 import { nextValue } from '../replicated/batching.ts'
-import { type Lives, mergeLives } from '../replicated/lives.ts'
+import { type Lives, mergeLives } from '../replicated/incarnations.ts'
 import type { LogConfig } from '../replicated/log.ts'
-import { eraseLog, hasEnded } from '../replicated/log-life.ts'
+import { eraseLog, hasEnded } from '../replicated/log-lifecycle.ts'
 import { encodeBatch, rulesFor } from '../replicated/machine-host.ts'
 import { isSlowerThanLeader, successorOfSlowLeader } from '../replicated/slow-leader.ts'
 import {

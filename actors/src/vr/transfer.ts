@@ -3,7 +3,7 @@
  * (§4.3) and a backup that is behind (§5.2).
  */
 import { linkTimeoutMs, type NodeId, type Now, type Outbox } from '@synod/runtime/protocol'
-import { type Lives, mergeLives } from '../replicated/lives.ts'
+import { type Lives, mergeLives } from '../replicated/incarnations.ts'
 import { pausesFetching, recordFetched } from '../replicated/log-backpressure.ts'
 import {
   advanceCommit,

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Step } from '../node/members/next-step.ts'
 import { Failure } from '../process/failure.ts'
-import { listed } from '../recording/words.ts'
+import { listed } from '../text/format.ts'
 import { askAny } from './ask-nodes.ts'
 import type { FoundCluster } from './find-cluster.ts'
 import { overviewOf } from './observer.ts'

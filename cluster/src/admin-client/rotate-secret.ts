@@ -5,7 +5,7 @@ import type { RotationProgress } from '../launcher/secrets.ts'
 import { Failure } from '../process/failure.ts'
 import { currentMembers } from './current-members.ts'
 import { answerOf, type FoundCluster, findCluster, request } from './find-cluster.ts'
-import { countVoters, restartDashboard, restartNode, restartProcess, untilFine } from './restart-in-turn.ts'
+import { countVoters, restartDashboard, restartNode, restartProcess, untilFine } from './rolling-restart.ts'
 
 const stepNames = ['accept the old and the new secret', 'send the new secret', 'accept only the new secret']
 

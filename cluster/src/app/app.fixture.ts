@@ -1,8 +1,8 @@
 /** An application of three processes in virtual time, without faults. */
 import { type Application as Outside, Simulation } from '@synod/runtime/simulation'
-import { type Actor, actor } from './actors/definition.ts'
-import type { Application } from './application.ts'
-import type { Saga } from './sagas/definition.ts'
+import type { Application } from './application/application.ts'
+import { type Actor, actor } from './model/actors/definition.ts'
+import type { Saga } from './model/sagas/definition.ts'
 import { nodesFor, Process } from './simulation/process.ts'
 import type { Update } from './watch/watch.ts'
 

@@ -1,7 +1,14 @@
 /** `synod`: durable, replicated, transactional actors in the processes of an application. */
 export { DefiniteError, IndefiniteError, Refused, SynodError, Unavailable } from '../client/errors.ts'
 export type { ReadOptions } from '../client/read-options.ts'
-export { type Bounds, Counter, counter, OutOfBounds } from './actors/counter.ts'
+export type { App as Application } from './application/application.ts'
+export type { Logger, PinoLogger } from './application/logger.ts'
+export { type Connected, type ConnectionOptions, connect } from './connect/connect.ts'
+export type { EraseOptions, EraseResult } from './erasure/erase.ts'
+export { type Joined, join, type LeaveOptions } from './join/join.ts'
+export type { JoinOptions } from './join/join-options.ts'
+export { AlreadyJoined } from './join/open-folders.ts'
+export { type Bounds, Counter, counter, OutOfBounds } from './model/actors/counter.ts'
 export {
   type Actor,
   actor,
@@ -17,28 +24,14 @@ export {
   type Taken,
   type TimerContext,
   type ValueOf,
-} from './actors/definition.ts'
-export { DefinitionConflict } from './actors/registry.ts'
-export { NewerState } from './actors/row.ts'
-export { Invalid, type Schema } from './actors/schema.ts'
-export type { App as Application } from './application.ts'
-export { type Collection, collection } from './collections/collection.ts'
-export type { EntriesOptions, EntryPage } from './collections/entries.ts'
-export { type Connected, type ConnectionOptions, connect } from './connect/connect.ts'
-export { AccessDenied } from './connect/errors.ts'
-export type { EraseOptions, EraseResult } from './erasure/erase.ts'
-export { ErasureBlocked, ErasureIncomplete, KeyErased } from './erasure/errors.ts'
-export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './idempotency/records.ts'
-export { type Joined, join, type LeaveOptions } from './join.ts'
-export type { JoinOptions } from './join-options.ts'
-export type { Logger, PinoLogger } from './logger.ts'
-export { AlreadyJoined } from './open-folders.ts'
-export type { IndexKey } from './queries/encoding.ts'
-export type { Listing, ListOptions } from './queries/list.ts'
-export type { IndexRange } from './queries/query.ts'
-export type { ReadResult } from './queries/read.ts'
-export type { Listed, Unreadable } from './queries/readable.ts'
-export type { SagaControl } from './sagas/control.ts'
+} from './model/actors/definition.ts'
+export { DefinitionConflict } from './model/actors/registry.ts'
+export { NewerState } from './model/actors/row.ts'
+export { Invalid, type Schema } from './model/actors/schema.ts'
+export { type Collection, collection } from './model/collections/collection.ts'
+export { ErasureBlocked, ErasureIncomplete, KeyErased } from './model/erasure/errors.ts'
+export { CapacityExceeded, type IdempotencyOptions, ResultExpired } from './model/idempotency/records.ts'
+export type { IndexKey } from './model/indexes/encoding.ts'
 export {
   type ArgsOf,
   type Backoff,
@@ -51,13 +44,26 @@ export {
   type StepOptions,
   saga,
   type WaitStep,
-} from './sagas/definition.ts'
-export { Impossible, ResultUnavailable, SagaCommandRejected, SagaParked, Undone } from './sagas/errors.ts'
-export type { SagaFailure, SagaState, StepState } from './sagas/journal.ts'
-export type { SagaStatus, StepStatus } from './sagas/status.ts'
-export type { SignalOutcome } from './sagas/waits.ts'
-export type { TimerDue } from './schedules/agenda.ts'
-export type { CronSchedule } from './schedules/cron.ts'
+} from './model/sagas/definition.ts'
+export {
+  Impossible,
+  ResultUnavailable,
+  SagaCommandRejected,
+  SagaParked,
+  Undone,
+} from './model/sagas/errors.ts'
+export type { SagaFailure, SagaState, StepState } from './model/sagas/journal.ts'
+export type { SagaStatus, StepStatus } from './model/sagas/status.ts'
+export type { SignalOutcome } from './model/sagas/waits.ts'
+export type { TimerDue } from './model/schedules/agenda.ts'
+export type { CronSchedule } from './model/schedules/cron.ts'
+export type { EntriesOptions, EntryPage } from './queries/entries.ts'
+export type { Listing, ListOptions } from './queries/list.ts'
+export type { IndexRange } from './queries/query.ts'
+export type { ReadResult } from './queries/read.ts'
+export type { Listed, Unreadable } from './queries/readable.ts'
+export type { SagaControl } from './sagas/control.ts'
 export { type SimulateOptions, simulate } from './simulation/simulate.ts'
-export type { TakeOptions, Transaction } from './transactions/transaction.ts'
+export { AccessDenied } from './store/access-errors.ts'
+export type { TakeOptions, Transaction } from './transactions/drafts.ts'
 export type { Update, WatchOptions } from './watch/watch.ts'

@@ -6,9 +6,9 @@ import { openSqlite, tryLockFolder } from '@synod/runtime/host'
 import { SynodError, withCode } from '@synod/runtime/protocol'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { codeOf } from '../process/failure.ts'
-import { TimerScheduler } from './actors/timer-scheduler.ts'
 import { next, Shelf } from './app.fixture.ts'
-import { join } from './join.ts'
+import { join } from './join/join.ts'
+import { TimerScheduler } from './timers/timer-scheduler.ts'
 
 let data: string
 beforeEach(() => {

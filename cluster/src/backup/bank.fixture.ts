@@ -3,7 +3,7 @@ import { initialMap, nodeActors, type SessionAnswer, type ShardMap, valuesIn } f
 import { address, type NodeId, nodeId } from '@synod/runtime/protocol'
 import { type Random, Simulation, seededRandom } from '@synod/runtime/simulation'
 import { expect } from 'vitest'
-import type { Copies } from './copies.ts'
+import type { Copies } from './group-states.ts'
 
 const accounts = Array.from({ length: 6 }, (_, at) => `account${at}`)
 const each = 100

@@ -3,7 +3,7 @@ import { type GroupConfig, type GroupQuery, initialMap } from '@synod/actors'
 import { decode, encode, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { collect } from './collect.ts'
-import { copiesIn } from './copies.ts'
+import { copiesIn } from './group-states.ts'
 
 const map = initialMap({ nodes: [nodeId('n1')], keyspaces: { bank: { shards: 1, replicas: 1 } } })
 const outside = { nowMs: () => 0, sleep: async () => {}, unique: () => 'one' }

@@ -2,7 +2,7 @@ import { address, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { Bank, sumOf, total } from './bank.fixture.ts'
 import { collect } from './collect.ts'
-import { copiesIn } from './copies.ts'
+import { copiesIn } from './group-states.ts'
 
 test('[BU23] later backups, from any node, do not abort one in progress', async () => {
   const bank = new Bank(1)

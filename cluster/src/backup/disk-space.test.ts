@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { DiskReservation, DiskShortage } from './disk-space.ts'
 import { writeBackup } from './file.ts'
 import { encodeFrame } from './format.ts'
-import { logLimits } from './schedule.ts'
+import { logLimits } from './scheduled/schedule.ts'
 import { withScratch } from './scratch.ts'
 
 test('[BU47] a backup to the data disk needs its estimated size, and leaves nothing behind', async () => {

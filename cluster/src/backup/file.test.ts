@@ -17,9 +17,9 @@ import { join } from 'node:path'
 import { initialMap } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { copiesIn } from './copies.ts'
 import { readBackup, writeBackup, writeOwnBackup } from './file.ts'
 import { type BackupFrame, type Begin, backupFormat, encodeFrame, readFrames } from './format.ts'
+import { copiesIn } from './group-states.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-backup-'))
 const file = join(folder, 'a.synod')

@@ -9,10 +9,10 @@ import { freeBuffer } from '@synod/runtime/protocol'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
 import { BackgroundSync } from './background-sync.ts'
 import type { BlockLocations } from './block-locations.ts'
-import { type Copies, copiesIn, type LoadOptions } from './copies.ts'
+import { momentIn } from './catalog.ts'
 import { DiskReservation, type ReservationOptions } from './disk-space.ts'
 import { type BackupFrame, readEncodedFrames, salvageWarnings, signature } from './format.ts'
-import { momentIn } from './ranges.ts'
+import { type Copies, copiesIn, type LoadOptions } from './group-states.ts'
 import { framesInPlace, inspectBackup } from './tail.ts'
 
 export interface Backup extends Copies {

@@ -8,9 +8,9 @@ import type { ScanAnswer, ShardMap } from '@synod/actors'
 import { decode, encode } from '@synod/runtime/protocol'
 import type { KeyspaceSettings } from '../config/keyspaces.ts'
 import { Failure } from '../process/failure.ts'
-import type { Salvage } from './salvage-report.ts'
+import type { Salvage } from './salvage/report.ts'
 
-export { type Salvage, salvageWarnings } from './salvage-report.ts'
+export { type Salvage, salvageWarnings } from './salvage/report.ts'
 
 /** The newest format that this release reads. */
 export const backupFormat = 1

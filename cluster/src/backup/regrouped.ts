@@ -9,8 +9,8 @@ import {
   talliesIn,
   type Walk,
 } from '@synod/actors'
-import { type Carried, carrying } from './carrying.ts'
-import { type Copies, openCopy } from './copies.ts'
+import { type Copies, openCopy } from './group-states.ts'
+import { type Carried, carrying } from './rebase-clocks.ts'
 import type { Scratch } from './scratch.ts'
 
 /** Returns the data groups of the map. The copies serve no other map afterwards. */

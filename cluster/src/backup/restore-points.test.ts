@@ -8,11 +8,11 @@ import { afterAll, afterEach, beforeEach, expect, test } from 'vitest'
 import { Failure } from '../process/failure.ts'
 import { Bank, sumOf, total } from './bank.fixture.ts'
 import { collect } from './collect.ts'
-import type { Copies } from './copies.ts'
 import { readBackup, writeBackup } from './file.ts'
 import { encodeFrame } from './format.ts'
-import { IsolatedFs } from './isolated-fs.ts'
+import type { Copies } from './group-states.ts'
 import { RestorePointWriter } from './restore-points.ts'
+import { IsolatedFs } from './scheduled/isolated-fs.ts'
 
 const fs = new IsolatedFs()
 afterAll(() => fs.close())

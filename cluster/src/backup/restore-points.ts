@@ -5,13 +5,13 @@ import { cutThrough } from './collect.ts'
 import { type DiskReservation, DiskShortage } from './disk-space.ts'
 import { chosenAfter, endOf, isHistory, positionsNow, RangeEnded } from './follow.ts'
 import { encodeFrame, type Moment, type Position, type Positions, pack } from './format.ts'
-import type { IsolatedFs } from './isolated-fs.ts'
-import { nextSecond } from './moment-time.ts'
 import type { Asking } from './requests.ts'
-import { maxClockSkewMs } from './retention.ts'
-import { logLimits } from './schedule.ts'
+import type { IsolatedFs } from './scheduled/isolated-fs.ts'
+import { maxClockSkewMs } from './scheduled/retention.ts'
+import { logLimits } from './scheduled/schedule.ts'
 import type { ClusterAccess } from './source.ts'
 import { tailIn } from './tail.ts'
+import { nextSecond } from './time-format.ts'
 
 export interface RestorePointPorts {
   readonly fs: IsolatedFs

@@ -7,9 +7,9 @@ import { collect } from './collect.ts'
 import type { DataDisk } from './disk-space.ts'
 import { isStream, writeOwnBackup } from './file.ts'
 import { type BackupFrame, type Begin, blocksLevel, encodeFrame, guardFrames } from './format.ts'
-import { nextSecond } from './moment-time.ts'
 import type { Asking } from './requests.ts'
 import { SnapshotLost } from './snapshot-reader.ts'
+import { nextSecond } from './time-format.ts'
 
 export interface SourcePorts {
   readonly node: Pick<RunningNode, 'ask'> & Partial<Pick<RunningNode, 'node'>>

@@ -5,11 +5,11 @@ import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import { catalogOf } from './catalog.ts'
 import { readBackup } from './file.ts'
 import { type BackupFrame, backupFormat, encodeFrame } from './format.ts'
-import { parseMoment } from './moment-time.ts'
-import { catalogOf } from './ranges.ts'
 import { tailIn } from './tail.ts'
+import { parseMoment } from './time-format.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-tail-'))
 const file = join(folder, 'new.synod')

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { Copies } from './copies.ts'
 import type { Begin } from './format.ts'
+import type { Copies } from './group-states.ts'
 import { highestVersion, newTimeline, versionFloor } from './timeline.ts'
 
 test('[BU30, BU34] two restores with a clock that is behind get different timelines and versions', () => {

@@ -2,8 +2,8 @@
 import { createHash, randomUUID } from 'node:crypto'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { RestoredTimeline } from '../config/history.ts'
-import type { Copies } from './copies.ts'
 import type { Begin, Timeline } from './format.ts'
+import type { Copies } from './group-states.ts'
 
 export function newTimeline(begin: Begin, nowMs: number): RestoredTimeline {
   const id = randomUUID()

@@ -1,6 +1,6 @@
 /** Options that are not plain text. An invalid value is refused as wrong usage. */
 import { type Command, InvalidArgumentError } from 'commander'
-import { expectedTime, parseMoment } from '../backup/moment-time.ts'
+import { expectedTime, parseMoment } from '../backup/time-format.ts'
 import { clusterLine } from '../config/command.ts'
 
 export function wholeNumber(text: string): number {

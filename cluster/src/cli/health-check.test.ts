@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { verdictOf } from '../overview/health/status.ts'
 import { down, node, overviewWith } from '../overview/overview.fixture.ts'
-import { verdictOf } from '../overview/verdict.ts'
 import { checkCode, healthOf } from './health-check.ts'
 
 const failing = { atMs: 1, problem: 'the disk is full' }

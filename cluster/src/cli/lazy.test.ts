@@ -36,6 +36,6 @@ test.each([
   ['stop'],
 ])('%s loads neither protocols nor schemas', (...argv) => {
   const loaded = loadedBy(...argv, '--data', '/dev/null/none')
-  expect(loaded.some(url => url.endsWith(`verbs/${argv[0]}.ts`))).toBe(true)
+  expect(loaded.some(url => url.endsWith(`commands/${argv[0]}.ts`))).toBe(true)
   expect(loaded.filter(url => heavy.test(url))).toEqual([])
 })

@@ -6,8 +6,8 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join as inFolder } from 'node:path'
 import { expect, test } from 'vitest'
-import { actor } from '../app/actors/definition.ts'
-import { join } from '../app/join.ts'
+import { join } from '../app/join/join.ts'
+import { actor } from '../app/model/actors/definition.ts'
 import { cluster } from './program.fixture.ts'
 
 const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add: state => ++state.count } })

@@ -2,16 +2,16 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { momentForm } from '../backup/moment-time.ts'
+import { momentForm } from '../backup/time-format.ts'
 import { IndefiniteError, Unavailable } from '../client/index.ts'
 import { clusterCommand, pnpm } from '../config/command.ts'
-import { promises } from '../config/promises.ts'
+import { promises } from '../config/guarantees.ts'
 import { messageTypeNames } from '../node/admin/message-type.ts'
 import { Failure } from '../process/failure.ts'
 import { processId } from '../process/process-id.ts'
+import { verbs } from './commands/index.ts'
+import { cannotPrepare } from './commands/load.ts'
 import { cluster, fakeNode } from './program.fixture.ts'
-import { verbs } from './verbs/index.ts'
-import { cannotPrepare } from './verbs/load.ts'
 
 const types = messageTypeNames.join(', ')
 const folder = mkdtempSync(join(tmpdir(), 'synod-cli-'))

@@ -2,13 +2,13 @@
 import { Command, CommanderError, Help, InvalidArgumentError, Option } from 'commander'
 import { clusterCommand, isInstalled, pnpm } from '../config/command.ts'
 import { ConfigError } from '../config/config-error.ts'
-import { suggestion } from '../config/nearest.ts'
 import { pathFrom } from '../config/path.ts'
 import { release } from '../config/release.ts'
+import { suggestion } from '../config/suggestions.ts'
 import { exitCode, Failure, systemProblem } from '../process/failure.ts'
+import type { Verb } from './command.ts'
+import { chapters, verbs } from './commands/index.ts'
 import { printError } from './output.ts'
-import type { Verb } from './verb.ts'
-import { chapters, verbs } from './verbs/index.ts'
 
 const firstSteps = `Getting started:
   ${clusterCommand} start            start three nodes with the example shop; Ctrl-C stops them

@@ -3,8 +3,8 @@ import { Command, Help, type Option } from 'commander'
 import { whereOptions } from '../admin-client/find-cluster.ts'
 import { outcomeUnknownExitCode } from '../admin-client/sagas.ts'
 import { exitCode } from '../process/failure.ts'
+import { chapters, type ListedVerb, verbs } from './commands/index.ts'
 import { checkCode } from './health-check.ts'
-import { chapters, type ListedVerb, verbs } from './verbs/index.ts'
 
 const help = new Help()
 const connectionOptions = whereOptions(new Command()).options.map(optionItem)

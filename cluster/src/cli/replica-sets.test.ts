@@ -1,7 +1,7 @@
 import { initialMap } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { nodeNow } from '../node/state/node-now.fixture.ts'
+import { nodeNow } from '../node/status/node-status.fixture.ts'
 import { cluster, fakeNode } from './program.fixture.ts'
 
 const votes = { n1: 1, n2: 1, n3: 1 }

@@ -1,6 +1,6 @@
 /** Keys without a log, for people: who votes, and what is possible now. */
 
-import type { ReplicaSetView, ReplicaView } from '../node/state/node-now.ts'
+import type { ReplicaSetView, ReplicaView } from '../node/status/node-status.ts'
 import { takesPart } from '../overview/majority.ts'
 import type { Overview } from '../overview/overview.ts'
 import { canRead, canWrite, sumOfVotes } from '../overview/replica-sets.ts'

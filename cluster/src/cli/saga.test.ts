@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { commandSaga, listSagas } from '../admin-client/sagas.ts'
-import { startOrders } from '../app/admin.fixture.ts'
+import { startOrders } from '../app/join/admin.fixture.ts'
 import { cluster, fakeNode } from './program.fixture.ts'
 
 describe('with a real application', () => {

@@ -4,7 +4,7 @@ import { answered, askAll, type NodeAnswer } from '../admin-client/ask-nodes.ts'
 import type { FoundCluster } from '../admin-client/find-cluster.ts'
 import type { GroupRow } from '../node/admin/admin.ts'
 import { Failure } from '../process/failure.ts'
-import { summarize } from './verbs/groups.ts'
+import { summarize } from './commands/groups.ts'
 
 /** An election takes a second or two. A longer problem does not end by itself. */
 export const patience = { pollMs: 2_000, giveUpMs: 10_000 } as const

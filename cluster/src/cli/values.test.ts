@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { jsonOf } from './verbs/kv.ts'
-import { requestOf } from './verbs/tx.ts'
+import { jsonOf } from './commands/kv.ts'
+import { requestOf } from './commands/tx.ts'
 
 test('a transaction is a list of operations, or the body of POST /tx', () => {
   const operations = [{ op: 'get', keyspace: 'kv', key: 'a' }]

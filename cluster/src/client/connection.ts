@@ -9,14 +9,14 @@ import { decodeReceived, hasDoubtfulText } from '@synod/runtime/protocol'
 import { WebSocket } from 'ws'
 import type { LeaderReport } from '../node/socket/leaders.ts'
 import { leaderReports } from '../node/socket/socket-codes.ts'
-import { committed } from './answers.ts'
 import { socketTo, statusIn, troubleWith } from './dial.ts'
-import { flawIn } from './flaw.ts'
 import { frameBytes, InFlight } from './in-flight.ts'
 import { type Done, Pending, type Waiting } from './pending.ts'
 import { frameOf, mostBytes, type Request, spaceOf } from './request.ts'
+import { committed } from './responses.ts'
 import type { Traced } from './trace-hint.ts'
 import { detached, serverAttributes } from './tracing.ts'
+import { flawIn } from './validation.ts'
 
 /** The result of a call that got no answer in time. `sent` says whether a node may have seen it. */
 export interface NoAnswer {

@@ -1,8 +1,8 @@
 /** How the client library interprets outcomes. */
 import type { Outcome } from '@synod/actors'
 import { expect, test } from 'vitest'
-import { results } from './answers.ts'
 import { Client, DefiniteError, IndefiniteError, Unavailable } from './index.ts'
+import { results } from './responses.ts'
 
 /** A client whose only node answers every transaction with this outcome. */
 function clientTold(outcome: Outcome): Client {

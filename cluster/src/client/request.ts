@@ -7,7 +7,6 @@ import type { Operation, ReadClaim } from '@synod/actors'
 import { encode, encodeKept } from '@synod/runtime/protocol'
 import { socketLimits } from '../node/socket/socket-codes.ts'
 import { DefiniteError } from './errors.ts'
-import { type Fields, flawIn } from './flaw.ts'
 import type { Session } from './session.ts'
 import {
   checkOperationCount,
@@ -16,6 +15,7 @@ import {
   transactionTooLarge,
 } from './size-limits.ts'
 import type { CallSpan } from './tracing.ts'
+import { type Fields, flawIn } from './validation.ts'
 
 export interface Request {
   readonly fields: Fields

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { type CallAnswer, results } from './answers.ts'
 import { IndefiniteError } from './errors.ts'
+import { type CallAnswer, results } from './responses.ts'
 import { type RetryDecision, retryDecision, unknownOutcome } from './retry-decision.ts'
 
 const detail = 'no changes'

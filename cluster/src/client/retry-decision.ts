@@ -1,5 +1,5 @@
 /** [CL18] Decides whether a response ends a request. Routing, backoff and deadlines belong to the callers. */
-import type { CallAnswer } from './answers.ts'
+import type { CallAnswer } from './responses.ts'
 
 /**
  * - `final`: the response is the result of the request.

@@ -2,14 +2,21 @@
  * An interactive transaction. Reads are linearizable and remembered with their versions, and writes are held back.
  * The commit is one transaction that checks every version read. So the transaction is serializable, and holds no lock
  * while the user's code runs. If something it read has changed, it runs again (optimistic concurrency control, Kung &
- * Robinson 1981; attempts.ts).
+ * Robinson 1981; optimistic-retry.ts).
  */
 import { defaultSessionLimits, type Operation } from '@synod/actors'
 import { type Json, usageError } from '@synod/runtime/protocol'
-import { type Ahead, type Committer, type Found, type OnKey, placeOf, untilCommitted } from './attempts.ts'
 import { type Bodies, resultOf } from './bodies.ts'
-import { copyOf } from './flaw.ts'
-import type { Kept } from './kept.ts'
+import type { Kept } from './json-types.ts'
+import {
+  type Ahead,
+  type Committer,
+  type Found,
+  type OnKey,
+  placeOf,
+  untilCommitted,
+} from './optimistic-retry.ts'
+import { copyOf } from './validation.ts'
 
 /** A value and its version. */
 export interface Versioned<T = Json> {

@@ -8,9 +8,9 @@ import type { ShardMap } from '@synod/actors'
 import { type Agreement, levels, newestLevel, oldestLevel, termsFit } from '@synod/runtime/host'
 import { z } from 'zod'
 import { type History, restoreOfferSchema, timelineSchema } from './history.ts'
-import { keyspacesOf, placesOf, settingsOf } from './kept-map.ts'
 import { changedSettings, type KeyspaceSettings, written } from './keyspaces.ts'
 import { release } from './release.ts'
+import { keyspacesOf, placesOf, settingsOf } from './stored-layout.ts'
 
 const settingsSchema = z.object({
   shards: z.int().exactOptional(),
@@ -30,7 +30,7 @@ const termsSchema = z.object({
   digest: z.string(),
   /** Missing if the release does not know cuts (actors/src/replica/SPEC.md, RP9). */
   release: z.string().exactOptional(),
-  /** The level of the cluster, as the node has stored it (../node/level). The first releases do not tell it. */
+  /** The level of the cluster, as the node has stored it (../node/cluster-version). The first releases do not tell it. */
   level: z.int().exactOptional(),
   /** The level that the node writes. Missing before 0.3.0. */
   written: z.int().exactOptional(),

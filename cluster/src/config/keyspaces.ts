@@ -2,9 +2,9 @@
 
 import { inspect, isDeepStrictEqual } from 'node:util'
 import { defaultReplication, fewestGroups, quorums, shopKeyspaces } from '@synod/actors'
-import { suggestion } from './nearest.ts'
 import { type QuorumSettings, quorumSettings } from './quorums.ts'
 import { keyspaceDefaults, type SharedInput } from './schema.ts'
+import { suggestion } from './suggestions.ts'
 
 export interface KeyspaceSettings extends QuorumSettings {
   readonly shards: number

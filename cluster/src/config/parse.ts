@@ -2,7 +2,7 @@
 import { isMap, isScalar, LineCounter, parseDocument } from 'yaml'
 import { z } from 'zod'
 import { ConfigError } from './config-error.ts'
-import { suggestion } from './nearest.ts'
+import { suggestion } from './suggestions.ts'
 
 export type Path = readonly PropertyKey[]
 /** `place` names the file and line of the value at a path. */

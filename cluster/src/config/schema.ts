@@ -3,7 +3,7 @@
 import { quorums, replications } from '@synod/actors'
 import { z } from 'zod'
 import { endpointForm } from './endpoint.ts'
-import { suggestion } from './nearest.ts'
+import { suggestion } from './suggestions.ts'
 
 const settings = <Shape extends z.ZodRawShape>(shape: Shape) =>
   z.strictObject(shape, { error: 'must be a map of settings' })

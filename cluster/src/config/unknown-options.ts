@@ -1,5 +1,5 @@
 /** [AP110] Reports the options that a function does not know. */
-import { suggestion } from './nearest.ts'
+import { suggestion } from './suggestions.ts'
 import { printWarning } from './warnings.ts'
 
 type KeyOf<Options> = Options extends unknown ? keyof Options & string : never

@@ -1,5 +1,5 @@
 /** Reads the rows of a backup (SPEC.md, XP1 and XP4). */
-import type { Copies, Keys } from '../backup/copies.ts'
+import type { Copies, Keys } from '../backup/group-states.ts'
 
 export type Row = Keys[number] & { readonly keyspace: string }
 

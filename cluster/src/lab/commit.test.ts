@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest'
 import { commit } from './commit.ts'
 import { overTime } from './over-time.ts'
 import { type Change, verdictOf } from './planted.fixture.ts'
+import { sentenceOf } from './step-text.ts'
 import { costs } from './verdict.ts'
-import { sentenceOf } from './words.ts'
 
 const { protocols } = commit
 

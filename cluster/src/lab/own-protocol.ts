@@ -4,8 +4,8 @@ import { pathToFileURL } from 'node:url'
 import type { AnyActorType } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import type { Protocol } from './lesson.ts'
+import { sentenceOf } from './step-text.ts'
 import type { Unfit } from './verdict.ts'
-import { sentenceOf } from './words.ts'
 
 /** Throws `Failure` if the file cannot be loaded, or holds no actor. */
 export async function ownProtocol(file: string): Promise<Protocol> {

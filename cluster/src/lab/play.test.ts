@@ -5,8 +5,8 @@ import { knowledgeOf } from './knowledge.ts'
 import { Play } from './play.ts'
 import { quorums } from './quorums.ts'
 import { rescues } from './rescue.ts'
+import { nameOf } from './step-text.ts'
 import { judge } from './verdict.ts'
-import { nameOf } from './words.ts'
 
 function played(protocol: string, trouble: string) {
   const type = commit.protocols[protocol]?.type

@@ -3,7 +3,7 @@ import { allAndOne, majorities, oneEach } from '@synod/actors/lab'
 import { type AnyActorType, address, assert, nodeId } from '@synod/runtime/protocol'
 import type { SearchModel, Seen, World } from '@synod/runtime/search'
 import { actorOn, calm, type Lesson, type Trouble } from './lesson.ts'
-import { nameOf } from './words.ts'
+import { nameOf } from './step-text.ts'
 
 const machines = ['first', 'second', 'third'] as const
 const file = 'quorums/copies.ts'

@@ -37,7 +37,7 @@ export const replication: Lesson = {
       title: 'Asynchronous replication',
       summary: 'The primary pays immediately. The backup is updated later.',
       type: copyLater,
-      file: 'replication/copy-later.ts',
+      file: 'replication/asynchronous.ts',
       why: {
         dies: 'The primary acknowledged the withdrawal before replicating it, so the write is lost in the failover.',
         late: 'The backup mistakes a delay for a crash and promotes itself. Two primaries now pay from the same account: split brain.',
@@ -47,7 +47,7 @@ export const replication: Lesson = {
       title: 'Synchronous replication',
       summary: 'The backup is updated first. Then the primary pays.',
       type: copyFirst,
-      file: 'replication/copy-first.ts',
+      file: 'replication/synchronous.ts',
       why: {
         dies: 'The primary cannot pay without an acknowledgment from the backup. Continuing alone would be unsafe, because the backup may have taken over instead of crashing.',
         late: 'After taking over, the backup ignores updates from the old primary (fencing). The old primary gets no acknowledgment, so it cannot pay.',
@@ -57,7 +57,7 @@ export const replication: Lesson = {
       title: 'Multi-leader replication',
       summary: 'Each machine pays immediately. Then it notifies the other.',
       type: twoMasters,
-      file: 'replication/two-masters.ts',
+      file: 'replication/multi-leader.ts',
       why: {
         dies: 'No crash or timeout is needed: each leader pays before it learns of the other withdrawal (a write conflict).',
         late: 'Each leader pays before it learns of the other withdrawal (a write conflict). Merging the writes later cannot recover the money.',
@@ -67,7 +67,7 @@ export const replication: Lesson = {
       title: 'Consensus',
       summary: 'Adds a third machine. A majority stores each payment.',
       type: thirdMachine,
-      file: 'replication/third-machine.ts',
+      file: 'replication/consensus.ts',
       why: {
         dies: 'A majority (two of three) stores each payment, so at least one copy survives a crash.',
         late: 'A new leader first obtains a promise from a majority to ignore the previous leader, which can then no longer commit a payment.',

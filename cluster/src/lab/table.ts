@@ -1,7 +1,7 @@
 /** The table of a lesson: what each protocol costs, and the worst that can happen to it. */
 import { hasFaults, isBrief, type Lesson, type Protocol } from './lesson.ts'
+import { stepsText } from './step-text.ts'
 import { type Costs, costs, judge, type Verdict } from './verdict.ts'
-import { stepsText } from './words.ts'
 
 export interface Row {
   /** The protocol's key in the lesson, or the name of a file. */

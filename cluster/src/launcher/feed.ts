@@ -4,7 +4,7 @@
  */
 import type { Tape } from '@synod/runtime/host'
 import type { Json } from '@synod/runtime/protocol'
-import { EventRing } from '../node/log/event-ring.ts'
+import { EventRing } from '../node/logging/event-ring.ts'
 
 export class LauncherEvents {
   readonly events: EventRing

@@ -16,7 +16,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { asOwner } from '../../../test/as-owner.fixture.ts'
 import { clusterCommand } from '../config/command.ts'
 import { type ClusterFlags, loadClusterConfig } from '../config/config.ts'
-import type { NodeEvent } from '../node/log/event-ring.ts'
+import type { NodeEvent } from '../node/logging/event-ring.ts'
 import type { Overview } from '../overview/overview.ts'
 import * as conversion from '../process/conversion-marker.ts'
 import { isAlive, type ProcessId } from '../process/process-id.ts'

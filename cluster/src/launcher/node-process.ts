@@ -12,7 +12,7 @@ import { type FaultRequest, withFirstFaults } from '../node/admin/faults.ts'
 import { nodeEnvironment } from '../process/node-flags.ts'
 import type { ToLauncher } from '../process/parent.ts'
 import { type ProcessId, processId } from '../process/process-id.ts'
-import { endCause, memoryKills } from './end-cause.ts'
+import { endCause, memoryKills } from './exit-reason.ts'
 import { openOutput } from './output-file.ts'
 import { isForPort, takenNow, tryPort } from './port.ts'
 

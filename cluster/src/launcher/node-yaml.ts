@@ -3,7 +3,7 @@ import { stringify } from 'yaml'
 import type { ClusterConfig } from '../config/config.ts'
 import { joinEndpoint } from '../config/endpoint.ts'
 import { nodePort, reachable } from './addresses.ts'
-import { type FolderLayout, hasShopIn } from './data-folder.ts'
+import { type FolderLayout, hasShopIn } from './data/data-folder.ts'
 import { nodeTls } from './local-ca.ts'
 
 export const nodeLog = 'node.log'

@@ -1,7 +1,7 @@
 /** The output files of the launcher's processes. The last message of a crashed process is there. */
 import { mkdirSync, openSync, renameSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { mostLogBytes } from '../node/log/log-output.ts'
+import { mostLogBytes } from '../node/logging/log-output.ts'
 
 /**
  * For `stdio`. Appends to the file; a large file is first renamed to `<file>.1`. If the file cannot be opened (a full

@@ -11,7 +11,7 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { adminToken } from '../node/http/access.ts'
+import { adminToken } from '../node/http/auth/access.ts'
 import { syncFolder, writeDurably } from '../process/durable-file.ts'
 import { Failure } from '../process/failure.ts'
 import type { NodeProcess } from './node-process.ts'

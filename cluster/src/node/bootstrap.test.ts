@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { openSqlite } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { configOf } from '../app/join-options.ts'
+import { configOf } from '../app/join/join-options.ts'
 import { backupFormat } from '../backup/format.ts'
 import { firstIncarnation, newTimeline } from '../backup/timeline.ts'
 import { Bootstrap } from './bootstrap.ts'
-import type { ClusterLevel } from './level/level.ts'
+import type { ClusterLevel } from './cluster-version/cluster-version.ts'
 import { openData } from './open-data.ts'
 
 test('[BU32] an emptied founder does not restore its timeline again before a joined node has responded', async () => {

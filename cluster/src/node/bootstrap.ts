@@ -4,17 +4,17 @@
  */
 import { monotonicMs, type NodeOptions, type RunningNode, type Storage } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
-import { momentText } from '../backup/moment-time.ts'
 import { restoreInto } from '../backup/restore.ts'
 import { decideRestore, type RestoreView } from '../backup/restore-decision.ts'
 import { securityWarnings } from '../backup/security.ts'
+import { momentText } from '../backup/time-format.ts'
 import { firstIncarnation, newTimeline } from '../backup/timeline.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { History, HistoryTerms, RestoredTimeline, RestoreOffer } from '../config/history.ts'
-import { learn } from '../config/kept-map.ts'
 import { mapOf } from '../config/shard-map.ts'
-import type { ClusterLevel } from './level/level.ts'
-import type { Log } from './log/log.ts'
+import { learn } from '../config/stored-layout.ts'
+import type { ClusterLevel } from './cluster-version/cluster-version.ts'
+import type { Log } from './logging/log.ts'
 import type { OpenData, PendingRestore } from './open-data.ts'
 
 type EmptyStore = Parameters<NonNullable<NodeOptions['initialize']>>[0]

@@ -10,8 +10,8 @@ import { type DiskStorage, monotonicMs, openSqlite, StorageError } from '@synod/
 import { actorId } from '@synod/runtime/protocol'
 import { markConversion, unmarkConversion } from '../process/conversion-marker.ts'
 import { Failure } from '../process/failure.ts'
-import { inMb } from './fullness/words.ts'
-import type { Log } from './log/log.ts'
+import { inMb } from './capacity/messages.ts'
+import type { Log } from './logging/log.ts'
 import type { OpenData } from './open-data.ts'
 
 type Folder = Pick<OpenData, 'folder' | 'isNew' | 'map'>

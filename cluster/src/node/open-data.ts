@@ -4,7 +4,6 @@ import { type ShardMap, telling } from '@synod/actors'
 import { monotonicMs, StorageError } from '@synod/runtime/host'
 import { Budget, nodeId } from '@synod/runtime/protocol'
 import { readBackup } from '../backup/file.ts'
-import { momentText } from '../backup/moment-time.ts'
 import {
   discardUnusedStore,
   hasStore,
@@ -17,14 +16,15 @@ import {
 } from '../backup/restore.ts'
 import { Scratch } from '../backup/scratch.ts'
 import { securityWarnings } from '../backup/security.ts'
+import { momentText } from '../backup/time-format.ts'
 import { newTimeline } from '../backup/timeline.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { RestoredTimeline } from '../config/history.ts'
-import { forgetMap, keepMap, keptMap, type Learned, learn } from '../config/kept-map.ts'
 import { mapOf } from '../config/shard-map.ts'
+import { forgetMap, keepMap, keptMap, type Learned, learn } from '../config/stored-layout.ts'
 import { codeOf, Failure } from '../process/failure.ts'
-import { ActivityLog } from './fullness/activity-log.ts'
-import type { Log } from './log/log.ts'
+import { ActivityLog } from './capacity/activity-log.ts'
+import type { Log } from './logging/log.ts'
 
 /** A backup that is restored unless the cluster exists, or the reason why it cannot be. */
 export interface PendingRestore {

@@ -16,9 +16,9 @@ import {
 } from '@synod/runtime/host'
 import { actorId, salvageRemedy } from '@synod/runtime/protocol'
 import type { NodeConfig } from '../config/config.ts'
-import { keptMap } from '../config/kept-map.ts'
+import { keptMap } from '../config/stored-layout.ts'
 import { Failure } from '../process/failure.ts'
-import type { Log } from './log/log.ts'
+import type { Log } from './logging/log.ts'
 
 type EmptyStore = Parameters<NonNullable<NodeOptions['initialize']>>[0]
 type Node = Pick<NodeConfig, 'data' | 'node' | 'members' | 'later'>

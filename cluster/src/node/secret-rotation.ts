@@ -14,7 +14,7 @@ import { z } from 'zod'
 import type { NodeConfig } from '../config/config.ts'
 import { writeDurably } from '../process/durable-file.ts'
 import { codeOf } from '../process/failure.ts'
-import type { Log } from './log/log.ts'
+import type { Log } from './logging/log.ts'
 
 export interface SecretStatus {
   /** 0: never rotated. Null: the node has two secrets, and no record of which is the old one. */

@@ -2,11 +2,11 @@
 import type { Server } from 'node:http'
 import { nodeId } from '@synod/runtime/protocol'
 import type { NodeConfig } from '../config/config.ts'
-import { EventRing } from './log/event-ring.ts'
+import { EventRing } from './logging/event-ring.ts'
 import { NodeMetrics } from './metrics/node-metrics.ts'
 import { NodeRecording } from './node-recording.ts'
 import type { OpenData } from './open-data.ts'
-import { NodeTape } from './state/node-tape.ts'
+import { NodeTape } from './status/event-log-writer.ts'
 
 export interface Records {
   readonly data: OpenData

@@ -1,8 +1,8 @@
 import { nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import type { FaultOrder } from '../launcher/fault-requests.ts'
+import type { FaultOrder } from '../launcher/faults/fault-requests.ts'
 import type { NodeStatus } from '../launcher/node-process.ts'
-import { nodeNow, toldBy } from '../node/state/node-now.fixture.ts'
+import { nodeNow, toldBy } from '../node/status/node-status.fixture.ts'
 import { type ClusterAnswers, overviewOf } from './assemble.ts'
 
 const [n1, n2, n3] = [nodeNow('n1'), nodeNow('n2'), nodeNow('n3')]

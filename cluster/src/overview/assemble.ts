@@ -1,18 +1,18 @@
 /** From the answers of the nodes and of their launcher to one overview. Pure. */
 import type { ClusterView } from '../launcher/http.ts'
-import type { NodeNow } from '../node/state/node-now.ts'
-import { alertsOf, backupOf } from './alerts.ts'
+import type { NodeNow } from '../node/status/node-status.ts'
 import { clientsOf, figuresOf, perSecond, requestsOf, waitOf } from './figures.ts'
 import { groupsOf } from './groups.ts'
+import { alertsOf, backupOf } from './health/alerts.ts'
+import { undoOf } from './health/remedies.ts'
+import { slownessOf } from './health/slow.ts'
+import { verdictOf } from './health/status.ts'
+import { proofOf } from './health/violations.ts'
 import { linksOf } from './links.ts'
 import type { FaultView, Judged, LinkView, NodeState, NodeView, Overview, ProofView } from './overview.ts'
 import { progressOf } from './progress.ts'
 import { replicaSetsOf } from './replica-sets.ts'
-import { slownessOf } from './slow.ts'
 import { unlistedOf } from './unlisted.ts'
-import { verdictOf } from './verdict.ts'
-import { proofOf } from './violations.ts'
-import { undoOf } from './ways-out.ts'
 
 /** In the order of the configuration. */
 export interface NodeTold {

@@ -1,5 +1,5 @@
 /** What the clients of each node get (SPEC.md, OV22 and OV23). */
-import { listed } from '../recording/words.ts'
+import { listed } from '../text/format.ts'
 import { areLinked, inPlace, takesPart } from './majority.ts'
 import type { ClientsView, Judged } from './overview.ts'
 
@@ -11,7 +11,7 @@ function unserved(overview: Judged, node: string): readonly string[] {
   })
 }
 
-/** Also over a third node that hears both (actors/src/detours/SPEC.md). */
+/** Also over a third node that hears both (actors/src/relay/SPEC.md). */
 function reaches(overview: Judged, one: string, other: string): boolean {
   if (areLinked(overview, one, other)) return true
   return Object.keys(overview.nodes).some(between => {

@@ -1,5 +1,5 @@
 /** The command line that orders the same fault as a page: `cluster fault kill n1`. */
-import type { FaultOrderInput } from '../launcher/fault-requests.ts'
+import type { FaultOrderInput } from '../launcher/faults/fault-requests.ts'
 
 /** Without `pnpm`. */
 export function faultLine(order: FaultOrderInput): string {

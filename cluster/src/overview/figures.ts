@@ -1,6 +1,6 @@
 /** The figures of the last second, from the sections of NOTES.md. */
-import type { DelayFigures } from '../node/state/health-rules.ts'
-import type { NodeNow } from '../node/state/node-now.ts'
+import type { DelayFigures } from '../node/status/health-rules.ts'
+import type { NodeNow } from '../node/status/node-status.ts'
 import type { ClientsView, FiguresView, GroupView } from './overview.ts'
 
 const checkout = 'POST /orders/checkout'

@@ -1,6 +1,6 @@
 /** Who leads each group, and which members lack something. */
 
-import type { GroupNow, MemberNow, NodeNow } from '../node/state/node-now.ts'
+import type { GroupNow, MemberNow, NodeNow } from '../node/status/node-status.ts'
 import type { ClusterAnswers } from './assemble.ts'
 import { perSecond, slotsOf } from './figures.ts'
 import type { GroupView, NodeView } from './overview.ts'

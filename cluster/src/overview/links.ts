@@ -1,6 +1,6 @@
 /** Each pair of nodes: what passes between them, and whether they hear each other. */
 
-import type { NodeNow } from '../node/state/node-now.ts'
+import type { NodeNow } from '../node/status/node-status.ts'
 import type { ClusterAnswers } from './assemble.ts'
 import { linkFigures, perSecond } from './figures.ts'
 import type { LinkView, NodeView } from './overview.ts'

@@ -1,5 +1,5 @@
 /** Compares the logs of replicas by their digests, as the nodes tell them with each look (SPEC.md, OV14). */
-import type { MemberNow, NodeNow } from '../node/state/node-now.ts'
+import type { MemberNow, NodeNow } from '../node/status/node-status.ts'
 
 export interface Comparison {
   /** The first difference that was found. */

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { ClusterView } from '../launcher/http.ts'
-import { nodeNow } from '../node/state/node-now.fixture.ts'
-import type { NodeNow } from '../node/state/node-now.ts'
+import { nodeNow } from '../node/status/node-status.fixture.ts'
+import type { NodeNow } from '../node/status/node-status.ts'
 import { ClusterObserver } from './observe.ts'
 
 beforeEach(() => void vi.useFakeTimers())

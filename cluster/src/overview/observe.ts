@@ -5,11 +5,11 @@
  */
 import { advertisedNodes } from '../config/tls-client.ts'
 import type { ClusterView } from '../launcher/http.ts'
-import type { NodeNow } from '../node/state/node-now.ts'
+import type { NodeNow } from '../node/status/node-status.ts'
 import { type NodeTold, overviewOf } from './assemble.ts'
+import { type Steady, steady } from './health/debounce.ts'
 import { Latest, type Read } from './latest.ts'
 import type { Overview, ProofView } from './overview.ts'
-import { type Steady, steady } from './steady.ts'
 
 type NodeAt = Pick<NodeTold, 'id' | 'url'>
 

@@ -1,9 +1,9 @@
 /** Overviews to judge: a cluster that is fine, and what can be wrong with it. */
-import { describeFault, type FaultOrder } from '../launcher/fault-requests.ts'
-import type { ReplicaSetView, ReplicaView } from '../node/state/node-now.ts'
+import { describeFault, type FaultOrder } from '../launcher/faults/fault-requests.ts'
+import type { ReplicaSetView, ReplicaView } from '../node/status/node-status.ts'
+import { undoOf } from './health/remedies.ts'
 import { linkName } from './majority.ts'
 import type { FaultView, GroupView, Judged, LinkView, NodeState, NodeView, ProofView } from './overview.ts'
-import { undoOf } from './ways-out.ts'
 
 export const nowMs = 1_000_000
 const groupNames = ['orders.0', 'stock.0', 'kv.0', 'directory']

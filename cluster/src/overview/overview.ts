@@ -3,8 +3,8 @@
  * short merge patch (RFC 7396). Times are Unix milliseconds. Nothing here needs Node.js.
  */
 import type { DelayCause } from '@synod/runtime/protocol'
-import type { FaultOrderInput } from '../launcher/fault-requests.ts'
-import type { ReplicaSetView, UnlistedNow } from '../node/state/node-now.ts'
+import type { FaultOrderInput } from '../launcher/faults/fault-requests.ts'
+import type { ReplicaSetView, UnlistedNow } from '../node/status/node-status.ts'
 
 export interface Overview {
   /** The id of the cluster. */

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { pastOf, type TapeNote } from '../recording/index.ts'
+import { verdictOf } from './health/status.ts'
 import { down, overviewWith } from './overview.fixture.ts'
 import { overviewAt } from './past.ts'
-import { verdictOf } from './verdict.ts'
 
 const beganMs = 1_000_000
 type Attributes = TapeNote['attributes']

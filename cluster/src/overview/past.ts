@@ -2,14 +2,14 @@
  * The overview of a past moment, from the tapes of all nodes and the launcher (SPEC.md, OV17). What each node would have
  * told then is put together again, so that the same rules judge it.
  */
-import type { FaultOrder } from '../launcher/fault-requests.ts'
-import { type DelayFigures, longDelays } from '../node/state/health-rules.ts'
-import type { MemberNow, NodeNow } from '../node/state/node-now.ts'
+import type { FaultOrder } from '../launcher/faults/fault-requests.ts'
+import { type DelayFigures, longDelays } from '../node/status/health-rules.ts'
+import type { MemberNow, NodeNow } from '../node/status/node-status.ts'
 import type { Down, Lead, Past, TapeNote } from '../recording/index.ts'
 import { type ClusterAnswers, type NodeTold, overviewOf } from './assemble.ts'
+import { verdictOf } from './health/status.ts'
 import { inPlace } from './majority.ts'
 import type { Overview } from './overview.ts'
-import { verdictOf } from './verdict.ts'
 
 export interface Recorded {
   /** It knows the nodes and the groups. */

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
+import { verdictOf } from './health/status.ts'
 import { down, group, node, overviewWith } from './overview.fixture.ts'
 import type { NodeView } from './overview.ts'
 import { progressOf } from './progress.ts'
-import { verdictOf } from './verdict.ts'
 
 const groups = ['orders.0', 'stock.0', 'kv.0', 'directory']
 /** All groups have these members. */

@@ -1,7 +1,7 @@
 /** How nodes come in and leave, and groups move to them: in sentences, for people who watch (SPEC.md, OV26). */
-import type { MoveNow } from '../node/state/move-now.ts'
-import type { PlanNow } from '../node/state/node-now.ts'
-import { counted, have, listed } from '../recording/words.ts'
+import type { MoveNow } from '../node/status/move-progress.ts'
+import type { PlanNow } from '../node/status/node-status.ts'
+import { counted, have, listed } from '../text/format.ts'
 import { inPlace, takesPart } from './majority.ts'
 import type { Judged } from './overview.ts'
 

@@ -1,5 +1,5 @@
 /** The lag of read replicas, for the CLI and the dashboard. */
-import { counted } from '../recording/words.ts'
+import { counted } from '../text/format.ts'
 import type { Overview, ReadReplicaView } from './overview.ts'
 
 /** By node. */

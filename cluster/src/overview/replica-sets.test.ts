@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { nodeNow, toldBy } from '../node/state/node-now.fixture.ts'
-import type { ReplicaSetNow } from '../node/state/node-now.ts'
+import { nodeNow, toldBy } from '../node/status/node-status.fixture.ts'
+import type { ReplicaSetNow } from '../node/status/node-status.ts'
 import { overviewOf } from './assemble.ts'
+import { verdictOf } from './health/status.ts'
 import { down, leaderless, nowMs, overviewWith, partition, replicaSet } from './overview.fixture.ts'
 import { canRead, canWrite, spareIn } from './replica-sets.ts'
-import { verdictOf } from './verdict.ts'
 
 const presence = replicaSet('presence.0')
 

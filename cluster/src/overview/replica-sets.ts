@@ -3,7 +3,7 @@
  * the node that hears the most votes decides what is possible.
  */
 
-import type { NodeNow, ReplicaSetView, ReplicaView } from '../node/state/node-now.ts'
+import type { NodeNow, ReplicaSetView, ReplicaView } from '../node/status/node-status.ts'
 import { areLinked, takesPart } from './majority.ts'
 import type { Overview } from './overview.ts'
 

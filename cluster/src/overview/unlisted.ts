@@ -1,6 +1,6 @@
 /** The health status of a cluster whose founder can create a second one (../node/members/SPEC.md, ME19). */
-import type { NodeNow, UnlistedNow } from '../node/state/node-now.ts'
-import { listed } from '../recording/words.ts'
+import type { NodeNow, UnlistedNow } from '../node/status/node-status.ts'
+import { listed } from '../text/format.ts'
 import type { Verdict } from './overview.ts'
 
 type WithUnlisted = { readonly unlisted?: UnlistedNow }

@@ -1,13 +1,13 @@
 /** The recorded events that explain a slow or failed request: node exits, closed links, elections, and loss of quorum. */
 import type { Noted } from '@synod/runtime/host'
+import { listed } from '../text/format.ts'
+import { roundingMs } from './clock-alignment.ts'
+import { wordsOf } from './event-log/event-text.ts'
 import type { Message } from './messages.ts'
 import { groupOf, isRequester, nodeOf } from './names.ts'
 import type { Recording } from './recording.ts'
 import type { SpanEvent } from './span.ts'
-import type { Story } from './story.ts'
-import { wordsOf } from './tape/tape-words.ts'
-import { roundingMs } from './timeline.ts'
-import { listed } from './words.ts'
+import type { Story } from './trace/request-records.ts'
 
 /** The names of span events, by the name of the note. */
 const eventNames: ReadonlyMap<string, string> = new Map([

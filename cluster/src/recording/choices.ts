@@ -1,9 +1,9 @@
 /** Choices: the moments when a majority of a group's disks has a slot. From then on, no crash can undo it. */
 import type { Handled } from '@synod/runtime/host'
-import { acceptedLast, type CriticalPath } from './critical-path.ts'
 import { isAccept, nodeOf } from './names.ts'
 import type { Recording } from './recording.ts'
-import type { Slot, Story } from './story.ts'
+import { acceptedLast, type CriticalPath } from './trace/critical-path.ts'
+import type { Slot, Story } from './trace/request-records.ts'
 
 /** A member's disk, which wrote a slot. */
 export interface Disk {

@@ -1,8 +1,8 @@
 /** Finds the time that a part of the path has spent waiting for commits. */
 import type { Committed } from '@synod/runtime/host'
-import type { Segment } from './critical-path.ts'
+import { roundingMs } from './clock-alignment.ts'
 import type { Recording } from './recording.ts'
-import { roundingMs } from './timeline.ts'
+import type { Segment } from './trace/critical-path.ts'
 
 /**
  * Splits a part of the path at the commits that it waited for, and calls `visit` with each of them. `actor` handled the

@@ -1,6 +1,6 @@
 /** Says in one sentence where the time of a request went. */
-import type { Segment, Spent } from './critical-path.ts'
-import type { Wait } from './waits.ts'
+import type { Segment, Spent } from './trace/critical-path.ts'
+import type { Wait } from './trace/waits.ts'
 
 export function sumsOf(path: readonly Segment[]): Readonly<Record<Spent, number>> {
   const sums = { network: 0, disk: 0, code: 0, waiting: 0 }

@@ -1,7 +1,8 @@
 /** Shapes a trace for tracing backends: low-cardinality names (TR9), and no span outside its parent (TR11). */
+
+import { roundingMs } from './clock-alignment.ts'
 import { idOf } from './ids.ts'
 import type { Span } from './span.ts'
-import { roundingMs } from './timeline.ts'
 
 /** `spans`: the root first. It stays first. */
 export function exportedSpans(spans: readonly Span[]): readonly Span[] {

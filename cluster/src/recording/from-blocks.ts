@@ -1,8 +1,8 @@
 /** Reads the blocks of all nodes' recordings, in any order, as `readBlocks` of the runtime yields them. */
 import type { Block, RecordingEntry, Within } from '@synod/runtime/host'
 import type { Json } from '@synod/runtime/protocol'
+import type { Clocks } from './clock-alignment.ts'
 import { Recording } from './recording.ts'
-import type { Clocks } from './timeline.ts'
 
 export function recordingOf(blocks: Iterable<Block>): Recording {
   const { entries, clocks } = entriesOf(blocks)

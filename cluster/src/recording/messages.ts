@@ -1,9 +1,9 @@
 /** The messages of a request: each with the moment it left, the moment it arrived, or the reason why it did not. */
 import type { Handled, Lost, Sent } from '@synod/runtime/host'
-import type { CriticalPath } from './critical-path.ts'
 import { groupOf, nodeOf } from './names.ts'
 import type { Recording } from './recording.ts'
-import type { Story } from './story.ts'
+import type { CriticalPath } from './trace/critical-path.ts'
+import type { Story } from './trace/request-records.ts'
 
 export interface Message {
   readonly type: string

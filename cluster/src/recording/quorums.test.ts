@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { closeupOf, messageKinds } from './closeup.ts'
 import { Tape } from './recording.fixture.ts'
+import { closeupOf, messageKinds } from './time-slice.ts'
 
 const set = 'quorumReplica/presence.0'
 const votes = { votes: { n1: 1, n2: 1, n3: 1 }, read: 2, write: 2 }

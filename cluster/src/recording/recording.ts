@@ -10,8 +10,8 @@ import type {
   Requested,
   Sent,
 } from '@synod/runtime/host'
+import { type Clocks, Timeline } from './clock-alignment.ts'
 import { groupOf, isAsker, keysOf, nodeOf, replicaType, transactionKey } from './names.ts'
-import { type Clocks, Timeline } from './timeline.ts'
 
 /** One life of a node's process. */
 export interface Life {

@@ -5,7 +5,7 @@
 import type { Handled } from '@synod/runtime/host'
 import { groupOf, transactionKey } from './names.ts'
 import type { Recording } from './recording.ts'
-import type { Slot } from './story.ts'
+import type { Slot } from './trace/request-records.ts'
 
 /** A log needs a few events from the proposal to the slot. */
 const mostEvents = 50

@@ -1,6 +1,6 @@
 /** [VF9] Judges a backup: one consistent cut through all groups, so it need not wait until a cluster is at rest. */
 import { type GroupCopy, shopKeyspaces, valuesIn } from '@synod/actors'
-import type { Copies } from '../backup/copies.ts'
+import type { Copies } from '../backup/group-states.ts'
 import { checkConservation } from './conservation.ts'
 import type { Finding } from './finding.ts'
 import { checkLocks } from './locks.ts'

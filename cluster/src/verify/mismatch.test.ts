@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { Hono } from 'hono'
 import { expect, onTestFinished, test } from 'vitest'
 import { mismatchRoutes } from '../node/admin/mismatch.ts'
-import { MismatchRecord } from '../node/state/mismatch-record.ts'
+import { MismatchRecord } from '../node/status/mismatch-record.ts'
 import type { Finding } from './finding.ts'
 import { recordComparison, type Send } from './mismatch.ts'
 

@@ -1,6 +1,7 @@
 /** The checks that work while the cluster serves writes (SPEC.md, VF9 and VF11). */
-import { copiesIn } from '../backup/copies.ts'
+
 import { readFrames } from '../backup/format.ts'
+import { copiesIn } from '../backup/group-states.ts'
 import { askingOnce } from './answering.ts'
 import { judgeBackup } from './backup.ts'
 import type { Finding } from './finding.ts'

@@ -4,7 +4,7 @@
  */
 import { type Audit, type GroupAudit, type GroupStatus, readReplicasIn, type ShardMap } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
-import type { MemberNow, NodeNow } from '../node/state/node-now.ts'
+import type { MemberNow, NodeNow } from '../node/status/node-status.ts'
 import { Failure } from '../process/failure.ts'
 
 export interface NodeAt {

@@ -7,7 +7,7 @@ import { z } from 'zod'
 import { forwardTo } from '../cluster/launcher.ts'
 import type { Sources } from '../views/view.ts'
 import { loadSchema } from './load.ts'
-import { playSchema } from './stories.ts'
+import { playSchema } from './scenarios.ts'
 
 export const actionPaths: readonly string[] = [
   '/api/order',

@@ -2,8 +2,8 @@
 import { answered, askAll } from '@synod/cluster/cli'
 import type { Cluster } from '../cluster/cluster.ts'
 import { RecordingReader } from '../cluster/recording-reader.ts'
-import { SharedLook } from '../cluster/shared-look.ts'
-import { breather } from '../traces/breather.ts'
+import { SharedLook } from '../cluster/shared-poll.ts'
+import { breather } from '../traces/yield.ts'
 import { type ActorWork, type Message, NodeWork } from './node-work.ts'
 
 /** What a node tells of an actor. */

@@ -6,7 +6,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { JsonTraceSerializer, ProtobufTraceSerializer } from '@opentelemetry/otlp-transformer'
 import type { ReadableSpan, SpanExporter } from '@opentelemetry/sdk-trace'
-import { decodeRefusal } from '../traces/protobuf.ts'
+import { decodeRefusal } from '../traces/otlp/protobuf.ts'
 
 export interface Backend {
   readonly url: string

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { BlockReader, RecordingEntry, Requested } from '@synod/cluster/edge'
 import { type Clocks, Recording, type Span, spansOf } from '@synod/cluster/recording'
 import { RecordingReader } from '../cluster/recording-reader.ts'
-import { breather } from '../traces/breather.ts'
+import { breather } from '../traces/yield.ts'
 import { Choice } from './choice.ts'
 import { type Awaited, endOf, Window } from './window.ts'
 

@@ -2,7 +2,7 @@ import { hostname } from 'node:os'
 import type { Span } from '@synod/cluster/recording'
 import { afterEach, expect, test, vi } from 'vitest'
 import { clean } from '../traces/clean.ts'
-import { legacyTrace } from '../traces/legacy-trace.ts'
+import { legacyTrace } from '../traces/jaeger/trace-v1.ts'
 import { summaryOf } from '../traces/summary.ts'
 import { SdkSpans } from './sdk-spans.ts'
 

@@ -26,7 +26,7 @@ import {
 } from '@opentelemetry/semantic-conventions'
 import type { Attributes, Span } from '@synod/cluster/recording'
 import { limits } from '../traces/limits.ts'
-import { ownScope } from '../traces/otlp.ts'
+import { ownScope } from '../traces/otlp/otlp.ts'
 import { isLocalHost } from './endpoint.ts'
 
 const kinds: Readonly<Record<Span['kind'], SpanKind>> = {

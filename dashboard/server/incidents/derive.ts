@@ -1,6 +1,6 @@
 /** Groups symptoms into incidents, and describes each from the records (SPEC.md, IC1, IC3 and IC4). */
 import { type ClusterEvent, downKindOf } from '@synod/cluster/recording'
-import { eventsOf } from '../past/events.ts'
+import { eventsOf } from '../history/events.ts'
 import {
   configurations,
   type Disconnection,

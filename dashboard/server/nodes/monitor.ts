@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type LogLine, nodeLog, readLogTail, recentLines } from '@synod/cluster/edge'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { Tapes } from '../past/tapes.ts'
+import type { Tapes } from '../history/event-logs.ts'
 
 export interface NodeLog {
   /** Oldest first. */

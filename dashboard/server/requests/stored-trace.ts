@@ -1,6 +1,6 @@
 /** A trace of the store as spans of ours. It outlives the recordings of the nodes, and may be of another program. */
 import type { Span } from '@synod/cluster/recording'
-import { type KeyValue, type OtlpSpan, placedSpans, type ResourceSpans } from '../traces/otlp.ts'
+import { type KeyValue, type OtlpSpan, placedSpans, type ResourceSpans } from '../traces/otlp/otlp.ts'
 
 const errorCode = 2
 

@@ -4,7 +4,7 @@ import { isApplication } from '@synod/cluster/overview'
 import { z } from 'zod'
 import { nameOfRequest, titleOfRequest } from '../../shared/request-names.ts'
 import { findInstances } from '../actors/instances.view.ts'
-import { eventsOf } from '../past/events.ts'
+import { eventsOf } from '../history/events.ts'
 import type { Requests } from '../requests/requests.ts'
 import { type Sources, view } from '../views/view.ts'
 

@@ -1,8 +1,9 @@
 /** Which service called which: the edges of Jaeger's dependency graph. */
-import { breather } from './breather.ts'
-import { type PlacedSpan, placedSpans } from './otlp.ts'
+
+import { type PlacedSpan, placedSpans } from './otlp/otlp.ts'
 import { readTrace, rowColumns, type TraceRow } from './read.ts'
 import type { TraceFile } from './trace-file.ts'
+import { breather } from './yield.ts'
 
 export interface ServiceDependency {
   readonly parent: string

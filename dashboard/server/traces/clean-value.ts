@@ -1,6 +1,6 @@
 /** Takes values out of OTLP messages that strangers sent. What does not fit the limits is cut or left out. */
 import { limits } from './limits.ts'
-import type { AnyValue, Attributed, KeyValue } from './otlp.ts'
+import type { AnyValue, Attributed, KeyValue } from './otlp/otlp.ts'
 
 type Fields = Readonly<Record<string, unknown>>
 

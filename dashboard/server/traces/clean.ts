@@ -9,7 +9,7 @@ import {
   type ScopeSpans,
   type SpanEvent,
   type SpanLink,
-} from './otlp.ts'
+} from './otlp/otlp.ts'
 
 export const dropReasons = [
   'no valid trace id or span id',

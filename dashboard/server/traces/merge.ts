@@ -1,5 +1,5 @@
 /** Makes one trace of the parts that arrived in different requests. */
-import type { OtlpSpan, ResourceSpans, ScopeSpans } from './otlp.ts'
+import type { OtlpSpan, ResourceSpans, ScopeSpans } from './otlp/otlp.ts'
 
 interface MergedResource {
   readonly about: ResourceSpans

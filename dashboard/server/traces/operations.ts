@@ -1,7 +1,7 @@
 /** The names of services and their operations, for the menus of a search. */
 import type Database from 'better-sqlite3'
 import { limits } from './limits.ts'
-import type { PlacedSpan } from './otlp.ts'
+import type { PlacedSpan } from './otlp/otlp.ts'
 import { prepared } from './prepared.ts'
 import { kinds } from './tags.ts'
 

@@ -1,7 +1,7 @@
 /** How the spans of a request stand in the file: JSON, packed to about a tenth. */
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { limits } from './limits.ts'
-import type { ResourceSpans } from './otlp.ts'
+import type { ResourceSpans } from './otlp/otlp.ts'
 
 /** A character takes up to three bytes. */
 const mostUnpacked = 3 * limits.traceBytes

@@ -1,6 +1,6 @@
 /** Reads whole traces from the file. */
 import { merge } from './merge.ts'
-import type { ResourceSpans } from './otlp.ts'
+import type { ResourceSpans } from './otlp/otlp.ts'
 import { unpack } from './part-file.ts'
 import type { TraceFile } from './trace-file.ts'
 

@@ -1,7 +1,7 @@
 /** Any message that OTLP allows, through HTTP into the store and out of API v3. */
 import fc from 'fast-check'
 import { afterEach, expect, it } from 'vitest'
-import type { AnyValue, KeyValue, OtlpSpan, ResourceSpans } from './otlp.ts'
+import type { AnyValue, KeyValue, OtlpSpan, ResourceSpans } from './otlp/otlp.ts'
 import { traceRoutes } from './routes.ts'
 import { cleanUp, newStore, spanId, traceId } from './traces.fixture.ts'
 

@@ -1,9 +1,9 @@
 /** Everything of the trace store that is reached by HTTP. */
 import { Hono } from 'hono'
-import { intake } from './intake.ts'
+import { routesLegacy } from './jaeger/routes-v1.ts'
+import { routesV3 } from './jaeger/routes-v3.ts'
 import { limits } from './limits.ts'
-import { routesLegacy } from './routes-legacy.ts'
-import { routesV3 } from './routes-v3.ts'
+import { intake } from './otlp/intake.ts'
 import type { TraceStore } from './store.ts'
 
 /**

@@ -6,7 +6,7 @@
  */
 import { crc32 } from 'node:zlib'
 import { limits } from './limits.ts'
-import type { PlacedSpan } from './otlp.ts'
+import type { PlacedSpan } from './otlp/otlp.ts'
 import { attributeTags, eventTags, resourceTags, spanTags, type Tag } from './tags.ts'
 
 export function serviceKey(service: string): number {

@@ -3,12 +3,12 @@
  * then their spans are compared.
  */
 import type Database from 'better-sqlite3'
-import { breather } from './breather.ts'
 import { limits } from './limits.ts'
-import { micros, type PlacedSpan, placedSpans } from './otlp.ts'
+import { micros, type PlacedSpan, placedSpans } from './otlp/otlp.ts'
 import { type FoundTrace, readTrace, rowColumns, type TraceRow } from './read.ts'
 import { bytesOf, operationKey, serviceKey, tagKey, tagsToFind } from './search-keys.ts'
 import type { TraceFile } from './trace-file.ts'
+import { breather } from './yield.ts'
 
 export interface TraceQuery {
   readonly service?: string | undefined

@@ -1,5 +1,5 @@
 /** A line in the list of found traces: `GET /api/v3/trace-summaries`. */
-import { isBefore, ownScope, type PlacedSpan, placedSpans } from './otlp.ts'
+import { isBefore, ownScope, type PlacedSpan, placedSpans } from './otlp/otlp.ts'
 import type { FoundTrace } from './read.ts'
 
 export interface ServiceSummary {

@@ -2,7 +2,7 @@
  * Jaeger's view of a span: everything that is said about it as a flat list of tags. The legacy API returns these tags, and
  * a search compares them, so whatever the Jaeger UI shows can be searched for.
  */
-import type { AnyValue, Attributed, KeyValue, OtlpSpan, Resource, Scope, SpanEvent } from './otlp.ts'
+import type { AnyValue, Attributed, KeyValue, OtlpSpan, Resource, Scope, SpanEvent } from './otlp/otlp.ts'
 
 export interface Tag {
   readonly key: string

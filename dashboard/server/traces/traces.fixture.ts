@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { KeyValue, OtlpSpan, ResourceSpans } from './otlp.ts'
+import type { KeyValue, OtlpSpan, ResourceSpans } from './otlp/otlp.ts'
 import { openTraceStore, type TraceStore, type TraceStoreOptions } from './store.ts'
 
 const undo: (() => void)[] = []

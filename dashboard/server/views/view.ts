@@ -4,12 +4,12 @@
  */
 import type { z } from 'zod'
 import type { Load } from '../actions/load.ts'
-import type { Stories } from '../actions/stories.ts'
+import type { Stories } from '../actions/scenarios.ts'
 import type { Actors } from '../actors/actors.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import type { Tapes } from '../history/event-logs.ts'
 import type { IncidentMonitor } from '../incidents/monitor.ts'
 import type { NodeMonitor } from '../nodes/monitor.ts'
-import type { Tapes } from '../past/tapes.ts'
 import type { Requests } from '../requests/requests.ts'
 import type { TraceStore } from '../traces/index.ts'
 

@@ -1,7 +1,7 @@
 /** The addresses of the pages. Each page is loaded when it is opened for the first time. */
 import { createRootRoute, createRoute, createRouter, lazyRouteComponent } from '@tanstack/react-router'
 import { root as place } from '../feed/root.ts'
-import { momentIn } from '../moment/moment.ts'
+import { momentIn } from '../time-selection/selection.ts'
 import { Shell } from './shell.tsx'
 import { loadTools } from './tools.tsx'
 
@@ -25,7 +25,7 @@ const tree = root.addChildren([
   ),
   route(
     '/score',
-    lazyRouteComponent(() => import('../pages/score/score.tsx'), 'ScorePage'),
+    lazyRouteComponent(() => import('../pages/timeline/page.tsx'), 'ScorePage'),
   ),
   route(
     '/incidents',
@@ -37,7 +37,7 @@ const tree = root.addChildren([
   ),
   route(
     '/transactions/$id',
-    lazyRouteComponent(() => import('../pages/story/story.tsx'), 'Story'),
+    lazyRouteComponent(() => import('../pages/request-trace/page.tsx'), 'Story'),
   ),
   route(
     '/groups/{-$group}/{-$slot}',

@@ -2,10 +2,10 @@
 import { isApplication } from '@synod/cluster/overview'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
+import { counted } from '../components/numbers.ts'
+import { Sign } from '../components/sign.tsx'
 import { useView } from '../feed/index.ts'
-import { useMoment } from '../moment/moment.ts'
-import { counted } from '../parts/numbers.ts'
-import { Sign } from '../parts/sign.tsx'
+import { useMoment } from '../time-selection/selection.ts'
 
 export function SagaNotice(): ReactNode {
   const { isLive } = useMoment()

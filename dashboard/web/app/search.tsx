@@ -3,10 +3,10 @@ import { Autocomplete } from '@base-ui/react/autocomplete'
 import { useNavigate } from '@tanstack/react-router'
 import { type ReactNode, useEffect, useState } from 'react'
 import type { SearchView } from '../../server/search/search.view.ts'
+import { timeOfDay } from '../components/numbers.ts'
 import { readView, useView } from '../feed/index.ts'
-import { useMoment } from '../moment/moment.ts'
 import { kinds } from '../pages/faults/draft.ts'
-import { timeOfDay } from '../parts/numbers.ts'
+import { useMoment } from '../time-selection/selection.ts'
 import { pages } from './pages.ts'
 
 interface Found {

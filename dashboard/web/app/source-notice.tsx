@@ -2,9 +2,9 @@
 import { isAside } from '@synod/cluster/overview'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
+import { Sign } from '../components/sign.tsx'
 import { useSilence, useView } from '../feed/index.ts'
-import { useMoment } from '../moment/moment.ts'
-import { Sign } from '../parts/sign.tsx'
+import { useMoment } from '../time-selection/selection.ts'
 
 const list = new Intl.ListFormat('en-GB')
 

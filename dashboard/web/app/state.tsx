@@ -1,13 +1,13 @@
 /** At the right of the header: how the cluster is, which faults are active, and the way back. */
 import type { FaultView, Overview } from '@synod/cluster/overview'
 import { type ReactNode, useEffect } from 'react'
+import { Button } from '../components/button.tsx'
+import { counted, timeOfDay } from '../components/numbers.ts'
+import { useReport } from '../components/report.tsx'
+import { Sign } from '../components/sign.tsx'
 import { useMayAct } from '../feed/access.ts'
 import { act, useSilence, useView } from '../feed/index.ts'
-import { useMoment } from '../moment/moment.ts'
-import { Button } from '../parts/button.tsx'
-import { counted, timeOfDay } from '../parts/numbers.ts'
-import { useReport } from '../parts/report.tsx'
-import { Sign } from '../parts/sign.tsx'
+import { useMoment } from '../time-selection/selection.ts'
 import { Tools } from './tools.tsx'
 
 /** `isLarge`: the page itself shows the verdict, so it is not repeated here. */

@@ -1,9 +1,9 @@
 /** The search and the list of keys, which are loaded when they are opened for the first time. */
 import { useNavigate } from '@tanstack/react-router'
 import { lazy, type ReactNode, Suspense, useState } from 'react'
+import { useReport } from '../components/report.tsx'
 import { act } from '../feed/index.ts'
 import { useKeys } from '../keys/keys.ts'
-import { useReport } from '../parts/report.tsx'
 import { pages } from './pages.ts'
 
 const loadSearch = () => import('./search.tsx')

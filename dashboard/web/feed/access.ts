@@ -1,5 +1,5 @@
 /** Why this page cannot change the cluster now: it may have been let in only to look, or show the past. */
-import { useMoment } from '../moment/moment.ts'
+import { useMoment } from '../time-selection/selection.ts'
 import { useAnswer } from './answer.ts'
 import { useSilence, useView } from './index.ts'
 

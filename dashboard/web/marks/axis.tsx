@@ -1,6 +1,6 @@
 /** Times above an axis that stands still, and its folds. */
 import type { ReactNode } from 'react'
-import { durationText } from '../parts/numbers.ts'
+import { durationText } from '../components/numbers.ts'
 import { Folds } from './fold.tsx'
 import type { TimeScale } from './time-scale.ts'
 

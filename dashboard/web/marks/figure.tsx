@@ -1,6 +1,6 @@
 /** A part of the picture. The same data is there as a table. */
 import { type ReactNode, useState } from 'react'
-import { type Column, Table } from '../parts/table.tsx'
+import { type Column, Table } from '../components/table.tsx'
 
 /** Left of the plots: names. */
 export const gutter = 108

@@ -1,6 +1,6 @@
 /** A stretch of the axis in which nothing shown happened: a zigzag, and how long it lasted. */
 import type { ReactNode } from 'react'
-import { durationText } from '../parts/numbers.ts'
+import { durationText } from '../components/numbers.ts'
 import type { TimeScale } from './time-scale.ts'
 
 interface Props {

@@ -1,6 +1,6 @@
 /** Left of the lanes of a picture: nodes and groups. */
 import type { ReactNode } from 'react'
-import { hoversGroup } from '../parts/hovered-group.ts'
+import { hoversGroup } from '../components/hovered-group.ts'
 import { gutter } from './figure.tsx'
 import type { PlacedLanes } from './lanes.ts'
 

@@ -1,6 +1,6 @@
 /** The time axis of a picture that stands still. Long stretches in which nothing happens are folded. */
 import { momentAt, placeOf, type Stretch, stretchesOf } from '@synod/cluster/recording'
-import { stepOf, ticksBetween } from '../score/axis.ts'
+import { stepOf, ticksBetween } from '../timeline/axis.ts'
 
 /** Room for a zigzag and its time. */
 const foldWidth = 44

@@ -1,8 +1,8 @@
 /** [FT1] A store whose commits end later while its disk is slow. */
 import type { Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
-import { newestLevel } from '../levels.ts'
-import type { HostedStateFiles } from '../state/state-files.ts'
+import { newestLevel } from '../cluster-version.ts'
+import type { HostedStateFiles } from '../state-files/state-files.ts'
 import type { CommitResult, Identity, Sighting, Storage, StoreSpace, Write } from '../storage/storage.ts'
 import type { SlowDisk } from './slow-disk.ts'
 

@@ -2,7 +2,7 @@
 import type { AnyActorType, Placement } from '../actor.ts'
 import { type ActorId, type Address, actorId, address, type NodeId } from '../address.ts'
 import { ChurnMap } from '../churn-map.ts'
-import type { HostedStateFiles } from '../state/state-files.ts'
+import type { HostedStateFiles } from '../state-files/state-files.ts'
 import type { Due } from './due-heap.ts'
 import type { Batch } from './gate.ts'
 import { Mailbox } from './mailbox.ts'

@@ -1,7 +1,7 @@
-/** The parts of a kernel as plain state, shared by the functions in `turn.ts`, `life.ts` and `exchange.ts`. */
+/** The parts of a kernel as plain state, shared by the functions in `turn.ts`, `lifecycle.ts` and `external-requests.ts`. */
 import type { Now } from '../actor.ts'
 import type { ActorId, Address } from '../address.ts'
-import type { StateEffect } from '../state/state-files.ts'
+import type { StateEffect } from '../state-files/state-files.ts'
 import type { StorageError } from '../storage/storage.ts'
 import type { Cell } from './cell.ts'
 import { canBeginCommit, type RunningCommit } from './commits.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { type ActorId, actorId } from '../address.ts'
 import { at, probe, type TestNode, testNode } from './kernel.fixture.ts'
-import { NodeGivenUp } from './life.ts'
+import { NodeGivenUp } from './lifecycle.ts'
 import type { KernelPorts } from './ports.ts'
 
 const fragile = (event: { kind: string; message?: string }): void => {

@@ -1,6 +1,6 @@
 /** Connects actors to their state files: effects, completion events and errors (KN43 to KN46). */
 import { assert, type Rows } from '../actor.ts'
-import { type HostedStateFiles, StateCorrupt, type StateEffect } from '../state/state-files.ts'
+import { type HostedStateFiles, StateCorrupt, type StateEffect } from '../state-files/state-files.ts'
 import type { StorageError } from '../storage/storage.ts'
 import type { Cell } from './cell.ts'
 import type { Core } from './core.ts'

@@ -1,15 +1,15 @@
 /**
  * The kernel runs the turns of one node: batches of events, whose rows are committed while later turns run.
  * Its ports are its only sockets, files and clocks, so production and the simulator run the very same code. The
- * rules are in SPEC.md, the parts of a turn in turn.ts, the life of an actor in life.ts.
+ * rules are in SPEC.md, the parts of a turn in turn.ts, the life of an actor in lifecycle.ts.
  */
 import { assert, type Figures, type Placement } from '../actor.ts'
 import { type ActorId, type Address, actorId, type NodeId } from '../address.ts'
 import type { NodeDelays } from '../delays.ts'
 import { bury, type Core, createCore, hasWork, nextTurnAt } from './core.ts'
 import type { DeadLetter } from './dead-letters.ts'
-import * as exchange from './exchange.ts'
-import * as life from './life.ts'
+import * as exchange from './external-requests.ts'
+import * as life from './lifecycle.ts'
 import type { Answer, DeadLetterReason, Envelope, KernelPorts } from './ports.ts'
 import { commit, handle, release } from './turn.ts'
 import { type ActorSummary, type ActorView, summary, view } from './view.ts'

@@ -3,7 +3,7 @@ import type { Request } from '../actor.ts'
 import type { Address } from '../address.ts'
 import type { Cell } from './cell.ts'
 import type { Core } from './core.ts'
-import { answer, recordAnswer } from './exchange.ts'
+import { answer, recordAnswer } from './external-requests.ts'
 import { mergeStateEffect } from './files.ts'
 import type { Batch } from './gate.ts'
 

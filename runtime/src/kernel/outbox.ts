@@ -4,9 +4,9 @@
  */
 import { assert, type Json, type KeyRange, type Outbox, type Request, type SaveOptions } from '../actor.ts'
 import type { Address, NodeId } from '../address.ts'
+import { newestLevel } from '../cluster-version.ts'
 import type { NodeDelays } from '../delays.ts'
-import { newestLevel } from '../levels.ts'
-import type { StateEffect } from '../state/state-files.ts'
+import type { StateEffect } from '../state-files/state-files.ts'
 import type { Write } from '../storage/storage.ts'
 import type { Cell } from './cell.ts'
 import type { DelayMonitor } from './delay-monitor.ts'

@@ -1,6 +1,6 @@
 /** Suppresses the retransmission of a large message whose previous copy may still be in transit (mesh/SPEC.md, MS51). */
 import { type Address, type NodeId, nodeOf } from '../address.ts'
-import { isLongerThan } from '../length.ts'
+import { isLongerThan } from '../encoded-size.ts'
 import type { KernelPorts } from './ports.ts'
 
 /** A smaller message is not worth remembering. */

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { type NodeId, nodeId } from '../address.ts'
 import type { Sighting } from '../storage/storage.ts'
-import { Sightings } from './sightings.ts'
+import { Sightings } from './peer-progress.ts'
 import { type Life, type Testimony, Witnesses } from './witnesses.ts'
 
 const [n1, n2, n3, n4] = ['n1', 'n2', 'n3', 'n4'].map(nodeId) as [NodeId, NodeId, NodeId, NodeId]

@@ -5,7 +5,7 @@
  */
 import type { NodeId } from '../address.ts'
 import type { Sighting } from '../storage/storage.ts'
-import { later, provesLoss } from './standing.ts'
+import { later, provesLoss } from './data-loss-detection.ts'
 
 /** Whom a node asks after a restart (AM1, AM23). */
 export interface WitnessLists {

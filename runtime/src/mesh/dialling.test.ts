@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { WebSocketServer } from 'ws'
 import { closeCodes } from './close-codes.ts'
 import { connected, listen, makeMesh, n1, n2, quick, until } from './mesh.fixture.ts'
-import { strangerTo } from './stranger.fixture.ts'
+import { strangerTo } from './unauthorized-peer.fixture.ts'
 
 /** Longer than any test runs. */
 const never = 600_000

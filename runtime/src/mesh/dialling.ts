@@ -4,8 +4,8 @@
 import { WebSocket } from 'ws'
 import { Backoff } from './backoff.ts'
 import { connect, type Target } from './connect.ts'
-import { greet } from './greeting.ts'
 import type { Handshake, Met } from './handshake.ts'
+import { greet } from './handshake-runner.ts'
 import type { MeshLimits } from './options.ts'
 
 export interface DiallingPorts extends Pick<Target, 'tlsAgent'> {

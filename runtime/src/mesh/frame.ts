@@ -8,10 +8,10 @@
 import type { NodeId } from '../address.ts'
 import { decodeReceived, encode } from '../codec.ts'
 import type { Envelope } from '../kernel/ports.ts'
-import { isIncarnation, noIncarnation } from '../membership/standing.ts'
+import { isIncarnation, noIncarnation } from '../membership/data-loss-detection.ts'
 import { type Arriving, readEnvelopes } from './envelope.ts'
+import type { Piece } from './fragmentation.ts'
 import { FrameError, isCount } from './frame-error.ts'
-import type { Piece } from './pieces.ts'
 
 export interface Claim {
   readonly incarnation: string

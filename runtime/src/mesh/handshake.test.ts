@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { type NodeId, nodeId } from '../address.ts'
 import type { Testimony } from '../membership/witnesses.ts'
-import type { Agreement } from './agreement.ts'
 import { type CloseName, Refusal } from './close-codes.ts'
+import type { Agreement } from './config-check.ts'
 import { Handshake, type Met, type Party, wireVersion } from './handshake.ts'
 
 const n1 = nodeId('n1')

@@ -4,7 +4,7 @@ import { nodeId } from '../address.ts'
 import { closeCodes } from './close-codes.ts'
 import { encodeEnvelopes } from './frame.ts'
 import { accepterAlone, connected, envelope, n1, n2, until } from './mesh.fixture.ts'
-import { strangerTo } from './stranger.fixture.ts'
+import { strangerTo } from './unauthorized-peer.fixture.ts'
 
 test.each<[string, (socket: WebSocket) => void, number]>([
   ['bytes that are no frame', socket => socket.send(Buffer.from([0xff, 1, 2])), closeCodes.notAFrame],

@@ -6,12 +6,13 @@ import type { RawData, WebSocket } from 'ws'
 import type { NodeId } from '../address.ts'
 import { encode, encodeUnshared } from '../codec.ts'
 import { freeDisposables } from '../disposable.ts'
+import { isLongerThan } from '../encoded-size.ts'
 import type { Envelope } from '../kernel/ports.ts'
-import { isLongerThan } from '../length.ts'
-import { position } from '../recorder/layout.ts'
+import { position } from '../recorder/format/layout.ts'
 import { type CloseName, closeCodes, reasonText } from './close-codes.ts'
 import { transports } from './connect.ts'
 import type { Arriving } from './envelope.ts'
+import { ArrivingPieces, LeavingPieces } from './fragmentation.ts'
 import {
   type Claim,
   decodeFrame,
@@ -28,7 +29,6 @@ import { freeWhenWritten, largeFrameBytes, SocketReads } from './large-frames.ts
 import { LinkDelay } from './link-delay.ts'
 import type { Lost, MeshLimits, MeshPorts } from './options.ts'
 import { PeerClock } from './peer-clock.ts'
-import { ArrivingPieces, LeavingPieces } from './pieces.ts'
 
 /** Counts over all links to one peer. */
 export interface Traffic {

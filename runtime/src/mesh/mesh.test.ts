@@ -14,7 +14,7 @@ import {
   pair,
   until,
 } from './mesh.fixture.ts'
-import { strangerTo } from './stranger.fixture.ts'
+import { strangerTo } from './unauthorized-peer.fixture.ts'
 
 test('[MS1] there is one link for each pair, dialled by the smaller id', async () => {
   const [a, b] = await connected()

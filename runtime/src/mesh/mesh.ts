@@ -11,12 +11,12 @@ import { nanoid } from 'nanoid'
 import { type WebSocket, WebSocketServer } from 'ws'
 import type { NodeId } from '../address.ts'
 import type { Envelope } from '../kernel/ports.ts'
-import { termsFit } from './agreement.ts'
 import { closeCodes, Refusal } from './close-codes.ts'
+import { termsFit } from './config-check.ts'
 import { transports } from './connect.ts'
 import { acceptExchange, type ExchangeMessage, exchangeQuery, requestExchange } from './exchange.ts'
-import { greet } from './greeting.ts'
 import { Handshake, type Party } from './handshake.ts'
+import { greet } from './handshake-runner.ts'
 import {
   defaultMeshLimits,
   type LinkStatus,

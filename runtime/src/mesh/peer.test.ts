@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { closeCodes } from './close-codes.ts'
 import { accepterAlone, connected, cut, envelope, makeMesh, n1, n2, pair, until } from './mesh.fixture.ts'
-import { strangerTo } from './stranger.fixture.ts'
+import { strangerTo } from './unauthorized-peer.fixture.ts'
 
 test('[MS12] heartbeats measure the round trip', async () => {
   const [a, b] = await connected()

@@ -6,7 +6,7 @@
 import type { WebSocket } from 'ws'
 import type { NodeId } from '../address.ts'
 import type { Envelope } from '../kernel/ports.ts'
-import { PhiAccrual } from '../membership/phi.ts'
+import { PhiAccrual } from '../membership/failure-detector.ts'
 import { closeCodes, closeName, Refusal } from './close-codes.ts'
 import { isTlsFailure } from './connect.ts'
 import { Dialling } from './dialling.ts'

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
 import type { ActorType } from '../actor.ts'
-import { NodeGivenUp } from '../kernel/life.ts'
+import { NodeGivenUp } from '../kernel/lifecycle.ts'
 import { until } from '../mesh/mesh.fixture.ts'
 import { echo, echoOf, TestCluster } from './node.fixture.ts'
 

@@ -7,9 +7,9 @@ import type { CrashRule } from '../faults/crash-steps.ts'
 import type { NodeFaultRule, NodeFaults } from '../faults/node-faults.ts'
 import type { Kernel } from '../kernel/kernel.ts'
 import type { Answer, Limits, Observer } from '../kernel/ports.ts'
-import type { Wait } from '../membership/standing.ts'
+import type { Wait } from '../membership/data-loss-detection.ts'
 import type { WitnessLists } from '../membership/witnesses.ts'
-import type { Agreement } from '../mesh/agreement.ts'
+import type { Agreement } from '../mesh/config-check.ts'
 import type { ExchangeMessage } from '../mesh/exchange.ts'
 import type { LinkStatus, Log, MeshLimits } from '../mesh/options.ts'
 import type { Recorder } from '../recorder/recorder.ts'
@@ -32,7 +32,7 @@ export interface NodeObserver extends Observer {
   waits?(wait: Wait): void
 }
 
-/** A store without an identity, and what the peers have responded so far (membership/standing.ts). */
+/** A store without an identity, and what the peers have responded so far (membership/data-loss-detection.ts). */
 export interface EmptyStore {
   readonly storage: Storage
   readonly counted: readonly NodeId[]
@@ -148,7 +148,7 @@ export interface RunningNode {
   /** The number of the last committed turn. */
   turn(): number
   space(): StoreSpace
-  /** The level whose format its store has (../levels.ts). */
+  /** The level whose format its store has (../cluster-version.ts). */
   storedLevel(): number
   /** Takes over the format of a later level. Durable when it returns. */
   raiseStore(level: number): void

@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
-import { openSqlite } from '../storage/sqlite.ts'
+import { openSqlite } from '../storage/sqlite/sqlite.ts'
 import { echo, TestCluster } from './node.fixture.ts'
 
 const cluster = new TestCluster(1)

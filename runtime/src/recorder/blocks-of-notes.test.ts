@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { blocksOfNotes } from './blocks-of-notes.ts'
-import { BlockReader } from './reader.ts'
+import { BlockReader } from './format/reader.ts'
 
 test('notes become a recording, also over hours', () => {
   const notes = [0, 1, 90, 91].map(minutes => ({

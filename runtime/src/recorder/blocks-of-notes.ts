@@ -1,6 +1,6 @@
 /** Makes a recording out of notes that no node recorded, such as what its log holds. */
 import type { Json } from '../actor.ts'
-import { BlockWriter } from './block-writer.ts'
+import { BlockWriter } from './format/block-writer.ts'
 import { writeNote } from './note.ts'
 import { SavedBlocks } from './saved-blocks.ts'
 

@@ -4,7 +4,7 @@
  */
 import type { Json } from '../actor.ts'
 import type { Address } from '../address.ts'
-import type { BlockWriter } from './block-writer.ts'
+import type { BlockWriter } from './format/block-writer.ts'
 import { writeNote } from './note.ts'
 import type { Numbers } from './selection.ts'
 

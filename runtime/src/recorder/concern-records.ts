@@ -1,9 +1,9 @@
 /** Records that name the transactions of an event. A slot of a log holds many, and most of them follow each other. */
 import type { Address } from '../address.ts'
-import type { BlockWriter } from './block-writer.ts'
-import { LastText } from './last-text.ts'
-import { flags, kinds } from './layout.ts'
-import { continues } from './runs.ts'
+import type { BlockWriter } from './format/block-writer.ts'
+import { flags, kinds } from './format/layout.ts'
+import { continues } from './format/runs.ts'
+import { LastText } from './format/string-cache.ts'
 import type { FullSubject, SubjectWriter } from './subjects.ts'
 
 export class ConcernRecords {

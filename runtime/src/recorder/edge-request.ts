@@ -1,6 +1,6 @@
 /** A request at an edge of the node, and its record. */
-import type { BlockWriter } from './block-writer.ts'
-import { flags, kinds } from './layout.ts'
+import type { BlockWriter } from './format/block-writer.ts'
+import { flags, kinds } from './format/layout.ts'
 import type { SubjectWriter } from './subjects.ts'
 
 /** The edge fills in the end. Ids are lists of 32-bit words, because texts would cost more. */

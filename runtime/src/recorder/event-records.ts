@@ -4,9 +4,9 @@
  */
 import type { Address } from '../address.ts'
 import type { Recordable } from '../kernel/ports.ts'
-import type { BlockWriter } from './block-writer.ts'
-import { flags, kinds, nanoseconds } from './layout.ts'
-import { causeIn, continues } from './runs.ts'
+import type { BlockWriter } from './format/block-writer.ts'
+import { flags, kinds, nanoseconds } from './format/layout.ts'
+import { causeIn, continues } from './format/runs.ts'
 import type { FullSubject, SubjectWriter } from './subjects.ts'
 
 /** The parts of a subject from the call on. */

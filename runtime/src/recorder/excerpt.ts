@@ -1,5 +1,5 @@
 /** Reads the part of a recording that overlaps a time. */
-import { header } from './layout.ts'
+import { header } from './format/layout.ts'
 import type { RingFile } from './ring-file.ts'
 
 /** How far a reader has read: the records before this word of this block. */

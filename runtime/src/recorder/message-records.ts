@@ -1,10 +1,10 @@
 /** The records of messages between nodes. */
 import type { NodeId } from '../address.ts'
 import { type Envelope, messageType } from '../kernel/ports.ts'
-import type { BlockWriter } from './block-writer.ts'
 import type { ConcernRecords } from './concern-records.ts'
-import { LastText } from './last-text.ts'
-import { kinds, position } from './layout.ts'
+import type { BlockWriter } from './format/block-writer.ts'
+import { kinds, position } from './format/layout.ts'
+import { LastText } from './format/string-cache.ts'
 import { noSubject, type SubjectTable, type SubjectWriter } from './subjects.ts'
 
 export class MessageRecords {

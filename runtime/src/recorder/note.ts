@@ -1,7 +1,7 @@
 /** The record of a note: an event in words, with attributes. */
 import type { Json } from '../actor.ts'
-import type { BlockWriter } from './block-writer.ts'
-import { kinds, mostNoteBytes } from './layout.ts'
+import type { BlockWriter } from './format/block-writer.ts'
+import { kinds, mostNoteBytes } from './format/layout.ts'
 
 export function writeNote(
   block: BlockWriter,

@@ -1,9 +1,9 @@
 /** A recorder whose blocks stay in memory, for tests. */
-import { type BlockSink, BlockWriter } from './block-writer.ts'
-import { mostRecordWords } from './layout.ts'
-import { BlockReader } from './reader.ts'
+import { type BlockSink, BlockWriter } from './format/block-writer.ts'
+import { mostRecordWords } from './format/layout.ts'
+import { BlockReader } from './format/reader.ts'
+import type { RecordingEntry } from './format/records.ts'
 import { Recorder } from './recorder.ts'
-import type { RecordingEntry } from './records.ts'
 import type { MessageSubjects } from './subjects.ts'
 
 export class MemorySink implements BlockSink {

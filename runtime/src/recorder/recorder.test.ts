@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import type { Address } from '../address.ts'
 import { n1, n2, probe, testNode } from '../kernel/kernel.fixture.ts'
-import { header, kinds } from './layout.ts'
-import { RawBlock } from './raw-block.ts'
-import { BlockReader } from './reader.ts'
+import { header, kinds } from './format/layout.ts'
+import { RawBlock } from './format/raw-block.ts'
+import { BlockReader } from './format/reader.ts'
+import type { RecordingEntry } from './format/records.ts'
 import { type MemorySink, recorded } from './recorder.fixture.ts'
-import type { RecordingEntry } from './records.ts'
 
 const a = 'n1/type/a' as Address
 const b = 'n1/type/b' as Address

@@ -5,8 +5,8 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { freeBytesAt, lowDiskBytes } from '../storage/disk-space.ts'
-import type { BlockSink } from './block-writer.ts'
-import { header, magic, version } from './layout.ts'
+import type { BlockSink } from './format/block-writer.ts'
+import { header, magic, version } from './format/layout.ts'
 
 export interface BlockSpan {
   readonly sequence: number

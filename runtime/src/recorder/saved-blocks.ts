@@ -1,6 +1,6 @@
 /** The blocks of a saved recording, in memory: each with the length in use, and the oldest dropped beyond a size. */
-import type { BlockSink } from './block-writer.ts'
-import { header } from './layout.ts'
+import type { BlockSink } from './format/block-writer.ts'
+import { header } from './format/layout.ts'
 
 /** The last block of one writer. */
 interface Open {

@@ -1,7 +1,7 @@
 /** What to keep of a recording: the transactions, calls and slots of some requests, within a span of time. */
-import { flags, kinds } from './layout.ts'
+import { flags, kinds } from './format/layout.ts'
+import type { RawBlock, RawRecord } from './format/raw-block.ts'
 import { NumberSet } from './number-set.ts'
-import type { RawBlock, RawRecord } from './raw-block.ts'
 
 /** The sets of a block's texts, by the number of the text. */
 type Indexed = readonly (NumberSet | undefined)[]

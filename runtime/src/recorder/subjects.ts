@@ -2,9 +2,9 @@
  * Writes what a message is about: the transaction, the call, the slot and the term that it names. The host hands in a
  * table of message types, so the recorder knows no protocol.
  */
-import type { BlockWriter } from './block-writer.ts'
-import { LastText } from './last-text.ts'
-import { flags, high, low } from './layout.ts'
+import type { BlockWriter } from './format/block-writer.ts'
+import { flags, high, low } from './format/layout.ts'
+import { LastText } from './format/string-cache.ts'
 
 /** The names of a message's fields that recordings show. */
 export interface MessageSubject {

@@ -1,8 +1,8 @@
 /** The capacity of a simulated node's disk, which its rows, its state files and their open transactions share. */
 import type { ActorId } from '../address.ts'
 import type { WorkPriority } from '../budget/activities.ts'
-import { bytesOf, type MemoryStateFiles } from '../state/memory-files.ts'
-import type { StateBatch } from '../state/state-files.ts'
+import { bytesOf, type MemoryStateFiles } from '../state-files/memory-files.ts'
+import type { StateBatch } from '../state-files/state-files.ts'
 import type { MemoryStorage } from '../storage/memory.ts'
 
 export interface DiskLimit {

@@ -1,8 +1,8 @@
 /** Durable timers of applications when their node dies. The rule is the same as in production (KN37, SF7). */
 import { expect, test } from 'vitest'
 import { address, nodeId } from '../address.ts'
+import { defineActor } from '../compat/define-actor.ts'
 import type { Answer } from '../kernel/ports.ts'
-import { defineActor } from '../surface/define-actor.ts'
 import { Simulation } from './simulation.ts'
 
 const Hold = defineActor({

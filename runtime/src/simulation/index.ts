@@ -3,7 +3,7 @@
 // Programs of the first release import the kit for unit tests from here.
 export * from '../testing/index.ts'
 export type { Application, ApplicationNode, Door } from './application.ts'
-export { crashPoints } from './life-end.ts'
+export { crashPoints } from './crash-points.ts'
 export {
   drawMix,
   type FaultKind,
@@ -21,6 +21,7 @@ export {
   stateFaultKinds,
 } from './nemesis/state-faults.ts'
 export { fairWeather, type Weather } from './network.ts'
+export type { Describe } from './node/sim-recorder.ts'
 export {
   type CrashOptions,
   epochMs,
@@ -31,7 +32,6 @@ export {
 export { type Random, seededRandom } from './random.ts'
 export { Recording, type RecordingOptions } from './recording.ts'
 export * from './search/index.ts'
-export type { Describe } from './sim-recorder.ts'
 export { Simulation } from './simulation.ts'
 export type { Corruption, StateFailure } from './state-disk.ts'
 export type { TraceLine, TraceSink } from './trace.ts'

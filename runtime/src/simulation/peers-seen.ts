@@ -1,6 +1,6 @@
 /** A node's sightings of its peers, persisted with its turns, and the peers' testimony about the node. */
 import type { NodeId } from '../address.ts'
-import { Sightings } from '../membership/sightings.ts'
+import { Sightings } from '../membership/peer-progress.ts'
 import { Witnesses } from '../membership/witnesses.ts'
 import type { Sighting } from '../storage/storage.ts'
 import type { TurnFrame } from './network.ts'

@@ -3,8 +3,8 @@
  * seeded time, as suspicion does, and only if nothing has changed back in the meantime.
  */
 import type { NodeId } from '../address.ts'
+import type { SimNode } from './node/sim-node.ts'
 import type { Random } from './random.ts'
-import type { SimNode } from './sim-node.ts'
 import type { World } from './world.ts'
 
 const noticeMs = { from: 100, to: 600 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { BlockReader, readBlocks } from '../recorder/reader.ts'
-import type { Lost, Received, RecordingEntry, Sent } from '../recorder/records.ts'
+import { BlockReader, readBlocks } from '../recorder/format/reader.ts'
+import type { Lost, Received, RecordingEntry, Sent } from '../recorder/format/records.ts'
 import { echoes } from './echo.fixture.ts'
 import { ledgerSimulation } from './ledger.fixture.ts'
 import { Recording } from './recording.ts'

@@ -7,13 +7,13 @@
 import type { Json, Now } from '../actor.ts'
 import type { NodeId } from '../address.ts'
 import type { Envelope } from '../kernel/ports.ts'
-import { BlockWriter } from '../recorder/block-writer.ts'
-import { numbersEnd, position } from '../recorder/layout.ts'
+import { BlockWriter } from '../recorder/format/block-writer.ts'
+import { numbersEnd, position } from '../recorder/format/layout.ts'
 import { SavedBlocks } from '../recorder/saved-blocks.ts'
 import type { MessageSubjects } from '../recorder/subjects.ts'
 import { orderOf } from './fault-notes.ts'
+import { type Describe, SimRecorder } from './node/sim-recorder.ts'
 import { fnv1a } from './random.ts'
-import { type Describe, SimRecorder } from './sim-recorder.ts'
 import type { World } from './world.ts'
 
 const blockWords = 1 << 16

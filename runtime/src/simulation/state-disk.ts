@@ -2,12 +2,12 @@
 import type { ActorId } from '../address.ts'
 import type { WorkPriority } from '../budget/activities.ts'
 import { Budget } from '../budget/budget.ts'
-import { checksumError, defaultMemoryBudget, type MemoryStateFiles } from '../state/memory-files.ts'
-import type { StateBatch, StateBudget } from '../state/state-files.ts'
+import { checksumError, defaultMemoryBudget, type MemoryStateFiles } from '../state-files/memory-files.ts'
+import type { StateBatch, StateBudget } from '../state-files/state-files.ts'
 import { StorageError } from '../storage/storage.ts'
 import { availableBytes, batchBytes, type DiskLimit } from './disk-space.ts'
+import type { SimNode } from './node/sim-node.ts'
 import type { Random } from './random.ts'
-import type { SimNode } from './sim-node.ts'
 import type { World } from './world.ts'
 
 /** Each ends the node, at one of its next reads or writes. */

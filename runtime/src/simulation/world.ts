@@ -2,11 +2,11 @@
 import type { NodeId } from '../address.ts'
 import type { Limits, Observer } from '../kernel/ports.ts'
 import type { Network } from './network.ts'
+import type { SimNode } from './node/sim-node.ts'
 import type { SimulationOptions } from './options.ts'
 import type { Random } from './random.ts'
 import type { Recording } from './recording.ts'
 import type { Scheduler } from './scheduler.ts'
-import type { SimNode } from './sim-node.ts'
 import type { Tally } from './tally.ts'
 import type { Trace } from './trace.ts'
 

@@ -1,7 +1,7 @@
 /** The messages between a `ThreadedStorage` and its commit thread. */
 import type { ActorId } from '../address.ts'
 import type { CommitWorker } from './commit-worker.ts'
-import { DamagedRow } from './damage.ts'
+import { DamagedRow } from './corruption.ts'
 import { DiskFull } from './disk-space.ts'
 import { DescriptorsExhausted, StorageError } from './storage.ts'
 

@@ -3,7 +3,7 @@ import type { KeyRange } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
 import { encode } from '../codec.ts'
 import { type CommitRequest, type CommitResponse, sentError, sharedClockMs } from './commit-protocol.ts'
-import { openSqlite, type SqliteOptions, type SqliteStorage } from './sqlite.ts'
+import { openSqlite, type SqliteOptions, type SqliteStorage } from './sqlite/sqlite.ts'
 import type { Identity, Sighting, StoreSpace, Write } from './storage.ts'
 import { serve } from './thread-server.ts'
 

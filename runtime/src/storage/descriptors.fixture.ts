@@ -1,9 +1,9 @@
-/** Run by sqlite-process.test.ts with a low limit on open files: uses a store while no descriptor is free. */
+/** Run by sqlite/process.test.ts with a low limit on open files: uses a store while no descriptor is free. */
 import assert from 'node:assert/strict'
 import { closeSync, openSync } from 'node:fs'
 import { actorId } from '../address.ts'
-import { barrierBatch, type StateBatch } from '../state/state-files.ts'
-import { openSqlite } from './sqlite.ts'
+import { barrierBatch, type StateBatch } from '../state-files/state-files.ts'
+import { openSqlite } from './sqlite/sqlite.ts'
 import { DescriptorsExhausted } from './storage.ts'
 
 const [folder = ''] = process.argv.slice(2)

@@ -7,8 +7,8 @@ import Database from 'better-sqlite3'
 import { makeRoomForStart } from './ballast.ts'
 import { lockWait_ms, tryLockDirectory } from './directory-lock.ts'
 import { restrictToOwner } from './private-files.ts'
-import { isSqliteError } from './sqlite-error.ts'
-import { explained } from './sqlite-file.ts'
+import { isSqliteError } from './sqlite/error.ts'
+import { explained } from './sqlite/file.ts'
 
 const renewalMs = 1_000
 

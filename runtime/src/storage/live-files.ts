@@ -18,14 +18,14 @@ import {
 } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import Database from 'better-sqlite3'
-import { CommitMarker, type CommitRecord, commitMarkerPath, ownerOf } from './commit-marker.ts'
 import { withSpareDescriptors } from './descriptors.ts'
-import { holeOf } from './left-log.ts'
-import { isSqliteError } from './sqlite-error.ts'
+import { isSqliteError } from './sqlite/error.ts'
 import { type Identity, StorageError } from './storage.ts'
 import { syncFolder } from './sync-folders.ts'
-import { headerBytes } from './wal-format.ts'
-import { applySavedWal, savedWalPath } from './wal-recovery.ts'
+import { CommitMarker, type CommitRecord, commitMarkerPath, ownerOf } from './wal/commit-marker.ts'
+import { headerBytes } from './wal/format.ts'
+import { applySavedWal, savedWalPath } from './wal/recovery.ts'
+import { holeOf } from './wal/rewrite.ts'
 
 /** Changes of a folder within this time may get the same timestamp. */
 const timestampResolutionMs = 2_000

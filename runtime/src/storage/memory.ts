@@ -6,9 +6,9 @@
 import { assert, type KeyRange, type Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
 import { decode, encode } from '../codec.ts'
-import { lowerBound } from '../state/memory-contents.ts'
-import { MemoryStateFiles } from '../state/memory-files.ts'
-import { DamagedRow } from './damage.ts'
+import { lowerBound } from '../state-files/memory-contents.ts'
+import { MemoryStateFiles } from '../state-files/memory-files.ts'
+import { DamagedRow } from './corruption.ts'
 import { type Identity, type Sighting, type Storage, StorageError, type Write } from './storage.ts'
 import { type ActorWrites, mergeWrites } from './turn-writes.ts'
 

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { actorId } from '../address.ts'
 import { orphanedStates } from './orphaned-state.ts'
-import { cleanUp, newFolder, settle } from './sqlite.fixture.ts'
-import { openSqlite } from './sqlite.ts'
+import { cleanUp, newFolder, settle } from './sqlite/sqlite.fixture.ts'
+import { openSqlite } from './sqlite/sqlite.ts'
 
 afterEach(cleanUp)
 

@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { openFile } from './sqlite-file.ts'
+import { openFile } from './sqlite/file.ts'
 
 let folder = ''
 beforeEach(() => {

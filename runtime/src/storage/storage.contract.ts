@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import type { Rows } from '../actor.ts'
 import { actorId, type NodeId, nodeId } from '../address.ts'
-import { DamagedRow } from './damage.ts'
+import { DamagedRow } from './corruption.ts'
 import { type Identity, type Sighting, type Storage, StorageError } from './storage.ts'
 
 /** One store under test, and the failures that its engine can produce. */

@@ -3,7 +3,7 @@
  */
 import type { KeyRange, Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
-import type { HostedStateFiles } from '../state/state-files.ts'
+import type { HostedStateFiles } from '../state-files/state-files.ts'
 
 /** One change to an actor's rows. `erase` with a range removes every key in it. */
 export type Write =
@@ -66,7 +66,7 @@ export interface Storage {
   /** Blocks until the running commit, if there is one, has called `done`. */
   awaitCommit?(): void
   sightings(): ReadonlyMap<NodeId, Sighting>
-  /** The level whose format the store has (../levels.ts). Missing in a store that has none. */
+  /** The level whose format the store has (../cluster-version.ts). Missing in a store that has none. */
   level?(): number
   /** Takes over the format of a later level. Durable when it returns. Releases that do not know it refuse the store. */
   raise?(level: number): void

@@ -6,9 +6,9 @@ import { existsSync } from 'node:fs'
 import { assert, type KeyRange, type Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
 import { decode } from '../codec.ts'
-import { StateDirectory } from '../state/sqlite-state-files.ts'
-import type { HostedStateFiles } from '../state/state-files.ts'
-import { readTurnMarker, writeTurnMarker } from '../state/turn-marker.ts'
+import { StateDirectory } from '../state-files/sqlite/state-files.ts'
+import type { HostedStateFiles } from '../state-files/state-files.ts'
+import { readTurnMarker, writeTurnMarker } from '../state-files/turn-marker.ts'
 import {
   type CommitRequest,
   type CommitResponse,
@@ -19,8 +19,9 @@ import {
 import type { CommitWorker, StoreFacts } from './commit-worker.ts'
 import { refillDescriptors, reserveDescriptors } from './descriptors.ts'
 import { DiskFull } from './disk-space.ts'
-import { openSqlite, type SqliteOptions, type SqliteStorage } from './sqlite.ts'
-import { lockFolder } from './sqlite-file.ts'
+import { entryUpTo } from './journal/entry.ts'
+import { lockFolder } from './sqlite/file.ts'
+import { openSqlite, type SqliteOptions, type SqliteStorage } from './sqlite/sqlite.ts'
 import {
   type CommitResult,
   type Identity,
@@ -32,7 +33,6 @@ import {
 } from './storage.ts'
 import { type StoreLimits, storeLimits } from './store-limits.ts'
 import { type StorageThread, startThread, ThreadEnded } from './thread.ts'
-import { entryUpTo } from './turn-entry.ts'
 import { mergeWrites } from './turn-writes.ts'
 
 type CommitThread = StorageThread<CommitRequest, CommitResponse>

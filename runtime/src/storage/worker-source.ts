@@ -4,7 +4,7 @@
  */
 import { fileURLToPath } from 'node:url'
 
-export const workerEntries = { storage: '../state/worker.ts', commit: './commit-worker.ts' } as const
+export const workerEntries = { storage: '../state-files/worker.ts', commit: './commit-worker.ts' } as const
 export type WorkerName = keyof typeof workerEntries
 
 export function workerSource(name: WorkerName): string {

@@ -14,8 +14,8 @@ import type { Address } from '../address.ts'
 import { decode, encode } from '../codec.ts'
 import { deepFreeze } from '../kernel/freeze.ts'
 import { type Random, seededRandom } from '../simulation/random.ts'
-import { MemoryStateFiles } from '../state/memory-files.ts'
-import type { StateEffect } from '../state/state-files.ts'
+import { MemoryStateFiles } from '../state-files/memory-files.ts'
+import type { StateEffect } from '../state-files/state-files.ts'
 
 /** The effects of one or several events. */
 export interface Effects<Message = unknown> {

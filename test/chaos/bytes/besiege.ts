@@ -4,7 +4,7 @@ import { closeCodes } from '../../../runtime/src/mesh/close-codes.ts'
 import { until } from '../../processes/cluster.fixture.ts'
 import type { Vitals } from '../vitals.ts'
 import { Siege } from './siege.ts'
-import { damagedWebSocket, damagedWords, idle, wrongHellos } from './strangers.ts'
+import { damagedWebSocket, damagedWords, idle, wrongHellos } from './unauthorized.ts'
 
 export interface SiegeOptions {
   readonly frames: number

@@ -10,8 +10,8 @@ import { RealCluster, until } from '../../processes/cluster.fixture.ts'
 import { call } from '../../processes/shop.fixture.ts'
 import { type Vitals, vitals } from '../vitals.ts'
 import { attack } from './attack.ts'
-import { clientDoor, recordClient } from './client-door.ts'
-import { type Member, meshDoor, recordMesh } from './mesh-door.ts'
+import { clientDoor, recordClient } from './client-socket.ts'
+import { type Member, meshDoor, recordMesh } from './mesh-socket.ts'
 import { Tally } from './tally.ts'
 
 /** The smallest id dials the others. */

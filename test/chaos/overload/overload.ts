@@ -1,7 +1,7 @@
 /** Measures the peak, then several times the peak, then calm, each by checkouts over HTTP. */
 import { Failure } from '../../../cluster/src/process/failure.ts'
-import { drive, type Stretch, type Totals } from '../../../cluster/src/trials/workloads/drive.ts'
-import { Shop } from '../../../cluster/src/trials/workloads/shop.ts'
+import { drive, type Stretch, type Totals } from '../../../cluster/src/workloads/drive.ts'
+import { Shop } from '../../../cluster/src/workloads/shop.ts'
 import type { RealCluster } from '../../processes/cluster.fixture.ts'
 import { apart } from '../apart.ts'
 import { vitals } from '../vitals.ts'

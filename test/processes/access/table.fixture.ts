@@ -2,9 +2,9 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { request } from 'node:http'
 import { join } from 'node:path'
-import { adminToken, viewerToken } from '../../../cluster/src/node/http/access.ts'
-import { cookieName, passFor } from '../../../cluster/src/node/http/passes.ts'
-import { hashToken } from '../../../cluster/src/node/http/token-verifier.ts'
+import { adminToken, viewerToken } from '../../../cluster/src/node/http/auth/access.ts'
+import { cookieName, passFor } from '../../../cluster/src/node/http/auth/signed-sessions.ts'
+import { hashToken } from '../../../cluster/src/node/http/auth/token-verifier.ts'
 
 /** For whom each route is. A route that is missing here fails `access.test.ts`. */
 export const ofNodes = {
@@ -152,7 +152,7 @@ export const callers: Readonly<Record<string, Caller>> = {
 /** Starts a node, an application, a dashboard, a trace server and a node with `requireToken`, from port `base`. */
 export function startServers(base: number, execPath: string): Promise<ChildProcess> {
   const start = { base, admin, access: 'access', hosts: ['shop.example'], table: { version: 1, tokens } }
-  const child = fork(join(import.meta.dirname, 'doors.ts'), [JSON.stringify(start)], { execPath })
+  const child = fork(join(import.meta.dirname, 'servers.ts'), [JSON.stringify(start)], { execPath })
   return new Promise((resolve, reject) => {
     child.once('message', () => resolve(child))
     child.once('exit', code => reject(new Error(`the servers exited with code ${code}`)))

@@ -1,8 +1,8 @@
 /** Writes to a group after the faults, to test whether the group goes on. */
 import { frontDoor, type GroupConfig } from '@synod/actors'
 import type { Simulation } from '@synod/runtime/simulation'
+import { answerTo } from '../checks/replicated-checks.ts'
 import type { Ask, Command, Reply } from '../machines/registers.ts'
-import { answerTo } from '../replicated-checks.ts'
 
 export class Probe {
   readonly #sim: Simulation

@@ -11,8 +11,8 @@ import {
   writeState,
 } from '@synod/runtime/protocol'
 import { type ReplicaState, toLog } from '../../../actors/src/replica/state.ts'
-import { dataOf } from '../../../actors/src/replicated/store.ts'
-import { thaw } from '../../../actors/src/replicated/store-file.ts'
+import { thaw } from '../../../actors/src/replicated/store/file.ts'
+import { dataOf } from '../../../actors/src/replicated/store/store.ts'
 import type { ActorBugs } from './logs.ts'
 import { forgets, misbuilt } from './wrappers.ts'
 

@@ -14,7 +14,7 @@ import {
 import { type Address, address, type NodeId, nodeId } from '@synod/runtime/protocol'
 import { messageText, type World } from '@synod/runtime/simulation'
 import type { ReplicaState } from '../../../actors/src/replica/state.ts'
-import { StoreReader } from '../../../actors/src/replicated/store.ts'
+import { StoreReader } from '../../../actors/src/replicated/store/store.ts'
 import type { LeaderState } from '../../../actors/src/transactions/leader/state.ts'
 import type { Submit } from '../../../actors/src/transactions/messages.ts'
 import { plantActor, plantedMachine } from '../planted/transactions.ts'

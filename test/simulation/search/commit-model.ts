@@ -6,11 +6,11 @@
  */
 import { assert } from '@synod/runtime/protocol'
 import type { Bounds, Flight, SearchModel, Seen, World } from '@synod/runtime/simulation'
-import { finished } from '../../../actors/src/replicated/walk.ts'
+import { finished } from '../../../actors/src/replicated/store/walk.ts'
 import { type Audit, auditOf } from '../../../actors/src/transactions/audit.ts'
 import type { Finish, Submitted, Vote } from '../../../actors/src/transactions/messages.ts'
 import { table, txKey } from '../../../actors/src/transactions/rows.ts'
-import { leftOver } from '../replicated-checks.ts'
+import { leftOver } from '../checks/replicated-checks.ts'
 import {
   actorsOf,
   assignment,

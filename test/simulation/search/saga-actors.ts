@@ -11,7 +11,7 @@ import type {
   SagaEvent,
   SagaTimer,
   TaskOutcome,
-} from '../../../cluster/src/app/sagas/events.ts'
+} from '../../../cluster/src/app/model/sagas/events.ts'
 import {
   isTerminal,
   type Journal,
@@ -20,8 +20,8 @@ import {
   sagaLimits,
   stepNamed,
   type Task,
-} from '../../../cluster/src/app/sagas/journal.ts'
-import { startSaga } from '../../../cluster/src/app/sagas/transitions.ts'
+} from '../../../cluster/src/app/model/sagas/journal.ts'
+import { startSaga } from '../../../cluster/src/app/model/sagas/transitions.ts'
 import type { Implementation } from './saga-bugs.ts'
 
 /** `timeout` and `abandon` delay the request indefinitely. An abandoned call returns once its request has arrived. */

@@ -1,13 +1,13 @@
 /** The code that the saga models check, and planted bugs that wrap it. */
-import type { SagaEffects, SagaEvent } from '../../../cluster/src/app/sagas/events.ts'
-import { isTerminal, type Journal, outstanding } from '../../../cluster/src/app/sagas/journal.ts'
-import { journalActor } from '../../../cluster/src/app/sagas/journal-actor.ts'
+import type { SagaEffects, SagaEvent } from '../../../cluster/src/app/model/sagas/events.ts'
+import { isTerminal, type Journal, outstanding } from '../../../cluster/src/app/model/sagas/journal.ts'
+import { journalActor } from '../../../cluster/src/app/model/sagas/journal-actor.ts'
 import {
   decodeJournal,
   encodeJournal,
   type StoredJournal,
-} from '../../../cluster/src/app/sagas/journal-format.ts'
-import { transition } from '../../../cluster/src/app/sagas/transitions.ts'
+} from '../../../cluster/src/app/model/sagas/journal-format.ts'
+import { transition } from '../../../cluster/src/app/model/sagas/transitions.ts'
 
 export interface Implementation {
   readonly transition: typeof transition

@@ -12,8 +12,8 @@ import {
   sagaLimits,
   sagaState,
   supports,
-} from '../../../cluster/src/app/sagas/journal.ts'
-import { decodeJournal, encodeJournal } from '../../../cluster/src/app/sagas/journal-format.ts'
+} from '../../../cluster/src/app/model/sagas/journal.ts'
+import { decodeJournal, encodeJournal } from '../../../cluster/src/app/model/sagas/journal-format.ts'
 import {
   type Account,
   type Message,

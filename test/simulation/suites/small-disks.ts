@@ -6,8 +6,8 @@ import { frontDoor, initialMap, nodeActors, type Operation, type SessionAnswer }
 import { newestLevel } from '@synod/runtime/host'
 import { address, assert, type NodeId } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
+import { replicasBecomeEqual } from '../checks/replicated-checks.ts'
 import { smallDiskBugs } from '../planted/small-disks.ts'
-import { replicasBecomeEqual } from '../replicated-checks.ts'
 import type { Run, Suite } from '../suite.ts'
 import { host } from './read-replicas.ts'
 

@@ -5,7 +5,7 @@
 import type { Operation, ReadAnswer, ScanAnswer } from '@synod/actors'
 import { address, assert, type Json, type NodeId } from '@synod/runtime/protocol'
 import type { RegisterOperation } from '../../../cluster/src/verify/checkers/history.ts'
-import { assertLinearizable } from '../linearizable.ts'
+import { assertLinearizable } from '../checks/linearizable.ts'
 import type { Workload, WorkloadPorts } from '../workload.ts'
 import type { Transactor } from './transactor.ts'
 

@@ -5,7 +5,7 @@
 import type { Operation, ReadAnswer } from '@synod/actors'
 import { address } from '@synod/runtime/protocol'
 import type { RegisterOperation } from '../../../cluster/src/verify/checkers/history.ts'
-import { assertLinearizable } from '../linearizable.ts'
+import { assertLinearizable } from '../checks/linearizable.ts'
 import type { Workload, WorkloadPorts } from '../workload.ts'
 import type { Final, Transactor } from './transactor.ts'
 

@@ -2,7 +2,7 @@
 import type { Address, Request } from '@synod/runtime/protocol'
 import type { Assign, Assigned } from '../../sharding/messages.ts'
 import { assignmentOf, table, talliesIn } from '../rows.ts'
-import { answer } from './askers.ts'
+import { answer } from './callers.ts'
 import { askForRows, comingShard } from './moves.ts'
 import type { Turn } from './state.ts'
 

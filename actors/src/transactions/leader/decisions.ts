@@ -3,10 +3,10 @@
  * an abort is lost, the participant finds out by asking.
  */
 import type { Address } from '@synod/runtime/protocol'
-import { patienceMs } from '../../answer-times.ts'
+import { patienceMs } from '../../retransmission-timer.ts'
 import type { Attempt, Finished } from '../messages.ts'
 import { table } from '../rows.ts'
-import { hearAge } from './ages.ts'
+import { hearAge } from './priority-clock.ts'
 import { hasEnded, heardFrom, isSilentSince, toLeader, turnTo } from './routes.ts'
 import { armFlush, armTick, attemptKey, type Owed, type Turn, tuning } from './state.ts'
 

@@ -3,9 +3,9 @@
  * event ends by serving the lock queue, so that transactions continue as soon as their locks are free.
  */
 import { type Address, type Event, type NodeId, type Request, unreachable } from '@synod/runtime/protocol'
-import { releaseFileCheck } from '../../replicated/file-check.ts'
 import { rulesFor } from '../../replicated/machine-host.ts'
 import type { Applied, LeaderOutbox, LeaderSide, Seat } from '../../replicated/state-machine.ts'
+import { releaseFileCheck } from '../../replicated/store/file-check.ts'
 import type {
   AbortResult,
   Command,
@@ -15,17 +15,16 @@ import type {
   PrepareResult,
   Result,
 } from '../commands.ts'
-import { measure } from '../marks.ts'
 import type { Heated, TransactionMessage } from '../messages.ts'
-import { itemizedLevel } from '../moved-rows.ts'
+import { itemizedLevel } from '../migration/moved-rows.ts'
+import { measure } from '../migration/size-samples.ts'
 import { table } from '../rows.ts'
-import { answer } from './askers.ts'
 import { onAssign, onAssigned } from './assignment.ts'
-import { endClaimsOn, serveClaims } from './claims.ts'
+import { answer } from './callers.ts'
 import { entrantOf, go, onDecision, onFailed, onVote } from './coordinator.ts'
 import { onFinished, oweCommit } from './decisions.ts'
-import { heatOf } from './heat.ts'
-import { changed, serveQueue } from './lock-queue.ts'
+import { endClaimsOn, serveClaims } from './locking/claims.ts'
+import { changed, serveQueue } from './locking/lock-queue.ts'
 import { dropOutdatedCheck, verifiedOutgoingStatus, verifyForMove } from './move-check.ts'
 import { askForRows, moveOn, onMovedRows, onReleased, onTakeRows } from './moves.ts'
 import { refuseMessage, tellAll } from './not-leading.ts'
@@ -47,6 +46,7 @@ import { onSubmit } from './submit.ts'
 import { onForgotten, onSweep, startSweep } from './sweep.ts'
 import { onAborted, onInquire, onWound } from './termination.ts'
 import { onFlush, onTick } from './tick.ts'
+import { heatOf } from './write-samples.ts'
 
 type Out = LeaderOutbox<Command>
 

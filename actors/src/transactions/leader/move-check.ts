@@ -1,8 +1,8 @@
 /** [RP33] Verifies this leader's state file before the rows of a shard leave it: once for all pieces of a move. */
-import { checkFileStep, releaseFileCheck } from '../../replicated/file-check.ts'
-import { dataOf } from '../../replicated/store.ts'
+import { checkFileStep, releaseFileCheck } from '../../replicated/store/file-check.ts'
+import { dataOf } from '../../replicated/store/store.ts'
 import type { OutgoingStatus } from '../messages.ts'
-import { outgoingStatus } from '../placement-index.ts'
+import { outgoingStatus } from '../migration/placement-index.ts'
 import { assignmentOf } from '../rows.ts'
 import type { Turn } from './state.ts'
 

@@ -3,13 +3,13 @@ import { address, nodeId, StateCorrupt } from '@synod/runtime/protocol'
 import { MemoryStateFiles } from '@synod/runtime/testing'
 import { expect, test, vi } from 'vitest'
 import { frontDoor } from '../../replicated/group.ts'
-import { openIndexes } from '../../replicated/index-backfill.ts'
-import { attachFile } from '../../replicated/store-file.ts'
+import { attachFile } from '../../replicated/store/file.ts'
+import { openIndexes } from '../../replicated/store/index-backfill.ts'
 import { placement } from '../../sharding/shard-map.ts'
 import { client, leaderBench, prepareOf, submit } from '../leader-bench.fixture.ts'
 import type { OutgoingStatus } from '../messages.ts'
+import { placementIndexes } from '../migration/placement-index.ts'
 import { put, scan } from '../one-shard.fixture.ts'
-import { placementIndexes } from '../placement-index.ts'
 
 const other = frontDoor(nodeId('n2'), 'kv.1')
 const [goes, stays] = placement('a') < placement('b') ? ['a', 'b'] : ['b', 'a']

@@ -5,7 +5,7 @@ import type { LeaderOutbox, Seat } from '../../replicated/state-machine.ts'
 import type { Command } from '../commands.ts'
 import type { TransactionMessage } from '../messages.ts'
 import { txKey } from '../rows.ts'
-import { answer, echo } from './askers.ts'
+import { answer, echo } from './callers.ts'
 import type { Turn } from './state.ts'
 
 export function refuseMessage(

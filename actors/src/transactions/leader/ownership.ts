@@ -1,9 +1,9 @@
 /** Whether keys lie in this group, according to the shard manager's assignment. */
 import { type Assignment, placement } from '../../sharding/shard-map.ts'
 import type { Numbered } from '../messages.ts'
-import { mayHold } from '../moved-rows.ts'
-import { noteChange } from './heat.ts'
+import { mayHold } from '../migration/moved-rows.ts'
 import type { LeaderState } from './state.ts'
+import { noteChange } from './write-samples.ts'
 
 export function owns(assignment: Assignment, group: string, keyspace: string, key: string): boolean {
   return shardAt(assignment, group, keyspace, placement(key)) !== undefined

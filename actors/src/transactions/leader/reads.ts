@@ -4,15 +4,15 @@
  */
 import type { Address, Request } from '@synod/runtime/protocol'
 import type { ReadonlyStore, Seat } from '../../replicated/state-machine.ts'
-import { known, recordOf } from '../exactly-once.ts'
+import { known, recordOf } from '../dedup/exactly-once.ts'
 import { limits, sizeOf } from '../limits.ts'
 import type { KeysRead, KeysScanned, Lookup, ReadKeys, ScanKeys, TxKey } from '../messages.ts'
 import { assignmentOf, table, txKey } from '../rows.ts'
 import { scanValues } from '../scan-values.ts'
-import { answer, askerOf, attach, refusedAs, submitted } from './askers.ts'
-import { type ClaimingRead, claimKeys, endClaim } from './claims.ts'
-import { admitResponse, resultsOf } from './large-answers.ts'
+import { answer, askerOf, attach, refusedAs, submitted } from './callers.ts'
+import { type ClaimingRead, claimKeys, endClaim } from './locking/claims.ts'
 import { epochTold, isMoving, owns } from './ownership.ts'
+import { admitResponse, resultsOf } from './response-throttle.ts'
 import { type Asker, armTick, type PendingRead, type Running, type Turn, tuning } from './state.ts'
 
 export function onRead(turn: Turn, asker: Address | Request, message: ReadKeys | ScanKeys): void {

@@ -4,18 +4,18 @@
  */
 
 import { type Address, ChurnMap, type NodeId, type Request } from '@synod/runtime/protocol'
-import type { AnswerTimes } from '../../answer-times.ts'
 import type { LockRequest } from '../../concurrency/lock-modes.ts'
 import { emptyLockTable, type LockTable } from '../../concurrency/lock-table.ts'
 import { type Age, emptyQueue, type WaitQueue } from '../../concurrency/waiting.ts'
-import type { FileCheck } from '../../replicated/file-check.ts'
 import type { LeaderOutbox, Seat } from '../../replicated/state-machine.ts'
+import type { FileCheck } from '../../replicated/store/file-check.ts'
+import type { AnswerTimes } from '../../retransmission-timer.ts'
 import type { Command, PrepareShare, YesVote } from '../commands.ts'
 import type { Attempt, Commitment, Lookup, ReadKeys, ScanKeys, Submit, TakeRows, TxKey } from '../messages.ts'
-import type { PortionLimits } from '../moved-rows.ts'
-import type { Claims } from './claims.ts'
-import { type Heat, noHeat } from './heat.ts'
+import type { PortionLimits } from '../migration/moved-rows.ts'
+import type { Claims } from './locking/claims.ts'
 import type { Planner } from './planned.ts'
+import { type Heat, noHeat } from './write-samples.ts'
 
 /**
  * A waiting caller. For a submit, `send` is the highest of its sends that has arrived; for a lookup, `tag` is its tag.

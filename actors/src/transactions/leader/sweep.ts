@@ -8,14 +8,14 @@ import { rulesFor } from '../../replicated/machine-host.ts'
 import type { ReadonlyTable } from '../../replicated/state-machine.ts'
 import { tombstoneMs } from '../apply-forget.ts'
 import type { ForgetResult } from '../commands.ts'
-import { defaultRetentionMs, expiresAt, sessionsKept } from '../exactly-once.ts'
 import {
   answerCapacity,
   bytesKept,
   fullRetentionLevel,
   isOversized,
   mayExpireResult,
-} from '../kept-answers.ts'
+} from '../dedup/capacity.ts'
+import { defaultRetentionMs, expiresAt, sessionsKept } from '../dedup/exactly-once.ts'
 import { rowKey, table } from '../rows.ts'
 import type { Turn } from './state.ts'
 

@@ -5,7 +5,7 @@
  */
 import type { Address } from '@synod/runtime/protocol'
 import type { Abort, AbortResult } from '../commands.ts'
-import { isExpired } from '../exactly-once.ts'
+import { isExpired } from '../dedup/exactly-once.ts'
 import type { Attempt, Inquire, TxKey, Wound } from '../messages.ts'
 import { table, txId } from '../rows.ts'
 import { close, onClosed } from './coordinator.ts'

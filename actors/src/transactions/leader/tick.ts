@@ -3,18 +3,18 @@
  * ask.
  */
 
-import { noteSilence, patienceMs, plainMs } from '../../answer-times.ts'
-import { endOldClaims } from './claims.ts'
+import { noteSilence, patienceMs, plainMs } from '../../retransmission-timer.ts'
 import { close, sendPrepares, tryToGo } from './coordinator.ts'
 import { flushFinishes, forgetPaid, sendOwedAgain } from './decisions.ts'
-import { leave, retryPuzzled } from './lock-queue.ts'
+import { endOldClaims } from './locking/claims.ts'
+import { leave, retryPuzzled } from './locking/lock-queue.ts'
+import { woundAll } from './locking/wound-wait.ts'
 import { moveOn } from './moves.ts'
 import { dropShare } from './participant.ts'
 import { dropOldReads } from './reads.ts'
 import { isSilentSince, isTried, transitTimeoutMs, turnTo } from './routes.ts'
 import { armTick, type Running, type Turn, tuning } from './state.ts'
 import { inquireAll } from './termination.ts'
-import { woundAll } from './wounds.ts'
 
 export function onFlush(turn: Turn): void {
   turn.state.armed.flush = false

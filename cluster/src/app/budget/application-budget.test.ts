@@ -1,17 +1,17 @@
 import { type ActivityStatus, Budget } from '@synod/runtime/protocol'
 import { Simulation } from '@synod/runtime/simulation'
 import { expect, test, vi } from 'vitest'
-import { leaves } from '../../node/fullness/growth.ts'
-import { actor } from '../actors/definition.ts'
+import { leaves } from '../../node/capacity/growth.ts'
 import { keyIn, playGroups } from '../app.fixture.ts'
-import type { Application } from '../application.ts'
-import { WorkOffers } from '../connect/work.ts'
-import type { Outside } from '../environment.ts'
-import { saga } from '../sagas/definition.ts'
+import type { Application } from '../application/application.ts'
+import { WorkOffers } from '../groups/work-board.ts'
+import { actor } from '../model/actors/definition.ts'
+import type { Outside } from '../model/environment.ts'
+import { saga } from '../model/sagas/definition.ts'
 import { Process, type ProcessOptions } from '../simulation/process.ts'
 
 const heap = vi.hoisted(() => ({ hasSpace: false }))
-vi.mock(import('../../node/fullness/heap-limit.ts'), async original => ({
+vi.mock(import('../../node/capacity/heap-limit.ts'), async original => ({
   ...(await original()),
   oldLimitBytes: () => 8 << 20,
   oldUsedBytes: () => (heap.hasSpace ? 0 : 8 << 20),

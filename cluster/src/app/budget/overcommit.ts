@@ -1,7 +1,7 @@
 /** [BW7] Periodically admits waiting work beyond its share of the heap, while the measured heap has space. */
 import { inEmptyContext } from '../../client/async-context.ts'
-import { oldLimitBytes, oldUsedBytes } from '../../node/fullness/heap-limit.ts'
-import type { Outside } from '../environment.ts'
+import { oldLimitBytes, oldUsedBytes } from '../../node/capacity/heap-limit.ts'
+import type { Outside } from '../model/environment.ts'
 
 const intervalMs = 100
 /** Fractions of the heap limit. */

@@ -1,8 +1,8 @@
 /** [BW4, BW5] Tracks the background work that waits because the cluster rejects writes for lack of space. */
 import type { Activities } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
-import { leaves } from '../../node/fullness/growth.ts'
-import type { NoRoom } from '../transactions/store.ts'
+import { leaves } from '../../node/capacity/growth.ts'
+import type { NoRoom } from '../store/store.ts'
 
 export function isStorageFull(error: unknown): boolean {
   return error instanceof Refused && error.message.startsWith('insufficient storage: ')

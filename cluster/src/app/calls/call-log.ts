@@ -3,8 +3,8 @@ import { hexOf } from '@synod/runtime/host'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type Traced, withTrace } from '../../client/trace-hint.ts'
 import { type CallSpan, callerTrace } from '../../client/tracing.ts'
-import type { DashboardAddress } from '../../node/edge/dashboard-address.ts'
-import type { Edge, OpenRequest } from '../../node/edge/edge.ts'
+import type { DashboardAddress } from '../../node/gateway/dashboard-address.ts'
+import type { Edge, OpenRequest } from '../../node/gateway/request-recorder.ts'
 import type { Latencies, RequestOutcome } from '../../node/metrics/latencies.ts'
 
 export interface CallLogPorts {

@@ -1,11 +1,11 @@
 /** Gives each API call its span, its admission check, its entry in the recording, and its deadline. */
 import { type Attributes, SpanKind } from '@opentelemetry/api'
 import { type CallSpan, databaseSpan, isTracing, traceCall } from '../../client/tracing.ts'
-import type { OpenRequest } from '../../node/edge/edge.ts'
-import type { TimerFailure } from '../actors/draft.ts'
-import type { Caller } from '../environment.ts'
-import { refuseInBody } from '../transactions/nested-calls.ts'
+import type { OpenRequest } from '../../node/gateway/request-recorder.ts'
+import type { TimerFailure } from '../model/actors/draft.ts'
+import type { Caller } from '../model/environment.ts'
 import type { CallLog } from './call-log.ts'
+import { refuseInBody } from './nested-calls.ts'
 import { type CallCost, OpenCalls, type OpenCallsPorts } from './open-calls.ts'
 
 export interface CallRunnerPorts extends OpenCallsPorts {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { actor } from '../actors/definition.ts'
 import { next, play } from '../app.fixture.ts'
+import { actor } from '../model/actors/definition.ts'
 
 const constant = new Error('closed for good')
 const on = {

@@ -3,8 +3,8 @@ import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { actor } from '../actors/definition.ts'
 import { play } from '../app.fixture.ts'
+import { actor } from '../model/actors/definition.ts'
 
 const request = new AsyncLocalStorage<string>()
 const Doc = actor({

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest'
-import { actor } from '../actors/definition.ts'
 import { play } from '../app.fixture.ts'
+import { actor } from '../model/actors/definition.ts'
 
-vi.mock(import('../../node/fullness/heap-limit.ts'), async original => ({
+vi.mock(import('../../node/capacity/heap-limit.ts'), async original => ({
   ...(await original()),
   oldLimitBytes: () => 8 << 20,
 }))

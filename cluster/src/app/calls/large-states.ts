@@ -1,9 +1,9 @@
 /** [CQ5, CQ6] Limits how many large actors are in use at once. Their size is not known when a call is admitted. */
-import { oldLimitBytes } from '../../node/fullness/heap-limit.ts'
+import { oldLimitBytes } from '../../node/capacity/heap-limit.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import { Overcommit } from '../budget/overcommit.ts'
-import type { Caller, Outside } from '../environment.ts'
-import { CallQueue } from '../transactions/call-queue.ts'
+import type { Caller, Outside } from '../model/environment.ts'
+import { CallQueue } from '../store/call-queue.ts'
 
 /** Divided among the size classes in use. A call holds several copies of a state, and a transaction may wait for other services. */
 const heapShares = { calls: 1 / 64, transactions: 1 / 16 } as const

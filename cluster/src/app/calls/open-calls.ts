@@ -2,7 +2,7 @@
 import { sizeOf } from '@synod/actors'
 import { isPlainJson, type Json } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
-import type { Outside } from '../environment.ts'
+import type { Outside } from '../model/environment.ts'
 
 export interface OpenCallsPorts {
   readonly outside: Pick<Outside, 'nowMs' | 'schedule'>

@@ -1,7 +1,7 @@
-import { actor } from '../actors/definition.ts'
-import type { App } from '../application.ts'
-import { collection } from './collection.ts'
-import type { EntriesOptions } from './entries.ts'
+import type { App } from '../application/application.ts'
+import { actor } from '../model/actors/definition.ts'
+import { collection } from '../model/collections/collection.ts'
+import type { EntriesOptions } from '../queries/entries.ts'
 
 export const Chat = actor({
   type: 'chats',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
-import type { App } from '../application.ts'
-import { saga } from '../sagas/definition.ts'
+import type { App } from '../application/application.ts'
+import { saga } from '../model/sagas/definition.ts'
 import { simulate } from '../simulation/simulate.ts'
 import { Chat, numbers, readAll } from './chat.fixture.ts'
 

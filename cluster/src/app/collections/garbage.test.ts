@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { maxFiring } from '../actors/timer-scheduler.ts'
 import { applicationBudget } from '../budget/application-budget.ts'
+import { maxFiring } from '../timers/timer-scheduler.ts'
 import { GarbageCollector } from './garbage.ts'
 
 test('[CO5] long deletions leave half of the timer slots free', async () => {

@@ -1,13 +1,13 @@
 /** [CO5] Deletes the entries of generations that no actor refers to any more. */
 import type { Operation } from '@synod/actors'
-import { type Attempt, untilCommitted } from '../../client/attempts.ts'
-import { keyspace } from '../actors/keys.ts'
-import { maxFiring } from '../actors/timer-scheduler.ts'
+import { type Attempt, untilCommitted } from '../../client/optimistic-retry.ts'
 import type { SharedActivity } from '../budget/shared-activity.ts'
-import type { Caller } from '../environment.ts'
-import { CallQueue } from '../transactions/call-queue.ts'
-import type { Store } from '../transactions/store.ts'
-import { entryKey, type Marker, rowStart } from './format.ts'
+import { keyspace } from '../model/actors/keys.ts'
+import { entryKey, type Marker, rowStart } from '../model/collections/format.ts'
+import type { Caller } from '../model/environment.ts'
+import { CallQueue } from '../store/call-queue.ts'
+import type { Store } from '../store/store.ts'
+import { maxFiring } from '../timers/timer-scheduler.ts'
 
 const maxBatchRows = 250
 const maxConcurrentBatches = 8

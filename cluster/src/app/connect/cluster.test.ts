@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { pipeline } from 'node:stream'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
-import { adminToken } from '../../node/http/access.ts'
+import { adminToken } from '../../node/http/auth/access.ts'
 import { keyIn, next } from '../app.fixture.ts'
 import {
   actor,
@@ -19,7 +19,7 @@ import {
   join,
   saga,
 } from '../index.ts'
-import { Ledger, Plan, Renewal } from '../schedules/plans.fixture.ts'
+import { Ledger, Plan, Renewal } from '../timers/plans.fixture.ts'
 import { Wallet } from './wallets.fixture.ts'
 
 const secret = 'a secret of the test'

@@ -2,11 +2,11 @@
 import { nodeId } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { LeaderReport } from '../../node/socket/leaders.ts'
-import { idempotencyLimits } from '../idempotency/records.ts'
-import { outside as system } from '../join.ts'
-import { Store } from '../transactions/store.ts'
+import type { ClientRequest, MemberResponse } from '../groups/remote/client-protocol.ts'
+import { outside as system } from '../join/join.ts'
+import { idempotencyLimits } from '../model/idempotency/records.ts'
+import { Store } from '../store/store.ts'
 import { type Link, MemberPool } from './member-pool.ts'
-import type { ClientRequest, MemberResponse } from './protocol.ts'
 import { clientPorts } from './remote-node.ts'
 
 beforeEach(() => void vi.useFakeTimers())

@@ -4,11 +4,16 @@ import type { NodeId } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import { LeaderReports } from '../../client/leader-reports.ts'
 import type { CallSpan } from '../../client/tracing.ts'
-import type { Log } from '../../node/log/log.ts'
+import type { Log } from '../../node/logging/log.ts'
 import type { LeaderReport } from '../../node/socket/leaders.ts'
-import type { Outside } from '../environment.ts'
-import { AccessDenied } from './errors.ts'
-import { type ClientRequest, clientLevel, type MemberInfo, type MemberResponse } from './protocol.ts'
+import {
+  type ClientRequest,
+  clientLevel,
+  type MemberInfo,
+  type MemberResponse,
+} from '../groups/remote/client-protocol.ts'
+import type { Outside } from '../model/environment.ts'
+import { AccessDenied } from '../store/access-errors.ts'
 import { StallDetector } from './stall-detector.ts'
 
 /** One connection. It never reconnects or repeats a request. */

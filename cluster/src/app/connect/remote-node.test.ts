@@ -1,14 +1,14 @@
 /** A client against scripted members. */
 import { nodeId } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { idempotencyLimits } from '../idempotency/records.ts'
-import { outside as system } from '../join.ts'
-import { Store } from '../transactions/store.ts'
-import { ClientService, maxPendingQueries } from './client-service.ts'
+import type { ClientRequest, MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
+import { WorkOffers, workLimits } from '../groups/work-board.ts'
+import { ClientService, maxPendingQueries } from '../join/client-service.ts'
+import { outside as system } from '../join/join.ts'
+import { idempotencyLimits } from '../model/idempotency/records.ts'
+import { Store } from '../store/store.ts'
 import { MemberPool } from './member-pool.ts'
-import type { ClientRequest, MemberInfo, MemberResponse } from './protocol.ts'
 import { clientPorts } from './remote-node.ts'
-import { WorkOffers, workLimits } from './work.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())

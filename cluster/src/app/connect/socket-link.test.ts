@@ -4,7 +4,7 @@ import { decodeReceived, encode } from '@synod/runtime/protocol'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { InFlight, inFlightLimits } from '../../client/in-flight.ts'
-import type { ClientRequest } from './protocol.ts'
+import type { ClientRequest } from '../groups/remote/client-protocol.ts'
 import { SocketLink } from './socket-link.ts'
 
 test('[CN12] requests do not queue behind long polls', async () => {

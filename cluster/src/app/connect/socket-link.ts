@@ -5,9 +5,9 @@ import type { Done } from '../../client/pending.ts'
 import { type Request, requestOf, toBeFilledIn } from '../../client/request.ts'
 import { type CallSpan, callerTrace } from '../../client/tracing.ts'
 import type { LeaderReport } from '../../node/socket/leaders.ts'
-import { messageOf } from '../sagas/errors.ts'
+import type { ClientRequest, MemberResponse } from '../groups/remote/client-protocol.ts'
+import { messageOf } from '../model/sagas/errors.ts'
 import type { Link } from './member-pool.ts'
-import type { ClientRequest, MemberResponse } from './protocol.ts'
 
 const remedy = 'create one with synod token create NAME --write app'
 const denials: Readonly<Record<string, string>> = {

@@ -1,6 +1,7 @@
 /** [CN13, CN33] Ends the wait for a frozen, partitioned or deposed member, long before its requests time out. */
-import type { Outside } from '../environment.ts'
-import type { MemberResponse } from './protocol.ts'
+
+import type { MemberResponse } from '../groups/remote/client-protocol.ts'
+import type { Outside } from '../model/environment.ts'
 
 export interface StallPorts {
   readonly outside: Pick<Outside, 'nowMs' | 'sleep'>

@@ -1,5 +1,5 @@
-import { actor } from '../actors/definition.ts'
-import { saga } from '../sagas/definition.ts'
+import { actor } from '../model/actors/definition.ts'
+import { saga } from '../model/sagas/definition.ts'
 
 export const Wallet = actor({
   type: 'wallets',

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
-import { actor } from '../actors/definition.ts'
 import { play, playGroups } from '../app.fixture.ts'
-import type { App } from '../application.ts'
-import { saga } from '../sagas/definition.ts'
-import { Impossible } from '../sagas/errors.ts'
+import type { App } from '../application/application.ts'
+import { actor } from '../model/actors/definition.ts'
+import { ErasureBlocked, ErasureIncomplete, KeyErased } from '../model/erasure/errors.ts'
+import { saga } from '../model/sagas/definition.ts'
+import { Impossible } from '../model/sagas/errors.ts'
 import { append, Ledger, untilAborted, withService } from '../sagas/sagas.fixture.ts'
 import { simulate } from '../simulation/simulate.ts'
-import { ErasureBlocked, ErasureIncomplete, KeyErased } from './errors.ts'
 import { Account, Checkout, definitions, empty, populate, Signup } from './tenant.fixture.ts'
 
 const fill = (app: App, count: number) =>

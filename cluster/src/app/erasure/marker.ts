@@ -1,13 +1,13 @@
 /** [ER9, ER10] One eraser's access to the marker of its tenant. Each write is conditional on the version last read. */
 import type { Operation } from '@synod/actors'
-import { type Attempt, type Found, untilCommitted } from '../../client/attempts.ts'
 import { Refused } from '../../client/errors.ts'
-import type { Log } from '../../node/log/log.ts'
-import { keyspace } from '../actors/keys.ts'
-import type { Caller } from '../environment.ts'
+import { type Attempt, type Found, untilCommitted } from '../../client/optimistic-retry.ts'
+import type { Log } from '../../node/logging/log.ts'
 import type { Group, Groups } from '../groups/groups.ts'
-import type { Store } from '../transactions/store.ts'
-import { type ErasureRow, erasureKey } from './marker-format.ts'
+import { keyspace } from '../model/actors/keys.ts'
+import type { Caller } from '../model/environment.ts'
+import { type ErasureRow, erasureKey } from '../model/erasure/marker-format.ts'
+import type { Store } from '../store/store.ts'
 
 export interface MarkerPorts {
   readonly store: Store

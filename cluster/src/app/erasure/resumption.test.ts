@@ -2,14 +2,14 @@
 import { type Application as Outside, Simulation } from '@synod/runtime/simulation'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Refused } from '../../client/errors.ts'
-import type { Application } from '../application.ts'
-import { type Saga, saga } from '../sagas/definition.ts'
+import type { Application } from '../application/application.ts'
+import { ErasureBlocked, ErasureIncomplete } from '../model/erasure/errors.ts'
+import { type ErasurePhase, type ErasureRow, erasureKey } from '../model/erasure/marker-format.ts'
+import { type Saga, saga } from '../model/sagas/definition.ts'
 import { Ledger } from '../sagas/sagas.fixture.ts'
 import { immortal, nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
-import { Store } from '../transactions/store.ts'
+import { Store } from '../store/store.ts'
 import type { EraseOptions } from './erase.ts'
-import { ErasureBlocked, ErasureIncomplete } from './errors.ts'
-import { type ErasurePhase, type ErasureRow, erasureKey } from './marker-format.ts'
 
 const Order: Saga = saga({
   type: 'orders',

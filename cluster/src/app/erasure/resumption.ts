@@ -1,6 +1,6 @@
 /** [ER9] Continues the erasures whose process has stopped renewing their marker. */
 import type { Operation } from '@synod/actors'
-import { actorIn } from '../actors/keys.ts'
+import { actorIn } from '../model/actors/keys.ts'
 import { Erasure, type ErasurePorts } from './erase.ts'
 import { ErasureMarker, Superseded } from './marker.ts'
 

@@ -1,17 +1,17 @@
 /** Reads the rows of a tenant in pages, and builds their deletions. */
 import type { Operation } from '@synod/actors'
-import type { Found } from '../../client/attempts.ts'
-import { actorIn, keyspace } from '../actors/keys.ts'
-import { isRow } from '../actors/row.ts'
-import type { Caller } from '../environment.ts'
+import type { Found } from '../../client/optimistic-retry.ts'
 import type { Groups } from '../groups/groups.ts'
-import { onceType, type RecordSettings } from '../idempotency/records.ts'
-import { isDeletable } from '../sagas/journal.ts'
-import { type StoredJournal, timerNames } from '../sagas/journal-format.ts'
+import { actorIn, keyspace } from '../model/actors/keys.ts'
+import { isRow } from '../model/actors/row.ts'
+import type { Caller } from '../model/environment.ts'
+import { erasureKey } from '../model/erasure/marker-format.ts'
+import { tombstoneWrites } from '../model/erasure/tombstones.ts'
+import { onceType, type RecordSettings } from '../model/idempotency/records.ts'
+import { isDeletable } from '../model/sagas/journal.ts'
+import { type StoredJournal, timerNames } from '../model/sagas/journal-format.ts'
 import type { SagaName } from '../sagas/journal-store.ts'
-import type { Store } from '../transactions/store.ts'
-import { erasureKey } from './marker-format.ts'
-import { tombstoneWrites } from './tombstones.ts'
+import type { Store } from '../store/store.ts'
 
 /** A record takes two of the 1,000 operations of a transaction. */
 const maxBatchRows = 250

@@ -1,9 +1,10 @@
 /** A tenant with every kind of row. Its keys and values all contain its name. */
-import { counter } from '../actors/counter.ts'
-import { actor } from '../actors/definition.ts'
-import type { App } from '../application.ts'
-import { collection } from '../collections/collection.ts'
-import { saga } from '../sagas/definition.ts'
+
+import type { App } from '../application/application.ts'
+import { counter } from '../model/actors/counter.ts'
+import { actor } from '../model/actors/definition.ts'
+import { collection } from '../model/collections/collection.ts'
+import { saga } from '../model/sagas/definition.ts'
 
 export const Account = actor({
   type: 'accounts',

@@ -1,11 +1,11 @@
 /** Several groups under faults. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { Bell } from '../actors/bell.fixture.ts'
 import { keyIn } from '../app.fixture.ts'
-import type { App } from '../application.ts'
-import { saga } from '../sagas/definition.ts'
+import type { App } from '../application/application.ts'
+import { saga } from '../model/sagas/definition.ts'
 import { simulate } from '../simulation/simulate.ts'
+import { Bell } from '../timers/bell.fixture.ts'
 
 const Taking = saga({
   type: 'takings',

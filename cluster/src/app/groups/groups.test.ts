@@ -1,13 +1,13 @@
 /** Five processes with five groups in virtual time, where a test chooses what fails. */
 import { afterEach, expect, test, vi } from 'vitest'
-import { ActorCalls } from '../actors/actor-calls.ts'
-import { actor } from '../actors/definition.ts'
 import { type Five, keyIn, next, playGroups, Shelf } from '../app.fixture.ts'
+import { ActorCalls } from '../calls/actor-calls.ts'
+import { actor } from '../model/actors/definition.ts'
+import { saga } from '../model/sagas/definition.ts'
 import { Courier } from '../queries/courier.fixture.ts'
-import { saga } from '../sagas/definition.ts'
-import { Store } from '../transactions/store.ts'
-import type { Transaction } from '../transactions/transaction.ts'
-import type { ChangeFeed } from '../watch/change-feed.ts'
+import type { ChangeFeed } from '../replica/change-feed.ts'
+import { Store } from '../store/store.ts'
+import type { Transaction } from '../transactions/drafts.ts'
 
 const Note = actor({
   type: 'notes',

@@ -1,20 +1,20 @@
 /**
  * The groups that keep the actors. Without the option `replicas` there is one, and each process is a member. With it, a
- * process asks a member for what it has no replica of (../remote/client.ts).
+ * process asks a member for what it has no replica of (remote/client.ts).
  */
 import { placement } from '@synod/actors'
-import { firstDue, type Row } from '../actors/row.ts'
-import { WorkOffers } from '../connect/work.ts'
-import type { Caller, Outside } from '../environment.ts'
-import { RecordIndex } from '../idempotency/record-index.ts'
-import { Choices, type Share } from '../queries/choices.ts'
-import { Indexes } from '../queries/indexes.ts'
-import { ScanCounters } from '../queries/scan-reports.ts'
-import type { RemoteClient } from '../remote/client.ts'
-import { JournalIndex } from '../sagas/journal-index.ts'
-import type { ChangeFeed } from '../watch/change-feed.ts'
-import { ClusterClock, type ClusterTime } from './cluster-clock.ts'
-import type { Replica } from './replicas.ts'
+import { firstDue, type Row } from '../model/actors/row.ts'
+import type { Caller, Outside } from '../model/environment.ts'
+import type { ChangeFeed } from '../replica/change-feed.ts'
+import { Choices, type Share } from '../replica/choices.ts'
+import { ClusterClock, type ClusterTime } from '../replica/cluster-clock.ts'
+import { Indexes } from '../replica/indexes.ts'
+import { JournalIndex } from '../replica/journal-index.ts'
+import { RecordIndex } from '../replica/record-index.ts'
+import type { Replica } from '../replica/replicas.ts'
+import { ScanCounters } from '../replica/scan-reports.ts'
+import type { RemoteClient } from './remote/client.ts'
+import { WorkOffers } from './work-board.ts'
 
 export interface GroupPorts {
   readonly outside: Outside

@@ -1,10 +1,10 @@
 import { type GroupConfig, GroupCopy, initialMap, machineOf, shardsOf, valueAt } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import type { Copies } from '../../backup/copies.ts'
+import type { Copies } from '../../backup/group-states.ts'
 import { regrouped } from '../../backup/regrouped.ts'
-import { keyspace } from '../actors/keys.ts'
 import { keyIn } from '../app.fixture.ts'
+import { keyspace } from '../model/actors/keys.ts'
 import { carried, layoutFor } from './layout.ts'
 
 test('[AP75] a timer that gets into a group with another clock has as long to go as before', () => {

@@ -2,10 +2,10 @@
 import { inspect } from 'node:util'
 import { defaultReplication, type ShardMap } from '@synod/actors'
 import { type Json, usageError } from '@synod/runtime/protocol'
-import { keptMap, settingsOf } from '../../config/kept-map.ts'
+import { keptMap, settingsOf } from '../../config/stored-layout.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
-import { keyspace } from '../actors/keys.ts'
-import { isRow } from '../actors/row.ts'
+import { keyspace } from '../model/actors/keys.ts'
+import { isRow } from '../model/actors/row.ts'
 
 /** Throws a `TypeError` if it is no choice. */
 export function checkReplicas(replicas: unknown): void {

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import { keyIn } from '../app.fixture.ts'
-import type { App } from '../application.ts'
+import type { App } from '../application/application.ts'
+import { CapacityExceeded, idempotencyLimits, ResultExpired } from '../model/idempotency/records.ts'
 import { Ledger, withService } from '../sagas/sagas.fixture.ts'
 import { simulate } from '../simulation/simulate.ts'
-import { CapacityExceeded, idempotencyLimits, ResultExpired } from './records.ts'
 
 const hourMs = 3_600_000
 const large = 'x'.repeat(8_000)

@@ -1,8 +1,12 @@
 /** [IK3, IK4] Keeps the records of an application within their limits, without forgetting a key. */
-import type { Log } from '../../node/log/log.ts'
-import { rowKey } from '../actors/keys.ts'
+import type { Log } from '../../node/logging/log.ts'
 import type { Group, Groups } from '../groups/groups.ts'
-import { CapacityExceeded, type IdempotencyLimits, type RecordSettings } from './records.ts'
+import { rowKey } from '../model/actors/keys.ts'
+import {
+  CapacityExceeded,
+  type IdempotencyLimits,
+  type RecordSettings,
+} from '../model/idempotency/records.ts'
 
 export interface RetentionPorts {
   readonly groups: Groups

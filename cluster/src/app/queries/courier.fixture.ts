@@ -1,5 +1,5 @@
 /** Couriers, who are found by the zone in which they are free. */
-import { actor } from '../actors/definition.ts'
+import { actor } from '../model/actors/definition.ts'
 
 export const Courier = actor({
   type: 'couriers',

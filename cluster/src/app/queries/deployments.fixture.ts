@@ -1,7 +1,7 @@
 /** Members and clients in virtual time, with accounts between which money moves. */
 import { type Application as Outside, Simulation } from '@synod/runtime/simulation'
-import { actor } from '../actors/definition.ts'
-import type { Application } from '../application.ts'
+import type { Application } from '../application/application.ts'
+import { actor } from '../model/actors/definition.ts'
 import { immortal, nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
 
 export const Account = actor({

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest'
-import { actor } from '../actors/definition.ts'
 import { next, play, Shelf } from '../app.fixture.ts'
-import { Store } from '../transactions/store.ts'
+import { actor } from '../model/actors/definition.ts'
+import { Store } from '../store/store.ts'
 
 const Sheet = actor({
   type: 'sheets',

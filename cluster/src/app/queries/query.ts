@@ -1,11 +1,18 @@
 /** Validates the arguments of `list` and `find`, and translates them into an interval of positions. */
 import { usageError } from '@synod/runtime/protocol'
-import type { Actor, IndexValue } from '../actors/definition.ts'
-import { actorIn, checkKey } from '../actors/keys.ts'
-import type { Change } from '../watch/change-feed.ts'
-import { afterElements, encode, encodeElements, type IndexKey, invalidValue, keyAt } from './encoding.ts'
-import { checkIndex, checkIndexName, positionIn } from './index-values.ts'
-import { beyond, type Interval, intersect, keysWithPrefix } from './seek.ts'
+import type { Actor, IndexValue } from '../model/actors/definition.ts'
+import { actorIn, checkKey } from '../model/actors/keys.ts'
+import {
+  afterElements,
+  encode,
+  encodeElements,
+  type IndexKey,
+  invalidValue,
+  keyAt,
+} from '../model/indexes/encoding.ts'
+import { checkIndex, checkIndexName, positionIn } from '../model/indexes/index-values.ts'
+import type { Change } from '../replica/change-feed.ts'
+import { beyond, type Interval, intersect, keysWithPrefix } from '../replica/seek.ts'
 
 type Leading<Value> = Value extends readonly [...infer Rest, unknown]
   ? Readonly<Value> | Leading<Rest>

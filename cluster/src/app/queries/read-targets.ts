@@ -1,13 +1,13 @@
 /** [OQ20] Finds a replica of each group that is recent enough for a query, without writing to the log. */
 import type { AgeBound } from '../../client/read-options.ts'
-import { AccessDenied } from '../connect/errors.ts'
-import type { Caller } from '../environment.ts'
+import { mark, nowhereIn } from '../groups/catch-up.ts'
 import type { Group, Groups } from '../groups/groups.ts'
-import type { RemoteClient, Told } from '../remote/client.ts'
-import type { Barrier, Of } from '../remote/protocol.ts'
-import type { Store } from '../transactions/store.ts'
-import { mark, nowhereIn } from './catch-up.ts'
-import { positionRequest, type ReadTarget } from './pages.ts'
+import { positionRequest, type ReadTarget } from '../groups/pages.ts'
+import type { RemoteClient, Told } from '../groups/remote/client.ts'
+import type { Barrier, Of } from '../groups/remote/protocol.ts'
+import type { Caller } from '../model/environment.ts'
+import { AccessDenied } from '../store/access-errors.ts'
+import type { Store } from '../store/store.ts'
 
 export interface TargetPorts {
   readonly store: Store

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { Unavailable } from '../../client/errors.ts'
-import { counter } from '../actors/counter.ts'
-import { actor } from '../actors/definition.ts'
 import { play, playGroups } from '../app.fixture.ts'
+import { counter } from '../model/actors/counter.ts'
+import { actor } from '../model/actors/definition.ts'
 import { simulate } from '../simulation/simulate.ts'
 import { Courier } from './courier.fixture.ts'
 

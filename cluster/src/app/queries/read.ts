@@ -1,14 +1,14 @@
 /** Reads the stored state of one actor, without running a method or a timer. */
 import { ageBoundOf, type ReadOptions } from '../../client/read-options.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
-import type { ActorCalls } from '../actors/actor-calls.ts'
-import type { Counter } from '../actors/counter.ts'
-import type { Actor, Methods } from '../actors/definition.ts'
-import { checkKey, rowKey } from '../actors/keys.ts'
-import { firstState, foreignValue, stateOf } from '../actors/row.ts'
-import type { Collection } from '../collections/collection.ts'
-import type { Caller } from '../environment.ts'
-import type { Store } from '../transactions/store.ts'
+import type { ActorCalls } from '../calls/actor-calls.ts'
+import type { Counter } from '../model/actors/counter.ts'
+import type { Actor, Methods } from '../model/actors/definition.ts'
+import { checkKey, rowKey } from '../model/actors/keys.ts'
+import { firstState, foreignValue, stateOf } from '../model/actors/row.ts'
+import type { Collection } from '../model/collections/collection.ts'
+import type { Caller } from '../model/environment.ts'
+import type { Store } from '../store/store.ts'
 
 /** The result of `read`. */
 export interface ReadResult<State> {

@@ -1,8 +1,8 @@
 /** The states of several actors, as lists and subscriptions tell them. One that cannot be read hides no other. */
-import type { Actor, WithoutCounters } from '../actors/definition.ts'
-import { actorIn } from '../actors/keys.ts'
-import { stateOf } from '../actors/row.ts'
-import type { Change } from '../watch/change-feed.ts'
+import type { Actor, WithoutCounters } from '../model/actors/definition.ts'
+import { actorIn } from '../model/actors/keys.ts'
+import { stateOf } from '../model/actors/row.ts'
+import type { Change } from '../replica/change-feed.ts'
 
 /** An actor in a list or an update. */
 export interface Listed<State> {

@@ -1,11 +1,12 @@
 /** Runs a query on the members of one group: with their index if they have the caller's, and otherwise as a scan. */
-import type { Caller } from '../environment.ts'
-import type { RemoteClient } from '../remote/client.ts'
-import { indexId, indexName } from '../remote/protocol.ts'
-import { GroupReader, type ReadTarget } from './pages.ts'
+
+import { GroupReader, type ReadTarget } from '../groups/pages.ts'
+import type { RemoteClient } from '../groups/remote/client.ts'
+import { indexId, indexName } from '../groups/remote/protocol.ts'
+import type { Caller } from '../model/environment.ts'
+import type { ScanCause } from '../replica/scan-reports.ts'
+import { batchBytes, type Entry, maxPageBytes } from '../replica/seek.ts'
 import { positionOf, type Query } from './query.ts'
-import type { ScanCause } from './scan-reports.ts'
-import { batchBytes, type Entry, maxPageBytes } from './seek.ts'
 import { Selection } from './selection.ts'
 
 export interface PageRequest {

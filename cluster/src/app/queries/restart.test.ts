@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { actor } from '../actors/definition.ts'
-import { join } from '../join.ts'
+import { join } from '../join/join.ts'
+import { actor } from '../model/actors/definition.ts'
 
 test('[OQ10] [AP54] after a restart, the first query uses a variable that was set after join', async () => {
   const data = mkdtempSync(joinPath(tmpdir(), 'synod-indexes-'))

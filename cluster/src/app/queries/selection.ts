@@ -1,11 +1,9 @@
 /** The first results of a query in one group. Rows may arrive in any order and repeatedly; the last version counts. */
 import { sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
-import type { Change } from '../watch/change-feed.ts'
-import { encode } from './encoding.ts'
-import { keyOf, valueIn } from './index-values.ts'
-import { positionOf, type Query } from './query.ts'
-import { type Listed, listed, type Unreadable, unreadable } from './readable.ts'
+import { encode } from '../model/indexes/encoding.ts'
+import { keyOf, valueIn } from '../model/indexes/index-values.ts'
+import type { Change } from '../replica/change-feed.ts'
 import {
   batchBytes,
   beyond,
@@ -16,7 +14,9 @@ import {
   type Seek,
   type SeekPage,
   through,
-} from './seek.ts'
+} from '../replica/seek.ts'
+import { positionOf, type Query } from './query.ts'
+import { type Listed, listed, type Unreadable, unreadable } from './readable.ts'
 
 export const longestList = 10_000
 

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { attachAdmin } from '../admin.ts'
+import { attachAdmin } from '../join/admin.ts'
 import { queueLimits } from './concurrency.ts'
 import { withService } from './sagas.fixture.ts'
 

@@ -1,9 +1,9 @@
 /** The requests that a saga costs. */
 import type { SessionRequest } from '@synod/actors'
 import { afterEach, expect, test, vi } from 'vitest'
+import type { Steps } from '../model/sagas/definition.ts'
 import { SimulatedLink } from '../simulation/client-link.ts'
-import { SessionClient } from '../transactions/session-client.ts'
-import type { Steps } from './definition.ts'
+import { SessionClient } from '../store/session-client.ts'
 import { append, type Service, untilAborted, withService } from './sagas.fixture.ts'
 
 const debit = { ...append('debited'), undo: append('refunded') }

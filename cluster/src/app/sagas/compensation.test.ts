@@ -1,7 +1,7 @@
 /** Failed sagas, in both stored formats. */
 import { describe, expect, test, vi } from 'vitest'
-import type { Step } from './definition.ts'
-import { Impossible, ResultUnavailable } from './errors.ts'
+import type { Step } from '../model/sagas/definition.ts'
+import { Impossible, ResultUnavailable } from '../model/sagas/errors.ts'
 import { append, type Service, withService } from './sagas.fixture.ts'
 
 const hold = { ...append('held'), undo: append('released') }

@@ -1,7 +1,7 @@
 /** [SG8, SG9] Limits how many tasks of a kind a process runs at once. Waiting workers are admitted in order. */
 import { type HeapAllowance, smallRowBytes } from '../budget/heap-allowance.ts'
 import { Overcommit } from '../budget/overcommit.ts'
-import type { Outside } from '../environment.ts'
+import type { Outside } from '../model/environment.ts'
 
 export interface Pool {
   readonly name: string

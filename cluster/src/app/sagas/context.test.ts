@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, test } from 'vitest'
-import { actor } from '../actors/definition.ts'
 import { play } from '../app.fixture.ts'
-import { saga } from './definition.ts'
-import { Impossible } from './errors.ts'
+import { actor } from '../model/actors/definition.ts'
+import { saga } from '../model/sagas/definition.ts'
+import { Impossible } from '../model/sagas/errors.ts'
 
 test('[SG34] saga code and timers see the context of neither a caller nor `join`', async () => {
   const user = new AsyncLocalStorage<string>()

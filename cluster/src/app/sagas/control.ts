@@ -1,9 +1,9 @@
 /** [SG15] Status, cancel, retry and skip, for applications and operators. */
-import { checkKey } from '../actors/keys.ts'
-import { messageOf, SagaCommandRejected } from './errors.ts'
-import type { SagaCommand } from './events.ts'
+import { checkKey } from '../model/actors/keys.ts'
+import { messageOf, SagaCommandRejected } from '../model/sagas/errors.ts'
+import type { SagaCommand } from '../model/sagas/events.ts'
+import { type SagaStatus, statusOf } from '../model/sagas/status.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
-import { type SagaStatus, statusOf } from './status.ts'
 
 /** A saga definition, or `{ type: 'orders' }`. */
 interface SagaType {

@@ -1,12 +1,12 @@
 /** [SG36–SG38] The start of a saga that commits with its first change, or else alone, and what its caller is told. */
 import type { CallResult } from '../../client/bodies.ts'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
-import type { Caller, Outside } from '../environment.ts'
-import { requireNotErased, requireSagaNotErased } from '../erasure/tombstones.ts'
-import type { Transaction } from '../transactions/transaction.ts'
-import { Fenced } from './errors.ts'
-import type { Applied, EventBatch, StartRequest } from './journal-actor.ts'
-import type { StoredJournal } from './journal-format.ts'
+import type { Caller, Outside } from '../model/environment.ts'
+import { requireNotErased, requireSagaNotErased } from '../model/erasure/tombstones.ts'
+import { Fenced } from '../model/sagas/errors.ts'
+import type { Applied, EventBatch, StartRequest } from '../model/sagas/journal-actor.ts'
+import type { StoredJournal } from '../model/sagas/journal-format.ts'
+import type { Transaction } from '../transactions/drafts.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 
 export interface StartPorts {

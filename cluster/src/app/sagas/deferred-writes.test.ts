@@ -1,8 +1,8 @@
 /** Failures while the start of a saga, or the result of a call, waits for the commit of a change. */
 import { afterEach, expect, test, vi } from 'vitest'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
-import { Store } from '../transactions/store.ts'
-import type { Step, Steps } from './definition.ts'
+import type { Step, Steps } from '../model/sagas/definition.ts'
+import { Store } from '../store/store.ts'
 import { JournalStore } from './journal-store.ts'
 import { append, hang, Ledger, type Service, withService } from './sagas.fixture.ts'
 

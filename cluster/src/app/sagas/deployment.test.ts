@@ -1,8 +1,8 @@
 /** Sagas that are running when the application's code, or Synod itself, is replaced. */
 import { expect, test, vi } from 'vitest'
-import { actor } from '../actors/definition.ts'
-import type { Step } from './definition.ts'
-import { emptyLegacyJournal, type LegacyJournal } from './journal-format.ts'
+import { actor } from '../model/actors/definition.ts'
+import type { Step } from '../model/sagas/definition.ts'
+import { emptyLegacyJournal, type LegacyJournal } from '../model/sagas/journal-format.ts'
 import { append, type Service, withService } from './sagas.fixture.ts'
 
 const blocked: Step = { call: () => Promise.reject(new Error('service down')) }

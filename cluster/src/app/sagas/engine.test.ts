@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { type Cluster, play, Shelf } from '../app.fixture.ts'
-import type { App } from '../application.ts'
-import { type Saga, saga } from './definition.ts'
-import { Impossible } from './errors.ts'
+import type { App } from '../application/application.ts'
+import { type Saga, saga } from '../model/sagas/definition.ts'
+import { Impossible } from '../model/sagas/errors.ts'
 
 const minuteMs = 60_000
 

@@ -1,18 +1,23 @@
 /** Reads, updates and follows the journals of an application, in whichever group they are stored. */
-import type { ActorCalls } from '../actors/actor-calls.ts'
-import type { Actor, Methods, Ref } from '../actors/definition.ts'
-import { rowKey } from '../actors/keys.ts'
-import type { Row } from '../actors/row.ts'
-import type { Caller } from '../environment.ts'
-import { tombstoneRow } from '../erasure/tombstones.ts'
+import type { ActorCalls } from '../calls/actor-calls.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { Retention } from '../idempotency/retention.ts'
-import type { Transaction } from '../transactions/transaction.ts'
+import type { Actor, Methods, Ref } from '../model/actors/definition.ts'
+import { rowKey } from '../model/actors/keys.ts'
+import type { Row } from '../model/actors/row.ts'
+import type { Caller } from '../model/environment.ts'
+import { tombstoneRow } from '../model/erasure/tombstones.ts'
+import type { StepSpec } from '../model/sagas/journal.ts'
+import {
+  type Applied,
+  type EventBatch,
+  type JournalActor,
+  journalActor,
+} from '../model/sagas/journal-actor.ts'
+import { decodeJournal, type StoredJournal } from '../model/sagas/journal-format.ts'
+import type { JournalListener } from '../replica/journal-index.ts'
+import type { Transaction } from '../transactions/drafts.ts'
 import type { Update } from '../watch/watch.ts'
-import type { StepSpec } from './journal.ts'
-import { type Applied, type EventBatch, type JournalActor, journalActor } from './journal-actor.ts'
-import { decodeJournal, type StoredJournal } from './journal-format.ts'
-import type { JournalListener } from './journal-index.ts'
 
 export interface SagaName {
   readonly type: string

@@ -1,9 +1,9 @@
 /** What a process decides about a saga whose definition it lacks, or has in another version. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ErasureBlocked } from '../erasure/errors.ts'
-import type { Step, Steps } from './definition.ts'
-import { Impossible, SagaCommandRejected } from './errors.ts'
-import { sagaLimits } from './journal.ts'
+import { ErasureBlocked } from '../model/erasure/errors.ts'
+import type { Step, Steps } from '../model/sagas/definition.ts'
+import { Impossible, SagaCommandRejected } from '../model/sagas/errors.ts'
+import { sagaLimits } from '../model/sagas/journal.ts'
 import { append, type Service, withService } from './sagas.fixture.ts'
 
 // Simulating the default of one minute would take most of the time of these tests.

@@ -1,8 +1,8 @@
 /** An order of a packet and a courier, paid from outside. Everything is given, or nothing. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { actor } from '../actors/definition.ts'
-import { saga } from './definition.ts'
-import { Impossible } from './errors.ts'
+import { actor } from '../model/actors/definition.ts'
+import { saga } from '../model/sagas/definition.ts'
+import { Impossible } from '../model/sagas/errors.ts'
 
 export class Taken extends Error {}
 

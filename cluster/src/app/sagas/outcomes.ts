@@ -1,13 +1,13 @@
 /** The callers of `run`: each waits until its saga has an outcome, whichever process works on it. */
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
-import type { Outside } from '../environment.ts'
-import { ResultExpired } from '../idempotency/records.ts'
-import { messageOf, SagaParked, Undone } from './errors.ts'
-import { hasOutcome, isTerminal, outstanding } from './journal.ts'
-import type { StoredJournal } from './journal-format.ts'
+import type { Outside } from '../model/environment.ts'
+import { ResultExpired } from '../model/idempotency/records.ts'
+import { messageOf, SagaParked, Undone } from '../model/sagas/errors.ts'
+import { hasOutcome, isTerminal, outstanding } from '../model/sagas/journal.ts'
+import type { StoredJournal } from '../model/sagas/journal-format.ts'
+import { resultsOf } from '../model/sagas/results.ts'
+import { waitingFor } from '../model/sagas/status.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
-import { resultsOf } from './results.ts'
-import { waitingFor } from './status.ts'
 
 /** [SG39] A worker in this process, whose commits report the progress of the saga. */
 export interface LocalWorker {

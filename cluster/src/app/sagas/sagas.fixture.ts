@@ -1,10 +1,10 @@
 /** A simulated application without faults, whose code can be replaced, and a payment saga for it. */
 import { Simulation } from '@synod/runtime/simulation'
-import { actor } from '../actors/definition.ts'
-import type { Application } from '../application.ts'
+import type { Application } from '../application/application.ts'
+import { actor } from '../model/actors/definition.ts'
+import { type Saga, type Step, type StepContext, type Steps, saga } from '../model/sagas/definition.ts'
+import type { SagaStatus } from '../model/sagas/status.ts'
 import { immortal, nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
-import { type Saga, type Step, type StepContext, type Steps, saga } from './definition.ts'
-import type { SagaStatus } from './status.ts'
 
 export const Ledger = actor({
   type: 'ledgers',

@@ -5,9 +5,9 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
-import { join } from '../join.ts'
-import { day, Ledger, Plan, plans, Renewal } from '../schedules/plans.fixture.ts'
-import { saga } from './definition.ts'
+import { join } from '../join/join.ts'
+import { saga } from '../model/sagas/definition.ts'
+import { day, Ledger, Plan, plans, Renewal } from '../timers/plans.fixture.ts'
 
 const Checkout = saga({ type: 'checkouts', steps: { paid: { wait: 'paid', timeoutMs: 30 * day } } })
 const Invoice = saga({

@@ -1,9 +1,9 @@
 /** Webhooks race the start, the timeout and the cancellation of checkouts, while machines and links fail. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
+import { saga } from '../model/sagas/definition.ts'
 import { simulate } from '../simulation/simulate.ts'
-import type { Transaction } from '../transactions/transaction.ts'
-import { saga } from './definition.ts'
+import type { Transaction } from '../transactions/drafts.ts'
 import { Ledger } from './sagas.fixture.ts'
 
 const dayMs = 86_400_000

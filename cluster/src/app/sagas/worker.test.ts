@@ -1,8 +1,8 @@
 /** Slow, paused, crashing and limited workers. */
 import { expect, test, vi } from 'vitest'
 import { keyIn } from '../app.fixture.ts'
-import type { Step } from './definition.ts'
-import { Impossible } from './errors.ts'
+import type { Step } from '../model/sagas/definition.ts'
+import { Impossible } from '../model/sagas/errors.ts'
 import { append, hang, untilAborted, withService } from './sagas.fixture.ts'
 
 const hold = { ...append('held'), undo: append('released') }

@@ -1,24 +1,21 @@
 /**
  * Runs the user's code for one saga: claims a task, performs it, and records the outcome, for as long as a task is due.
- * It decides nothing about the saga itself; transitions.ts does.
+ * It decides nothing about the saga itself; ../model/sagas/transitions.ts does.
  */
 import { heapSizeOf } from '@synod/actors'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type CallSpan, inSpan } from '../../client/tracing.ts'
-import { oldLimitBytes } from '../../node/fullness/heap-limit.ts'
-import type { Log } from '../../node/log/log.ts'
-import { NewerState } from '../actors/row.ts'
+import { oldLimitBytes } from '../../node/capacity/heap-limit.ts'
+import type { Log } from '../../node/logging/log.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
-import { AccessDenied } from '../connect/errors.ts'
-import type { Outside } from '../environment.ts'
-import { CapacityExceeded } from '../idempotency/records.ts'
-import type { ConcurrencyLimiter, Pool } from './concurrency.ts'
-import { backoffMs, defaultTimeoutMs, poolOf, type Saga, workOf } from './definition.ts'
-import { Fenced, Impossible, messageOf, ResultUnavailable } from './errors.ts'
-import { evaluate } from './evaluation.ts'
-import type { Claim, Failed, Fence, SagaEvent, Succeeded, TaskOutcome } from './events.ts'
-import { Invocation } from './invocation.ts'
+import { NewerState } from '../model/actors/row.ts'
+import type { Outside } from '../model/environment.ts'
+import { CapacityExceeded } from '../model/idempotency/records.ts'
+import { backoffMs, defaultTimeoutMs, poolOf, type Saga, workOf } from '../model/sagas/definition.ts'
+import { Fenced, Impossible, messageOf, ResultUnavailable } from '../model/sagas/errors.ts'
+import { evaluate } from '../model/sagas/evaluation.ts'
+import type { Claim, Failed, Fence, SagaEvent, Succeeded, TaskOutcome } from '../model/sagas/events.ts'
 import {
   isFinished,
   isRunnable,
@@ -30,11 +27,14 @@ import {
   stepNamed,
   supports,
   type Task,
-} from './journal.ts'
+} from '../model/sagas/journal.ts'
+import type { StoredJournal } from '../model/sagas/journal-format.ts'
+import { callSucceeded, inputFor, requireResult } from '../model/sagas/results.ts'
+import { preview } from '../model/sagas/transitions.ts'
+import { AccessDenied } from '../store/access-errors.ts'
+import type { ConcurrencyLimiter, Pool } from './concurrency.ts'
+import { Invocation } from './invocation.ts'
 import { type JournalClient, renewIntervalMs } from './journal-client.ts'
-import type { StoredJournal } from './journal-format.ts'
-import { callSucceeded, inputFor, requireResult } from './results.ts'
-import { preview } from './transitions.ts'
 
 export interface WorkerPorts {
   readonly outside: Outside

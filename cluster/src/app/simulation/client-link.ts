@@ -1,9 +1,9 @@
 /** The connection of a simulated client to a member. */
 import { address } from '@synod/runtime/protocol'
 import type { Link } from '../connect/member-pool.ts'
-import type { ClientRequest, MemberInfo, MemberResponse } from '../connect/protocol.ts'
-import type { Outside, SessionNode } from '../environment.ts'
-import { deskOf, type Portion } from '../remote/server.ts'
+import type { ClientRequest, MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
+import { deskOf, type Portion } from '../groups/remote/server.ts'
+import type { Outside, SessionNode } from '../model/environment.ts'
 
 export interface LinkPorts {
   readonly outside: Outside

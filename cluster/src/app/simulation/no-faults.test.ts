@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { actor } from '../actors/definition.ts'
-import { saga } from '../sagas/definition.ts'
+import { actor } from '../model/actors/definition.ts'
+import { saga } from '../model/sagas/definition.ts'
 import { simulate } from './simulate.ts'
 
 const dayMs = 86_400_000

@@ -5,7 +5,7 @@ import {
   type Recording,
   Simulation,
 } from '@synod/runtime/simulation'
-import type { App } from '../application.ts'
+import type { App } from '../application/application.ts'
 import { AnyProcess } from './any-process.ts'
 import { Caller } from './caller.ts'
 import { immortal, nodesFor, Process, type ProcessOptions } from './process.ts'

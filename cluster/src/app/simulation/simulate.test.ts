@@ -7,8 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { readBlocks } from '@synod/runtime/host'
 import { describe, expect, test } from 'vitest'
-import { actor } from '../actors/definition.ts'
-import type { App } from '../application.ts'
+import type { App } from '../application/application.ts'
+import { actor } from '../model/actors/definition.ts'
 import { simulate } from './simulate.ts'
 
 const minuteMs = 60_000

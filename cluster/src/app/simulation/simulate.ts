@@ -1,11 +1,11 @@
 /** Runs a program of an application against its actors in virtual time, under faults. One seed draws everything. */
 import { rangeError, usageError } from '@synod/runtime/protocol'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
-import type { Actor } from '../actors/definition.ts'
-import type { App } from '../application.ts'
+import type { App } from '../application/application.ts'
 import { checkReplicas } from '../groups/layout.ts'
-import type { IdempotencyOptions } from '../idempotency/records.ts'
-import type { Saga } from '../sagas/definition.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import type { IdempotencyOptions } from '../model/idempotency/records.ts'
+import type { Saga } from '../model/sagas/definition.ts'
 
 /** The options of `simulate`. */
 export interface SimulateOptions {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { type Saga, type Step, saga } from '../sagas/definition.ts'
-import { Impossible } from '../sagas/errors.ts'
+import { type Saga, type Step, saga } from '../model/sagas/definition.ts'
+import { Impossible } from '../model/sagas/errors.ts'
 import { append, hang, Ledger } from '../sagas/sagas.fixture.ts'
 import { simulate } from './simulate.ts'
 

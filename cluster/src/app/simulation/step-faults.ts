@@ -1,7 +1,7 @@
 /** [SG20] Pauses workers and slows down steps, for longer than a lease. The nodes of the cluster keep running. */
 import type { Random } from '@synod/runtime/simulation'
-import type { Saga, StepOptions } from '../sagas/definition.ts'
-import { sagaLimits } from '../sagas/journal.ts'
+import type { Saga, StepOptions } from '../model/sagas/definition.ts'
+import { sagaLimits } from '../model/sagas/journal.ts'
 import type { Program } from './program.ts'
 
 /** A caller in a process of its own, which may end. */

@@ -10,8 +10,8 @@ import {
   type Random,
   type Simulation,
 } from '@synod/runtime/simulation'
-import type { Replica } from '../groups/replicas.ts'
-import { sagaLimits } from '../sagas/journal.ts'
+import { sagaLimits } from '../model/sagas/journal.ts'
+import type { Replica } from '../replica/replicas.ts'
 import { corruptStateFile, loseDisk } from './lost-disk.ts'
 import { hasDelays, type Process } from './process.ts'
 import type { Program } from './program.ts'
@@ -124,7 +124,7 @@ export class Storms {
     const before = groups.map(point)
     this.#pause(sleepMs)
     await this.#outside.sleep(sleepMs + calmMs)
-    // The processes write the time down if timers wait (../actors/timer-scheduler.ts). Before that, a restart of all would lose it.
+    // The processes write the time down if timers wait (../timers/timer-scheduler.ts). Before that, a restart of all would lose it.
     const haveTimers = groups.map(replicas => replicas.some(hasDelays))
     while (groups.some((replicas, at) => haveTimers[at] && point(replicas) === before[at]))
       await this.#outside.sleep(lookMs)

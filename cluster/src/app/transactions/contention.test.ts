@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { actor } from '../actors/definition.ts'
 import { play } from '../app.fixture.ts'
+import { actor } from '../model/actors/definition.ts'
 
 const Account = actor({
   type: 'accounts',

@@ -1,5 +1,7 @@
 /** The attempts of one transaction: the first reads locally, and later ones run in a batch or alone (SPEC.md). */
 import { heapSizeOf, type Operation, type OperationResult } from '@synod/actors'
+import { type Bodies, type CallResult, resultOf } from '../../client/bodies.ts'
+import { DefiniteError, Refused } from '../../client/errors.ts'
 import {
   type Ahead,
   type Attempt,
@@ -7,27 +9,30 @@ import {
   isConflict,
   type OnKey,
   untilCommitted,
-} from '../../client/attempts.ts'
-import { type Bodies, type CallResult, resultOf } from '../../client/bodies.ts'
-import { DefiniteError, Refused } from '../../client/errors.ts'
-import type { ActorCalls } from '../actors/actor-calls.ts'
-import type { Actor } from '../actors/definition.ts'
-import type { Draft } from '../actors/draft.ts'
-import { actorIn } from '../actors/keys.ts'
+} from '../../client/optimistic-retry.ts'
+import type { ActorCalls } from '../calls/actor-calls.ts'
+import type { DropRecorder } from '../calls/dropped-runs.ts'
 import { type LargeStateQueues, StateReservation } from '../calls/large-states.ts'
-import type { Caller } from '../environment.ts'
-import { foldTombstoneChecks, needsLeaderRead } from '../erasure/tombstones.ts'
+import { TransactionBacklogs } from '../calls/timer-backlog.ts'
+import {
+  checksAtSnapshot,
+  commitOperations,
+  counterClaims,
+  trackPredicate,
+} from '../calls/validated-reads.ts'
+import type { Points } from '../groups/catch-up.ts'
 import type { Group } from '../groups/groups.ts'
-import type { Points } from '../queries/catch-up.ts'
-import { Taking } from '../queries/take.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import type { Draft } from '../model/actors/draft.ts'
+import { actorIn } from '../model/actors/keys.ts'
+import type { Caller } from '../model/environment.ts'
+import { foldTombstoneChecks, needsLeaderRead } from '../model/erasure/tombstones.ts'
 import type { Assignment, SagaEngine } from '../sagas/engine.ts'
-import { TransactionBacklogs } from '../schedules/backlog.ts'
-import type { DropRecorder } from '../schedules/dropped-runs.ts'
-import { type Member, maxBodyWaitMs } from './round.ts'
+import type { Store } from '../store/store.ts'
+import { type Member, maxBodyWaitMs } from './contended-batch.ts'
+import { type DraftPorts, Drafts, type Transaction } from './drafts.ts'
 import type { Sequencer } from './sequencer.ts'
-import type { Store } from './store.ts'
-import { type DraftPorts, Drafts, type Transaction } from './transaction.ts'
-import { checksAtSnapshot, commitOperations, counterClaims, trackPredicate } from './validated-reads.ts'
+import { Taking } from './take.ts'
 import type { RowOperation, WriteBatch } from './write-batch.ts'
 
 export interface Parts extends Pick<DraftPorts, 'groups' | 'registry' | 'level'> {

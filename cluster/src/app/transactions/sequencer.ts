@@ -1,10 +1,10 @@
-/** [TB4, TB5] Commits uncontended transactions at once, and queues the others for batches (round.ts). */
+/** [TB4, TB5] Commits uncontended transactions at once, and queues the others for batches (contended-batch.ts). */
 import { AsyncResource } from 'node:async_hooks'
-import { isConflict } from '../../client/attempts.ts'
 import { Refused, Unavailable } from '../../client/errors.ts'
-import type { Caller } from '../environment.ts'
-import { type Member, maxSharedWaitMs, type Outcome, Round } from './round.ts'
-import type { Store } from './store.ts'
+import { isConflict } from '../../client/optimistic-retry.ts'
+import type { Caller } from '../model/environment.ts'
+import type { Store } from '../store/store.ts'
+import { type Member, maxSharedWaitMs, type Outcome, Round } from './contended-batch.ts'
 import { type RowOperation, writtenKeys } from './write-batch.ts'
 
 const limits = {

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { ListStep, ListTransaction } from '../../verify/checkers/history.ts'
 import { checkSerializability } from '../../verify/checkers/serializability.ts'
-import { actor } from '../actors/definition.ts'
-import type { App } from '../application.ts'
+import type { App } from '../application/application.ts'
+import { actor } from '../model/actors/definition.ts'
 import { simulate } from '../simulation/simulate.ts'
-import type { Transaction } from './transaction.ts'
+import type { Transaction } from './drafts.ts'
 
 const List = actor({
   type: 'lists',

@@ -1,10 +1,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, test } from 'vitest'
-import { counter } from '../actors/counter.ts'
-import { actor } from '../actors/definition.ts'
 import { play, playGroups } from '../app.fixture.ts'
-import type { App } from '../application.ts'
-import type { Transaction } from './transaction.ts'
+import type { App } from '../application/application.ts'
+import { counter } from '../model/actors/counter.ts'
+import { actor } from '../model/actors/definition.ts'
+import type { Transaction } from './drafts.ts'
 
 const request = new AsyncLocalStorage<number>()
 const edit = (doc: { edits: number }): number | undefined => {

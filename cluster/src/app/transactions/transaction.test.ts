@@ -1,10 +1,10 @@
 /** Transactions beside others that change the same actors without pause. */
 import { expect, test } from 'vitest'
-import { counter } from '../actors/counter.ts'
-import { actor } from '../actors/definition.ts'
 import { play } from '../app.fixture.ts'
-import type { Application } from '../application.ts'
-import type { Transaction } from './transaction.ts'
+import type { Application } from '../application/application.ts'
+import { counter } from '../model/actors/counter.ts'
+import { actor } from '../model/actors/definition.ts'
+import type { Transaction } from './drafts.ts'
 
 const Purse = actor({
   type: 'purses',

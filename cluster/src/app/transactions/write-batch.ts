@@ -1,6 +1,6 @@
 /** [TB4] Merges the operations of consecutive transactions into one commit: each row's first condition and last write. */
 import { defaultSessionLimits, type Operation, sizeOf } from '@synod/actors'
-import type { Found } from '../../client/attempts.ts'
+import type { Found } from '../../client/optimistic-retry.ts'
 
 export type RowOperation = Extract<Operation, { op: 'check' | 'put' | 'delete' }>
 

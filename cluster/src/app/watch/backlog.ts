@@ -1,6 +1,6 @@
 /** What a subscription still has to tell. */
-import { type Change, type ChangeFeed, type Commit, type Follower, mostKept } from './change-feed.ts'
-import type { ChangeHolder, RetainedChanges } from './retained-changes.ts'
+import { type Change, type ChangeFeed, type Commit, type Follower, mostKept } from '../replica/change-feed.ts'
+import type { ChangeHolder, RetainedChanges } from '../replica/retained-changes.ts'
 
 export class Backlog<Kept extends Commit = Commit> implements Follower, ChangeHolder {
   readonly #retained: RetainedChanges

@@ -1,14 +1,15 @@
 /** Reads the snapshots of a subscription from the replica in this process. */
-import type { Outside } from '../environment.ts'
+
 import type { Group } from '../groups/groups.ts'
-import { ifReadable } from '../groups/readable.ts'
-import { keyIndex } from '../queries/definitions.ts'
+import { type RangeName, snapshotRows } from '../groups/range.ts'
+import type { Outside } from '../model/environment.ts'
+import type { Change } from '../replica/change-feed.ts'
+import { cursorOf, placeOf } from '../replica/cursor.ts'
+import { keyIndex } from '../replica/index-definitions.ts'
+import type { RetainedChanges } from '../replica/retained-changes.ts'
+import { ifReadable } from '../replica/try-read.ts'
 import type { Backlog } from './backlog.ts'
-import type { Change } from './change-feed.ts'
-import { cursorOf, placeOf } from './cursor.ts'
 import type { Step } from './merge.ts'
-import { type RangeName, snapshotRows } from './range.ts'
-import type { RetainedChanges } from './retained-changes.ts'
 import type { Snapshot } from './snapshot.ts'
 
 export interface WatchPorts {

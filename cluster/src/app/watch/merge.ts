@@ -3,18 +3,18 @@
  * and asks for what came after it. So any member can go on where another one has stopped.
  */
 
-import { rowKey } from '../actors/keys.ts'
-import type { Outside } from '../environment.ts'
 import type { Group, Groups } from '../groups/groups.ts'
-import { changesSince, seekRequest } from '../queries/pages.ts'
-import type { Entry } from '../queries/seek.ts'
-import type { RemoteClient } from '../remote/client.ts'
-import { type Answers, mostWaitMs } from '../remote/protocol.ts'
+import { changesSince, seekRequest } from '../groups/pages.ts'
+import type { RangeName } from '../groups/range.ts'
+import type { RemoteClient } from '../groups/remote/client.ts'
+import { type Answers, mostWaitMs } from '../groups/remote/protocol.ts'
+import { rowKey } from '../model/actors/keys.ts'
+import type { Outside } from '../model/environment.ts'
+import type { Change, Commit } from '../replica/change-feed.ts'
+import { cursorOf, type LogPosition, placesOf } from '../replica/cursor.ts'
+import type { RetainedChanges } from '../replica/retained-changes.ts'
+import type { Entry } from '../replica/seek.ts'
 import type { Backlog } from './backlog.ts'
-import type { Change, Commit } from './change-feed.ts'
-import { cursorOf, type LogPosition, placesOf } from './cursor.ts'
-import type { RangeName } from './range.ts'
-import type { RetainedChanges } from './retained-changes.ts'
 import type { Snapshot } from './snapshot.ts'
 
 export interface MergePorts {

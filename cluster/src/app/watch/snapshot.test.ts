@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { keyIn, next } from '../app.fixture.ts'
-import type { Application } from '../application.ts'
+import type { Application } from '../application/application.ts'
+import { maxSnapshotBytes, snapshotLimits } from '../groups/range.ts'
 import { Account, type Deployment, deploy, numbered, open, transfer } from '../queries/deployments.fixture.ts'
-import { mostKept } from './change-feed.ts'
-import { maxSnapshotBytes, snapshotLimits } from './range.ts'
+import { mostKept } from '../replica/change-feed.ts'
 import type { Update } from './watch.ts'
 
 type View = Map<string, number>

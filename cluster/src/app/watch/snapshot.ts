@@ -2,7 +2,10 @@
  * [AP105] A snapshot in progress. It is read in batches, in key order, and absorbs the changes to the keys that it has
  * read. So after each part, the subscriber has all keys below some key, as of one point in each group.
  */
-import { keyOf } from '../queries/index-values.ts'
+
+import { maxSnapshotBytes, type RangeName, rangeOf, snapshotBytes, snapshotLimits } from '../groups/range.ts'
+import { keyOf } from '../model/indexes/index-values.ts'
+import { type Change, mostKept } from '../replica/change-feed.ts'
 import {
   batchBytes,
   type Entry,
@@ -10,9 +13,7 @@ import {
   type Interval,
   keysWithPrefix,
   type Seek,
-} from '../queries/seek.ts'
-import { type Change, mostKept } from './change-feed.ts'
-import { maxSnapshotBytes, type RangeName, rangeOf, snapshotBytes, snapshotLimits } from './range.ts'
+} from '../replica/seek.ts'
 
 export interface Part {
   readonly changes: readonly Change[]

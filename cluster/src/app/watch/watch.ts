@@ -1,14 +1,14 @@
 /** Subscriptions: the present state of some actors, and then every change, in order and without gaps. */
 
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
-import type { Actor, Methods } from '../actors/definition.ts'
+import { type RangeName, rangeOf } from '../groups/range.ts'
+import type { Actor, Methods } from '../model/actors/definition.ts'
 import { type Listed, listed, type Unreadable, unreadable } from '../queries/readable.ts'
+import type { Change, ChangeFeed, Commit } from '../replica/change-feed.ts'
+import { cursorOf, partialCursor, splitCursor } from '../replica/cursor.ts'
 import { Backlog } from './backlog.ts'
-import type { Change, ChangeFeed, Commit } from './change-feed.ts'
-import { cursorOf, partialCursor, splitCursor } from './cursor.ts'
 import { LocalSource, type WatchPorts } from './local-source.ts'
 import { Merge, type MergePorts, type Step } from './merge.ts'
-import { type RangeName, rangeOf } from './range.ts'
 import { type GroupNumbers, Snapshot } from './snapshot.ts'
 
 /** The options of `watch`. */

@@ -1,7 +1,7 @@
 import { Hono } from 'hono'
 import { expect, test, vi } from 'vitest'
-import { jsonBody } from '../edge/body.ts'
-import { setPrincipal } from '../edge/principal.ts'
+import { jsonBody } from '../gateway/body.ts'
+import { setPrincipal } from '../gateway/principal.ts'
 import { auditActions } from './audit-log.ts'
 
 async function logged(name: string, init: RequestInit) {

@@ -2,9 +2,9 @@
 import type { IncomingMessage } from 'node:http'
 import type { Context, MiddlewareHandler } from 'hono'
 import { nanoid } from 'nanoid'
-import { tokenNameOf } from '../edge/principal.ts'
-import { type Log, logTo } from '../log/log.ts'
-import { LogOutput } from '../log/log-output.ts'
+import { tokenNameOf } from '../gateway/principal.ts'
+import { type Log, logTo } from '../logging/log.ts'
+import { LogOutput } from '../logging/log-output.ts'
 
 const onBehalfOfHeader = 'Synod-On-Behalf-Of'
 const maxFieldLength = 500

@@ -1,6 +1,6 @@
 /** Event feeds, as nodes and the launcher serve them: the newest events, or those `after` a sequence number. */
 import type { Context } from 'hono'
-import type { NodeEvent } from '../log/event-ring.ts'
+import type { NodeEvent } from '../logging/event-ring.ts'
 
 export interface EventSource {
   after(sequence: number, limit: number): readonly NodeEvent[]

@@ -3,9 +3,9 @@ import { type NodeFaultRule, type NodeFaults, slowestDiskMs } from '@synod/runti
 import { type Json, type NodeId, nodeId } from '@synod/runtime/protocol'
 import { Hono } from 'hono'
 import { z } from 'zod'
-import { jsonBody } from '../edge/body.ts'
-import { parse } from '../edge/parse.ts'
-import { BadInput, problem } from '../edge/problem.ts'
+import { jsonBody } from '../gateway/body.ts'
+import { parse } from '../gateway/parse.ts'
+import { BadInput, problem } from '../gateway/problem.ts'
 import { handledTypeSchema, messageTypeSchema } from './message-type.ts'
 
 const node = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, 'is not a node name')

@@ -3,7 +3,7 @@
  */
 import { type MessageKind, messages, messageTypes } from '@synod/actors'
 import { z } from 'zod'
-import { nearest } from '../../config/nearest.ts'
+import { nearest } from '../../config/suggestions.ts'
 
 /** `reply` stands for the answers to requests, which have no type of their own. */
 export const messageTypeNames: readonly string[] = [...messageTypes.betweenNodes, 'reply'].sort()

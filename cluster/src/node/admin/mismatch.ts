@@ -1,10 +1,10 @@
 /** `/admin/mismatch`: consistency checks report and clear a mismatch between replicas (../../verify/SPEC.md, VF13). */
 import { Hono } from 'hono'
 import { z } from 'zod'
-import { jsonBody } from '../edge/body.ts'
-import { parse } from '../edge/parse.ts'
-import { problem } from '../edge/problem.ts'
-import type { MismatchRecord } from '../state/mismatch-record.ts'
+import { jsonBody } from '../gateway/body.ts'
+import { parse } from '../gateway/parse.ts'
+import { problem } from '../gateway/problem.ts'
+import type { MismatchRecord } from '../status/mismatch-record.ts'
 
 const schema = z.object({ detail: z.string().min(1) })
 

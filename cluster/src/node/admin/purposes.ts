@@ -9,7 +9,7 @@ import {
 } from '@synod/actors'
 import type { ActorSummary, Kernel } from '@synod/runtime/host'
 import type { Figures, NodeId } from '@synod/runtime/protocol'
-import { counted } from '../../recording/words.ts'
+import { counted } from '../../text/format.ts'
 
 export interface ActorRow extends ActorSummary {
   /** Absent if its name says it all. */

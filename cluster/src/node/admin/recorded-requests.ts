@@ -4,7 +4,7 @@ import { type Requested, readBlocks } from '@synod/runtime/host'
 import type { Context } from 'hono'
 import { z } from 'zod'
 import { type FoundRequests, RequestFinder, type RequestQuery } from '../../recording/find-requests.ts'
-import { parse } from '../edge/parse.ts'
+import { parse } from '../gateway/parse.ts'
 import type { RecordingSource } from './recording.ts'
 
 const mostRequests = 1_000

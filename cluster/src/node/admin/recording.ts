@@ -3,9 +3,9 @@ import { ReadableStream } from 'node:stream/web'
 import { type Position, type RecordingName, type Recordings, recordingNames } from '@synod/runtime/host'
 import type { Context } from 'hono'
 import { z } from 'zod'
-import { jsonBody } from '../edge/body.ts'
-import { parse } from '../edge/parse.ts'
-import { BadInput } from '../edge/problem.ts'
+import { jsonBody } from '../gateway/body.ts'
+import { parse } from '../gateway/parse.ts'
+import { BadInput } from '../gateway/problem.ts'
 import { wholeOr } from './event-query.ts'
 
 /** As `Response` takes it, in Node.js and in browsers. */

@@ -1,10 +1,10 @@
 /** The routes under `/admin/sagas`. Keys go in the query or the body, because a path cannot hold a key like `a/..`. */
 import { Hono } from 'hono'
 import { z } from 'zod'
-import { jsonBody } from '../edge/body.ts'
-import { parse } from '../edge/parse.ts'
-import { BadInput } from '../edge/problem.ts'
-import type { Log } from '../log/log.ts'
+import { jsonBody } from '../gateway/body.ts'
+import { parse } from '../gateway/parse.ts'
+import { BadInput } from '../gateway/problem.ts'
+import type { Log } from '../logging/log.ts'
 import {
   listLimits,
   type NodeSagas,

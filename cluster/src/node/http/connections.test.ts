@@ -2,7 +2,7 @@
 import type { Server, ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { byFiles } from '../../process/most-connections.ts'
+import { byFiles } from '../../process/connection-limit.ts'
 import { createHttpServer } from './http-server.ts'
 import { answersIn, exchange, open } from './raw-client.fixture.ts'
 

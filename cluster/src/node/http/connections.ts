@@ -1,13 +1,13 @@
 /**
- * Limits a node's connections (edge/SPEC.md, GW25), because without file descriptors it could reach neither its
+ * Limits a node's connections (gateway/SPEC.md, GW25), because without file descriptors it could reach neither its
  * files nor the other nodes. When a connection comes at the limit, a waiting one makes room: one that has been silent
  * since the last look at it (the clock algorithm of Corbató, 1968). So nothing has to be recorded for each request.
  */
 import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
-import { mostConnections } from '../../process/most-connections.ts'
-import { refuseConnection } from './garbage.ts'
-import { answeringAt } from './in-turn.ts'
+import { mostConnections } from '../../process/connection-limit.ts'
+import { refuseConnection } from './malformed-input.ts'
+import { answeringAt } from './pipelining.ts'
 
 /** How many connections are looked at for a new one. For the next one, the look continues behind them. */
 const looks = 64

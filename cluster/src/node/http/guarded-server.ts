@@ -2,7 +2,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { getRequestListener } from '@hono/node-server'
-import type { Access, Audience, Caller, Denied } from './access.ts'
+import type { Access, Audience, Caller, Denied } from './auth/access.ts'
 import { createHttpServer } from './http-server.ts'
 import { intercept } from './intercept.ts'
 import { callerOf, type Fetch, listenerOptions, malformed, refuse, refuseBroken } from './server.ts'

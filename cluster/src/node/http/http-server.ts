@@ -1,8 +1,8 @@
-/** An HTTP server for old and odd clients (edge/SPEC.md, GW6 and from GW13 on). Nodes and launchers use it. */
+/** An HTTP server for old and odd clients (gateway/SPEC.md, GW6 and from GW13 on). Nodes and launchers use it. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { boundConnections } from './connections.ts'
-import { answerGarbage, refuseTunnel } from './garbage.ts'
-import { answeringAt, inTurn } from './in-turn.ts'
+import { answerGarbage, refuseTunnel } from './malformed-input.ts'
+import { answeringAt, inTurn } from './pipelining.ts'
 import { settleTarget } from './request-form.ts'
 import { judgeUpgrades } from './upgrades.ts'
 

@@ -1,10 +1,10 @@
 /** The only port of a node: HTTP for clients and operators, and the upgrades of mesh links and client sockets. */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import { getRequestListener } from '@hono/node-server'
-import { brokenRequest, notHttp } from '../edge/broken-request.ts'
-import { type ProblemType, problemText } from '../edge/problem.ts'
+import { brokenRequest, notHttp } from '../gateway/broken-request.ts'
+import { type ProblemType, problemText } from '../gateway/problem.ts'
 import type { NoteRequestEnd } from '../metrics/node-metrics.ts'
-import { Access, type AccessSettings, type Audience, type Caller, isAdmin } from './access.ts'
+import { Access, type AccessSettings, type Audience, type Caller, isAdmin } from './auth/access.ts'
 import { createHttpServer } from './http-server.ts'
 import { listenWide } from './listen.ts'
 import { formProblem } from './request-form.ts'

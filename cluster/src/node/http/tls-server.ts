@@ -4,8 +4,8 @@ import type { Socket } from 'node:net'
 import { createServer, TLSSocket } from 'node:tls'
 import { describeTlsError } from '@synod/runtime/host'
 import { reserveConnection } from './connections.ts'
-import { refusePlaintext } from './garbage.ts'
 import { intercept } from './intercept.ts'
+import { refusePlaintext } from './malformed-input.ts'
 import type { TlsCredentials } from './tls-credentials.ts'
 
 /** The content type of a TLS handshake record (RFC 8446 §5.1). No HTTP request begins with it. */

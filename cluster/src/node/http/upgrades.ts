@@ -6,8 +6,8 @@
 import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { Server as TlsServer } from 'node:tls'
-import { answeringAt } from './in-turn.ts'
 import { intercept } from './intercept.ts'
+import { answeringAt } from './pipelining.ts'
 
 /**
  * `takerOf` returns the server whose `upgrade` listeners get the socket, or undefined. Returns a function that ends the

@@ -2,8 +2,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { type BulkAnswer, type ScanAnswer, type SessionRequest, type ShardMap, session } from '@synod/actors'
 import { address } from '@synod/runtime/protocol'
-import type { GatewayNode } from '../edge/node.ts'
-import { BadInput } from '../edge/problem.ts'
+import type { GatewayNode } from '../gateway/node.ts'
+import { BadInput } from '../gateway/problem.ts'
 import type { MembersPorts } from '../members/place.ts'
 
 export interface RowsPorts {

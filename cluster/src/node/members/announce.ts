@@ -4,9 +4,9 @@ import type { Agent } from 'node:https'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Member, NodeConfig } from '../../config/config.ts'
 import { urlOfMember } from '../../config/endpoint.ts'
-import { adminToken } from '../http/access.ts'
+import { adminToken } from '../http/auth/access.ts'
 import { requestPeer } from '../http/peer-request.ts'
-import type { Log } from '../log/log.ts'
+import type { Log } from '../logging/log.ts'
 
 const againMs = 500
 const answerWithinMs = 15_000

@@ -16,8 +16,8 @@ import {
 } from '@synod/actors'
 import type { RunningNode } from '@synod/runtime/host'
 import { actorId, type NodeId } from '@synod/runtime/protocol'
-import type { GatewayNode } from '../edge/node.ts'
-import { BadInput } from '../edge/problem.ts'
+import type { GatewayNode } from '../gateway/node.ts'
+import { BadInput } from '../gateway/problem.ts'
 
 const askMs = 3000
 /** For a whole request of an operator. Below the 15 s that the CLI waits for a response. */

@@ -2,7 +2,7 @@ import { initialMap, type ShardMap } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
 import { beforeEach, expect, test, vi } from 'vitest'
 import { Discovery } from './discovery.ts'
-import { PresentMap } from './present-map.ts'
+import { PresentMap } from './map-cache.ts'
 
 const host = '127.0.0.1'
 const founders = ['n1', 'n2', 'n3']

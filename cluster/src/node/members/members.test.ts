@@ -1,8 +1,8 @@
 import type { GroupConfig, ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { PresentMap } from './map-cache.ts'
 import { nextStep, whyNotLeave } from './next-step.ts'
-import { PresentMap } from './present-map.ts'
 
 const ids = (text: string) => text.split(' ') as NodeId[]
 const member = (id: string) => ({ id, host: '10.0.0.1', port: 8_000 + Number(id.slice(1)) })

@@ -2,9 +2,9 @@ import { type DirectoryMessage, initialMap, type ShardMap } from '@synod/actors'
 import { type NodeId, nodeId } from '@synod/runtime/protocol'
 import { Hono } from 'hono'
 import { expect, test } from 'vitest'
-import { question } from '../fullness/teller.ts'
+import { question } from '../gossip/responder.ts'
+import { hasMembershipChanged, PresentMap } from './map-cache.ts'
 import { changeNode, type NodeOrder, type NodesPorts, orderNode, recordAddress } from './nodes.ts'
-import { hasMembershipChanged, PresentMap } from './present-map.ts'
 
 const member = (id: string) => ({ id, host: '10.0.0.1', port: 8_000 + Number(id.slice(1)) })
 const members = ['n1', 'n2', 'n3'].map(member)

@@ -11,13 +11,13 @@ import {
 import type { NodeId } from '@synod/runtime/protocol'
 import type { Context } from 'hono'
 import { z } from 'zod'
-import { listed } from '../../recording/words.ts'
-import { jsonBody } from '../edge/body.ts'
-import { parse } from '../edge/parse.ts'
-import { BadInput } from '../edge/problem.ts'
-import type { ClusterLevel } from '../level/level.ts'
+import { listed } from '../../text/format.ts'
+import type { ClusterLevel } from '../cluster-version/cluster-version.ts'
+import { jsonBody } from '../gateway/body.ts'
+import { parse } from '../gateway/parse.ts'
+import { BadInput } from '../gateway/problem.ts'
 import { type Asking, changeMap, outcomeUnknown, requestDeadline, withDeadline } from './directory.ts'
-import { type LevelView, requireLevel } from './require-level.ts'
+import { type LevelView, requireLevel } from './require-version.ts'
 
 const schema = z.strictObject({ group: z.string(), members: z.array(z.string()).min(1).max(7) })
 export interface PlaceOrder {

@@ -1,10 +1,10 @@
 /** Takes the steps of the plan (next-step.ts), one at a time, on the node that leads the directory. */
 import type { ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import type { Log } from '../log/log.ts'
-import type { PlanNow } from '../state/node-now.ts'
+import type { Log } from '../logging/log.ts'
+import type { PlanNow } from '../status/node-status.ts'
+import { hasMembershipChanged } from './map-cache.ts'
 import { type NodeFacts, nextStep, type Step, stepsLeft } from './next-step.ts'
-import { hasMembershipChanged } from './present-map.ts'
 
 export interface PlannerPorts {
   /** Whether this node leads the directory. */

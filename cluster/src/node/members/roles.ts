@@ -1,7 +1,7 @@
 /** How a request changes a node's role: voter or read replica (SPEC.md, ME16 and ME18). */
 import type { MapNode, ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import { BadInput } from '../edge/problem.ts'
+import { BadInput } from '../gateway/problem.ts'
 import type { MembersPorts } from './place.ts'
 
 /** Earlier releases would give a read replica groups, and count it at restarts. */

@@ -3,9 +3,9 @@
  * (Prometheus text).
  */
 import type { Context } from 'hono'
-import type { GatewayNode } from '../edge/node.ts'
-import { problem } from '../edge/problem.ts'
-import type { Route } from '../edge/route.ts'
+import type { GatewayNode } from '../gateway/node.ts'
+import { problem } from '../gateway/problem.ts'
+import type { Route } from '../gateway/route.ts'
 import { type Metric, prometheus } from '../metrics/metric.ts'
 import { responses } from './schemas.ts'
 

@@ -2,7 +2,7 @@
 import type { Context } from 'hono'
 import { html, raw } from 'hono/html'
 import { isLoopback } from '../../config/endpoint.ts'
-import type { Route } from '../edge/route.ts'
+import type { Route } from '../gateway/route.ts'
 import { type Health, unready } from './health.ts'
 import { responses } from './schemas.ts'
 

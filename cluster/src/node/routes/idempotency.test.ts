@@ -4,7 +4,7 @@ import { serve } from '@hono/node-server'
 import type { Outcome } from '@synod/actors'
 import { Hono } from 'hono'
 import { expect, test } from 'vitest'
-import { setPrincipal } from '../edge/principal.ts'
+import { setPrincipal } from '../gateway/principal.ts'
 import { gateway, nodeWhere, problemOf } from '../gateway.fixture.ts'
 import { type Idempotency, idempotency, recordedIdempotency, retentionMs } from './idempotency.ts'
 

@@ -7,9 +7,9 @@ import type { IncomingMessage } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { anchorKey, type TxId } from '@synod/actors'
 import type { Context } from 'hono'
-import { principalIn, requestOf } from '../edge/http-request.ts'
-import { askSession, type GatewayNode, type ServiceReply, type TransactingNode } from '../edge/node.ts'
-import { BadInput } from '../edge/problem.ts'
+import { principalIn, requestOf } from '../gateway/http-request.ts'
+import { askSession, type GatewayNode, type ServiceReply, type TransactingNode } from '../gateway/node.ts'
+import { BadInput } from '../gateway/problem.ts'
 
 /** The default of `idempotency.retentionMs`. */
 export const retentionMs = 24 * 60 * 60 * 1_000

@@ -1,5 +1,5 @@
 /** The OpenAPI 3.1 document, generated from the routes themselves. */
-import type { Route } from '../edge/route.ts'
+import type { Route } from '../gateway/route.ts'
 
 /** RFC 9457. Each route describes the meaning of its other members. */
 const problemSchema = {

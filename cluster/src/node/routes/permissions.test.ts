@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { setPrincipal } from '../edge/principal.ts'
+import { setPrincipal } from '../gateway/principal.ts'
 import { gateway } from '../gateway.fixture.ts'
 import { writeHandle } from './tx-id.ts'
 

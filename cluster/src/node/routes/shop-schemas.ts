@@ -1,6 +1,6 @@
 /** The parameters in the shop's paths, checked and documented here, and the schemas of the answers. */
 import { mostIdLength, mostPrefixLength, mostRows } from '@synod/actors'
-import { BadInput } from '../edge/problem.ts'
+import { BadInput } from '../gateway/problem.ts'
 import { boolean, integer, record, string } from './schemas.ts'
 
 interface Whole {

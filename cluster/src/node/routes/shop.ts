@@ -1,7 +1,7 @@
 /** The shop's HTTP contract: orders, stock, payment. Amounts are in the path, and there are no bodies. */
 import type { Asking, OrdersRequest, PaymentRequest, StockRequest } from '@synod/actors'
-import type { TransactingNode } from '../edge/node.ts'
-import type { Method, Route } from '../edge/route.ts'
+import type { TransactingNode } from '../gateway/node.ts'
+import type { Method, Route } from '../gateway/route.ts'
 import { serveShop } from './shop-answer.ts'
 import {
   amount,

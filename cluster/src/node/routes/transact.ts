@@ -4,10 +4,10 @@
  */
 import { anchored, anchorKey, type Operation, type OperationResult, type Outcome } from '@synod/actors'
 import type { Context } from 'hono'
-import { requestOf } from '../edge/http-request.ts'
-import { askSession, type ServiceReply, type TransactingNode } from '../edge/node.ts'
-import { mostOperations } from '../edge/operations.ts'
-import { BadInput } from '../edge/problem.ts'
+import { requestOf } from '../gateway/http-request.ts'
+import { askSession, type ServiceReply, type TransactingNode } from '../gateway/node.ts'
+import { mostOperations } from '../gateway/operations.ts'
+import { BadInput } from '../gateway/problem.ts'
 import { admitRetries, recordedIdempotency } from './idempotency.ts'
 import { writeHandle } from './tx-id.ts'
 

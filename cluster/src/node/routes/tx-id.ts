@@ -3,8 +3,8 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { TxId } from '@synod/actors'
 import { z } from 'zod'
-import { type Principal, scopeOf } from '../edge/principal.ts'
-import { BadInput } from '../edge/problem.ts'
+import { type Principal, scopeOf } from '../gateway/principal.ts'
+import { BadInput } from '../gateway/problem.ts'
 
 export interface Handle {
   readonly id: TxId

@@ -2,10 +2,10 @@
 import type { GroupConfig, ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { changeMap } from '../members/directory.ts'
+import { movesOf, shiftText } from './apply-plan.ts'
 import { allHaveAll, judge, setMode } from './balance.ts'
-import type { Shift } from './next-shift.ts'
+import type { Shift } from './plan.ts'
 import { newGroup, type ShardsPorts, stayingNodes } from './ports.ts'
-import { movesOf, shiftText } from './shift.ts'
 
 export interface BalancerPorts extends ShardsPorts {
   /** Whether groups are about to get other members. */

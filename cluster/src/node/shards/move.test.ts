@@ -6,10 +6,10 @@ import { movingShard, partsOf } from '@synod/actors'
 import { Hono } from 'hono'
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { lookEveryMs } from '../members/planner.ts'
-import { mergeShards, splitShard } from './bounds.ts'
 import { moveShard } from './move.ts'
 import { Mover } from './mover.ts'
 import { FakeCluster, nodesUpTo, spread } from './shards.fixture.ts'
+import { mergeShards, splitShard } from './split-merge.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())

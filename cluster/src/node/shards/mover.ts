@@ -9,12 +9,12 @@ import {
   type ShardMap,
   takesShards,
 } from '@synod/actors'
-import type { Log } from '../log/log.ts'
+import type { Log } from '../logging/log.ts'
 import { changeMap } from '../members/directory.ts'
 import { mayChange } from '../members/place.ts'
 import { lookEveryMs } from '../members/planner.ts'
 import { Balancer, type BalancerPorts } from './balancer.ts'
-import { obstacleTo } from './obstacle.ts'
+import { obstacleTo } from './move-check.ts'
 import { outgoingRows, type Sizes, sizesIn } from './survey.ts'
 
 export interface MoverPorts extends BalancerPorts {

@@ -8,7 +8,7 @@ import {
   type ShardMap,
 } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import { BadInput } from '../edge/problem.ts'
+import { BadInput } from '../gateway/problem.ts'
 import { type MembersPorts, whenOnLevel } from '../members/place.ts'
 import type { Surveyor } from './survey.ts'
 

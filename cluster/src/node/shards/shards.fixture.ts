@@ -16,8 +16,8 @@ import {
 } from '@synod/actors'
 import { type NodeId, nodeId } from '@synod/runtime/protocol'
 import { type Context, Hono } from 'hono'
-import { position } from '../../recording/words.ts'
-import { BadInput, problem } from '../edge/problem.ts'
+import { position } from '../../text/format.ts'
+import { BadInput, problem } from '../gateway/problem.ts'
 import type { MoverPorts } from './mover.ts'
 import { Surveyor } from './survey.ts'
 

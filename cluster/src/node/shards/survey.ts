@@ -11,7 +11,7 @@ import {
   type ShardMap,
 } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import { BadInput } from '../edge/problem.ts'
+import { BadInput } from '../gateway/problem.ts'
 import { type Asking, askLeader } from '../members/directory.ts'
 import { Amounts } from './amounts.ts'
 

@@ -1,8 +1,8 @@
 import { decode } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import type { WebSocket } from 'ws'
-import { Memory } from '../bounds/memory.ts'
-import { smallBytes } from '../bounds/room.ts'
+import { smallBytes } from '../backpressure/byte-budget.ts'
+import { Memory } from '../backpressure/memory.ts'
 import { AnswerFrames } from './answer-frames.ts'
 
 test.each([

@@ -4,7 +4,7 @@
  */
 import { encode } from '@synod/runtime/protocol'
 import type { WebSocket } from 'ws'
-import type { Pace } from '../bounds/room.ts'
+import type { Pace } from '../backpressure/byte-budget.ts'
 
 /**
  * Each frame costs a call of the system. With more answers, the client could not read some while the others are encoded.

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { Room } from '../bounds/room.ts'
-import type { OpenRequest } from '../edge/edge.ts'
+import { Room } from '../backpressure/byte-budget.ts'
+import type { OpenRequest } from '../gateway/request-recorder.ts'
 import { type Read, ReadQueue } from './read-queue.ts'
 
 beforeEach(() => void vi.useFakeTimers())

@@ -1,12 +1,12 @@
 /**
- * The reading requests of one client (edge/SPEC.md, GW20). The size of an answer is known only once it is there. So the
+ * The reading requests of one client (gateway/SPEC.md, GW20). The size of an answer is known only once it is there. So the
  * node runs as many reads at a time as would fit if they were like the earlier ones, and the others wait. An answer
  * that still finds no room is dropped and requested again. This is safe: a read changes nothing, and a transaction
  * with a known id does not run again.
  */
 import type { SessionRequest } from '@synod/actors'
-import { type Room, smallBytes } from '../bounds/room.ts'
-import type { OpenRequest } from '../edge/edge.ts'
+import { type Room, smallBytes } from '../backpressure/byte-budget.ts'
+import type { OpenRequest } from '../gateway/request-recorder.ts'
 
 export interface Read {
   readonly number: number

@@ -1,4 +1,4 @@
-/** The close codes of client sockets (edge/SPEC.md, GW4). */
+/** The close codes of client sockets (gateway/SPEC.md, GW4). */
 export const closeCodes = {
   badFrame: 4001,
   tooManyWaiting: 4002,
@@ -14,7 +14,7 @@ export const socketLimits = {
   /** Requests in a frame, and the frame's bytes. */
   inFrame: 10_000,
   frameBytes: 4 * 1024 * 1024,
-  /** `rowLevels` of ../edge/operations.ts, for clients, which must not load its schemas. */
+  /** `rowLevels` of ../gateway/operations.ts, for clients, which must not load its schemas. */
   rowLevels: 72,
 } as const
 

@@ -7,7 +7,7 @@ import {
   prefixSchema,
   rowKeySchema,
   rowOperationsSchema,
-} from '../edge/operations.ts'
+} from '../gateway/operations.ts'
 import { socketLimits } from './socket-codes.ts'
 
 const name = z.string().min(1).max(63)

@@ -1,7 +1,7 @@
 /** Requests on the client socket in the recording. */
 import type { SessionAnswer, SessionRequest } from '@synod/actors'
 import { hexOf } from '@synod/runtime/host'
-import type { OpenRequest } from '../edge/edge.ts'
+import type { OpenRequest } from '../gateway/request-recorder.ts'
 import type { SocketFailure } from './socket-frame.ts'
 
 /** Notes the content of a valid request. Of several keys, the first stands for all. */

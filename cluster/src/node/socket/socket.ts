@@ -6,9 +6,9 @@
 import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { WebSocketServer } from 'ws'
-import { mostConnections } from '../../process/most-connections.ts'
-import type { Memory } from '../bounds/memory.ts'
-import { lookMs, stuck } from '../bounds/standstill.ts'
+import { mostConnections } from '../../process/connection-limit.ts'
+import type { Memory } from '../backpressure/memory.ts'
+import { lookMs, stuck } from '../backpressure/stalled-clients.ts'
 import { ClientSocket, clientPath, type SocketDeps, type SocketNode } from './client-socket.ts'
 import { socketLimits } from './socket-codes.ts'
 

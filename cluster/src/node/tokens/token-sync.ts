@@ -10,7 +10,7 @@ import {
   tokensActorType,
 } from '@synod/actors'
 import { address, type NodeId } from '@synod/runtime/protocol'
-import type { TokenVerifier } from '../http/token-verifier.ts'
+import type { TokenVerifier } from '../http/auth/token-verifier.ts'
 import type { Asking } from '../members/directory.ts'
 
 export interface SyncPorts {

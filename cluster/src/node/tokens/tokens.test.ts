@@ -2,7 +2,7 @@
 import { directoryMachine, type TokenTable, tokensOf } from '@synod/actors'
 import { nodeOf } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import { generateToken, hashToken, TokenVerifier } from '../http/token-verifier.ts'
+import { generateToken, hashToken, TokenVerifier } from '../http/auth/token-verifier.ts'
 import { createToken, listTokens, maxTokens, revokeToken } from './routes.ts'
 import { TokenSync } from './token-sync.ts'
 

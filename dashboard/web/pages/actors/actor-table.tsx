@@ -1,12 +1,12 @@
 import { longWaitMs } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
 import type { ActorRow } from '../../../server/actors/actors.view.ts'
+import { GroupDot } from '../../components/groups.tsx'
+import { digits } from '../../components/numbers.ts'
+import { Empty } from '../../components/panel.tsx'
+import { type Column, Table } from '../../components/table.tsx'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../moment/moment.ts'
-import { GroupDot } from '../../parts/groups.tsx'
-import { digits } from '../../parts/numbers.ts'
-import { Empty } from '../../parts/panel.tsx'
-import { type Column, Table } from '../../parts/table.tsx'
+import { useMoment } from '../../time-selection/selection.ts'
 
 export interface Row extends ActorRow {
   readonly id: string

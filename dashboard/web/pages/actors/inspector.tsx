@@ -2,13 +2,13 @@
 import { longWaitMs } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
 import type { ActorDetail, Message } from '../../../server/actors/actor.view.ts'
+import { LiveOnly } from '../../components/live-only.tsx'
+import { counted, digits, durationText } from '../../components/numbers.ts'
+import { Empty, Head } from '../../components/panel.tsx'
+import { Seen } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useKeys } from '../../keys/keys.ts'
-import { useMoment } from '../../moment/moment.ts'
-import { LiveOnly } from '../../parts/live-only.tsx'
-import { counted, digits, durationText } from '../../parts/numbers.ts'
-import { Empty, Head } from '../../parts/panel.tsx'
-import { Seen } from '../../parts/seen.tsx'
+import { useMoment } from '../../time-selection/selection.ts'
 
 interface Props {
   readonly node: string

@@ -1,12 +1,12 @@
 /** The actors of an application: its own types and keys, with the state of each. Sagas tell how far they are. */
 import { type ReactNode, useMemo } from 'react'
 import type { Instance } from '../../../server/actors/instances.view.ts'
+import { digits } from '../../components/numbers.ts'
+import { Empty } from '../../components/panel.tsx'
+import { type Column, Table } from '../../components/table.tsx'
+import { Seen } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
-import { useFilters } from '../../parts/filters.ts'
-import { digits } from '../../parts/numbers.ts'
-import { Empty } from '../../parts/panel.tsx'
-import { Seen } from '../../parts/seen.tsx'
-import { type Column, Table } from '../../parts/table.tsx'
+import { useFilters } from '../../hooks/filters.ts'
 import { Saga } from './saga.tsx'
 
 type Row = Instance & { readonly id: string }

@@ -2,10 +2,10 @@
 import { AlertDialog } from '@base-ui/react/alert-dialog'
 import { type ReactNode, useState } from 'react'
 import type { SagaView } from '../../../server/actors/instances.view.ts'
+import { Button } from '../../components/button.tsx'
+import { useReport } from '../../components/report.tsx'
 import { useWhyNot } from '../../feed/access.ts'
 import { act } from '../../feed/index.ts'
-import { Button } from '../../parts/button.tsx'
-import { useReport } from '../../parts/report.tsx'
 
 type Command = SagaView['commands'][number]
 

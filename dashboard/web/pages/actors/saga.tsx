@@ -3,9 +3,9 @@ import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { SagaView } from '../../../server/actors/instances.view.ts'
 import type { RequestRow } from '../../../server/requests/requests.view.ts'
+import { counted, timeOfDay } from '../../components/numbers.ts'
+import { type Step, type StepState, Steps } from '../../components/steps.tsx'
 import { useView } from '../../feed/index.ts'
-import { counted, timeOfDay } from '../../parts/numbers.ts'
-import { type Step, type StepState, Steps } from '../../parts/steps.tsx'
 import { SagaCommands } from './saga-commands.tsx'
 
 type SagaStep = SagaView['steps'][number]

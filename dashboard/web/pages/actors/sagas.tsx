@@ -1,12 +1,12 @@
 /** The unfinished sagas, parked ones first, and the selected one in full. */
 import { type ReactNode, useEffect } from 'react'
 import type { ValueOf } from '../../../server/views/index.ts'
+import { digits, durationText } from '../../components/numbers.ts'
+import { Empty, Problem } from '../../components/panel.tsx'
+import { type Column, Table } from '../../components/table.tsx'
+import { Seen } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
-import { useFilters } from '../../parts/filters.ts'
-import { digits, durationText } from '../../parts/numbers.ts'
-import { Empty, Problem } from '../../parts/panel.tsx'
-import { Seen } from '../../parts/seen.tsx'
-import { type Column, Table } from '../../parts/table.tsx'
+import { useFilters } from '../../hooks/filters.ts'
 import { Saga } from './saga.tsx'
 
 type Row = ValueOf<'sagas'>['sagas'][number]

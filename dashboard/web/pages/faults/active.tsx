@@ -1,13 +1,13 @@
 /** What is broken now, since when, and what ends it. */
 import { type FaultView, faultWords, type Overview } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
+import { Button } from '../../components/button.tsx'
+import { useCommandLine } from '../../components/command.tsx'
+import { durationText, timeOfDay } from '../../components/numbers.ts'
+import { Empty, Head } from '../../components/panel.tsx'
+import { useReport } from '../../components/report.tsx'
 import { act } from '../../feed/index.ts'
-import { useMoment } from '../../moment/moment.ts'
-import { Button } from '../../parts/button.tsx'
-import { useCommandLine } from '../../parts/command.tsx'
-import { durationText, timeOfDay } from '../../parts/numbers.ts'
-import { Empty, Head } from '../../parts/panel.tsx'
-import { useReport } from '../../parts/report.tsx'
+import { useMoment } from '../../time-selection/selection.ts'
 
 interface Props {
   readonly overview: Overview

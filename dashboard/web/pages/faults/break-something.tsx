@@ -2,11 +2,11 @@
 import { Tabs } from '@base-ui/react/tabs'
 import { faultLine, type Overview } from '@synod/cluster/overview'
 import { type ReactNode, useState } from 'react'
+import { Button } from '../../components/button.tsx'
+import { Command } from '../../components/command.tsx'
+import { useReport } from '../../components/report.tsx'
 import { act, useView } from '../../feed/index.ts'
-import { Button } from '../../parts/button.tsx'
-import { Command } from '../../parts/command.tsx'
-import { useFilters } from '../../parts/filters.ts'
-import { useReport } from '../../parts/report.tsx'
+import { useFilters } from '../../hooks/filters.ts'
 import {
   type Draft,
   type FaultDraftKind,

@@ -1,15 +1,15 @@
 /** Breaks something on purpose, and shows what is broken. */
 import { isApplication, type Overview } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
+import { Head, Loading, Unavailable } from '../../components/panel.tsx'
 import { onlyRecorded, useWhyNoFault } from '../../feed/access.ts'
 import { useAnswer } from '../../feed/answer.ts'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../moment/moment.ts'
-import { Head, Loading, Unavailable } from '../../parts/panel.tsx'
+import { useMoment } from '../../time-selection/selection.ts'
 import { ClusterMap } from '../live/map/map.tsx'
 import { ActiveFaults } from './active.tsx'
 import { BreakSomething } from './break-something.tsx'
-import { Stories } from './stories.tsx'
+import { Stories } from './scenarios.tsx'
 
 export function Faults(): ReactNode {
   const { query } = useMoment()

@@ -1,6 +1,6 @@
 /** The sentence that says what is about to break. Each underlined word is a choice. */
 import type { ReactNode } from 'react'
-import { Choice, Field, type Option, Sentence } from '../../parts/sentence.tsx'
+import { Choice, Field, type Option, Sentence } from '../../components/sentence.tsx'
 import { type Draft, type FaultDraftKind, problemsOf, sidesIn } from './draft.ts'
 
 export interface Names {

@@ -1,10 +1,10 @@
 import { type GroupView, type Overview, sumOfVotes } from '@synod/cluster/overview'
 import { useNavigate } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
-import { GroupDot } from '../../parts/groups.tsx'
-import { hoversGroup } from '../../parts/hovered-group.ts'
-import { counted, digits } from '../../parts/numbers.ts'
-import { type Column, Table } from '../../parts/table.tsx'
+import { GroupDot } from '../../components/groups.tsx'
+import { hoversGroup } from '../../components/hovered-group.ts'
+import { counted, digits } from '../../components/numbers.ts'
+import { type Column, Table } from '../../components/table.tsx'
 
 interface Row {
   readonly name: string

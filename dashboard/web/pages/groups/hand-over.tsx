@@ -1,10 +1,10 @@
 import type { GroupView, Overview } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
+import { Button } from '../../components/button.tsx'
+import { useCommandLine } from '../../components/command.tsx'
+import { useReport } from '../../components/report.tsx'
 import { useWhyNot } from '../../feed/access.ts'
 import { act } from '../../feed/index.ts'
-import { Button } from '../../parts/button.tsx'
-import { useCommandLine } from '../../parts/command.tsx'
-import { useReport } from '../../parts/report.tsx'
 
 interface Props {
   readonly group: string

@@ -1,12 +1,12 @@
 /** Which shards of a group changed most, over the last five minutes. */
 import type { ReactNode } from 'react'
 import type { HeatView } from '../../../server/groups/heat.view.ts'
+import { lookOf } from '../../components/groups.tsx'
+import { digits, timeOfDay } from '../../components/numbers.ts'
+import { Empty } from '../../components/panel.tsx'
+import { Seen } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../moment/moment.ts'
-import { lookOf } from '../../parts/groups.tsx'
-import { digits, timeOfDay } from '../../parts/numbers.ts'
-import { Empty } from '../../parts/panel.tsx'
-import { Seen } from '../../parts/seen.tsx'
+import { useMoment } from '../../time-selection/selection.ts'
 
 interface Props {
   readonly group: string

@@ -1,10 +1,10 @@
 /** Who led the group in the time that the score shows, up to the moment of the page; the newest first. */
 import type { ReactNode } from 'react'
-import type { PastView } from '../../../server/past/past.view.ts'
-import { lookOf } from '../../parts/groups.tsx'
-import { timeOfDay } from '../../parts/numbers.ts'
-import { Empty, Loading } from '../../parts/panel.tsx'
-import { useScore } from '../../score/context.tsx'
+import type { PastView } from '../../../server/history/past.view.ts'
+import { lookOf } from '../../components/groups.tsx'
+import { timeOfDay } from '../../components/numbers.ts'
+import { Empty, Loading } from '../../components/panel.tsx'
+import { useScore } from '../../timeline/context.tsx'
 
 const shown = 8
 /** An event is noted within this time of the lead that it tells. */

@@ -2,9 +2,9 @@ import { termLabel } from '@synod/cluster/recording'
 import { useNavigate } from '@tanstack/react-router'
 import type { KeyboardEvent, ReactNode } from 'react'
 import type { Cell, LogView } from '../../../server/groups/log.view.ts'
-import { useMoment } from '../../moment/moment.ts'
-import { lookOf } from '../../parts/groups.tsx'
-import { digits } from '../../parts/numbers.ts'
+import { lookOf } from '../../components/groups.tsx'
+import { digits } from '../../components/numbers.ts'
+import { useMoment } from '../../time-selection/selection.ts'
 
 interface Props {
   readonly group: string

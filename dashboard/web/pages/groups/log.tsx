@@ -1,10 +1,10 @@
 /** The log of a group: a row for each replica, a column for each slot; a chosen slot in full below. */
 import type { GroupView } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
+import { LiveOnly } from '../../components/live-only.tsx'
+import { Seen } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../moment/moment.ts'
-import { LiveOnly } from '../../parts/live-only.tsx'
-import { Seen } from '../../parts/seen.tsx'
+import { useMoment } from '../../time-selection/selection.ts'
 import { LogGrid } from './log-grid.tsx'
 import { SlotDetail } from './slot-detail.tsx'
 

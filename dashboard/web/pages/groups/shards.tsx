@@ -2,10 +2,10 @@
 import type { Overview } from '@synod/cluster/overview'
 import type { CSSProperties, ReactNode } from 'react'
 import type { ShardsView } from '../../../server/groups/shards.view.ts'
+import { lookOf } from '../../components/groups.tsx'
+import { hoversGroup } from '../../components/hovered-group.ts'
+import { bytes, digits } from '../../components/numbers.ts'
 import { useView } from '../../feed/index.ts'
-import { lookOf } from '../../parts/groups.tsx'
-import { hoversGroup } from '../../parts/hovered-group.ts'
-import { bytes, digits } from '../../parts/numbers.ts'
 
 type Part = ShardsView['shards'][number]
 

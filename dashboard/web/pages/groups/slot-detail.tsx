@@ -2,11 +2,11 @@ import { Link } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'
 import type { LogView } from '../../../server/groups/log.view.ts'
 import type { SlotView } from '../../../server/groups/slot.view.ts'
+import { Button } from '../../components/button.tsx'
+import { durationText, exactTime } from '../../components/numbers.ts'
+import { Loading } from '../../components/panel.tsx'
+import { Seen } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
-import { Button } from '../../parts/button.tsx'
-import { durationText, exactTime } from '../../parts/numbers.ts'
-import { Loading } from '../../parts/panel.tsx'
-import { Seen } from '../../parts/seen.tsx'
 
 interface Props {
   readonly group: string

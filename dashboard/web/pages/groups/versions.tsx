@@ -3,13 +3,13 @@ import type { Overview, ReplicaSetView, ReplicaView } from '@synod/cluster/overv
 import { canRead, canWrite, sumOfVotes, takesPart } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
 import type { VersionsView } from '../../../server/groups/versions.view.ts'
+import { lookOf } from '../../components/groups.tsx'
+import { LiveOnly } from '../../components/live-only.tsx'
+import { counted, digits } from '../../components/numbers.ts'
+import { Empty } from '../../components/panel.tsx'
+import { Seen } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../moment/moment.ts'
-import { lookOf } from '../../parts/groups.tsx'
-import { LiveOnly } from '../../parts/live-only.tsx'
-import { counted, digits } from '../../parts/numbers.ts'
-import { Empty } from '../../parts/panel.tsx'
-import { Seen } from '../../parts/seen.tsx'
+import { useMoment } from '../../time-selection/selection.ts'
 
 interface Props {
   readonly overview: Overview

@@ -3,8 +3,8 @@ import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { Entry, FailureCounts, Incident } from '../../../server/incidents/incident.ts'
 import type { IncidentSummary } from '../../../server/incidents/incidents.view.ts'
-import { longestWindowMs } from '../../moment/moment.ts'
-import { digits, durationText, timeOfDay } from '../../parts/numbers.ts'
+import { digits, durationText, timeOfDay } from '../../components/numbers.ts'
+import { longestWindowMs } from '../../time-selection/selection.ts'
 
 const marginMs = 2_000
 const link = 'underline underline-offset-2'

@@ -2,11 +2,11 @@
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { IncidentsView } from '../../../server/incidents/incidents.view.ts'
+import { Empty, Head } from '../../components/panel.tsx'
+import { Sign } from '../../components/sign.tsx'
+import { Seen } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
-import { useFilters } from '../../parts/filters.ts'
-import { Empty, Head } from '../../parts/panel.tsx'
-import { Seen } from '../../parts/seen.tsx'
-import { Sign } from '../../parts/sign.tsx'
+import { useFilters } from '../../hooks/filters.ts'
 import { dateTime, IncidentReport } from './incident-report.tsx'
 
 export function Incidents(): ReactNode {

@@ -1,8 +1,8 @@
 /** All that can happen next, each beside the machine that it happens to. */
 import { type Choice, capital, nameOf as messageName, spokenOf } from '@synod/cluster/lab'
 import type { ReactNode } from 'react'
-import { barHeight, type Geometry, rowY } from './geometry.ts'
-import { isOpen, type Message, type Scene } from './scene.ts'
+import { barHeight, type Geometry, rowY } from './diagram/geometry.ts'
+import { isOpen, type Message, type Scene } from './diagram/scene.ts'
 
 interface Props {
   readonly scene: Scene

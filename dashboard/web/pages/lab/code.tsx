@@ -1,7 +1,7 @@
 /** The protocol itself: the lines that ran in this step, and one line for each other case. */
 import { type Move, nameOf, type Protocol } from '@synod/cluster/lab'
 import { type ReactNode, useMemo } from 'react'
-import { Head } from '../../parts/panel.tsx'
+import { Head } from '../../components/panel.tsx'
 import { linesOf, type Shown, sectionsOf } from './source.ts'
 
 const sources: Readonly<Record<string, string>> = import.meta.glob('../../../../actors/src/lab/*/*.ts', {

@@ -1,7 +1,7 @@
 /** What each machine has on its disk, and what it would forget in a crash. */
 import { knowledgeOf, type Lesson, type Protocol, type World } from '@synod/cluster/lab'
 import type { ReactNode } from 'react'
-import { Head } from '../../parts/panel.tsx'
+import { Head } from '../../components/panel.tsx'
 
 interface Props {
   readonly lesson: Lesson

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { lessons, Play } from '@synod/cluster/lab'
 import { expect, test } from 'vitest'
 import { hashOf, placeIn } from './address.ts'
-import { rowsOf, sceneOf } from './scene.ts'
+import { rowsOf, sceneOf } from './diagram/scene.ts'
 import { linesOf, sectionsOf } from './source.ts'
 
 const [lesson] = lessons

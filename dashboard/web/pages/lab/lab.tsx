@@ -1,9 +1,9 @@
 /** The lab: questions with their tables, and the shortest way to each trouble. The part after `#` says where one is. */
 import type { ReactNode } from 'react'
 import { usePlace } from './address.ts'
+import { Heads } from './diagram/thumbnail.tsx'
 import { OverTime } from './over-time.tsx'
 import { Questions } from './questions.tsx'
-import { Heads } from './small-score.tsx'
 import { Steps } from './steps.tsx'
 
 export function Lab(): ReactNode {

@@ -1,7 +1,7 @@
 /** The same 100 purchases under each protocol: each is a mark, as long as something is held back for it. */
 import type { Lesson, Purchase, Trial } from '@synod/cluster/lab'
 import type { ReactNode } from 'react'
-import { useSize } from '../../parts/size.ts'
+import { useSize } from '../../hooks/size.ts'
 import { useFindings } from './findings.ts'
 import { ForReal } from './for-real.tsx'
 

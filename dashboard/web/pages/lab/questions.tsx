@@ -12,15 +12,15 @@ import {
   stepsText,
 } from '@synod/cluster/lab'
 import { type ReactNode, useContext, useMemo } from 'react'
-import { lookOf } from '../../parts/groups.tsx'
+import { lookOf } from '../../components/groups.tsx'
 import { goTo, hashOf } from './address.ts'
 import { BriefTable } from './brief-table.tsx'
 import { Copy } from './copy.tsx'
+import { sceneOf } from './diagram/scene.ts'
+import { SmallScore } from './diagram/thumbnail.tsx'
 import { type Cell, type Findings, HostContext, useFindings } from './findings.ts'
 import { ForReal } from './for-real.tsx'
-import { sceneOf } from './scene.ts'
 import { Cross, ResultSign } from './signs.tsx'
-import { SmallScore } from './small-score.tsx'
 
 interface Props {
   readonly lesson: Lesson

@@ -9,7 +9,7 @@ import {
   stepsText,
 } from '@synod/cluster/lab'
 import type { ReactNode } from 'react'
-import { Head } from '../../parts/panel.tsx'
+import { Head } from '../../components/panel.tsx'
 import { Copy } from './copy.tsx'
 import { useFindings } from './findings.ts'
 import { fewest } from './record.ts'

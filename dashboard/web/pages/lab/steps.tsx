@@ -13,21 +13,21 @@ import {
   stepsText,
 } from '@synod/cluster/lab'
 import { type ReactNode, useMemo, useState } from 'react'
+import { Button } from '../../components/button.tsx'
+import { Choice } from '../../components/sentence.tsx'
 import { useKeys } from '../../keys/keys.ts'
-import { Button } from '../../parts/button.tsx'
-import { Choice } from '../../parts/sentence.tsx'
 import { goTo, hashOf, type Place } from './address.ts'
 import { BriefTable } from './brief-table.tsx'
 import { nameOf } from './choices.tsx'
 import { Code } from './code.tsx'
+import { Picture } from './diagram/diagram.tsx'
+import { Legend } from './diagram/legend.tsx'
+import { sceneOf } from './diagram/scene.ts'
 import { type Findings, useFindings } from './findings.ts'
 import { Knows } from './knows.tsx'
-import { Legend } from './legend.tsx'
-import { Picture } from './picture.tsx'
+import { Telling } from './narrative.tsx'
 import { remember } from './record.ts'
 import { Results } from './results.tsx'
-import { sceneOf } from './scene.ts'
-import { Telling } from './telling.tsx'
 
 type Props = Extract<Place, { page: 'steps' }>
 

@@ -1,7 +1,7 @@
 /** The first visit in five steps. */
 import type { Judged, Overview } from '@synod/cluster/overview'
 import { useEffect, useState } from 'react'
-import { type Taken, type TourStep, useVisited, visited } from '../../parts/visited.ts'
+import { type Taken, type TourStep, useVisited, visited } from '../../hooks/visited.ts'
 
 export const steps: readonly { readonly name: TourStep; readonly words: string }[] = [
   { name: 'order', words: 'Place an order.' },

@@ -1,7 +1,7 @@
 import { checks, hasShop, type Overview } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
-import { counted, digits, durationText } from '../../parts/numbers.ts'
-import { Sign } from '../../parts/sign.tsx'
+import { counted, digits, durationText } from '../../components/numbers.ts'
+import { Sign } from '../../components/sign.tsx'
 
 /** What was proved about the data, and when; and how old the last backup is. */
 export function Proof({ overview }: { readonly overview: Overview }): ReactNode {

@@ -1,6 +1,6 @@
 import type { Overview } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
-import { Command } from '../../parts/command.tsx'
+import { Command } from '../../components/command.tsx'
 
 /** While nobody answers: most often, somebody has stopped the cluster. */
 export function StartAgain({ overview: { faultsAllowed } }: { readonly overview: Overview }): ReactNode {

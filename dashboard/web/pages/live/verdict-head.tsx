@@ -1,10 +1,10 @@
 import type { Overview } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
+import { Explained } from '../../components/explained.tsx'
+import { timeOfDay } from '../../components/numbers.ts'
+import { Sign } from '../../components/sign.tsx'
 import { useSilence } from '../../feed/index.ts'
-import { useMoment } from '../../moment/moment.ts'
-import { Explained } from '../../parts/explained.tsx'
-import { timeOfDay } from '../../parts/numbers.ts'
-import { Sign } from '../../parts/sign.tsx'
+import { useMoment } from '../../time-selection/selection.ts'
 import { useIsFirstVisit } from './first-visit.ts'
 
 /** The headline of the cluster, and its reason. */

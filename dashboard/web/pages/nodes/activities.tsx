@@ -1,8 +1,8 @@
 /** The running and paused background activities of nodes. */
 import type { ReactNode } from 'react'
 import type { NodeProcess } from '../../../server/nodes/nodes.view.ts'
-import { Head } from '../../parts/panel.tsx'
-import { Sign } from '../../parts/sign.tsx'
+import { Head } from '../../components/panel.tsx'
+import { Sign } from '../../components/sign.tsx'
 import { NodeLink } from './replication.tsx'
 
 export function Activities({

@@ -2,9 +2,9 @@
 import { type ReactNode, useState } from 'react'
 import type { Metric } from '../../../server/nodes/history.ts'
 import type { NodeHistory } from '../../../server/nodes/nodes.view.ts'
-import { timeOfDay } from '../../parts/numbers.ts'
-import { useSize } from '../../parts/size.ts'
-import { stepOf, ticksBetween } from '../../score/axis.ts'
+import { timeOfDay } from '../../components/numbers.ts'
+import { useSize } from '../../hooks/size.ts'
+import { stepOf, ticksBetween } from '../../timeline/axis.ts'
 
 interface Props {
   readonly title: string

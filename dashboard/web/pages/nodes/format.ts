@@ -1,4 +1,4 @@
-import { bytes, digits } from '../../parts/numbers.ts'
+import { bytes, digits } from '../../components/numbers.ts'
 
 /** Shown for a value that the node does not report. */
 export const unknown = '–'

@@ -3,7 +3,7 @@ import type { Overview } from '@synod/cluster/overview'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../moment/moment.ts'
+import { useMoment } from '../../time-selection/selection.ts'
 
 const maxNames = 3
 

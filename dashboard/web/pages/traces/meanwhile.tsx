@@ -1,8 +1,8 @@
 /** What all nodes noted while a request ran, and shortly before. */
 import type { ReactNode } from 'react'
+import { EventLine } from '../../components/event.tsx'
+import { Head } from '../../components/panel.tsx'
 import { useView } from '../../feed/index.ts'
-import { EventLine } from '../../parts/event.tsx'
-import { Head } from '../../parts/panel.tsx'
 
 /** A cause may lie some seconds back. */
 const beforeMs = 3_000

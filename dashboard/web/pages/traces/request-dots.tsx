@@ -2,9 +2,9 @@
 import type { ReactNode } from 'react'
 import type { RequestRow } from '../../../server/requests/requests.view.ts'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../moment/moment.ts'
-import { useScore } from '../../score/context.tsx'
-import { ScoreRow } from '../../score/row.tsx'
+import { useMoment } from '../../time-selection/selection.ts'
+import { useScore } from '../../timeline/context.tsx'
+import { ScoreRow } from '../../timeline/row.tsx'
 
 const height = 92
 const lines = [

@@ -1,9 +1,9 @@
 import { useNavigate } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { RequestRow, RequestsView } from '../../../server/requests/requests.view.ts'
-import { durationText, timeOfDay } from '../../parts/numbers.ts'
-import { Empty } from '../../parts/panel.tsx'
-import { type Column, Table } from '../../parts/table.tsx'
+import { durationText, timeOfDay } from '../../components/numbers.ts'
+import { Empty } from '../../components/panel.tsx'
+import { type Column, Table } from '../../components/table.tsx'
 
 interface Row extends RequestRow {
   readonly id: string

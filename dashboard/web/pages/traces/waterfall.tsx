@@ -2,13 +2,13 @@
 import { Link } from '@tanstack/react-router'
 import { type CSSProperties, type ReactNode, useMemo } from 'react'
 import type { TraceLine, TraceView } from '../../../server/requests/trace.view.ts'
+import { lookOf } from '../../components/groups.tsx'
+import { durationText } from '../../components/numbers.ts'
+import { Seen } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
+import { useSize } from '../../hooks/size.ts'
 import { Axis } from '../../marks/axis.tsx'
 import { type TimeScale, timeScale } from '../../marks/time-scale.ts'
-import { lookOf } from '../../parts/groups.tsx'
-import { durationText } from '../../parts/numbers.ts'
-import { Seen } from '../../parts/seen.tsx'
-import { useSize } from '../../parts/size.ts'
 import { Meanwhile } from './meanwhile.tsx'
 
 interface Props {

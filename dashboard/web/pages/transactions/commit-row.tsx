@@ -1,9 +1,9 @@
 /** Above the score: the checkouts of each second, those in doubt, and the seconds in which something was not possible. */
 import type { ReactNode } from 'react'
-import { digits } from '../../parts/numbers.ts'
-import { useScore } from '../../score/context.tsx'
-import { type FigurePoint, pointsOf, type RowName, valueAt } from '../../score/figures.ts'
-import { ScoreRow } from '../../score/row.tsx'
+import { digits } from '../../components/numbers.ts'
+import { useScore } from '../../timeline/context.tsx'
+import { type FigurePoint, pointsOf, type RowName, valueAt } from '../../timeline/figures.ts'
+import { ScoreRow } from '../../timeline/row.tsx'
 
 const height = 84
 const bottom = 70

@@ -1,13 +1,13 @@
 import { useNavigate } from '@tanstack/react-router'
 import { type ReactNode, useMemo } from 'react'
 import type { TransactionRow, TransactionsView } from '../../../server/transactions/transactions.view.ts'
+import { TimeBar } from '../../components/bar.tsx'
+import { Command } from '../../components/command.tsx'
+import { timeOfDay } from '../../components/numbers.ts'
+import { Empty } from '../../components/panel.tsx'
+import { PhaseBox } from '../../components/phase.tsx'
+import { type Column, Table } from '../../components/table.tsx'
 import { useView } from '../../feed/index.ts'
-import { TimeBar } from '../../parts/bar.tsx'
-import { Command } from '../../parts/command.tsx'
-import { timeOfDay } from '../../parts/numbers.ts'
-import { Empty } from '../../parts/panel.tsx'
-import { PhaseBox } from '../../parts/phase.tsx'
-import { type Column, Table } from '../../parts/table.tsx'
 
 interface Row extends TransactionRow {
   readonly id: string

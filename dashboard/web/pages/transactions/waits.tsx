@@ -1,12 +1,12 @@
 /** At the right: what "in doubt" means, who waits for whom, and what is promised although nobody waits. */
 import type { ReactNode } from 'react'
 import type { Promised, Queue, TransactionsView } from '../../../server/transactions/transactions.view.ts'
+import { GroupDot, lookOf } from '../../components/groups.tsx'
+import { LiveOnly } from '../../components/live-only.tsx'
+import { counted, digits, durationText } from '../../components/numbers.ts'
+import { Empty, Head } from '../../components/panel.tsx'
 import { useView } from '../../feed/index.ts'
-import { GroupDot, lookOf } from '../../parts/groups.tsx'
-import { LiveOnly } from '../../parts/live-only.tsx'
-import { counted, digits, durationText } from '../../parts/numbers.ts'
-import { Empty, Head } from '../../parts/panel.tsx'
-import { Told } from './told.tsx'
+import { Told } from './summary.tsx'
 
 interface Props {
   readonly view: TransactionsView

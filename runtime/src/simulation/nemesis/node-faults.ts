@@ -1,6 +1,6 @@
 /** Faults of nodes: death between two turns or at a point of one, pauses, slowness, wrong clocks. */
 import type { NodeId } from '../../address.ts'
-import { crashPoints } from '../life-end.ts'
+import { crashPoints } from '../crash-points.ts'
 import type { Fault, Field } from './field.ts'
 
 const hourMs = 3_600_000

@@ -1,9 +1,10 @@
 /** The bounded search alone, which also runs in a browser. */
+
+export { messageText, story } from './counterexample.ts'
 export type { Bounds, End, Flight, SearchModel, Seen, Step } from './model.ts'
 export { World } from './model.ts'
 export { type ArmedTimer, armedTimers, type Move, Moves } from './moves.ts'
 export { copyOf, textOf } from './plain.ts'
 export { type Broken, type SearchLimits, type SearchReport, search } from './search.ts'
 export { RoundLimitError, settle } from './settling.ts'
-export { messageText, story } from './story.ts'
 export type { SearchNode, TurnOutcome } from './turns.ts'

@@ -3,7 +3,7 @@
  * that equal states have equal texts. Frozen objects are messages, rows or parts of them. They never change, so they
  * are shared, and written out once.
  */
-import { MemoryStateFiles } from '../../state/memory-files.ts'
+import { MemoryStateFiles } from '../../state-files/memory-files.ts'
 
 /** A copy of an actor's state, whose handles refer to `files`. */
 export function copyWithFiles<State>(state: State, files: MemoryStateFiles | undefined): State {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { assert } from '../../actor.ts'
 import { address } from '../../address.ts'
+import { story } from './counterexample.ts'
 import { heardBy, hearing, modelOf, n1, n2, placed, said, seen } from './search.fixture.ts'
 import { search } from './search.ts'
-import { story } from './story.ts'
 
 const all = { depth: 20, states: 10_000 }
 const listener = { node: n2, actors: [placed(hearing('ear'))] }

@@ -1,6 +1,7 @@
 /** Where the nodes of the map stand, and the strands between them. All lengths in pixels. */
+
+import type { Size } from '../../../hooks/size.ts'
 import type { Point } from '../../../marks/arrow.tsx'
-import type { Size } from '../../../parts/size.ts'
 
 export type { Point, Size }
 

@@ -1,8 +1,8 @@
 /** What can be done to a node or a link: the items of their menus. */
 import type { FaultOrderInput, LinkView, NodeView, Overview } from '@synod/cluster/overview'
 import { useNavigate } from '@tanstack/react-router'
+import type { Item } from '../../../components/menu.tsx'
 import { act } from '../../../feed/index.ts'
-import type { Item } from '../../../parts/menu.tsx'
 
 /** A node that others hear works, although it does not answer this page. */
 export const isDown = ({ state, hears }: NodeView) =>

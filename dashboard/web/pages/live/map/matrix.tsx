@@ -1,9 +1,9 @@
 /** The same as the map, as a table: for many nodes, and for screen readers. */
 import type { Overview } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
+import { Menu } from '../../../components/menu.tsx'
+import { durationText } from '../../../components/numbers.ts'
 import { useWhyNoFault } from '../../../feed/access.ts'
-import { Menu } from '../../../parts/menu.tsx'
-import { durationText } from '../../../parts/numbers.ts'
 import { linkItems, nodeItems, useDetailsItem } from './items.ts'
 import { Condition, othersIn } from './node-box.tsx'
 

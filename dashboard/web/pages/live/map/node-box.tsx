@@ -1,11 +1,11 @@
 /** A node: its state, and the groups that it leads or follows. Its menu opens its page, or injects a fault. */
 import { isAside, type NodeView, type Overview } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
+import { GroupDot, type Role } from '../../../components/groups.tsx'
+import { Menu } from '../../../components/menu.tsx'
+import { counted, digits, durationText } from '../../../components/numbers.ts'
 import { useWhyNoFault } from '../../../feed/access.ts'
-import { useCalm } from '../../../parts/calm.ts'
-import { GroupDot, type Role } from '../../../parts/groups.tsx'
-import { Menu } from '../../../parts/menu.tsx'
-import { counted, digits, durationText } from '../../../parts/numbers.ts'
+import { useCalm } from '../../../hooks/smoothed.ts'
 import { compactSize, type Point, type Size } from './geometry.ts'
 import { isDown, nodeItems, useDetailsItem } from './items.ts'
 

@@ -1,7 +1,7 @@
 /** Which nodes replicate each group, and which shards the group stores. A compact map has no room for this. */
 import type { Overview } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
-import { GroupDot } from '../../../parts/groups.tsx'
+import { GroupDot } from '../../../components/groups.tsx'
 import { GroupLink, ShardsOf } from '../../nodes/group-cells.tsx'
 import { isDown } from './items.ts'
 import { partsOf } from './node-box.tsx'

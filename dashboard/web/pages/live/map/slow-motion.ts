@@ -1,6 +1,6 @@
 /** A request in words and messages, slow enough to be followed by eye, and still in the order of its causes. */
-import type { MessageMark } from '../../../../shared/story/marks.ts'
-import type { Story } from '../../../../shared/story/story.ts'
+import type { MessageMark } from '../../../../shared/request-trace/marks.ts'
+import type { Story } from '../../../../shared/request-trace/request-trace.ts'
 
 /** Milliseconds since the replay began. */
 export interface Shown {

@@ -2,11 +2,11 @@
 import { hasShop } from '@synod/cluster/overview'
 import { Link } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'
-import type { PastView } from '../../../../server/past/past.view.ts'
+import type { PastView } from '../../../../server/history/past.view.ts'
+import { timeOfDay } from '../../../components/numbers.ts'
+import { useReport } from '../../../components/report.tsx'
 import { useView } from '../../../feed/index.ts'
 import { addressOf } from '../../../feed/root.ts'
-import { timeOfDay } from '../../../parts/numbers.ts'
-import { useReport } from '../../../parts/report.tsx'
 import { closeTo, costWords, type Death, deathWords } from './deaths.ts'
 
 interface Props {

@@ -1,10 +1,10 @@
 /** What became of the groups of each leader that died. */
 import type { Overview } from '@synod/cluster/overview'
-import type { PastView } from '../../../../server/past/past.view.ts'
-import { counted, durationText } from '../../../parts/numbers.ts'
-import { pointsOf } from '../../../score/figures.ts'
-import type { Span } from '../../../score/spans.ts'
-import { takeOversIn } from '../../score/named-moments.ts'
+import type { PastView } from '../../../../server/history/past.view.ts'
+import { counted, durationText } from '../../../components/numbers.ts'
+import { pointsOf } from '../../../timeline/figures.ts'
+import type { Span } from '../../../timeline/spans.ts'
+import { takeOversIn } from '../../timeline/landmarks.ts'
 
 /** From the death until all its groups have a leader again. */
 export interface Death extends Span {

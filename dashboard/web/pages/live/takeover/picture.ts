@@ -1,11 +1,11 @@
 /** A picture of a takeover, for people who do not have this page: words, messages and moments, and no keys. */
-import type { PastView } from '../../../../server/past/past.view.ts'
+import type { PastView } from '../../../../server/history/past.view.ts'
+import { coloursOf } from '../../../components/groups.tsx'
+import { durationText, exactTime } from '../../../components/numbers.ts'
 import { readView } from '../../../feed/index.ts'
-import { coloursOf } from '../../../parts/groups.tsx'
-import { durationText, exactTime } from '../../../parts/numbers.ts'
-import { outlineIn, placedLanes, scaleFor } from '../../score/drawing.ts'
-import { type Colours, paintOn } from '../../score/paint.ts'
-import { notationOf, sceneOf } from '../../score/scene.ts'
+import { outlineIn, placedLanes, scaleFor } from '../../timeline/drawing.ts'
+import { type Colours, paintOn } from '../../timeline/paint.ts'
+import { notationOf, sceneOf } from '../../timeline/scene.ts'
 import { closeTo, type Death } from './deaths.ts'
 
 interface Told {

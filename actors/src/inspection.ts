@@ -1,0 +1,154 @@
+/**
+ * For the node that hosts a replica: reads its live state between events. So a member that is behind answers, too, and a
+ * long look can be taken in steps.
+ */
+
+import { type ActorId, actorOf, type NodeId } from '@synod/runtime/protocol'
+import { machineOf } from './placement.ts'
+import {
+  heldOf,
+  nowOf,
+  type QuorumReplicaNow,
+  type ReplicaState as QuorumReplicaState,
+} from './registers/replica-state.ts'
+import { auditAt, auditInSteps, landmarksOf, type SlotAudit } from './replica/audit.ts'
+import { statusOf } from './replica/queries.ts'
+import { isStalled } from './replica/rebuild.ts'
+import type { ReplicaState } from './replica/state.ts'
+import { isKnown, mostAheadMs } from './replicated/group-clock.ts'
+import type { GroupAudit, GroupStatus } from './replicated/queries.ts'
+import type { ReadonlyStore } from './replicated/state-machine.ts'
+import { type IndexReader, indexesOf } from './replicated/store/index-reader.ts'
+import { keysBetween } from './replicated/store/sorted-keys.ts'
+import { StoreReader } from './replicated/store/store.ts'
+import type { Walk } from './replicated/store/walk.ts'
+import { replications } from './replications.ts'
+import type { SessionState } from './sessions/state.ts'
+import type { ShardMap } from './sharding/shard-map.ts'
+
+/** What a replica holds now, for a host that needs the values themselves. */
+export interface ReplicaData {
+  readonly store: ReadonlyStore
+  /** Another object once the replica has got all its values anew: from a snapshot, or at a start. */
+  readonly contents: object
+  /** The position of the last applied command. */
+  readonly index: number
+  /**
+   * The clock of the group minus this node's monotonic clock. Undefined before the group's first command, and after a
+   * start until another member has told the time.
+   */
+  readonly aheadMs: number | undefined
+  /** The same at most, by any member's clock. */
+  readonly mostAheadMs: number
+  /** Whether this member leads. */
+  readonly leads: boolean
+  /** Its state file was corrupt, and the store is empty or far behind until the rebuild ends. */
+  readonly isRebuilding?: boolean
+}
+
+/** `state`: of the actor `replicaType` of a group. */
+export function replicaData(state: unknown): ReplicaData {
+  const { host, clock, side, rebuild } = state as ReplicaState
+  return {
+    store: new StoreReader(host.store),
+    contents: host.store,
+    index: host.index,
+    aheadMs: isKnown(clock) ? clock.aheadMs : undefined,
+    mostAheadMs: mostAheadMs(clock),
+    leads: side !== undefined,
+    isRebuilding: rebuild !== undefined,
+  }
+}
+
+/** `state`: of the actor `replicaType` of a group. The first of its indexes that is not ready. */
+export function pendingIndex(state: unknown): Pick<IndexReader, 'name' | 'progress'> | undefined {
+  if (state === undefined) return undefined
+  return indexesOf(new StoreReader((state as ReplicaState).host.store)).find(({ isReady }) => !isReady)
+}
+
+/** `state`: of the actor `replicaType` of a group. Undefined unless it is replacing a lost state file. */
+export function pendingRebuild(
+  state: unknown,
+): { readonly path: string; readonly hasPeers: boolean; readonly isStalled: boolean } | undefined {
+  if (state === undefined) return undefined
+  const { rebuild, place } = state as ReplicaState
+  return rebuild && { path: rebuild.path, hasPeers: place.others.length > 0, isStalled: isStalled(rebuild) }
+}
+
+/** A replica's statement about the leader of its group. */
+export interface Leadership {
+  readonly leader: NodeId
+  /** A Paxos ballot or a VR view, which both start with their number. */
+  readonly ballot: string
+  /** How often the group's members have been reconfigured. Ballots are comparable only within one configuration. */
+  readonly succession: number
+}
+
+/**
+ * `state`: of the actor `replicaType` of a group. Undefined unless it is a voter that knows a leader. A member names itself
+ * only once it serves requests.
+ */
+export function replicaLeadership(state: unknown): Leadership | undefined {
+  if (state === undefined) return undefined
+  const { place, leader, term, side } = state as ReplicaState
+  if (!place.isMember || leader === undefined || (leader === place.node && side === undefined))
+    return undefined
+  return { leader, ballot: term, succession: place.config.succession ?? 0 }
+}
+
+export interface ReplicaNow extends GroupStatus {
+  /** Slot → digest of the log up to it, for some of the last slots. */
+  readonly digests: Readonly<Record<number, number>>
+}
+
+/**
+ * `state`: of the actor `replicaType` of a group. With `actors`, `chosen` includes the slots that its log has yet to
+ * fetch, which the replica does not know about.
+ */
+export function replicaNow(state: unknown, actors?: { state(id: ActorId): unknown }): ReplicaNow {
+  const replica = state as ReplicaState
+  const { place, host } = replica
+  const log = place.isMember ? actors?.state(actorOf(place.log)) : undefined
+  const announced = log === undefined ? undefined : replications[place.config.protocol]?.chosen?.(log)
+  const chosen = Math.max(replica.chosen, announced ?? 0)
+  return { ...statusOf(replica), chosen, lag: chosen - host.applied, digests: landmarksOf(replica) }
+}
+
+/** `state`: of the actor `replicaType` of a group. Undefined unless it runs as a read replica. */
+export function trackedVoters(state: unknown): readonly NodeId[] | undefined {
+  return (state as ReplicaState | undefined)?.upstream?.voters
+}
+
+/** `state`: of a node's session. The latest map that it knows. */
+export function sessionMap(state: unknown): ShardMap {
+  return (state as SessionState).map
+}
+
+/** `state`: of the actor `quorumReplicaType` of a replica set. */
+export function quorumReplicaNow(state: unknown): QuorumReplicaNow {
+  return nowOf(state as QuorumReplicaState)
+}
+
+/** The first keys that it holds, and their versions. Deleted ones are left out. */
+export function quorumVersions(state: unknown, most: number): Readonly<Record<string, number>> {
+  const replica = state as QuorumReplicaState
+  const found: [string, number][] = []
+  for (const key of keysBetween(replica.keys, '')) {
+    const held = heldOf(replica, key)
+    if (held !== undefined && held.value !== null) found.push([key, held.counter])
+    if (found.length >= most) break
+  }
+  return Object.fromEntries(found)
+}
+
+/** Counts all rows. Undefined if there is no such group. */
+export function replicaAudit(state: unknown, map: ShardMap): Walk<GroupAudit> | undefined {
+  const replica = state as ReplicaState
+  const group = map.groups[replica.place.group]
+  return group && auditInSteps(replica, machineOf(map, group))
+}
+
+/** The audit of the state that `group.audit` has captured at `slot`. Undefined while the replica has no state. */
+export function replicaAuditAt(state: unknown, slot: number): SlotAudit | undefined {
+  return state === undefined ? undefined : auditAt(state as ReplicaState, slot)
+}

@@ -1,0 +1,198 @@
+/**
+ * The relay of a node, `<node>/relay/main`. It finds nodes over which messages reach a node whose link is broken, and
+ * passes messages on between two others (SPEC.md).
+ *
+ * After Alfatafta and others, "Toward a Generic Fault Tolerance Technique for Partial Network Partitioning" (OSDI 2020).
+ * There, all nodes exchange what they hear. Here, a node asks the others to pass a question on.
+ */
+import {
+  type ActorType,
+  type Address,
+  assert,
+  type Event,
+  type NodeId,
+  type Now,
+  nodeOf,
+  type Outbox,
+  unreachable,
+} from '@synod/runtime/protocol'
+import {
+  type FromRelay,
+  type Pass,
+  relayOn,
+  relayType,
+  type UsesDetours,
+} from '../replicated/relay-routes.ts'
+
+type ToRelay = Pass | UsesDetours
+
+/** Between relays, inside a `Pass`. */
+export type RelayMessage =
+  /** Do you hear me over this node? */
+  { readonly type: 'detourAsked' } | { readonly type: 'detourFound' }
+
+export interface RelayConfig {
+  readonly nodes: readonly NodeId[]
+  /** The actors of this node that use detours. */
+  readonly users: readonly Address[]
+}
+
+interface Detour {
+  readonly between: NodeId
+  readonly heardAt: number
+}
+
+export interface RelayState {
+  readonly node: NodeId
+  /** The founding members, and every node that has been reachable since the start. */
+  readonly others: NodeId[]
+  readonly users: Set<Address>
+  /** Nodes that this one does not hear. */
+  readonly away: Set<NodeId>
+  readonly detours: Map<NodeId, Detour>
+  isTicking: boolean
+}
+
+/** All in milliseconds. A detour ends when three questions in a row found no way. */
+const askEveryMs = 1_000
+const lastingMs = 3_500
+
+export const relay: ActorType<RelayState, ToRelay, RelayConfig> = {
+  type: relayType,
+  observesPeers: true,
+
+  start: ({ node, config }) => ({
+    node,
+    others: config.nodes.filter(other => other !== node),
+    users: new Set(config.users),
+    away: new Set(),
+    detours: new Map(),
+    isTicking: false,
+  }),
+
+  receive(state, event, out) {
+    onEvent(state, event, out)
+    const isNeeded = state.away.size + state.detours.size > 0
+    if (isNeeded && !state.isTicking) out.setTimer('ask', askEveryMs)
+    state.isTicking = isNeeded
+  },
+
+  check({ detours, node }) {
+    for (const [to, { between }] of detours) {
+      assert(between !== node && between !== to, '[DT1] a detour leads over a third node')
+    }
+  },
+
+  describe: ({ away, detours }) => ({
+    away: [...away].sort(),
+    detours: Object.fromEntries([...detours].map(([node, { between }]) => [node, between])),
+  }),
+}
+
+function onEvent(state: RelayState, event: Event<ToRelay>, out: Outbox): void {
+  switch (event.kind) {
+    case 'peer':
+      onPeer(state, event.node, event.reachable, out)
+      return
+    case 'timer':
+      onTick(state, event.now, out)
+      return
+    case 'message':
+      if (event.message.type === 'usesDetours') state.users.add(event.from)
+      else onPass(state, nodeOf(event.from), event.message, event.now, out)
+      return
+    case 'request':
+      return
+    default:
+      unreachable(event)
+  }
+}
+
+/** [DT3] */
+function onPeer(state: RelayState, node: NodeId, isReachable: boolean, out: Outbox): void {
+  if (isReachable) {
+    if (!state.others.includes(node)) state.others.push(node)
+    state.away.delete(node)
+    if (state.detours.has(node)) askDirectly(node, state, out)
+    return
+  }
+  state.away.add(node)
+  const ended = [...state.detours].flatMap(([to, { between }]) => (between === node ? [to] : []))
+  for (const to of ended) state.detours.delete(to)
+  if (ended.length > 0) tellUsers(state, out)
+  for (const to of [node, ...ended]) if (state.away.has(to)) ask(state, to, out)
+}
+
+/** [DT3] If an answer comes directly, too, the link works in both directions. */
+function askDirectly(node: NodeId, state: RelayState, out: Outbox): void {
+  say(state, node, node, { type: 'detourAsked' }, out)
+}
+
+/** [DT1] Asks over every node that is heard. */
+function ask(state: RelayState, node: NodeId, out: Outbox): void {
+  for (const between of state.others) {
+    if (between !== node && !state.away.has(between)) say(state, node, between, { type: 'detourAsked' }, out)
+  }
+}
+
+function say({ node }: RelayState, to: NodeId, between: NodeId, message: RelayMessage, out: Outbox): void {
+  out.send(relayOn(between), { type: 'pass', from: relayOn(node), to: relayOn(to), message } satisfies Pass)
+}
+
+/** [DT2] */
+function onPass(state: RelayState, sender: NodeId, pass: Pass, now: Now, out: Outbox): void {
+  const { from, to } = pass
+  const receiver = nodeOf(to)
+  if (receiver !== state.node) {
+    if (nodeOf(from) === sender && !state.away.has(receiver)) out.send(relayOn(receiver), pass, pass.dedupKey)
+  } else if (to === relayOn(state.node)) {
+    onWord(state, nodeOf(from), sender, pass.message as RelayMessage, now, out)
+  } else {
+    out.send(to, { type: 'passed', from, message: pass.message } satisfies FromRelay)
+  }
+}
+
+/** [DT1] A question that arrives shows the way back, too. The node that asks may be one that is heard directly. */
+function onWord(
+  state: RelayState,
+  from: NodeId,
+  between: NodeId,
+  message: RelayMessage,
+  { monotonicMs }: Now,
+  out: Outbox,
+): void {
+  if (message.type === 'detourAsked') say(state, from, between, { type: 'detourFound' }, out)
+  if (between === from) {
+    if (message.type === 'detourFound' && state.detours.delete(from)) tellUsers(state, out)
+    return
+  }
+  const known = state.detours.get(from)
+  const isFresh = known !== undefined && monotonicMs - known.heardAt <= askEveryMs * 1.5
+  if (isFresh && known.between !== between) return
+  state.detours.set(from, { between, heardAt: monotonicMs })
+  if (known?.between === between) return
+  tellUsers(state, out)
+  if (!state.away.has(from)) askDirectly(from, state, out)
+}
+
+/** [DT3] */
+function onTick(state: RelayState, { monotonicMs }: Now, out: Outbox): void {
+  state.isTicking = false
+  const had = state.detours.size
+  for (const [node, { heardAt }] of state.detours) {
+    if (monotonicMs - heardAt > lastingMs) state.detours.delete(node)
+  }
+  for (const node of state.away) ask(state, node, out)
+  for (const node of state.detours.keys()) if (!state.away.has(node)) askDirectly(node, state, out)
+  // Told again, because an actor may have started anew.
+  if (had > 0) tellUsers(state, out)
+}
+
+function tellUsers({ users, detours, away }: RelayState, out: Outbox): void {
+  const message: FromRelay = {
+    type: 'detours',
+    over: Object.fromEntries([...detours].map(([node, { between }]) => [node, between])),
+    away: [...away].filter(node => !detours.has(node)),
+  }
+  for (const user of users) out.send(user, message)
+}

@@ -1,0 +1,93 @@
+/**
+ * The outbox of a leader side, on top of the outbox of the actor that hosts it. Timers get their own name space.
+ * Proposals and tokens are collected, and handed to the protocol once per event.
+ */
+import {
+  type Address,
+  type Json,
+  linkTimeoutMs,
+  type NodeId,
+  type Outbox,
+  type Request,
+} from '@synod/runtime/protocol'
+import { marked } from './cut-mark.ts'
+import { rulesFor } from './machine-host.ts'
+import { type Detours, sendOver } from './relay-routes.ts'
+import type { LeaderOutbox } from './state-machine.ts'
+
+const timerPrefix = 'leader/'
+
+/** The name that the leader side gave a timer, or undefined if the timer is not one of its own. */
+export function leaderTimer(name: string): string | undefined {
+  return name.startsWith(timerPrefix) ? name.slice(timerPrefix.length) : undefined
+}
+
+export class LeaderBox implements LeaderOutbox<unknown> {
+  readonly commands: unknown[] = []
+  readonly tokens: number[] = []
+  readonly timeMs: number
+  readonly #out: Outbox
+  readonly #timers: Set<string>
+  readonly #detours: Detours | undefined
+  readonly #cut: number | undefined
+
+  /**
+   * `timers`: the names of the armed timers. The host keeps them, so that it can cancel them all. `cut`: marks each
+   * message.
+   */
+  constructor(out: Outbox, timeMs: number, timers: Set<string>, detours?: Detours, cut?: number) {
+    this.#out = out
+    this.#detours = detours
+    this.#cut = cut
+    this.timeMs = timeMs
+    this.#timers = timers
+  }
+
+  get level(): number {
+    return rulesFor(this.#out)
+  }
+
+  propose(command: unknown): void {
+    this.commands.push(command)
+  }
+
+  confirm(token: number): void {
+    this.tokens.push(token)
+  }
+
+  linkTimeoutMs(node: NodeId): number {
+    return linkTimeoutMs(this.#out, this.#detours?.over.get(node) ?? node)
+  }
+
+  send(to: Address, message: unknown, dedupKey?: string | number): void {
+    const sent = marked(message, this.#cut)
+    if (this.#detours === undefined) this.#out.send(to, sent, dedupKey)
+    else sendOver(this.#detours, this.#out, to, sent, dedupKey)
+  }
+
+  reply(request: Request, result: unknown): void {
+    this.#out.reply(request, result)
+  }
+
+  setTimer(name: string, delayMs: number): void {
+    this.#timers.add(name)
+    this.#out.setTimer(timerPrefix + name, delayMs)
+  }
+
+  cancelTimer(name: string): void {
+    if (this.#timers.delete(name)) this.#out.cancelTimer(timerPrefix + name)
+  }
+
+  cancelAllTimers(): void {
+    for (const name of this.#timers) this.#out.cancelTimer(timerPrefix + name)
+    this.#timers.clear()
+  }
+
+  random(): number {
+    return this.#out.random()
+  }
+
+  note(name: string, attributes?: Readonly<Record<string, Json>>): void {
+    this.#out.note(name, attributes)
+  }
+}

@@ -1,0 +1,306 @@
+/**
+ * Opens a store from its state file, and writes checkpoints (RM20): `freeze`, `nextBatch` until a batch commits, and
+ * `thaw` once that commit is complete. Commands may run between any two of these calls.
+ */
+import {
+  assert,
+  isLongerThan,
+  type PageRequest,
+  type StateBatch,
+  type StateBudget,
+  StateCorrupt,
+  type StateFile,
+  type StateReader,
+} from '@synod/runtime/protocol'
+import type { StateMachine } from '../state-machine.ts'
+import { addToCache, trimCache } from './cache.ts'
+import {
+  dropEntry,
+  dropGone,
+  type Entry,
+  type Frozen,
+  loadResident,
+  markChanged,
+  nameIn,
+  newStore,
+  reportChanges,
+  type StoreData,
+  sortLater,
+  sortWaiting,
+  type TableData,
+  tableOf,
+} from './data.ts'
+import {
+  decodeRow,
+  encodeHeader,
+  endOf,
+  headerKey,
+  pagesBetween,
+  readHeader,
+  readPage,
+  readRow,
+  rowPrefix,
+  tryEncode,
+} from './format.ts'
+import { openIndexes } from './index-backfill.ts'
+import { endIdleSeries } from './series.ts'
+import type { PlacedRow } from './snapshot.ts'
+import { sortedKeys } from './sorted-keys.ts'
+
+export type Schema = Pick<StateMachine, 'tables' | 'diskTables' | 'indexes'>
+
+export interface BatchLimits {
+  readonly maxRows: number
+  /** Only the last row of a batch may exceed it. */
+  readonly maxBytes: number
+  /** A larger value is unwritable (RP5). */
+  readonly maxValueBytes: number
+}
+
+const syncLimits: BatchLimits = { maxRows: 16_384, maxBytes: 4 << 20, maxValueBytes: 510 << 20 }
+/** Rows of a series are not measured. This is the size of a typical record. */
+const seriesRowBytes = 300
+
+/** Undefined if the file has neither a checkpoint nor a finished load. */
+export function readMeta<Meta>(file: StateReader): Meta | undefined {
+  return readHeader(file)?.meta as Meta | undefined
+}
+
+/** Reads only the resident tables. */
+export function openStore<Meta>(
+  file: StateFile,
+  machine: Schema,
+  budget: StateBudget,
+): { readonly store: StoreData; readonly meta: Meta | undefined } {
+  const store = newStore(machine)
+  attachFile(store, file, budget)
+  const header = readHeader(file)
+  if (header !== undefined) loadTables(store, header.counts)
+  else if (file.page({ from: '', maxRows: 1, maxBytes: 1 }).keys.length > 0) {
+    throw new StateCorrupt(`state file ${file.name} is incomplete: it has rows, but no checkpoint`)
+  }
+  openIndexes(store, machine)
+  return { store, meta: header?.meta as Meta | undefined }
+}
+
+/** Gives an empty file to a store whose rows are all dirty. */
+export function attachFile(store: StoreData, file: StateFile, budget: StateBudget): void {
+  assert(store.file === undefined, 'a store has one file')
+  store.file = file
+  store.reader = file
+  store.cache.budget = budget
+}
+
+function loadTables(store: StoreData, counts: ReadonlyMap<string, number>): void {
+  loadResident(store, residentRows(store))
+  for (const [kind, table] of store.tables) {
+    if (table.isResident) continue
+    table.size = counts.get(kind) ?? countRows(store, table)
+    table.evicted = table.size
+    table.hasFileRows = table.size > 0
+    store.size += table.size
+  }
+  useLocalFileRows(store)
+}
+
+function useLocalFileRows({ local }: StoreData): void {
+  local.evicted = Number.POSITIVE_INFINITY
+  local.hasFileRows = true
+}
+
+function* residentRows(store: StoreData): Generator<readonly [key: string, value: unknown]> {
+  const skipped = [...store.tables.values()].filter(table => !table.isResident)
+  let from = rowPrefix
+  for (const to of [...skipped.map(table => table.filePrefix), endOf(rowPrefix)]) {
+    for (const { keys, values } of pagesBetween(store, from, to)) {
+      // A copy, because application code can change decoded bytes.
+      for (const [at, key] of keys.entries())
+        yield [key.slice(rowPrefix.length), decodeRow(store, Buffer.from(values[at] as Uint8Array))]
+    }
+    from = endOf(to)
+  }
+}
+
+/** For a table that the writer of the file did not declare. */
+function countRows(store: StoreData, { filePrefix }: TableData): number {
+  let count = 0
+  for (const { keys } of pagesBetween(store, filePrefix, endOf(filePrefix))) count += keys.length
+  return count
+}
+
+/** The estimated heap size of the changes since the last `freeze`. */
+export function dirtyBytes({ changedBytes, tables }: StoreData): number {
+  let bytes = changedBytes
+  for (const { inSeries } of tables.values()) bytes += inSeries * seriesRowBytes
+  return bytes
+}
+
+export function frozenBytes({ frozen }: StoreData): number {
+  return frozen?.bytes ?? 0
+}
+
+/** Starts a checkpoint of the current state. Values are immutable, so it keeps only references. */
+export function freeze(store: StoreData, meta: unknown): void {
+  assert(store.frozen === undefined && !store.isInCommand, 'one checkpoint starts, between commands')
+  const counts = new Map<string, number>()
+  for (const [kind, table] of store.tables) {
+    reportChanges(store, kind)
+    endIdleSeries(table)
+    counts.set(kind, table.size)
+  }
+  sortWaiting(store)
+  if (store.changed.length > store.dirty) dropGone(store)
+  const entries = store.changed
+  const values = entries.map(entry => {
+    entry.changedAt = -1
+    entry.isFrozen = true
+    entry.hasRow = entry.value !== undefined
+    if (!entry.hasRow && !entry.table.isResident) entry.order = 'none'
+    return entry.value
+  })
+  for (const table of diskTablesOf(store)) {
+    table.frozenNames = table.names
+    table.names = sortedKeys()
+  }
+  store.frozen = { entries, values, bytes: store.changedBytes, counts, meta, written: 0 }
+  store.changed = []
+  store.changedBytes = 0
+  store.dirty = 0
+}
+
+function diskTablesOf({ tables, local }: StoreData): TableData[] {
+  return [...tables.values(), local].filter(table => !table.isResident)
+}
+
+function frozenOf({ frozen }: StoreData): Frozen {
+  assert(frozen !== undefined, 'a checkpoint is running')
+  return frozen
+}
+
+/** The next slice of the checkpoint, unsorted. The last one commits. After an unwritable row, call `unfreeze`. */
+export function nextBatch(
+  store: StoreData,
+  { maxRows, maxBytes, maxValueBytes }: BatchLimits,
+): StateBatch | { readonly unwritable: PlacedRow } {
+  const frozen = frozenOf(store)
+  const keys: string[] = []
+  const values: (Uint8Array | undefined)[] = []
+  for (let bytes = 0; frozen.written < frozen.entries.length; frozen.written++) {
+    if (keys.length >= maxRows || bytes >= maxBytes) return { keys, values, commit: false }
+    const entry = frozen.entries[frozen.written] as Entry
+    const { table, name } = entry
+    const value = frozen.values[frozen.written]
+    const encoded = value === undefined ? undefined : encodeWithin(maxValueBytes, value, entry)
+    if (value !== undefined && encoded === undefined) return { unwritable: [table.prefix, name, value] }
+    keys.push(table.filePrefix + name)
+    values.push(encoded)
+    bytes += name.length + (encoded?.length ?? 0)
+  }
+  keys.push(headerKey)
+  values.push(encodeHeader(frozen))
+  return { keys, values, commit: true }
+}
+
+function encodeWithin(
+  maxBytes: number,
+  value: unknown,
+  { table, valueBytes }: Entry,
+): Uint8Array | undefined {
+  // Encoding an oversized value in vain takes seconds.
+  if ((table.isResident || valueBytes > maxBytes) && isLongerThan(maxBytes, value)) return undefined
+  const encoded = tryEncode(value)
+  return encoded !== undefined && encoded.length <= maxBytes ? encoded : undefined
+}
+
+/** The replicated rows of the running checkpoint. A deleted row has the value undefined. */
+export function frozenRows(store: StoreData): PlacedRow[] {
+  const { entries, values } = frozenOf(store)
+  const rows: PlacedRow[] = []
+  for (const [at, { table, name }] of entries.entries()) {
+    if (table !== store.local) rows.push([table.prefix, name, values[at]])
+  }
+  return rows
+}
+
+/** Ends a checkpoint whose commit is visible to reads of the file. Its rows can be evicted from now on. */
+export function thaw(store: StoreData): void {
+  const { entries, counts, written } = frozenOf(store)
+  assert(written === entries.length, 'a checkpoint ends after its last batch')
+  endCheckpoint(store)
+  for (const [kind, table] of store.tables) table.hasFileRows = !table.isResident && counts.get(kind) !== 0
+  useLocalFileRows(store)
+  for (const entry of entries) {
+    entry.isFrozen = false
+    if (!entry.isChanged) markClean(store, entry)
+  }
+  trimCache(store)
+}
+
+function markClean(store: StoreData, entry: Entry): void {
+  const { table, name, value } = entry
+  if (value === undefined) dropEntry(entry)
+  else if (table.isResident) table.rows.set(name, value)
+  // Most local rows are index entries, which only scans read.
+  else if (table === store.local && !entry.isUsed) table.rows.delete(name)
+  else addToCache(store, entry)
+}
+
+function endCheckpoint(store: StoreData): void {
+  store.frozen = undefined
+  for (const table of diskTablesOf(store)) table.frozenNames = sortedKeys()
+}
+
+/**
+ * Abandons a checkpoint before its last batch. The batches so far will commit with the next checkpoint, which
+ * therefore writes or deletes all their keys again.
+ */
+export function unfreeze(store: StoreData): void {
+  const { entries } = frozenOf(store)
+  endCheckpoint(store)
+  for (const entry of entries) {
+    markChanged(store, entry)
+    if (!entry.isNeeded) store.dirty++
+    entry.isFrozen = false
+    entry.hasRow = true
+    if (!entry.table.isResident && entry.order === 'sorted') sortLater(store, entry)
+  }
+}
+
+/** A whole checkpoint that blocks, for startup and for tools. */
+export function checkpointSync(store: StoreData, meta: unknown): void {
+  const { file } = store
+  assert(file !== undefined, 'a checkpoint needs a file')
+  freeze(store, meta)
+  for (let isCommitted = false; !isCommitted; ) {
+    const batch = nextBatch(store, syncLimits)
+    if ('unwritable' in batch) {
+      unfreeze(store)
+      const [prefix, name] = batch.unwritable
+      throw new RangeError(`the value of ${prefix}${name} is too large, or cannot be encoded`)
+    }
+    file.writeSync(batch)
+    isCommitted = batch.commit
+  }
+  thaw(store)
+}
+
+/** The value in the file, without later changes. */
+export function checkpointedValue(store: StoreData, key: string): unknown {
+  return readRow(store, rowPrefix + key)
+}
+
+/** A page of the replicated rows in the file, without later changes. `next` is the `after` of the following page. */
+export function checkpointedRows(
+  store: StoreData,
+  after: string | undefined,
+  { maxRows, maxBytes }: Pick<PageRequest, 'maxRows' | 'maxBytes'>,
+): { readonly rows: PlacedRow[]; readonly next: string | undefined } {
+  const from = after === undefined ? rowPrefix : `${rowPrefix}${after}\0`
+  const { keys, values, more } = readPage(store, { from, to: endOf(rowPrefix), maxRows, maxBytes })
+  const rows = keys.map((fileKey, at): PlacedRow => {
+    const key = fileKey.slice(rowPrefix.length)
+    const table = tableOf(store, key)
+    return [table.prefix, nameIn(table, key), decodeRow(store, values[at] as Uint8Array)]
+  })
+  return { rows, next: more ? keys.at(-1)?.slice(rowPrefix.length) : undefined }
+}

@@ -1,0 +1,150 @@
+/** Access to the indexes of a live store, for leader sides and for the host of a replica. `apply` must not use it. */
+import { assert } from '@synod/runtime/protocol'
+import type { ReadonlyStore } from '../state-machine.ts'
+import { reportChanges, type StoreData } from './data.ts'
+import { dirtyBytes } from './file.ts'
+import {
+  adoptDefinitions,
+  endOfPrefix,
+  failedRows,
+  firstPass,
+  type Index,
+  prefixOf,
+  reindex,
+  saveCatalog,
+  storedPosition,
+} from './indexes.ts'
+import { localTable } from './local.ts'
+import { dataOf, StoreReader } from './store.ts'
+
+/** `from` is included and `to` is excluded, in either direction. */
+export interface IndexScan {
+  readonly from?: string | undefined
+  readonly to?: string | undefined
+  readonly reverse?: boolean | undefined
+}
+
+/** Undefined if the machine defines no such index, or if the store is a snapshot. Valid until the next event. */
+export function indexOf(store: ReadonlyStore, name: string): IndexReader | undefined {
+  return indexesOf(store, name)[0]
+}
+
+/** All indexes, or the one with this name. */
+export function indexesOf(store: ReadonlyStore, name?: string): readonly IndexReader[] {
+  const data = dataOf(store)
+  if (data?.indexes === undefined) return []
+  adoptDefinitions(data, data.indexes)
+  return data.indexes.all
+    .filter(({ definition }) => name === undefined || definition.name === name)
+    .map(index => new IndexReader(data, index))
+}
+
+export class IndexReader {
+  readonly #store: StoreData
+  readonly #index: Index
+
+  constructor(store: StoreData, index: Index) {
+    this.#store = store
+    this.#index = index
+  }
+
+  get name(): string {
+    return this.#index.definition.name
+  }
+
+  /** The same object until the store or the definition is replaced. */
+  get identity(): object {
+    return this.#index
+  }
+
+  get isReady(): boolean {
+    return this.#index.backfill === undefined
+  }
+
+  /** An estimate from 0 to 1. */
+  get progress(): number {
+    const { backfill, definition } = this.#index
+    if (backfill === undefined) return 1
+    return Math.min(0.99, backfill.rows / (this.#store.tables.get(definition.table)?.size || 1))
+  }
+
+  /** The positions in a range. */
+  *scan({ from = '', to, reverse = false }: IndexScan = {}): Generator<string, undefined> {
+    const prefix = this.#readable('e')
+    if (to !== undefined && to <= from) return
+    const range = { from: prefix + from, to: to === undefined ? endOfPrefix(prefix) : prefix + to, reverse }
+    for (const [name] of localTable(this.#store).scan(range)) yield name.slice(prefix.length)
+  }
+
+  count(counter: string): number {
+    return (localTable(this.#store).get(this.#readable('n') + counter) as number | undefined) ?? 0
+  }
+
+  /** The counters that start with `start` and are not 0, in order. */
+  *counters(start = ''): Generator<readonly [counter: string, count: number], undefined> {
+    const prefix = this.#readable('n')
+    for (const [name, count] of localTable(this.#store).scan({
+      from: prefix + start,
+      to: endOfPrefix(prefix),
+    })) {
+      const counter = name.slice(prefix.length)
+      if (!counter.startsWith(start)) return
+      if (counter !== failedRows) yield [counter, count as number]
+    }
+  }
+
+  /** [IX2] */
+  #readable(part: 'e' | 'n'): string {
+    assert(this.isReady, 'an index is read only when it is ready')
+    reportChanges(this.#store, this.#index.definition.table)
+    return prefixOf(this.#index, part)
+  }
+
+  /** [IX6] The means to correct an index that is not pure. */
+  get repair(): IndexRepair {
+    assert(!this.#index.definition.pure, 'a pure index needs no repair')
+    return new IndexRepair(this.#store, this.#index)
+  }
+}
+
+/** Each method reads before it writes, so a failed read leaves the index consistent. */
+export class IndexRepair {
+  readonly #store: StoreData
+  readonly #index: Index
+
+  constructor(store: StoreData, index: Index) {
+    this.#store = store
+    this.#index = index
+  }
+
+  /** Whether bulk repairs must wait for a checkpoint. */
+  get mustWait(): boolean {
+    return dirtyBytes(this.#store) > (this.#store.cache.budget.dirtyBytes ?? Number.POSITIVE_INFINITY)
+  }
+
+  /** Evaluates a row again. Returns whether its position has changed. */
+  refresh(name: string): boolean {
+    const [store, index] = [this.#store, this.#index]
+    reportChanges(store, index.definition.table)
+    const row = new StoreReader(store).table(index.definition.table).get(name)
+    return reindex(store, index, name, row, storedPosition(store, index, name))
+  }
+
+  /** The caller has refreshed every row that the index covers. */
+  markReady(): void {
+    if (this.#index.backfill === undefined) return
+    this.#index.backfill = undefined
+    saveCatalog(this.#store)
+  }
+
+  /** Starts a background pass. */
+  revalidate(): void {
+    this.#index.revalidation = firstPass
+  }
+
+  rebuild(): void {
+    this.#index.backfill = firstPass
+    this.#index.revalidation = undefined
+    saveCatalog(this.#store)
+  }
+}

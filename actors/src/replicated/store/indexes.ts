@@ -1,0 +1,240 @@
+/**
+ * Secondary indexes and counters over the tables of a store (IX1 to IX7). They are rows of the local table, so they join
+ * the checkpoint of the rows that they describe, and are never replicated.
+ *
+ *   catalog             the indexes, their backfill cursors, and the IDs of dropped indexes
+ *   <id>:e<position>    an entry
+ *   <id>:n<counter>     a counter that is not 0
+ *   <id>:r<name>        the position of a row, unless the index is pure
+ */
+import type { StateMachine } from '../state-machine.ts'
+import { observe, reportChanges, type StoreData } from './data.ts'
+import { localTable } from './local.ts'
+import { StoreReader } from './store.ts'
+
+export type Tally = readonly (readonly [counter: string, amount: number])[]
+
+/** Its functions must not change the row. A row for which one throws is omitted, and counted as `failedRows`. */
+export interface IndexDefinition<Row = unknown> {
+  readonly name: string
+  readonly table: string
+  /** A stored index with another fingerprint is rebuilt. */
+  readonly fingerprint: string
+  /** Whether an index that was stored with this other fingerprint can be kept. */
+  accepts?(stored: string): boolean
+  /** Whether the fingerprint determines all results. Otherwise each row's position is stored, and there is no tally. */
+  readonly pure: boolean
+  /** The results do not depend on the row's value, so updates are skipped. */
+  readonly byName?: boolean
+  /** Selects rows by name. Unless the index is pure, it must be the same for all fingerprints. */
+  covers?(name: string): boolean
+  /** No two rows may have the same position, so it usually ends with the name. Undefined omits the row. */
+  position?(name: string, row: Row): string | undefined
+  /** The integers that the row adds to counters. */
+  tally?(name: string, row: Row): Tally | undefined
+}
+
+/** A pass over a table, which has processed all names below `from`. */
+export interface Pass {
+  readonly from: string
+  readonly rows: number
+}
+
+interface CatalogEntry extends Pick<IndexDefinition, 'name' | 'table' | 'fingerprint' | 'pure'> {
+  readonly id: number
+  readonly backfill: Pass | null
+}
+
+export interface Catalog {
+  readonly nextId: number
+  readonly entries: readonly CatalogEntry[]
+  readonly dropped: readonly number[]
+}
+
+export interface Index {
+  readonly id: number
+  readonly definition: IndexDefinition
+  /** Undefined once the index is ready. */
+  backfill: Pass | undefined
+  /** Not stored. The index stays ready unless this pass finds a difference. */
+  revalidation: Pass | undefined
+}
+
+export type IndexedMachine = Pick<StateMachine, 'indexes'>
+
+export interface Indexes {
+  /** Frozen, so that the model checker shares it between copies of the store. */
+  readonly definitionsIn: (store: StoreData) => readonly IndexDefinition[]
+  all: readonly Index[]
+  nextId: number
+  dropped: readonly number[]
+  /** The local rows of the first dropped index are deleted below this name. */
+  deletedBelow: string | undefined
+}
+
+export const firstPass: Pass = { from: '', rows: 0 }
+/** The counter of the rows for which a pure index has thrown. */
+export const failedRows = '\uffff failed'
+
+export const catalogRow = 'catalog'
+const none: readonly never[] = []
+
+export function prefixOf({ id }: Pick<Index, 'id'>, part: 'e' | 'n' | 'r' | ''): string {
+  return `${id}:${part}`
+}
+
+/** The first string above all that have this prefix, which must not end with U+FFFF. */
+export function endOfPrefix(prefix: string): string {
+  return prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)
+}
+
+/** A store that has never had an index gets no index state. */
+export function loadCatalog(store: StoreData, machine: IndexedMachine): void {
+  const catalog = localTable(store).get(catalogRow) as Catalog | undefined
+  if (catalog === undefined && machine.indexes === undefined) return
+  const { nextId = 0, entries = none, dropped = none } = catalog ?? {}
+  const all = entries.map(({ id, backfill, ...definition }) => ({
+    id,
+    definition,
+    backfill: backfill ?? undefined,
+    revalidation: undefined,
+  }))
+  const definitionsIn = Object.freeze((data: StoreData) => machine.indexes?.(new StoreReader(data)) ?? none)
+  store.indexes = { definitionsIn, all, nextId, dropped, deletedBelow: undefined }
+}
+
+export function saveCatalog(store: StoreData): void {
+  localTable(store).put(catalogRow, catalogOf(store.indexes as Indexes))
+}
+
+function catalogOf({ nextId, all, dropped }: Indexes): Catalog {
+  const entries = all.map(({ id, backfill = null, definition: { name, table, fingerprint, pure } }) => {
+    return { id, name, table, fingerprint, pure, backfill }
+  })
+  return { nextId, entries, dropped }
+}
+
+/** [IX3] Adopts the machine's current definitions. */
+export function adoptDefinitions(store: StoreData, indexes: Indexes): void {
+  if (store.isInCommand) return
+  const definitions = indexes.definitionsIn(store)
+  const isSame = (index: Index, at: number): boolean => index.definition === definitions[at]
+  if (definitions.length === indexes.all.length && indexes.all.every(isSame)) return
+  for (const table of store.tables.keys()) reportChanges(store, table)
+  const stored = JSON.stringify(catalogOf(indexes))
+  const all = definitions.map(definition => indexFor(indexes, definition))
+  const dropped = indexes.all.map(({ id }) => id).filter(id => !all.some(index => index.id === id))
+  indexes.all = all
+  indexes.dropped = [...indexes.dropped, ...dropped]
+  for (const table of store.tables.keys()) {
+    observe(store, table, definitions.some(one => one.table === table) ? onRowChange : undefined)
+  }
+  if (JSON.stringify(catalogOf(indexes)) !== stored) saveCatalog(store)
+}
+
+function indexFor(indexes: Indexes, definition: IndexDefinition): Index {
+  const { name, table, pure, fingerprint } = definition
+  const old = indexes.all.find(
+    ({ definition: one }) => one.name === name && one.table === table && one.pure === pure,
+  )
+  if (old?.definition === definition) return old
+  if (
+    old &&
+    (old.definition.fingerprint === fingerprint || definition.accepts?.(old.definition.fingerprint))
+  ) {
+    return { ...old, definition, revalidation: undefined }
+  }
+  // Stored positions allow a rebuild in place, which writes only the entries that differ.
+  const id = old === undefined || pure ? indexes.nextId++ : old.id
+  return { id, definition, backfill: firstPass, revalidation: undefined }
+}
+
+function onRowChange(name: string, before: unknown, after: unknown, store: StoreData, table: string): void {
+  for (const index of (store.indexes as Indexes).all) {
+    if (index.definition.table === table) update(store, index, name, before, after)
+  }
+}
+
+function update(store: StoreData, index: Index, name: string, before: unknown, after: unknown): void {
+  const { definition, backfill } = index
+  if (definition.byName && before !== undefined && after !== undefined) return
+  if (definition.covers?.(name) === false) return
+  if (!definition.pure) {
+    reindex(store, index, name, after, before === undefined ? undefined : storedPosition(store, index, name))
+  } else if (backfill === undefined || name < backfill.from) updatePure(store, index, name, before, after)
+}
+
+export function storedPosition(store: StoreData, index: Index, name: string): string | undefined {
+  return localTable(store).get(prefixOf(index, 'r') + name) as string | undefined
+}
+
+/** For an index that is not pure. Returns whether the row's position differs from the stored one. */
+export function reindex(
+  store: StoreData,
+  index: Index,
+  name: string,
+  row: unknown,
+  stored: string | undefined,
+): boolean {
+  const { position } = evaluate(index.definition, name, row)
+  if (position === stored) return false
+  moveEntry(store, index, stored, position)
+  const key = prefixOf(index, 'r') + name
+  if (position === undefined) localTable(store).delete(key)
+  else localTable(store).put(key, position, stored === undefined)
+  return true
+}
+
+export function updatePure(
+  store: StoreData,
+  index: Index,
+  name: string,
+  before: unknown,
+  after: unknown,
+): void {
+  const old = evaluate(index.definition, name, before)
+  const next = evaluate(index.definition, name, after)
+  if (old.position !== next.position) moveEntry(store, index, old.position, next.position)
+  for (let at = 0; at < old.tally.length || at < next.tally.length; at++) {
+    const removed = old.tally[at]
+    const added = next.tally[at]
+    if (removed && added && removed[0] === added[0]) addTo(store, index, added[0], added[1] - removed[1])
+    else {
+      if (removed) addTo(store, index, removed[0], -removed[1])
+      if (added) addTo(store, index, added[0], added[1])
+    }
+  }
+}
+
+interface Evaluation {
+  readonly position: string | undefined
+  readonly tally: Tally
+}
+
+const omitted: Evaluation = { position: undefined, tally: none }
+const failed: Evaluation = { position: undefined, tally: [[failedRows, 1]] }
+
+/** [IX4] Definitions have no access to the store, so no `StorageError` ends here. */
+function evaluate(definition: IndexDefinition, name: string, row: unknown): Evaluation {
+  if (row === undefined) return omitted
+  try {
+    return { position: definition.position?.(name, row), tally: definition.tally?.(name, row) ?? none }
+  } catch {
+    return failed
+  }
+}
+
+function moveEntry(store: StoreData, index: Index, from: string | undefined, to: string | undefined): void {
+  const local = localTable(store)
+  if (from !== undefined) local.delete(prefixOf(index, 'e') + from)
+  if (to !== undefined) local.put(prefixOf(index, 'e') + to, true, true)
+}
+
+function addTo(store: StoreData, index: Index, counter: string, amount: number): void {
+  if (amount === 0) return
+  const local = localTable(store)
+  const key = prefixOf(index, 'n') + counter
+  const before = (local.get(key) as number | undefined) ?? 0
+  if (before + amount === 0) local.delete(key)
+  else local.put(key, before + amount, before === 0)
+}

@@ -1,0 +1,87 @@
+/** For the host of a replica: the values that the replica's commands change, in order. */
+import type { Json } from '@synod/runtime/protocol'
+import type { ReadonlyStore, StateMachine } from '../replicated/state-machine.ts'
+import type { IndexDefinition } from '../replicated/store/indexes.ts'
+import { table } from './rows.ts'
+
+export interface ValueChange {
+  readonly keyspace: string
+  readonly key: string
+  /** Undefined if the key was deleted. */
+  readonly value: Json | undefined
+  /** Whether the key had no value before. */
+  readonly isNew: boolean
+  /** The position of the command in the history of the group. */
+  readonly index: number
+}
+
+/** `history`: the digest of all that was chosen before the command's slot (`ApplyContext.history`). */
+export interface ChangeListener {
+  /** A command is applied, and has changed these values. They are final, but this replica may be behind others. */
+  changed(changes: readonly ValueChange[], history?: number): void
+  /** The replica has installed a snapshot, or has just started: it did not apply the commands before this one now. */
+  skipped(index: number, history?: number): void
+  /** The indexes that the replica maintains, in place of those of its machine. */
+  indexes?(): readonly IndexDefinition[]
+}
+
+/** The same machine, which tells a listener what each command changes. */
+export function telling(machine: StateMachine, listener: ChangeListener): StateMachine {
+  let last = Number.NaN
+  return {
+    ...machine,
+    indexes: store => listener.indexes?.() ?? machine.indexes?.(store) ?? [],
+    apply(store, command, context) {
+      const { index, history } = context
+      if (index !== last + 1) listener.skipped(index, history)
+      last = index
+      /** Whether it is new. */
+      const items = new Map<string, boolean>()
+      const result = machine.apply(store, command, {
+        ...context,
+        changed: (transaction, item, before, after) => {
+          context.changed?.(transaction, item, before, after)
+          if (!items.has(item)) items.set(item, before === null)
+        },
+      })
+      if (items.size > 0) {
+        const changes: ValueChange[] = []
+        for (const [item, isNew] of items) {
+          const slash = item.indexOf('/')
+          const value = table.values(store).get(item)?.value
+          changes.push({ keyspace: item.slice(0, slash), key: item.slice(slash + 1), value, index, isNew })
+        }
+        listener.changed(changes, history)
+      }
+      return result
+    },
+  }
+}
+
+/** A value that a replica holds, and its version. */
+export function valueAt(
+  store: ReadonlyStore,
+  { keyspace, key }: Pick<ValueChange, 'keyspace' | 'key'>,
+): { readonly value: Json; readonly version: number } | undefined {
+  return table.values(store).get(`${keyspace}/${key}`)
+}
+
+/** The values of a keyspace that a replica holds, in the order of their keys. */
+export function* valuesIn(
+  store: ReadonlyStore,
+  keyspace: string,
+  prefix = '',
+  after?: string,
+): Iterable<readonly [string, Json]> {
+  const start = `${keyspace}/${prefix}`
+  const from = after === undefined || after < prefix ? start : `${keyspace}/${after}\0`
+  for (const [item, { value }] of table.values(store).scan(from)) {
+    if (!item.startsWith(start)) return
+    yield [item.slice(keyspace.length + 1), value]
+  }
+}
+
+/** How many values a replica holds, of all keyspaces. */
+export function valueCount(store: ReadonlyStore): number {
+  return table.values(store).size
+}

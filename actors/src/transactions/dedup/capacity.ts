@@ -1,0 +1,106 @@
+/**
+ * The room for answers that are kept for retries (EO6). Each record contains its size, and a row of the store has their
+ * sum. Answers with a retention of their own count, and so do answers with large values. All others are small, and are
+ * removed when their session confirms them.
+ */
+import type { ApplyContext, ReadonlyStore, Store } from '../../replicated/state-machine.ts'
+import { setNumbered } from '../../replicated/store/store.ts'
+import { limits, mebibytes, sizeOfResult } from '../limits.ts'
+import type { TxKey } from '../messages.ts'
+import type { Outcome, TxId } from '../operations.ts'
+import { ownText, type RecordRow, rowKey, table } from '../rows.ts'
+
+/** The capacity that a record uses in addition to the values in it, in bytes. */
+export const recordBytes = 1_024
+
+/** The first level with EO9 and EO10. */
+export const fullRetentionLevel = 3
+
+/** [EO6, RM10] Earlier releases hold all records in memory. */
+export function answerCapacity(rules: number): number {
+  return rules < fullRetentionLevel ? 2 ** 30 : limits.answerBytes
+}
+
+/** [EO9] How long a large result is kept while the group is under pressure. */
+export const tightRetentionMs = 60 * 60 * 1_000
+
+const expiredResult: Outcome = {
+  status: 'expired',
+  committed: true,
+  detail: 'the transaction committed, but its results are no longer stored',
+}
+
+/** The room that an answer takes; 0 if it does not count. `isKept`: the answer has a retention of its own. */
+export function sizeOfAnswer(outcome: Outcome, isKept: boolean): number {
+  const read = sizeRead(outcome)
+  return !isKept && read < recordBytes ? 0 : recordBytes + read
+}
+
+function sizeRead(outcome: Outcome): number {
+  let size = 0
+  if (outcome.status === 'committed') for (const result of outcome.results) size += sizeOfResult(result)
+  return size
+}
+
+/**
+ * Answers that their session will soon confirm may use the same amount of room again. So a client that fills the room
+ * with answers for a day does not stop the others.
+ */
+export function hasRoom(store: ReadonlyStore, outcome: Outcome, isKept: boolean, rules: number): boolean {
+  const left = answerCapacity(rules) - bytesKept(store)
+  // Far from the limit, nothing needs to be measured.
+  if (left > 2 * limits.resultBytes) return true
+  const size = sizeOfAnswer(outcome, isKept)
+  return size === 0 || size <= (isKept ? left : left + answerCapacity(rules))
+}
+
+/** Checked before anything is done, when the size of the answer is not known yet. */
+export function isFull(store: ReadonlyStore, rules: number): boolean {
+  return bytesKept(store) + recordBytes > answerCapacity(rules)
+}
+
+export function noRoom(group: string, rules: number): string {
+  return (
+    `${group} has reached its capacity for idempotency keys (${mebibytes(answerCapacity(rules))}); no changes were applied. ` +
+    'Retry with the same key after older keys expire. To prevent this, lower idempotency.retentionMs or add groups'
+  )
+}
+
+export function isUnderPressure(store: ReadonlyStore, rules: number): boolean {
+  return bytesKept(store) > answerCapacity(rules) / 2
+}
+
+/** [EO9] */
+export function mayExpireResult(
+  store: ReadonlyStore,
+  record: RecordRow,
+  { timeMs, rules }: Pick<ApplyContext, 'timeMs' | 'rules'>,
+): boolean {
+  if (rules < fullRetentionLevel || record.retainUntilMs === undefined) return false
+  const isLarge = (record.bytes ?? 0) >= 2 * recordBytes
+  return isLarge && record.timeMs + tightRetentionMs <= timeMs && isUnderPressure(store, rules)
+}
+
+/** [EO9] Only committed transactions have results, so the record still states the outcome. */
+export function expireResult(store: Store, tx: TxKey, record: RecordRow): void {
+  table.records(store).put(ownText(tx), { ...record, outcome: expiredResult, bytes: recordBytes })
+  keepAnswer(store, recordBytes - (record.bytes ?? 0))
+}
+
+export function bytesKept(store: ReadonlyStore): number {
+  return (store.get(rowKey.answers) as number | undefined) ?? 0
+}
+
+export function keepAnswer(store: Store, size: number): void {
+  if (size !== 0) store.put(rowKey.answers, bytesKept(store) + size)
+}
+
+export function dropRecord(store: Store, { session, sequence }: TxId, { bytes = 0 }: RecordRow): void {
+  setNumbered(table.records(store), session, sequence, undefined)
+  keepAnswer(store, -bytes)
+}
+
+/** Records from before there was a limit may be too large to be sent or stored. */
+export function isOversized({ outcome }: RecordRow): boolean {
+  return outcome !== undefined && sizeRead(outcome) > limits.resultBytes
+}

@@ -1,0 +1,82 @@
+/** The callers that wait for an answer, and how they get it: an actor by message, an outside caller by reply. */
+import type { Address, Request } from '@synod/runtime/protocol'
+import type { Submitted } from '../messages.ts'
+import type { Outcome, TxId } from '../operations.ts'
+import { admitResponse } from './response-throttle.ts'
+import type { Asker, Running, Turn } from './state.ts'
+
+export function answer(
+  { out }: Turn,
+  to: Address | Request,
+  message: unknown,
+  dedupKey?: string | number,
+): void {
+  if (typeof to === 'string') out.send(to, message, dedupKey)
+  else out.reply(to, message)
+}
+
+interface Echoed {
+  readonly send?: number | undefined
+  readonly tag?: number | undefined
+}
+
+/**
+ * Repeats the number of the caller's send, so that the caller knows which sends are answered; or the tag of a lookup.
+ */
+export function echo({ send, tag }: Echoed): { readonly send?: number; readonly tag?: number } {
+  if (send !== undefined) return { send }
+  return tag === undefined ? {} : { tag }
+}
+
+/** `closed`: with a definite answer that is not final, the last attempt that the log has closed. */
+export function submitted(turn: Turn, asker: Asker, id: TxId, outcome: Outcome, closed?: number): void {
+  const size = outcome.status === 'committed' ? admitResponse(turn, asker.to, outcome.results) : 'small'
+  // The answer is recorded, so a caller that gets none can ask again.
+  if (size === 'rejected') return
+  const { send } = asker
+  const message: Submitted =
+    send === undefined
+      ? { type: 'submitted', id, outcome, ...echo(asker) }
+      : { type: 'submitted', id, outcome, send }
+  const dedupKey = size === 'large' ? JSON.stringify([id, asker.tag]) : undefined
+  answer(turn, asker.to, closed === undefined ? message : { ...message, closed }, dedupKey)
+}
+
+export function askerOf(to: Address | Request, { send, tag }: Echoed): Asker {
+  return { to, send, tag }
+}
+
+/** The outcomes for an id that cannot be used, or not again. */
+export function refusedAs(status: 'expired' | 'conflictingRequest'): Outcome {
+  if (status === 'conflictingRequest') {
+    return { status, detail: 'this id was used for another request' }
+  }
+  return { status: 'expired', detail: 'the result for this id is no longer stored; it cannot execute again' }
+}
+
+/** Asking again replaces the caller's entry, so that every caller gets one answer. Each lookup gets its own. */
+export function attach(running: Running, { to, send, tag }: Asker): void {
+  const key = whoIs(to, tag)
+  const at = running.askers.findIndex(asker => asker.who === key)
+  const before = running.askers[at]?.send
+  const highest = send === undefined ? before : Math.max(send, before ?? 0)
+  running.askers[at < 0 ? running.askers.length : at] = { to, send: highest, tag, who: key }
+}
+
+export function whoIs(to: Address | Request, tag: number | undefined): string {
+  const who = typeof to === 'string' ? to : `${to.node}#${to.id}`
+  return tag === undefined ? who : `lookup ${tag} ${who}`
+}
+
+export function answerAll(turn: Turn, running: Running, outcome: Outcome, closed?: number): void {
+  const { id, row } = running.submit
+  const told = outcome.status === 'refused' && row !== undefined ? { ...outcome, row } : outcome
+  for (const asker of running.askers) submitted(turn, asker, id, told, closed)
+}
+
+/** Sends a definite refusal that is not an outcome. The session then plans again, or waits. */
+export function refuseAll(turn: Turn, running: Running, message: object): void {
+  for (const asker of running.askers) {
+    answer(turn, asker.to, { ...message, group: turn.seat.group, tx: running.tx, ...echo(asker) })
+  }
+}

@@ -1,0 +1,100 @@
+/** Where the bytes of a group lie, in few numbers: for those who split and move shards (../SPEC.md, TX39). */
+
+import type { ReadonlyStore } from '../../replicated/state-machine.ts'
+import { indexOf } from '../../replicated/store/index-reader.ts'
+import type { IndexDefinition } from '../../replicated/store/indexes.ts'
+import { dataOf } from '../../replicated/store/store.ts'
+import { placement } from '../../sharding/shard-map.ts'
+import { sizeOf } from '../limits.ts'
+import type { Mark, Measured } from '../messages.ts'
+import { type Stored, table } from '../rows.ts'
+import { mostRowBytes } from './moved-rows.ts'
+
+/** Keeps turns short. */
+const atOnce = { rows: 2_000, bytes: 4 << 20 } as const
+/** Of all values of a group, about. */
+const marksOfGroup = 4_096
+
+/** [TX42] A smaller group is quick to scan, and its writes need not maintain counters. */
+export const minCountedRows = 250_000
+const bucketWidth = 2 ** 20
+/** A larger bucket hides where a shard can be divided. */
+const maxBucket = { bytes: 32e6, share: 1 / 32 } as const
+const maxCounters = 8 * 4_096
+
+/** Counts the bytes of each bucket of placements, and the values that are too large to move. */
+export const sizeIndex: IndexDefinition = {
+  name: 'sizes',
+  table: 'v',
+  fingerprint: '1',
+  pure: true,
+  tally(item, row) {
+    const [keyspace, at, bytes] = markOf(item, item.length + sizeOf((row as Stored).value, mostRowBytes))
+    const bucket = [`${keyspace}/${Math.floor(at / bucketWidth)}`, bytes] as const
+    return bytes > mostRowBytes ? [bucket, ['tooLarge', 1]] : [bucket]
+  },
+}
+
+/** A group keeps its counters until it has shrunk to half the threshold. */
+export function needsSizeIndex(store: ReadonlyStore): boolean {
+  const { size } = table.values(store)
+  const exists = dataOf(store)?.indexes?.all.some(({ definition }) => definition.name === sizeIndex.name)
+  return size >= (exists ? minCountedRows / 2 : minCountedRows)
+}
+
+/** Undefined if the counters are missing, or too coarse for this data. */
+function countedMarks(store: ReadonlyStore): Mark[] | undefined {
+  const index = indexOf(store, sizeIndex.name)
+  if (index?.isReady !== true || index.count('tooLarge') > 0) return undefined
+  const marks: Mark[] = []
+  let [total, peak] = [0, 0]
+  for (const [counter, bytes] of index.counters()) {
+    const [keyspace = '', bucket] = counter.split('/')
+    if (marks.push([keyspace, Number(bucket) * bucketWidth, bytes]) > maxCounters) return undefined
+    total += bytes
+    peak = Math.max(peak, bytes)
+  }
+  return peak <= Math.min(maxBucket.bytes, maxBucket.share * total) ? marks : undefined
+}
+
+/** Measures the next values after this item, or the first ones. */
+export function measure(store: ReadonlyStore, after: string | null): Measured {
+  const marks = after === null ? countedMarks(store) : undefined
+  if (marks !== undefined) return { type: 'measured', marks, tooLarge: [], last: null }
+  const values = table.values(store)
+  const rows: (readonly [item: string, bytes: number])[] = []
+  let bytes = 0
+  let last: string | null = null
+  for (const [item, { value }] of values.scan(after === null ? '' : `${after}\u0000`)) {
+    const own = item.length + sizeOf(value, mostRowBytes)
+    rows.push([item, own])
+    bytes += own
+    if (rows.length < atOnce.rows && bytes < atOnce.bytes) continue
+    last = item
+    break
+  }
+  const step = bytes / Math.ceil((marksOfGroup * rows.length) / values.size)
+  const tooLarge = rows.filter(([, own]) => own > mostRowBytes).map(([item, own]) => markOf(item, own))
+  const index = indexOf(store, sizeIndex.name)
+  const counting = index?.isReady === false && { values: values.size, progress: index.progress }
+  return { type: 'measured', marks: thinned(rows, step), tooLarge, last, ...(counting && { counting }) }
+}
+
+/** A row gets the bytes of those before it, once they are `step`. So a large row always has a mark of its own. */
+function thinned(rows: readonly (readonly [item: string, bytes: number])[], step: number): Mark[] {
+  const marks: Mark[] = []
+  let sum = 0
+  for (const [at, [item, bytes]] of rows.entries()) {
+    sum += bytes
+    const isFollowed = rows[at + 1]?.[0].startsWith(item.slice(0, item.indexOf('/') + 1)) === true
+    if (sum < step && isFollowed) continue
+    marks.push(markOf(item, sum))
+    sum = 0
+  }
+  return marks
+}
+
+function markOf(item: string, bytes: number): Mark {
+  const slash = item.indexOf('/')
+  return [item.slice(0, slash), placement(item.slice(slash + 1)), bytes]
+}

@@ -1,0 +1,186 @@
+/**
+ * Restarts the nodes of a cluster on this machine, one after the other, while the others serve, and then the dashboard.
+ * Each starts with the program that is installed now.
+ */
+
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import type { ClusterView } from '../launcher/http.ts'
+import { type RunningCluster, type RunningNodeEntry, readRunning } from '../launcher/running.ts'
+import type { LeadOrder } from '../node/admin/leadership.ts'
+import type { NodeNow } from '../node/status/node-status.ts'
+import { verdictOf } from '../overview/health/status.ts'
+import type { Judged, Overview } from '../overview/overview.ts'
+import { isConverting } from '../process/conversion-marker.ts'
+import { Failure } from '../process/failure.ts'
+import { isAlive, type ProcessId, signal } from '../process/process-id.ts'
+import { askOne } from './ask-nodes.ts'
+import { type FoundCluster, getJson, request } from './find-cluster.ts'
+import { overviewOf } from './observer.ts'
+
+/** A node with much data reads its log first. */
+const readyWithinMs = 180_000
+const lookMs = 200
+
+/** Restarts `found.nodes`, except read replicas that are down. Throws `Failure` as soon as a process does not come back. */
+export async function restartInTurn(
+  found: FoundCluster,
+  data: string,
+  report: (line: string) => void,
+): Promise<void> {
+  const { nodes } = found
+  const { restart } = running(data)
+  if ((await countVoters(found)) < 3 || restart === false) {
+    const why =
+      restart === false
+        ? 'automatic restarts are disabled (--no-restart)'
+        : 'a single-node cluster is unavailable during a restart'
+    throw new Failure(`${why}: stop and start the cluster`)
+  }
+  for (const { id } of nodes) {
+    if (isDownReadReplica(await overviewOf(found), id)) {
+      report(
+        `${id} skipped: the read replica is not ready; restart or drain it before you finalize an upgrade`,
+      )
+      continue
+    }
+    await restartNode(found, data, id)
+    report(`${id} restarted`)
+  }
+  if (running(data).dashboardProcess === undefined) return
+  await restartDashboard(found, data)
+  report('the dashboard restarted')
+}
+
+export async function countVoters(found: FoundCluster): Promise<number> {
+  const { nodes } = await overviewOf(found)
+  return found.nodes.filter(({ id }) => nodes[id]?.readReplica === undefined).length
+}
+
+function isDownReadReplica({ nodes }: Overview, id: string): boolean {
+  return nodes[id]?.readReplica !== undefined && nodes[id].state !== 'ready'
+}
+
+export async function restartDashboard(found: FoundCluster, data: string): Promise<void> {
+  const { dashboardProcess } = running(data)
+  if (dashboardProcess === undefined) return
+  signal(dashboardProcess, 'SIGTERM')
+  await until('the dashboard has restarted', async () => {
+    const { dashboard } = (await getJson(`${found.launcher}/api/cluster`, found.token)) as ClusterView
+    return dashboard?.state === 'ready' && dashboard.pid !== dashboardProcess.pid
+  })
+}
+
+/** Its leads are elsewhere meanwhile. */
+export async function restartNode(found: FoundCluster, data: string, id: string): Promise<void> {
+  const overview = await untilFine(found, `before the restart of ${id}`)
+  if (isDownReadReplica(overview, id)) {
+    throw new Failure(
+      `the read replica ${id} is not ready, so it was not restarted; repeat the command when it is ready or stopped`,
+    )
+  }
+  const { groups } = overview
+  await requireUsableCertificate(found, id)
+  const led = Object.entries(groups).flatMap(([group, { leader }]) => (leader === id ? [group] : []))
+  for (const group of led) await handOver(found, group, heir(groups, group, id))
+  await restartProcess(data, id)
+  await untilFine(found, `after the restart of ${id}`, id, join(data, id))
+  // [ND21] The status reports a lagging replica only after two seconds.
+  const readyz = `${found.nodes.find(node => node.id === id)?.url}/readyz`
+  await until(`${id} has caught up`, async () => (await request(readyz, { token: found.token })).ok)
+  for (const group of led) await handOver(found, group, id)
+}
+
+/** A running node keeps its previous certificate if the files are invalid, but it cannot start with them. */
+async function requireUsableCertificate(found: FoundCluster, id: string): Promise<void> {
+  const { tls } = await askOne<Pick<NodeNow, 'tls'>>(found, id, '/status')
+  if (tls?.reloadError === undefined) return
+  throw new Failure(
+    `${id} was not restarted, because it could not start again: ${tls.reloadError}; correct the files, and repeat the command`,
+  )
+}
+
+export async function restartProcess(data: string, id: string): Promise<void> {
+  const old = entry(data, id).process
+  signal(old, 'SIGTERM')
+  await until(`${id} restarted`, () => !isAlive(old) && isNew(entry(data, id).process, old))
+}
+
+function running(data: string): RunningCluster {
+  const cluster = readRunning(data)
+  if (cluster === undefined) throw new Failure(`the cluster in ${data} has stopped`)
+  return cluster
+}
+
+function entry(data: string, id: string): RunningNodeEntry {
+  const node = running(data).nodes.find(one => one.id === id)
+  if (node === undefined) throw new Failure(`the cluster in ${data} no longer has a node ${id}`)
+  return node
+}
+
+const isNew = (now: ProcessId, old: ProcessId) => now.pid !== 0 && now.pid !== old.pid && isAlive(now)
+
+/** The other member that lacks least. */
+function heir(groups: Overview['groups'], group: string, leader: string): string {
+  const { members = [], behind = {} } = groups[group] ?? {}
+  const [first] = members
+    .filter(member => member !== leader)
+    .sort((a, b) => (behind[a] ?? 0) - (behind[b] ?? 0))
+  if (first === undefined) throw new Failure(`${group} has no member besides ${leader}`)
+  return first
+}
+
+/**
+ * Without it, requests would wait until the others notice that the leader is gone. A member that has just started may lack
+ * recent slots, and is asked again.
+ */
+function handOver({ nodes, token }: FoundCluster, group: string, to: string): Promise<void> {
+  const url = `${nodes.find(({ id }) => id === to)?.url}/admin/leads`
+  const order: LeadOrder = { group, node: to }
+  return until(`${to} leads ${group}`, async () => {
+    const { ok } = await request(url, { method: 'POST', body: order, token })
+    return ok
+  })
+}
+
+/** Ignores read replicas other than `restarted`, because no quorum depends on them. */
+export async function untilFine(
+  found: FoundCluster,
+  when: string,
+  restarted?: string,
+  folder?: string,
+): Promise<Overview> {
+  let overview = await overviewOf(found)
+  await until(
+    `the cluster is healthy ${when}`,
+    async () => {
+      overview = await overviewOf(found)
+      // Failing backups, alerts and checks do not make a restart unsafe, and a restart may be their remedy.
+      const { backup: _backup, alerts: _alerts, proof: _proof, verdict, ...availability } = overview
+      return (
+        verdict.level === 'fine' || verdictOf(withoutReadReplicas(availability, restarted)).level === 'fine'
+      )
+    },
+    folder,
+  )
+  return overview
+}
+
+function withoutReadReplicas(overview: Judged, except: string | undefined): Judged {
+  const nodes = Object.entries(overview.nodes).filter(([id, node]) => id === except || !node.readReplica)
+  return { ...overview, nodes: Object.fromEntries(nodes) }
+}
+
+/** [LV11] The timeout restarts while a node converts the data in `folder`. */
+async function until(what: string, isSo: () => boolean | Promise<boolean>, folder?: string): Promise<void> {
+  let deadline = performance.now() + readyWithinMs
+  while (!(await isSo())) {
+    if (folder !== undefined && isConverting(folder)) deadline = performance.now() + readyWithinMs
+    if (performance.now() > deadline) {
+      throw new Failure(
+        `timed out after ${readyWithinMs / 1_000} s waiting until ${what}; check the cluster status`,
+      )
+    }
+    await pause(lookMs)
+  }
+}

@@ -1,0 +1,209 @@
+/** The work that no caller asks for: due timers, sagas and erasures that resume, and cleanup. */
+import { usageError } from '@synod/runtime/protocol'
+import { detached, inSpan } from '../../client/tracing.ts'
+import type { Log } from '../../node/logging/log.ts'
+import type { ApplicationBudget } from '../budget/application-budget.ts'
+import type { ActorCalls } from '../calls/actor-calls.ts'
+import type { CallRunner } from '../calls/call-runner.ts'
+import { GarbageCollector } from '../collections/garbage.ts'
+import type { ErasurePorts } from '../erasure/erase.ts'
+import { ErasureResumer } from '../erasure/resumption.ts'
+import { nowhereIn } from '../groups/catch-up.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import type { RemoteClient } from '../groups/remote/client.ts'
+import { pollForWork, type WorkPollPorts } from '../groups/work-board.ts'
+import type { Retention } from '../idempotency/retention.ts'
+import type { TimerFailure } from '../model/actors/draft.ts'
+import { actorIn } from '../model/actors/keys.ts'
+import type { Registry } from '../model/actors/registry.ts'
+import { firstDue, type Row } from '../model/actors/row.ts'
+import { isMarkerKey } from '../model/collections/format.ts'
+import type { Caller, SessionNode } from '../model/environment.ts'
+import { isErasureKey } from '../model/erasure/marker-format.ts'
+import { type OnceActor, onceType } from '../model/idempotency/once.ts'
+import { timerNames } from '../model/sagas/journal-format.ts'
+import { restoredSpan } from '../model/sagas/step-spans.ts'
+import { dueTimers } from '../model/schedules/timers.ts'
+import type { SagaEngine } from '../sagas/engine.ts'
+import type { Store } from '../store/store.ts'
+import { MemberWorkers } from '../timers/member-workers.ts'
+import { drainOutbox, type OutboxPorts } from '../timers/outbox.ts'
+import { TimerScheduler } from '../timers/timer-scheduler.ts'
+import type { Transaction } from '../transactions/drafts.ts'
+
+export interface BackgroundPorts {
+  readonly budget: ApplicationBudget
+  readonly store: Store
+  readonly groups: Groups
+  readonly node: SessionNode
+  readonly remote: RemoteClient
+  readonly registry: Registry
+  readonly calls: CallRunner
+  readonly cells: ActorCalls
+  readonly engine: SagaEngine
+  readonly retention: Retention
+  readonly once: OnceActor
+  readonly erasure: Omit<ErasurePorts, 'call'>
+  readonly log: Log
+  /** Whether this process runs saga steps. */
+  readonly isWorker: boolean
+  /** Resolves to the deadline of a call that begins now. */
+  begin(): Promise<number>
+  transact<Result>(body: (tx: Transaction) => Promise<Result>): (caller: Caller) => Promise<Result>
+}
+
+const offerAfterMs = 1_000
+const timersWithoutCode: readonly string[] = Object.values(timerNames).filter(
+  name => name !== timerNames.wake,
+)
+
+export class BackgroundWork {
+  readonly #ports: BackgroundPorts
+  readonly #memberWorkers: MemberWorkers
+  #hasStarted = false
+
+  constructor(ports: BackgroundPorts) {
+    const {
+      node,
+      groups,
+      store: { outside },
+    } = ports
+    this.#ports = ports
+    this.#memberWorkers = new MemberWorkers({
+      node,
+      groups,
+      outside,
+      poll: (group, types) => this.#poll(group, types),
+    })
+  }
+
+  /** On a member. */
+  schedule(group: Group, mayLead: boolean): void {
+    const { store, groups, calls, retention, erasure, log, begin, budget } = this.#ports
+    const { feed, replica } = group
+    const noChange = { op: 'check', ...nowhereIn(group, groups), version: 0 } as const
+    const garbage = new GarbageCollector(
+      store,
+      batch => calls.admit('collect garbage', '', batch),
+      budget.cleanup,
+    )
+    const resumer = new ErasureResumer({ ...erasure, call: step => calls.admit('erase', '', step) })
+    const fire = (row: string): Promise<TimerFailure | undefined> => {
+      if (isMarkerKey(row)) return garbage.collect(row, () => mayLead && replica.leads)
+      return isErasureKey(row) ? resumer.onTimer(row) : this.#fireOrOffer(group, row)
+    }
+    const scheduler = new TimerScheduler({
+      feed,
+      outside: store.outside,
+      now: group.now,
+      leads: () => mayLead && replica.leads,
+      log,
+      fire,
+      budget,
+      skips: (row, due, overdueMs) => this.#skips(group, row, due, overdueMs),
+      writeTime: async () => store.commit([noChange], { dueAt: await begin() }),
+      look: () => {
+        budget.storage.refresh()
+        group.offers.expire()
+        group.records.sample()
+        if (groups.asking !== undefined) feed.notice()
+        if (mayLead && replica.leads) void retention.trim(group)
+      },
+    })
+    this.#hasStarted = true
+    void detached(() => scheduler.run())
+  }
+
+  /** In a client. */
+  poll(group: Group): void {
+    const { actors, sagas } = this.#ports.registry
+    this.#poll(group, () => [...sagas.keys(), ...actors.keys()])
+  }
+
+  /** [CN15] */
+  onWorkerWanted(group: Group, type: string): void {
+    if (this.#hasStarted && this.#runs(type)) this.#memberWorkers.accept(group, type)
+  }
+
+  #runs(type: string): boolean {
+    const { isWorker, registry } = this.#ports
+    return type === onceType || registry.actors.has(type) || (isWorker && registry.sagas.has(type))
+  }
+
+  #poll(group: Group, types: WorkPollPorts['types']): void {
+    const { store, remote, engine, log, begin } = this.#ports
+    const ports: WorkPollPorts = {
+      remote,
+      outside: store.outside,
+      log,
+      types,
+      activeSagas: () => engine.activeCount,
+      fire: async ({ row, kept }) => {
+        await group.timeFor(kept, { dueAt: await begin() })
+        return this.#fire(row, kept)
+      },
+    }
+    void detached(() => pollForWork(group, ports))
+  }
+
+  /** [BW2, BW5] A large row stays due while it waits for a worker or for space, and is not loaded for each retry. */
+  #skips(group: Group, row: string, due: readonly string[], overdueMs: number): boolean {
+    const { engine, budget, registry } = this.#ports
+    const { type = '' } = actorIn(row) ?? {}
+    const needsCode = !due.some(name => timersWithoutCode.includes(name))
+    if (needsCode && !this.#runs(type) && group.offers.has(type, row)) return true
+    if (overdueMs <= offerAfterMs || due.length !== 1 || due[0] !== timerNames.wake) return false
+    if (registry.sagas.has(type) && budget.storage.pauses('sagas')) return true
+    if (!engine.hasWorker(row)) return false
+    group.offers.offer(type, row)
+    return true
+  }
+
+  /** [CN6] A row that stays due is offered too, because a client may have newer code or free capacity. */
+  async #fireOrOffer(group: Group, row: string): Promise<TimerFailure | undefined> {
+    const { type = '' } = actorIn(row) ?? {}
+    const kept = group.feed.kept(row)?.row
+    const isSagaDue = (): boolean =>
+      group.journals.isJournal(row, kept) &&
+      dueTimers(kept, group.now).every(name => name === timerNames.wake)
+    const { storage } = this.#ports.budget
+    if (storage.isFull && isSagaDue() && storage.pauses('sagas')) return undefined
+    const runsHere = this.#runs(type)
+    const isOverdue = group.now().earliestMs - firstDue(kept, group.now()) > offerAfterMs
+    const needsCode = (): boolean =>
+      !group.journals.isJournal(row, kept) || dueTimers(kept, group.now).includes(timerNames.wake)
+    if (!runsHere && group.replica.leads && needsCode()) this.#memberWorkers.invite(group, type)
+    const hasClient = (!runsHere || isOverdue) && group.offers.offer(type, row)
+    if (runsHere || !hasClient) return await this.#fire(row)
+    // The other timers of a saga need no application code. Its wake timer would park it while the clients are busy.
+    const needsNoCode =
+      group.journals.isJournal(row, kept) && dueTimers(kept, group.now).some(name => name !== timerNames.wake)
+    return needsNoCode ? await this.#fire(row) : undefined
+  }
+
+  /** `offered`: the row, in a client. */
+  async #fire(row: string, offered?: Row): Promise<TimerFailure | undefined> {
+    const { groups, registry, engine, calls, cells, once, log, transact } = this.#ports
+    const { type = '', key = '' } = actorIn(row) ?? {}
+    if (await engine.onTimer({ type, key }, offered)) return undefined
+    const actor = type === onceType ? once : registry.actors.get(type)
+    if (actor === undefined)
+      throw usageError(`this process does not define ${type}: add it to \`actors\` of \`join\``)
+    const fire = (caller: Caller) =>
+      cells.call(actor, key, undefined, caller) as Promise<TimerFailure | undefined>
+    // The expiry of an idempotency key runs no application code, and needs no span.
+    if (type === onceType) return await calls.admit(`${type} timer`, key, fire)
+    const { feed, now } = groups.of(row)
+    const kept = offered ?? feed.kept(row)?.row
+    const transaction: OutboxPorts['transaction'] = (body, trace) => {
+      const parent = trace && restoredSpan(trace)
+      // A process without an SDK has no span of its own, and passes the trace on.
+      const traced = (caller: Caller): Caller => ({ ...caller, spans: caller.spans ?? (parent && [parent]) })
+      return inSpan(parent, () => calls.run(`${type} outbox`, key, caller => transact(body)(traced(caller))))
+    }
+    const ports = { sagas: registry.sagas, log, transaction }
+    const failure = kept?.outbox && (await drainOutbox(ports, actor, key, kept.outbox))
+    if (kept?.outbox !== undefined && dueTimers(kept, now).length === 0) return failure
+    return (await calls.runTimer(`${type} timer`, key, fire)) ?? failure
+  }
+}

@@ -1,0 +1,61 @@
+/** [AP114] `next build` evaluates server modules in several processes, often on a machine with production data. */
+import { warnOnce } from '../../config/warnings.ts'
+import type { Methods, Ref } from '../model/actors/definition.ts'
+import { refTo } from '../model/actors/ref.ts'
+import type { App } from './application.ts'
+
+export function isBuilding(): boolean {
+  const { NEXT_PHASE } = process.env
+  return NEXT_PHASE === 'phase-production-build'
+}
+
+/** Calls `start`, which enables timers and the resumption of sagas, unless this process is part of a build. */
+export function startBackgroundWork(start: () => void): void {
+  if (isBuilding()) {
+    warnOnce(
+      'SYNOD_USED_IN_BUILD',
+      'next build is using the application, so prerendered pages can contain its current data. Background work is ' +
+        "disabled. To render at request time, first await connection() from 'next/server'.",
+    )
+  } else setImmediate(start)
+}
+
+/** Forwards a method to the object that `open` resolves to. */
+export function deferredMethod<Target, Name extends keyof Target>(
+  open: () => Promise<Target>,
+  name: Name,
+): Target[Name] {
+  return (async (...args: unknown[]) => {
+    const target = await open()
+    return Reflect.apply(target[name] as () => unknown, target, args)
+  }) as Target[Name]
+}
+
+/** An application that calls `open` only when it is used. */
+export function deferredApp(open: () => Promise<App>): App {
+  const sagas = async (): Promise<App['sagas']> => (await open()).sagas
+  return {
+    get: (actor, key) =>
+      refTo(actor, async ({ name, args }) => {
+        const ref = (await open()).get(actor, key) as Ref<Methods>
+        return (ref[name] as (args: unknown) => unknown)(args)
+      }),
+    async *watch(actor, keys, options) {
+      yield* (await open()).watch(actor, keys, options)
+    },
+    transaction: deferredMethod(open, 'transaction'),
+    run: deferredMethod(open, 'run'),
+    once: deferredMethod(open, 'once'),
+    read: deferredMethod(open, 'read'),
+    entries: deferredMethod(open, 'entries'),
+    list: deferredMethod(open, 'list'),
+    find: deferredMethod(open, 'find'),
+    erase: deferredMethod(open, 'erase'),
+    sagas: {
+      status: deferredMethod(sagas, 'status'),
+      cancel: deferredMethod(sagas, 'cancel'),
+      retry: deferredMethod(sagas, 'retry'),
+      skip: deferredMethod(sagas, 'skip'),
+    },
+  }
+}

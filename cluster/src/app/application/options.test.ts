@@ -1,0 +1,91 @@
+/** Every public function that takes options reports a misspelt one. */
+import { once } from 'node:events'
+import { type AddressInfo, createServer } from 'node:net'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { connect as connectClient } from '../../client/index.ts'
+import { type Application, actor, collection, connect, counter, join, saga, simulate } from '../index.ts'
+
+const Log = actor({
+  type: 'logs',
+  state: () => ({ size: 0, lines: collection() }),
+  index: { size: log => log.size },
+  timers: { rotate() {} },
+  on: { arm: (_log, due: object, { timer }) => timer('rotate', due as never) },
+})
+const call = (): number => 1
+const Mail = saga({ type: 'mails', steps: { send: { call } } })
+const withStep = (step: object) => saga({ type: 'steps', steps: { step: step as never } })
+const blank = { type: 'blank', state: () => ({}), on: {} }
+// The names are checked first, so these need no cluster.
+const unusable = { actors: [], data: import.meta.filename }
+
+type Use = (typo: object, app: Application) => unknown
+
+/** The misspelt name, the intended one, and a call with it. */
+const uses: Record<string, readonly [string, string, Use]> = {
+  actor: ['indexes', 'index', typo => actor({ ...blank, ...typo })],
+  schema: ['arg', 'args', schema => actor({ ...blank, schema })],
+  counter: ['maxx', 'max', typo => counter(0, typo)],
+  saga: ['onFailur', 'onFailure', typo => saga({ type: 'typos', steps: { send: { call } }, ...typo })],
+  step: ['compensate', 'undo', typo => withStep({ call, ...typo })],
+  undo: ['maxAttemps', 'maxAttempts', typo => withStep({ call, undo: { call, ...typo } })],
+  backoff: ['initial', 'initialMs', backoff => withStep({ call, backoff })],
+  wait: ['timeout', 'timeoutMs', typo => withStep({ wait: 'paid', ...typo })],
+  join: ['backups', 'backup', typo => join({ ...unusable, ...typo })],
+  backup: ['every', 'everyMs', typo => join({ ...unusable, backup: { folder: 'unused', ...typo } })],
+  idempotency: ['retention', 'retentionMs', idempotency => join({ ...unusable, idempotency })],
+  leave: ['forgood', 'forGood', leaveUnopened],
+  connect: ['workers', 'worker', typo => connect({ urls: [], token: '', actors: [], ...typo })],
+  client: ['deadline', 'deadlineMs', openClient],
+  simulate: ['fault', 'faults', typo => simulate({ actors: [], seeds: 0, ...typo }, async () => {})],
+  run: ['delay', 'delayMs', (typo, app) => app.run(Mail, 'a', {}, typo)],
+  'tx.run': ['within', 'withinMs', (typo, app) => app.transaction(tx => tx.run(Mail, 'b', {}, typo))],
+  reschedule: [
+    'steps',
+    'step',
+    (typo, app) => app.transaction(tx => tx.reschedule(Mail, 'a', { at: new Date(), ...typo })),
+  ],
+  take: ['validated', 'validate', (typo, app) => app.transaction(tx => tx.take(Log, 'size', 1, typo))],
+  read: ['maxAge', 'maxAgeMs', (typo, app) => app.read(Log, 'a', typo)],
+  list: ['limt', 'limit', (typo, app) => app.list(Log, '', typo)],
+  find: ['limits', 'limit', (typo, app) => app.find(Log, 'size', 1, typo)],
+  range: ['gteq', 'gte', (typo, app) => app.find(Log, 'size', typo)],
+  entries: ['reversed', 'reverse', (typo, app) => app.entries(Log, 'a', 'lines', typo)],
+  watch: ['signl', 'signal', (typo, app) => app.watch(Log, '', typo).next()],
+  erase: ['cancelSaga', 'cancelSagas', (typo, app) => app.erase('acme/', typo)],
+  cron: [
+    'timezone',
+    'timeZone',
+    (typo, app) => app.get(Log, 'a').arm({ cron: '0 0 * * *', timeZone: 'UTC', ...typo }),
+  ],
+}
+
+const server = createServer(socket => socket.destroy())
+beforeAll(() => once(server.listen(0, '127.0.0.1'), 'listening'))
+afterAll(() => void server.close())
+
+function openClient(options: object): void {
+  connectClient([`http://127.0.0.1:${(server.address() as AddressInfo).port}`], options).close()
+}
+
+async function leaveUnopened(options: object): Promise<void> {
+  vi.stubEnv('NEXT_PHASE', 'phase-production-build')
+  const app = await join(unusable).finally(vi.unstubAllEnvs)
+  await app.leave(options)
+}
+
+test('[AP110] each function names an unknown option and the intended one, in a warning or a TypeError', async () => {
+  const warn = vi.spyOn(console, 'warn').mockReturnValue()
+  onTestFinished(() => warn.mockRestore())
+  await simulate({ actors: [Log], sagas: [Mail], faults: false }, async app => {
+    for (const [subject, [typo, intended, use]] of Object.entries(uses)) {
+      warn.mockClear()
+      const attempt = async () => void (await use({ [typo]: 1 }, app))
+      const error: unknown = await attempt().catch(thrown => thrown)
+      const report = warn.mock.calls.join() || (error instanceof TypeError ? error.message : '')
+      expect
+        .soft(report.split(/\W+/), `${subject}: ${report}`)
+        .toEqual(expect.arrayContaining([typo, intended]))
+    }
+  })
+})

@@ -1,0 +1,30 @@
+import { ChurnMap } from '@synod/runtime/protocol'
+import type { Outside } from '../model/environment.ts'
+
+/** [CN9, AP118] Released timers still fire, so that background loops end, but they do not keep the process alive. */
+export function releasableTimers<System extends Outside>(
+  system: System,
+): { readonly outside: System; releaseTimers(): void } {
+  const timers = new ChurnMap<NodeJS.Timeout, true>()
+  let isReleased = false
+  const schedule = (ms: number, run: () => void): (() => void) => {
+    const fire = (): void => {
+      timers.delete(timer)
+      run()
+    }
+    const timer = setTimeout(fire, Math.min(ms, 2 ** 31 - 1))
+    if (isReleased) timer.unref()
+    timers.set(timer, true)
+    return () => {
+      timers.delete(timer)
+      clearTimeout(timer)
+    }
+  }
+  return {
+    outside: { ...system, schedule, sleep: ms => new Promise(resolve => schedule(ms, resolve)) },
+    releaseTimers(): void {
+      isReleased = true
+      for (const timer of timers.keys()) timer.unref()
+    },
+  }
+}

@@ -1,0 +1,35 @@
+/** [SG39] The latest known copies of some rows of which this process has no replica. They may be stale. */
+import { heapSizeOf } from '@synod/actors'
+import { smallRowBytes } from '../budget/heap-allowance.ts'
+import type { Kept } from '../model/actors/row.ts'
+
+interface Pin {
+  count: number
+  kept: Kept | undefined
+}
+
+export class PinnedRows {
+  readonly #pins = new Map<string, Pin>()
+
+  /** Remembers the row from its next `update`, until every returned function has been called. */
+  pin(row: string): () => void {
+    const pin = this.#pins.get(row) ?? { count: 0, kept: undefined }
+    this.#pins.set(row, pin)
+    pin.count += 1
+    return () => {
+      if (--pin.count === 0) this.#pins.delete(row)
+    }
+  }
+
+  get(row: string): Kept | undefined {
+    return this.#pins.get(row)?.kept
+  }
+
+  /** Ignores a row that is not pinned. [BW2] A large row is forgotten. */
+  update(row: string, read: () => Kept): void {
+    const pin = this.#pins.get(row)
+    if (pin === undefined) return
+    const kept = read()
+    pin.kept = heapSizeOf(kept.row?.state) > smallRowBytes ? undefined : kept
+  }
+}

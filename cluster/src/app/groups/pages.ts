@@ -1,0 +1,130 @@
+/**
+ * [OQ19] Reads the rows of a group from its members in several requests. Each batch is followed by the changes that its
+ * member has applied since the previous one. Applied in this order, they give the state at one point of the log.
+ */
+import type { NodeId } from '@synod/runtime/protocol'
+import type { Caller } from '../model/environment.ts'
+import type { Change } from '../replica/change-feed.ts'
+import type { Points } from './catch-up.ts'
+import type { Group } from './groups.ts'
+import type { RangeName } from './range.ts'
+import type { RemoteClient, Told } from './remote/client.ts'
+import type { Of } from './remote/protocol.ts'
+
+/** Its response has only the position of the replica. */
+export const positionRequest = { type: 'snapshot', range: { type: '~', keys: '~' }, point: 0 } as const
+
+/** A member of 0.2.0 ignores `seek`, and sends no rows because of the limit. */
+export function seekRequest(type: string, seek: NonNullable<Of<'page'>['seek']>, point: number): Of<'page'> {
+  return { type: 'page', of: type, index: undefined, after: undefined, limit: 0, point, seek }
+}
+
+/** Only a response from `member` is certain to cover the batch that it has sent. */
+export function changesSince(
+  members: RemoteClient,
+  group: Group,
+  range: RangeName,
+  point: number,
+  member: NodeId,
+): Promise<Told<Of<'changes'>> | undefined> {
+  const request = { type: 'changes', range, after: { point, history: undefined }, waitMs: 0 } as const
+  return members.round(group, request, { prefer: member, isGood: ({ status }) => status === 'ok' })
+}
+
+export interface ReadTarget {
+  readonly group: Group
+  /** The earliest point at which the group may be read. */
+  readonly point: number
+  /** One that is known to have reached it. */
+  readonly member?: NodeId | undefined
+}
+
+export type ScanRequest = Omit<Of<'page'>, 'type' | 'point'>
+
+export class GroupReader {
+  readonly #members: RemoteClient
+  readonly #group: Group
+  readonly #range: RangeName
+  readonly #caller: Caller
+  #point: number
+  #member: NodeId | undefined
+
+  constructor(members: RemoteClient, { group, point, member }: ReadTarget, range: RangeName, caller: Caller) {
+    this.#members = members
+    this.#group = group
+    this.#range = range
+    this.#caller = caller
+    this.#point = point
+    this.#member = member
+  }
+
+  seek(seek: NonNullable<Of<'page'>['seek']>): Promise<Told<Of<'page'>>> {
+    return this.#ask(seekRequest(this.#range.type, seek, this.#point), ({ isOrdered }) => isOrdered === true)
+  }
+
+  /** The changes up to the last batch or beyond. Undefined if they are lost, so that the read must start again. */
+  async changes(): Promise<readonly Change[] | undefined> {
+    const response = await changesSince(
+      this.#members,
+      this.#group,
+      this.#range,
+      this.#point,
+      this.#member as NodeId,
+    )
+    if (response?.status === 'ok' && response.member === this.#member) {
+      this.#point = Math.max(this.#point, response.place.point)
+      return response.items.flatMap(({ changes }) => changes)
+    }
+    this.#member = response?.member
+    this.#point = (await this.#ask({ ...positionRequest, point: this.#point })).point
+    return undefined
+  }
+
+  /** All rows of the type, and the changes to them. A batch with `isFirst` replaces the earlier ones. */
+  async *scan(
+    request: ScanRequest,
+  ): AsyncGenerator<{ readonly rows: readonly Change[]; readonly isFirst: boolean }, void, undefined> {
+    for (let { after } = request; ; ) {
+      const isFirst = after === request.after
+      const { items, more }: Told<Of<'page'>> = await this.#ask({
+        ...request,
+        type: 'page',
+        after,
+        point: this.#point,
+      })
+      const changes = isFirst && !more ? [] : await this.changes()
+      after = changes === undefined ? request.after : items.at(-1)?.row
+      if (changes === undefined) continue
+      yield {
+        rows: [...new Map([...items, ...changes].map(change => [change.row, change])).values()],
+        isFirst,
+      }
+      if (!more) return
+    }
+  }
+
+  async #ask<Request extends Of<'page' | 'snapshot'>>(
+    request: Request,
+    isGood: (response: Told<Request>) => boolean = () => true,
+  ): Promise<Told<Request>> {
+    const options = { dueAt: this.#caller.dueAt, prefer: this.#member, isGood }
+    const response = await this.#members.until(this.#group, this.#caller, () =>
+      this.#members.round(this.#group, request, options),
+    )
+    this.#member = response.member
+    return response
+  }
+}
+
+/** Scans the groups one after another. A row that changes meanwhile is repeated. */
+export async function* pagesIn(
+  members: RemoteClient,
+  points: Points,
+  request: ScanRequest,
+  caller: Caller,
+): AsyncGenerator<readonly Change[], void, undefined> {
+  for (const [group, point] of points) {
+    const reader = new GroupReader(members, { group, point }, { type: request.of, keys: '' }, caller)
+    for await (const { rows } of reader.scan(request)) yield rows
+  }
+}

@@ -1,0 +1,63 @@
+/** What a client sends on the client socket of a member, besides reads, scans and commits. */
+import type { SessionRequest, Shard } from '@synod/actors'
+import type { NodeId } from '@synod/runtime/protocol'
+import type { CallAnswer } from '../../../client/responses.ts'
+import type { Denied } from '../../../client/retry-decision.ts'
+import type { DropReport } from '../../calls/dropped-runs.ts'
+import type { IdempotencyLimits } from '../../model/idempotency/records.ts'
+import type { Change } from '../../replica/change-feed.ts'
+import type { Asked, Portion } from './server.ts'
+
+/** From this cluster level on, all members serve clients. */
+export const clientLevel = 3
+
+export type ClientRequest =
+  | SessionRequest
+  /** The handshake. It is repeated to follow leaders and membership. */
+  | { readonly type: 'app.hello' }
+  /** A query for the replica on the member `to`. */
+  | { readonly type: 'app.forward'; readonly to: NodeId; readonly message: Asked }
+
+export type MemberResponse =
+  | CallAnswer
+  | MemberInfo
+  | { readonly type: 'forwarded'; readonly portion: Portion | null }
+  | Denied
+
+export interface MemberInfo {
+  readonly type: 'member'
+  readonly node: NodeId
+  /** Undefined until the cluster has chosen it. */
+  readonly clusterId: string | undefined
+  readonly level: number
+  readonly groups: readonly GroupInfo[]
+  readonly idempotency: IdempotencyLimits
+  /** Whether the client's token has write permission. */
+  readonly canWrite: boolean
+  /** [CN10] Whether the member reaches no majority of the members. */
+  readonly isIsolated: boolean
+}
+
+export interface GroupInfo {
+  readonly name: string
+  readonly shards: readonly Shard[]
+  readonly members: readonly NodeId[]
+  /** Of the member that responds. */
+  readonly isLeader: boolean
+}
+
+/** [CN6] A long poll for due rows of these actor and saga types. Only the leader of the group responds. */
+export interface WorkQuestion {
+  readonly type: 'work'
+  readonly types: readonly string[]
+  /** With 0, no member responds, so each one learns that the types have a worker. */
+  readonly limit: number
+  /** [WT19] The leader counts these runs, and responds without work. 0.3.0 ignores them. */
+  readonly dropped?: DropReport
+  /** [CN15] From the leader to another member: a type to poll for. 0.3.0 ignores it. */
+  readonly wanted?: string
+}
+
+export interface WorkAnswer {
+  readonly items: readonly Change[]
+}

@@ -1,0 +1,259 @@
+/** Answers questions about a group from the replica in this process: those of other processes, and its own. */
+import { type ScanAnswer, sizeOf } from '@synod/actors'
+import { type Json, StorageError } from '@synod/runtime/protocol'
+import { Unavailable } from '../../../client/errors.ts'
+import type { Actor } from '../../model/actors/definition.ts'
+import { actorIn, keyspace } from '../../model/actors/keys.ts'
+import type { Outside, SessionNode } from '../../model/environment.ts'
+import { identityOf, isSameIndex } from '../../model/index-identity/identity.ts'
+import type { Change, ChangeFeed } from '../../replica/change-feed.ts'
+import type { LogPosition } from '../../replica/cursor.ts'
+import { type NamedIndex, needsOfList } from '../../replica/indexes.ts'
+import type { Mismatch } from '../../replica/scan-reports.ts'
+import { batchBytes } from '../../replica/seek.ts'
+import { countersOf, rowsOf } from '../../store/store.ts'
+import { otherIn } from '../../transactions/take.ts'
+import { catchUpMs } from '../catch-up.ts'
+import type { Group } from '../groups.ts'
+import { maxSnapshotBytes, type Range, rangeOf, snapshotRows } from '../range.ts'
+import {
+  type Answers,
+  type AnyAnswer,
+  type Barrier,
+  type IndexId,
+  indexId,
+  mostWaitMs,
+  type Of,
+  type Question,
+} from './protocol.ts'
+
+export interface AnswerPorts {
+  readonly outside: Outside
+  /** The node of this process. */
+  readonly node: SessionNode
+  /** Of idempotency keys. */
+  readonly retentionMs: number
+  /** By type. */
+  readonly actors: ReadonlyMap<string, Actor>
+}
+
+/** How long a member waits for its index before the caller tries the next member. */
+const indexWaitMs = 50
+
+/** Undefined if another member must answer, also to a question of a later release. */
+export async function answer(
+  group: Group,
+  question: Question,
+  ports: AnswerPorts,
+): Promise<AnyAnswer | undefined> {
+  const { feed } = group
+  if (question.type === 'changes') return changes(group, question, ports.outside)
+  if (question.type === 'time') return time(group, ports)
+  if (question.type === 'snapshot' && question.barrier) return afterBarrier(group, question.barrier, ports)
+  await reach(group, question.point, mostWaitMs, ports.outside)
+  if (!group.isHere || feed.isRebuilding || feed.point < question.point) return undefined
+  const respond = (): AnyAnswer | undefined => read(group, question, ports)
+  const dueAt = ports.outside.nowMs() + indexWaitMs
+  try {
+    if (question.type === 'snapshot' && (question.range.keys !== '' || question.maxBytes === 0))
+      return respond()
+    // A reload may replace the definition meanwhile.
+    const wanted = indexFor(question, ports)
+    const isList = question.type === 'page' && question.seek && !question.seek.index
+    return await group.indexes.whenReady(isList ? needsOfList(question.seek) : wanted, dueAt, () =>
+      indexFor(question, ports)?.actor === wanted?.actor ? respond() : undefined,
+    )
+  } catch (error) {
+    if (!(error instanceof Unavailable || error instanceof StorageError)) throw error
+    return question.acceptsNotReady && { notReady: error.message }
+  }
+}
+
+async function afterBarrier(
+  group: Group,
+  { prefix, maxAgeMs }: Barrier,
+  { node }: AnswerPorts,
+): Promise<Answers['snapshot'] | undefined> {
+  const { feed } = group
+  const { contents } = feed
+  if (typeof prefix !== 'string' || !(maxAgeMs >= 0)) return undefined
+  const request = {
+    type: 'scan',
+    keyspace,
+    prefix,
+    after: `${prefix}\uffff`,
+    limit: 1,
+    maxAgeMs: Number(maxAgeMs),
+    deadlineMs: mostWaitMs,
+  }
+  const reply = await node.ask(node.session, request, mostWaitMs)
+  const scanned = reply.outcome === 'answered' ? (reply.result as ScanAnswer) : undefined
+  if (scanned?.status !== 'ok' || !scanned.local || !group.isHere || feed.contents !== contents)
+    return undefined
+  return { items: [], place: placeIn(feed), point: feed.point, ageMs: scanned.ageMs ?? 0 }
+}
+
+function indexFor(question: Question, ports: AnswerPorts): NamedIndex | undefined {
+  if (question.type !== 'page' && question.type !== 'choice') return undefined
+  const id = question.type === 'page' ? (question.seek?.index ?? question.index) : question.index
+  const actor = id && actorWith(id, ports)
+  return id && actor && { actor, index: id.name }
+}
+
+function read(group: Group, question: Question, ports: AnswerPorts): AnyAnswer | undefined {
+  group.feed.notice()
+  switch (question.type) {
+    case 'snapshot':
+      return snapshot(group, question)
+    case 'page':
+      return orderedPage(group, question, ports) ?? page(group, question, ports)
+    case 'choice':
+      return choice(group, question, ports)
+    default:
+      return undefined
+  }
+}
+
+function snapshot(group: Group, { range, maxBytes }: Of<'snapshot'>): Answers['snapshot'] {
+  // 0.2.0 would take a rejection for an empty snapshot. While it runs, the data of a group fits in memory.
+  const limit = maxBytes === undefined ? Number.POSITIVE_INFINITY : Math.min(maxBytes, maxSnapshotBytes())
+  const items = snapshotRows(group, range, limit)
+  const position = { place: placeIn(group.feed), point: group.feed.point }
+  return items === undefined ? { ...position, items: [], exceededBytes: limit } : { ...position, items }
+}
+
+function time(group: Group, { retentionMs }: AnswerPorts): Answers['time'] | undefined {
+  const now = group.isHere ? group.replica.time : undefined
+  return now && { ...now, rememberMs: retentionMs, keyCount: group.records.keyCount }
+}
+
+async function reach(group: Group, point: number, waitMs: number, outside: Outside): Promise<void> {
+  const dueAt = outside.nowMs() + waitMs
+  while (group.isHere && group.feed.point < point && outside.nowMs() < dueAt) await outside.sleep(catchUpMs)
+}
+
+function placeIn({ place: { point, history } }: ChangeFeed): LogPosition {
+  return { point, history }
+}
+
+async function changes(
+  group: Group,
+  { range: name, after, waitMs }: Of<'changes'>,
+  outside: Outside,
+): Promise<Answers['changes'] | undefined> {
+  const { feed } = group
+  const range = rangeOf(name)
+  const dueAt = outside.nowMs() + Math.min(waitMs, mostWaitMs)
+  await reach(group, after.point, dueAt - outside.nowMs(), outside)
+  const since = (place: LogPosition): Answers['changes'] | undefined => {
+    if (!group.isHere) return undefined
+    if (feed.point < place.point) return { status: 'behind' }
+    feed.notice()
+    const commits = feed.after(place)?.filter(commit => commit.changes.some(range.has))
+    if (commits === undefined) return { status: 'forgotten' }
+    const items = commits.map(commit => ({ ...commit, changes: commit.changes.filter(range.has) }))
+    return { status: 'ok', items, place: placeIn(feed) }
+  }
+  const now = since(after)
+  const leftMs = dueAt - outside.nowMs()
+  if (now?.status !== 'ok' || now.items.length > 0 || leftMs <= 0) return now
+  return since({ point: await quietUntil(feed, range, outside.sleep(leftMs)), history: undefined })
+}
+
+/** Waits for a change in the range. Returns the last point before it, so that no number of other changes is too much. */
+function quietUntil(feed: ChangeFeed, range: Range, late: Promise<void>): Promise<number> {
+  return new Promise(resolve => {
+    let { point } = feed
+    const end = () => {
+      unfollow()
+      resolve(point)
+    }
+    const unfollow = feed.follow({
+      changed(commit) {
+        if (commit.changes.some(range.has)) end()
+        else point = Math.max(point, commit.point)
+      },
+      skipped: end,
+      // A process that leaves for good is a member for a while yet.
+      ended: () => undefined,
+    })
+    void late.then(end)
+  })
+}
+
+/** Undefined if this process has no such index, or another one. */
+function actorWith(id: IndexId, ports: AnswerPorts): Actor | undefined {
+  const { name, identity, counters, code } = id
+  const actor = definingActor(id, ports)
+  if (actor === undefined) return undefined
+  const isSame = identity
+    ? counters === countersOf(actor).join() && isSameIndex(identity, identityOf(actor, name).identity)
+    : code === indexId(actor, name).code
+  return isSame ? actor : undefined
+}
+
+function definingActor({ type, name }: IndexId, { actors }: AnswerPorts): Actor | undefined {
+  const actor = actors.get(type)
+  return Object.hasOwn(actor?.definition.index ?? {}, name) ? actor : undefined
+}
+
+function mismatchOf(id: IndexId, ports: AnswerPorts): Mismatch {
+  return definingActor(id, ports) === undefined ? 'index_missing' : 'index_differs'
+}
+
+/** Undefined if the request has no `seek`. */
+function orderedPage(
+  { indexes }: Group,
+  { of, seek }: Of<'page'>,
+  ports: AnswerPorts,
+): Answers['page'] | undefined {
+  if (seek === undefined) return undefined
+  const { index } = seek
+  const actor = index && actorWith(index, ports)
+  if (index && actor === undefined) return { items: [], more: true, mismatch: mismatchOf(index, ports) }
+  const found = index ? actor && indexes.seek(actor, index.name, seek) : indexes.seekKeys(of, seek)
+  return found && { items: [...found.entries, ...found.unknown], more: found.more, isOrdered: true }
+}
+
+function page(
+  group: Group,
+  { of, index, after, limit, scan }: Of<'page'>,
+  ports: AnswerPorts,
+): Answers['page'] {
+  const actor = index && actorWith(index, ports)
+  if (after === undefined && actor === undefined)
+    group.scans.count(of, scan ?? { index: index?.name ?? '', cause: 'old_release' })
+  const rows =
+    index && actor
+      ? group.indexes.find(actor, index.name, index.value, after)
+      : group.indexes.ofType(of, after)
+  const items: Change[] = []
+  let bytes = 0
+  for (const change of rows) {
+    if (items.length >= limit || bytes > batchBytes) return { items, more: true }
+    items.push(change)
+    bytes += sizeOf(change.kept as unknown as Json)
+  }
+  return { items, more: false }
+}
+
+function choice(group: Group, { index, known, how }: Of<'choice'>, ports: AnswerPorts): Answers['choice'] {
+  const { feed, indexes, choices } = group
+  const actor = actorWith(index, ports)
+  if (actor === undefined) return { status: 'otherCode', mismatch: mismatchOf(index, ports) }
+  const rows = indexes.candidates(actor, index.name, index.value)
+  const left = new Set(known)
+  const isKnown = (row: string) => left.has(row)
+  const row =
+    how === 'look' ? otherIn(rows, isKnown) : choices.lend({ rows, isKnown, isBold: how === 'bold' })
+  if (row === undefined) {
+    const [unknown] = indexes.unknown(actor, index.name)
+    return { status: 'none', unknown }
+  }
+  indexes.refresh(actor, index.name, row)
+  return {
+    status: 'chosen',
+    row,
+    found: rowsOf(actor, actorIn(row)?.key ?? '').map(({ key }) => feed.found(key)),
+  }
+}

@@ -1,0 +1,144 @@
+/** What a process can ask a member of a group, and the answers. Releases of an application talk to each other by these. */
+import { hash32 } from '@synod/actors'
+import type { Found } from '../../../client/optimistic-retry.ts'
+import type { Actor } from '../../model/actors/definition.ts'
+import { type IndexIdentity, identityOf } from '../../model/index-identity/identity.ts'
+import type { IndexKey } from '../../model/indexes/encoding.ts'
+import type { Change, Commit } from '../../replica/change-feed.ts'
+import type { ClusterTime } from '../../replica/cluster-clock.ts'
+import type { LogPosition } from '../../replica/cursor.ts'
+import type { Mismatch, ScanNotice } from '../../replica/scan-reports.ts'
+import type { Seek } from '../../replica/seek.ts'
+import { countersOf } from '../../store/store.ts'
+import type { RangeName } from '../range.ts'
+
+export interface IndexId {
+  readonly type: string
+  readonly name: string
+  /** [AP74] The member may run other code, with another index of this name. 0.3.0 neither sends nor observes it. */
+  readonly identity?: IndexIdentity
+  /** The names of the type's counters. It is sent with `identity`. */
+  readonly counters?: string
+  /** A hash of the source text, which 0.3.0 compares instead. */
+  readonly code: number
+}
+
+/** The actors that an index has with a value. */
+export interface IndexName extends IndexId {
+  readonly value: IndexKey
+}
+
+export function indexId(actor: Actor, name: string): IndexId {
+  const { version = 1, index, indexVersions, initialStateRevision = 1 } = actor.definition
+  // 0.2.0 passes no key, so the same function is a different index there.
+  const keyed = index?.[name]?.length === 1 ? '' : ' keyed'
+  const own = indexVersions?.[name] ?? 1
+  const versioned = own === 1 ? '' : ` ${own}`
+  const revised = initialStateRevision === 1 ? '' : ` revision ${initialStateRevision}`
+  return {
+    type: actor.type,
+    name,
+    identity: identityOf(actor, name).identity,
+    counters: countersOf(actor).join(),
+    code: hash32(`${version} ${countersOf(actor)} ${index?.[name]}${keyed}${versioned}${revised}`),
+  }
+}
+
+export function indexName(actor: Actor, name: string, value: IndexKey): IndexName {
+  return { ...indexId(actor, name), value }
+}
+
+/** `point`: a member that is not there yet waits a little, and then does not answer. */
+export type Question = Query & {
+  /** The sender understands `NotReady`. 0.2.0 does not, and gets no response instead. */
+  readonly acceptsNotReady?: true
+}
+
+/** [OQ11] The response of a member whose index cannot be read yet. */
+export interface NotReady {
+  readonly notReady: string
+}
+
+export interface Barrier {
+  /** Of rows in the group. */
+  readonly prefix: string
+  readonly maxAgeMs: number
+}
+
+type Query =
+  | { readonly type: 'time' }
+  /** All rows of a subscription, at one moment. */
+  | {
+      readonly type: 'snapshot'
+      readonly range: RangeName
+      readonly point: number
+      /** 0 requests no rows. 0.2.0 neither sends nor observes it. */
+      readonly maxBytes?: number
+      /** [OQ20] The member first makes this follower read, and responds only if its replica serves it. 0.3.0 ignores it. */
+      readonly barrier?: Barrier
+    }
+  /** What has happened to them since. The member waits so long for the first change. */
+  | {
+      readonly type: 'changes'
+      readonly range: RangeName
+      readonly after: LogPosition
+      readonly waitMs: number
+    }
+  /** Rows of a type, in their order. With an index, the member may leave out those that it has with other values. */
+  | {
+      readonly type: 'page'
+      readonly of: string
+      readonly index: IndexName | undefined
+      readonly after: string | undefined
+      readonly limit: number
+      /** Requests a page in key or index order instead. 0.2.0 ignores it. */
+      readonly seek?: Seek & { readonly index: IndexId | undefined }
+      /** [OQ18] Why the caller scans the type. */
+      readonly scan?: ScanNotice | undefined
+      readonly point: number
+    }
+  /** Any row of an index but the `known` ones. `look`: nobody takes it. `bold`: also one that others may have chosen. */
+  | {
+      readonly type: 'choice'
+      readonly index: IndexName
+      readonly known: readonly string[]
+      readonly how: 'look' | 'take' | 'bold'
+      readonly point: number
+    }
+
+/** `items` may be many, and travel in portions. */
+export interface Answers {
+  /** 0.2.0 sends no `keyCount`, and takes the retention of idempotency keys from `rememberMs`. */
+  readonly time: ClusterTime & { readonly rememberMs: number; readonly keyCount?: number }
+  readonly snapshot: {
+    readonly items: readonly Change[]
+    /** The limit that the rows exceed. There are no items then. */
+    readonly exceededBytes?: number
+    /** Of the replica, if the member has observed `barrier`. */
+    readonly ageMs?: number
+    readonly place: LogPosition
+    readonly point: number
+  }
+  readonly changes:
+    | { readonly status: 'ok'; readonly items: readonly Commit[]; readonly place: LogPosition }
+    | { readonly status: 'behind' | 'forgotten' }
+  readonly page: {
+    readonly items: readonly (Change & { readonly position?: string })[]
+    readonly more: boolean
+    /** The member has served `seek`. Items without a position have unknown index values. */
+    readonly isOrdered?: true
+    /** Why it has not. 0.3.0 gives no reason. */
+    readonly mismatch?: Mismatch
+  }
+  readonly choice: /** `found`: the row, and those of its counters. */
+    | { readonly status: 'chosen'; readonly row: string; readonly found: readonly Found[] }
+    /** `unknown`: a row whose value the member cannot tell. */
+    | { readonly status: 'none'; readonly unknown: Change | undefined }
+    | { readonly status: 'otherCode'; readonly mismatch?: Mismatch }
+}
+
+export type Of<Type extends Question['type']> = Extract<Question, { readonly type: Type }>
+export type AnyAnswer = Answers[Question['type']] | NotReady
+
+/** How long a member waits for a point, or for a change. */
+export const mostWaitMs = 1_000

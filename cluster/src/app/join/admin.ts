@@ -1,0 +1,121 @@
+/** Connects an application to the admin routes and the metrics of its node. */
+import { DefiniteError, IndefiniteError } from '../../client/errors.ts'
+import type { StuckSaga } from '../../node/admin/admin.ts'
+import {
+  byUrgency,
+  type ReplicaSagas,
+  type SagaId,
+  type SagaQuery,
+  type SagaSummary,
+} from '../../node/admin/saga-messages.ts'
+import { BadInput } from '../../node/gateway/problem.ts'
+import type { Served } from '../../node/serve.ts'
+import type { Application } from '../application/application.ts'
+import type { Group } from '../groups/groups.ts'
+import { checkType } from '../model/actors/definition.ts'
+import { checkKey } from '../model/actors/keys.ts'
+import { SagaCommandRejected } from '../model/sagas/errors.ts'
+import type { OpenSaga } from '../replica/journal-index.ts'
+import { ifReadable } from '../replica/try-read.ts'
+import { applicationMetrics } from './metrics.ts'
+
+export function attachAdmin(calls: Served['calls'], app: Application): void {
+  const { groups } = app.monitored
+  const replicas = (query: SagaQuery): ReplicaSagas[] =>
+    groups.all
+      .filter(({ isHere, journals }) => isHere && journals.isReady)
+      .flatMap(group => ifReadable(() => matching(group, query)) ?? [])
+  calls.attach({
+    stuck(limit) {
+      const found = replicas({ state: 'stuck', limit })
+      return {
+        sagas: found
+          .flatMap(({ sagas }) => sagas)
+          .sort(byUrgency)
+          .slice(0, limit)
+          .map(stuckSaga),
+        count: sum(found.map(({ stuck }) => stuck)),
+      }
+    },
+    metrics: () => ifReadable(() => applicationMetrics(app.monitored)) ?? [],
+    sagas: {
+      list: query => ({
+        groups: groups.all.map(({ name }) => name),
+        replicas: replicas(query),
+      }),
+      status: id => withHttpErrors(id, 'read', () => app.sagas.status(id, id.key)),
+      execute: (command, body) =>
+        withHttpErrors(body, 'write', () => app.sagas[command](body, body.key, body.reason)),
+    },
+  })
+}
+
+/** [SG30] Merges the classes that match, each of which is ordered by urgency. */
+function matching(
+  { name, replica, feed, journals, now }: Group,
+  { type, state, limit }: SagaQuery,
+): ReplicaSagas {
+  const nowMs = now().earliestMs
+  const classes = journals
+    .classes()
+    .filter(
+      one => (type ?? one.type) === one.type && (state === 'stuck' || (state ?? one.state) === one.state),
+    )
+    .map(one => ({ ...one, stuck: journals.stuckCount(one, nowMs) }))
+  const heads: { readonly saga: OpenSaga; readonly rest: Iterator<OpenSaga> }[] = []
+  const pull = (rest: Iterator<OpenSaga>): void => {
+    const { done, value: saga } = rest.next()
+    if (done !== true && (state !== 'stuck' || saga.isStuck)) heads.unshift({ saga, rest })
+  }
+  for (const one of classes.toReversed())
+    if (state !== 'stuck' || one.stuck > 0) pull(journals.sagasOf(one, nowMs))
+  const sagas: OpenSaga[] = []
+  while (sagas.length < limit) {
+    const next = heads.sort((one, other) => byUrgency(one.saga, other.saga)).shift()
+    if (next === undefined) break
+    sagas.push(next.saga)
+    pull(next.rest)
+  }
+  const stuck = sum(classes.map(one => one.stuck))
+  return {
+    group: name,
+    isLeader: replica.leads,
+    position: feed.point,
+    sagas,
+    total: state === 'stuck' ? stuck : sum(classes.map(({ count }) => count)),
+    parked: sum(classes.map(one => (one.state === 'parked' ? one.count : 0))),
+    stuck,
+  }
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0)
+}
+
+function stuckSaga({ type, key, state, waitingFor, stalledMs }: SagaSummary): StuckSaga {
+  return { saga: `${type} ${key}`, why: waitingFor, forMs: stalledMs, isParked: state === 'parked' }
+}
+
+async function withHttpErrors<Result>(
+  { type, key }: SagaId,
+  access: 'read' | 'write',
+  call: () => Promise<Result>,
+): Promise<Result> {
+  try {
+    checkType(type)
+    checkKey(type, key)
+  } catch (error) {
+    throw error instanceof TypeError ? new BadInput(`invalid saga type or key: ${error.message}`) : error
+  }
+  try {
+    return await call()
+  } catch (error) {
+    if (error instanceof SagaCommandRejected) throw new BadInput(error.message, 409, 'refused')
+    if (error instanceof IndefiniteError && access === 'write') {
+      throw new BadInput(error.message, 504, 'outcome-unknown')
+    }
+    if (error instanceof DefiniteError || error instanceof IndefiniteError)
+      throw new BadInput(error.message, 503, 'unavailable')
+    throw error
+  }
+}

@@ -1,0 +1,115 @@
+/** The member's side of `connect`: responds to handshakes, and forwards queries to replicas. */
+import type { NodeId } from '@synod/runtime/protocol'
+import { z } from 'zod'
+import { parse } from '../../node/gateway/parse.ts'
+import { hasPermission } from '../../node/gateway/permissions.ts'
+import { type Principal, scopeOf } from '../../node/gateway/principal.ts'
+import type { MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
+import { deskOf, type Portion } from '../groups/remote/server.ts'
+import { keyspace } from '../model/actors/keys.ts'
+import type { SessionNode } from '../model/environment.ts'
+import type { IdempotencyLimits } from '../model/idempotency/records.ts'
+import type { Replica } from '../replica/replicas.ts'
+
+export interface ClientServicePorts {
+  readonly node: NodeId
+  readonly replicas: readonly Replica[]
+  readonly idempotency: IdempotencyLimits
+  readonly ask: SessionNode['ask']
+  clusterId(): string | undefined
+  level(): number
+  reachablePeers(): readonly NodeId[]
+}
+
+/** [CN8] Half of the requests that a node may have open. Most are long polls, so admission control does not count them. */
+export const maxPendingQueries = 10_000
+/** Subscriptions cannot use these. */
+const reservedQueries = 1_000
+
+const requestSchema = z.discriminatedUnion('type', [
+  z.object({ type: z.literal('app.hello') }),
+  z.object({
+    type: z.literal('app.forward'),
+    to: z.string(),
+    deadlineMs: z.number().positive().max(60_000),
+    message: z.discriminatedUnion('type', [
+      z.object({ type: z.literal('app.more'), id: z.number(), from: z.int().min(0) }),
+      z.object({
+        type: z.literal('app.question'),
+        group: z.string(),
+        question: z.looseObject({
+          type: z.string(),
+          types: z.array(z.string().max(256)).max(10_000).optional(),
+        }),
+      }),
+    ]),
+  }),
+])
+
+export class ClientService {
+  readonly #ports: ClientServicePorts
+  #pending = 0
+
+  constructor(ports: ClientServicePorts) {
+    this.#ports = ports
+  }
+
+  /** Throws `BadInput`. */
+  async handle(input: unknown, principal: Principal | undefined): Promise<MemberResponse> {
+    const request = parse(requestSchema, input)
+    const token = scopeOf(principal)
+    const question =
+      'message' in request && 'question' in request.message ? request.message.question : undefined
+    // Work and choices are withheld from other processes for a while.
+    const access =
+      question?.type === 'work' || (question?.type === 'choice' && question.how !== 'look') ? 'write' : 'read'
+    if (token !== undefined && !hasPermission(token, access, keyspace))
+      return {
+        type: 'denied',
+        detail: `token ${token.name} lacks ${access} permission on keyspace ${keyspace}`,
+      }
+    if (request.type === 'app.hello')
+      return memberInfo(this.#ports, token === undefined || hasPermission(token, 'write', keyspace))
+    const limit = maxPendingQueries - (question?.type === 'changes' ? reservedQueries : 0)
+    if (this.#pending >= limit)
+      return { type: 'failed', status: 'overloaded', detail: `${limit} queries are pending` }
+    return await this.#forward(request.to as NodeId, request.message, request.deadlineMs)
+  }
+
+  async #forward(to: NodeId, message: object, timeoutMs: number): Promise<MemberResponse> {
+    const { replicas, ask } = this.#ports
+    if (!replicas.some(({ members }) => members.includes(to))) return { type: 'forwarded', portion: null }
+    this.#pending += 1
+    try {
+      const reply = await ask(deskOf(to), message, timeoutMs)
+      return {
+        type: 'forwarded',
+        portion: reply.outcome === 'answered' ? (reply.result as Portion | null) : null,
+      }
+    } finally {
+      this.#pending -= 1
+    }
+  }
+}
+
+export function memberInfo(ports: Omit<ClientServicePorts, 'ask'>, canWrite: boolean): MemberInfo {
+  const { node, replicas, idempotency, clusterId, level } = ports
+  const groups = replicas.map(({ group, shards, members, leads }) => ({
+    name: group,
+    shards,
+    members,
+    isLeader: leads,
+  }))
+  const all = new Set(groups.flatMap(({ members }) => members))
+  const isIsolated = 2 * [node, ...ports.reachablePeers()].filter(one => all.has(one)).length <= all.size
+  return {
+    type: 'member',
+    node,
+    clusterId: clusterId(),
+    level: level(),
+    groups,
+    idempotency,
+    canWrite,
+    isIsolated,
+  }
+}

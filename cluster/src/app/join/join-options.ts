@@ -1,0 +1,269 @@
+/** What a process says when it joins its cluster, and the configuration that follows for its node. */
+
+import { randomBytes } from 'node:crypto'
+import type { Server } from 'node:http'
+import { join as inFolder } from 'node:path'
+import { Server as TlsServer } from 'node:tls'
+import { usageError } from '@synod/runtime/protocol'
+import type { Restore } from '../../backup/restore.ts'
+import { expectedTime, parseMoment } from '../../backup/time-format.ts'
+import type { BackupSettings, Member, NodeConfig } from '../../config/config.ts'
+import { endpointForm, splitEndpoint } from '../../config/endpoint.ts'
+import { pathFrom } from '../../config/path.ts'
+import { defaultLimits } from '../../config/schema.ts'
+import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { checkLogger, type Logger, type PinoLogger } from '../application/logger.ts'
+import { carried, layoutFor } from '../groups/layout.ts'
+import { type Actor, byType } from '../model/actors/definition.ts'
+import { type IdempotencyOptions, idempotencyLimits } from '../model/idempotency/records.ts'
+import type { Saga } from '../model/sagas/definition.ts'
+
+/** The options of `join`. */
+export interface JoinOptions {
+  /**
+   * All actor types of the application. Include those that this process does not call, because it may fire their
+   * timers.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: methods and states are private to each type.
+  readonly actors: readonly Actor<any, any>[]
+  /** All saga types. Include those that this process does not start, because it may resume them. */
+  // biome-ignore lint/suspicious/noExplicitAny: the steps are private to each type.
+  readonly sagas?: readonly Saga<any>[] | undefined
+  /**
+   * Whether this process runs the steps of its sagas. With `false`, it only starts and awaits them, and other members or
+   * the clients of `connect` run them. Default: true.
+   */
+  readonly worker?: boolean | undefined
+  /**
+   * The data folder, which no other process may use. A relative path starts at the working directory, and `~` is the
+   * home directory.
+   */
+  readonly data: string
+  /** The member name of this process. Required with `members`. */
+  readonly name?: string | undefined
+  /**
+   * The initial members: 1, 3, 5 or 7 names, each with the `host:port` of its server. Use the same value in all
+   * processes, and never change it. Default: a single-process cluster.
+   */
+  readonly members?: Readonly<Record<string, string>> | undefined
+  /**
+   * The `host:port` of this process's server. If `name` is not in `members`, the process joins the running cluster at
+   * this address.
+   */
+  readonly address?: string | undefined
+  /**
+   * The name and `host:port` of each member that was added later. If `members` has only one entry, that process needs
+   * this list: otherwise it creates a second cluster when it starts with an empty data folder.
+   */
+  readonly later?: Readonly<Record<string, string>> | undefined
+  /**
+   * The replication factor: 3 or 5, the same in all processes. With more processes than replicas, each process stores
+   * a subset of the actors. Default: every process stores all actors.
+   */
+  readonly replicas?: number | undefined
+  /**
+   * The shared secret with which members authenticate each other: at least 16 characters. Required with more than one
+   * member.
+   */
+  readonly secret?: string | undefined
+  /**
+   * A second secret that this process accepts but never sends. To rotate the secret, deploy three times: with the new
+   * secret here, with the two exchanged, and without this option. An empty string means none.
+   */
+  readonly acceptedSecret?: string | undefined
+  /**
+   * The application's HTTP server, on which Synod handles the paths under `/_synod/`. With a `node:https` server,
+   * connections between members use TLS. Required with more than one member.
+   */
+  readonly server?: Server | undefined
+  /**
+   * Bootstraps the cluster with a majority of the members; by default the first start waits for all of them. Use it
+   * only if the absent members never had data, because their history would diverge.
+   */
+  readonly begin?: boolean | undefined
+  /**
+   * A backup file or folder from which to restore a new cluster, the same for all members. The membership may differ
+   * from that of the backup. The restore waits for all members (see `begin`). Ignored if any member has data.
+   */
+  readonly restore?: string | undefined
+  /**
+   * With `restore`: the target time for point-in-time recovery, such as `10:01`, `2026-12-24 10:01` (both local time)
+   * or `2026-12-24T10:01:30Z`. Default: the latest restore point.
+   */
+  readonly at?: string | Date | undefined
+  /** With `restore`: the name or id of a timeline, if the folder has backups of several. Each restore starts a new one. */
+  readonly timeline?: string | undefined
+  /**
+   * Scheduled backups. One member writes a full backup to `folder` every `everyMs` (default: 24 hours), and retains
+   * the latest `keep` (default: 7). In between, it writes a restore point every `momentsMs` (default: 10,000; 0
+   * disables them).
+   */
+  readonly backup?: Partial<BackupSettings> & Pick<BackupSettings, 'folder'>
+  /**
+   * The timeout of a call, including its retries. After it, the call throws `Unavailable` or `IndefiniteError`.
+   * Default: 10,000.
+   */
+  readonly deadlineMs?: number | undefined
+  /** The retention and capacity of idempotency keys. */
+  readonly idempotency?: IdempotencyOptions | undefined
+  /**
+   * The application's logger, such as pino, winston or `console`. It receives the entries of `node.log`. Default: none,
+   * and warnings about definitions go to standard error.
+   */
+  readonly logger?: Logger | PinoLogger | undefined
+  /**
+   * Whether the flight recorder stores the values that traced calls changed. `false` also deletes those that this
+   * process has stored. Default: true.
+   */
+  readonly recordValues?: boolean | undefined
+  /**
+   * Finalizes an upgrade of Synod as soon as all members run the new release, like `synod upgrade --confirm`. This enables
+   * the new features, and disables rollback. Default: false.
+   */
+  readonly finalizeUpgrade?: boolean | undefined
+  /** Called after an unrecoverable storage error. The process must then exit. Default: an uncaught exception. */
+  readonly onFatal?: ((error: unknown) => void) | undefined
+}
+
+/** Where the paths of the node begin on the server of the application. */
+export const path = '/_synod'
+const alone = { name: 'n1', members: { n1: '127.0.0.1:1' } }
+
+const checkOptionNames = warnOnUnknownOptions<JoinOptions>('join', {
+  actors: true,
+  sagas: true,
+  worker: true,
+  data: true,
+  name: true,
+  members: true,
+  address: true,
+  later: true,
+  replicas: true,
+  secret: true,
+  acceptedSecret: true,
+  server: true,
+  begin: true,
+  restore: true,
+  at: true,
+  timeline: true,
+  backup: true,
+  deadlineMs: true,
+  idempotency: true,
+  logger: true,
+  recordValues: true,
+  finalizeUpgrade: true,
+  onFatal: true,
+})
+const checkBackupNames = warnOnUnknownOptions<BackupSettings>('backup of join', {
+  folder: true,
+  everyMs: true,
+  keep: true,
+  momentsMs: true,
+})
+
+/** Throws a `TypeError` that says what to change. */
+export function configOf(options: JoinOptions): NodeConfig {
+  checkOptionNames(options)
+  checkBackupNames(options.backup)
+  const { actors, sagas = [], data, secret, replicas, deadlineMs = 10_000 } = options
+  byType([...actors, ...sagas])
+  idempotencyLimits(options.idempotency)
+  checkLogger(options.logger)
+  checkWorker(options.worker)
+  const { recordValues = true, finalizeUpgrade = false } = options
+  if (typeof finalizeUpgrade !== 'boolean') throw usageError('finalizeUpgrade must be true or false')
+  if (typeof recordValues !== 'boolean') throw usageError('recordValues must be true or false')
+  if (typeof data !== 'string') throw usageError('data must be the path of a folder for this process')
+  const { self, members, later } = membersOf(options)
+  if ((members.length > 1 || later !== undefined) && (secret ?? '').length < 16) {
+    throw usageError('members need a secret of at least 16 characters, the same in all processes')
+  }
+  const folder = pathFrom(process.cwd(), data)
+  return {
+    cluster: 'app',
+    node: self.id,
+    listen: self,
+    members,
+    ...(later && { later }),
+    isApplication: true,
+    isEverywhere: replicas === undefined,
+    data: folder,
+    keyspaces: layoutFor(members.length, replicas),
+    secret: secret ?? randomBytes(16).toString('hex'),
+    acceptedSecret: acceptedSecretOf(options),
+    token: undefined,
+    hosts: [],
+    statusPage: undefined,
+    logFile: inFolder(folder, 'node.log'),
+    advice: undefined,
+    faults: false,
+    deadlineMs,
+    limits: defaultLimits,
+    backup: backupOf(options),
+    recordValues,
+  }
+}
+
+export function checkWorker(worker: unknown = true): void {
+  if (typeof worker !== 'boolean') throw usageError('worker must be true or false')
+}
+
+/** Throws a `TypeError` if `at` is no time. */
+export function restoreOf({ restore, at, timeline }: JoinOptions): Restore | undefined {
+  if (restore === undefined) return undefined
+  const atMs = at instanceof Date ? at.getTime() : at && parseMoment(at, Date.now())
+  if (at !== undefined && !Number.isFinite(atMs))
+    throw usageError(`at: ${JSON.stringify(at)} is not ${expectedTime(String(at), Date.now())}`)
+  return { path: pathFrom(process.cwd(), restore), atMs: atMs || undefined, timeline, carried }
+}
+
+function acceptedSecretOf({ secret, acceptedSecret }: JoinOptions): string | undefined {
+  if (acceptedSecret === undefined || acceptedSecret === '') return undefined
+  if (typeof acceptedSecret !== 'string' || acceptedSecret.length < 16)
+    throw usageError('acceptedSecret must be a string of at least 16 characters')
+  if (secret === undefined) throw usageError('acceptedSecret requires secret')
+  return acceptedSecret
+}
+
+function backupOf({ backup }: JoinOptions): BackupSettings | undefined {
+  if (backup === undefined) return undefined
+  const { folder, everyMs = 86_400_000, keep = 7, momentsMs = 10_000 } = backup
+  if (typeof folder !== 'string') throw usageError('backup.folder must be the path of a folder')
+  if (!(everyMs >= 1_000 && keep >= 1))
+    throw usageError('backup.everyMs must be at least 1000, and backup.keep at least 1')
+  if (momentsMs !== 0 && !(momentsMs >= 1_000))
+    throw usageError('backup.momentsMs must be 0, or at least 1000')
+  return { folder: pathFrom(process.cwd(), folder), everyMs, keep, momentsMs }
+}
+
+function membersOf({ name, members: all, address, later = {}, server }: JoinOptions) {
+  const own = all === undefined ? alone : { name, members: all }
+  const isSecure = server instanceof TlsServer
+  const members = Object.entries(own.members).map(([id, at]) => memberAt(id, at, isSecure))
+  const first = members.find(({ id }) => id === own.name)
+  const isLater = first === undefined && name !== undefined && address !== undefined
+  const joined = Object.entries({ ...later, ...(isLater && { [name]: address }) }).map(([id, at]) =>
+    memberAt(id, at, isSecure),
+  )
+  if (all === undefined && joined.length > 0) throw usageError('later requires members')
+  const duplicate = members.find(({ id }) => Object.hasOwn(later, id))
+  if (duplicate !== undefined) throw usageError(`${duplicate.id} is in members: remove it from later`)
+  const self = first ?? joined.find(({ id }) => id === name)
+  if (self === undefined) {
+    const names = members.map(({ id }) => id).join(', ')
+    throw usageError(
+      `name ${JSON.stringify(name)} is not among the members ${names}; to join as a new member, set address: 'host:port'`,
+    )
+  }
+  const { length } = members
+  if (length % 2 === 0 || length > 7) throw usageError(`${length} members: use 1, 3, 5 or 7`)
+  if (length + joined.length > 1 && server === undefined)
+    throw usageError('members need a server to reach each other')
+  return { self, members, later: joined.length > 0 ? joined : undefined }
+}
+
+function memberAt(id: string, at: string, isSecure: boolean): Member {
+  if (endpointForm.test(at)) return { id, ...splitEndpoint(at), path, isSecure }
+  const told = JSON.stringify(at)
+  throw usageError(`the address of member ${id} is ${told}: use host:port, like 10.0.0.1:3001`)
+}

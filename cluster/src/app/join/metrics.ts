@@ -1,0 +1,80 @@
+/** The metrics of an application's sagas and idempotency keys (docs/reference/metrics.md). */
+import { unfinishedStates } from '../../node/admin/saga-messages.ts'
+import { counter, gauge, type Metric, type Sample } from '../../node/metrics/metric.ts'
+import type { Application } from '../application/application.ts'
+import type { Group } from '../groups/groups.ts'
+import { scanMetric } from '../replica/scan-reports.ts'
+import type { SagaCounters } from '../sagas/engine.ts'
+
+export function applicationMetrics({ drops, engine, retention, groups }: Application['monitored']): Metric[] {
+  const local = groups.all.filter(({ isHere }) => isHere)
+  const classes = local.flatMap(({ journals, now }) =>
+    journals.classes().map(one => ({ ...one, stuck: journals.stuckCount(one, now().earliestMs) })),
+  )
+  const byType = Map.groupBy(classes, ({ type }) => type)
+  // A type that was removed from the code may still have sagas.
+  const types = local.every(({ journals }) => journals.isReady)
+    ? [...new Set([...engine.counters.keys(), ...byType.keys()])]
+    : []
+  const count = (
+    amount: (one: (typeof classes)[number]) => number,
+    labels: Sample['labels'] = {},
+  ): Sample[] =>
+    types.map(type => ({
+      labels: { type, ...labels },
+      value: byType.get(type)?.reduce((sum, one) => sum + amount(one), 0) ?? 0,
+    }))
+  const events = (name: keyof SagaCounters): Sample[] =>
+    Array.from(engine.counters, ([type, counters]) => ({ labels: { type }, value: counters[name] }))
+  const perGroup = (read: (group: Group) => number): Sample[] =>
+    local
+      .filter(({ records }) => records.isReady)
+      .map(group => ({ labels: { group: group.name }, value: read(group) }))
+  return [
+    gauge(
+      'synod_sagas',
+      'Unfinished sagas',
+      unfinishedStates.flatMap(state => count(one => (one.state === state ? one.count : 0), { state })),
+    ),
+    gauge(
+      'synod_sagas_stuck',
+      'Sagas with a parked step, or without progress for a minute',
+      count(({ stuck }) => stuck),
+    ),
+    counter('synod_sagas_completed_total', 'Sagas that completed', events('completed')),
+    counter('synod_sagas_failed_total', 'Sagas that failed or were cancelled', events('failed')),
+    counter('synod_sagas_parked_total', 'Times that a saga was parked', events('parked')),
+    counter(
+      'synod_sagas_failed_attempts_total',
+      'Failed attempts of steps and compensations',
+      events('failedAttempt'),
+    ),
+    drops.metric,
+    scanMetric(groups.all),
+    gauge(
+      'synod_app_idempotency_keys',
+      'Stored keys of sagas and once calls',
+      perGroup(group => group.keyCount),
+    ),
+    gauge(
+      'synod_app_idempotency_max_keys',
+      'Number of keys at which new ones are rejected',
+      perGroup(() => retention.perGroup.maxKeys),
+    ),
+    gauge(
+      'synod_app_idempotency_result_bytes',
+      'Size of the stored results over 1 KiB',
+      perGroup(group => group.records.resultBytes),
+    ),
+    counter(
+      'synod_app_idempotency_rejections_total',
+      'New keys rejected at capacity',
+      retention.counters.rejectedKeys,
+    ),
+    counter(
+      'synod_app_idempotency_expired_results_total',
+      'Large results that expired before their keys',
+      retention.counters.expiredResults,
+    ),
+  ]
+}

@@ -1,0 +1,30 @@
+import { once } from 'node:events'
+import { Agent, createServer, get, type IncomingMessage } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { expect, test } from 'vitest'
+import { createNodeServer } from '../../node/http/server.ts'
+import { mount } from './mount.ts'
+
+test('[AP15] a client whose connection is busy goes away when the server has closed', async () => {
+  const waiting: (() => void)[] = []
+  const server = createServer((_request, response) => {
+    waiting.push(() => response.end())
+  })
+  mount(server, '/_synod', createNodeServer('n1', { admin: 'admin', isClosed: true }))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 })
+  const answers = [1, 2].map(async () => {
+    const [response] = (await once(get({ port, agent }), 'response')) as [IncomingMessage]
+    response.resume()
+    return response.headers.connection
+  })
+  await expect.poll(() => waiting.length).toBe(1)
+  const closed = once(server, 'close')
+  server.close()
+  waiting.shift()?.()
+  await expect.poll(() => waiting.length).toBe(1)
+  waiting.shift()?.()
+  expect(await Promise.all(answers)).toEqual(['keep-alive', 'close'])
+  await closed
+})

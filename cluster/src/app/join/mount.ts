@@ -1,0 +1,47 @@
+/** Lets a node share the server of an application: the requests below one path go to the node. */
+import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import { intercept } from '../../node/http/intercept.ts'
+import type { NodeServer } from '../../node/http/server.ts'
+import { judgeUpgrades } from '../../node/http/upgrades.ts'
+
+/** `node` has a server that never listens. Returns the function that ends it. */
+export function mount(
+  server: Server,
+  path: string,
+  node: Pick<NodeServer, 'server' | 'takesUpgrade'>,
+): () => void {
+  const isOurs = ({ url = '' }: IncomingMessage) => url.startsWith(`${path}/`)
+  // Listeners of the application that come later must not see these requests either.
+  const restore = intercept<[IncomingMessage, ServerResponse]>(
+    server,
+    'request',
+    ([request, response], next) => {
+      if (!isOurs(request)) return next()
+      request.url = request.url?.slice(path.length) ?? '/'
+      return node.server.emit('request', request, response)
+    },
+  )
+  const endUpgrades = judgeUpgrades(server, request => {
+    // The application may have sockets of its own. Besides its listeners, there is one of ours.
+    if (!isOurs(request)) return server.listenerCount('upgrade') > 1 ? server : undefined
+    const { url = '' } = request
+    request.url = url.slice(path.length)
+    if (node.takesUpgrade(request)) return node.server
+    request.url = url
+    return undefined
+  })
+  // It stays when the node has left: then most clients are still there.
+  server.off('request', letGo).prependListener('request', letGo)
+  return () => {
+    endUpgrades()
+    restore()
+  }
+}
+
+/**
+ * [AP15] A closed server takes no new connections, but those that are busy would stay for as long as their clients use
+ * them. With their next answer, the clients go to another process.
+ */
+function letGo(this: Server, _request: IncomingMessage, response: ServerResponse): void {
+  if (!this.listening) response.shouldKeepAlive = false
+}

@@ -1,0 +1,366 @@
+/** Defines actors for applications: plain state, and synchronous methods that change it. */
+import { type Nothing, type Synchronous, usageError } from '@synod/runtime/protocol'
+import { suggestion } from '../../../config/suggestions.ts'
+import { warnOnUnknownOptions } from '../../../config/unknown-options.ts'
+import { warnOnce } from '../../../config/warnings.ts'
+import type { Collection } from '../collections/collection.ts'
+import type { IndexKey } from '../indexes/encoding.ts'
+import type { ArgsOf, Saga, Steps } from '../sagas/definition.ts'
+import type { TimerDue } from '../schedules/agenda.ts'
+import type { Counter } from './counter.ts'
+import type { Schema } from './schema.ts'
+
+/** The last parameter of a method or timer handler. It is valid only until that function returns. */
+export interface Context<Timers extends string = string> {
+  /** The key of the actor, for example `abba/a1`. */
+  readonly key: string
+  /**
+   * Sets a durable timer, or reschedules it if it is already set. A number is a delay in milliseconds on the group's
+   * clock, which pauses during downtime. `{ at }` is a wall-clock date, and `{ cron }` repeats until it is cancelled.
+   * A timer that is due fires before the actor's next method.
+   */
+  timer(name: Timers, due: TimerDue): void
+  /**
+   * Starts a saga exactly once, shortly after this method or timer commits. Keys are deduplicated as in `tx.run`.
+   * The arguments are JSON of up to 8 KiB.
+   */
+  run<Of extends Steps>(
+    saga: Saga<Of>,
+    key: string,
+    ...args: Record<never, never> extends ArgsOf<Saga<Of>>
+      ? [args?: ArgsOf<Saga<Of>>]
+      : [args: ArgsOf<Saga<Of>>]
+  ): void
+  /** Cancels a timer. Does nothing if the timer is not set. */
+  cancelTimer(name: Timers): void
+  /**
+   * Deletes the actor's state, timers, counters and collections when this method or timer returns, including what it changes after
+   * this call. The next method sees the initial state.
+   */
+  deleteActor(): void
+}
+
+/** The second parameter of a timer handler. */
+export interface TimerContext<Timers extends string = string> extends Context<Timers> {
+  /**
+   * The date or cron occurrence that is firing, in Unix milliseconds, however late the handler runs. For a delay it is an
+   * estimate.
+   */
+  readonly scheduledAtMs: number
+}
+
+/**
+ * A synchronous function that changes the state in place and returns a result. It runs in the calling process, and
+ * runs again after a conflict, so it must have no side effects. If it throws, no changes are applied, and the caller
+ * receives the error.
+ */
+export type Method<State, Timers extends string = string> = (
+  state: State,
+  args: never,
+  context: Context<Timers>,
+) => unknown
+export type Methods = Readonly<Record<string, Method<never>>>
+
+/** A value in an index: a finite number, a boolean, or a string of at most 900 characters. */
+export type IndexValue = string | number | boolean
+/** Index functions by name. Each returns the indexed value of a state and key, or undefined to omit the actor. */
+export type IndexFunctions<State extends object = never> = Readonly<
+  Record<string, (state: WithoutCounters<State>, key: string) => IndexKey | undefined>
+>
+
+/** The argument of `actor`. */
+export interface Definition<
+  State extends object,
+  On extends Readonly<Record<string, Method<State, Timers>>>,
+  Timers extends string = string,
+  Index extends IndexFunctions<State> = IndexFunctions<State>,
+> {
+  /**
+   * The name of the actor type: 1 to 63 letters, digits, `-`, `_` or `.`, starting with a letter. It is part of every
+   * stored key, so do not change it.
+   */
+  readonly type: string
+  /**
+   * Returns the initial state, which must be JSON apart from counters and collections. It also supplies the fields that a stored
+   * state lacks.
+   */
+  readonly state: () => State
+  /**
+   * Stores the actor from its first write until `deleteActor`, even if its state equals the initial state. Recommended.
+   * By default such a state is not stored, so it changes when a later release changes `state`.
+   */
+  readonly alwaysStore?: boolean
+  /** Raise it to accept a change of the initial state that is reported at startup; default 1. */
+  readonly initialStateRevision?: number
+  /** The methods by name. Each receives the state, one argument and a `Context`. */
+  readonly on: On
+  /**
+   * The timer handlers by name. A handler that throws is logged and retried. Until it succeeds, calls to its actor
+   * fail, except those that cancel the timer or delete the actor.
+   */
+  readonly timers?: Readonly<
+    Record<Timers, (state: State, context: TimerContext<NoInfer<Timers>>) => Nothing>
+  >
+  /**
+   * Secondary indexes for `find` and `take`. Each function must depend only on the state and key. Each member stores
+   * its own indexes, and rebuilds one when its function changes, or a constant or helper that the function uses.
+   */
+  readonly index?: Index & IndexFunctions<State>
+  /**
+   * By index: an identity of 1 to 100 characters, for a function that Synod does not recognize after bundling. Functions
+   * with the same ID are assumed to be equal, so change the ID whenever the results change.
+   */
+  readonly indexIds?: Readonly<Record<string, string>>
+  /** By index; default 1. Raise it to rebuild an index after a change that Synod cannot detect, as in a class instance. */
+  readonly indexVersions?: Readonly<Record<string, number>>
+  /**
+   * The schema version of the state. Calls to an actor that was stored with a higher version throw `NewerState`.
+   * Default: 1.
+   */
+  readonly version?: number
+  /**
+   * Validates the state after each change, and the argument of a method before it runs. A mismatch throws `Invalid`.
+   */
+  readonly schema?: {
+    readonly state?: Schema
+    readonly args?: Readonly<Partial<Record<keyof On, Schema>>>
+    /** By collection: validates each appended entry. The schema's output is stored. */
+    readonly entries?: Readonly<Record<string, Schema>>
+  }
+  /**
+   * Converts a state that was stored with an earlier `version` to the current one, excluding counters. Without it,
+   * stored states only gain new fields. Omit a collection to keep it, or return an array to fill an empty one.
+   */
+  readonly migrate?: (state: never, version: number) => Migrated<State>
+}
+
+declare const methods: unique symbol
+/** An actor type, as returned by `actor`. */
+export interface Actor<
+  On extends Methods = Methods,
+  State extends object = object,
+  Index extends IndexFunctions = IndexFunctions,
+> {
+  /** The name of the actor type. */
+  readonly type: string
+  /** The definition that was passed to `actor`. */
+  readonly definition: Definition<object, Readonly<Record<string, Method<object>>>>
+  /** A record of the library itself, which may grow while the cluster is full (SG18). @internal */
+  readonly isInternal?: true
+  /** Its only method takes a request from the outbox, and it fires no timers (WT8). @internal */
+  readonly isOutbox?: true
+  /** The module that defined it, if the stack trace names one (AP90). @internal */
+  readonly file?: string | undefined
+  /** For the compiler only. */
+  readonly [methods]?: { readonly on: On; readonly state: State; readonly index: Index }
+}
+
+type Input<M> = M extends (...input: infer All) => unknown ? All : never
+/** `_` in front of the context has no type of its own, so it is `never`. */
+type Args<M> = Input<M>['length'] extends 0 | 1
+  ? []
+  : M extends (state: never, args: infer Given, context: never) => unknown
+    ? [Given] extends [never]
+      ? []
+      : undefined extends Given
+        ? [args?: Given]
+        : [args: Given]
+    : never
+type Answered<M> = M extends (...input: never) => infer Result ? Told<Result> : never
+type HasCounter<T> = true extends {
+  [Name in keyof T]: T[Name] extends Counter | Collection ? true : false
+}[keyof T]
+  ? true
+  : false
+/** Counters and collections are numbers in results. */
+type Told<T> = T extends Counter | Collection
+  ? number
+  : T extends object
+    ? HasCounter<T> extends true
+      ? { [Name in keyof T]: T[Name] extends Counter | Collection ? number : T[Name] }
+      : T
+    : T
+
+/** A state without its counter fields, in which each collection is its length. */
+export type WithoutCounters<State> = {
+  [Name in keyof State as State[Name] extends Counter ? never : Name]: LengthOr<State[Name]>
+}
+type LengthOr<Field> = Field extends Collection ? number : Field
+type EntryIn<Field> = Field extends Collection<infer Entry> ? Entry : never
+type CollectionNames<State> = {
+  [Name in keyof State]-?: 0 extends 1 & State[Name] ? never : State[Name] extends Collection ? Name : never
+}[keyof State]
+type Migrated<State> = {
+  [Name in keyof State as State[Name] extends Counter | Collection ? never : Name]: State[Name]
+} & { [Name in CollectionNames<State>]?: readonly EntryIn<State[Name]>[] }
+
+/** The collection names of an actor type: `CollectionOf<typeof Wallet>`. */
+export type CollectionOf<Type extends Actor> = CollectionNames<Phantom<Type>['state']> & string
+/** The entry type of a collection: `EntryOf<typeof Wallet, 'ledger'>`. */
+export type EntryOf<Type extends Actor, Name extends CollectionOf<Type>> = EntryIn<
+  Phantom<Type>['state'][Name]
+>
+
+/**
+ * A reference to an actor. Each method takes at most one argument, and resolves to a copy of the result. It rejects
+ * with the method's own error, or with a `SynodError`.
+ */
+export type Ref<On extends Methods> = {
+  readonly [Name in keyof On]: (...args: Args<On[Name]>) => Promise<Answered<On[Name]>>
+}
+
+/** The state of an actor type in lists and subscriptions, which omit counters: `StateOf<typeof Seat>`. */
+export type StateOf<Type extends Actor> = WithoutCounters<Phantom<Type>['state']>
+
+type Phantom<Type extends Actor> = NonNullable<Type[typeof methods]>
+/** The index names of an actor type: `IndexOf<typeof Courier>`. */
+export type IndexOf<Type extends Actor> = keyof Phantom<Type>['index'] & string
+/** The value type of an index: `ValueOf<typeof Courier, 'free'>`. */
+export type ValueOf<Type extends Actor, Name extends IndexOf<Type>> = Exclude<
+  ReturnType<Phantom<Type>['index'][Name]>,
+  undefined
+>
+/** The result of `take`: a reference to an actor, with its `key`. To call a method named `key`, use `tx.get`. */
+export type Taken<Type extends Actor> = Omit<Ref<Phantom<Type>['on']>, 'key'> & {
+  /** The key of the selected actor. */
+  readonly key: string
+}
+
+type AnyDefinition = Actor['definition']
+
+const checkDefinition = warnOnUnknownOptions<AnyDefinition>(
+  'actor',
+  {
+    type: true,
+    state: true,
+    alwaysStore: true,
+    initialStateRevision: true,
+    on: true,
+    timers: true,
+    index: true,
+    indexIds: true,
+    indexVersions: true,
+    version: true,
+    schema: true,
+    migrate: true,
+  },
+  { methods: 'on', handlers: 'on', indices: 'index', initialState: 'state', migrations: 'migrate' },
+)
+const checkSchemas = warnOnUnknownOptions<NonNullable<AnyDefinition['schema']>>(
+  'schema',
+  { state: true, args: true, entries: true },
+  { arguments: 'args' },
+)
+
+const maxIndexIdLength = 100
+const typeForm = /^[A-Za-z][\w.-]{0,62}$/
+
+/**
+ * Defines an actor type. Throws a `TypeError` if the definition is invalid.
+ *
+ * @example
+ * const Counter = actor({
+ *   type: 'counters',
+ *   state: () => ({ count: 0 }),
+ *   on: {
+ *     add(counter, { by }: { by: number }) {
+ *       counter.count += by
+ *       return counter.count
+ *     },
+ *   },
+ * })
+ */
+export function actor<
+  State extends object,
+  On extends Readonly<Record<string, Method<State, Timers>>>,
+  Timers extends string = never,
+  Index extends IndexFunctions<State> = Readonly<Record<never, never>>,
+>(
+  definition: Definition<State, On, Timers, Index> & { readonly on: Synchronous<On> },
+): Actor<On, State, Index> {
+  const { type, state, on, timers = {}, index = {} } = definition
+  checkType(type)
+  warnOnUnknownNames(definition as unknown as AnyDefinition)
+  for (const [name, part] of Object.entries({ state, ...on, ...timers, ...index })) {
+    if (typeof part !== 'function') throw usageError(`actor type ${type}: ${name} is not a function`)
+  }
+  const { alwaysStore = false, initialStateRevision = 1 } = definition
+  if (typeof alwaysStore !== 'boolean') throw usageError(`actor type ${type}: alwaysStore must be a boolean`)
+  if (!Number.isSafeInteger(initialStateRevision) || initialStateRevision < 1) {
+    throw usageError(`actor type ${type}: initialStateRevision must be an integer of at least 1`)
+  }
+  checkIndexVersions(type, Object.keys(index), definition.indexVersions)
+  checkIndexIds(type, Object.keys(index), definition.indexIds)
+  return { type, definition: definition as unknown as Actor['definition'], file: definingFile() }
+}
+
+/** [AP110] */
+function warnOnUnknownNames(definition: AnyDefinition): void {
+  const { type, on, schema } = definition
+  checkDefinition(definition, `actor type ${type}`)
+  if (schema && '~standard' in Object(schema))
+    warnOnce('SYNOD_UNKNOWN_OPTION', `actor type ${type} ignores its schema; did you mean { state: schema }?`)
+  else checkSchemas(schema, `schema of actor type ${type}`)
+  const methodNames = Object.keys(on ?? {})
+  for (const name of Object.keys(schema?.args ?? {})) {
+    if (methodNames.includes(name)) continue
+    const problem = `schema.args of actor type ${type} ignores the unknown method ${JSON.stringify(name)}`
+    warnOnce('SYNOD_UNKNOWN_OPTION', `${problem}; ${suggestion(name, methodNames)}`)
+  }
+}
+
+function checkIndexIds(type: string, names: readonly string[], ids: unknown = {}): void {
+  if (typeof ids !== 'object' || ids === null)
+    throw usageError(`actor type ${type}: indexIds must be an object, like { ${names[0] ?? 'name'}: 'v1' }`)
+  for (const [name, id] of Object.entries(ids)) {
+    if (!names.includes(name))
+      throw usageError(
+        `actor type ${type}: indexIds names ${name}, which is not an index; ${suggestion(name, names)}`,
+      )
+    if (typeof id !== 'string' || id === '' || id.length > maxIndexIdLength)
+      throw usageError(
+        `actor type ${type}: indexIds.${name} must be a string of 1 to ${maxIndexIdLength} characters`,
+      )
+  }
+}
+
+function checkIndexVersions(type: string, names: readonly string[], versions: unknown = {}): void {
+  if (typeof versions !== 'object' || versions === null) {
+    throw usageError(`actor type ${type}: indexVersions must be an object, like { ${names[0] ?? 'name'}: 2 }`)
+  }
+  for (const [name, version] of Object.entries(versions)) {
+    if (!names.includes(name))
+      throw usageError(`actor type ${type}: indexVersions names ${name}, which is not an index`)
+    if (!Number.isSafeInteger(version) || version < 1) {
+      throw usageError(`actor type ${type}: indexVersions.${name} must be an integer of at least 1`)
+    }
+  }
+}
+
+/** The caller of `actor`, without the position, and without the query that loaders append for a reload. */
+function definingFile(): string | undefined {
+  const trace: { stack?: unknown } = {}
+  Error.captureStackTrace(trace, actor)
+  return /\n\s*at (?:.*? \()?(.*?)(?:\?.*)?:\d+:\d+/.exec(String(trace.stack))?.[1]
+}
+
+/** Throws a `TypeError` if it is not a valid name for a type of actor or saga. */
+export function checkType(type: unknown): void {
+  if (typeof type !== 'string' || !typeForm.test(type)) {
+    throw usageError(
+      `actor type ${JSON.stringify(type)}: use 1 to 63 letters, digits, '.', '_' or '-', starting with a letter`,
+    )
+  }
+}
+
+/** Throws a `TypeError` if two have the same name: their actors would share their states. */
+export function byType<Type extends { readonly type: string }>(
+  actors: readonly Type[],
+): ReadonlyMap<string, Type> {
+  const types = new Map<string, Type>()
+  for (const actor of actors) {
+    if (types.has(actor.type)) throw usageError(`two actor types are named ${actor.type}: rename one`)
+    types.set(actor.type, actor)
+  }
+  return types
+}

@@ -1,0 +1,168 @@
+/** [AP90] The current definition of each actor and saga type. A hot reload evaluates definitions again. */
+import { usageError } from '@synod/runtime/protocol'
+import { SynodError } from '../../../client/errors.ts'
+import type { Saga } from '../sagas/definition.ts'
+import { isMinified, withoutVariableNames } from './bundled-source.ts'
+import type { Actor } from './definition.ts'
+
+/** Two different definitions have the same type, and would share their data. No changes were applied. */
+export class DefinitionConflict extends SynodError {
+  static override readonly code: string = 'SYNOD_DEFINITION_CONFLICT'
+  override readonly name = 'DefinitionConflict'
+}
+
+type Defined = Actor | Saga
+
+export interface RegistryPorts {
+  warn(code: string, message: string): void
+  /** A definition has replaced another one on its first use. */
+  replaced(): void
+}
+
+export class Registry {
+  readonly actors = new Map<string, Actor>()
+  readonly sagas = new Map<string, Saga>()
+  /** Current and replaced definitions. A stale module must not bring its code back. */
+  readonly #accepted = new WeakSet<Defined>()
+  readonly #ports: RegistryPorts
+
+  constructor(ports: RegistryPorts) {
+    this.#ports = ports
+  }
+
+  /** The definitions of a `join`: all of them, or none. Types that it omits stay registered. */
+  register(all: readonly Defined[]): void {
+    for (const next of all) {
+      const current = this.#current(next)
+      if (current !== undefined && !this.#accepted.has(next) && !isRelated(current, next))
+        throw conflict(current, next)
+    }
+    for (const next of all) this.#set(next)
+  }
+
+  /** The current definition of this type. Throws if there is none, or if `given` is a different actor or saga. */
+  require<Type extends Defined>(given: Type): Type {
+    const current = this.#resolve(given)
+    if (current instanceof DefinitionConflict) throw current
+    if (current !== undefined) return current
+    throw usageError(
+      isActor(given)
+        ? `actor type ${given.type} is not registered: add it to \`actors\` of \`join\` or \`connect\`, so that its timers fire`
+        : `saga ${given.type} is not registered: add it to \`sagas\` of \`join\` or \`connect\`, so that other processes can resume it`,
+    )
+  }
+
+  /** For transactions, lists and subscriptions, which accept unregistered definitions. */
+  prefer<Type extends Actor>(given: Type): Type {
+    const current = given.isInternal ? given : this.#resolve(given)
+    if (!(current instanceof DefinitionConflict)) return current ?? given
+    this.#ports.warn(current.code, current.message)
+    return given
+  }
+
+  #resolve<Type extends Defined>(given: Type): Type | DefinitionConflict | undefined {
+    const current = this.#current(given)
+    if (current === undefined || this.#accepted.has(given)) return current as Type | undefined
+    if (needsJoin(current, given)) return conflict(current, given)
+    if (sourceOf(current) !== sourceOf(given)) {
+      if (!isEdit(current, given) && !mayBeMinifiedCopy(current, given)) return conflict(current, given)
+      this.#ports.warn(
+        'SYNOD_DEFINITION_REPLACED',
+        `a definition of ${given.type} with different code replaced the one passed to join. This is expected after a hot reload, or with several bundles; otherwise rename one of the types.`,
+      )
+    }
+    this.#set(given)
+    this.#ports.replaced()
+    return given
+  }
+
+  #current({ type }: Defined): Defined | undefined {
+    return this.actors.get(type) ?? this.sagas.get(type)
+  }
+
+  #set(next: Defined): void {
+    this.#accepted.add(next)
+    if (isActor(next)) this.actors.set(next.type, next)
+    else this.sagas.set(next.type, next)
+  }
+}
+
+function isActor(defined: Defined): defined is Actor {
+  return 'definition' in defined
+}
+
+interface Shape {
+  readonly file?: string | undefined
+  readonly version?: number | undefined
+  /** Methods or steps. */
+  readonly operations: readonly string[]
+  readonly fields: readonly string[]
+}
+
+function shapeOf(defined: Defined): Shape {
+  if (!isActor(defined)) return { operations: Object.keys(defined.steps), fields: [] }
+  const { on, state, version = 1 } = defined.definition
+  return { file: defined.file, version, operations: Object.keys(on), fields: Object.keys(state()) }
+}
+
+function sourceOf(defined: Defined): string {
+  const code = isActor(defined) ? { ...defined.definition, schema: undefined } : defined.steps
+  return JSON.stringify([shapeOf(defined).fields, code], (_, part) =>
+    typeof part === 'function' ? withoutVariableNames(String(part)) : part,
+  )
+}
+
+/** Whether both are of one kind, and have an operation in common, and a field unless the version differs. */
+function isRelated(current: Defined, next: Defined): boolean {
+  const [a, b] = [shapeOf(current), shapeOf(next)]
+  const overlap = (one: readonly string[], other: readonly string[]): boolean =>
+    one.length === 0 || one.some(name => other.includes(name))
+  return (
+    isActor(current) === isActor(next) &&
+    overlap(a.operations, b.operations) &&
+    (a.version !== b.version || overlap(a.fields, b.fields))
+  )
+}
+
+/** Without a `join` that declares the replacement, an actor must also come from the same file. */
+function isEdit(current: Defined, next: Defined): boolean {
+  return isRelated(current, next) && shapeOf(current).file === shapeOf(next).file
+}
+
+/** [AP112] Minifiers also rewrite expressions, so only the names can be compared. */
+function mayBeMinifiedCopy(current: Defined, next: Defined): boolean {
+  if (!isActor(current) || !isActor(next)) return false
+  const namesOf = ({ definition: { version = 1, state, on, timers = {}, index = {} } }: Actor): string =>
+    JSON.stringify([version, ...[state(), on, timers, index].map(part => Object.keys(part))])
+  const hasMinifiedMethods = ({ definition }: Actor): boolean =>
+    Object.values(definition.on).some(method => isMinified(String(method)))
+  return namesOf(current) === namesOf(next) && [current, next].some(hasMinifiedMethods)
+}
+
+/** A dropped step or another initial value changes what existing callers get, so only `join` may introduce it. */
+function needsJoin(current: Defined, next: Defined): boolean {
+  if (!isActor(current) || !isActor(next)) {
+    return shapeOf(current).operations.some(name => !shapeOf(next).operations.includes(name))
+  }
+  const valuesOf = ({ definition }: Actor): Map<string, string> =>
+    new Map(Object.entries(definition.state()).map(([name, value]) => [name, JSON.stringify(value)]))
+  // A field that differs between two evaluations is nondeterministic.
+  const [before, after, again] = [valuesOf(current), valuesOf(next), valuesOf(current)]
+  return [...before].some(
+    ([name, value]) => again.get(name) === value && (after.get(name) ?? value) !== value,
+  )
+}
+
+function conflict(current: Defined, next: Defined): DefinitionConflict {
+  const describe = (defined: Defined): string => {
+    const { file = 'an unknown file', operations, fields } = shapeOf(defined)
+    return isActor(defined)
+      ? `an actor in ${file} (fields: ${fields.join(', ')}; methods: ${operations.join(', ')})`
+      : `a saga (steps: ${operations.join(', ')})`
+  }
+  const remedy = isRelated(current, next) ? 'call join again with it' : 'restart the process'
+  return new DefinitionConflict(
+    `two different definitions have the type ${next.type}, and would share their data: ${describe(current)} and ` +
+      `${describe(next)}. Rename one type. If the second replaces the first, ${remedy}.`,
+  )
+}

@@ -1,0 +1,186 @@
+/** The row of an actor: its state, the version of the state's form, and its timers. */
+import {
+  flawOf,
+  flawText,
+  isPlainJson,
+  type Json,
+  SynodError,
+  usageError,
+  withoutUndefined,
+} from '@synod/runtime/protocol'
+import { clusterLine } from '../../../config/command.ts'
+import type { ClusterTime } from '../../replica/cluster-clock.ts'
+import { collectionsOf, withLengths, withoutCollections } from '../collections/fields.ts'
+import { type Heads, headIn } from '../collections/format.ts'
+import type { Scheduled } from '../schedules/timers.ts'
+import { Counter } from './counter.ts'
+import type { Actor } from './definition.ts'
+import { keyspace } from './keys.ts'
+
+export interface Row extends Scheduled {
+  readonly state: Json
+  /** Missing: 1. */
+  readonly form?: number
+  readonly collections?: Heads
+  /** [WT8] The actor is not stored; the row only holds its outbox. */
+  readonly isPlaceholder?: true
+}
+
+/** A row as it was read. `version` 0: there is none. */
+export interface Kept {
+  readonly row: Row | undefined
+  readonly version: number
+  /** The values of the actor's counters; undefined where nothing was added yet. */
+  readonly counters?: Readonly<Record<string, number | undefined>>
+}
+
+/** The actor was stored with a higher `version` than this process defines. No changes were applied. */
+export class NewerState extends SynodError {
+  static override readonly code: string = 'SYNOD_NEWER_STATE'
+  override readonly name = 'NewerState'
+}
+
+/** The counters have rows of their own, so they are apart. Parts of the state may be constants of the application. */
+export function firstState(actor: Actor): {
+  readonly state: object
+  readonly counters: ReadonlyMap<string, Counter>
+} {
+  const state = withoutCollections(actor, actor.definition.state())
+  const fields = Object.entries(state)
+  const counters = new Map(fields.filter((field): field is [string, Counter] => field[1] instanceof Counter))
+  if (counters.size === 0) return { state, counters }
+  return { state: Object.fromEntries(fields.filter(([name]) => !counters.has(name))), counters }
+}
+
+/** A copy of the state in the form of this version of the code, without counters. `key`: of the row. */
+export function stateOf(actor: Actor, key: string, row: Row | undefined): object {
+  return withLengths(actor, migratedState(actor, key, row), row?.collections)
+}
+
+/** Like `stateOf`, but a collection field is absent, or an array that has yet to be converted (CO6). */
+export function migratedState(actor: Actor, key: string, row: Row | undefined): object {
+  if (row === undefined) return jsonOf(actor, firstState(actor).state) as object
+  if (!isRow(row)) throw foreignValue(key, row)
+  const { type, definition } = actor
+  const { version = 1, migrate } = definition
+  const { form = 1 } = row
+  if (form > version) {
+    throw new NewerState(
+      `${type}: the state has version ${form}, but this process supports only version ${version}: update its code`,
+    )
+  }
+  const converted = convertedIn(actor, row)
+  if (converted !== undefined) {
+    throw new NewerState(
+      `${type}: ${converted} is stored as a collection, but this process defines a plain value: update its code, or rename the field`,
+    )
+  }
+  const copy = withoutUndefined(row.state) as object
+  const state = form === version || migrate === undefined ? copy : migrate(copy as never, form)
+  const former = counterIn(actor, state)
+  if (former !== undefined) {
+    throw usageError(
+      `${type}: ${former} is defined as a counter, but is stored as a plain value: give the counter a new name, and let ` +
+        'a method add the stored value to it',
+    )
+  }
+  if (missingIn(actor, state) !== undefined) {
+    return jsonOf(actor, { ...firstState(actor).state, ...state }) as object
+  }
+  return state === copy ? state : (jsonOf(actor, state) as object)
+}
+
+/** [AP37] The `kv` commands can write anything anywhere. */
+export function isRow(value: unknown): value is Row {
+  if (!isFields(value) || !isFields(value.state)) return false
+  const { form = 1, timers, dates, outbox } = value
+  if (dates !== undefined && !(isFields(dates) && Object.values(dates).every(hasDate))) return false
+  if (outbox !== undefined && !(Array.isArray(outbox) && outbox.every(hasDate))) return false
+  if (timers !== undefined && !(isFields(timers) && Object.values(timers).every(Number.isFinite)))
+    return false
+  return Number.isInteger(form)
+}
+
+function hasDate(value: unknown): boolean {
+  return isFields(value) && Number.isFinite(value.atMs)
+}
+
+/** When the first timer or saga request of a row is due, by the clock of the group. Infinity if it has none. */
+export function firstDue(row: Row | undefined, { earliestMs, wallMs }: ClusterTime): number {
+  if (!isRow(row)) return Number.POSITIVE_INFINITY
+  const dates = [...Object.values(row.dates ?? {}), ...(row.outbox ?? [])]
+  const converted = dates.map(({ atMs }) => earliestMs + (Number.isFinite(wallMs) ? atMs - wallMs : 0))
+  return Math.min(...Object.values(row.timers ?? {}), ...converted)
+}
+
+export function isFields(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+const mostShown = 80
+
+/** `key`: of the row. */
+export function foreignValue(key: string, value: unknown): TypeError {
+  const member = ['--url', 'http://HOST:PORT/_synod']
+  const remove = clusterLine('kv', 'delete', key, '--keyspace', keyspace, ...member)
+  const shown = JSON.stringify(value).slice(0, mostShown)
+  return usageError(`${key} holds ${shown}, which is not an actor state. To delete it: ${remove}`)
+}
+
+interface Names {
+  readonly fields: readonly string[]
+  readonly counters: readonly string[]
+}
+
+const firstNames = new WeakMap<Actor, Names>()
+
+/** Of the first state. */
+function namesIn(actor: Actor): Names {
+  let names = firstNames.get(actor)
+  if (names === undefined) {
+    const { state, counters } = firstState(actor)
+    names = { fields: Object.keys(jsonOf(actor, state) as object), counters: [...counters.keys()] }
+    firstNames.set(actor, names)
+  }
+  return names
+}
+
+/** [AP36] A field of the first state that a state does not have. */
+export function missingIn(actor: Actor, state: object): string | undefined {
+  return namesIn(actor).fields.find(name => !Object.hasOwn(state, name))
+}
+
+/** [CO7] A plain field that is stored as a collection. */
+function convertedIn(actor: Actor, { collections }: Row): string | undefined {
+  return collections && namesIn(actor).fields.find(name => headIn(collections, name) !== undefined)
+}
+
+/** [AP37] A field that has the name of a counter. */
+function counterIn(actor: Actor, state: object): string | undefined {
+  return namesIn(actor).counters.find(name => Object.hasOwn(state, name))
+}
+
+/** A copy of the state as it is kept. Throws a `TypeError` if JSON cannot express it. */
+export function jsonOf({ type }: Actor, state: object): Json {
+  const flaw = isPlainJson(state) ? undefined : flawOf(state, 'json')
+  if (flaw !== undefined) throw usageError(flawText(`the state of ${type}`, flaw))
+  return withoutUndefined(state) as Json
+}
+
+/** `state`: as `jsonOf` returns it. */
+export function rowOf({ definition }: Actor, state: Json, scheduled: Scheduled): Row {
+  const { version = 1 } = definition
+  return {
+    state,
+    ...(version > 1 && { form: version }),
+    ...scheduled,
+  }
+}
+
+/** Whether the row has the form that this version of the code writes. */
+export function isPresent(actor: Actor, row: Row): boolean {
+  if (!isRow(row) || (row.form ?? 1) !== (actor.definition.version ?? 1)) return false
+  const state = row.state as object
+  if (collectionsOf(actor).some(name => Object.hasOwn(state, name))) return false
+  return missingIn(actor, state) === undefined && counterIn(actor, state) === undefined
+}

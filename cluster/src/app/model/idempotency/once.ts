@@ -1,0 +1,70 @@
+/** [IK1] Transactions with an idempotency key. Below cluster level 3, a record is a saga journal of 0.2.0 with one step. */
+import type { Json } from '@synod/runtime/protocol'
+import type { Transaction } from '../../transactions/drafts.ts'
+import { type Actor, actor, type Context } from '../actors/definition.ts'
+import { checkKey } from '../actors/keys.ts'
+import { requireNotErased } from '../erasure/tombstones.ts'
+import { emptyLegacyJournal, isLegacyJournal, timerNames } from '../sagas/journal-format.ts'
+import { requireJson } from '../sagas/results.ts'
+import { onceType, type RecordSettings, ResultExpired, replaceState } from './records.ts'
+
+export { onceType }
+
+export interface OnceRecord {
+  readonly isExpired: boolean
+  readonly result?: Json | undefined
+}
+
+export type OnceActor = Actor<{
+  /** Throws `CapacityExceeded` if the key is new, and cannot be recorded. */
+  admit(state: object): OnceRecord | undefined
+  record(state: object, result: Json | undefined): void
+  expireResult(state: object): void
+}>
+
+export function decodeOnce(state: object): OnceRecord | undefined {
+  if (isLegacyJournal(state)) return state.done[0] && { isExpired: false, result: state.done[0].result }
+  return 'isExpired' in state ? (state as OnceRecord) : undefined
+}
+
+export function onceActor(settings: RecordSettings): OnceActor {
+  const { definition } = actor({
+    type: onceType,
+    state: (): object => ({}),
+    timers: { [timerNames.expire]: (state: object) => replaceState(state, {}) },
+    on: {
+      admit(state, _, { key }: Context): OnceRecord | undefined {
+        const record = decodeOnce(state)
+        if (record === undefined) settings.requireCapacity(onceType, key)
+        return record
+      },
+      record(state, result: Json | undefined, { timer }: Context): void {
+        const fields = settings.writesLegacyFormat()
+          ? { ...emptyLegacyJournal, done: [{ step: '', result }] }
+          : { isExpired: false, result }
+        replaceState(state, fields)
+        timer(timerNames.expire, settings.retentionMs)
+      },
+      expireResult(state): void {
+        if (decodeOnce(state) !== undefined) replaceState(state, { isExpired: true })
+      },
+    },
+  })
+  return { type: onceType, definition, isInternal: true }
+}
+
+export async function runOnce<Result>(
+  tx: Transaction,
+  records: OnceActor,
+  key: string,
+  body: (tx: Transaction) => Promise<Result>,
+): Promise<Result> {
+  checkKey(onceType, key, 'an idempotency key')
+  const record = tx.get(records, key)
+  const [, earlier] = await Promise.all([requireNotErased(tx, onceType, key), record.admit()])
+  if (earlier?.isExpired === true) throw new ResultExpired(`the transaction with the key ${key}`)
+  if (earlier !== undefined) return earlier.result as Result
+  const result = await body(tx)
+  await record.record(requireJson(result, `the result for the key ${key}`))
+  return result
+}

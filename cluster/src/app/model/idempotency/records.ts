@@ -1,0 +1,74 @@
+/** What the records of `once` and of sagas share: their settings and errors (../../idempotency/SPEC.md). */
+
+import { inspect } from 'node:util'
+import { usageError } from '@synod/runtime/protocol'
+import { DefiniteError, SynodError } from '../../../client/errors.ts'
+
+export const onceType = 'synod.once'
+
+/** The retention and capacity of the keys of `once` and of sagas. Use the same values in all processes. */
+export interface IdempotencyOptions {
+  /** How long a key is honoured after its work has finished; default 24 hours. A change affects only later work. */
+  readonly retentionMs?: number | undefined
+  /** With this many keys, new ones are rejected with `CapacityExceeded`; default 20,000,000. */
+  readonly maxKeys?: number | undefined
+  /** Above this total, the oldest results over 1 KiB expire before their keys; default 32 MiB. */
+  readonly maxResultBytes?: number | undefined
+}
+
+export type IdempotencyLimits = Readonly<Record<keyof IdempotencyOptions, number>>
+
+const defaults: IdempotencyLimits = { retentionMs: 86_400_000, maxKeys: 20_000_000, maxResultBytes: 32 << 20 }
+const minimums: IdempotencyLimits = { retentionMs: 1_000, maxKeys: 1, maxResultBytes: 0 }
+
+/** Throws a `TypeError` that names the invalid option. */
+export function idempotencyLimits(options: IdempotencyOptions = {}): IdempotencyLimits {
+  const given = Object.entries(options).filter(([, value]) => value !== undefined)
+  for (const [name, value] of given) {
+    const min = minimums[name as keyof IdempotencyLimits]
+    if (min === undefined) {
+      throw usageError(`idempotency has no option ${name}: use ${Object.keys(defaults).join(', ')}`)
+    }
+    if (!Number.isSafeInteger(value) || value < min) {
+      throw usageError(`idempotency.${name} is ${inspect(value)}: use an integer of at least ${min}`)
+    }
+  }
+  return { ...defaults, ...Object.fromEntries(given) }
+}
+
+/** What the actors that store records need from their application. */
+export interface RecordSettings {
+  readonly retentionMs: number
+  /** Whether a process of 0.2.0 may still read the record. */
+  writesLegacyFormat(): boolean
+  /** [IK4] Throws `CapacityExceeded`. */
+  requireCapacity(type: string, key: string): void
+  /** By the clock of the record's group. */
+  nowMs(type: string, key: string): number
+}
+
+/** The work for this key succeeded earlier, and was not repeated. Its result is no longer stored. */
+export class ResultExpired extends SynodError {
+  static override readonly code: string = 'SYNOD_RESULT_EXPIRED'
+  override readonly name = 'ResultExpired'
+
+  /** `subject`: like `saga orders 7`. */
+  constructor(subject: string) {
+    super(
+      `${subject} has already completed, and was not run again, but its result has expired: ` +
+        'return at most 1 KiB, or raise idempotency.maxResultBytes',
+    )
+  }
+}
+
+/** The cluster stores as many idempotency keys as it may. The call had no effect, and can be retried later. */
+export class CapacityExceeded extends DefiniteError {
+  static override readonly code: string = 'SYNOD_CAPACITY_EXCEEDED'
+  override readonly name = 'CapacityExceeded'
+}
+
+/** Methods change their state in place, and a record changes its fields with its format. */
+export function replaceState(state: object, fields: object): void {
+  for (const name of Object.keys(state)) if (!(name in fields)) Reflect.deleteProperty(state, name)
+  Object.assign(state, fields)
+}

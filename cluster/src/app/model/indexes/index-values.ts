@@ -1,0 +1,69 @@
+/** Evaluates the index functions of an application. */
+import { usageError } from '@synod/runtime/protocol'
+import type { Change } from '../../replica/change-feed.ts'
+import type { Actor } from '../actors/definition.ts'
+import { actorIn } from '../actors/keys.ts'
+import { stateOf } from '../actors/row.ts'
+import { encode, exceededLimit, type IndexKey, invalidValue } from './encoding.ts'
+
+/**
+ * The value by which an index finds an actor. Undefined if it does not, as in the first state. Throws an error that names
+ * the index and the actor if nobody can tell.
+ */
+export function valueIn(actor: Actor, name: string, { row, kept }: Change): IndexKey | undefined {
+  if (kept === undefined) return undefined
+  const state = stateOf(actor, row, kept)
+  const fail = (reason: string, cause?: unknown) =>
+    usageError(`the index ${name} of ${actor.type} fails for ${actorIn(row)?.key}: ${reason}`, { cause })
+  let value: unknown
+  try {
+    const { index } = actor.definition
+    // [OQ8]
+    const key = index?.[name]?.length === 1 ? undefined : keyOf(row)
+    value = index?.[name]?.(state as never, key as string)
+  } catch (error) {
+    throw fail(error instanceof Error ? error.message : String(error), error)
+  }
+  if (value === undefined) return undefined
+  // The promise is reported as an invalid value. Its rejection must not end every process that applies the row.
+  if (value instanceof Promise) value.catch(() => undefined)
+  const invalid = invalidValue(value)
+  if (invalid !== undefined) {
+    const allowed = Array.isArray(value) ? 'true or false' : 'true, false or undefined'
+    throw fail(`it returns ${invalid} instead of a string, a finite number, ${allowed}`)
+  }
+  const exceeded = exceededLimit(value as IndexKey)
+  if (exceeded !== undefined) throw fail(`it returns ${exceeded}`)
+  return value as IndexKey
+}
+
+/** Undefined if the index omits the actor. Null if `valueIn` throws; queries call that again to report the reason. */
+export function positionIn(actor: Actor, name: string, change: Change): string | null | undefined {
+  try {
+    const value = valueIn(actor, name, change)
+    return value === undefined ? undefined : encode(value) + keyOf(change.row)
+  } catch {
+    return null
+  }
+}
+
+export function keyOf(row: string): string {
+  return actorIn(row)?.key ?? ''
+}
+
+export function checkIndexName({ type, definition }: Actor, name: string): void {
+  const names = Object.keys(definition.index ?? {})
+  if (!names.includes(name)) {
+    throw usageError(`${type} has no index ${name} (defined indexes: ${names.join(', ') || 'none'})`)
+  }
+}
+
+/** Throws a `TypeError` if the actor has no such index, or if none can have this value. */
+export function checkIndex(actor: Actor, name: string, value: unknown): void {
+  checkIndexName(actor, name)
+  const invalid = invalidValue(value)
+  if (invalid === undefined) return
+  throw usageError(
+    `${actor.type}, index ${name}: the value must be a string, a finite number, true or false, not ${invalid}`,
+  )
+}

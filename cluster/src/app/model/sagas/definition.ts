@@ -1,0 +1,404 @@
+/** Defines sagas: steps that change actors and call external services, and that all happen or are compensated. */
+
+import { inspect } from 'node:util'
+import { usageError } from '@synod/runtime/protocol'
+import type { Pool } from '../../sagas/concurrency.ts'
+import type { Transaction } from '../../transactions/drafts.ts'
+import { checkType } from '../actors/definition.ts'
+import { type StepRecord, type StepSpec, sagaLimits, type Task, type WorkKind } from './journal.ts'
+import { checkSagaOptions, checkStepOptions, checkUndoOptions } from './option-names.ts'
+import type { SagaStatus } from './status.ts'
+
+/**
+ * A transaction that commits exactly once. `args` has the arguments of the saga, and the results of earlier steps by
+ * step name. `key` is the key of the saga.
+ */
+type Change = (tx: Transaction, args: never, key: string) => unknown
+/**
+ * Calls an external service, at least once. `key` is the same for every attempt, like `orders/order-7/charge`: pass it to
+ * the service as the idempotency key.
+ */
+type Call = (args: never, key: string, context: StepContext) => unknown
+
+/** The third parameter of a `call`. */
+export interface StepContext {
+  /** Aborted at the step's timeout, at the saga's deadline, by `cancel`, at shutdown, and when the lease is lost. */
+  readonly signal: AbortSignal
+  /** The number of this attempt, starting at 1. */
+  readonly attempt: number
+}
+
+/** Exponential backoff between attempts, with up to 10 % jitter within `maxMs`. */
+export interface Backoff {
+  /** The delay before the first retry. Default: 1,000. */
+  readonly initialMs?: number | undefined
+  /** Multiplies the delay after each failure. Default: 2. */
+  readonly factor?: number | undefined
+  /** The longest delay. Default: 60,000, or `initialMs` if that is larger. */
+  readonly maxMs?: number | undefined
+}
+
+/** Retry and concurrency options. A step and its `undo` are configured separately. */
+export interface StepOptions {
+  /** Aborts the signal of a `call` after this time. Default: 10 minutes, doubled after each timeout. */
+  readonly timeoutMs?: number | undefined
+  /** After this many attempts, a `call` fails the saga, and an `undo` parks it. Default: unlimited. */
+  readonly maxAttempts?: number | undefined
+  /** The delay between attempts. */
+  readonly backoff?: Backoff | undefined
+  /** How many instances each process runs at once; default 1,000. */
+  readonly concurrency?: number | undefined
+}
+
+type Work = StepOptions &
+  ({ readonly change: Change; readonly call?: never } | { readonly call: Call; readonly change?: never })
+
+/** The `undo` of a step: an object with either `change` or `call`, and any `StepOptions`. */
+type Compensation = Work & {
+  /**
+   * Declares that the compensation needs only the key, and is safe if the call never happened. A call whose outcome is
+   * unknown is then compensated directly, with an undefined result, instead of being repeated first.
+   */
+  readonly byKey?: boolean | undefined
+}
+
+/** A saga step: an object with either `change` or `call`, and any `StepOptions`. */
+export type Step = Work & {
+  /** The step is omitted if this returns false. It must be synchronous and free of side effects. */
+  readonly when?: ((args: never, key: string) => boolean) | undefined
+  /**
+   * Compensates the step. Its `args` include the result of the step, and a compensating `call` receives the same key.
+   */
+  readonly undo?: Compensation
+  /** For a last `call` without `undo`: once it has started, earlier steps are not compensated unless it is rejected. */
+  readonly irreversible?: boolean | undefined
+  /** New sagas omit the step, and running ones keep it. Delete it once they have finished. */
+  readonly retired?: boolean | undefined
+}
+
+/**
+ * A saga step that waits for a signal (`wait`), for a date (`at`), or for a signal until a date. It takes `when` and
+ * `retired` like any `Step`, and `undo` if it has a signal.
+ */
+export type WaitStep = Pick<Step, 'when' | 'undo' | 'retired'> & {
+  /** How long to wait for the signal, from when the saga reaches the step. Default: no timeout. */
+  readonly timeoutMs?: number | undefined
+  /** With `continue`, a missing signal gives the result undefined. Default: `fail`. */
+  readonly onTimeout?: 'fail' | 'continue' | undefined
+} & Wait
+
+/** `wait` names the signal, whose value becomes the result of the step. */
+type Wait = { readonly change?: never; readonly call?: never; readonly irreversible?: never } & (
+  | { readonly wait: string; readonly at?: DateOf }
+  | { readonly wait?: never; readonly at: DateOf }
+)
+/** Returns the wall-clock date at which a wait ends. It must be synchronous and free of side effects. */
+type DateOf = (args: never, key: string) => Date | number
+
+export type Steps = Readonly<Record<string, Step | WaitStep>>
+
+/** `unknown` if the function does not want any. */
+type ArgsIn<F> = F extends (tx: never, args: infer Args, key: never) => unknown
+  ? [Args] extends [never]
+    ? unknown
+    : Args
+  : unknown
+type CallArgsIn<F> = F extends (args: infer Args, key: never, context: never) => unknown
+  ? [Args] extends [never]
+    ? unknown
+    : Args
+  : unknown
+type Field<T, Name extends string> = T extends { readonly [N in Name]: infer Value } ? Value : undefined
+type ArgsOfWork<W> = ArgsIn<Field<W, 'change'>> & CallArgsIn<Field<W, 'call'>>
+/** Everything that a step wants to know. */
+type ArgsOfStep<S> = ArgsOfWork<S> &
+  ArgsOfWork<Field<S, 'undo'>> &
+  CallArgsIn<Field<S, 'when'>> &
+  CallArgsIn<Field<S, 'at'>>
+type All<T> = { [Name in keyof T]: (args: ArgsOfStep<T[Name]>) => void }[keyof T] extends (
+  args: infer Args,
+) => void
+  ? Args
+  : never
+
+type WorkResult<S> = S extends { readonly change: (...args: never) => infer Result }
+  ? Awaited<Result>
+  : S extends { readonly call: (...args: never) => infer Result }
+    ? Awaited<Result>
+    : undefined
+
+/** The type that the other steps declare for the result of a wait. */
+type SignalValue<Of, Name> = Name extends keyof All<Of> ? Exclude<All<Of>[Name], undefined> : unknown
+type ResultOf<Of, Name extends keyof Of> = Of[Name] extends { readonly wait: string }
+  ? SignalValue<Of, Name>
+  : WorkResult<Of[Name]>
+/** `undefined` if a saga can pass the step without a result. */
+type Missing<S> = S extends { readonly when: object } | { readonly onTimeout: 'continue' } ? undefined : never
+
+/** The signal names of a saga. */
+export type SignalName<Of extends Steps> = Steps extends Of
+  ? string
+  : Extract<Field<Of[keyof Of], 'wait'>, string>
+/** The last parameter of `signal`: its value, which is optional unless a step declares its type. */
+export type SignalInput<Of extends Steps, Signal> = Steps extends Of
+  ? [value?: unknown]
+  : {
+      [Name in keyof Of]: Of[Name] extends { readonly wait: Signal }
+        ? true extends SignalValue<Of, Name>
+          ? [value?: SignalValue<Of, Name>]
+          : [value: SignalValue<Of, Name>]
+        : never
+    }[keyof Of]
+
+/** The names of the steps that return something. */
+type Returning<Of> = {
+  // biome-ignore lint/suspicious/noConfusingVoidType: a step that returns nothing has this type.
+  [Name in keyof Of]: [ResultOf<Of, Name>] extends [void] ? never : Name
+}[keyof Of]
+
+/** The results of a saga by step name: `ResultsOf<typeof Order>`. */
+export type ResultsOf<Type> =
+  Type extends Saga<infer Of>
+    ? { readonly [Name in keyof Of]: ResultOf<Of, Name> | Missing<Of[Name]> }
+    : never
+/** The arguments of a saga, inferred from its steps: `ArgsOf<typeof Order>`. */
+export type ArgsOf<Type> =
+  Type extends Saga<infer Of> ? { [Name in Exclude<keyof All<Of>, Returning<Of>>]: All<Of>[Name] } : never
+
+/** Names the steps that want another result of an earlier step than it has. */
+type Fitting<Of> = {
+  readonly [Name in keyof Of]: {
+    [Earlier in Returning<Of> & keyof ArgsOfStep<Of[Name]>]:
+      | ResultOf<Of, Earlier>
+      // A compensation has the result of its own step, and a condition can check for that of another.
+      | (Earlier extends Name
+          ? never
+          : Of[Name] extends { readonly when: object }
+            ? never
+            : Missing<Of[Earlier]>)
+  } extends { [Earlier in Returning<Of> & keyof ArgsOfStep<Of[Name]>]: ArgsOfStep<Of[Name]>[Earlier] }
+    ? unknown
+    : 'an earlier step returns a different type'
+}
+
+/** The options of `run`. */
+export interface RunOptions {
+  /** The delay before the first step. Default: none. */
+  readonly delayMs?: number | undefined
+  /** The wall-clock date of the first step, instead of `delayMs`. `tx.reschedule` moves it. Default: none. */
+  readonly at?: Date | number | undefined
+  /** A deadline, counted from this call. A saga that misses it fails and is compensated. Default: none. */
+  readonly withinMs?: number | undefined
+}
+/** The options of `tx.reschedule`. */
+export interface RescheduleOptions {
+  /** The new date. */
+  readonly at: Date | number
+  /** The step whose date moves. Default: the start date if the saga was given one, or else its only step with `at`. */
+  readonly step?: string | undefined
+}
+/** The last parameters of `run`: the arguments (optional if no step needs any), and `RunOptions`. */
+export type RunInput<Of extends Steps> =
+  Record<never, never> extends ArgsOf<Saga<Of>>
+    ? [args?: ArgsOf<Saga<Of>>, options?: RunOptions]
+    : [args: ArgsOf<Saga<Of>>, options?: RunOptions]
+
+/** The argument of `saga`. */
+export interface SagaDefinition<Of extends Steps = Steps> {
+  /** The name of the saga type. It follows the rules for actor types, and must differ from all of them. */
+  readonly type: string
+  /**
+   * The steps by name, in execution order. A running saga keeps its step list, so keep a step as long as any saga
+   * needs it.
+   */
+  readonly steps: Of
+  /** Called at least once, on any process, when a saga has failed or was parked. Its errors are logged. */
+  readonly onFailure?: ((saga: SagaStatus) => unknown) | undefined
+}
+
+declare const steps: unique symbol
+/** A saga type, as returned by `saga`. */
+export interface Saga<Of extends Steps = Steps> {
+  /** The name of the saga type. */
+  readonly type: string
+  /** @internal */
+  readonly steps: Steps
+  /** @internal */
+  readonly specs: readonly StepSpec[]
+  /** @internal */
+  readonly onFailure?: SagaDefinition['onFailure']
+  /** For the compiler only. */
+  readonly [steps]?: Of
+}
+
+/**
+ * Defines a saga type. Throws a `TypeError` if the definition is invalid.
+ *
+ * @example
+ * const Order = saga({
+ *   type: 'orders',
+ *   steps: {
+ *     seat: {
+ *       change: (tx, { seat }: { seat: string }, by) => tx.get(Seat, seat).hold({ by }),
+ *       undo: { change: (tx, { seat }: { seat: string }) => tx.get(Seat, seat).release() },
+ *     },
+ *     charge: { call: ({ card }: { card: string }, key) => cards.charge(card, 40, key) },
+ *   },
+ * })
+ * await app.run(Order, 'order-7', { seat: 'abba/a1', card })
+ */
+export function saga<const Of extends Steps>(
+  definition: SagaDefinition<Of> & { readonly steps: Fitting<Of> },
+): Saga<Of> {
+  const { type, steps, onFailure } = definition
+  checkType(type)
+  checkSagaOptions(definition, `saga ${type}`)
+  const specs = Object.entries<Step | WaitStep>(steps ?? {}).map(([name, step]) => specOf(type, name, step))
+  if (specs.every(({ retired }) => retired)) throw usageError(`saga ${type}: it has no steps`)
+  checkSignals(type, specs)
+  const last = specs.findLast(({ retired }) => !retired)
+  for (const { name, kind, undo, retired } of specs.filter(({ irreversible }) => irreversible)) {
+    if (kind === 'call' && undo === undefined && (retired || name === last?.name)) continue
+    throw usageError(`saga ${type}, step ${name}: only a last \`call\` without \`undo\` can be irreversible`)
+  }
+  if (onFailure !== undefined && typeof onFailure !== 'function') {
+    throw usageError(`saga ${type}: onFailure is not a function`)
+  }
+  return { type, steps, specs, onFailure }
+}
+
+function specOf(type: string, name: string, step: Step | WaitStep): StepSpec {
+  const where = `saga ${type}, step ${name}`
+  // JavaScript reorders keys that look like integers.
+  if (!/^[A-Za-z]/.test(name)) throw usageError(`${where}: the name must start with a letter`)
+  if (!isWait(step)) checkStepOptions(step, `step ${name} of saga ${type}`)
+  const action = isWait(step) ? waitSpecOf(where, step) : workSpecOf(where, step)
+  const { undo, when, retired, irreversible } = step
+  if (when !== undefined && typeof when !== 'function')
+    throw usageError(`${where}: \`when\` is not a function`)
+  const spec = { name, ...action, retired, irreversible, ...(when && { hasCondition: true }) }
+  if (undo === undefined) return spec
+  checkUndoOptions(undo, `the undo of step ${name} of saga ${type}`)
+  const undoKind = checkWork(`${where}, undo`, undo)
+  if (undoKind === 'change' && undo.concurrency !== undefined) {
+    throw usageError(`${where}, undo: concurrency does not apply, because compensating changes run together`)
+  }
+  return { ...spec, undo: undoKind, byKey: undo.byKey, maxUndoAttempts: undo.maxAttempts }
+}
+
+/** @internal */
+export function isWait(step: Work | WaitStep): step is WaitStep {
+  const { wait, at } = Object(step) as Partial<Wait>
+  return typeof step === 'object' && (wait !== undefined || at !== undefined)
+}
+
+function workSpecOf(where: string, work: Work): Omit<StepSpec, 'name'> {
+  const kind = checkWork(where, work)
+  const { maxAttempts } = work
+  if (kind === 'call' || maxAttempts === undefined) return { kind, maxAttempts }
+  throw usageError(`${where}: maxAttempts applies to a \`call\`; a \`change\` that throws fails the saga`)
+}
+
+const dateOptions = ['at', 'when', 'retired']
+const signalOptions = ['wait', 'timeoutMs', 'onTimeout', 'undo', ...dateOptions]
+const maxSignalNameLength = 100
+
+function waitSpecOf(where: string, step: WaitStep): Omit<StepSpec, 'name'> {
+  const { wait, at, timeoutMs, onTimeout } = step
+  const options = wait === undefined ? dateOptions : signalOptions
+  for (const [name, value] of Object.entries(step)) {
+    if (value === undefined || options.includes(name)) continue
+    throw usageError(
+      `${where}: a step with \`${options[0]}\` cannot have \`${name}\`: use ${options.join(', ')}`,
+    )
+  }
+  const check = (name: keyof WaitStep, isValid: boolean, remedy: string): void => {
+    if (step[name] !== undefined && !isValid)
+      throw usageError(`${where}: ${name} is ${inspect(step[name])}: ${remedy}`)
+  }
+  const isName = typeof wait === 'string' && wait !== '' && wait.length <= maxSignalNameLength
+  check('wait', isName, `use a signal name of 1 to ${maxSignalNameLength} characters`)
+  check('at', typeof at === 'function', 'use a function that returns a date')
+  check(
+    'timeoutMs',
+    Number.isSafeInteger(timeoutMs) && Number(timeoutMs) >= 1,
+    'use an integer of at least 1',
+  )
+  check('timeoutMs', at === undefined, 'use either timeoutMs or `at`')
+  check('onTimeout', onTimeout === 'fail' || onTimeout === 'continue', "use 'fail' or 'continue'")
+  check('onTimeout', (timeoutMs ?? at) !== undefined, 'add timeoutMs or `at`')
+  return {
+    kind: 'wait',
+    signal: wait,
+    waitTimeoutMs: timeoutMs,
+    ...(at && { hasDate: true }),
+    ...(onTimeout === 'continue' && { continuesOnTimeout: true }),
+  }
+}
+
+/** Two waits for one name could not tell a second event from a repetition of the first. */
+function checkSignals(type: string, specs: readonly StepSpec[]): void {
+  const waits = specs.filter(({ signal, retired }) => signal !== undefined && !retired)
+  for (const [at, { name, signal }] of waits.entries()) {
+    const where = `saga ${type}, step ${name}`
+    if (at >= sagaLimits.maxSignals) throw usageError(`${where}: a saga can wait for at most ${at} signals`)
+    if (waits.findIndex(other => other.signal === signal) < at) {
+      throw usageError(`${where}: an earlier step waits for signal ${signal}: use another name`)
+    }
+  }
+}
+
+function checkWork(where: string, work: Work): WorkKind {
+  const given = [work?.change, work?.call].filter(part => part !== undefined)
+  // A function has a `call` of its own.
+  if (given.length !== 1 || typeof given[0] !== 'function' || typeof work === 'function') {
+    throw usageError(`${where}: it needs a function, either \`change\` or \`call\``)
+  }
+  const { timeoutMs, maxAttempts, concurrency, backoff = {} } = work
+  const isBackoff =
+    typeof backoff === 'object' &&
+    backoff !== null &&
+    Object.keys(backoff).every(name => name in defaultBackoff)
+  if (!isBackoff)
+    throw usageError(`${where}: backoff is ${inspect(backoff)}: use { initialMs, factor, maxMs }`)
+  for (const [name, value] of Object.entries({ timeoutMs, maxAttempts, concurrency, ...backoff })) {
+    const isNumber = name === 'factor' ? Number.isFinite(value) : Number.isSafeInteger(value)
+    if (value === undefined || (isNumber && value >= 1)) continue
+    const expected = name === 'factor' ? 'a number' : 'an integer'
+    throw usageError(`${where}: ${name} is ${inspect(value)}: use ${expected} of at least 1`)
+  }
+  if (work.call !== undefined) return 'call'
+  if (timeoutMs === undefined) return 'change'
+  throw usageError(
+    `${where}: timeoutMs applies to a \`call\`; a \`change\` is limited by deadlineMs of \`join\``,
+  )
+}
+
+const defaultBackoff = { initialMs: 1_000, factor: 2, maxMs: 60_000 } as const
+const defaultConcurrency = 1_000
+
+/** The code and options for the first step of a task. @internal */
+export function workOf({ type, steps }: Saga, { type: action, steps: [name = ''] }: Task): Work {
+  const work = action === 'execute' ? steps[name] : steps[name]?.undo
+  if (work === undefined || isWait(work))
+    throw new Error(`saga ${type} has no code to ${action} step ${name}`)
+  return work
+}
+
+/** @internal */
+export function poolOf(saga: Saga, task: Task): Pool {
+  const size = workOf(saga, task).concurrency ?? defaultConcurrency
+  return { name: `${saga.type} ${task.type} ${task.steps[0]}`, size }
+}
+
+/** It grows, so that a call of any duration completes eventually, and one that hangs is still retried. @internal */
+export function defaultTimeoutMs({ timeouts = 0 }: StepRecord): number {
+  return 600_000 * 2 ** timeouts
+}
+
+/** `random`: uniform in [0, 1). @internal */
+export function backoffMs({ backoff = {} }: Work, earlierFailures: number, random: number): number {
+  const { initialMs = defaultBackoff.initialMs, factor = defaultBackoff.factor } = backoff
+  const maxMs = backoff.maxMs ?? Math.max(initialMs, defaultBackoff.maxMs)
+  return Math.round(Math.min(initialMs * factor ** earlierFailures * (1 + random / 10), maxMs))
+}

@@ -1,0 +1,249 @@
+/** Hosts the saga state machine in an actor, so that it commits with other actors, and has durable timers. */
+import { createHash } from 'node:crypto'
+import { type Json, sameJson, usageError, withCode } from '@synod/runtime/protocol'
+import { Unavailable } from '../../../client/errors.ts'
+import { type Actor, actor, type Context } from '../actors/definition.ts'
+import { type RecordSettings, replaceState } from '../idempotency/records.ts'
+import type { Abort, Claim, SagaEffects, SagaEvent, SagaTimer, Start } from './events.ts'
+import {
+  isDeletable,
+  isFinished,
+  isPlain,
+  isWaiting,
+  type Journal,
+  type Signal,
+  sagaLimits,
+} from './journal.ts'
+import {
+  bufferedSignals,
+  decodeJournal,
+  encodeJournal,
+  type StoredJournal,
+  type StoredTrace,
+  timerNames,
+} from './journal-format.ts'
+import { requireSignalSpace } from './results.ts'
+import { startSaga, transition } from './transitions.ts'
+import { repetitionOf, type SignalOutcome, signalOutcome, stepFor } from './waits.ts'
+
+export interface StartRequest extends Start {
+  readonly id: string
+  /** Saves the first step a commit. */
+  readonly claim: Claim | undefined
+  readonly trace?: StoredTrace | undefined
+}
+
+export interface EventBatch {
+  /** The events apply only to the saga with this id. */
+  readonly id: string
+  readonly events: readonly SagaEvent[]
+  /** [SG36] Applies first, unless the key has a saga. */
+  readonly start?: StartRequest | undefined
+  /** [SG35] An earlier batch, which may have been applied already. */
+  readonly deferred?: readonly SagaEvent[] | undefined
+}
+
+export interface Applied {
+  readonly journal: StoredJournal | undefined
+  /** Whether the first of `events` applied. If not, the others were ignored. */
+  readonly isAccepted: boolean
+}
+
+export interface Signalled {
+  readonly journal: StoredJournal | undefined
+  readonly outcome: SignalOutcome
+}
+
+export type JournalActor = Actor<{
+  start(state: object, request: StartRequest): StoredJournal
+  apply(state: object, batch: EventBatch): Applied
+  signal(state: object, signal: Signal): Signalled
+  read(state: object): StoredJournal | undefined
+  expireResult(state: object): void
+}>
+
+/** `deployed`: the steps of this type in the code of this process. */
+export function journalActor(
+  type: string,
+  settings: RecordSettings,
+  deployed: () => Abort['definition'] = () => undefined,
+): JournalActor {
+  const save = (state: object, journal: StoredJournal): void => {
+    journal.revision += 1
+    if (journal.trace !== undefined && isFinished(journal)) delete journal.trace
+    replaceState(state, encodeJournal(journal, settings.writesLegacyFormat()))
+  }
+  const applyBatch = (
+    journal: Journal,
+    [first, ...others]: readonly SagaEvent[],
+    out: SagaEffects,
+  ): boolean => {
+    const isAbort = first?.type === 'cancel' || first?.type === 'deadline'
+    const leading = isAbort ? { ...first, definition: deployed() } : first
+    if (leading === undefined || !transition(journal, leading, out)) return false
+    for (const event of others) transition(journal, event, out)
+    return true
+  }
+  const update = (
+    state: object,
+    journal: StoredJournal,
+    events: readonly SagaEvent[],
+    context: Context,
+    deferred: readonly SagaEvent[] = [],
+  ): boolean => {
+    const out = effectsOn(context, settings)
+    const before = progressOf(journal)
+    const isChanged = applyBatch(journal, deferred, out)
+    const isAccepted = applyBatch(journal, events, out)
+    if (!isChanged && !isAccepted) return false
+    if (journal.progressMs === undefined || progressOf(journal) !== before) {
+      journal.progressMs = settings.nowMs(type, context.key)
+    }
+    save(state, journal)
+    return isAccepted
+  }
+  const create = (state: object, request: StartRequest, context: Context): StoredJournal => {
+    if (needsLevel3(request)) requireLevel(type, settings)
+    const signals = bufferedSignals(state)
+    if (signals === undefined) settings.requireCapacity(type, context.key)
+    else context.cancelTimer(timerNames.expire)
+    const journal = newJournal(request, effectsOn(context, settings), signals)
+    journal.progressMs = settings.nowMs(type, context.key) + (request.delayMs ?? 0)
+    if (signals !== undefined || !journal.steps.every(isPlain)) requireSignalSpace(type, journal)
+    return journal
+  }
+  const onTimer = (timer: SagaTimer) => (state: object, context: Context) => {
+    const journal = decodeJournal(state)
+    if (journal === undefined) replaceState(state, {})
+    else update(state, journal, [{ type: timer }], context)
+  }
+  const defined = actor({
+    type,
+    state: (): object => ({}),
+    timers: {
+      [timerNames.wake]: onTimer('wake'),
+      [timerNames.deadline]: onTimer('deadline'),
+      [timerNames.wait]: onTimer('wait'),
+      [timerNames.expire](state: object, { cancelTimer }: Context): void {
+        const journal = decodeJournal(state)
+        if (journal !== undefined && !isDeletable(journal)) return
+        replaceState(state, {})
+        for (const name of Object.values(timerNames)) cancelTimer(name)
+      },
+    },
+    on: {
+      start(state, request: StartRequest, context: Context): StoredJournal {
+        const existing = decodeJournal(state)
+        if (existing !== undefined) {
+          if (hasArguments(existing, request.args)) return existing
+          const message = `${type} ${context.key} was already started with other arguments: use another key`
+          throw withCode(new TypeError(message), 'SYNOD_KEY_REUSED')
+        }
+        const journal = create(state, request, context)
+        save(state, journal)
+        return journal
+      },
+      apply(state, { id, events, start, deferred }: EventBatch, context: Context): Applied {
+        const journal = decodeJournal(state) ?? (start && create(state, start, context))
+        if (journal?.id !== id) return { journal: undefined, isAccepted: false }
+        return { journal, isAccepted: update(state, journal, events, context, deferred) }
+      },
+      signal(state, signal: Signal, context: Context): Signalled {
+        const journal = decodeJournal(state)
+        if (signal.step === undefined && !(journal && stepFor(journal, signal))) {
+          throw usageError(`saga ${type} has no step that waits for signal ${signal.name}`)
+        }
+        if (journal === undefined) return { journal, outcome: buffer(type, state, signal, context, settings) }
+        const outcome = signalOutcome(journal, signal)
+        update(state, journal, [{ type: 'signal', signal }], context)
+        return { journal, outcome }
+      },
+      read: (state): StoredJournal | undefined => decodeJournal(state),
+      expireResult(state): void {
+        const journal = decodeJournal(state)
+        if (journal === undefined || !isFinished(journal) || journal.argsDigest !== undefined) return
+        const steps = journal.steps.map(step => ({ ...step, result: undefined }))
+        const signals = journal.signals?.map(signal => ({ ...signal, value: undefined }))
+        save(state, { ...journal, signals, args: null, argsDigest: digestOf(journal.args), steps })
+      },
+    },
+  })
+  return { type, definition: defined.definition, isInternal: true }
+}
+
+/** `signals`: those that arrived before the start. */
+export function newJournal(
+  request: StartRequest,
+  out: SagaEffects,
+  signals?: readonly Signal[],
+): StoredJournal {
+  const started = startSaga(signals === undefined ? request : { ...request, signals }, out)
+  const journal: StoredJournal = Object.assign(started, { id: request.id, revision: 0 })
+  if (request.trace !== undefined) journal.trace = request.trace
+  if (request.claim !== undefined) transition(journal, request.claim, out)
+  return journal
+}
+
+/** [SG24] */
+function buffer(
+  type: string,
+  state: object,
+  signal: Signal,
+  context: Context,
+  settings: RecordSettings,
+): SignalOutcome {
+  const signals = bufferedSignals(state) ?? []
+  const earlier = signals.find(({ name, step }) => name === signal.name || step === signal.step)
+  if (earlier !== undefined) return repetitionOf(earlier, signal)
+  requireLevel(type, settings)
+  if (signals.length === 0) settings.requireCapacity(type, context.key)
+  if (signals.length >= sagaLimits.maxSignals) {
+    throw usageError(
+      `saga ${type} ${context.key} already has ${signals.length} buffered signals: start it first`,
+    )
+  }
+  replaceState(state, { $signals: [...signals, signal] })
+  context.timer(timerNames.expire, settings.retentionMs)
+  return 'buffered'
+}
+
+export function needsLevel3({ atMs, definition }: Start): boolean {
+  return atMs !== undefined || !definition.every(spec => spec.retired || isPlain(spec))
+}
+
+/** [SG29] The error is retryable, because a member that has just joined learns the level a few seconds later. */
+function requireLevel(type: string, settings: RecordSettings): void {
+  if (!settings.writesLegacyFormat()) return
+  throw new Unavailable(
+    `saga ${type}: signals, dates and conditions need cluster version 3; no changes were applied. ` +
+      'Upgrade all members to 0.3.0, and run: synod upgrade --confirm',
+  )
+}
+
+function effectsOn({ timer, cancelTimer }: Context, { retentionMs }: RecordSettings): SagaEffects {
+  return {
+    setTimer: (name, due) => timer(timerNames[name], due),
+    cancelTimer: name => cancelTimer(timerNames[name]),
+    retain: () => timer(timerNames.expire, retentionMs),
+  }
+}
+
+/** Starting a call is not progress; concluding a step is. */
+function progressOf(journal: Journal): string {
+  return isWaiting(journal)
+    ? 'waiting'
+    : journal.steps.map(({ state }) => (state === 'inDoubt' ? 'pending' : state)).join()
+}
+
+function hasArguments({ args, argsDigest }: StoredJournal, given: Json): boolean {
+  return argsDigest === undefined ? sameJson(args, given) : argsDigest === digestOf(given)
+}
+
+/** Independent of the order of fields, like `sameJson`. */
+export function digestOf(value: Json): string {
+  const sorted = (_: string, part: unknown): unknown =>
+    typeof part === 'object' && part !== null && !Array.isArray(part)
+      ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : part
+  return createHash('sha256').update(JSON.stringify(value, sorted)).digest('base64url')
+}

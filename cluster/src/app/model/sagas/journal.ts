@@ -1,0 +1,291 @@
+/** The state of one saga (../../sagas/SPEC.md), and what follows from it. Pure; transitions.ts changes it. */
+import type { Json } from '@synod/runtime/protocol'
+
+export const sagaLimits = {
+  /** [SG6] */
+  leaseMs: 10_000,
+  /** [SG8] */
+  maxCrashes: 4,
+  /** [SG7] Each abandoned attempt may hold a connection. */
+  maxAbandoned: 8,
+  /** After this many, compensating changes run separately, because one of them may be the cause. */
+  maxRollbackInterruptions: 3,
+  /** [SG5] How long a saga waits for a process that defines its step, and how often it checks again. */
+  definitionWaitMs: 60_000,
+  /** [SG24] Per saga. */
+  maxSignals: 16,
+  maxSignalBytes: 32_768,
+} as const
+
+export type WorkKind = 'change' | 'call'
+
+/** The part of a step's definition that the protocol depends on. */
+export interface StepSpec {
+  readonly name: string
+  kind: WorkKind | 'wait'
+  /** [SG22] The name of the signal. A wait without one waits for its date. */
+  readonly signal?: string | undefined
+  readonly waitTimeoutMs?: number | undefined
+  readonly continuesOnTimeout?: boolean | undefined
+  /** [SG26] Whether it has `when`, and `at`. */
+  readonly hasCondition?: boolean | undefined
+  readonly hasDate?: boolean | undefined
+  undo?: WorkKind | undefined
+  byKey?: boolean | undefined
+  maxAttempts?: number | undefined
+  maxUndoAttempts?: number | undefined
+  /** [SG21] */
+  irreversible?: boolean | undefined
+  /** [SG5] It is added to no step list. */
+  readonly retired?: boolean | undefined
+}
+
+/**
+ * `inDoubt`: a call that has started, and may have happened. `omitted`: its `when` returned false. `skipped`: an operator
+ * waived its compensation.
+ */
+export type StepState =
+  | 'pending'
+  | 'waiting'
+  | 'inDoubt'
+  | 'done'
+  | 'omitted'
+  | 'timedOut'
+  | 'rejected'
+  | 'compensated'
+  | 'skipped'
+
+export type ParkCause = 'maxAttempts' | 'crashes' | 'definition' | 'abandoned' | 'error'
+
+/** Missing counters are 0. */
+export interface StepRecord extends StepSpec {
+  state: StepState
+  /** [SG26] */
+  isEvaluated?: true | undefined
+  /** [SG27] In Unix milliseconds. */
+  atMs?: number | undefined
+  result?: Json | undefined
+  /** [SG13] Why the result was not stored. `result` is then its JSON form, if it has one, for the compensation only. */
+  resultError?: string | undefined
+  failures?: number | undefined
+  undoFailures?: number | undefined
+  timeouts?: number | undefined
+  /** Attempts of a change that ended without an outcome. They have no effect, so they are not failures. */
+  interruptions?: number | undefined
+  /** Consecutive attempts whose lease was taken over. */
+  crashes?: number | undefined
+  /** The last error. */
+  error?: string | undefined
+  /** Set while the step waits for its retry. */
+  backoffMs?: number | undefined
+  parked?: ParkCause | undefined
+  /** [SG7] The numbers of attempts that may still be running. */
+  abandoned?: number[] | undefined
+}
+
+/** Why a saga failed. */
+export interface SagaFailure {
+  /** The step that failed, or that was next. */
+  readonly step: string
+  /** The error message, or the reason for the cancellation. */
+  readonly message: string
+  /** `rejected` means that a `change` threw, or that a `call` threw `Impossible`. `timeout` is that of a `wait`. */
+  readonly cause: 'rejected' | 'timeout' | 'deadline' | 'cancelled' | 'maxAttempts' | 'invalidResult'
+}
+
+export interface Task {
+  readonly type: 'evaluate' | 'execute' | 'compensate' | 'report'
+  /** One step, or several compensating changes, or none for a report. */
+  readonly steps: readonly string[]
+}
+
+export interface Lease {
+  readonly owner: string
+  readonly task: Task
+  /** The task must be repeated: a compensation during an abandoned attempt (SG7), or a report without `onFailure` (SG33). */
+  readonly isProvisional?: true
+}
+
+export interface Signal {
+  readonly name: string
+  /** [SG28] The step that waits for it in the sender's code. */
+  readonly step?: string | undefined
+  /** Identifies the value, even after it has expired. */
+  readonly digest: string
+  /** Missing once it has become the result of its step. */
+  readonly value?: Json | undefined
+}
+
+export interface Journal {
+  /** [SG23] In order of arrival. */
+  signals?: readonly Signal[] | undefined
+  /** [SG27] The start date in Unix milliseconds; null once the saga no longer waits for it. */
+  startAtMs?: number | null | undefined
+  args: Json
+  steps: StepRecord[]
+  /** [SG5] The steps that the starting code had retired. Older code must not add them again. */
+  retiredSteps?: readonly string[] | undefined
+  /** [SG17] False while only some steps are known, and only by name. */
+  hasStepList: boolean
+  /** [SG1] The fencing token. */
+  attempt: number
+  lease: Lease | null
+  /** A worker may claim the saga. With a lease, this means that the lease has expired. */
+  isDue: boolean
+  failure: SagaFailure | null
+  /** [SG14] How many more workers may try to deliver the report; 0 if there is nothing to report. */
+  reportAttemptsLeft: number
+  /** [SG33] A process that started or claimed the saga has `onFailure`. */
+  hasOnFailure?: true | undefined
+  /** [SG33] The pending report was logged and counted, but not passed to `onFailure`. */
+  isReportDeferred?: true | undefined
+}
+
+/** The state of a saga. `completed` and `compensated` are final. */
+export type SagaState = 'running' | 'waiting' | 'compensating' | 'parked' | 'completed' | 'compensated'
+
+/** The next step, or after a failure all steps that still need compensation, the last one first. */
+export function outstanding({ steps, failure }: Journal): StepRecord[] {
+  if (failure !== null)
+    return steps.filter(step => step.undo !== undefined && mayHaveHappened(step)).reverse()
+  const next = steps.find(step => !isPassed(step))
+  return next === undefined ? [] : [next]
+}
+
+/** Whether a saga that has not failed continues after this step. */
+export function isPassed({ state }: StepRecord): boolean {
+  return state === 'done' || state === 'omitted' || state === 'timedOut'
+}
+
+/** For a signal or a date. */
+export function isWaiting({ startAtMs, steps }: Journal): boolean {
+  return typeof startAtMs === 'number' || steps.some(({ state }) => state === 'waiting')
+}
+
+/** Neither a wait nor conditional. */
+export function isPlain({ kind, hasCondition }: StepSpec): boolean {
+  return kind !== 'wait' && hasCondition !== true
+}
+
+/** [SG26] */
+export function needsEvaluation({ state, isEvaluated, hasCondition, hasDate }: StepRecord): boolean {
+  return state === 'pending' && !isEvaluated && (hasCondition === true || hasDate === true)
+}
+
+function mayHaveHappened({ state }: StepRecord): boolean {
+  return state === 'done' || state === 'inDoubt'
+}
+
+/** [SG21] The irreversible call that may have happened, according to the journal or to `definition`. */
+export function irreversibleCall(
+  { steps }: Journal,
+  definition: readonly StepSpec[] = [],
+): StepRecord | undefined {
+  return steps.find(
+    step =>
+      step.kind === 'call' &&
+      mayHaveHappened(step) &&
+      (step.irreversible || definition.some(({ name, irreversible }) => irreversible && name === step.name)),
+  )
+}
+
+export function sagaState(journal: Journal): SagaState {
+  const steps = outstanding(journal)
+  if (steps.length === 0) return journal.failure === null ? 'completed' : 'compensated'
+  if (steps.every(({ parked }) => parked !== undefined)) return 'parked'
+  if (isWaiting(journal)) return 'waiting'
+  return journal.failure === null ? 'running' : 'compensating'
+}
+
+export function isTerminal(journal: Journal): boolean {
+  return outstanding(journal).length === 0
+}
+
+/** Terminal, and reported. Only the idempotency record is left. */
+export function isFinished(journal: Journal): boolean {
+  return isTerminal(journal) && journal.reportAttemptsLeft === 0
+}
+
+/** [SG14] Whether the saga has failed, or has a parked step. */
+export function hasIncident({ failure, steps }: Journal): boolean {
+  return failure !== null || steps.some(({ parked }) => parked !== undefined)
+}
+
+/** [SG33] Only a deferred report is left, and no worker is delivering it. */
+export function awaitsReporter(journal: Journal): boolean {
+  const { isReportDeferred, isDue, reportAttemptsLeft } = journal
+  return isReportDeferred === true && isDue && reportAttemptsLeft > 0 && isTerminal(journal)
+}
+
+/** [SG33] Whether the journal may expire or be erased. */
+export function isDeletable(journal: Journal): boolean {
+  return isFinished(journal) || (awaitsReporter(journal) && !journal.hasOnFailure)
+}
+
+/** [SG12] What an outstanding step needs next. */
+export function actionFor({ failure }: Journal, { state, byKey }: StepRecord): 'execute' | 'compensate' {
+  return failure === null || (state === 'inDoubt' && byKey !== true) ? 'execute' : 'compensate'
+}
+
+/** [SG11] The compensating changes that run together, before callers learn of the failure. */
+export function pendingRollback(journal: Journal): StepRecord[] {
+  if (journal.failure === null) return []
+  return outstanding(journal).filter(
+    ({ undo, state, parked, undoFailures = 0, interruptions = 0 }) =>
+      undo === 'change' &&
+      state === 'done' &&
+      parked === undefined &&
+      undoFailures === 0 &&
+      interruptions < sagaLimits.maxRollbackInterruptions,
+  )
+}
+
+export function isRunnable({ parked, backoffMs }: StepRecord): boolean {
+  return parked === undefined && backoffMs === undefined
+}
+
+/** [SG35] Whether losing the current attempt of a call would only repeat it. */
+export function isSafeToRepeat({ crashes, failures = 0, maxAttempts }: StepRecord): boolean {
+  return crashes === undefined && (maxAttempts === undefined || failures + 1 < maxAttempts)
+}
+
+/** Undefined if the saga is finished, parked, or waiting for a retry, a signal or a date. */
+export function nextTask(journal: Journal): Task | undefined {
+  const rollback = pendingRollback(journal).filter(isRunnable)
+  if (rollback.length > 0) return { type: 'compensate', steps: rollback.map(({ name }) => name) }
+  const step = isWaiting(journal) ? undefined : outstanding(journal).find(isRunnable)
+  if (step !== undefined) {
+    const type = needsEvaluation(step) ? 'evaluate' : actionFor(journal, step)
+    if (type !== 'execute' || step.kind !== 'wait') return { type, steps: [step.name] }
+  }
+  return journal.reportAttemptsLeft > 0 ? { type: 'report', steps: [] } : undefined
+}
+
+/** Whether a caller of `run` can be given its response. */
+export function hasOutcome(journal: Journal): boolean {
+  const state = sagaState(journal)
+  if (state !== 'compensating') return state !== 'running' && state !== 'waiting'
+  return journal.hasStepList && pendingRollback(journal).length === 0
+}
+
+/** [SG5] Whether code with this definition can do what the step needs next. */
+export function supports(definition: readonly StepSpec[], journal: Journal, step: StepRecord): boolean {
+  if (!journal.hasStepList) return false
+  if (step.kind === 'wait' && journal.failure === null && !needsEvaluation(step)) return true
+  const own = definition.find(({ name }) => name === step.name)
+  if (own === undefined) return false
+  const lacksFunction = (step.hasCondition && !own.hasCondition) || (step.hasDate && !own.hasDate)
+  if (lacksFunction && needsEvaluation(step)) return false
+  return actionFor(journal, step) === 'execute' ? own.kind === step.kind : own.undo === step.undo
+}
+
+export function stepNamed({ steps }: Journal, name: string | undefined): StepRecord {
+  const step = steps.find(one => one.name === name)
+  if (step === undefined) throw new Error(`the journal has no step ${name}`)
+  return step
+}
+
+/** A copy that transitions can change. It shares arguments and results, which they only replace. */
+export function copyJournal<Of extends Journal>(journal: Of): Of {
+  return { ...journal, steps: journal.steps.map(step => ({ ...step })) }
+}

@@ -1,0 +1,54 @@
+/** [AP110] The option names of sagas. Waits and `backoff` reject unknown names instead (definition.ts). */
+import { type OptionCheck, warnOnUnknownOptions } from '../../../config/unknown-options.ts'
+import type { RescheduleOptions, RunOptions, SagaDefinition, Step } from './definition.ts'
+
+const work = {
+  change: true,
+  call: true,
+  timeoutMs: true,
+  maxAttempts: true,
+  backoff: true,
+  concurrency: true,
+} as const
+const workSynonyms = {
+  retry: 'maxAttempts',
+  retries: 'maxAttempts',
+  maxRetries: 'maxAttempts',
+  attempts: 'maxAttempts',
+} as const
+
+export const checkSagaOptions: OptionCheck = warnOnUnknownOptions<SagaDefinition>(
+  'saga',
+  { type: true, steps: true, onFailure: true },
+  { onError: 'onFailure' },
+)
+
+export const checkStepOptions: OptionCheck = warnOnUnknownOptions<Step>(
+  'a step',
+  { ...work, when: true, undo: true, irreversible: true, retired: true },
+  {
+    ...workSynonyms,
+    compensate: 'undo',
+    compensation: 'undo',
+    rollback: 'undo',
+    condition: 'when',
+    if: 'when',
+  },
+)
+
+export const checkUndoOptions: OptionCheck = warnOnUnknownOptions<Step['undo']>(
+  'undo',
+  { ...work, byKey: true },
+  workSynonyms,
+)
+
+export const checkRunOptions: OptionCheck = warnOnUnknownOptions<RunOptions>(
+  'run',
+  { delayMs: true, at: true, withinMs: true },
+  { timeout: 'withinMs', timeoutMs: 'withinMs', deadline: 'withinMs', deadlineMs: 'withinMs' },
+)
+
+export const checkRescheduleOptions: OptionCheck = warnOnUnknownOptions<RescheduleOptions>('reschedule', {
+  at: true,
+  step: true,
+})

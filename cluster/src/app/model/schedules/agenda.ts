@@ -1,0 +1,191 @@
+/** A working copy of an actor's timers and outbox, for one method or timer handler. */
+import { inspect, types } from 'node:util'
+import { sizeOf } from '@synod/actors'
+import { type Json, milliseconds, sameJson, usageError } from '@synod/runtime/protocol'
+import { Unavailable } from '../../../client/errors.ts'
+import type { CallSpan } from '../../../client/tracing.ts'
+import { nearest } from '../../../config/suggestions.ts'
+import { warnOnUnknownOptions } from '../../../config/unknown-options.ts'
+import type { ClusterTime } from '../../replica/cluster-clock.ts'
+import { checkKey } from '../actors/keys.ts'
+import type { Saga } from '../sagas/definition.ts'
+import { requireJson } from '../sagas/results.ts'
+import { storedTraceOf } from '../sagas/step-spans.ts'
+import { type CronSchedule, nextOccurrence, type ScheduleStep, scheduleOf } from './cron.ts'
+import { type DateTimer, effectiveMs, type SagaRequest, type Scheduled, timerIn } from './timers.ts'
+
+/** When a timer fires: after a delay in milliseconds, at a date (or Unix milliseconds), or on a schedule. */
+export type TimerDue = number | { readonly at: Date | number } | CronSchedule
+
+export const outboxLimits = { requests: 100, argsBytes: 8_192 } as const
+
+/** [WT16] From this length on, a chain of timers that are due at once is treated as a loop. */
+export const maxChainLength = 32
+
+const checkRunOptions = warnOnUnknownOptions<object>('context.run, which unlike tx.run takes no options,', {})
+
+/** [WT18] A backlog pauses at half of the outbox, to leave capacity for the methods that wait for it. */
+export function isOutboxBusy(row: Scheduled | undefined): boolean {
+  return (row?.outbox?.length ?? 0) >= outboxLimits.requests / 2
+}
+
+export class Agenda {
+  readonly #now: () => ClusterTime
+  readonly #isInternal: boolean
+  #scheduled: Scheduled
+  /** The run whose handler is running. */
+  #firing: DateTimer | undefined
+  #logicalMs: number | undefined
+
+  /** `isInternal`: the timers are the library's own, and never catch up. */
+  constructor(row: Scheduled | undefined, now: () => ClusterTime, isInternal = false) {
+    this.#isInternal = isInternal
+    this.#now = now
+    this.#scheduled = scheduledIn(row)
+  }
+
+  /** The fields to store. */
+  get scheduled(): Scheduled {
+    return this.#scheduled
+  }
+
+  set(name: string, due: TimerDue): void {
+    if (typeof due === 'object' && due !== null) {
+      this.#put(name, this.#dateTimer(name, due))
+      return
+    }
+    milliseconds(`the delay of timer ${name}`, due, { least: 0 })
+    const { earliestMs, latestMs } = this.#now()
+    // [WT16] As a date, it precedes the rest of a backlog.
+    const date = due === 0 && this.#firing !== undefined ? this.#date(this.#logicalNow()) : undefined
+    if (date !== undefined && date.chain !== maxChainLength) this.#put(name, date)
+    else this.#put(name, due === 0 ? Math.floor(earliestMs) : Math.ceil(latestMs + due))
+  }
+
+  /** [WT16] The time at which this code would have run without downtime. */
+  #logicalNow(): number {
+    this.#logicalMs ??= Math.floor(this.#now().wallMs)
+    return this.#logicalMs
+  }
+
+  #date(atMs: number): DateTimer {
+    if (this.#isInternal || !Number.isFinite(this.#logicalNow())) return { atMs }
+    const [firing, setMs] = [this.#firing, this.#logicalNow()]
+    if (firing === undefined || atMs > setMs) return { atMs, setMs }
+    // Dates that advance through the past, as in an import, reach the present eventually.
+    const chain = (firing.chain ?? 0) + (atMs > firing.atMs ? 0 : 1)
+    if (chain < maxChainLength) return { atMs, setMs, chain }
+    return { atMs, setMs: Math.floor(this.#now().wallMs), chain: maxChainLength }
+  }
+
+  cancel(name: string): void {
+    this.#put(name, undefined)
+  }
+
+  /** [WT4] Removes a due timer, or advances its schedule. Returns the date to fire for, unless the run is skipped. */
+  consume(name: string, step: ScheduleStep | undefined): number | undefined {
+    const timer = timerIn(this.#scheduled, name) as number | DateTimer
+    const { earliestMs, wallMs } = this.#now()
+    this.cancel(name)
+    if (typeof timer === 'number') {
+      // A member of an earlier release reports no wall clock.
+      this.#logicalMs = Math.round((Number.isFinite(wallMs) ? wallMs : Date.now()) - (earliestMs - timer))
+      // An actor without dates may be in a cluster whose version does not allow them (WT7).
+      if (this.#scheduled.dates !== undefined && !this.#isInternal) this.#firing = { atMs: this.#logicalMs }
+      return this.#logicalMs
+    }
+    if (step !== undefined && Number.isFinite(step.nextMs)) this.#put(name, { ...timer, atMs: step.nextMs })
+    const atMs = step === undefined ? timer.atMs : step.fireMs
+    if (atMs === undefined || this.#isInternal) return atMs
+    this.#firing = { ...timer, atMs }
+    // Without `setMs`, the date may have been long past when it was set, like `{ at: 0 }`.
+    if (step !== undefined || timer.setMs !== undefined)
+      this.#logicalMs = Math.min(effectiveMs(this.#firing), Math.floor(wallMs))
+    return atMs
+  }
+
+  /** [WT8] `span`: of the call or timer that makes the request. */
+  request(saga: Saga, key: string, [given = {}, options]: readonly unknown[], span?: CallSpan): void {
+    if (!Array.isArray(saga?.specs)) throw usageError('context.run: the first argument must be a saga')
+    const { type } = saga
+    checkKey(type, key)
+    checkRunOptions(options)
+    const args = requireJson(given, `the arguments of ${type}`) as Json
+    if (sizeOf(args) > outboxLimits.argsBytes) {
+      throw usageError(
+        `context.run: the arguments of ${type} exceed ${outboxLimits.argsBytes} bytes: let a step read the data`,
+      )
+    }
+    const { outbox = [] } = this.#scheduled
+    if (outbox.some(one => one.type === type && one.key === key && sameJson(one.args, args))) return
+    if (outbox.length >= outboxLimits.requests) {
+      throw new Unavailable(
+        `${outbox.length} sagas of this actor have not started yet; no changes were applied. Retry later, or use tx.run. ` +
+          'If this persists, see node.log',
+      )
+    }
+    const atMs = Math.floor(Math.max(0, this.#now().wallMs))
+    const trace = span && storedTraceOf(span)
+    const request = { type, key, args, atMs, ...(trace && { trace }) }
+    this.#scheduled = { ...this.#scheduled, outbox: [...outbox, request] }
+  }
+
+  /** Removes the oldest request for this saga and key, and returns it. */
+  take({ type, key }: SagaRequest): SagaRequest | undefined {
+    const { outbox = [] } = this.#scheduled
+    const found = outbox.find(one => one.type === type && one.key === key)
+    this.#scheduled = scheduledIn({ ...this.#scheduled, outbox: outbox.filter(one => one !== found) })
+    return found
+  }
+
+  #put(name: string, timer: number | DateTimer | undefined): void {
+    const [timers, dates] = [{ ...this.#scheduled.timers }, { ...this.#scheduled.dates }]
+    if (typeof timer === 'number') timers[name] = timer
+    else delete timers[name]
+    if (typeof timer === 'object') dates[name] = timer
+    else delete dates[name]
+    this.#scheduled = scheduledIn({ ...this.#scheduled, timers, dates })
+  }
+
+  /** [WT7] */
+  #dateTimer(name: string, due: Exclude<TimerDue, number>): DateTimer {
+    const allowed = 'at' in due ? ['at'] : ['cron', 'timeZone', 'missed']
+    const unknown = Object.keys(due).find(option => !allowed.includes(option))
+    if (!('at' in due || 'cron' in due) || unknown !== undefined) {
+      const near = unknown && nearest(unknown, ['at', ...allowed])
+      const hint = near ? `; did you mean "${near}"?` : ''
+      throw usageError(
+        `timer ${name} is set to ${inspect(due)}: use milliseconds, { at } or { cron, timeZone, missed }${hint}`,
+      )
+    }
+    const current = timerIn(this.#scheduled, name)
+    if ('at' in due) {
+      const { at } = due
+      const atMs = types.isDate(at) || typeof at === 'number' ? new Date(at).getTime() : Number.NaN
+      if (typeof current === 'object' && current.schedule === undefined && current.atMs === atMs)
+        return current
+      if (atMs >= 0) return this.#date(atMs)
+      throw usageError(`timer ${name}: at is ${inspect(at)}: use a Date or Unix milliseconds`)
+    }
+    const schedule = scheduleOf(name, due)
+    if (typeof current === 'object' && sameJson(current.schedule ?? null, schedule)) return current
+    const { wallMs } = this.#now()
+    if (!Number.isFinite(wallMs)) {
+      throw new Unavailable(
+        'cron schedules need cluster version 3; no changes were applied. ' +
+          'Upgrade all members to 0.3.0, and run: synod upgrade --confirm',
+      )
+    }
+    const atMs = nextOccurrence(schedule, this.#logicalNow())
+    if (Number.isFinite(atMs)) return { atMs, schedule }
+    throw usageError(`timer ${name}: cron is ${inspect(due.cron)}, which matches no future date`)
+  }
+}
+
+export function scheduledIn({ timers, dates, outbox }: Scheduled = {}): Scheduled {
+  return {
+    ...(timers && Object.keys(timers).length > 0 && { timers }),
+    ...(dates && Object.keys(dates).length > 0 && { dates }),
+    ...(outbox && outbox.length > 0 && { outbox }),
+  }
+}

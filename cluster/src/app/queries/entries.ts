@@ -1,0 +1,163 @@
+/** [CO3] Reads a page of a collection: first the head, then the entries by key. */
+import { inspect } from 'node:util'
+import { type Json, rangeError, usageError, withoutUndefined } from '@synod/runtime/protocol'
+import { DefiniteError, Unavailable } from '../../client/errors.ts'
+import type { Found } from '../../client/optimistic-retry.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import { checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
+import { migratedState, type Row } from '../model/actors/row.ts'
+import { collectionsOf, inlineEntries } from '../model/collections/fields.ts'
+import {
+  collectionLimits,
+  type EntryRow,
+  entryKey,
+  entryPrefix,
+  type Head,
+  headIn,
+  rowStart,
+} from '../model/collections/format.ts'
+import type { Caller } from '../model/environment.ts'
+import type { Store } from '../store/store.ts'
+
+/** The options of `entries`. */
+export interface EntriesOptions {
+  /** The maximum number of entries, from 1 to 1,000. A page has fewer if they are large. Default: 100. */
+  readonly limit?: number | undefined
+  /** Reads from the newest entry to the oldest. Default: false. */
+  readonly reverse?: boolean | undefined
+  /** Continues after a page, given its `next`, or after an entry, given its `index`. */
+  readonly after?: string | number | undefined
+}
+
+/** The result of `entries`. */
+export interface EntryPage<Entry> {
+  /** Consecutive entries, except for any that a salvaged backup has lost. The oldest entry of a collection has the index 0. */
+  readonly entries: readonly { readonly index: number; readonly value: Entry }[]
+  /** The length of the whole collection. */
+  readonly length: number
+  /** The cursor to pass as `after`. Undefined on the last page. */
+  readonly next: string | undefined
+}
+
+interface Query {
+  readonly limit: number
+  readonly step: 1 | -1
+  readonly after: number | undefined
+  /** Of the cursor. */
+  readonly generation: string | undefined
+}
+
+/** [BU73] In place of an entry that a salvaged backup lacks. */
+const lostEntry = Symbol('lost entry')
+
+const defaultLimit = 100
+/** In the cursors of an array that has not been converted yet. They stay valid after the conversion. */
+const inlineGeneration = 'array'
+
+export async function readEntries(
+  store: Store,
+  { actor, key, field }: { readonly actor: Actor; readonly key: string; readonly field: string },
+  options: EntriesOptions,
+  caller: Caller,
+): Promise<EntryPage<Json>> {
+  checkKey(actor.type, key)
+  if (!collectionsOf(actor).includes(field))
+    throw usageError(`${actor.type} has no collection ${inspect(field)}`)
+  const query = parseOptions(options)
+  const own = { keyspace, key: rowKey(actor.type, key) }
+  let incompleteGeneration: string | undefined
+  for (;;) {
+    const [found] = await store.readRows([own], caller)
+    const row = found?.version ? (found.value as unknown as Row) : undefined
+    const inline = inlineEntries(actor, migratedState(actor, own.key, row), row?.collections, field)
+    const stored = headIn(row?.collections, field)
+    const head = stored ?? { generation: inlineGeneration, length: inline.length, packed: inline.length }
+    if (head.generation === incompleteGeneration) {
+      throw new DefiniteError(
+        `entries of ${field} in ${actor.type} ${key} are missing: finish the tenant's erasure, clear the collection, or restore a backup`,
+      )
+    }
+    const indexes = indexesOf(head, query)
+    const values =
+      stored === undefined
+        ? indexes.map(index => inline[index])
+        : await readValues(store, entryPrefix(actor.type, key, field), head, indexes, caller)
+    if (!values.includes(undefined)) return pageOf(head, query, indexes, values)
+    // Normally the collection was deleted between the two reads.
+    incompleteGeneration = head.generation
+  }
+}
+
+function parseOptions({ limit = defaultLimit, reverse = false, after, ...others }: EntriesOptions): Query {
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined) throw usageError(`entries has no option ${unknown}: use limit, reverse or after`)
+  if (!Number.isInteger(limit) || limit < 1 || limit > collectionLimits.pageEntries) {
+    throw rangeError(`limit is ${inspect(limit)}: use an integer from 1 to ${collectionLimits.pageEntries}`)
+  }
+  if (typeof reverse !== 'boolean') throw usageError(`reverse is ${inspect(reverse)}: use a boolean`)
+  const step = reverse ? -1 : 1
+  if (after === undefined || (typeof after === 'number' && Number.isSafeInteger(after) && after >= -1)) {
+    return { limit, step, after, generation: undefined }
+  }
+  const cursor = typeof after === 'string' && /^([\w-]+)\.(\d{1,15})$/.exec(after)
+  if (!cursor)
+    throw usageError(
+      `after is ${inspect(after)}: use \`next\` of a page, or the index of an entry as a number`,
+    )
+  return { limit, step, after: Number(cursor[2]), generation: cursor[1] }
+}
+
+function indexesOf(head: Head, { limit, step, after, generation }: Query): readonly number[] {
+  const { length, packed = 0 } = head
+  const isCurrent = generation === inlineGeneration ? packed > 0 : generation === head.generation
+  if (generation !== undefined && !isCurrent) {
+    throw rangeError(
+      'the cursor belongs to another collection, or to one that was cleared: read again without `after`',
+    )
+  }
+  const first = step === 1 ? (after ?? -1) + 1 : Math.min(after ?? length, length) - 1
+  const remaining = step === 1 ? length - first : first + 1
+  return Array.from({ length: Math.min(limit, remaining) }, (_, offset) => first + step * offset)
+}
+
+/** The values of as many leading `indexes` as fit in one response. */
+async function readValues(
+  store: Store,
+  prefix: string,
+  head: Head,
+  indexes: readonly number[],
+  caller: Caller,
+): Promise<readonly (Json | typeof lostEntry | undefined)[]> {
+  if (indexes.length === 0) return []
+  const rows = [...Map.groupBy(indexes, index => rowStart(head, index))]
+  let found: readonly Found[]
+  try {
+    found = await store.read(
+      rows.map(([start]) => ({ keyspace, key: entryKey(prefix, head, start) })),
+      caller,
+    )
+  } catch (error) {
+    // A read of valid keys is refused only for its size.
+    if (rows.length === 1 || !(error instanceof DefiniteError) || error instanceof Unavailable) throw error
+    return readValues(store, prefix, head, indexes.slice(0, Math.ceil(indexes.length / 4)), caller)
+  }
+  return rows.flatMap(([start, wanted], at) => {
+    const row = found[at]?.value as Partial<EntryRow> | null
+    return wanted.map(index => (row?.entries?.length === 0 ? lostEntry : row?.entries?.[index - start]))
+  })
+}
+
+function pageOf(
+  { generation, length }: Head,
+  { step }: Query,
+  indexes: readonly number[],
+  values: readonly unknown[],
+): EntryPage<Json> {
+  // A local replica responds with its own objects.
+  const entries = values.flatMap((value, at) =>
+    value === lostEntry ? [] : [{ index: indexes[at] as number, value: withoutUndefined(value) as Json }],
+  )
+  const last = indexes[values.length - 1]
+  const isEnd = last === undefined || last === (step === 1 ? length - 1 : 0)
+  return { entries, length, next: isEnd ? undefined : `${generation}.${last}` }
+}

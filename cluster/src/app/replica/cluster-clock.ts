@@ -1,0 +1,102 @@
+/**
+ * The clock of the cluster, as this process knows it: that of the group that keeps the actors. A process that has just
+ * started does not know it, until the others have told it.
+ */
+import type { ReplicaData } from '@synod/actors'
+import { Unavailable } from '../../client/errors.ts'
+import type { Outside } from '../model/environment.ts'
+
+/** The pause before this process looks again. */
+const pauseMs = 10
+
+/**
+ * The cluster's time lies between two moments, because every answer to the question for the time is a little old. What
+ * is due at `earliestMs` is due by every clock. What begins at `latestMs` begins too early by none. So no timer fires
+ * early, whichever process has armed it and whichever fires it (Spanner's TrueTime, OSDI 2012).
+ */
+export interface ClusterTime {
+  readonly earliestMs: number
+  readonly latestMs: number
+  /** The cluster's wall clock (WT2), in Unix milliseconds. */
+  readonly wallMs: number
+}
+
+/** By a replica, when the monotonic clock of its node shows this time. */
+export function clusterTime(
+  replica: ReplicaData | undefined,
+  monotonicMs: number,
+  wallMs: () => number,
+): ClusterTime | undefined {
+  if (replica?.aheadMs === undefined) return undefined
+  return {
+    earliestMs: monotonicMs + replica.aheadMs,
+    latestMs: monotonicMs + replica.mostAheadMs,
+    wallMs: wallMs(),
+  }
+}
+
+const unknown: ClusterTime = {
+  earliestMs: Number.NEGATIVE_INFINITY,
+  latestMs: Number.NEGATIVE_INFINITY,
+  wallMs: Number.NEGATIVE_INFINITY,
+}
+
+export class ClusterClock {
+  readonly #outside: Outside
+  /** The time by the replica in this process. */
+  readonly #told: () => ClusterTime | undefined
+  readonly #waits: () => string | undefined
+  /** The cluster's clock minus that of this process. */
+  #ahead = unknown
+  /** Calls that wait for the time go on together, and so they can share commits. */
+  #pause: Promise<void> | undefined
+
+  /** `waits`: the reason why the node of this process does not take part yet. */
+  constructor(
+    outside: Outside,
+    told: () => ClusterTime | undefined,
+    waits: () => string | undefined = () => undefined,
+  ) {
+    this.#outside = outside
+    this.#told = told
+    this.#waits = waits
+  }
+
+  /** In milliseconds. Before every other time while it is unknown. */
+  now(): ClusterTime {
+    const told = this.#told()
+    const nowMs = this.#outside.nowMs()
+    if (told !== undefined) this.#ahead = plus(told, -nowMs)
+    return plus(this.#ahead, nowMs)
+  }
+
+  /** By the answer of a member, for a process that has no replica. */
+  set(time: ClusterTime): void {
+    this.#ahead = plus(time, -this.#outside.nowMs())
+  }
+
+  readonly #isKnown = (): boolean => this.now().earliestMs !== Number.NEGATIVE_INFINITY
+
+  /**
+   * Resolves when the time is known, or when `isEnough` says so. Throws `Unavailable` at `dueAt`, by the clock of this
+   * process.
+   */
+  async known(dueAt: number, isEnough = this.#isKnown): Promise<void> {
+    while (!isEnough()) {
+      if (this.#outside.nowMs() > dueAt) {
+        throw new Unavailable(
+          `${this.#waits() ?? 'no other member of the cluster could be reached in time'}; no changes were applied. ` +
+            'If this persists, check that the servers of all members are listening, and see node.log in the data folder',
+        )
+      }
+      this.#pause ??= this.#outside.sleep(pauseMs).finally(() => {
+        this.#pause = undefined
+      })
+      await this.#pause
+    }
+  }
+}
+
+function plus({ earliestMs, latestMs, wallMs }: ClusterTime, ms: number): ClusterTime {
+  return { earliestMs: earliestMs + ms, latestMs: latestMs + ms, wallMs: wallMs + ms }
+}

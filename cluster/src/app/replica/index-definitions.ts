@@ -1,0 +1,81 @@
+/** The stored indexes of an application's replica: the keys of each type, and the application's own (AP38, AP54). */
+
+import type { IndexDefinition } from '@synod/actors'
+import type { Actor } from '../model/actors/definition.ts'
+import { actorIn } from '../model/actors/keys.ts'
+import { onceType } from '../model/idempotency/records.ts'
+import { storedFingerprint } from '../model/index-identity/identity.ts'
+import { afterElements } from '../model/indexes/encoding.ts'
+import { keyOf, positionIn } from '../model/indexes/index-values.ts'
+import { namePrefix, rowIndex } from '../model/indexes/row-index.ts'
+import { systemIndexes } from './system-indexes.ts'
+
+/** Its positions are `<type>/<key>`, and it has a counter for each type. */
+export const keyIndex = rowIndex({
+  name: 'keys',
+  version: 1,
+  byName: true,
+  position(row) {
+    const actor = listedActor(row)
+    return actor && `${actor.type}/${actor.key}`
+  },
+  tally(row) {
+    const actor = listedActor(row)
+    return actor && [[actor.type, 1]]
+  },
+})
+
+/** Counters, collection entries and idempotency records are never listed by type. */
+function listedActor(row: string): ReturnType<typeof actorIn> {
+  const actor = actorIn(row)
+  return actor?.type === onceType || actor?.type.includes('#') ? undefined : actor
+}
+
+/** [OQ7] Precedes the key of an actor whose value cannot be computed. It sorts after all values. */
+export const unknownPrefix = afterElements
+
+export function storedName(type: string, index: string): string {
+  return `${type}/${index}`
+}
+
+export class IndexDefinitions {
+  readonly #types = new Map<string, { readonly actor: Actor; readonly own: readonly IndexDefinition[] }>()
+  #all: readonly IndexDefinition[] | undefined
+
+  /** The same array until a definition changes. */
+  get all(): readonly IndexDefinition[] {
+    this.#all ??= [keyIndex, ...systemIndexes, ...[...this.#types.values()].flatMap(({ own }) => own)]
+    return this.#all
+  }
+
+  /** Adds or replaces the indexes of a type. It calls none of the type's functions. */
+  define(actor: Actor): void {
+    if (this.#types.get(actor.type)?.actor === actor) return
+    const own = Object.keys(actor.definition.index ?? {}).map(name => applicationIndex(actor, name))
+    this.#types.set(actor.type, { actor, own })
+    this.#all = undefined
+  }
+}
+
+function applicationIndex(actor: Actor, name: string): IndexDefinition {
+  const { type } = actor
+  const { fingerprint, accepts } = storedFingerprint(actor, name)
+  return {
+    ...rowIndex({
+      name: storedName(type, name),
+      version: fingerprint,
+      position(row, kept) {
+        const position = positionIn(actor, name, { row, kept })
+        return position === null ? unknownPrefix + keyOf(row) : position
+      },
+    }),
+    accepts,
+    pure: false,
+    // It runs for every write of every type, so it allocates nothing.
+    covers(item) {
+      const start = item.indexOf('/', namePrefix.length) + 1
+      const isType = start > 0 && item.startsWith(type, start) && (item[start + type.length] ?? '/') === '/'
+      return isType && item.startsWith(namePrefix)
+    },
+  }
+}

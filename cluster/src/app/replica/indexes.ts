@@ -1,0 +1,255 @@
+/** Reads the stored indexes of this process's replica of a group, and waits until they are usable. */
+import type { IndexReader, IndexScan } from '@synod/actors'
+import { assert, StorageError } from '@synod/runtime/protocol'
+import { Unavailable } from '../../client/errors.ts'
+import { inRowOrder } from '../compat/row-order.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import { rowKey } from '../model/actors/keys.ts'
+import type { Outside } from '../model/environment.ts'
+import { encode, type IndexKey, keyAt } from '../model/indexes/encoding.ts'
+import { keyOf } from '../model/indexes/index-values.ts'
+import { type Keys, keysUnder, mapped } from '../model/indexes/key-ranges.ts'
+import { namePrefix } from '../model/indexes/row-index.ts'
+import type { Change, ChangeFeed } from './change-feed.ts'
+import type { Candidates } from './choices.ts'
+import { keyIndex, storedName, unknownPrefix } from './index-definitions.ts'
+import { Validation } from './index-validation.ts'
+import {
+  type Entry,
+  firstRows,
+  type Interval,
+  maxUnknown,
+  rowRangeOf,
+  type Seek,
+  type SeekPage,
+} from './seek.ts'
+
+/** An index of the application. Where it is undefined, the index of keys is meant. */
+export interface NamedIndex {
+  readonly actor: Actor
+  readonly index: string
+}
+
+/** What a read needs: an index, or only the rows. */
+type Needs = NamedIndex | undefined | 'rows'
+
+export function needsOfList(interval: Interval): Needs {
+  return rowRangeOf('', interval) && 'rows'
+}
+
+/** Why an index cannot be read yet. */
+interface Delay {
+  readonly reason: string
+  readonly retryMs: number
+}
+
+const pollMs = 20
+/** Between two steps of a validation, however many queries wait for it. */
+const stepPauseMs = 1
+
+/** By `IndexReader.identity`. In a simulation, several applications share a replica. */
+const validations = new WeakMap<object, { readonly validation: Validation; nextStepMs: number }>()
+
+export class Indexes {
+  readonly #feed: ChangeFeed
+  readonly #outside: Outside
+  /** [OQ14] By type: the queries that wait for an index, oldest first. */
+  readonly #waiting = new Map<string, Set<Pick<NamedIndex, 'actor'>>>()
+
+  constructor(feed: ChangeFeed, outside: Outside) {
+    this.#feed = feed
+    this.#outside = outside
+  }
+
+  /**
+   * [OQ11] Calls `read` once the index is usable, synchronously if possible. Rejects with `Unavailable` after `dueAt`.
+   * The other methods may only be called within `read`.
+   */
+  whenReady<Result>(wanted: Needs, dueAt: number, read: () => Result): Result | Promise<Result> {
+    const { point } = this.#feed
+    const attempt = (): Delay | { readonly result: Result } => {
+      try {
+        return this.#delay(wanted, point) ?? { result: read() }
+      } catch (error) {
+        // The host has seen it too, and restarts the replica or ends the node.
+        if (!(error instanceof StorageError)) throw error
+        return { reason: `the replica cannot be read (${error.message})`, retryMs: pollMs }
+      }
+    }
+    let outcome = attempt()
+    const retry = async (): Promise<Result> => {
+      for (; !('result' in outcome); outcome = attempt()) {
+        if (this.#outside.nowMs() >= dueAt) {
+          throw new Unavailable(
+            `${outcome.reason}; no changes were applied: retry later, or on another process`,
+          )
+        }
+        await this.#outside.sleep(outcome.retryMs)
+      }
+      return outcome.result
+    }
+    return 'result' in outcome
+      ? outcome.result
+      : retry().finally(typeof wanted === 'object' ? this.#enqueue(wanted.actor) : undefined)
+  }
+
+  /** Returns the function that ends the wait. */
+  #enqueue(actor: Actor): () => void {
+    const query = { actor }
+    const queue = this.#waiting.get(actor.type) ?? new Set()
+    this.#waiting.set(actor.type, queue.add(query))
+    return () => queue.delete(query)
+  }
+
+  #delay(wanted: Needs, point: number): Delay | undefined {
+    const feed = this.#feed
+    if (typeof wanted === 'object') {
+      const { actor } = wanted
+      const [oldest = wanted] = this.#waiting.get(actor.type) ?? []
+      if (oldest.actor !== actor)
+        return { reason: `an index is being built for another definition of ${actor.type}`, retryMs: pollMs }
+      feed.definitions.define(actor)
+    }
+    const keys = feed.storedIndex(keyIndex.name)
+    // A replica that has restarted or left its group must not respond with an older state.
+    if (keys === undefined || feed.isRebuilding || feed.point < point)
+      return { reason: 'the replica is catching up', retryMs: pollMs }
+    if (wanted === 'rows') return undefined
+    if (!keys.isReady) return building('the index of actor keys', keys)
+    if (wanted === undefined) return undefined
+    const { actor, index: name } = wanted
+    const index = this.#index(actor, name)
+    const subject = `the index ${name} of ${actor.type}`
+    const state = validations.get(index.identity) ?? {
+      validation: new Validation(feed, actor.type),
+      nextStepMs: Number.NEGATIVE_INFINITY,
+    }
+    const { validation } = state
+    if (!validation.isDone && this.#outside.nowMs() >= state.nextStepMs) {
+      validations.set(index.identity, state)
+      if (!validation.step(index, keys, () => this.#outside.random())) {
+        return index.isReady
+          ? { reason: `${subject} is waiting for a checkpoint`, retryMs: pollMs }
+          : building(subject, index)
+      }
+      state.nextStepMs = this.#outside.nowMs() + stepPauseMs / 2
+    }
+    if (validation.isDone) return index.isReady ? undefined : building(subject, index)
+    return {
+      reason: `${subject} is being checked (${validation.checked} actors so far)`,
+      retryMs: stepPauseMs,
+    }
+  }
+
+  /** Unlike the methods below, it may be called at any time. */
+  isBuilding({ type }: Actor, name: string): boolean {
+    return this.#feed.storedIndex(storedName(type, name))?.isReady === false
+  }
+
+  /** The actors with this value. */
+  candidates(actor: Actor, name: string, value: IndexKey): Candidates {
+    const index = this.#index(actor, name)
+    return { type: actor.type, keys: range => keysUnder(index, encode(value), range) }
+  }
+
+  /** Corrects the entry of an actor that turned out to have another value. */
+  refresh(actor: Actor, name: string, row: string): void {
+    this.#index(actor, name).repair.refresh(namePrefix + row)
+  }
+
+  /** The first actors whose values cannot be computed, for example because newer code has changed them. */
+  unknown(actor: Actor, name: string): readonly Change[] {
+    const keys = keysUnder(this.#index(actor, name), unknownPrefix, {})
+    return firstRows(
+      mapped(keys, key => this.#feed.read(rowKey(actor.type, key))),
+      maxUnknown,
+    ).entries
+  }
+
+  count(type: string): number {
+    return this.#stored(keyIndex.name).count(type)
+  }
+
+  /** A page of the actors of a type, in key order. */
+  seekKeys(type: string, seek: Seek): SeekPage {
+    const range = rowRangeOf(type, seek)
+    const entries = range
+      ? mapped(this.#feed.rows(range.prefix, range.after), change => ({
+          ...change,
+          position: keyOf(change.row),
+        }))
+      : mapped(this.#keys(type, seek), key => this.#entry(type, key, key))
+    return { ...firstRows(entries, seek.limit, seek.maxBytes), unknown: [] }
+  }
+
+  /** A page of an index. */
+  seek(actor: Actor, name: string, { exact, from, to, reverse, limit, maxBytes }: Seek): SeekPage {
+    const index = this.#index(actor, name)
+    const end = to === undefined || to > unknownPrefix ? unknownPrefix : to
+    const positions =
+      exact === undefined
+        ? index.scan({ from, to: end, reverse })
+        : mapped(
+            matchesOf(index, exact, {
+              from: keyAt(from),
+              to: end.startsWith(exact) ? keyAt(end) : undefined,
+              reverse,
+            }),
+            key => exact + key,
+          )
+    const entries = mapped(positions, position => this.#entry(actor.type, keyAt(position), position))
+    return {
+      ...firstRows(entries, limit, maxBytes),
+      unknown: exact === undefined ? this.unknown(actor, name) : [],
+    }
+  }
+
+  /** The actors of a type, in row order. */
+  ofType(type: string, after?: string): Iterable<Change> {
+    return mapped(
+      inRowOrder(type, from => this.#keys(type, { from }), after),
+      row => this.#feed.read(row),
+    )
+  }
+
+  /** For callers of 0.2.0: the actors with this value or an unknown one, in row order. */
+  find(actor: Actor, name: string, value: IndexKey, after?: string): Iterable<Change> {
+    const keysFrom = (from: string): Keys => matchesOf(this.#index(actor, name), encode(value), { from })
+    return mapped(inRowOrder(actor.type, keysFrom, after), row => this.#feed.read(row))
+  }
+
+  #keys(type: string, range: IndexScan): Keys {
+    return keysUnder(this.#stored(keyIndex.name), `${type}/`, range)
+  }
+
+  #entry(type: string, key: string, position: string): Entry {
+    return { ...this.#feed.read(rowKey(type, key)), position }
+  }
+
+  #index({ type }: Actor, name: string): IndexReader {
+    return this.#stored(storedName(type, name))
+  }
+
+  #stored(name: string): IndexReader {
+    const index = this.#feed.storedIndex(name)
+    assert(index !== undefined, 'indexes are read within `whenReady`')
+    return index
+  }
+}
+
+function building(subject: string, { progress }: IndexReader): Delay {
+  return { reason: `${subject} is being built (${Math.floor(100 * progress)}%)`, retryMs: pollMs }
+}
+
+/** The keys with an encoded value, merged with those whose values are unknown. */
+function* matchesOf(index: IndexReader, value: string, range: IndexScan): Keys {
+  const unknown = keysUnder(index, unknownPrefix, range)
+  let other = unknown.next().value
+  for (const key of keysUnder(index, value, range)) {
+    for (; other !== undefined && (range.reverse ? other > key : other < key); other = unknown.next().value)
+      yield other
+    yield key
+  }
+  if (other !== undefined) yield other
+  yield* unknown
+}

@@ -1,0 +1,78 @@
+/** The groups of an application, as the node in this process has them. Real and simulated processes share this. */
+import {
+  type ChangeListener,
+  type ReplicaData,
+  replicaData,
+  type Shard,
+  type ShardMap,
+  shardsOf,
+} from '@synod/actors'
+import type { NodeId } from '@synod/runtime/protocol'
+import type { Actor } from '../model/actors/definition.ts'
+import { keyspace } from '../model/actors/keys.ts'
+import { ChangeFeed } from './change-feed.ts'
+import { type ClusterTime, clusterTime } from './cluster-clock.ts'
+import { RetainedChanges } from './retained-changes.ts'
+
+export interface ReplicaPorts {
+  readonly node: NodeId
+  /** Of the actor that is the replica. Undefined while the node starts, or if it never had the group. */
+  state(group: string): unknown
+  /** By the latest map that the node knows. */
+  members(group: string): readonly NodeId[]
+  monotonicMs(): number
+  /** The cluster's wall clock (WT2). */
+  wallMs(): number
+}
+
+/** It is empty as long as this process is no member of the group. */
+export class Replica {
+  readonly group: string
+  readonly node: NodeId
+  /** They stay in their group. */
+  readonly shards: readonly Shard[]
+  readonly feed: ChangeFeed
+  readonly #ports: ReplicaPorts
+
+  constructor(group: string, shards: readonly Shard[], ports: ReplicaPorts, history?: RetainedChanges) {
+    this.feed = new ChangeFeed(() => this.#data(), history)
+    this.group = group
+    this.node = ports.node
+    this.shards = shards
+    this.#ports = ports
+  }
+
+  get members(): readonly NodeId[] {
+    return this.#ports.members(this.group)
+  }
+
+  get leads(): boolean {
+    return this.#data()?.leads === true
+  }
+
+  /** By the clock of the group. Undefined until the other members have told it. */
+  get time(): ClusterTime | undefined {
+    return clusterTime(this.#data(), this.#ports.monotonicMs(), this.#ports.wallMs)
+  }
+
+  #data(): ReplicaData | undefined {
+    const state = this.#ports.state(this.group)
+    return state === undefined ? undefined : replicaData(state)
+  }
+}
+
+/** `map`: the first one. */
+export function replicasOf(map: ShardMap, ports: ReplicaPorts): readonly Replica[] {
+  const groups = Map.groupBy(shardsOf(map, keyspace) ?? [], ({ group }) => group)
+  const history = new RetainedChanges()
+  return Array.from(groups, ([group, shards]) => new Replica(group, shards, ports, history))
+}
+
+/** [AP54] A replica drops the stored indexes that are not defined when it starts. */
+export function defineIndexes(replicas: readonly Replica[], actors: readonly Actor[]): void {
+  for (const { feed } of replicas) for (const actor of actors) feed.definitions.define(actor)
+}
+
+export function listenerFor(replicas: readonly Replica[], group: string): ChangeListener | undefined {
+  return replicas.find(replica => replica.group === group)?.feed
+}

@@ -1,0 +1,92 @@
+/** [OQ18] Reports queries that scan instead of using an index: in the caller's log, and in a metric of the member. */
+import type { Log } from '../../node/logging/log.ts'
+import { counter, type Metric, type Sample } from '../../node/metrics/metric.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import type { Outside } from '../model/environment.ts'
+import { identityOf } from '../model/index-identity/identity.ts'
+
+const explanations = {
+  index_missing:
+    'the members do not define this index. Add the actor type with its index to `actors` of `join`',
+  index_differs:
+    'the members have a different function, captured value or version. Deploy the same definition everywhere; if it is the same, give the index an entry in `indexIds`',
+  values_differ:
+    'the members compute different index values. Make the function depend only on the state and key, and change `indexIds` or `indexVersions` when its results change',
+  old_release:
+    'the members run an earlier release of Synod, which cannot use an index for this caller. Upgrade the members',
+  replica_lagging:
+    'the replica in this process has not caught up in time. Check the load and the connections of this member',
+} as const
+
+export type ScanCause = keyof typeof explanations
+export type Mismatch = Extract<ScanCause, 'index_missing' | 'index_differs'>
+
+export interface ScanNotice {
+  /** Empty for a list. */
+  readonly index: string
+  readonly cause: ScanCause
+}
+
+const logIntervalMs = 60_000
+/** Both bound memory, because the names come from callers. */
+const maxSeries = 200
+const maxLabelLength = 100
+
+export class ScanLog {
+  readonly #log: Log
+  readonly #outside: Outside
+  readonly #recent = new Map<string, { nextLogMs: number; scans: number }>()
+
+  constructor(log: Log, outside: Outside) {
+    this.#log = log
+    this.#outside = outside
+  }
+
+  /** Returns the notice for the member. An earlier release gives no cause. */
+  report(actor: Actor, index: string | undefined, cause: ScanCause = 'old_release'): ScanNotice {
+    const { type } = actor
+    const notice = { index: index ?? '', cause }
+    const key = `${type} ${cause} ${notice.index}`
+    const nowMs = this.#outside.nowMs()
+    const recent = this.#recent.get(key) ?? { nextLogMs: nowMs, scans: 0 }
+    recent.scans += 1
+    if (nowMs < recent.nextLogMs) return notice
+    if (this.#recent.size >= maxSeries) this.#recent.clear()
+    this.#recent.set(key, { nextLogMs: nowMs + logIntervalMs, scans: 0 })
+    const subject = index === undefined ? 'a list' : `a query of the index ${index}`
+    const obstacle = cause === 'index_differs' && identityOf(actor, notice.index).obstacle
+    const detail = obstacle ? `. Without one, this function is compared by its source text: ${obstacle}` : ''
+    const fields = { code: 'SYNOD_QUERY_SCAN', type, ...notice, scans: recent.scans }
+    this.#log('warn', `${subject} scans all ${type}, because ${explanations[cause]}${detail}`, fields)
+    return notice
+  }
+}
+
+export class ScanCounters {
+  readonly #samples = new Map<string, Sample>()
+
+  count(type: string, { index, cause }: ScanNotice): void {
+    const label = (text: string): string => String(text).slice(0, maxLabelLength)
+    const own = { type: label(type), index: label(index), cause: label(cause) }
+    const fits = this.#samples.size < maxSeries || this.#samples.has(JSON.stringify(own))
+    const labels = fits ? own : { type: '', index: '', cause: 'other' }
+    const key = JSON.stringify(labels)
+    this.#samples.set(key, { labels, value: (this.#samples.get(key)?.value ?? 0) + 1 })
+  }
+
+  get samples(): readonly Sample[] {
+    return [...this.#samples.values()]
+  }
+}
+
+export function scanMetric(
+  groups: readonly { readonly name: string; readonly scans: ScanCounters }[],
+): Metric {
+  return counter(
+    'synod_app_query_scans_total',
+    'Queries that scanned a type because they could not use an index',
+    groups.flatMap(({ name, scans }) =>
+      scans.samples.map(({ labels, value }) => ({ labels: { group: name, ...labels }, value })),
+    ),
+  )
+}

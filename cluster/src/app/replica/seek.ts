@@ -1,0 +1,96 @@
+/** The paged interface to an ordered index. A request holds all of its state, so no iterator outlives an event. */
+import { sizeOf } from '@synod/actors'
+import type { Json } from '@synod/runtime/protocol'
+import { rowKey } from '../model/actors/keys.ts'
+import type { Change } from './change-feed.ts'
+
+/** An interval of positions (../model/indexes/encoding.ts), with a direction. In a list, a position is the actor's key. */
+export interface Interval {
+  /** Inclusive. */
+  readonly from: string
+  /** Exclusive. */
+  readonly to: string | undefined
+  readonly reverse: boolean
+  /** The encoded value, if the query is for a single one. Actors with unknown values are then ordered among the matches. */
+  readonly exact?: string | undefined
+}
+
+export interface Seek extends Interval {
+  readonly limit: number
+  /** At most `maxPageBytes`, the default. 0.3.0 ignores it. */
+  readonly maxBytes?: number
+}
+
+export interface Entry extends Change {
+  readonly position: string
+}
+
+export interface SeekPage {
+  readonly entries: readonly Entry[]
+  /** [OQ7] Rows that have no position, because their values cannot be computed. */
+  readonly unknown: readonly Change[]
+  /** Whether further entries may follow the last one. */
+  readonly more: boolean
+}
+
+export const maxPageBytes = 32 << 20
+/** Of one request in a longer read. It bounds the memory of the member, and how long its event loop is blocked. */
+export const batchBytes = 2 << 20
+export const maxUnknown = 100
+
+export function contains({ from, to }: Interval, position: string): boolean {
+  return position >= from && (to === undefined || position < to)
+}
+
+export function intersect<Of extends Interval>(interval: Of, from: string, to?: string): Of {
+  return {
+    ...interval,
+    from: from > interval.from ? from : interval.from,
+    to: interval.to === undefined || (to !== undefined && to < interval.to) ? to : interval.to,
+  }
+}
+
+/** The part that follows a position, in the interval's direction. */
+export function beyond<Of extends Interval>(interval: Of, position: string): Of {
+  return interval.reverse ? intersect(interval, '', position) : intersect(interval, `${position}\0`)
+}
+
+/** The part up to and including a position. */
+export function through(interval: Interval, position: string): Interval {
+  return interval.reverse ? intersect(interval, position) : intersect(interval, '', `${position}\0`)
+}
+
+/** A page ends with the row that reaches a limit, so it is empty only if there are no rows. */
+export function firstRows<Of extends Change>(
+  rows: Iterable<Of>,
+  limit: number,
+  maxBytes: number = maxPageBytes,
+): { readonly entries: Of[]; readonly more: boolean } {
+  const entries: Of[] = []
+  let bytes = 0
+  for (const row of rows) {
+    entries.push(row)
+    bytes += sizeOf(row.kept as unknown as Json)
+    if (entries.length >= limit || bytes > Math.min(maxBytes, maxPageBytes)) return { entries, more: true }
+  }
+  return { entries, more: false }
+}
+
+/** The keys that start with a prefix, which is empty or ends with a slash. `0` is the character after the slash. */
+export function keysWithPrefix(prefix: string, reverse = false): Interval {
+  return { from: prefix, to: prefix === '' ? undefined : `${prefix.slice(0, -1)}0`, reverse }
+}
+
+/** The rows of an ascending list with a prefix, for which row order is key order. Undefined for any other list. */
+export function rowRangeOf(
+  type: string,
+  { from, to, reverse }: Interval,
+): { readonly prefix: string; readonly after: string | undefined } | undefined {
+  if (reverse || to === undefined || from >= to) return undefined
+  const prefix = `${to.slice(0, -1)}/`
+  // A list starts at its prefix, or at a key followed by U+0000.
+  return {
+    prefix: rowKey(type, prefix),
+    after: from === prefix ? undefined : rowKey(type, from.slice(0, -1)),
+  }
+}

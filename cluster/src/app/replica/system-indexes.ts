@@ -1,0 +1,7 @@
+/** The indexes that every replica of an application maintains for the library's background work. */
+import type { IndexDefinition } from '@synod/actors'
+import { journalIndex } from './journal-index.ts'
+import { recordIndex } from './record-index.ts'
+import { timerIndexes } from './timer-index.ts'
+
+export const systemIndexes: readonly IndexDefinition[] = [...timerIndexes, journalIndex, recordIndex]

@@ -1,0 +1,68 @@
+/** [WT12] Two persistent indexes order rows by their earliest delay (group clock) and their earliest date (wall clock). */
+import type { IndexDefinition } from '@synod/actors'
+import { isRow, type Row } from '../model/actors/row.ts'
+import { rowIndex } from '../model/indexes/row-index.ts'
+import { datesIn } from '../model/schedules/date-queue.ts'
+import type { ChangeFeed } from './change-feed.ts'
+import type { ClusterTime } from './cluster-clock.ts'
+
+export const timerKinds = ['delays', 'dates'] as const
+export type TimerKind = (typeof timerKinds)[number]
+
+const radix = 36
+/** Enough for every safe integer. */
+export const sortableLength = 11
+
+/** Text that sorts like the number, rounded down and clamped to the non-negative safe integers. */
+export function sortable(number: number): string {
+  const clamped = Math.min(Math.max(Math.floor(number), 0), Number.MAX_SAFE_INTEGER)
+  return clamped.toString(radix).padStart(sortableLength, '0')
+}
+
+/** The number at the start of an index position. */
+export function leadingNumber(position: string): number {
+  return Number.parseInt(position.slice(0, sortableLength), radix)
+}
+
+/** In whole milliseconds. Undefined if the row has no timer of this kind. */
+export function earliestOf(kind: TimerKind, kept: Row | undefined): number | undefined {
+  const fields = kind === 'delays' ? kept?.timers : (kept?.dates ?? kept?.outbox)
+  if (fields === undefined || !isRow(kept)) return undefined
+  const times = kind === 'delays' ? Object.values(kept.timers ?? {}) : datesIn(kept).map(([, atMs]) => atMs)
+  return times.length === 0 ? undefined : Math.floor(Math.min(...times))
+}
+
+export function timeOn(kind: TimerKind, now: ClusterTime): number {
+  return kind === 'delays' ? now.earliestMs : now.wallMs
+}
+
+const oneRow = [['rows', 1]] as const
+
+export const timerIndexes: readonly IndexDefinition[] = timerKinds.map(kind =>
+  rowIndex({
+    name: kind,
+    version: 1,
+    position(row, kept) {
+      const dueMs = earliestOf(kind, kept)
+      return dueMs === undefined ? undefined : sortable(dueMs) + row
+    },
+    tally: (_, kept) => (earliestOf(kind, kept) === undefined ? undefined : oneRow),
+  }),
+)
+
+/** Also true while the index is being built. */
+export function hasDelays(feed: ChangeFeed): boolean {
+  return feed.index('delays')?.count('rows') !== 0
+}
+
+/** When the next timer is due, by the clock of the group: infinity without timers, and now while an index is being built. */
+export function nextDueMs(feed: ChangeFeed, now: ClusterTime): number {
+  const remainingMs = timerKinds.map(kind => {
+    const index = feed.index(kind)
+    if (index === undefined) return 0
+    const [first] = index.scan({})
+    if (first === undefined) return Number.POSITIVE_INFINITY
+    return Number.isFinite(timeOn(kind, now)) ? leadingNumber(first) - timeOn(kind, now) : 0
+  })
+  return now.earliestMs + Math.min(...remainingMs)
+}

@@ -1,0 +1,129 @@
+/** Sends a read or commit until it has a result: the only retry loop for these, on members and in clients. */
+import type { SessionRequest } from '@synod/actors'
+import type { Answer } from '@synod/runtime/host'
+import { isLongerThan } from '@synod/runtime/protocol'
+import type { CallAnswer } from '../../client/responses.ts'
+import { type Denied, retryDecision, unknownOutcome } from '../../client/retry-decision.ts'
+import type { Caller, Outside, SessionNode } from '../model/environment.ts'
+import { AccessDenied } from './access-errors.ts'
+
+export interface AttemptOptions {
+  /** [CN13] An earlier attempt of this request has failed. */
+  readonly isRetry?: boolean
+  /** [CN31] How long a client may wait for a response that is still arriving. */
+  readonly maxWaitMs?: number
+}
+
+export interface SessionEndpoint extends SessionNode {
+  /** Set if another attempt may reach another member. The timeout doubles when an attempt has used it. */
+  readonly firstAttemptMs?: number
+  ask(...request: [...Parameters<SessionNode['ask']>, options?: AttemptOptions]): Promise<Answer>
+  /** Its connections limit the bytes of a commit, to less than a log entry holds. */
+  readonly isRemote?: boolean
+  /** No further attempt can succeed. */
+  readonly isClosed?: boolean
+}
+
+const backoffMs = { first: 20, max: 250 } as const
+/** A shorter attempt could only turn a definite failure into an unknown outcome. */
+const minAttemptMs = 50
+/** The session's own response says how a request ended, so it gets a little longer. */
+const graceMs = 500
+/** [CN30] A smaller commit fits into the first attempt on a slow link too. */
+const largeCommitBytes = 64 << 10
+const maxMeasuredBytes = 8 << 20
+/** A commit crosses up to three links of 1 Mbit/s in sequence. */
+const slowestBytesPerMs = 40
+
+export class SessionClient {
+  readonly #nodes: readonly SessionEndpoint[]
+  readonly #outside: Outside
+  #failovers = 0
+
+  /** `nodes`: the first is that of this process. Each is used until it fails to respond. */
+  constructor(nodes: readonly SessionEndpoint[], outside: Outside) {
+    this.#nodes = nodes
+    this.#outside = outside
+  }
+
+  get isRemote(): boolean {
+    return this.#node.isRemote === true
+  }
+
+  /** Returns a function that says whether all requests since this call have gone to the first node. */
+  trackOwnNode(): () => boolean {
+    const failovers = this.#failovers
+    return () => failovers === this.#failovers && failovers % this.#nodes.length === 0
+  }
+
+  /**
+   * [CN2, CN3] `stallsAt`: an earlier deadline, which does not apply once a commit is in doubt (TB11). Throws
+   * `AccessDenied`.
+   */
+  async send(
+    requestFor: (deadlineMs: number) => SessionRequest,
+    { dueAt, open, spans }: Caller,
+    stallsAt: number = dueAt,
+  ): Promise<CallAnswer> {
+    const outside = this.#outside
+    let sentAt = outside.nowMs()
+    let endsAt = stallsAt > sentAt ? stallsAt : dueAt
+    let attemptMs = this.#node.firstAttemptMs ?? Number.POSITIVE_INFINITY
+    let pauseMs: number = backoffMs.first
+    let isInDoubt = false
+    let last: CallAnswer | Denied = notSent
+    while (sentAt < endsAt) {
+      const node = this.#node
+      let request = requestFor(Math.min(attemptMs, endsAt - sentAt))
+      const transferMs = node.isRemote ? transferMsOf(request) : 0
+      if (transferMs > 0)
+        request = { ...request, deadlineMs: Math.min(attemptMs + transferMs, endsAt - sentAt) }
+      const answer = await node.ask(node.session, request, dueAt - sentAt + graceMs, open, spans?.[0], {
+        isRetry: last !== notSent,
+        maxWaitMs: endsAt - sentAt,
+      })
+      last = responseOf(answer)
+      const decision = retryDecision(last, isInDoubt)
+      if (decision === 'final') break
+      if (answer.outcome !== 'answered') this.#failovers += 1
+      isInDoubt = decision === 'retryInDoubt' && request.type === 'transact'
+      if (isInDoubt) endsAt = dueAt
+      const nowMs = outside.nowMs()
+      const spareMs = endsAt - nowMs - minAttemptMs
+      if (spareMs < backoffMs.first || node.isClosed) break
+      if (nowMs - sentAt > attemptMs / 2) attemptMs *= 2
+      await outside.sleep(Math.min(pauseMs, spareMs))
+      pauseMs = Math.min(2 * pauseMs, backoffMs.max)
+      for (const span of spans ?? []) span.retry('unavailable')
+      sentAt = outside.nowMs()
+    }
+    return resultOf(last, isInDoubt)
+  }
+
+  get #node(): SessionEndpoint {
+    return this.#nodes[this.#failovers % this.#nodes.length] as SessionEndpoint
+  }
+}
+
+const notSent: CallAnswer = { type: 'noAnswer', sent: false, trouble: 'deadline exceeded' }
+
+/** [CN30] The size is rounded up to a power of two. */
+function transferMsOf(request: SessionRequest): number {
+  if (request.type !== 'transact') return 0
+  let bytes = largeCommitBytes
+  while (bytes < maxMeasuredBytes && isLongerThan(bytes, request.operations)) bytes *= 2
+  return bytes === largeCommitBytes ? 0 : Math.ceil(bytes / slowestBytesPerMs)
+}
+
+function responseOf(answer: Answer): CallAnswer | Denied {
+  if (answer.outcome === 'answered') return answer.result as CallAnswer | Denied
+  return { type: 'noAnswer', sent: answer.outcome === 'timeout', trouble: answer.reason }
+}
+
+function resultOf(last: CallAnswer | Denied, isInDoubt: boolean): CallAnswer {
+  if (isInDoubt && retryDecision(last, true) !== 'final') return unknownOutcome(last)
+  if (last.type === 'denied') throw new AccessDenied(last.detail)
+  if (last.type !== 'noAnswer') return last
+  const detail = `no member completed the call in time (${last.trouble ?? 'no response'}); no changes were applied`
+  return { type: 'failed', status: 'unavailable', detail }
+}

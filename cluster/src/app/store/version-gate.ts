@@ -1,0 +1,59 @@
+/** [CO9, CO10, VD6] Checks a commit with entries or predicates before it is sent. It throws `Refused`, so that a batch is split. */
+import { defaultSessionLimits, type Operation, predicateLevel } from '@synod/actors'
+import { levels } from '@synod/runtime/host'
+import { Refused } from '../../client/errors.ts'
+import { collectionLimits, jsonBytes, parseEntryKey } from '../model/collections/format.ts'
+import type { Caller, Outside } from '../model/environment.ts'
+import { needsLevelCheck } from '../model/schedules/timers.ts'
+
+/** Returns a promise only if the commit has to wait. */
+export type Admission = (operations: readonly Operation[], caller: Caller) => Promise<void> | undefined
+
+const collectionLevel = 3
+const levelWaitMs = 8_000
+const pollMs = 50
+
+export function entryAdmission(outside: Outside, level: () => number): Admission {
+  let waitEndsAt: number | undefined
+  const requireLevel = async (
+    { dueAt }: Caller,
+    features = 'collections',
+    needed = collectionLevel,
+  ): Promise<void> => {
+    waitEndsAt ??= outside.nowMs() + levelWaitMs
+    while (level() < needed) {
+      if (outside.nowMs() + 2 * pollMs >= Math.min(waitEndsAt, dueAt)) {
+        throw new Refused(
+          'unsupported',
+          0,
+          `${features} need cluster version ${needed}; no changes were applied. If this member has just joined, or the upgrade was just finalized, retry. ` +
+            `Otherwise upgrade all members to ${levels.find(one => one.level === needed)?.release}, and run: synod upgrade --confirm`,
+        )
+      }
+      await outside.sleep(pollMs)
+    }
+  }
+  return (operations, caller) => {
+    if (level() < predicateLevel && operations.some(one => 'predicate' in one))
+      return requireLevel(caller, 'validated takes', predicateLevel)
+    let bytes = 0
+    for (const operation of operations) {
+      if (operation.op === 'put' && parseEntryKey(operation.key) !== undefined)
+        bytes += jsonBytes(operation.value)
+    }
+    if (bytes === 0) {
+      const isEarly =
+        level() < collectionLevel && operations.some(one => one.op === 'put' && needsLevelCheck(one.value))
+      return isEarly ? requireLevel(caller, 'dates, cron schedules and context.run') : undefined
+    }
+    if (bytes > collectionLimits.commitBytes || operations.length > defaultSessionLimits.operations) {
+      throw new Refused(
+        'tooLarge',
+        0,
+        `a transaction can have ${defaultSessionLimits.operations} actors and entries, and append ${collectionLimits.commitBytes} ` +
+          'bytes; no changes were applied. Use several transactions',
+      )
+    }
+    return level() < collectionLevel ? requireLevel(caller) : undefined
+  }
+}

@@ -1,0 +1,43 @@
+/** Simulated members whose wall clock a test can move. */
+import { epochMs, type Application as Outside, Simulation } from '@synod/runtime/simulation'
+import type { Application } from '../application/application.ts'
+import { immortal, nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
+import { Ledger, Plan, plans } from './plans.fixture.ts'
+
+function cluster(sim: Simulation, outside: Outside, code: Partial<ProcessOptions>) {
+  let aheadMs = epochMs
+  const log: string[] = []
+  const wallMs = () => aheadMs + outside.nowMs()
+  const options = { ...plans, logger: (_: string, line: string) => void log.push(line), ...code }
+  const processes = sim.nodes.map(
+    node => new Process({ sim, node, outside, wallMs, asleepMs: () => 0 }, options),
+  )
+  const app = processes[0]?.application as Application
+  /** Moves the wall clock, and then lets virtual time pass. */
+  const jump = (ms: number, thenMs = 1_500) => {
+    aheadMs += ms
+    return outside.sleep(thenMs)
+  }
+  const fired = async (key = 'a') => (await app.read(Plan, key)).state.fired
+  return {
+    sim,
+    processes,
+    app,
+    log,
+    wallMs,
+    jump,
+    fired,
+    connect: (own: Partial<ProcessOptions>) =>
+      (processes[0] as Process).connect(processes, immortal, () => false, own),
+    plan: app.get(Plan, 'a'),
+    ledger: app.get(Ledger, 'a'),
+  }
+}
+
+export function play(
+  program: (world: ReturnType<typeof cluster>) => Promise<void>,
+  code: Partial<ProcessOptions> = {},
+) {
+  const sim = new Simulation({ seed: 1, nodes: nodesFor(code.replicas) })
+  return sim.play(outside => program(cluster(sim, outside, code)))
+}

@@ -1,0 +1,96 @@
+/** [WT8, WT9] Starts the sagas that an actor has requested with `context.run`. */
+import { usageError } from '@synod/runtime/protocol'
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import type { Log } from '../../node/logging/log.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import type { TimerFailure } from '../model/actors/draft.ts'
+import { KeyErased } from '../model/erasure/errors.ts'
+import type { Saga } from '../model/sagas/definition.ts'
+import { messageOf } from '../model/sagas/errors.ts'
+import type { SagaRequest } from '../model/schedules/timers.ts'
+import type { Transaction } from '../transactions/drafts.ts'
+
+export interface OutboxPorts {
+  readonly sagas: ReadonlyMap<string, Saga>
+  readonly log: Log
+  /** [WT20] Runs in `trace`, if given. */
+  transaction<Result>(
+    body: (tx: Transaction) => Promise<Result>,
+    trace: SagaRequest['trace'],
+  ): Promise<Result>
+}
+
+type Outbox = Actor<{ take(state: object, request: SagaRequest): SagaRequest | undefined }>
+
+/** Calls wait while a backlog of runs fills the outbox (WT18), so requests share transactions. */
+const maxBatchSize = 25
+
+/** `requests` may be outdated. Resolves to the first failure, and throws if the cluster is unavailable. */
+export async function drainOutbox(
+  { sagas, log, transaction }: OutboxPorts,
+  actor: Actor,
+  key: string,
+  requests: readonly SagaRequest[],
+): Promise<TimerFailure | undefined> {
+  const definition = { ...actor.definition, on: { take: (): void => undefined } }
+  const outbox: Outbox = { type: actor.type, definition, isInternal: true, isOutbox: true }
+  let failure: TimerFailure | undefined
+  const batches = batchesOf(requests)
+  for (let batch = batches.shift(); batch !== undefined; batch = batches.shift()) {
+    const [first] = batch
+    try {
+      const starts = batch.map(request => ({ request, saga: sagaFor(request, sagas) }))
+      const rejections = await transaction(async tx => {
+        const reasons: string[] = []
+        for (const { request, saga } of starts) {
+          const reason = await start(tx, saga, await tx.get(outbox, key).take(request))
+          if (reason !== undefined) reasons.push(`${request.type} ${request.key}: ${reason}`)
+        }
+        return reasons
+      }, first.trace)
+      for (const rejection of rejections)
+        log('error', `${actor.type} ${key} did not start saga ${rejection}`, { actor: actor.type, key })
+    } catch (error) {
+      if (batch.length > 1) batches.unshift(...batch.map((request): Batch => [request]))
+      else if (error instanceof Unavailable || error instanceof IndefiniteError) throw error
+      else failure ??= { timer: `run(${first.type} ${first.key})`, error }
+    }
+  }
+  return failure
+}
+
+type Batch = [SagaRequest, ...SagaRequest[]]
+
+/** Groups consecutive requests of the same span. */
+function batchesOf(requests: readonly SagaRequest[]): Batch[] {
+  const batches: Batch[] = []
+  for (const request of requests) {
+    const last = batches.at(-1)
+    const hasSameSpan = last?.[0].trace?.traceparent === request.trace?.traceparent
+    if (last !== undefined && last.length < maxBatchSize && hasSameSpan) last.push(request)
+    else batches.push([request])
+  }
+  return batches
+}
+
+function sagaFor({ type }: SagaRequest, sagas: OutboxPorts['sagas']): Saga {
+  const saga = sagas.get(type)
+  if (saga === undefined) throw usageError(`saga ${type} is not registered: add it to \`sagas\``)
+  return saga
+}
+
+/** Resolves to the reason if the saga must never start. */
+async function start(
+  tx: Transaction,
+  saga: Saga,
+  request: SagaRequest | undefined,
+): Promise<string | undefined> {
+  try {
+    if (request !== undefined) await tx.run(saga, request.key, request.args as never)
+    return undefined
+  } catch (error) {
+    if (error instanceof KeyErased || (error as { code?: string }).code === 'SYNOD_KEY_REUSED')
+      return messageOf(error)
+    throw error
+  }
+}

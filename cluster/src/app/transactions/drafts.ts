@@ -1,0 +1,340 @@
+/** A transaction over actors: all of its changes are kept, or none. */
+
+import { defaultSessionLimits, type Operation, type Predicate, predicateLevel } from '@synod/actors'
+import { assert, usageError } from '@synod/runtime/protocol'
+import type { Ahead, Found, OnKey } from '../../client/optimistic-retry.ts'
+import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import type { TransactionBacklogs } from '../calls/timer-backlog.ts'
+import { predicateOf } from '../calls/validated-reads.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from '../model/actors/definition.ts'
+import { Draft } from '../model/actors/draft.ts'
+import { actorIn, checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
+import { refTo } from '../model/actors/ref.ts'
+import type { Registry } from '../model/actors/registry.ts'
+import type { Row } from '../model/actors/row.ts'
+import type { Caller } from '../model/environment.ts'
+import { foldTombstoneChecks } from '../model/erasure/tombstones.ts'
+import { encode, type IndexKey, sameValue } from '../model/indexes/encoding.ts'
+import { checkIndex, positionIn } from '../model/indexes/index-values.ts'
+import type {
+  RescheduleOptions,
+  RunInput,
+  RunOptions,
+  Saga,
+  SignalInput,
+  SignalName,
+  Steps,
+} from '../model/sagas/definition.ts'
+import type { SignalOutcome } from '../model/sagas/waits.ts'
+import type { Assignment, SagaEngine } from '../sagas/engine.ts'
+import { foundIn, keptOf, rowsOf } from '../store/store.ts'
+import type { Taking, Wanted } from './take.ts'
+
+/** The options of `take`. */
+export interface TakeOptions {
+  /**
+   * Makes an empty result serializable: if an actor gains the value before the commit, the transaction runs again.
+   * Needs cluster version 4. Default false.
+   */
+  readonly validate?: boolean | undefined
+}
+
+const checkTakeOptions = warnOnUnknownOptions<TakeOptions>(
+  'take',
+  { validate: true },
+  { serializable: 'validate' },
+)
+
+/** The parameter of a transaction body. It is valid until the body returns, so await every call. */
+export interface Transaction {
+  /** Returns a reference to an actor, whose calls are part of this transaction. */
+  get<On extends Methods>(actor: Actor<On>, key: string): Ref<On>
+  /**
+   * Selects one of the actors that have `value` in an index. To claim it, call a method that changes that value: of
+   * the transactions that do so concurrently, one commits and the others run again.
+   *
+   * Resolves to undefined if no actor matched at some time during this attempt. With `replicas`, that time may differ
+   * between replication groups. With `validate: true`, the commit checks that there is still no match.
+   *
+   * @example
+   * const courier = await tx.take(Courier, 'free', 'north')
+   * if (courier === undefined) throw new Error('no courier is free')
+   * await courier.assign({ order })
+   * await tx.get(Order, order).sendWith({ courier: courier.key })
+   */
+  take<Type extends Actor, Name extends IndexOf<Type>>(
+    actor: Type,
+    index: Name,
+    value: ValueOf<Type, Name>,
+    options?: TakeOptions,
+  ): Promise<Taken<Type> | undefined>
+  /**
+   * Starts a saga if this transaction commits. The same key again does nothing until it expires, by default a day after
+   * the saga has finished. Throws a `TypeError` if the key was used with other arguments.
+   */
+  run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void>
+  /**
+   * Sends a signal to the `wait` step of a saga if this transaction commits. An early signal is stored, even before the
+   * saga starts. Check the outcome: a `late` signal has no effect. The value is JSON of up to 32 KiB; default `true`.
+   */
+  signal<Of extends Steps, Name extends SignalName<Of>>(
+    saga: Saga<Of>,
+    key: string,
+    name: Name,
+    ...value: SignalInput<Of, Name>
+  ): Promise<SignalOutcome>
+  /** Moves a date of a saga if this transaction commits. Throws `SagaCommandRejected` if the saga is past that date. */
+  reschedule<Of extends Steps>(saga: Saga<Of>, key: string, options: RescheduleOptions): Promise<void>
+}
+
+/** Far below the number of rows that `checks` can validate. */
+const maxGuessedRows = 500
+
+/** `guessable`: the actor, if a stale row would do, as for `guess`. */
+type ReadRows = (rows: readonly OnKey[], guessable?: Actor) => Promise<readonly Found[]>
+
+export interface DraftPorts {
+  readonly read: ReadRows
+  /** [TB13] `Group.timeFor`, counted as a read. */
+  readonly timeFor: (group: Group, row: Row | undefined) => Promise<void> | undefined
+  /** [TB2] The row of an actor without a request. It may be stale, so the commit must validate it. */
+  readonly guess: ((actor: Actor, row: string) => Found | undefined) | undefined
+  /** [CQ6] Returns a promise if the transaction must wait for memory, without holding the row. */
+  readonly reserve: (row: string, found: Found | undefined) => Promise<void> | undefined
+  readonly ahead: Ahead
+  readonly groups: Groups
+  readonly taking: Taking
+  readonly registry: Registry
+  readonly sagas: Pick<SagaEngine, 'start' | 'signal' | 'reschedule'>
+  readonly caller: Caller
+  readonly backlogs: TransactionBacklogs
+  /** The cluster version. */
+  readonly level: () => number
+  /** [VD3] Resolves to the checks of the predicate. */
+  readonly track: (predicate: Predicate) => Promise<readonly Operation[]>
+}
+
+/** The actors that the body of a transaction has used. */
+export class Drafts implements Transaction {
+  readonly #ports: DraftPorts
+  readonly #drafts = new Map<string, Promise<Draft>>()
+  readonly #taken = new Set<string>()
+  readonly #checks: { readonly own: Operation[]; readonly counters: Operation[] } = { own: [], counters: [] }
+  readonly #withCounters: Draft[] = []
+  /** [VD3] One for each group and each value for which a validated `take` found nothing. */
+  readonly predicateChecks: Operation[] = []
+  readonly begun: Assignment[] = []
+  #hasEnded = false
+  #usesTake = false
+
+  constructor(ports: DraftPorts) {
+    this.#ports = ports
+  }
+
+  get<On extends Methods>(given: Actor<On>, key: string): Ref<On> {
+    const actor = this.#ports.registry.prefer(given)
+    checkKey(actor.type, key)
+    return refTo(
+      actor,
+      async method => {
+        this.#refuseLate()
+        return (await this.#draftOf(actor, key)).run(method, this.#ports.caller.spans?.[0])
+      },
+      given,
+    )
+  }
+
+  async take<Type extends Actor, Name extends IndexOf<Type>>(
+    given: Type,
+    index: Name,
+    value: ValueOf<Type, Name>,
+    options?: TakeOptions,
+  ): Promise<Taken<Type> | undefined> {
+    this.#refuseLate()
+    const actor = this.#ports.registry.prefer(given)
+    this.#usesTake = true
+    checkIndex(actor, index, value)
+    checkTakeOptions(options)
+    const validate = options?.validate ?? false
+    if (typeof validate !== 'boolean') throw usageError('take: validate must be true or false')
+    const row = await (validate
+      ? this.#searchValidated(actor, index, value)
+      : this.#search(actor, index, value))
+    if (row === undefined) return undefined
+    const key = actorIn(row)?.key ?? ''
+    return { ...this.get(given, key), key } as unknown as Taken<Type>
+  }
+
+  #search(
+    actor: Actor,
+    index: string,
+    value: IndexKey,
+    track?: Wanted['track'],
+  ): Promise<string | undefined> {
+    return this.#ports.taking.take({
+      track,
+      actor,
+      index,
+      value,
+      ahead: this.#ports.ahead,
+      opened: this.#drafts,
+      open: (one, found) => this.#openWith(actor, one, found, index, value),
+      read: one => this.#ports.read(rowsOf(actor, actorIn(one)?.key ?? '')),
+      own: () => this.#ownWith(actor, index, value),
+    })
+  }
+
+  async #searchValidated(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
+    let checks: Promise<readonly Operation[]> | undefined
+    const track = (): Promise<readonly Operation[]> =>
+      (checks ??= this.#ports.track(predicateOf(actor, index, value)))
+    // [VD6] Fails whether or not an actor matches.
+    if (this.#ports.level() < predicateLevel) await track()
+    const row =
+      (await this.#takeAhead(actor, index, value)) ?? (await this.#search(actor, index, value, track))
+    if (row !== undefined) return row
+    assert(checks !== undefined, 'a search tracks its predicate before it finds nothing')
+    for (const check of await checks) {
+      // The first search of a value began tracking before it read, so its check covers later ones.
+      if (!this.predicateChecks.some(({ key }) => key === check.key)) this.predicateChecks.push(check)
+    }
+    return undefined
+  }
+
+  /** [VD5] A match among the rows that were read before the attempt. The index may no longer have it. */
+  async #takeAhead(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
+    for (const [place, found] of this.#ports.ahead) {
+      const row = place.slice(keyspace.length + 1)
+      const name = actorIn(row)
+      if (name?.type !== actor.type || this.#drafts.has(row)) continue
+      if (!positionIn(actor, index, { row, kept: keptOf(actor, [found]).row })?.startsWith(encode(value)))
+        continue
+      const draft = await this.#draftOf(actor, name.key)
+      if (this.#taken.has(row) || !sameValue(draft.valueIn(index), value)) continue
+      this.#taken.add(row)
+      return row
+    }
+    return undefined
+  }
+
+  /** Opens the actor as a replica knows it, if it has the value. A timer that is due may change it. */
+  #openWith(actor: Actor, row: string, known: readonly Found[], index: string, value: IndexKey): boolean {
+    const { ahead, groups } = this.#ports
+    const key = actorIn(row)?.key ?? ''
+    const rows = rowsOf(actor, key)
+    const claimed = foundIn(ahead, rows)
+    const isNewer = (claimed?.[0]?.version ?? 0) > (known[0]?.version ?? 0)
+    const found = isNewer && claimed !== undefined ? claimed : known
+    const draft = new Draft(actor, key, keptOf(actor, found), groups.of(row).now, groups.of(row).unique)
+    this.#ports.backlogs.admit(draft)
+    if (!sameValue(draft.valueIn(index), value)) return false
+    this.#check(rows, found)
+    if (rows.length > 1) this.#withCounters.push(draft)
+    this.#drafts.set(row, Promise.resolve(draft))
+    this.#taken.add(row)
+    return true
+  }
+
+  /** An actor that calls of this transaction have given the value, or that they have only looked at. */
+  async #ownWith(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
+    for (const [row, opened] of this.#drafts) {
+      const draft = await opened
+      if (this.#taken.has(row) || draft.actor !== actor || !sameValue(draft.valueIn(index), value)) continue
+      this.#taken.add(row)
+      return row
+    }
+    return undefined
+  }
+
+  #refuseLate(): void {
+    // A call that nobody awaited would otherwise be lost silently.
+    if (this.#hasEnded) throw usageError('this transaction has ended: await everything in its body')
+  }
+
+  async run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void> {
+    const [args, options] = input as [args?: object, options?: RunOptions]
+    const { sagas, caller } = this.#ports
+    this.begun.push(await sagas.start(this, saga, key, args, options, caller.spans?.[0]))
+  }
+
+  async signal(saga: Saga, key: string, name: string, ...[value]: unknown[]): Promise<SignalOutcome> {
+    const { outcome, assignment } = await this.#ports.sagas.signal(this, saga, key, name, value)
+    if (assignment !== undefined) this.begun.push(assignment)
+    return outcome
+  }
+
+  reschedule(saga: Saga, key: string, options: RescheduleOptions): Promise<void> {
+    return this.#ports.sagas.reschedule(this, saga, key, options)
+  }
+
+  /** [TB4] Counters and indexes do not reflect the uncommitted writes of a batch. */
+  get isShareable(): boolean {
+    const { own, counters } = this.#checks
+    return !this.#usesTake && counters.length === 0 && own.length <= maxGuessedRows
+  }
+
+  close(): void {
+    this.#hasEnded = true
+  }
+
+  end(): Promise<readonly Draft[]> {
+    this.close()
+    return Promise.all(this.#drafts.values())
+  }
+
+  /** Of the rows that were read. Those of unvalidated counters are left out, the last ones first, if there is no room for all. */
+  checks(least: number): readonly Operation[] {
+    const { own, counters } = this.#checks
+    const validated = this.#withCounters.flatMap(draft => draft.counterChecks)
+    if (validated.length > 0 || this.predicateChecks.length > 0) {
+      const keys = new Set(validated.map(({ key }) => key))
+      const { required = [], optional = [] } = Object.groupBy(counters, ({ key }) =>
+        keys.has(key) ? 'required' : 'optional',
+      )
+      const checks = foldTombstoneChecks([...own, ...required, ...this.predicateChecks])
+      return [...checks, ...optional].slice(0, Math.max(checks.length, defaultSessionLimits.operations))
+    }
+    const checks = foldTombstoneChecks([...own, ...counters])
+    const folded = own.length + counters.length - checks.length
+    return checks.slice(0, Math.max(least - folded, defaultSessionLimits.operations))
+  }
+
+  #draftOf(actor: Actor, key: string): Promise<Draft> {
+    const row = rowKey(actor.type, key)
+    const known = this.#drafts.get(row)
+    if (known !== undefined) return known
+    const draft = this.#open(actor, key)
+    this.#drafts.set(row, draft)
+    return draft
+  }
+
+  async #open(actor: Actor, key: string, isReserved = false): Promise<Draft> {
+    const rows = rowsOf(actor, key)
+    const { ahead, guess, read, reserve } = this.#ports
+    const canGuess = rows.length === 1 && this.#checks.own.length < maxGuessedRows
+    const guessed = canGuess ? guess?.(actor, (rows[0] as OnKey).key) : undefined
+    const found =
+      guessed === undefined
+        ? (foundIn(ahead, rows) ?? (await read(rows, canGuess ? actor : undefined)))
+        : [guessed]
+    const reserved = isReserved ? undefined : reserve((rows[0] as OnKey).key, found[0])
+    if (reserved !== undefined) return reserved.then(() => this.#open(actor, key, true))
+    this.#check(rows, found)
+    const kept = keptOf(actor, found)
+    const group = this.#ports.groups.of(rowKey(actor.type, key))
+    // [AP17] Always yields, so that the body is awaiting the method, and appears in the stack of its error.
+    await this.#ports.timeFor(group, kept.row)
+    const draft = this.#ports.backlogs.admit(new Draft(actor, key, kept, group.now, group.unique))
+    if (rows.length > 1) this.#withCounters.push(draft)
+    return draft
+  }
+
+  #check(rows: readonly OnKey[], found: readonly Found[]): void {
+    const [own, ...counters] = rows.map((row, at): Operation => {
+      return { op: 'check', ...row, version: found[at]?.version ?? 0 }
+    })
+    if (own !== undefined) this.#checks.own.push(own)
+    this.#checks.counters.push(...counters)
+  }
+}

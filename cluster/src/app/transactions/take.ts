@@ -1,0 +1,260 @@
+/** Looks for any one of the actors that an index has with a value, for one transaction. */
+
+import { Unavailable } from '../../client/errors.ts'
+import type { Ahead, Found } from '../../client/optimistic-retry.ts'
+import type { Points } from '../groups/catch-up.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import { pagesIn } from '../groups/pages.ts'
+import type { RemoteClient } from '../groups/remote/client.ts'
+import { type Answers, indexName, type Of } from '../groups/remote/protocol.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
+import type { Caller, Outside } from '../model/environment.ts'
+import { encode, type IndexKey, sameValue } from '../model/indexes/encoding.ts'
+import { positionIn, valueIn } from '../model/indexes/index-values.ts'
+import type { Change } from '../replica/change-feed.ts'
+import type { Candidates } from '../replica/choices.ts'
+import { keptOf, rowsOf } from '../store/store.ts'
+
+export interface TakingPorts {
+  readonly groups: Groups
+  readonly outside: Outside
+  readonly caller: Caller
+  catchUp(): Promise<Points>
+}
+
+export interface Wanted {
+  readonly actor: Actor
+  readonly index: string
+  readonly value: IndexKey
+  /** What this attempt has claimed. */
+  readonly ahead: Ahead
+  /** The actors that the transaction has already. */
+  readonly opened: ReadonlyMap<string, unknown>
+  /** Gives the actor to the transaction, if it still has the value. `found`: its rows. */
+  open(row: string, found: readonly Found[]): boolean
+  /** The rows of an actor, from the leader. */
+  read(row: string): Promise<readonly Found[]>
+  /** One that has got the value in this transaction. */
+  own(): Promise<string | undefined>
+  /** [VD3] Awaited before the reads from which an empty result follows. */
+  readonly track: (() => Promise<unknown>) | undefined
+}
+
+/** One call of `take`. */
+interface Search extends Wanted {
+  /** By row: why it could not be opened. */
+  readonly failures: Map<string, unknown>
+  /** In this round. */
+  readonly tried: Set<string>
+  /** What members have told of actors whose values they cannot tell. */
+  readonly unknown: Map<Group, Change | undefined>
+  points: Points
+  /** How many attempts had ended before it. */
+  readonly ends: number
+}
+
+/** From this round on, actors are tried that others may have chosen. */
+const boldRound = 2
+const rowsOnPage = 1_000
+/** Candidates fail if their timers are due, or if the index function is not deterministic. */
+const maxTriesPerTurn = 32
+
+export class Taking {
+  readonly #ports: TakingPorts
+  readonly #chosen = new Set<string>()
+  #ends = 0
+
+  constructor(ports: TakingPorts) {
+    this.#ports = ports
+  }
+
+  /** Returns the row. Undefined if each group had none at one moment. Throws the reason if nobody can tell. */
+  async take(wanted: Wanted): Promise<string | undefined> {
+    const { actor, index, own } = wanted
+    const search: Search = {
+      ...wanted,
+      failures: new Map(),
+      tried: new Set(),
+      unknown: new Map(),
+      points: new Map(),
+      ends: this.#ends,
+    }
+    const groups = this.#order()
+    // Others wait for the claims of a validated retry, so it must not wait for them.
+    const isUrgent = wanted.track !== undefined && wanted.ahead.size > 0
+    for (let round = 0; round <= boldRound; round++) {
+      const isBold = isUrgent || round === boldRound
+      for (const group of groups) {
+        const row = this.#isNear(group, search)
+          ? await this.#here(group, search, isBold)
+          : await this.#there(group, search, isBold)
+        if (row !== undefined) return row
+      }
+      search.tried.clear()
+      // The last round ends at a moment at which it has tried all that a group has left.
+      if (round === boldRound || !(await this.#settles(search))) break
+    }
+    const row = await own()
+    if (row !== undefined) return row
+    for (const error of search.failures.values()) throw error
+    for (const group of groups) {
+      const unknown = this.#isNear(group, search)
+        ? await this.#read(group, search, () => group.indexes.unknown(actor, index))
+        : [search.unknown.get(group)]
+      for (const change of unknown) if (change !== undefined) valueIn(actor, index, change)
+    }
+    return undefined
+  }
+
+  /** Those of this process come first, as they need no question. */
+  #order(): readonly Group[] {
+    const { groups, outside } = this.#ports
+    const { all } = groups
+    if (all.length === 1) return all
+    const first = Math.floor(outside.random() * all.length)
+    const turned = [...all.slice(first), ...all.slice(0, first)]
+    return turned.sort((one, other) => Number(other.isHere) - Number(one.isHere))
+  }
+
+  /** While the local index is being built, another member may have it. */
+  #isNear(group: Group, { actor, index, points }: Search): boolean {
+    const isBuilding = this.#ports.groups.asking !== undefined && group.indexes.isBuilding(actor, index)
+    return group.has(points.get(group) ?? 0) && !isBuilding
+  }
+
+  #read<Result>({ indexes }: Group, search: Search, read: () => Result): Result | Promise<Result> {
+    return indexes.whenReady(search, this.#ports.caller.dueAt, read)
+  }
+
+  async #here(group: Group, search: Search, isBold: boolean): Promise<string | undefined> {
+    const { outside, caller } = this.#ports
+    for (;;) {
+      const row = await this.#read(group, search, () => this.#trySome(group, search, isBold))
+      if (row !== null) return row
+      if (outside.nowMs() >= caller.dueAt) {
+        throw new Unavailable(
+          `take timed out after ${search.tried.size} ${search.actor.type} that no longer have their value in the index ${search.index}; no changes were applied`,
+        )
+      }
+      await outside.sleep(1)
+    }
+  }
+
+  /** Undefined if none is left, and null if further candidates remain. */
+  #trySome({ feed, indexes, choices }: Group, search: Search, isBold: boolean): string | null | undefined {
+    // The attempt has ended while the index was not ready, so nothing would release a choice.
+    if (search.ends !== this.#ends) return undefined
+    const { actor, index, value, ahead, tried } = search
+    const isKnown = (row: string): boolean => tried.has(row) || isOver(search, row)
+    const hasValue = (row: string): boolean =>
+      actorIn(row)?.type === actor.type &&
+      positionIn(actor, index, feed.read(row))?.startsWith(encode(value)) === true
+    const claimed = Array.from(ahead.keys(), place => place.slice(keyspace.length + 1)).filter(hasValue)
+    const rows = indexes.candidates(actor, index, value)
+    for (let tries = 0; tries < maxTriesPerTurn; tries++) {
+      const row =
+        choices.choose({ isKnown, rows: claimed, isBold: true }) ?? choices.choose({ isKnown, rows, isBold })
+      if (row === undefined) return undefined
+      this.#chosen.add(row)
+      const found = rowsOf(actor, actorIn(row)?.key ?? '').map(({ key }) => feed.found(key))
+      if (opens(search, row, found)) return row
+      indexes.refresh(actor, index, row)
+    }
+    return null
+  }
+
+  /** [AP74] A member chooses, as for the transactions of its own process. */
+  async #there(group: Group, search: Search, isBold: boolean): Promise<string | undefined> {
+    for (;;) {
+      const choice = await this.#choice(group, search, isBold ? 'bold' : 'take')
+      if (choice === undefined) return undefined
+      const { row, found } = choice
+      await group.timeFor(keptOf(search.actor, found).row, this.#ports.caller)
+      if (!search.opened.has(row) && opens(search, row, found)) return row
+    }
+  }
+
+  async #choice(group: Group, search: Search, how: Of<'choice'>['how']) {
+    const { actor, index, value, failures, opened, tried, points } = search
+    const { groups, caller } = this.#ports
+    const asking = groups.asking as RemoteClient
+    const known = [...failures.keys(), ...opened.keys(), ...tried].filter(row => groups.of(row) === group)
+    const point = points.get(group) ?? 0
+    const question = { type: 'choice', index: indexName(actor, index, value), known, how, point } as const
+    const isGood = ({ status }: Answers['choice']) => status !== 'otherCode'
+    const told = await asking.until(group, caller, () => asking.round(group, question, { ...caller, isGood }))
+    if (told.status === 'chosen') return told
+    search.unknown.set(group, told.status === 'none' ? told.unknown : undefined)
+    if (told.status === 'none') return undefined
+    // No member has this index, so this process looks at all actors of the type.
+    const scan = asking.scans.report(actor, index, told.mismatch)
+    const all = { of: actor.type, index: undefined, after: undefined, limit: rowsOnPage, scan }
+    for await (const page of pagesIn(asking, new Map([[group, point]]), all, caller)) {
+      const fitting = page.filter(
+        change => !tried.has(change.row) && !isOver(search, change.row) && fits(search, change),
+      )
+      const row = fitting[Math.floor(this.#ports.outside.random() * fitting.length)]?.row
+      if (row !== undefined) return { row, found: await search.read(row) }
+    }
+    return undefined
+  }
+
+  /** Waits until those have committed who began at the same moment. Returns whether there is more to choose from. */
+  async #settles(search: Search): Promise<boolean> {
+    const { actor, index, value } = search
+    const otherOf = (group: Group) =>
+      this.#isNear(group, search)
+        ? this.#read(group, search, () =>
+            otherIn(group.indexes.candidates(actor, index, value), row => isOver(search, row)),
+          )
+        : this.#choice(group, search, 'look')
+    if (search.track !== undefined) await search.track()
+    for (let time = 0; time < 2; time++) {
+      search.points = await this.#ports.catchUp()
+      const others = await Promise.all(this.#ports.groups.all.map(otherOf))
+      if (others.every(other => other === undefined)) return false
+    }
+    return true
+  }
+
+  /** The attempt is over. `points`: the places of its commit in the histories of the groups that it has changed. */
+  end(points?: Points): void {
+    const { groups } = this.#ports
+    for (const row of this.#chosen) {
+      const group = groups.of(row)
+      group.choices.release(row, points?.get(group) ?? 0, (points?.size ?? 0) > 1)
+    }
+    this.#chosen.clear()
+    this.#ends++
+  }
+}
+
+/** Whether no round need try it. */
+function isOver({ failures, opened }: Search, row: string): boolean {
+  return failures.has(row) || opened.has(row)
+}
+
+function opens({ open, tried, failures }: Search, row: string, found: readonly Found[]): boolean {
+  tried.add(row)
+  try {
+    return open(row, found)
+  } catch (error) {
+    failures.set(row, error)
+    return false
+  }
+}
+
+function fits({ actor, index, value, failures }: Search, change: Change): boolean {
+  try {
+    return sameValue(valueIn(actor, index, change), value)
+  } catch (error) {
+    if (failures.size === 0) failures.set(change.row, error)
+    return false
+  }
+}
+
+export function otherIn({ type, keys }: Candidates, isKnown: (row: string) => boolean): string | undefined {
+  for (const key of keys({})) if (!isKnown(rowKey(type, key))) return rowKey(type, key)
+  return undefined
+}

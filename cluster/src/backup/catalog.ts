@@ -1,0 +1,262 @@
+/** Lists the restore points of a file or folder, and selects the one to restore (SPEC.md, BU9, BU16 and BU17). */
+import { lstat, readdir, stat } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { quoted } from '../config/command.ts'
+import { codeOf, exitCode, Failure } from '../process/failure.ts'
+import { type Begin, salvageWarnings, timelineName } from './format.ts'
+import { type Inspection, inspectBackup } from './tail.ts'
+import { momentText, parseMoment } from './time-format.ts'
+
+/** The intact restore points of a file. Times are Unix milliseconds. */
+export interface Range {
+  readonly file: string
+  readonly cluster: string
+  /** `original` for a cluster that was never restored. */
+  readonly timeline: string
+  /** For an original timeline, the ID of the cluster. Older backups may have none. */
+  readonly timelineId: string | undefined
+  readonly forkedAtMs: number | undefined
+  readonly fromMs: number
+  readonly toMs: number
+  readonly bytes: number
+}
+
+export interface Catalog {
+  /** Oldest first. */
+  readonly ranges: readonly Range[]
+  /** A message for each corrupt or unreadable file. */
+  readonly errors: readonly string[]
+  /** A message for each truncated tail. */
+  readonly warnings: readonly string[]
+}
+
+export interface RestorePoint {
+  readonly file: string
+  readonly atMs: number
+  /** Where it ends in the file. */
+  readonly bytes: number
+  /** Problems that do not prevent the restore. Callers must show them. */
+  readonly warnings: readonly string[]
+}
+
+interface Entry extends Inspection {
+  readonly file: string
+}
+
+/** Checks every byte of a backup, or of those in a folder. Throws `Failure` if there is none. */
+export async function catalogOf(path: string, timeline?: string): Promise<Catalog> {
+  const entries = ofTimeline(path, await entriesIn(path, false), timeline)
+  return { ranges: rangesOf(entries), errors: entries.flatMap(errorOf), warnings: entries.flatMap(warningOf) }
+}
+
+/** Only the ranges, without a report of damage. Throws `Failure` if there is no backup file. */
+export async function rangesIn(path: string): Promise<readonly Range[]> {
+  return rangesOf(await entriesIn(path, true))
+}
+
+/**
+ * The last restore point that is not later than `atMs`, or the last of all. `timeline` is the name or ID prefix of a
+ * timeline, or the name of a cluster. Throws `Failure` if there is no such point, if several timelines have one, or if
+ * damage may hide a later one. With `checksFrames`, the caller checks the base backup while it reads it, so that is
+ * checked here only if another file could replace it.
+ */
+export async function momentIn(
+  path: string,
+  atMs?: number,
+  timeline?: string,
+  { checksFrames = false } = {},
+): Promise<RestorePoint> {
+  let entries = ofTimeline(path, await entriesIn(path, true), timeline)
+  for (;;) {
+    const best = select(path, entries, atMs, timeline)
+    const { file, fromMs, toMs } = best
+    const checked = await inspectBackup(file, {
+      untilMs: atMs ?? toMs,
+      skipBase: checksFrames && entries.length === 1,
+    })
+    if (checked.bytes !== undefined) {
+      const torn = entries.filter(entry => atMs === undefined && (entry.file === file || entry.last))
+      const warnings = [
+        ...entries.flatMap(errorOf),
+        ...torn.flatMap(warningOf),
+        ...salvageWarnings(checked.begin ?? {}),
+      ]
+      if (atMs !== undefined && atMs < fromMs) {
+        warnings.push(
+          `--at matches the name of ${file}, whose first restore point is later: ${momentText(fromMs)}`,
+        )
+      }
+      if (byHistory(rangesOf(entries)).length > 1) {
+        warnings.push(`${path} has several timelines, of which only one covers this time. ${heading(best)}`)
+      }
+      return { file, atMs: checked.last?.atMs ?? fromMs, bytes: checked.bytes, warnings }
+    }
+    // The base backup is corrupt, which the first pass did not check.
+    entries = entries.map(entry => (entry.file === file ? { file, ...checked } : entry))
+  }
+}
+
+function select(path: string, entries: readonly Entry[], atMs?: number, timeline?: string): Range {
+  const ranges = rangesOf(entries)
+  const errors = entries.flatMap(errorOf)
+  if (ranges.length === 0) throw new Failure(`${errors.join('\n')}; nothing was changed`)
+  const reject = (why: string) =>
+    new Failure(
+      [`${path} ${why}`, listed(ranges), ...errors, ...entries.flatMap(warningOf)].join('\n'),
+      errors.length > 0 ? exitCode.failed : exitCode.usage,
+    )
+  const covers = (fromMs: number, toMs: number) => atMs === undefined || (fromMs <= atMs && atMs <= toMs)
+  const covering = ranges.filter(({ fromMs, toMs }) => covers(fromMs, toMs))
+  const isNamed = ({ file, fromMs }: Range) => atMs !== undefined && atMs < fromMs && stampOf(file) === atMs
+  const candidates = covering.length > 0 ? covering : ranges.filter(isNamed)
+  if (candidates.length === 0) throw reject(`has no restore point at ${momentText(atMs ?? 0)}. It has:`)
+  // A timeline is no less a candidate because its file is damaged.
+  const rivals = entries.flatMap(entry =>
+    entry.begin && covers(entry.begin.madeMs, lastSeenMs(entry)) ? [historyOf(entry.begin)] : [],
+  )
+  if (byHistory([...rivals, ...candidates]).length > 1) {
+    throw reject('has backups of several timelines or clusters: select one with --timeline, or name a file')
+  }
+  // Of equal candidates, the newest file has the least log to replay.
+  const best = candidates.reduce((one, other) => (other.toMs >= one.toMs ? other : one))
+  if (atMs !== undefined || !entries.some(entry => mayHideLaterPoint(entry, best, timeline))) return best
+  const remedy = `To use the last intact restore point, add --at ${quoted(momentText(best.toMs))}`
+  throw new Failure([...errors, 'Later restore points may be lost; nothing was changed.', remedy].join('\n'))
+}
+
+/** [BU16] */
+function mayHideLaterPoint(entry: Entry, best: Range, timeline: string | undefined): boolean {
+  const { file, begin, damage } = entry
+  if (damage === undefined) return false
+  // An unidentified file may belong to the timeline from which the best one forked.
+  if (begin === undefined && best.forkedAtMs !== undefined && timeline === undefined) return true
+  const fromMs = begin?.madeMs ?? stampOf(file)
+  const bestFromMs = begin === undefined ? (stampOf(best.file) ?? best.fromMs) : best.fromMs
+  if (fromMs === undefined || fromMs >= bestFromMs || lastSeenMs(entry) > best.toMs) return true
+  // Appending moves on to the next scheduled backup, but continues past a manual one.
+  return damage.lastSeenMs === undefined && best.toMs === best.fromMs
+}
+
+/** The time in the name of a scheduled backup, which may be shortly before its cut. */
+function stampOf(file: string): number | undefined {
+  return parseMoment(
+    basename(file)
+      .match(/\d{8}T\d{6}Z/g)
+      ?.at(-1) ?? '',
+    0,
+  )
+}
+
+function lastSeenMs({ begin, last, damage }: Entry): number {
+  return Math.max(begin?.madeMs ?? 0, last?.atMs ?? 0, damage?.lastSeenMs ?? 0)
+}
+
+async function entriesIn(path: string, skipBase: boolean): Promise<readonly Entry[]> {
+  const entries: Entry[] = []
+  for (const file of await filesIn(path)) {
+    try {
+      entries.push({ file, ...(await inspectBackup(file, { skipBase })) })
+    } catch (error) {
+      if (!(error instanceof Error && 'syscall' in error)) throw error
+      // Retention may have deleted the file meanwhile. A dangling link is a missing backup.
+      if ((await lstat(file).catch(codeOf)) === 'ENOENT') continue
+      entries.push({ file, damage: { reason: `cannot be read (${error.message.split(',')[0]})` } })
+    }
+  }
+  if (entries.length === 0) throw new Failure(`${path} has no backup files (*.synod)`, exitCode.usage)
+  return entries
+}
+
+const compressed = /\.(gz|zst|xz|bz2|zip)$/
+
+async function filesIn(path: string): Promise<readonly string[]> {
+  try {
+    if (!(await stat(path)).isDirectory()) return [path]
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') throw new Failure(`there is no file ${path}`, exitCode.usage)
+    throw error
+  }
+  const names = await readdir(path)
+  const isBackup = (name: string) => {
+    const plain = name.replace(compressed, '')
+    // macOS stores metadata in `._NAME` on network shares.
+    return plain.endsWith('.synod') && !name.startsWith('._') && (plain === name || !names.includes(plain))
+  }
+  return names.filter(isBackup).map(name => join(path, name))
+}
+
+function rangesOf(entries: readonly Entry[]): readonly Range[] {
+  const ranges = entries.flatMap(({ file, begin, last, bytes }) => {
+    if (begin === undefined || bytes === undefined) return []
+    return [{ file, ...historyOf(begin), fromMs: begin.madeMs, toMs: last?.atMs ?? begin.madeMs, bytes }]
+  })
+  return ranges.sort((a, b) => a.fromMs - b.fromMs)
+}
+
+function errorOf({ file, begin, last, bytes, damage }: Entry): string[] {
+  if (damage === undefined) return []
+  if (begin === undefined || bytes === undefined) return [`${file} ${damage.reason}`]
+  return [
+    `${file} ${damage.reason}; it is intact up to --at ${quoted(momentText(last?.atMs ?? begin.madeMs))}`,
+  ]
+}
+
+function warningOf(entry: Entry): string[] {
+  if (entry.tornBytes === undefined) return []
+  return [
+    `${entry.file} is truncated or still being written: ${entry.tornBytes} bytes of an incomplete restore point ` +
+      `follow the last complete one, ${momentText(lastSeenMs(entry))}`,
+  ]
+}
+
+type History = Pick<Range, 'cluster' | 'timeline' | 'timelineId' | 'forkedAtMs'>
+
+function historyOf({ cluster, clusterId, timeline, map }: Begin): History {
+  const timelineId = timeline?.id ?? clusterId ?? map.id
+  return { cluster, timeline: timelineName(timeline), timelineId, forkedAtMs: timeline?.forkedAtMs }
+}
+
+/** Groups by cluster and timeline. Backups from before a cluster had an ID join its oldest original timeline. */
+export function byHistory<Item extends History>(items: readonly Item[]): readonly (readonly Item[])[] {
+  const groups = new Map<string, Item[]>()
+  for (const item of items) {
+    const { cluster, timeline } = item
+    const isSuccessor = (other: Item) =>
+      other.cluster === cluster && other.timeline === timeline && other.timelineId
+    const key = `${cluster} ${item.timelineId ?? items.find(isSuccessor)?.timelineId}`
+    groups.set(key, [...(groups.get(key) ?? []), item])
+  }
+  return [...groups.values()]
+}
+
+/** Keeps unidentified files, which may belong to any timeline. */
+function ofTimeline(path: string, entries: readonly Entry[], selector: string | undefined): readonly Entry[] {
+  if (selector === undefined) return entries
+  const own = entries.filter(({ begin }) => begin === undefined || isOfTimeline(begin, selector))
+  if (own.length > 0) return own
+  throw new Failure(
+    `${path} has no timeline ${selector}. It has:\n${listed(rangesOf(entries))}`,
+    exitCode.usage,
+  )
+}
+
+function isOfTimeline(begin: Begin, selector: string): boolean {
+  const { cluster, timeline, timelineId } = historyOf(begin)
+  // A very short prefix could match by accident.
+  const isPrefix = selector.length >= 4 && timelineId?.startsWith(selector) === true
+  return isPrefix || [timeline, timelineId, cluster, `${cluster}/${timeline}`].includes(selector)
+}
+
+/** A heading for each timeline, and a line for each of its files. */
+export function listed(ranges: readonly Range[]): string {
+  const line = ({ fromMs, toMs, file }: Range) => `  ${momentText(fromMs)} to ${momentText(toMs)}  ${file}`
+  return byHistory(ranges)
+    .flatMap(group => [...group.slice(-1).map(heading), ...group.map(line)])
+    .join('\n')
+}
+
+function heading({ cluster, timeline, timelineId, forkedAtMs }: History): string {
+  const id = timelineId === undefined ? '' : ` (ID ${timelineId.slice(0, 8)})`
+  const fork = forkedAtMs === undefined ? '' : `, restored from ${momentText(forkedAtMs)}`
+  return `Cluster ${cluster}, timeline ${timeline}${id}${fork}`
+}

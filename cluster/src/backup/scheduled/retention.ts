@@ -1,0 +1,66 @@
+/** Which files of a backup folder belong to a cluster, their order, and which have expired. Pure. */
+import type { BackupSettings } from '../../config/config.ts'
+import type { Begin } from '../format.ts'
+
+/** The tolerated difference between the wall clocks of nodes. */
+export const maxClockSkewMs = 60_000
+
+export interface Owner {
+  readonly cluster: string
+  /** Null until the cluster has an id (LV8). */
+  readonly clusterId: string | null
+  readonly timelineId: string | undefined
+  /** Releases before 0.3.0 mark the backups of a restored cluster only by the id in their shard map. */
+  readonly isRestored: boolean
+  /** Whether the cluster once ran a release before 0.3.0. */
+  readonly isUpgraded: boolean
+}
+
+export interface BackupFile {
+  readonly file: string
+  /** The time in its name, in Unix milliseconds. */
+  readonly atMs: number
+  readonly bytes: number
+  readonly sequence: number | undefined
+}
+
+/** [BU20] */
+export function isOwnedBy({ cluster, clusterId, timeline, map }: Begin, owner: Owner): boolean {
+  if (cluster !== owner.cluster || timeline?.id !== owner.timelineId) return false
+  if (clusterId === owner.clusterId) return true
+  if (typeof clusterId === 'string' || !owner.isUpgraded) return false
+  return map.id === undefined ? !owner.isRestored : map.id === owner.clusterId
+}
+
+/** [BU21] Oldest first. Files of earlier releases have no sequence number, and are placed by their time. */
+export function inOrder(files: readonly BackupFile[], wallMs: number): BackupFile[] {
+  let previous = 0
+  return files
+    .toSorted((a, b) => a.atMs - b.atMs)
+    .map(file => {
+      previous = file.sequence ?? (file.atMs > wallMs ? 0 : previous)
+      return { file, rank: previous }
+    })
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ file }) => file)
+}
+
+/**
+ * [BU13, BU21] `files`: oldest first. The age of a file is the sum of the gaps between its successors. A gap counts as one
+ * interval at most, so neither a clock jump nor an outage expires the whole recovery window.
+ */
+export function expired(
+  files: readonly BackupFile[],
+  { keep, everyMs }: Pick<BackupSettings, 'keep' | 'everyMs'>,
+  corrupt: ReadonlySet<string> = new Set(),
+): readonly BackupFile[] {
+  let ageMs = 0
+  let successor: BackupFile | undefined
+  for (const [at, file] of [...files.entries()].reverse()) {
+    if (corrupt.has(file.file)) continue
+    if (successor !== undefined) ageMs += Math.min(everyMs, Math.max(0, successor.atMs - file.atMs))
+    if (ageMs >= keep * everyMs) return files.slice(0, at + 1)
+    successor = file
+  }
+  return []
+}

@@ -1,0 +1,124 @@
+/** `cluster backup`: everything in one file, while the cluster serves. */
+import { resolve } from 'node:path'
+import { fetchBackup } from '../../admin-client/fetch-backup.ts'
+import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
+import type { Written } from '../../backup/file.ts'
+import { momentText } from '../../backup/time-format.ts'
+import { clusterLine } from '../../config/command.ts'
+import { exitCode, Failure, systemProblem } from '../../process/failure.ts'
+import type { Verb } from '../command.ts'
+import { interruptible, isStdout, writeToStdout } from '../data-output.ts'
+import { duration, print, printError, printJson } from '../output.ts'
+
+interface Options extends WhereOptions {
+  readonly from?: string
+  readonly list?: true
+  readonly timeline?: string
+  readonly json?: true
+}
+
+export const backup: Verb = {
+  examples: ['backup shop.synod', 'backup --list /backups', 'backup --from .synod/n3 last.synod'],
+  define(command) {
+    command.argument(
+      '<file>',
+      'output file, or - for standard output; an existing file is replaced once the backup is verified',
+    )
+    whereOptions(command)
+      .option(
+        '--from <folder>',
+        'back up the data folder of one stopped node (disaster recovery after losing a majority)',
+      )
+      .option('--list', 'check a backup or a folder of backups, and list the restore points')
+      .option('--timeline <name>', 'list only this timeline or cluster')
+      .option('--json', 'print JSON')
+      .action(act)
+  },
+}
+
+const configHint =
+  'Add --config with your configuration to keep its certificates, access token and backup schedule.'
+
+interface Target {
+  readonly file: string
+  /** A stream cannot be rewound for a second attempt. */
+  readonly isStream: boolean
+  write(pieces: AsyncIterable<Uint8Array>): Promise<Written>
+  /** Prints a message where it cannot mix with the backup. */
+  report(line: string): void
+}
+
+async function act(name: string, options: Options): Promise<void> {
+  if (options.list === true) return list(resolve(name), options)
+  if (options.timeline !== undefined) throw new Failure('--timeline requires --list', exitCode.usage)
+  const target = await targetOf(name)
+  if (options.from === undefined) await fromCluster(target, options)
+  else await fromFolder(target, resolve(options.from), options)
+  if (options.json === true || target.isStream) return
+  print(`Verify it   ${clusterLine('verify', target.file)}`)
+  print(`Restore it  ${clusterLine('start', '--restore', target.file, '--data', 'restored')}`)
+  print(configHint)
+}
+
+async function fromCluster({ file, isStream, write, report }: Target, options: Options): Promise<void> {
+  const beganMs = performance.now()
+  // `fetchBackup` tries the next node after a thrown error, so errors that must not be retried are returned.
+  const result = await fetchBackup(await findCluster(options), 'backup', pieces =>
+    write(pieces).catch((error: Error) => {
+      if (!isStream && !('syscall' in error)) throw error
+      return new Failure(`the backup is incomplete: ${systemProblem(error) ?? error.message}`)
+    }),
+  )
+  if (result instanceof Failure) throw result
+  const { bytes } = result
+  const tookMs = Math.round(performance.now() - beganMs)
+  if (options.json === true) report(JSON.stringify({ file, bytes, tookMs }))
+  else report(`backup written to ${file}: ${(bytes / 1e6).toFixed(1)} MB in ${duration(tookMs)}`)
+}
+
+async function fromFolder({ file, write, report }: Target, folder: string, { json }: Options): Promise<void> {
+  const { salvaged } = await import('../../backup/salvage/salvage.ts')
+  const { salvageWarnings } = await import('../../backup/format.ts')
+  const { applicationModel } = await import('../../app/model/salvage.ts')
+  const { lastMs, pieces, ...salvage } = salvaged(folder, applicationModel)
+  const { bytes } = await write(pieces)
+  if (json === true) return report(JSON.stringify({ file, bytes, lastMs, ...salvage }))
+  const until = lastMs === 0 ? '' : ` (last log entry: ${momentText(lastMs)})`
+  report(`${file} has the data that ${salvage.node} stored${until}: ${(bytes / 1e6).toFixed(1)} MB`)
+  for (const warning of salvageWarnings({ salvage })) report(`warning: ${warning}`)
+}
+
+async function targetOf(name: string): Promise<Target> {
+  const { isStream, sendBackup, writeBackup } = await import('../../backup/file.ts')
+  if (isStdout(name)) {
+    if (process.stdout.isTTY) {
+      throw new Failure('standard output is a terminal: redirect it, or name a file', exitCode.usage)
+    }
+    const write: Target['write'] = pieces => sendBackup(pieces, writeToStdout)
+    return { file: 'standard output', isStream: true, write, report: printError }
+  }
+  const file = resolve(name)
+  if (await isStream(file))
+    return { file, isStream: true, write: pieces => writeBackup(file, pieces), report: print }
+  const write: Target['write'] = pieces => interruptible(signal => writeBackup(file, pieces, { signal }))
+  return { file, isStream: false, write, report: print }
+}
+
+async function list(path: string, { json, timeline }: Options): Promise<void> {
+  const { byHistory, catalogOf, listed } = await import('../../backup/catalog.ts')
+  const { ranges, errors, warnings } = await catalogOf(path, timeline)
+  if (json === true) printJson(ranges)
+  else if (ranges.length > 0) {
+    const lastMs = Math.max(...ranges.map(({ toMs }) => toMs))
+    const selected = timeline === undefined ? [] : ['--timeline', timeline]
+    // Only the operator knows whether the newest timeline is a recovery or a drill.
+    const flags =
+      byHistory(ranges).length > 1 ? ['--timeline', 'NAME_OR_ID'] : [...selected, '--at', momentText(lastMs)]
+    print(`${listed(ranges)}\n`)
+    print(`Verify one   ${clusterLine('verify', path, ...flags)}`)
+    print(`Restore one  ${clusterLine('start', '--restore', path, ...flags, '--data', 'restored')}`)
+    print(configHint)
+  }
+  for (const warning of warnings) printError(`warning: ${warning}`)
+  if (errors.length > 0) throw new Failure(errors.join('\n'))
+}

@@ -1,0 +1,115 @@
+/** `cluster dashboard`: for nodes on several machines. `cluster start` brings its own. */
+import { resolve } from 'node:path'
+import type { Command } from 'commander'
+import { localServer, serverUrl, urlOf } from '../../admin-client/find-cluster.ts'
+import { readSecret, readToken } from '../../config/config.ts'
+import { firstPort } from '../../config/schema.ts'
+import { trustCaFile, trustedCaFile } from '../../config/tls-client.ts'
+import { loadTls } from '../../config/tls-files.ts'
+import type { DashboardSettings } from '../../launcher/dashboard-settings.ts'
+import { dashboardFolder } from '../../launcher/data/data-folder.ts'
+import { tryPort } from '../../launcher/port.ts'
+import { refuseOpenDoor } from '../../node/http/auth/listen-check.ts'
+import { writableFolder } from '../../process/failure.ts'
+import { within, withToken } from '../arguments.ts'
+import type { Verb } from '../command.ts'
+import { print } from '../output.ts'
+import { serveDashboard } from '../serve-dashboard.ts'
+import { type TlsOptions, tlsOptions, tlsSettingsOf } from '../tls-options.ts'
+
+interface Options extends TlsOptions {
+  readonly nodes: string
+  readonly secretFile: string
+  readonly acceptedSecretFile?: string | undefined
+  readonly tokenFile?: string
+  readonly requireToken?: true
+  readonly host: string
+  readonly port: number
+  readonly otlpPort?: number
+  readonly otlpBody?: number
+  readonly data: string
+  readonly otlp?: string
+  readonly jaeger?: string
+}
+
+export const dashboard: Verb = {
+  examples: ['dashboard --nodes 10.0.0.1:8001,10.0.0.2:8001 --secret-file secret'],
+  define(command) {
+    command
+      .requiredOption('--nodes <urls>', 'comma-separated node URLs; one reachable node is enough')
+      .requiredOption('--secret-file <file>', 'file with the cluster secret that the nodes use')
+      .option('--accepted-secret-file <file>', 'file with a second secret to accept during a rotation')
+      .option('--token-file <file>', 'file with the access token for remote clients')
+      .option('--require-token', 'require a token from local callers too')
+      .option('--host <address>', 'address to listen on', '127.0.0.1')
+      .option('--port <port>', 'port to listen on', within(1, 65_535), firstPort)
+      .option('--otlp-port <port>', 'additional port for receiving OpenTelemetry traces', within(1, 65_535))
+      .option('--otlp-body <MiB>', 'maximum size of an OTLP request (default: 64)', within(1, 1_024))
+      .option('--data <folder>', 'folder for the trace store', '.synod-dashboard')
+      .option('--otlp <url>', 'also export traces to this OTLP endpoint, such as Jaeger')
+      .option('--jaeger <url>', 'URL of the Jaeger UI that the dashboard links to', urlOf)
+    tlsOptions(command).action((options: Options, command: Command) => act(options, withToken(command)))
+  },
+}
+
+/** Until a node tells its name, its address stands for it. */
+const nodesOf = (text: string, preferTls: boolean): DashboardSettings['nodes'] =>
+  text.split(',').map(part => {
+    const url = serverUrl(part, preferTls)
+    return { id: new URL(url).host, url }
+  })
+
+async function act(options: Options, remedy: string): Promise<void> {
+  const { host, otlpPort } = options
+  const settings = settingsOf(options)
+  if (!settings.requireToken) refuseOpenDoor(host, settings.tokenFile, remedy)
+  writableFolder(options.data)
+  if (otlpPort !== undefined) await tryPort(host, otlpPort, '--otlp-port')
+  await serveDashboard({
+    settings,
+    data: resolve(options.data),
+    ready: link => print(`The dashboard is at ${link}`),
+  })
+}
+
+/** Throws `ConfigError` if a file cannot be used. */
+function settingsOf({
+  nodes: urls,
+  host,
+  port,
+  data,
+  otlp,
+  jaeger,
+  otlpPort,
+  otlpBody: otlpBodyMiB,
+  ...files
+}: Options): DashboardSettings {
+  const givenCa = files.caFile ?? (process.env.SYNOD_CA_FILE || undefined)
+  const nodes = nodesOf(urls, givenCa !== undefined)
+  trustCaFile(givenCa ?? nodes.map(({ url }) => localServer(url)?.tls?.caFile).find(Boolean))
+  const caFile = trustedCaFile()
+  // A CA file alone is for the connections to the nodes.
+  const servesTls = (files.certFile ?? files.keyFile ?? files.tlsMode) !== undefined
+  const tls = servesTls ? tlsSettingsOf({ ...files, ...(caFile && { caFile }) }) : undefined
+  if (tls !== undefined) loadTls(tls)
+  const secretFile = resolve(files.secretFile)
+  const tokenFile = files.tokenFile === undefined ? undefined : resolve(files.tokenFile)
+  readSecret(secretFile, '--secret-file')
+  const acceptedSecretFile = files.acceptedSecretFile && resolve(files.acceptedSecretFile)
+  if (acceptedSecretFile !== undefined) readSecret(acceptedSecretFile, '--accepted-secret-file')
+  if (tokenFile !== undefined) readToken(tokenFile, '--token-file')
+  const own = { data: dashboardFolder(resolve(data)), listen: { host, port }, tls, caFile }
+  return {
+    ...own,
+    launcher: undefined,
+    requireToken: files.requireToken,
+    nodes,
+    secretFile,
+    acceptedSecretFile,
+    tokenFile,
+    otlp,
+    jaeger,
+    otlpPort,
+    otlpBodyMiB,
+  }
+}

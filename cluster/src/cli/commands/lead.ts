@@ -1,0 +1,41 @@
+/** `cluster lead`: a node takes the lead of a group. */
+
+import { nodeNamed, stoppedNodes } from '../../admin-client/ask-nodes.ts'
+import {
+  answerOf,
+  findCluster,
+  request,
+  type WhereOptions,
+  whereOptions,
+} from '../../admin-client/find-cluster.ts'
+import type { Lead, LeadOrder } from '../../node/admin/leadership.ts'
+import { Failure } from '../../process/failure.ts'
+import { termLabel } from '../../recording/event-log/term-label.ts'
+import type { Verb } from '../command.ts'
+import { print, printJson } from '../output.ts'
+
+export const lead: Verb = {
+  examples: ['lead orders.0 n2', 'lead directory n1 --json'],
+  define(command) {
+    command
+      .argument('<group>', 'replication group, as listed by `groups`')
+      .argument('<node>', 'new leader; it keeps the leadership until it fails')
+    whereOptions(command)
+      .option('--json', 'print JSON')
+      .action((group: string, node: string, options: WhereOptions & { readonly json?: true }) =>
+        move({ group, node }, options),
+      )
+  },
+}
+
+async function move(order: LeadOrder, options: WhereOptions & { readonly json?: true }): Promise<void> {
+  const found = await findCluster(options)
+  const { id, url } = nodeNamed(found, order.node)
+  const state = (await stoppedNodes(found)).get(id)
+  if (state !== undefined) throw new Failure(`${id} is ${state} and cannot lead`)
+  const path = `${url}/admin/leads`
+  const answer = await request(path, { method: 'POST', body: order, token: found.token })
+  const { group, node, ballot } = (await answerOf(answer, path)) as Lead
+  if (options.json === true) printJson({ group, node, ballot })
+  else print(`${node} leads ${group}, ${termLabel(ballot)}`)
+}

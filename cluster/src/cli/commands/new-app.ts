@@ -1,0 +1,90 @@
+/** `synod new-app`: creates an application from a template. */
+import { execFileSync } from 'node:child_process'
+import { copyFileSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { isSystemEntry } from '@synod/runtime/private-files'
+import { Option } from 'commander'
+import { isInstalled, quoted } from '../../config/command.ts'
+import { exitCode, Failure, writableFolder } from '../../process/failure.ts'
+import type { Verb } from '../command.ts'
+import { print } from '../output.ts'
+import { pack } from '../pack.ts'
+
+const examples = fileURLToPath(new URL('../../../examples', import.meta.url))
+const common = ['package.json', 'tsconfig.json']
+/** Folder → its files. */
+const files: Readonly<Record<string, readonly string[]>> = {
+  'new-app': ['README.md', 'server.test.ts', 'server.ts'],
+  billing: [
+    'README.md',
+    'actors.ts',
+    'billing.test.ts',
+    'billing.ts',
+    'provider.ts',
+    'routes.ts',
+    'server.ts',
+    'worker.ts',
+  ],
+  delivery: [
+    'README.md',
+    'actors.ts',
+    'delivery.test.ts',
+    'nginx.conf',
+    'page.html',
+    'payments.ts',
+    'routes.ts',
+    'server.ts',
+  ],
+}
+
+/** Builds the package `synod` from the sources of a clone. */
+const build = fileURLToPath(new URL('../../../packages/build.ts', import.meta.url))
+/** The root of the installed package. */
+const installed = fileURLToPath(new URL('../../../../../..', import.meta.url))
+
+export const newApp: Verb = {
+  examples: ['new-app my-app', 'new-app my-app --example delivery'],
+  define(command) {
+    command
+      .argument('<folder>', 'a new or empty folder')
+      .addOption(
+        new Option(
+          '--example <name>',
+          'use a larger template: multi-tenant billing, or food delivery',
+        ).choices(['billing', 'delivery']),
+      )
+      .action((folder: string, { example = 'new-app' }: { readonly example?: string }) => {
+        write(resolve(folder), example)
+        const what = example === 'new-app' ? 'a server with one actor' : `the ${example} example`
+        const steps = [`cd ${quoted(folder)}`, 'npm install', 'npm start']
+        print([`Created ${what} in ${folder}. To run it:`, ...steps.map(step => `  ${step}`)].join('\n'))
+      })
+  },
+}
+
+function write(folder: string, example: string): void {
+  writableFolder(folder, 0o777)
+  if (!readdirSync(folder).every(isSystemEntry)) {
+    throw new Failure(`${folder} is not empty: name a new folder`, exitCode.usage)
+  }
+  renameSync(isInstalled ? pack(installed, folder) : buildIn(folder), join(folder, 'synod.tgz'))
+  for (const file of common) copyFileSync(join(examples, 'new-app', file), join(folder, file))
+  for (const file of files[example] ?? []) copyFileSync(join(examples, example, file), join(folder, file))
+  if (example !== 'new-app') extendManifest(join(folder, 'package.json'), example)
+}
+
+/** The simulation tests of the larger templates use Vitest. All of their seeds would take several minutes. */
+function extendManifest(file: string, example: string): void {
+  const manifest = JSON.parse(readFileSync(file, 'utf8'))
+  manifest.scripts.test = 'SEEDS=3 vitest run'
+  manifest.scripts['test:all'] = 'vitest run'
+  manifest.devDependencies.vitest = '5.1.1'
+  if (example === 'billing') manifest.dependencies.zod = '4.6.7'
+  writeFileSync(file, `${JSON.stringify(manifest, null, 2)}\n`)
+}
+
+function buildIn(folder: string): string {
+  print('Building the synod package…')
+  return execFileSync(process.execPath, [build, folder], { encoding: 'utf8' }).trim()
+}

@@ -1,0 +1,270 @@
+/** `cluster start`: a local cluster, in the foreground or detached. */
+
+import { fork } from 'node:child_process'
+import { closeSync, statSync } from 'node:fs'
+import { getCompileCacheDir } from 'node:module'
+import { fileURLToPath } from 'node:url'
+import type { Command } from 'commander'
+import {
+  atHelp,
+  beginHelp,
+  dataHelp,
+  dataOption,
+  restored,
+  restoreHelp,
+  timelineHelp,
+  usualData,
+} from '../../admin-client/paths.ts'
+import type { Restore } from '../../backup/restore.ts'
+import { momentText } from '../../backup/time-format.ts'
+import { clusterLine, quoted } from '../../config/command.ts'
+import { type ClusterConfig, loadClusterConfig } from '../../config/config.ts'
+import { ConfigError } from '../../config/config-error.ts'
+import { launcherLog, readLayout, refuseStrangers, usualPort } from '../../launcher/data/data-folder.ts'
+import { Replacement } from '../../launcher/data/replacement.ts'
+import { savedSettings } from '../../launcher/data/saved-settings.ts'
+import { noSpaceOn } from '../../launcher/disk.ts'
+import type { StartOptions } from '../../launcher/launcher.ts'
+import type { FromDetached, ToDetached } from '../../launcher/main.ts'
+import { openOutput } from '../../launcher/output-file.ts'
+import type { RunningCluster } from '../../launcher/running.ts'
+import { endedEarly, runUntil, untilSignal } from '../../launcher/signals.ts'
+import { refuseOpenDoor } from '../../node/http/auth/listen-check.ts'
+import { linkTo } from '../../node/http/auth/signed-sessions.ts'
+import { exitCode, Failure, writableFolder } from '../../process/failure.ts'
+import { moment, wholeNumber, withToken } from '../arguments.ts'
+import { outliveReader } from '../closed-pipe.ts'
+import type { Verb } from '../command.ts'
+import { colour, duration, print, printError, printJson } from '../output.ts'
+import { type TlsOptions, tlsOptions, tlsSettingsOf } from '../tls-options.ts'
+
+interface Options extends TlsOptions {
+  readonly tls?: boolean
+  readonly nodes?: number
+  readonly port?: number
+  readonly host?: string
+  readonly tokenFile?: string
+  readonly otlpPort?: number
+  readonly data?: string
+  readonly config?: string
+  readonly faults?: true
+  readonly restart: boolean
+  readonly otlp?: string
+  readonly jaeger?: string
+  readonly fresh?: true
+  readonly begin?: true
+  readonly restore?: string
+  readonly at?: number
+  readonly timeline?: string
+  readonly detach?: true
+  readonly json?: true
+}
+
+export const start: Verb = {
+  examples: [
+    'start',
+    'start --nodes 5 --port 9000 --faults',
+    'start --tls',
+    'start --detach --json --data /tmp/shop',
+    'start --config cluster.yaml --fresh',
+    'start --otlp http://127.0.0.1:4318',
+  ],
+  define(command: Command) {
+    command
+      .option('--nodes <n>', 'number of nodes: 1, 3 or 5 (default: 3)', wholeNumber)
+      .option(
+        '--port <port>',
+        'base port; node i listens on port + i (default: the last port used, initially 8000)',
+        wholeNumber,
+      )
+      .option('--host <address>', 'address to listen on (default: 127.0.0.1)')
+      .option('--token-file <file>', 'file with the access token for remote clients')
+      .option('--otlp-port <port>', 'additional port for receiving OpenTelemetry traces', wholeNumber)
+      .option('--data <folder>', dataHelp)
+      .option('--config <file>', 'cluster configuration file (YAML)')
+      .option('--fresh', 'discard existing data; it is kept if the start fails')
+      .option('--begin', beginHelp)
+      .option('--restore <path>', restoreHelp)
+      .option('--at <time>', atHelp, moment)
+      .option('--timeline <name>', timelineHelp)
+      .option('--faults', 'enable fault injection')
+      .option('--no-restart', 'do not restart a node that exits unexpectedly')
+      .option('--otlp <url>', 'also export traces to this OTLP endpoint, such as Jaeger')
+      .option('--jaeger <url>', 'URL of the Jaeger UI that the dashboard links to')
+      .option('--detach', 'run in the background; return when the cluster is ready')
+      .option('--json', 'print one line of JSON when ready')
+      .option('--tls', 'use TLS; creates a local CA unless certificate files are configured')
+      .option('--no-tls', 'turn off TLS, which is otherwise kept from the last start')
+    tlsOptions(command).action((options: Options, command: Command) => act(options, withToken(command)))
+  },
+}
+
+async function act(options: Options, remedy: string): Promise<void> {
+  const begun = performance.now()
+  const config = configOf(options)
+  if (!config.requireToken) refuseOpenDoor(config.host, config.tokenFile, remedy)
+  const { json } = options
+  const how: StartOptions = {
+    fresh: options.fresh === true,
+    begin: options.begin === true,
+    restore: await chosen(restored(options.restore, options.at, options.timeline)),
+    ...(options.config === undefined && { inherit: { tls: options.tls !== false, requireToken: true } }),
+  }
+  const report = (running: RunningCluster) => {
+    if (running.trouble !== undefined) process.exitCode = exitCode.failed
+    if (json === true) printJson(summary(running))
+    else print(welcome(running, performance.now() - begun, options.detach === true))
+  }
+  const end = untilSignal()
+  if (options.detach === true) {
+    report(await detached(config, how, end))
+    return
+  }
+  // A detached cluster loads this in another process.
+  const { Launcher } = await import('../../launcher/launcher.ts')
+  const launcher = await Launcher.start(config, { ...how, report: printError }, end)
+  outliveReader()
+  report(launcher.running())
+  await runUntil(end, launcher, () => json !== true && print('stopping …'))
+}
+
+/** Says which moment it will be. */
+async function chosen(restore: Restore | undefined): Promise<Restore | undefined> {
+  if (restore === undefined) return undefined
+  const { momentIn } = await import('../../backup/catalog.ts')
+  const { isStream } = await import('../../backup/file.ts')
+  // A pipe can be read only once.
+  if (await isStream(restore.path)) return restore
+  const { file, atMs, warnings } = await momentIn(restore.path, restore.atMs, restore.timeline)
+  for (const warning of warnings) printError(`warning: ${warning}`)
+  printError(`restoring ${momentText(atMs)}, from ${file}`)
+  return { path: file, atMs }
+}
+
+/** Without a configuration file, a start uses the settings that the data was created with. */
+function configOf(options: Options): ClusterConfig {
+  const { nodes, port, host, tokenFile, otlpPort, otlp, jaeger, data, faults, restart } = options
+  // A configuration file has its own data folder, beside the file unless it names another.
+  const usual = options.config === undefined ? usualData(process.cwd()) : undefined
+  const files = tlsSettingsOf(options)
+  if (files !== undefined && options.tls === false)
+    throw new ConfigError(['--no-tls cannot be used with --cert-file'])
+  const flags = {
+    tls: files !== undefined || options.tls === false ? false : undefined,
+    nodes,
+    port,
+    host,
+    tokenFile,
+    otlpPort,
+    otlp,
+    jaeger,
+    data: data ?? usual,
+    faults,
+    restart: restart ? undefined : false,
+  }
+  const loaded = loadClusterConfig(options.config, flags, process.cwd(), usualPort, savedSettings)
+  const config = { ...loaded, tls: files ?? loaded.tls ?? (options.tls || undefined) }
+  const last = lastSecuritySettings(config.data)
+  if (last.access?.requireToken && !config.requireToken) {
+    printError(
+      `warning: the last start required a token from local callers, but ${options.config} does not; add access: { requireToken: true } to keep that`,
+    )
+  }
+  if (config.tls === undefined && options.tls !== false && last.tls !== undefined) {
+    printError(
+      `warning: the last start used TLS, but ${options.config} does not enable it; add tls: true or --tls to keep it`,
+    )
+  }
+  if (config.advice !== undefined) printError(config.advice)
+  new Replacement(config.data).recover()
+  const layout = options.config === undefined && options.fresh !== true ? readLayout(config.data) : undefined
+  if (layout === undefined) return config
+  return { ...config, nodes: nodes ?? layout.nodes.length, keyspaces: layout.keyspaces }
+}
+
+function lastSecuritySettings(data: string): { tls?: unknown; access?: { requireToken?: boolean } } {
+  try {
+    return savedSettings(data)
+  } catch (error) {
+    // `--config` is the remedy for unreadable settings.
+    if (error instanceof ConfigError) return {}
+    throw error
+  }
+}
+
+/** Lets a browser in to the dashboard. */
+const linkOf = ({ dashboard, adminToken }: RunningCluster) => linkTo(dashboard, adminToken, 'operator')
+
+function summary(running: RunningCluster) {
+  const { dashboard, dashboardProblem, nodes, data, trouble, caFile } = running
+  const [page, link] = dashboardProblem === undefined ? [dashboard, linkOf(running)] : [null, null]
+  // A node that died a moment ago has no process. Its 0 would mean the caller's own group to `kill`.
+  const told = nodes.map(({ id, url, process: { pid } }) => ({ id, url, pid: pid === 0 ? null : pid }))
+  return { dashboard: page, link, nodes: told, data, trouble, caFile }
+}
+
+function welcome(running: RunningCluster, tookMs: number, isDetached: boolean): string {
+  const first = running.nodes[0]?.url ?? running.dashboard
+  const curl = running.caFile === undefined ? 'curl' : `curl --cacert ${quoted(running.caFile)}`
+  const example = lastSecuritySettings(running.data).access?.requireToken
+    ? clusterLine('kv', 'put', 'greeting', 'hello', ...dataOption(running.data))
+    : `${curl} -X PUT ${first}/kv/kv/greeting -d '"hello"'`
+  const nodes = running.nodes.map(
+    ({ id, url, process: { pid } }) => `  ${id.padEnd(9)} ${url}   process ${pid}`,
+  )
+  return [
+    running.trouble === undefined
+      ? colour.bold(`Synod ${running.cluster} is ready`) + colour.dim(` after ${duration(tookMs)}`)
+      : `${colour.red(`Synod ${running.cluster} is running, but unavailable:`)} ${running.trouble}`,
+    running.dashboardProblem === undefined
+      ? `  dashboard ${linkOf(running)}`
+      : `  dashboard ${running.dashboardProblem}`,
+    ...nodes,
+    `  data      ${running.data}`,
+    ...(running.caFile === undefined ? [] : [`  CA        ${running.caFile}`]),
+    '',
+    ...(running.trouble === undefined ? [`Try   ${example}`] : []),
+    isDetached ? `Stop  ${clusterLine('stop', ...dataOption(running.data))}` : 'Stop  Ctrl-C',
+  ].join('\n')
+}
+
+const launcherMain = fileURLToPath(new URL('../../launcher/main.ts', import.meta.url))
+
+/**
+ * Starts a launcher in its own process, which outlives this command, and waits until it is ready. A start that fails,
+ * or is ended before, has left nothing when this rejects.
+ */
+function detached(config: ClusterConfig, options: StartOptions, end: AbortSignal): Promise<RunningCluster> {
+  refuseStrangers(config.data)
+  writableFolder(config.data)
+  const logFile = launcherLog(config.data)
+  const log = openOutput(logFile)
+  const sizeOfLog = () => statSync(logFile, { throwIfNoEntry: false })?.size
+  const size = sizeOfLog()
+  const child = fork(launcherMain, [config.data], {
+    detached: true,
+    stdio: ['ignore', log, log, 'ipc'],
+    env: { ...process.env, NODE_COMPILE_CACHE: getCompileCacheDir() },
+  })
+  if (log !== 'ignore') closeSync(log)
+  const message: ToDetached = { config, options }
+  child.send(message)
+  end.addEventListener('abort', () => child.kill('SIGTERM'), { once: true })
+  return new Promise((resolve, reject) => {
+    let failure: Failure | undefined
+    child.on('message', (answer: FromDetached) => {
+      if (answer.type === 'notice') printError(answer.line)
+      else if (answer.type === 'failed') failure = new Failure(answer.message, answer.code)
+      else if (end.aborted) failure = endedEarly()
+      else {
+        child.disconnect()
+        child.unref()
+        resolve(answer.running)
+      }
+    })
+    child.once('exit', code => {
+      const untold = sizeOfLog() === size ? noSpaceOn(config.data) : undefined
+      reject(failure ?? untold ?? new Failure(`the launcher exited with code ${code}; see ${logFile}`))
+    })
+  })
+}

@@ -1,0 +1,48 @@
+/** `cluster stop`: ends the launcher and all its nodes. */
+
+import { dataFolder } from '../../admin-client/find-cluster.ts'
+import { dataHelp } from '../../admin-client/paths.ts'
+import { endLeftovers } from '../../launcher/leftovers.ts'
+import { forgetRunning, lockHolder, processesOf, readRunning } from '../../launcher/running.ts'
+import { Failure } from '../../process/failure.ts'
+import { allGone, isAlive, type ProcessId, signal } from '../../process/process-id.ts'
+import type { Verb } from '../command.ts'
+import { print, printJson } from '../output.ts'
+
+interface Options {
+  readonly data?: string
+  readonly json?: true
+}
+const stopWithinMs = 10_000
+const elsewhere = '; to stop a cluster in another folder, use --data <folder>'
+
+export const stop: Verb = {
+  examples: ['stop', 'stop --data /tmp/shop'],
+  define(command) {
+    command
+      .option('--data <folder>', dataHelp)
+      .option('--json', 'print one line of JSON')
+      .action((options: Options) => act(options))
+  },
+}
+
+async function act(options: Options): Promise<void> {
+  const data = dataFolder(options)
+  const running = readRunning(data)
+  const launcher = lockHolder(data)
+  const ran = launcher !== undefined || processesOf(running).some(isAlive)
+  if (launcher !== undefined) await end(launcher)
+  await endLeftovers(data)
+  forgetRunning(data)
+  if (options.json === true) printJson({ stopped: ran ? (running?.cluster ?? null) : null, data })
+  else if (!ran) print(`no cluster is running in ${data}${options.data === undefined ? elsewhere : ''}`)
+  else print(`stopped ${running?.cluster ?? 'the cluster'} in ${data}`)
+}
+
+async function end(launcher: ProcessId): Promise<void> {
+  for (const how of ['SIGTERM', 'SIGKILL'] as const) {
+    signal(launcher, how)
+    if (await allGone([launcher], stopWithinMs)) return
+  }
+  throw new Failure(`process ${launcher.pid} did not exit`)
+}

@@ -1,0 +1,19 @@
+/** How commands name a request, and the nodes whose part of a recording is missing. */
+import type { FoundRequest } from '../../recording/find-requests.ts'
+
+/** `POST /orders/checkout/1`; on the client socket `transact kv/a`. */
+export function titleOf({ route, path }: FoundRequest): string {
+  return path === '' ? route : `${route.split(' ')[0]} ${path}`
+}
+
+/** `200`, `503 unavailable`, `refused`. */
+export function outcomeOf({ status, outcome }: FoundRequest): string {
+  if (status === 0) return outcome
+  return outcome === 'ok' ? String(status) : `${status} ${outcome}`
+}
+
+/** To be printed on stderr. */
+export function sayMissing(missing: readonly string[]): void {
+  if (missing.length === 0) return
+  process.stderr.write(`${missing.join(' and ')} did not respond: that part of the recording is missing\n`)
+}

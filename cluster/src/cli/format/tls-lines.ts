@@ -1,0 +1,40 @@
+/** The lines of `synod status` about TLS: each node's mode and certificate, and links that TLS prevents. */
+import type { LinkStatus } from '@synod/runtime/host'
+import type { TlsStatus } from '../../node/metrics/tls-metrics.ts'
+import { printable } from '../output.ts'
+
+type Responses<Body> = readonly { readonly id: string; readonly answer: Body }[]
+
+const steps = {
+  allow: 'allow (step 1 of 3: accepts TLS, connects in plaintext)',
+  prefer: 'prefer (step 2 of 3: connects with TLS, accepts plaintext)',
+  require: 'require',
+}
+
+/** Empty for a plaintext cluster. */
+export function tlsLines(
+  nodes: Responses<{ readonly tls?: TlsStatus }>,
+  links: Responses<readonly LinkStatus[]>,
+): string[] {
+  const isUsed = nodes.some(({ answer }) => answer.tls !== undefined)
+  const states = isUsed ? nodes.map(({ id, answer }) => `${id}: ${describe(answer.tls)}`) : []
+  const failures = links.flatMap(({ id, answer }) =>
+    answer
+      .filter(({ state, lastClose }) => state !== 'connected' && lastClose?.startsWith('TLS '))
+      .map(({ peer, lastClose }) => `${id} cannot connect to ${peer}: ${lastClose}`),
+  )
+  return [...states, ...failures].map(line => printable(line))
+}
+
+function describe(status: TlsStatus | undefined): string {
+  if (status === undefined) return 'off'
+  const { mode, expiresAtMs, trustedCas, plaintextConnections, reloadError } = status
+  const expiry = new Date(expiresAtMs).toISOString().replace('.000', '')
+  return [
+    steps[mode],
+    `certificate ${expiresAtMs < Date.now() ? 'expired' : 'expires'} ${expiry}`,
+    ...(trustedCas > 1 ? [`${trustedCas} trusted CAs`] : []),
+    ...(mode === 'prefer' ? [`plaintext connections since start: ${plaintextConnections}`] : []),
+    ...(reloadError === undefined ? [] : [`reload failed: ${reloadError}`]),
+  ].join(', ')
+}

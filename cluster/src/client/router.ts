@@ -1,0 +1,208 @@
+/**
+ * Decides which node to ask. Any node can answer any request, but only the leader of a key's group can do so without
+ * passing it on. So a client keeps a connection to every node, the shard map and the known leaders. All of this is a
+ * hint: outdated or missing data costs a hop, never an answer.
+ */
+import { hasLeft, locate, type NodeAddress, type RoutesAnswer, type ShardMap } from '@synod/actors'
+import type { NodeId } from '@synod/runtime/protocol'
+import { urlOfMember } from '../config/endpoint.ts'
+import { Connection } from './connection.ts'
+import type { LeaderChange } from './leader-reports.ts'
+import { LeaderTable } from './leader-table.ts'
+import type { OnKey } from './optimistic-retry.ts'
+import { releaseOf, requestOf, toBeFilledIn } from './request.ts'
+
+/** How often the routes are polled. Changes of leader do not wait for this, except on nodes of release 0.3.0. */
+const freshMs = 1_000
+const askMs = 2_000
+
+/** A node whose address this client has learnt. */
+interface Joined {
+  readonly url: string
+  readonly connection: Connection
+}
+
+export class Routes {
+  /** Those of the URLs, and then of nodes that have joined since. */
+  readonly #connections: Connection[]
+  readonly #joined = new Map<string, Joined>()
+  readonly #dial: (url: string) => Connection
+  readonly #isSecure: boolean
+  readonly #home: number
+  #map: ShardMap | undefined
+  readonly #leaders = new LeaderTable<Connection>({
+    nowMs: () => performance.now(),
+    nodeCount: () => this.#connections.length,
+  })
+  #askAt = 0
+
+  constructor(urls: readonly string[], startAt: number, token?: string, ca?: string[]) {
+    this.#dial = url =>
+      new Connection(
+        url,
+        token,
+        it => this.#changed(it),
+        ca,
+        (report, it) => this.#follow(this.#leaders.onReport(it, report)),
+      )
+    this.#connections = urls.map(this.#dial)
+    this.#isSecure = urls.some(url => /^(http|ws)s:/.test(new URL(url).protocol))
+    this.#home = startAt % urls.length
+  }
+
+  /**
+   * The home connection or, while it is down, the next one that is open. For requests that belong to no single place.
+   */
+  get anywhere(): Connection {
+    return this.#firstOpen(() => true) ?? (this.#connections[this.#home] as Connection)
+  }
+
+  /** The replication group of a key. Undefined without a shard map, and in a quorum keyspace. */
+  groupOf(keyspace: string, key: string): string | undefined {
+    // If a key is not a string, the node's answer explains the error.
+    if (this.#connections.length === 1 || typeof key !== 'string') return undefined
+    this.#askWhenDue()
+    return this.#map === undefined ? undefined : locate(this.#map, keyspace, key)?.group
+  }
+
+  /** Like `toGroup`, for the group of a key. */
+  to(keyspace: string, key: string): Connection {
+    return this.toGroup(this.groupOf(keyspace, key))
+  }
+
+  /** The connection to the group's leader, or else to a node that knows the leader, or else any. */
+  toGroup(group: string | undefined): Connection {
+    const leader = group === undefined ? undefined : this.#leaders.leaderOf(group)
+    if (group === undefined || leader === undefined) return this.anywhere
+    return (
+      this.#connections.find(connection => connection.node === leader) ??
+      this.#firstOpen(connection => this.#leaders.agrees(connection, group)) ??
+      this.anywhere
+    )
+  }
+
+  /** Whether the keys may lie in several groups. A client with one URL has no shard map. */
+  spansGroups(keys: readonly OnKey[]): boolean {
+    const map = this.#map
+    if (map === undefined) return keys.length > 1
+    return new Set(keys.map(({ keyspace, key }) => locate(map, keyspace, key)?.group)).size > 1
+  }
+
+  /** [CL19] A connection for a request that these have failed. */
+  except(tried: ReadonlySet<Connection>, group?: string): Connection | undefined {
+    return this.#connections.find(
+      one => one.isOpen && !tried.has(one) && (group === undefined || !this.#leaders.isOutdated(one, group)),
+    )
+  }
+
+  /** Whether `except` has a result or may soon have one, or the group is recovering from a failover (CL24). */
+  shouldRetry(tried: ReadonlySet<Connection>, group: string | undefined): boolean {
+    if (group !== undefined && this.#leaders.isRecovering(group)) return true
+    return this.except(tried, group) !== undefined || this.#connections.some(one => one.isStarting)
+  }
+
+  /** @deprecated Use `shouldRetry`. */
+  hasOther(tried: ReadonlySet<Connection>): boolean {
+    return this.shouldRetry(tried, undefined)
+  }
+
+  /** Searches from the home connection on. */
+  #firstOpen(isSuitable: (connection: Connection) => boolean): Connection | undefined {
+    const connections = this.#connections
+    for (let offset = 0; offset < connections.length; offset++) {
+      const connection = connections[(this.#home + offset) % connections.length]
+      if (connection?.isOpen && isSuitable(connection)) return connection
+    }
+    return undefined
+  }
+
+  /** [CL23] */
+  #follow(changes: readonly LeaderChange[]): void {
+    for (const change of changes) {
+      const to = this.toGroup(change.group)
+      for (const from of this.#connections) {
+        if (from === to || !this.#leaders.mustLeave(from, from.node, change)) continue
+        const releases = from.passOnGroup(change.group, to).flatMap(request => releaseOf(request) ?? [])
+        // If a release is lost, its claim expires.
+        for (const release of releases) from.call(release, performance.now() + askMs, () => undefined)
+      }
+    }
+  }
+
+  /** If a connection is down while another is open, its requests move there. */
+  #changed(changed: Connection): void {
+    if (!changed.isOpen) this.#leaders.onDisconnect(changed)
+    else if (this.#connections.length > 1) this.#ask(changed)
+    const to = this.anywhere
+    if (!to.isOpen) return
+    for (const connection of this.#connections) if (!connection.isOpen) connection.passOn(to)
+  }
+
+  close(): void {
+    for (const connection of this.#connections) connection.close()
+  }
+
+  #askWhenDue(): void {
+    const now = performance.now()
+    if (now < this.#askAt) return
+    this.#askAt = now + freshMs
+    for (const connection of this.#connections) if (connection.isOpen) this.#ask(connection)
+  }
+
+  #ask(connection: Connection): void {
+    connection.call(
+      requestOf({ type: 'routes', deadlineMs: toBeFilledIn }),
+      performance.now() + askMs,
+      answer => {
+        const routes = answer as RoutesAnswer | { readonly type: 'failed' | 'noAnswer' }
+        if (routes.type === 'routes') this.#learn(connection, routes)
+      },
+    )
+  }
+
+  #learn(connection: Connection, routes: RoutesAnswer): void {
+    connection.arrivedAt(routes.node)
+    if (this.#map === undefined || routes.map.epoch >= this.#map.epoch) {
+      this.#map = routes.map
+      const { nodes = {} } = routes.map
+      for (const [node, { at }] of Object.entries(nodes)) {
+        if (at && !hasLeft(routes.map, node as NodeId)) this.#meet(node, at)
+      }
+      for (const node of this.#joined.keys()) {
+        if (!Object.hasOwn(nodes, node) || hasLeft(routes.map, node as NodeId)) this.#part(node)
+      }
+    }
+    // The new map may have retired this connection.
+    if (connection.isOpen) this.#follow(this.#leaders.onRoutes(connection, routes))
+  }
+
+  /** [CL16] */
+  #meet(node: string, at: NodeAddress): void {
+    const known = this.#joined.get(node)
+    const url = urlOfMember(this.#isSecure ? { ...at, isSecure: true } : at)
+    const isConnected = this.#connections.some(one => one !== known?.connection && one.node === node)
+    if (known?.url === url || isConnected) return
+    const connection = this.#dial(url)
+    this.#joined.set(node, { url, connection })
+    if (known === undefined) this.#connections.push(connection)
+    else {
+      this.#connections[this.#connections.indexOf(known.connection)] = connection
+      this.#retire(known.connection, connection)
+    }
+  }
+
+  #part(node: string): void {
+    const known = this.#joined.get(node)
+    const at = known === undefined ? -1 : this.#connections.indexOf(known.connection)
+    if (known === undefined || at < 0) return
+    this.#joined.delete(node)
+    this.#connections.splice(at, 1)
+    this.#retire(known.connection, this.anywhere)
+  }
+
+  #retire(connection: Connection, successor: Connection): void {
+    connection.passOn(successor)
+    connection.close()
+    this.#leaders.onDisconnect(connection)
+  }
+}

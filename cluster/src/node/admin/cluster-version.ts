@@ -1,0 +1,25 @@
+/** `POST /admin/level`: ends the way back to the release before, or keeps it open (../cluster-version/SPEC.md). */
+import type { Context } from 'hono'
+import { z } from 'zod'
+import { Failure } from '../../process/failure.ts'
+import type { ClusterLevel } from '../cluster-version/cluster-version.ts'
+import { jsonBody } from '../gateway/body.ts'
+import { parse } from '../gateway/parse.ts'
+import { problem } from '../gateway/problem.ts'
+
+const schema = z.strictObject({ way: z.enum(['confirm', 'hold']) })
+export type LevelOrder = z.output<typeof schema>
+
+export async function changeLevel(
+  c: Context,
+  level: Pick<ClusterLevel, 'now' | 'confirm' | 'hold'>,
+): Promise<Response> {
+  const { way } = parse(schema, await jsonBody(c))
+  try {
+    level[way]()
+  } catch (error) {
+    if (error instanceof Failure) return problem(c, 409, 'refused', error.message)
+    throw error
+  }
+  return c.json(level.now())
+}

@@ -1,0 +1,81 @@
+/** `POST /admin/leads`: a member of a group takes the lead, and keeps it until it fails (PX29). Any node can be asked. */
+import { setTimeout as pause } from 'node:timers/promises'
+import { frontDoor, type GroupQuery, type GroupStatus, type ShardMap } from '@synod/actors'
+import type { NodeId } from '@synod/runtime/protocol'
+import type { Context } from 'hono'
+import { z } from 'zod'
+import { jsonBody } from '../gateway/body.ts'
+import type { GatewayNode } from '../gateway/node.ts'
+import { parse } from '../gateway/parse.ts'
+import { BadInput } from '../gateway/problem.ts'
+import { outcomeUnknown, requestDeadline, withDeadline } from '../members/directory.ts'
+
+const schema = z.strictObject({ group: z.string(), node: z.string() })
+export type LeadOrder = z.output<typeof schema>
+export type Lead = Pick<GroupStatus, 'group' | 'node' | 'ballot'>
+
+/** A member that keeps up leads within some milliseconds. */
+const takenWithinMs = 3_000
+const lookMs = 25
+/** [ND14] Slots that a member which keeps up may not have applied yet (PX31, PX32). */
+const mostBehind = 64
+
+interface Options {
+  readonly node: Pick<GatewayNode, 'ask'>
+  readonly map: () => ShardMap
+  readonly monotonicMs: () => number
+}
+
+export async function moveLead(c: Context, options: Options): Promise<Response> {
+  return c.json(await handOver(parse(schema, await jsonBody(c)), options))
+}
+
+const unavailable = (detail: string) => new BadInput(detail, 503, 'unavailable')
+
+/** Resolves when the node leads. Throws `BadInput` with what keeps it from that. */
+export async function handOver(order: LeadOrder, { node, map, monotonicMs }: Options): Promise<Lead> {
+  const { group } = order
+  const to = memberIn(order, map())
+  const bounded = withDeadline(node, requestDeadline())
+  const ask = async (member: NodeId, query: GroupQuery) => {
+    const answer = await bounded.ask(frontDoor(member, group), query, takenWithinMs)
+    return answer.outcome === 'answered' ? (answer.result as GroupStatus) : undefined
+  }
+  const statusOf = (member: NodeId) => ask(member, { type: 'group.status' })
+  const until = async (isSo: (status: GroupStatus) => boolean | Promise<boolean>) => {
+    const deadline = monotonicMs() + takenWithinMs
+    for (; monotonicMs() < deadline; await pause(lookMs)) {
+      const status = await statusOf(to)
+      if (status !== undefined && (await isSo(status))) return status
+    }
+    return undefined
+  }
+  const leader = (await statusOf(to))?.leader
+  if (leader === undefined) throw unavailable(`${to} is unreachable`)
+  if (leader === null) throw unavailable(`${group} currently has no leader`)
+  const caughtUp = await until(async ({ applied }) => {
+    const ahead = await statusOf(leader)
+    return ahead !== undefined && ahead.chosen - applied <= mostBehind
+  })
+  if (caughtUp === undefined)
+    throw unavailable(
+      `${to} cannot take over ${group}: it is partitioned, or its log is lagging; see: synod status`,
+    )
+  await ask(leader, { type: 'group.handOver', to })
+  const leading = await until(({ role }) => role === 'leader')
+  if (leading === undefined)
+    throw outcomeUnknown(
+      `${leader} was asked to transfer leadership of ${group}, but ${to} is not the leader yet`,
+    )
+  return { group, node: to, ballot: leading.ballot }
+}
+
+function memberIn({ group, node }: LeadOrder, { groups }: ShardMap): NodeId {
+  const members = groups[group]?.members
+  if (members === undefined) {
+    throw new BadInput(`there is no group ${group}; known groups: ${Object.keys(groups).sort().join(', ')}`)
+  }
+  const member = members.find(one => one === node)
+  if (member !== undefined) return member
+  throw new BadInput(`${node} is not a member of ${group}; its members are ${members.toSorted().join(', ')}`)
+}

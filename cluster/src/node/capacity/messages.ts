@@ -1,0 +1,86 @@
+/** The messages for people when there is no room: which node lacks what, and the remedy. */
+import type { NodeId } from '@synod/runtime/protocol'
+import {
+  capacityOf,
+  type Fullness,
+  type HeapUse,
+  heapOfRows,
+  isLimitedByRollback,
+  mostShare,
+} from './policy.ts'
+
+type Told = readonly [node: NodeId, fullness: Fullness]
+
+export function refusal(heard: ReadonlyMap<NodeId, Fullness>): string {
+  const lacking = (what: Fullness['lacks']) => [...heard].filter(([, { lacks }]) => lacks === what).sort()
+  return [
+    ...rollbackText(lacking('heap').filter(([, { heap }]) => isLimitedByRollback(heap))),
+    ...heapText(lacking('heap').filter(([, { heap }]) => !isLimitedByRollback(heap))),
+    ...diskText(lacking('disk')),
+  ].join('. ')
+}
+
+const finalize =
+  'finalize the upgrade, which disables rollback (synod upgrade --confirm, or the option finalizeUpgrade of join)'
+
+function rollbackText(full: readonly Told[]): string[] {
+  if (full.length === 0) return []
+  const usage = full.map(
+    ([node, { heap }]) =>
+      `${node} would use about ${ofLimit({ ...heap, usedBytes: heap.rollbackBytes ?? 0 })} of its heap`,
+  )
+  const smallest = Math.min(...full.map(([, { heap }]) => heap.limitBytes))
+  return [
+    `after a rollback to the earlier release, ${usage.join(', ')}, and the limit for data is ${Math.round(100 * mostShare)} %`,
+    `Delete data, ${finalize}, or restart the nodes with a larger heap: ${withHeap(2 * smallest)}`,
+  ]
+}
+
+function heapText(full: readonly Told[]): string[] {
+  if (full.length === 0) return []
+  const said = full.map(([node, { heap }]) => `${node} uses ${ofLimit(heap)} of its heap`)
+  const least = Math.min(...full.map(([, { heap }]) => heap.limitBytes))
+  return [
+    `${said.join(', ')}, and the limit for data is ${Math.round(100 * mostShare)} %`,
+    `Delete data of quorum keyspaces, if any, or restart the nodes with a larger heap: ${withHeap(2 * least)}`,
+  ]
+}
+
+function diskText(full: readonly Told[]): string[] {
+  if (full.length === 0) return []
+  const said = full.map(([node, { disk }]) => `the disk of ${node} has ${inMb(disk.freeBytes)} MB left`)
+  const low = Math.max(...full.map(([, { disk }]) => disk.lowBytes))
+  return [
+    `${said.join(', ')}, and ${inMb(low)} MB are reserved`,
+    'Free some space on the disks of the data folders, or delete data',
+  ]
+}
+
+/** The largest size of a row in a batch. */
+const rowBytes = 400
+/** The largest share of the heap in use after a batch. */
+const mostWithBatch = 0.8
+
+/** A batch is one request of up to a million rows, so its size is checked beforehand. */
+export function noRoomForBatch(rows: number, { heap, disk }: Fullness): string | undefined {
+  const bytes = rows * rowBytes
+  if (rows === 0 || bytes <= capacityOf({ heap, disk }, mostWithBatch)) return undefined
+  const problem = `not enough capacity for ${rows} rows, which need up to ${inMb(bytes)} MB`
+  const usedBytes = heapOfRows({ heap, disk })
+  if (usedBytes === undefined || bytes > disk.freeBytes - disk.lowBytes) {
+    return `${problem}: the disk has ${inMb(disk.freeBytes)} MB left, and ${inMb(disk.lowBytes)} MB are reserved. Use fewer rows, or free some space`
+  }
+  return `${problem}: ${ofLimit({ ...heap, usedBytes })} of the heap would be in use after a rollback. Use fewer rows, or ${finalize}`
+}
+
+function withHeap(bytes: number): string {
+  return `NODE_OPTIONS=--max-old-space-size=${inMb(bytes)}`
+}
+
+export function ofLimit({ usedBytes, limitBytes }: HeapUse): string {
+  return `${inMb(usedBytes)} of ${inMb(limitBytes)} MB`
+}
+
+export function inMb(bytes: number): number {
+  return Math.round(bytes / 2 ** 20)
+}

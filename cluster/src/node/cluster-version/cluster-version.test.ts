@@ -1,0 +1,448 @@
+import { newestLevel, type RunningNode } from '@synod/runtime/host'
+import { nodeId } from '@synod/runtime/protocol'
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import { type ClusterId, ClusterLevel, type LevelPorts } from './cluster-version.ts'
+
+const ids = ['n1', 'n2', 'n3'].map(nodeId)
+const secondMs = 1_000
+
+/** Nodes that tell each other their level once a second, as their hosts do. */
+class Nodes {
+  nowMs = 0
+  members = ids
+  areConfirmed = true
+  reminders = 0
+  isDiskFull = false
+  finalizesUpgrade = false
+  readonly running = ids.map(() => this.#run())
+  readonly levels: ClusterLevel[]
+  readonly notes: string[] = []
+  readonly finalized: string[] = []
+  readonly kept: number[] = []
+  readonly keptWritten = new Map<number, number>()
+  readonly bootstrapping = new Map<number, boolean>()
+  readonly ids = new Map<number, ClusterId>()
+  readonly proposedIds = new Map<number, string>()
+  /** Nodes that run the first release. */
+  readonly old = new Set<number>()
+  readonly silent = new Set<number>()
+
+  constructor(isNew: boolean) {
+    this.levels = ids.map((_, at) => this.#start(at, isNew))
+  }
+
+  #run(stored = 1) {
+    return {
+      stored,
+      writtenLevel: 1,
+      storedLevel() {
+        return this.stored
+      },
+      raiseStore(level: number) {
+        this.stored = level
+      },
+      note: (name: string) => void this.notes.push(name),
+      identity: undefined as RunningNode['identity'],
+    }
+  }
+
+  #start(at: number, isNew: boolean, held = 0): ClusterLevel {
+    const node = ids[at] ?? nodeId('n0')
+    const ports = {
+      node,
+      members: () => this.members,
+      areConfirmed: () => this.areConfirmed,
+      isNew,
+      wasBootstrapping: this.bootstrapping.get(at) === true,
+      held,
+      written: this.keptWritten.get(at) ?? 1,
+      identity: this.ids.get(at),
+      proposedId: this.proposedIds.get(at),
+      map: () => 1,
+      finalizesUpgrade: this.finalizesUpgrade,
+      remind: () => void this.reminders++,
+      onFinalized: () => void this.finalized.push(node),
+      nowMs: () => this.nowMs,
+    }
+    const keep: LevelPorts['keep'] = facts => {
+      if (this.isDiskFull) throw Object.assign(new Error('no space'), { code: 'ENOSPC' })
+      if ('held' in facts) this.kept.push(facts.held)
+      else if ('written' in facts) this.keptWritten.set(at, facts.written)
+      else if ('isBootstrapping' in facts) this.bootstrapping.set(at, facts.isBootstrapping)
+      else if ('proposedId' in facts) this.proposedIds.set(at, facts.proposedId)
+      else this.ids.set(at, facts)
+    }
+    const level = new ClusterLevel({ ...ports, keep })
+    level.begin(this.running[at] as Nodes['running'][number])
+    return level
+  }
+
+  /** `stored`: what its disk has. */
+  restart(at: number, isNew: boolean, stored = this.running[at]?.stored): void {
+    if (isNew) this.proposedIds.delete(at)
+    this.running[at] = this.#run(stored)
+    this.levels[at] = this.#start(at, isNew, Math.max(0, ...this.kept))
+  }
+
+  seconds(count: number, eachMs = secondMs): void {
+    for (let second = 0; second < count; second++) {
+      this.nowMs += eachMs
+      for (const [at, level] of this.levels.entries()) {
+        if (this.old.has(at) || this.silent.has(at)) continue
+        for (const [from, other] of this.levels.entries()) {
+          const id = ids[from]
+          if (from === at || id === undefined || this.silent.has(from)) continue
+          level.heard(id, this.old.has(from) ? undefined : other.told())
+        }
+        level.look()
+      }
+    }
+  }
+
+  report(from: number, to: number): void {
+    this.levels[to]?.heard(nodeId(`n${from + 1}`), this.levels[from]?.told())
+  }
+
+  get distinctIds() {
+    return new Set([...this.ids.values()].map(({ id }) => id)).size
+  }
+  get stored() {
+    return this.running.map(node => node.stored)
+  }
+  get written() {
+    return this.running.map(node => node.writtenLevel)
+  }
+}
+
+const all = (level: number) => ids.map(() => level)
+
+describe('the level of a cluster', () => {
+  test('[LV6] a new cluster rises as soon as its nodes have met', () => {
+    const nodes = new Nodes(true)
+    nodes.silent.add(2)
+    nodes.seconds(10)
+    expect(nodes.stored).toEqual(all(1))
+    nodes.silent.clear()
+    nodes.seconds(3)
+    expect([nodes.stored, nodes.written, nodes.notes]).toEqual([all(newestLevel), all(newestLevel), []])
+    expect(nodes.levels[0]?.now()).toEqual({ level: newestLevel, since: '0.4.0' })
+  })
+
+  test.each([
+    { isNew: false, finalized: ids },
+    { isNew: true, finalized: [] },
+  ])('[LV2] each node reports a finalization once, but not a bootstrap: %o', ({ isNew, finalized }) => {
+    const nodes = new Nodes(isNew)
+    nodes.seconds(1)
+    nodes.levels[0]?.confirm()
+    nodes.seconds(3)
+    nodes.restart(1, false)
+    nodes.seconds(3)
+    expect(nodes.finalized).toEqual(finalized)
+  })
+
+  test.each([
+    { stored: 2, written: 2 },
+    { stored: 3, written: 2 },
+    { stored: 3, written: 3 },
+  ])('[LV3] an emptied node adopts %o in the handshake, and keeps it', peer => {
+    const nodes = new Nodes(false)
+    nodes.restart(0, true, 1)
+    nodes.levels[0]?.met(peer)
+    nodes.levels[0]?.met({ stored: 1, written: 1 })
+    expect(nodes.levels[0]?.told()).toMatchObject(peer)
+    nodes.restart(0, false)
+    expect(nodes.levels[0]?.told()).toMatchObject(peer)
+  })
+
+  test('[LV2] a node that fails to store the level reports no finalization', () => {
+    const nodes = new Nodes(false)
+    nodes.seconds(1)
+    Object.assign(nodes.running[0] ?? {}, { raiseStore() {} })
+    nodes.levels[0]?.confirm()
+    expect(nodes.finalized).toEqual([])
+  })
+
+  test('[LV3] a node that is lost during finalization blocks it until it starts with an empty disk', () => {
+    const nodes = new Nodes(false)
+    nodes.seconds(1)
+    nodes.silent.add(2)
+    nodes.levels[0]?.confirm()
+    nodes.seconds(10)
+    expect([nodes.stored, nodes.written]).toEqual([[newestLevel, newestLevel, 1], all(1)])
+    nodes.restart(2, true, 1)
+    Object.assign(nodes.running[2] ?? {}, { identity: { amnesiac: true } })
+    nodes.silent.clear()
+    nodes.seconds(3)
+    expect(nodes.written).toEqual(all(newestLevel))
+  })
+
+  test.each([
+    { absence: 'silent', level: newestLevel },
+    { absence: 'old', level: 1 },
+  ] as const)(
+    '[LV6] a restart resumes a bootstrap, unless a node ran an earlier release: %o',
+    ({ absence, level }) => {
+      const nodes = new Nodes(true)
+      nodes[absence].add(2)
+      nodes.seconds(1)
+      for (const at of [0, 1]) nodes.restart(at, false)
+      nodes[absence].clear()
+      nodes.seconds(3)
+      expect([nodes.written, nodes.notes]).toEqual([all(level), []])
+      expect([...nodes.bootstrapping.values()]).not.toContain(true)
+    },
+  )
+
+  test('[LV6] a new cluster writes the newest level although a founder fails after its first report', () => {
+    const nodes = new Nodes(true)
+    nodes.levels[0]?.heard(nodeId('n3'), nodes.levels[2]?.told())
+    nodes.silent.add(2)
+    nodes.seconds(3)
+    expect(nodes.written).toEqual([newestLevel, newestLevel, 1])
+    nodes.silent.clear()
+    nodes.seconds(1)
+    expect(nodes.written).toEqual(all(newestLevel))
+  })
+
+  test('[LV6] a new single node writes the newest level after its first check', () => {
+    const nodes = new Nodes(true)
+    nodes.members = ids.slice(0, 1)
+    nodes.levels[0]?.look()
+    expect(nodes.written[0]).toBe(newestLevel)
+  })
+
+  test.each([
+    { level: 1, amnesiac: true },
+    { level: 2, amnesiac: true },
+    { level: 2, amnesiac: false },
+  ])('[LV6] replacing every disk or node does not finalize an upgrade: %o', ({ level, amnesiac }) => {
+    const nodes = new Nodes(false)
+    for (const at of [0, 1, 2]) nodes.restart(at, false, level)
+    for (const at of [0, 1, 2]) {
+      nodes.restart(at, true, 1)
+      Object.assign(nodes.running[at] ?? {}, { identity: { incarnation: '2-a', amnesiac } })
+      nodes.seconds(5)
+    }
+    expect(nodes.stored).toEqual(all(level))
+    expect(nodes.levels[0]?.now().next).toMatchObject({ missing: [] })
+    nodes.levels[0]?.confirm()
+    nodes.seconds(3)
+    expect([nodes.written, nodes.notes]).toEqual([all(newestLevel), ['confirmed']])
+  })
+
+  test('[LV2] an upgrade waits for its confirmation, with a daily reminder', () => {
+    const nodes = new Nodes(false)
+    nodes.seconds(48, 3_600 * secondMs)
+    expect([nodes.stored, nodes.reminders]).toEqual([all(1), 2 * ids.length])
+    expect(nodes.levels[0]?.now().next).toEqual({ release: '0.4.0', missing: [], held: true })
+    nodes.levels[2]?.confirm()
+    nodes.seconds(3)
+    expect([nodes.written, nodes.notes]).toEqual([all(newestLevel), ['confirmed']])
+  })
+
+  test('[LV2] a confirmation in advance waits for the last node', () => {
+    const nodes = new Nodes(false)
+    nodes.finalizesUpgrade = true
+    nodes.restart(0, false)
+    nodes.old.add(2)
+    nodes.seconds(5)
+    expect(nodes.stored).toEqual(all(1))
+    nodes.old.clear()
+    nodes.seconds(3)
+    expect(nodes.written).toEqual(all(newestLevel))
+  })
+
+  test('[LV2] a hold is passed on for nodes of 0.2.0, also after a restart', () => {
+    const nodes = new Nodes(false)
+    nodes.levels[0]?.hold()
+    nodes.seconds(2)
+    nodes.restart(0, false)
+    expect(nodes.levels.map(level => level.told().held)).toEqual(all(newestLevel))
+  })
+
+  test('[LV2] it needs the word of every node', () => {
+    const nodes = new Nodes(false)
+    nodes.old.add(1)
+    nodes.silent.add(2)
+    nodes.seconds(2)
+    const { missing = [] } = nodes.levels[0]?.now().next ?? {}
+    expect(missing).toEqual([
+      'n2 runs an earlier release: restart it with 0.4.0 first',
+      'n3 is unreachable: start it with 0.4.0 first',
+    ])
+    expect(() => nodes.levels[0]?.confirm()).toThrow(missing[0])
+    expect(nodes.stored).toEqual(all(1))
+  })
+
+  test('[LV2, ME8] a node that has left holds nobody back', () => {
+    const nodes = new Nodes(false)
+    nodes.old.add(2)
+    nodes.seconds(5)
+    nodes.members = ids.slice(0, 2)
+    nodes.old.clear()
+    nodes.silent.add(2)
+    nodes.levels[0]?.confirm()
+    nodes.seconds(5)
+    expect(nodes.stored).toEqual([newestLevel, newestLevel, 1])
+  })
+
+  test('[LV1, LV3] a newer level is written once every node has stored it, and those that were away follow', () => {
+    const nodes = new Nodes(false)
+    nodes.seconds(2)
+    nodes.levels[0]?.confirm()
+    nodes.silent.add(2)
+    nodes.seconds(60)
+    expect([nodes.stored, nodes.written]).toEqual([[newestLevel, newestLevel, 1], all(1)])
+    nodes.silent.clear()
+    nodes.seconds(3)
+    expect([nodes.stored, nodes.written]).toEqual([all(newestLevel), all(newestLevel)])
+    // With an empty disk.
+    nodes.restart(1, true, 1)
+    nodes.seconds(3)
+    expect([nodes.stored, nodes.written]).toEqual([all(newestLevel), all(newestLevel)])
+  })
+
+  test('[LV1] it still is when all restart, and one of them never comes back', () => {
+    const nodes = new Nodes(true)
+    nodes.seconds(5)
+    nodes.silent.add(2)
+    for (const at of [0, 1]) nodes.restart(at, false)
+    expect(nodes.written.slice(0, 2)).toEqual([newestLevel, newestLevel])
+  })
+
+  test('[LV8] all members keep one id, whoever of them restarts or loses its disk', () => {
+    const nodes = new Nodes(true)
+    nodes.seconds(5)
+    const id = nodes.ids.get(0)
+    expect(id).toEqual({ id: expect.stringMatching(/^[0-9a-f-]{36}$/), isNamed: true })
+    for (const at of [0, 1, 2]) {
+      nodes.ids.delete(at)
+      nodes.restart(at, true, 1)
+      nodes.seconds(5)
+    }
+    expect([...nodes.ids.values()]).toEqual([id, id, id])
+  })
+
+  test('[LV8] a new cluster has an ID although its first member fails after one report', () => {
+    const nodes = new Nodes(true)
+    nodes.report(0, 1)
+    nodes.silent.add(0)
+    nodes.seconds(2)
+    expect([nodes.ids.size, nodes.distinctIds]).toEqual([2, 1])
+    nodes.restart(0, false)
+    nodes.silent.clear()
+    nodes.seconds(2)
+    expect([nodes.ids.size, nodes.distinctIds]).toEqual([3, 1])
+  })
+
+  test('[LV8] a bootstrap yields one ID in any order of reports, handshakes and restarts', () => {
+    const node = fc.integer({ min: 0, max: 2 })
+    const action = fc.constantFrom('report', 'report', 'report', 'look', 'look', 'handshake', 'restart')
+    const steps = fc.array(fc.tuple(action, node, node), { minLength: 20, maxLength: 60 })
+    fc.assert(
+      fc.property(steps, schedule => {
+        const nodes = new Nodes(true)
+        for (const level of nodes.levels) level.look()
+        for (const [step, from, to] of schedule) {
+          const peer = nodes.levels[from] as ClusterLevel
+          if (step === 'look') nodes.levels[to]?.look()
+          else if (step === 'restart') nodes.restart(to, false)
+          else if (step === 'handshake') nodes.levels[to]?.met(peer.told(), peer.named())
+          else if (from !== to) nodes.report(from, to)
+          if (nodes.written[to] === newestLevel) expect(nodes.ids.has(to)).toBe(true)
+        }
+        nodes.seconds(3)
+        expect([nodes.ids.size, nodes.distinctIds]).toEqual([3, 1])
+      }),
+      { numRuns: 2_000 },
+    )
+  })
+
+  test('[LV8] a first member that lost its disk creates no ID while another may adopt its earlier proposal', () => {
+    const nodes = new Nodes(true)
+    nodes.report(0, 1)
+    nodes.report(2, 1)
+    nodes.restart(0, true, 1)
+    Object.assign(nodes.running[0] ?? {}, { identity: { amnesiac: true } })
+    nodes.report(0, 2)
+    nodes.report(1, 2)
+    nodes.levels[2]?.look()
+    nodes.report(1, 0)
+    nodes.report(2, 0)
+    for (const level of nodes.levels) level.look()
+    nodes.seconds(2)
+    expect([nodes.ids.size, nodes.distinctIds]).toEqual([3, 1])
+  })
+
+  test('[LV9] a node that began alone, and lost its disk, waits to hear of the others', () => {
+    const nodes = new Nodes(true)
+    nodes.seconds(5)
+    const id = nodes.ids.get(0)
+    nodes.ids.delete(0)
+    nodes.restart(0, true, 1)
+    const [emptied] = nodes.running
+    Object.assign(emptied ?? {}, { identity: { incarnation: '2-a', amnesiac: true } })
+    nodes.members = ids.slice(0, 1)
+    nodes.areConfirmed = false
+    nodes.seconds(5)
+    expect([nodes.ids.get(0), emptied?.stored]).toEqual([undefined, 1])
+    expect(() => nodes.levels[0]?.confirm()).toThrow('n1 has lost its durable state: wait until it is ready')
+    // As if its folder had been put back from a time before the id.
+    emptied?.raiseStore(newestLevel)
+    nodes.seconds(5)
+    expect([nodes.ids.get(0), emptied?.writtenLevel]).toEqual([undefined, newestLevel])
+    nodes.members = ids
+    nodes.areConfirmed = true
+    nodes.seconds(5)
+    expect([nodes.ids.get(0), emptied?.stored]).toEqual([id, newestLevel])
+  })
+
+  test('[LV8] until all nodes write level 2, a cluster has no id', () => {
+    const nodes = new Nodes(false)
+    nodes.seconds(5)
+    expect(nodes.ids.size).toBe(0)
+    nodes.levels[1]?.confirm()
+    nodes.seconds(5)
+    expect(new Set([...nodes.ids.values()].map(({ id }) => id)).size).toBe(1)
+  })
+
+  test('[BU6, LV8] a cluster that began with a backup keeps its id', () => {
+    const nodes = new Nodes(false)
+    const restored = { id: 'of the backup' }
+    for (const at of [0, 2]) {
+      nodes.ids.set(at, restored)
+      nodes.restart(at, false, newestLevel)
+    }
+    nodes.seconds(5)
+    expect(nodes.ids.get(1)).toEqual(restored)
+  })
+})
+
+test.each([2, 3])('[GW39] an emptied node learns from a peer that the level is %i', level => {
+  const nodes = new Nodes(false)
+  for (const at of [1, 2]) nodes.restart(at, false, level)
+  nodes.restart(0, true, 1)
+  Object.assign(nodes.running[0] ?? {}, { identity: { incarnation: '2-a', amnesiac: true } })
+  expect(nodes.levels[0]?.hasReached(3)).toBeUndefined()
+  nodes.seconds(1)
+  expect(nodes.levels[0]?.hasReached(3)).toBe(level === 3)
+})
+
+test('[GW39] a new cluster has the newest level from its first request', () => {
+  expect(new Nodes(true).levels[0]?.hasReached(newestLevel)).toBe(true)
+})
+
+test('[FU32] on a full disk, a node uses a new level only after it could store it', () => {
+  const nodes = new Nodes(false)
+  nodes.finalizesUpgrade = true
+  nodes.restart(0, false)
+  nodes.isDiskFull = true
+  nodes.seconds(3)
+  nodes.levels[0]?.met({ stored: newestLevel, written: newestLevel })
+  expect(nodes.running[0]?.writtenLevel).toBe(1)
+  nodes.isDiskFull = false
+  nodes.seconds(1)
+  expect([nodes.running[0]?.writtenLevel, nodes.keptWritten.get(0)]).toEqual([newestLevel, newestLevel])
+})

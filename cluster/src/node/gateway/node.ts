@@ -1,0 +1,158 @@
+/** The functions of its node that the gateway needs. */
+
+import { coordinatorType, type SessionAnswer, type SessionRequest, session } from '@synod/actors'
+import type { Answer } from '@synod/runtime/host'
+import { type Address, address, type NodeId } from '@synod/runtime/protocol'
+import type { Memory } from '../backpressure/memory.ts'
+import type { ClientRequest } from '../capacity/growth.ts'
+import type { DashboardAddress } from './dashboard-address.ts'
+import { missingPermission } from './permissions.ts'
+import { scopeOf } from './principal.ts'
+import { BadInput } from './problem.ts'
+import type { Edge, OpenRequest } from './request-recorder.ts'
+
+export interface GatewayNode {
+  readonly node: NodeId
+  ask(to: Address, message: unknown, timeoutMs: number): Promise<Answer>
+  /**
+   * The same without a promise, for places with thousands of requests per second. `done` is called once, perhaps at
+   * once.
+   */
+  request(to: Address, message: unknown, timeoutMs: number, done: (answer: Answer) => void): void
+  /** Whether the node has settled its standing and runs its actors. */
+  ready(): boolean
+  /** The reason why a request that stores more data is refused (capacity/SPEC.md), or undefined if it is not. */
+  noRoomFor?(request: ClientRequest): string | undefined
+  /** The keyspaces that are kept by quorums. A coordinator answers for them, a session for all others. */
+  readonly quorums?: ReadonlySet<string> | undefined
+  /** The memory that the node has for its clients. */
+  readonly memory: Memory
+  /** Records the requests of clients. */
+  readonly edge: Edge
+  readonly dashboard?: Pick<DashboardAddress, 'url'> | undefined
+}
+
+/** For routes that run transactions. */
+export interface TransactingNode extends GatewayNode {
+  /** The keyspace that coordinates requests with an `Idempotency-Key` (`anchorsOf`). */
+  readonly anchors: string
+  /** Whether a retry may reach a node of 0.1.0, which takes quotes for a part of the key (GW31). */
+  readonly mayRunFirstRelease?: () => boolean
+  /** Undefined while the node does not know the cluster level. */
+  readonly hasReachedLevel?: (level: number) => boolean | undefined
+  /** The built-in operator tokens that the node accepts: two during a secret rotation. */
+  readonly operatorTokens?: readonly string[]
+  /** The setting `idempotency.retentionMs`, if configured. */
+  readonly idempotencyRetentionMs?: number | undefined
+}
+
+/** An actor's answer, or the reason for its absence. All statuses except `unknown` are definite. */
+export type ServiceReply<Result> =
+  | { readonly status: 'answered'; readonly result: Result }
+  | {
+      readonly status: 'unavailable' | 'overloaded' | 'insufficientStorage' | 'unknown'
+      readonly detail: string
+    }
+
+const sessionType = session.type
+
+/** Waits a little longer than the actors' own deadline, so that their answer can still say how the request ended. */
+const graceMs = 1_000
+
+/**
+ * `open`: the request of the client, if it is recorded. `done` is called once, perhaps at once, and must not throw.
+ *
+ * [TK3] Every data request passes here. Throws `BadInput` if its token lacks a permission.
+ */
+export function requestOfActor<Result>(
+  node: GatewayNode,
+  type: string,
+  request: { readonly deadlineMs: number },
+  open: OpenRequest | undefined,
+  done: (reply: ServiceReply<Result>) => void,
+): void {
+  const scope = scopeOf(open?.principal)
+  const missing = scope && missingPermission(scope, type, request)
+  if (missing !== undefined) throw new BadInput(missing, 403, 'forbidden')
+  const refused = refusalOf(node, request as unknown as ClientRequest)
+  if (refused !== undefined) {
+    done(refused)
+    return
+  }
+  const answered = (answer: Answer) =>
+    done(
+      answer.outcome === 'answered'
+        ? { status: 'answered', result: answer.result as Result }
+        : notAnswered(node, request, answer),
+    )
+  const to = address(node.node, type, 'main')
+  node.edge.asking(open, () => node.request(to, request, request.deadlineMs + graceMs, answered))
+}
+
+/** The same with a promise. A request that finds the node overloaded is not recorded. */
+export function askActor<Result>(
+  node: GatewayNode,
+  type: string,
+  request: { readonly deadlineMs: number },
+  open: OpenRequest | undefined,
+): Promise<ServiceReply<Result>> {
+  return new Promise(resolve =>
+    requestOfActor<Result>(node, type, request, open, reply => resolve(heard(open, reply))),
+  )
+}
+
+/** Notes in `open` that a request is not recorded if it was refused before any work was done for it. */
+export function heard<Reply extends { readonly status: string }>(
+  open: OpenRequest | undefined,
+  reply: Reply,
+): Reply {
+  if (open !== undefined && reply.status === 'overloaded') open.isRecorded = false
+  return reply
+}
+
+type NotAnswered = Exclude<ServiceReply<never>, { status: 'answered' }>
+
+/** Decided before any work is done for the request. */
+function refusalOf(node: GatewayNode, request: ClientRequest): NotAnswered | undefined {
+  if (!node.ready()) {
+    return { status: 'unavailable', detail: `node ${node.node} is still joining its cluster` }
+  }
+  const detail = node.noRoomFor?.(request)
+  return detail === undefined ? undefined : { status: 'insufficientStorage', detail }
+}
+
+function notAnswered(
+  { node }: GatewayNode,
+  { deadlineMs }: { readonly deadlineMs: number },
+  answer: Exclude<Answer, { outcome: 'answered' }>,
+): NotAnswered {
+  if (answer.outcome === 'timeout')
+    return { status: 'unknown', detail: `no response within ${deadlineMs} ms` }
+  return answer.reason === 'overloaded'
+    ? { status: 'overloaded', detail: `node ${node} has too many requests waiting` }
+    : { status: 'unavailable', detail: `node ${node} cannot accept requests now (${answer.reason})` }
+}
+
+export function askSession(
+  node: GatewayNode,
+  request: SessionRequest,
+  open: OpenRequest | undefined,
+): Promise<ServiceReply<SessionAnswer>> {
+  return askActor<SessionAnswer>(node, answererOf(node, request), request, open)
+}
+
+function answererOf({ quorums }: GatewayNode, request: SessionRequest): string {
+  if (quorums === undefined || request.type === 'routes') return sessionType
+  const [first] = 'keys' in request ? request.keys : 'operations' in request ? request.operations : [request]
+  return first !== undefined && quorums.has(first.keyspace) ? coordinatorType : sessionType
+}
+
+/** The same without a promise: see `requestOfActor`. */
+export function requestOfSession(
+  node: GatewayNode,
+  request: SessionRequest,
+  open: OpenRequest,
+  done: (reply: ServiceReply<SessionAnswer>) => void,
+): void {
+  requestOfActor(node, answererOf(node, request), request, open, done)
+}

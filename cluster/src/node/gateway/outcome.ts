@@ -1,0 +1,69 @@
+/** Converts a transaction's outcome to an HTTP answer. */
+import type { Outcome } from '@synod/actors'
+import type { Context } from 'hono'
+import { requestOf } from './http-request.ts'
+import type { ServiceReply } from './node.ts'
+import { type ProblemExtra, problemAnswer, responseOf, type ServerAnswer } from './problem.ts'
+import type { OpenRequest } from './request-recorder.ts'
+
+/** How many seconds a client should wait before it tries again. */
+const retryAfter = { 'Retry-After': '1' }
+
+/**
+ * The groups forget an answer once its asker has it, or after some time, and cannot say which of the two happened.
+ */
+const tooOld =
+  'the result is no longer stored: the transaction may have committed, and will not run again (an Idempotency-Key is retained for 24 hours by default)'
+
+const resultExpired =
+  'the request with this Idempotency-Key committed earlier and was not executed again; its large response has expired. Read the current data, and do not resend the request with a new key'
+
+type Failure = Exclude<Outcome['status'], 'committed' | 'refused'> | 'insufficientStorage' | 'resultExpired'
+
+/** [EO9] Distinguishes an expired result, whose transaction committed, from an expired id. */
+export function failureOf({
+  status,
+  committed,
+}: Exclude<Outcome, { status: 'committed' | 'refused' }>): Failure {
+  return committed ? 'resultExpired' : status
+}
+
+/** The answer to any definite or indefinite failure, except a refusal for a reason in the request itself. */
+export function failure(c: Context, status: Failure, detail: string, transaction?: string): Response {
+  return responseOf(c, failureAnswer(requestOf(c), status, detail, transaction))
+}
+
+/** `open`: the request, if it is recorded. */
+export function failureAnswer(
+  open: OpenRequest | undefined,
+  status: Failure,
+  detail: string,
+  transaction?: string,
+): ServerAnswer {
+  const extra: ProblemExtra = transaction === undefined ? {} : { members: { transaction } }
+  switch (status) {
+    case 'unavailable':
+    case 'overloaded':
+      return problemAnswer(open, 503, status, detail, { ...extra, headers: retryAfter })
+    case 'insufficientStorage':
+      return problemAnswer(open, 507, 'insufficient-storage', detail, extra)
+    case 'conflictingRequest':
+      return problemAnswer(open, 422, 'conflicting-request', detail, extra)
+    case 'expired':
+      return problemAnswer(open, 410, 'expired', tooOld, extra)
+    case 'resultExpired':
+      return problemAnswer(open, 410, 'result-expired', resultExpired, {
+        members: { ...extra.members, outcome: 'committed' },
+      })
+    case 'unknown':
+      return problemAnswer(open, 504, 'outcome-unknown', detail, extra)
+  }
+}
+
+/** The answer to a failed request without a transaction. A read cannot leave anything indefinite behind. */
+export function readFailure(
+  c: Context,
+  asked: Exclude<ServiceReply<never>, { status: 'answered' }>,
+): Response {
+  return failure(c, asked.status === 'unknown' ? 'unavailable' : asked.status, asked.detail)
+}

@@ -1,0 +1,43 @@
+/** Guards requests that need a cluster level. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ClusterLevel } from '../cluster-version/cluster-version.ts'
+import { BadInput } from '../gateway/problem.ts'
+
+export type LevelView = Pick<ClusterLevel, 'told' | 'absentFounders'>
+
+export interface LevelRequirement {
+  readonly level: number
+  /** On the clock of `performance.now()`. */
+  readonly deadlineMs: number
+  /** The error message if the operator has not finalized the upgrade. */
+  readonly notFinalized: string
+}
+
+const pollMs = 25
+
+/** [LV6] Waits while a new or just finalized cluster raises its level. Throws `BadInput` if it does not get there. */
+export async function requireLevel(
+  cluster: LevelView,
+  { level, deadlineMs, notFinalized }: LevelRequirement,
+): Promise<void> {
+  for (;;) {
+    const { isNew, stored, written } = cluster.told()
+    if (written >= level) return
+    const isFinalized = stored >= level
+    if ((isNew || isFinalized) && performance.now() < deadlineMs)
+      await sleep(pollMs, undefined, { ref: false })
+    else if (isFinalized)
+      throw new BadInput(
+        'a node has not adopted the new cluster version yet: start all nodes; use an empty data folder only for a node whose disk is lost',
+        503,
+        'unavailable',
+      )
+    else throw new BadInput(incompleteBootstrap(cluster) ?? notFinalized, 409, 'refused')
+  }
+}
+
+function incompleteBootstrap(cluster: LevelView): string | undefined {
+  const absent = cluster.absentFounders()
+  if (absent.length === 0) return undefined
+  return `the cluster bootstrap is incomplete until all initial members are running: no response from ${absent.join(', ')}`
+}

@@ -1,0 +1,26 @@
+/** The replica sets of keyspaces without a log, as a node tells them. */
+import { isStrict, quorumReplicaNow, quorumReplicaType, type ShardMap } from '@synod/actors'
+import type { Kernel } from '@synod/runtime/host'
+import { actorId } from '@synod/runtime/protocol'
+import { lessonSet } from '../../config/scenario-keyspace.ts'
+import type { ReplicaSetNow } from './node-status.ts'
+
+export function replicaSetsNow(
+  kernel: Pick<Kernel, 'state'> | undefined,
+  registers: ShardMap['registers'] = {},
+): readonly ReplicaSetNow[] {
+  return Object.values(registers)
+    .flat()
+    .flatMap(({ set, votes, read, write }): ReplicaSetNow[] => {
+      const state = kernel?.state(actorId(quorumReplicaType, set))
+      const replica = state === undefined ? undefined : quorumReplicaNow(state)
+      // Nobody needs to see it before its story is played.
+      if (set === lessonSet && (replica?.keys ?? 0) === 0) return []
+      const weak = isStrict({ votes, read, write }) ? {} : { eventual: true as const }
+      return [{ set, votes, read, write, ...weak, ...(replica && { replica: replicaOf(replica) }) }]
+    })
+}
+
+function replicaOf({ keys, deleted, counter, recovering }: ReturnType<typeof quorumReplicaNow>) {
+  return { keys, deleted, version: counter, ...(recovering && { recovering }) }
+}

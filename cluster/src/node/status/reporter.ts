@@ -1,0 +1,156 @@
+/**
+ * Tells the state of this node in this moment from its memory, so that asking four times a second costs next to
+ * nothing, and a node that is behind answers, too. Looks once a second by itself, to know since when something is so.
+ */
+import { type GroupFigures, readReplicasIn, replicaNow, replicaType, type ShardMap } from '@synod/actors'
+import type { LinkStatus, RunningNode } from '@synod/runtime/host'
+import { actorId } from '@synod/runtime/protocol'
+import type { BackupStatus } from '../../backup/scheduled/scheduler.ts'
+import { release } from '../../config/release.ts'
+import { longDelays } from './health-rules.ts'
+import { moveNow } from './move-progress.ts'
+import type { GroupNow, LevelNow, LinkNow, MemberNow, NodeNow } from './node-status.ts'
+import type { Readiness } from './readiness.ts'
+import { replicaSetsNow } from './replica-sets.ts'
+import type { Second } from './second-stats.ts'
+
+export interface NodeNowSources extends Pick<NodeNow, 'cluster'> {
+  readonly nodes: () => NodeNow['nodes']
+  readonly map: () => ShardMap
+  readonly isReadReplica?: () => boolean
+  readonly plan: () => NodeNow['plan']
+  /** The replica sets that the node serves. */
+  readonly registers?: ShardMap['registers'] | undefined
+  readonly lastBackup: () => BackupStatus | undefined
+  readonly level: () => LevelNow
+  /** Why requests that would store more are refused. */
+  readonly refusal: () => string | null
+  /** The last figures. */
+  readonly second: () => Second
+}
+
+export class Now {
+  readonly #node: RunningNode
+  readonly #readiness: Pick<Readiness, 'waits'>
+  readonly #told: NodeNowSources
+  readonly #since = new Map<string, number>()
+  /** Group → the slot that its member here has yet to apply. */
+  readonly #lacking = new Map<string, number>()
+
+  constructor(node: RunningNode, readiness: Pick<Readiness, 'waits'>, told: NodeNowSources) {
+    this.#node = node
+    this.#readiness = readiness
+    this.#told = told
+  }
+
+  look(): NodeNow {
+    const { cluster, nodes, map, plan: planned, registers, second, lastBackup, level, refusal } = this.#told
+    const backup = lastBackup()
+    const plan = planned()
+    const full = refusal()
+    const links = new Map(this.#node.links().map(link => [String(link.peer), link]))
+    const figuresNow = second()
+    const slowForMs = this.#forMs('slow', longDelays(figuresNow.node).length > 0)
+    const figures = this.#node.kernel?.figures()
+    const { groups: all, phases } = map()
+    const isReadReplica = this.#told.isReadReplica?.() === true
+    const readReplicas = readReplicasIn(map())
+    const move = moveNow(map())
+    const groups = Object.values(all)
+      .filter(({ group }) => phases?.[group] === undefined)
+      .map(({ group, members }): GroupNow => {
+        const own = isReadReplica || members.includes(this.#node.node)
+        const figuresOf = figures?.get(actorId(replicaType, group)) as GroupFigures
+        const member = own ? this.#member(group, links, figuresOf) : undefined
+        return { group, members, ...(isReadReplica && { isReadReplica }), ...(member && { member }) }
+      })
+    const waits = this.#readiness.waits()
+    const replicaSets = replicaSetsNow(this.#node.kernel, registers)
+    return {
+      cluster,
+      node: this.#node.node,
+      release,
+      level: level(),
+      ...(full !== null && { full }),
+      ...(backup && { backup }),
+      ready: waits === undefined,
+      ...(waits && { waits }),
+      faultsAllowed: this.#node.faults !== undefined,
+      nodes: nodes(),
+      ...(readReplicas.length > 0 && { readReplicas }),
+      ...(plan && { plan }),
+      ...(move && { move }),
+      groups,
+      ...(replicaSets.length > 0 && { replicaSets }),
+      links: Object.fromEntries([...links].map(([peer, link]) => [peer, this.#link(link)])),
+      ...(slowForMs === undefined ? {} : { slowForMs }),
+      second: figuresNow,
+    }
+  }
+
+  #member(
+    group: string,
+    links: ReadonlyMap<string, LinkStatus>,
+    figures: GroupFigures | undefined,
+  ): MemberNow | undefined {
+    const state = this.#node.kernel?.state(actorId(replicaType, group))
+    // An actor that has failed has no figures until it runs again.
+    if (state === undefined || figures === undefined) return undefined
+    const { role, leader, ballot, chosen, applied, commands, keys, digests, changes } = replicaNow(
+      state,
+      this.#node.kernel,
+    )
+    const hearsLeader =
+      leader !== null && (leader === this.#node.node || links.get(leader)?.reachable === true)
+    const leaderlessForMs = this.#forMs(`leader ${group}`, !hearsLeader)
+    // A new member gets the state first.
+    const behindForMs = figures.lagMs ?? this.#behindForMs(group, changes ? applied : chosen, applied)
+    const { inDoubt = 0, longestDoubtMs = 0 } = figures
+    return {
+      role,
+      leader,
+      ballot,
+      chosen,
+      applied,
+      commands,
+      keys,
+      digests,
+      ...(changes && { changes }),
+      inDoubt,
+      oldestDoubtMs: inDoubt > 0 ? Math.round(longestDoubtMs) : 0,
+      ...(leaderlessForMs === undefined ? {} : { leaderlessForMs }),
+      ...(behindForMs === undefined ? {} : { behindForMs }),
+    }
+  }
+
+  /** A member under load always lacks the newest slots. It is behind if it still lacks one of some time ago. */
+  #behindForMs(group: string, chosen: number, applied: number): number | undefined {
+    const lacking = this.#lacking.get(group)
+    if (lacking === undefined || applied >= lacking) {
+      this.#since.delete(`slot ${group}`)
+      if (applied < chosen) this.#lacking.set(group, chosen)
+      else this.#lacking.delete(group)
+    }
+    return this.#forMs(`slot ${group}`, applied < chosen)
+  }
+
+  #link({ peer, reachable, rttMs }: LinkStatus): LinkNow {
+    const silentForMs = this.#forMs(`link ${peer}`, !reachable)
+    return {
+      ...(rttMs === undefined ? {} : { rttMs: Math.round(rttMs * 100) / 100 }),
+      ...(silentForMs === undefined ? {} : { silentForMs }),
+    }
+  }
+
+  /** For how long something has been so. */
+  #forMs(what: string, isSo: boolean): number | undefined {
+    if (!isSo) {
+      this.#since.delete(what)
+      return undefined
+    }
+    const nowMs = performance.now()
+    const sinceMs = this.#since.get(what) ?? nowMs
+    this.#since.set(what, sinceMs)
+    return Math.round(nowMs - sinceMs)
+  }
+}

@@ -1,0 +1,104 @@
+/** Makes the trace of a request: its spans, the path that the caller waited for, and where the time went. */
+import { callsOf } from '../calls.ts'
+import { eventsDuring } from '../causes.ts'
+import { type Change, changesOf } from '../changes.ts'
+import { type Choice, choicesOf } from '../choices.ts'
+import { explain } from '../explain.ts'
+import { exportedSpans } from '../exported-spans.ts'
+import { idOf } from '../ids.ts'
+import { messagesOf, type Passage, passagesOf } from '../messages.ts'
+import type { Recording } from '../recording.ts'
+import type { Span } from '../span.ts'
+import { criticalPathOf, type Segment } from './critical-path.ts'
+import { type Line, leadersIn, tell } from './narrative.ts'
+import { type Phase, phasesOf } from './phases.ts'
+import { type Root, storyOf } from './request-records.ts'
+import { SpanMaker } from './spans.ts'
+
+export interface Trace {
+  readonly traceId: string
+  /** `POST /orders/checkout/:id` */
+  readonly name: string
+  readonly startMs: number
+  readonly endMs: number
+  /** No moment is further off than this, because the clocks of the nodes differ. */
+  readonly errorMs: number
+  /** The root first, then in the order of time. */
+  readonly spans: readonly Span[]
+  /** What the caller waited for, without a gap. */
+  readonly path: readonly Segment[]
+  /** One sentence: where the time went. */
+  readonly explanation: string
+  /** In the order in which they left. */
+  readonly messages: readonly Passage[]
+  /** The slots that hold the request's transactions, in the order in which they were applied. */
+  readonly choices: readonly Choice[]
+  /** Empty if the recording has no values. */
+  readonly changes: readonly Change[]
+  readonly phases: readonly Phase[]
+  /** What happened, in sentences. */
+  readonly lines: readonly Line[]
+  /** From this moment on, no crash can undo the request. Missing if it changed nothing. */
+  readonly committedMs?: number
+  /** The number of entries and spans that were left out, because there were too many. */
+  readonly left: number
+}
+
+export function assemble(recording: Recording, root: Root): Trace {
+  const { story, messages, path, choices, ...found } = follow(recording, root)
+  const { beganMs: startMs, endedMs: endMs } = story
+  const { spans } = found
+  const phases = phasesOf(recording, story, choices)
+  const deciding = new Set(phases.flatMap(({ role, group }) => (role === 'coordinates' ? [group] : [])))
+  const committed = choices.find(({ step, group }) => step === 'committed' && deciding.has(group))
+  return {
+    ...found,
+    name: spans[0]?.name ?? '',
+    startMs,
+    endMs,
+    errorMs: recording.timeline.errorMs,
+    path: path.segments,
+    messages: passagesOf(messages, path),
+    choices,
+    changes: changesOf(recording, story.transactions),
+    phases,
+    lines: tell({
+      spans,
+      choices,
+      phases,
+      path: path.segments,
+      ...(story.isAnswered && { answeredMs: endMs }),
+      changes: leadersIn(recording, story),
+    }),
+    ...(committed && { committedMs: committed.chosenMs }),
+  }
+}
+
+/** All that a store of traces needs. The pictures and sentences of a trace cost as much again. */
+export function spansOf(recording: Recording, root: Root): Pick<Trace, 'spans' | 'explanation'> {
+  const { spans, explanation } = follow(recording, root)
+  return { spans: exportedSpans(spans), explanation }
+}
+
+function follow(recording: Recording, root: Root) {
+  const story = storyOf(recording, root)
+  const messages = messagesOf(recording, story)
+  const path = criticalPathOf(recording, story, messages)
+  const traceId = root.kind === 'request' ? root.traceId : idOf(`${root.process} ${root.event}`, 4)
+  const maker = new SpanMaker(recording, story, path, traceId)
+  maker.root(eventsDuring(recording, story, messages))
+  for (const call of callsOf(messages)) maker.call(call)
+  const choices = choicesOf(recording, story, path)
+  for (const choice of choices) maker.slot(choice)
+  maker.waits()
+  return {
+    traceId,
+    spans: maker.spans(),
+    explanation: explain(story.endedMs - story.beganMs, path.segments),
+    left: story.left + maker.left,
+    story,
+    messages,
+    path,
+    choices,
+  }
+}

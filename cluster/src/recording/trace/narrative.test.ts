@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest'
+import { assemble, Recording, rootsOf } from '../index.ts'
+import { putsInOneSlot } from '../recording.fixture.ts'
+
+test('a trace tells its story in sentences', () => {
+  const recording = new Recording(putsInOneSlot(1).entries)
+  const [trace] = rootsOf(recording).map(root => assemble(recording, root))
+  expect(trace?.lines.map(({ atMs, text }) => `${(atMs - trace.startMs).toFixed(1)} ${text}`)).toEqual([
+    '0.0 n1 receives the request.',
+    '0.1 n1 submits the changes to kv.0, which it leads.',
+    '2.1 n1 proposes the changes in slot 7 of kv.0.',
+    '7.3 Committed. A majority stored it, so it is durable.',
+    '10.0 The client receives the response.',
+  ])
+})

@@ -1,0 +1,218 @@
+/**
+ * Everything in a recording that belongs to one request. The calls and transactions of a request are found by following
+ * its sessions and services, which work for one caller at a time. Everything else names one of these, or a slot that
+ * holds one: causes alone would lead into the requests that share a batch.
+ */
+import type { Handled, Replied, Requested } from '@synod/runtime/host'
+import { groupOf, isAccept, isRequester, keysOf, transactionKey } from '../names.ts'
+import type { Keyed, Life, Recording } from '../recording.ts'
+import { recoveredSlots } from '../recovered-slots.ts'
+
+/** A request at an edge. Its record is written when it ends; before that, its first event stands for it. */
+export type Root = Requested | Handled
+
+/** A slot of a group's log that holds a transaction of the request. */
+export interface Slot {
+  readonly group: string
+  readonly slot: number
+  readonly transaction: string
+  /** What became of the transaction there: `prepared`, `committed`. */
+  readonly step: string
+  /** The event in which the leader's replica applied it. */
+  readonly applied: Handled
+  /** What the members' logs did about the slot, in the order of time. */
+  readonly steps: readonly Handled[]
+  /** A new leader found it in the log. */
+  readonly isRecovered: boolean
+}
+
+export interface Story {
+  readonly root: Root
+  readonly transactions: readonly string[]
+  readonly beganMs: number
+  readonly endedMs: number
+  /** False while it runs, or if the end of the recording is missing. */
+  readonly isAnswered: boolean
+  /** The events that are about this request, in the order of time. */
+  readonly events: readonly Handled[]
+  /** All entries that name a call or transaction of the request. */
+  readonly entries: readonly Keyed[]
+  readonly slots: readonly Slot[]
+  /** The entries that were left out because the request has too many. */
+  readonly left: number
+}
+
+const mostEntries = 20_000
+
+export function storyOf(recording: Recording, root: Root): Story {
+  const { keys, entries, left } = follow(recording, root)
+  const own = new Set<Handled>(root.kind === 'handled' ? [root] : [])
+  for (const entry of entries) if (entry.kind === 'handled') own.add(entry)
+  const found: Slot[] = []
+  for (const key of keys) {
+    for (const one of recording.shared.get(key) ?? []) {
+      const event = recording.life(one).events.get(one.event)
+      if (event === undefined || isOfAnother(recording, event, root)) continue
+      own.add(event)
+      const { slot } = one.subject
+      if (slot === undefined) continue
+      const group = groupOf(one.actor)
+      const steps = inOrder(recording, recording.slots.get(`${group} ${slot}`) ?? [])
+      const step = one.step.replace(/^recovered /, '')
+      const isRecovered = step !== one.step
+      found.push({
+        group,
+        slot,
+        transaction: key,
+        step,
+        applied: event,
+        isRecovered,
+        steps: ofChosenValue(steps, event, isRecovered),
+      })
+    }
+  }
+  const events = inOrder(recording, own)
+  found.push(...recoveredSlots(recording, events, found, root.kind === 'request' && root.outcome === 'ok'))
+  found.sort((one, other) => recording.at(one.applied) - recording.at(other.applied))
+  const transactions = new Set(entries.flatMap(({ subject }) => transactionKey(subject) ?? []))
+  return {
+    root,
+    transactions: [...transactions],
+    ...span(recording, root, entries),
+    events,
+    entries,
+    slots: onceEach(found),
+    left,
+  }
+}
+
+/** Earlier ballots may have proposed other values for a slot. A recovered value comes from the ballot before. */
+function ofChosenValue(
+  steps: readonly Handled[],
+  applied: Handled,
+  isRecovered: boolean,
+): readonly Handled[] {
+  const accepts = steps.filter(({ type }) => isAccept(type))
+  const terms = [...new Set(accepts.map(({ subject }) => subject.term))]
+  if (terms.length < 2) return steps
+  const own = accepts.findLast(({ process, event }) => process === applied.process && event < applied.event)
+  const last = own === undefined ? terms.length - 1 : terms.indexOf(own.subject.term)
+  const wasProposedAgain = isRecovered && own !== undefined && own.cause > 0
+  const ours = terms.slice(Math.max(0, wasProposedAgain ? last - 1 : last), last + 1)
+  return steps.filter(({ subject: { term } }) => term === undefined || ours.includes(term))
+}
+
+/** A leader that starts again applies its last slots again. The first time counts. */
+function onceEach(slots: readonly Slot[]): readonly Slot[] {
+  const first = new Map<string, Slot>()
+  for (const one of slots) {
+    const key = `${one.group} ${one.slot} ${one.transaction}`
+    if (!first.has(key)) first.set(key, one)
+  }
+  return [...first.values()]
+}
+
+function inOrder(recording: Recording, events: Iterable<Handled>): Handled[] {
+  return [...events].sort(
+    (one, other) =>
+      recording.at(one) - recording.at(other) ||
+      (one.process === other.process ? one.event - other.event : 0),
+  )
+}
+
+/** All calls and transactions of the request, and the entries that name them. */
+function follow(recording: Recording, root: Root) {
+  const keys = new Set<string>()
+  const entries = new Set<Keyed>()
+  const waiting: string[] = []
+  const adopt = (one: Keyed) => {
+    for (const key of keysOf(one.subject)) {
+      if (keys.has(key)) continue
+      keys.add(key)
+      waiting.push(key)
+    }
+  }
+  const life = recording.life(root)
+  if (root.kind === 'handled') adopt(root)
+  const request = root.kind === 'request' ? root.event : root.cause
+  for (const entry of askedBy(life, request)) adopt(entry)
+  let left = 0
+  for (let key = waiting.pop(); key !== undefined; key = waiting.pop()) {
+    for (const entry of recording.keyed.get(key) ?? []) {
+      if (entries.has(entry) || isOfAnother(recording, entry, root)) continue
+      if (entries.size >= mostEntries) {
+        left++
+        continue
+      }
+      entries.add(entry)
+      if (entry.kind !== 'handled' || !isRequester(entry.actor)) continue
+      for (const next of askedBy(recording.life(entry), entry.event)) adopt(next)
+    }
+  }
+  return { keys, entries: [...entries], left }
+}
+
+/**
+ * Whether an entry belongs to another request with the same id, because the caller asked again. Sessions and services
+ * do nothing for a request that has its answer.
+ */
+function isOfAnother(recording: Recording, entry: Keyed, root: Root): boolean {
+  // A message of an earlier request may arrive late.
+  const began = (entry.kind === 'handled' && recording.sentFor(entry)) || entry
+  const atMs = recording.at(began) - recording.at(root)
+  const { errorMs } = recording.timeline
+  if (atMs < -errorMs) return true
+  return root.kind === 'request' && atMs > root.tookMs + errorMs && placesOf(entry).some(isRequester)
+}
+
+function placesOf(entry: Keyed): readonly string[] {
+  if (entry.kind === 'replied') return [entry.actor]
+  return [entry.from, entry.kind === 'handled' ? entry.actor : entry.to]
+}
+
+/** The calls that an event of a session or a service made, or a request at the edge. */
+function askedBy(life: Life, event: number): readonly Keyed[] {
+  return life.asked.get(event) ?? []
+}
+
+/** From the request's arrival to its answer; without one, to the last sign of it. */
+function span(recording: Recording, root: Root, entries: readonly Keyed[]) {
+  const beganMs = recording.at(root)
+  if (root.kind === 'request') return { beganMs, endedMs: beganMs + root.tookMs, isAnswered: true }
+  const replied = answerTo(root, entries)
+  if (replied !== undefined) {
+    const by = recording.life(replied).events.get(replied.event)
+    const tookMs = by === undefined ? 0 : by.tookMs
+    return { beganMs, endedMs: recording.at(replied) + tookMs, isAnswered: true }
+  }
+  const last = Math.max(beganMs, ...entries.map(entry => recording.at(entry)))
+  return { beganMs, endedMs: last, isAnswered: false }
+}
+
+function answerTo(root: Handled, entries: readonly Keyed[]): Replied | undefined {
+  const [key] = keysOf(root.subject)
+  return entries.find(entry => entry.kind === 'replied' && keysOf(entry.subject)[0] === key) as
+    | Replied
+    | undefined
+}
+
+/** The requests of a recording: those that ended, and the first events of those whose end is not recorded. */
+export function rootsOf(recording: Recording): readonly Root[] {
+  const roots: Root[] = [...recording.requests]
+  const known = new Set(recording.requests.map(({ process, event }) => `${process} ${event}`))
+  for (const life of recording.lives) {
+    for (const event of life.events.values()) {
+      if (!isFromOutside(life, event)) continue
+      const request = `${life.process} ${event.cause || event.event}`
+      if (!known.has(request)) roots.push(event)
+      known.add(request)
+    }
+  }
+  return roots.sort((one, other) => recording.at(one) - recording.at(other))
+}
+
+/** Questions that administrators ask go to replicas, and have no cause. */
+function isFromOutside({ node, events }: Life, { from, cause, subject, actor }: Handled): boolean {
+  if (from !== '' || subject.call?.asker !== node) return false
+  return cause === 0 ? isRequester(actor) : cause > 0 && !events.has(cause)
+}

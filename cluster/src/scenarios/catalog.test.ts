@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest'
+import type { ClusterView } from '../launcher/http.ts'
+import { stories, told } from './catalog.ts'
+import { whyNot } from './preconditions.ts'
+import type { Scene } from './scenario.ts'
+import { judged } from './shoppers.ts'
+import { anotherLeads } from './steps.ts'
+
+test('[FS1] every story can be read without a cluster, and names nodes while it runs', () => {
+  expect(new Set(stories.map(({ name }) => name)).size).toBe(stories.length)
+  for (const story of stories) {
+    const { name, title, question, steps } = told(story)
+    expect(name).toMatch(/^[a-z-]+$/)
+    for (const text of [title, question, ...steps]) expect(text).toMatch(/^[A-Z0-9][^{}]+$/)
+    const [first = ''] = told(story, { leader: 'n1', follower: 'n3' }).question.split(' ')
+    expect(story.question.startsWith('{')).toBe(first.startsWith('n'))
+  }
+})
+
+const ready = { state: 'ready', restarts: 0, detail: '', pid: 1 } as const
+const nodes = ['n1', 'n2', 'n3'].map(id => ({ ...ready, id, url: '' }))
+const view = { faultsAllowed: true, faults: [], nodes, data: '/data' } as unknown as ClusterView
+
+test('[FS5] a story is refused with what to do', () => {
+  expect(whyNot(view)).toBeUndefined()
+  expect(whyNot({ ...view, faultsAllowed: false })).toMatch(
+    /^fault injection is disabled; .* start --faults --data \/data/,
+  )
+  expect(whyNot({ ...view, nodes: nodes.slice(0, 1) })).toContain('at least 3 nodes, and this cluster has 1')
+  const killed = { ...view, nodes: [...nodes, { ...ready, id: 'n4', url: '', state: 'killed' as const }] }
+  expect(whyNot(killed)).toMatch(
+    /^the cluster already has faults: n4 is killed; clear them first: .* fault reset$/,
+  )
+})
+
+test('[FS6] exactly the paid orders have taken goods and money', () => {
+  expect(judged(3, 6, 6)).toBe('3 orders paid, 6 units sold, 6 paid for them')
+  expect(() => judged(3, 8, 6)).toThrow('3 orders paid, 8 units sold, 6 paid for them; expected 6 for both')
+  expect(() => judged(3, 6, 4)).toThrow('expected 6 for both')
+})
+
+test('[FS10] another node leads so many milliseconds after the death of the leader', async () => {
+  const overview = (sinceMs: number) => ({
+    nodes: { n1: { state: 'killed', sinceMs } },
+    groups: { 'orders.0': { leader: 'n2' } },
+  })
+  // The launcher has seen the end of the process only at the second look.
+  const looks = [overview(1_000), overview(1_362)]
+  const scene: Partial<Scene> = {
+    cast: { leader: 'n1' },
+    brokenMs: 1_000,
+    look: () => Promise.resolve(looks.shift() as never),
+    ask: () =>
+      Promise.resolve([{ name: 'leads', wallMs: 1_377, attributes: { group: 'orders.0' } }] as never),
+    pause: () => Promise.resolve(),
+  }
+  expect(await anotherLeads.run(scene as Scene)).toBe('n2, after 15.0 ms')
+})

@@ -1,0 +1,22 @@
+import type { Story } from './scenario.ts'
+import { anotherLeads, customers, findLeader, usersGoOn } from './steps.ts'
+
+export const leaderDies: Story = {
+  name: 'leader-dies',
+  title: 'Leader crash',
+  question: '{leader} (orders group) is killed under load. Which node takes over, and is anything lost?',
+  steps: [
+    customers,
+    {
+      expected: '{leader} (orders group) is killed',
+      async run(scene) {
+        const leader = await findLeader(scene)
+        await scene.fault({ kind: 'kill', node: leader })
+        return `${leader} is down`
+      },
+    },
+    anotherLeads,
+    usersGoOn,
+  ],
+  healed: '{leader} restarts with its durable state',
+}

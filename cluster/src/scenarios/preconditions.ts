@@ -1,0 +1,46 @@
+/** Refuses a cluster on which a story could not tell its own faults from others (SPEC.md, FS5). */
+import { answered, askAll } from '../admin-client/ask-nodes.ts'
+import { type FoundCluster, getJson } from '../admin-client/find-cluster.ts'
+import { clusterLine } from '../config/command.ts'
+import type { ClusterView } from '../launcher/http.ts'
+import type { GroupRow } from '../node/admin/admin.ts'
+import { exitCode, Failure } from '../process/failure.ts'
+
+const leastNodes = 3
+
+export interface Breakable extends FoundCluster {
+  readonly launcher: string
+  /** The data folder. */
+  readonly data: string | null
+}
+
+/** Throws `Failure`. */
+export async function breakable(found: FoundCluster): Promise<Breakable> {
+  const { launcher, token } = found
+  if (launcher === undefined)
+    throw unfit('fault injection requires the launcher: use --url with the base port')
+  const view = (await getJson(`${launcher}/api/cluster`, token)) as ClusterView
+  const why = whyNot(view)
+  if (why !== undefined) throw unfit(why)
+  const rows = answered(await askAll<readonly GroupRow[]>(found, '/groups')).flatMap(({ answer }) => answer)
+  if (rows.some(({ group }) => group.startsWith('orders.'))) return { ...found, launcher, data: view.data }
+  throw unfit('fault scenarios require the example shop, which is disabled in this cluster')
+}
+
+const unfit = (why: string) => new Failure(why, exitCode.usage)
+
+export function whyNot({ nodes, faults, faultsAllowed, data }: ClusterView): string | undefined {
+  if (!faultsAllowed) {
+    const again = clusterLine('start', '--faults', ...(data === null ? [] : ['--data', data]))
+    return `fault injection is disabled; stop the cluster, then run: ${again} (the data is kept)`
+  }
+  if (nodes.length < leastNodes) {
+    return `fault scenarios require at least ${leastNodes} nodes, and this cluster has ${nodes.length}`
+  }
+  const broken = [
+    ...faults.map(({ text }) => text),
+    ...nodes.filter(({ state }) => state !== 'ready').map(({ id, state }) => `${id} is ${state}`),
+  ]
+  if (broken.length === 0) return undefined
+  return `the cluster already has faults: ${broken.join(', ')}; clear them first: ${clusterLine('fault', 'reset')}`
+}

@@ -1,0 +1,95 @@
+import { expect, test } from 'vitest'
+import type { StoryLine } from './line.ts'
+import { play, type Stage } from './run.ts'
+import { Ended, type Scene, Stopped, type Story, type StoryStep, Unexpected } from './scenario.ts'
+
+const healed = 'All is well'
+const conserved = 'Money and stock are conserved'
+
+/** Plays steps on a stage without nodes. Returns all lines, and what the story did to the cluster. */
+async function played(...steps: readonly StoryStep[]) {
+  const lines: StoryLine[] = []
+  const done: string[] = []
+  const stage = {
+    nodes: [],
+    cast: {},
+    onSaid: () => undefined,
+    look: async () => ({ groups: {}, nodes: {} }),
+    undo: async () => void done.push('undo'),
+    prove: async () => {
+      done.push('prove')
+      return 'proved'
+    },
+    beginEnd: () => void done.push('end'),
+    say: (seen: string) => stage.onSaid(seen),
+  } as unknown as Stage
+  const story: Story = { name: 'test', title: 'A test', question: 'Does it play?', steps, healed }
+  const result = await play(story, stage, line => lines.push(line)).catch((error: Error) => error)
+  return { result, lines, done, states: lines.filter(({ state }) => state !== 'running').slice(0, -1) }
+}
+
+const fine = (expected: string): StoryStep => ({ expected, run: async () => `seen: ${expected}` })
+const failing = (error: Error): StoryStep => ({ expected: 'it fails', run: () => Promise.reject(error) })
+
+test('[FS2, FS3] steps run in order, and the last two undo and prove', async () => {
+  const { result, states, done } = await played(fine('one'), fine('two'))
+  expect(result).toBe('as expected')
+  expect(states.map(({ step, expected }) => [step, expected])).toEqual([
+    [0, 'one'],
+    [1, 'two'],
+    [2, healed],
+    [3, conserved],
+  ])
+  expect(done).toEqual(['end', 'undo', 'end', 'prove'])
+})
+
+test.each([
+  ['not as expected', 'unexpected', new Unexpected('nobody led')],
+  ['stopped', 'stopped', new Stopped()],
+])(
+  '[FS2, FS3, FS4] a story that ends as "%s" skips its other steps, but never the last two',
+  async (result, state, error) => {
+    const { states, done, ...ended } = await played(failing(error), fine('never'))
+    expect(ended.result).toBe(result)
+    expect(states.map(line => [line.expected, line.state])).toEqual([
+      ['it fails', state],
+      [healed, 'ok'],
+      [conserved, 'ok'],
+    ])
+    expect(done).toContain('undo')
+  },
+)
+
+test('[FS3] a bug in a step is thrown, but only after the end', async () => {
+  const bug = new TypeError('a bug')
+  const { result, done } = await played(failing(bug))
+  expect(result).toBe(bug)
+  expect(done).toContain('prove')
+})
+
+test('[FS3] a story ends with its cluster', async () => {
+  const { result, states } = await played(failing(new Ended('the cluster has ended')))
+  expect(result).toBe('stopped')
+  expect(states).toMatchObject([{ state: 'stopped', seen: 'the cluster has ended' }])
+})
+
+test('[FS7] a line tells the step as it stands, with the names of nodes, and the last one has the result', async () => {
+  const names: StoryStep = {
+    expected: '{leader} dies',
+    async run(scene: Scene) {
+      scene.cast.leader = 'n2'
+      return 'n2 is dead'
+    },
+  }
+  const { lines } = await played(names)
+  const begin = { story: 'test', step: 0, cast: {}, expected: 'The leader dies', seen: '', state: 'running' }
+  expect(lines[0]).toMatchObject(begin)
+  expect(lines[1]).toMatchObject({
+    cast: { leader: 'n2' },
+    expected: 'n2 dies',
+    seen: 'n2 is dead',
+    state: 'ok',
+  })
+  expect(lines.filter(({ result }) => result !== undefined)).toEqual([lines.at(-1)])
+  expect(lines.at(-1)).toMatchObject({ step: 2, seen: 'proved', result: 'as expected' })
+})

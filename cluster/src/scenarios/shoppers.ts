@@ -1,0 +1,142 @@
+/**
+ * The users of a story. They, their goods and their orders are new, so nobody else changes them. So at the end their own
+ * money and goods can be proved, whatever others do (SPEC.md, FS6).
+ */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { NodeAt } from '../verify/snapshot.ts'
+import { drive } from '../workloads/drive.ts'
+import { below, runName } from '../workloads/kv-clients.ts'
+import { detailOf } from '../workloads/order-something.ts'
+import { ShopUser } from '../workloads/shop-user.ts'
+import type { Workload, WorkloadStep } from '../workloads/workload.ts'
+import { Unexpected } from './scenario.ts'
+
+const items = 10
+const unitsPerOrder = 2
+/** Of credit and of each item. */
+const plenty = 1_000_000
+/** A story shows what happens, and leaves the processor to the cluster. */
+const mostPerSecond = 100
+const longestS = 86_400
+const rateOverMs = 1_000
+const betweenTriesMs = 100
+
+export class Shoppers implements Workload {
+  readonly unit = 'checkouts'
+  readonly #prefix = `story-${runName()}-`
+  readonly #users: readonly ShopUser[]
+  readonly #undecided: string[] = []
+  readonly #stop = new AbortController()
+  #paid = 0
+  #lately: number[] = []
+  #beganAt = 0
+  #driven: Promise<unknown> = Promise.resolve()
+
+  constructor(nodes: readonly NodeAt[], users: number) {
+    this.#users = Array.from({ length: users }, (_, at) => new ShopUser(nodes, at))
+  }
+
+  get paid(): number {
+    return this.#paid
+  }
+
+  /** In the last second, or since the begin. */
+  get perSecond(): number {
+    const now = performance.now()
+    this.#lately = this.#lately.filter(at => at >= now - rateOverMs)
+    return Math.round((this.#lately.length * 1_000) / Math.min(rateOverMs, now - this.#beganAt))
+  }
+
+  async prepare(): Promise<void> {
+    await this.#must(`/payment/batch_init/${this.#users.length}/${plenty}/${this.#prefix}`)
+    await this.#must(`/stock/batch_init/${items}/${plenty}/1/${this.#prefix}`)
+  }
+
+  begin(): void {
+    this.#beganAt = performance.now()
+    const pace = { users: this.#users.length, seconds: longestS, rate: mostPerSecond }
+    this.#driven = drive(this, pace, () => undefined, this.#stop.signal)
+  }
+
+  async step(user: number): Promise<WorkloadStep> {
+    const shopper = this.#user(user)
+    const open = this.#undecided.pop()
+    if (open !== undefined) return this.#checkout(shopper, open)
+    const created = await shopper.post(`/orders/create/${this.#prefix}${user}`, 'created')
+    if (created.step.outcome !== 'ok') return created.step
+    const order = (JSON.parse(created.body) as { order_id: string }).order_id
+    for (let line = 0; line < unitsPerOrder; line++) {
+      const { step } = await shopper.post(
+        `/orders/addItem/${order}/${this.#prefix}${below(items)}/1`,
+        'added',
+      )
+      // It may have been added, so the order is left alone: unpaid orders hold nothing.
+      if (step.outcome !== 'ok') return step
+    }
+    return this.#checkout(shopper, order)
+  }
+
+  /** Resolves when each checkout has a definite answer. `look` throws if there will be none. */
+  async end(withinMs: number, look: () => Promise<unknown>): Promise<void> {
+    this.#stop.abort()
+    await this.#driven
+    const until = performance.now() + withinMs
+    for (let open = this.#undecided.pop(); open !== undefined; open = this.#undecided.pop()) {
+      const { outcome, reason } = await this.#checkout(this.#user(0), open)
+      if (outcome !== 'ok' && performance.now() > until) {
+        throw new Unexpected(`the payment status of order ${open} is unknown: ${reason}`)
+      }
+      if (outcome === 'ok') continue
+      await look()
+      await sleep(betweenTriesMs)
+    }
+  }
+
+  /** Compares the credit and the stock that are left with the orders that were paid. Throws `Unexpected`. */
+  async proved(read: (path: string) => Promise<unknown>): Promise<string> {
+    const users = [...this.#users.keys()].map(at => `/payment/find_user/${this.#prefix}${at}`)
+    const goods = Array.from({ length: items }, (_, at) => `/stock/find/${this.#prefix}${at}`)
+    const credits = (await Promise.all(users.map(read))) as { credit: number }[]
+    const stocks = (await Promise.all(goods.map(read))) as { stock: number }[]
+    const money = credits.reduce((sum, { credit }) => sum + plenty - credit, 0)
+    const units = stocks.reduce((sum, { stock }) => sum + plenty - stock, 0)
+    return judged(this.#paid, units, money)
+  }
+
+  finish(): Promise<readonly never[]> {
+    return Promise.resolve([])
+  }
+
+  close(): void {
+    this.#stop.abort()
+    for (const user of this.#users) user.close()
+  }
+
+  async #checkout(shopper: ShopUser, order: string): Promise<WorkloadStep> {
+    const { step } = await shopper.post(`/orders/checkout/${order}`, 'paid')
+    if (step.outcome === 'ok') {
+      this.#paid += 1
+      this.#lately.push(performance.now())
+    } else if (step.outcome !== 'refused') this.#undecided.push(order)
+    return step
+  }
+
+  async #must(path: string): Promise<void> {
+    const { step, body } = await this.#user(0).post(path, 'ready')
+    if (step.outcome !== 'ok') throw new Unexpected(`shop setup failed: ${step.reason} ${detailOf(body)}`)
+  }
+
+  #user(at: number): ShopUser {
+    const user = this.#users[at]
+    if (user === undefined) throw new Error(`there is no user ${at}`)
+    return user
+  }
+}
+
+/** Each order has two units, at a price of 1. */
+export function judged(orders: number, units: number, money: number): string {
+  const due = orders * unitsPerOrder
+  const seen = `${orders} orders paid, ${units} units sold, ${money} paid for them`
+  if (units === due && money === due) return seen
+  throw new Unexpected(`${seen}; expected ${due} for both`)
+}

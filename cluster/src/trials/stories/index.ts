@@ -1,3 +1,0 @@
-/** `@synod/cluster/stories`, for the dashboard: the list of stories, and the lines that a running one prints. */
-export type { Result, StepState, StoryLine } from './line.ts'
-export { stories, type ToldStory, told } from './stories.ts'

@@ -1,0 +1,12 @@
+/** The stories that a page can play, and the last run of each. */
+import { z } from 'zod'
+import { view } from '../views/view.ts'
+import type { StoriesView } from './scenarios.ts'
+
+export const stories = view({
+  query: z.strictObject({}),
+  everyMs: 250,
+  async read(_query, sources): Promise<StoriesView> {
+    return sources.stories.view
+  },
+})

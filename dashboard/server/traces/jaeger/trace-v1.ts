@@ -1,0 +1,118 @@
+/** A trace in the form of Jaeger's first API: `GET /api/traces/{id}`. The Jaeger UI and Grafana draw it. */
+
+import {
+  micros,
+  type OtlpSpan,
+  type PlacedSpan,
+  placedSpans,
+  type ResourceSpans,
+  serviceOf,
+} from '../otlp/otlp.ts'
+import { eventTags, resourceTags, spanTags, type Tag } from '../tags.ts'
+import { closingReferences } from './reference-cycles.ts'
+
+export interface LegacyReference {
+  readonly refType: 'CHILD_OF' | 'FOLLOWS_FROM'
+  readonly traceID: string
+  readonly spanID: string
+}
+
+export interface LegacySpan {
+  readonly traceID: string
+  readonly spanID: string
+  readonly flags: number
+  readonly operationName: string
+  readonly references: readonly LegacyReference[]
+  /** Microseconds since 1970. */
+  readonly startTime: number
+  /** Microseconds. */
+  readonly duration: number
+  readonly tags: readonly Tag[]
+  readonly logs: readonly { readonly timestamp: number; readonly fields: readonly Tag[] }[]
+  readonly processID: string
+  readonly warnings: readonly string[] | null
+}
+
+export interface LegacyTrace {
+  readonly traceID: string
+  readonly spans: readonly LegacySpan[]
+  readonly processes: Readonly<
+    Record<string, { readonly serviceName: string; readonly tags: readonly Tag[] }>
+  >
+  readonly warnings: null
+}
+
+export function legacyTrace(traceId: string, trace: readonly ResourceSpans[]): LegacyTrace {
+  const processIds = new Map(trace.map((resource, index) => [resource, `p${index + 1}`]))
+  const spans = placedSpans(trace)
+    .map(each => legacySpan(each, processIds.get(each.resource) ?? ''))
+    .sort((a, b) => a.startTime - b.startTime)
+  const processes = trace.map(({ resource }, index) => [
+    `p${index + 1}`,
+    { serviceName: serviceOf(resource), tags: resourceTags(resource) },
+  ])
+  return {
+    traceID: traceId,
+    spans: withoutCircles(spans),
+    processes: Object.fromEntries(processes),
+    warnings: null,
+  }
+}
+
+function withoutCircles(spans: readonly LegacySpan[]): readonly LegacySpan[] {
+  const closing = closingReferences(spans)
+  if (closing.size === 0) return spans
+  return spans.map(span => {
+    const left = span.references.filter(reference => closing.has(reference))
+    if (left.length === 0) return span
+    const warnings = left.map(({ spanID }) => `the reference to span ${spanID} was dropped: it forms a cycle`)
+    return {
+      ...span,
+      references: span.references.filter(reference => !closing.has(reference)),
+      warnings: [...(span.warnings ?? []), ...warnings],
+    }
+  })
+}
+
+function legacySpan({ scope, span }: PlacedSpan, processID: string): LegacySpan {
+  const startTime = micros(span.startTimeUnixNano)
+  return {
+    traceID: span.traceId,
+    spanID: span.spanId,
+    flags: (span.flags ?? 1) & 0xff,
+    operationName: span.name,
+    references: referencesOf(span),
+    startTime,
+    duration: micros(span.endTimeUnixNano) - startTime,
+    tags: spanTags(scope.scope, span),
+    logs: (span.events ?? []).map(event => ({
+      timestamp: micros(event.timeUnixNano),
+      fields: eventTags(event),
+    })),
+    processID,
+    warnings: warningsOf(span),
+  }
+}
+
+function referencesOf(span: OtlpSpan): LegacyReference[] {
+  const parent = span.parentSpanId
+  return [
+    ...(parent === undefined
+      ? []
+      : [{ refType: 'CHILD_OF', traceID: span.traceId, spanID: parent } as const]),
+    ...(span.links ?? []).map(
+      link => ({ refType: 'FOLLOWS_FROM', traceID: link.traceId, spanID: link.spanId }) as const,
+    ),
+  ]
+}
+
+/** The Jaeger UI shows them at the span. */
+function warningsOf(span: OtlpSpan): string[] | null {
+  const left = [
+    [span.droppedAttributesCount, 'attributes'],
+    [span.droppedEventsCount, 'events'],
+    [span.droppedLinksCount, 'links'],
+  ] as const
+  const warnings = left.flatMap(([count, name]) => (count === undefined ? [] : [`missing ${name}: ${count}`]))
+  return warnings.length > 0 ? warnings : null
+}

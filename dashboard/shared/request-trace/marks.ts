@@ -1,0 +1,172 @@
+/** The marks of a story: a lane for each node and group, and on the lanes messages, commits and choices. */
+import { groupOf, isAsker, nodeOf, type Passage, type Trace } from '@synod/cluster/recording'
+import { messageWords } from './message-text.ts'
+
+/** A line of a node: one of its groups, or its gateway. */
+export interface Lane {
+  /** `n1 orders.0` */
+  readonly id: string
+  readonly node: string
+  /** Absent for the gateway. */
+  readonly group?: string
+  /** The node led the group for some of the time. */
+  readonly leads: boolean
+}
+
+export interface MessageMark {
+  /** Its place in the order of time. The moments themselves may still shift, as more clocks are compared. */
+  readonly id: number
+  /** Of lanes. */
+  readonly from: string
+  readonly to: string
+  readonly type: string
+  readonly sentMs: number
+  /** Absent if it was lost, or if nobody knows. */
+  readonly arrivedMs?: number
+  readonly lost?: string
+  /** The caller waited for it. */
+  readonly isCritical: boolean
+  /** Of a message between members of one group. */
+  readonly group?: string
+  /** `prepare`: only where the word helps to read the picture. */
+  readonly label?: string
+  /** A sentence. */
+  readonly words: string
+}
+
+export interface FsyncMark {
+  readonly lane: string
+  readonly group: string
+  readonly slot: number
+  readonly fromMs: number
+  readonly toMs: number
+  readonly isCritical: boolean
+  /** The majority was complete without it. */
+  readonly isSpare: boolean
+}
+
+export interface ChoiceMark {
+  readonly lane: string
+  readonly group: string
+  readonly slot: number
+  readonly atMs: number
+  readonly isCritical: boolean
+}
+
+export interface Marks {
+  readonly messages: readonly MessageMark[]
+  /** Messages that are not listed, because there are too many. */
+  readonly moreMessages: number
+  readonly fsyncs: readonly FsyncMark[]
+  readonly choices: readonly ChoiceMark[]
+}
+
+const mostMessages = 400
+const gateway = 'gateway'
+const labels: Readonly<Record<string, string>> = {
+  readKeys: 'read',
+  submit: 'submit',
+  prepare: 'prepare',
+  vote: 'vote',
+  finish: 'finish',
+}
+
+export function laneOf(address: string): string {
+  return `${nodeOf(address)} ${isAsker(address) ? gateway : groupOf(address)}`
+}
+
+export function marksOf(trace: Trace): Marks {
+  const { startMs, choices } = trace
+  const wanted = trace.messages.filter(isOfStory)
+  // If there are too many, the client's way through them stays.
+  const shown = wanted.length <= mostMessages ? wanted : wanted.filter(({ isCritical }) => isCritical)
+  return {
+    messages: shown.slice(0, mostMessages).map((passage, id) => ({ id, ...messageMark(passage, trace) })),
+    moreMessages: wanted.length - Math.min(shown.length, mostMessages),
+    fsyncs: choices.flatMap(({ group, slot, disks, chosenMs }) =>
+      disks.map(({ node, fromMs, toMs, isCritical }) => ({
+        lane: `${node} ${group}`,
+        group,
+        slot,
+        isCritical,
+        isSpare: toMs > chosenMs,
+        fromMs: fromMs - startMs,
+        toMs: toMs - startMs,
+      })),
+    ),
+    choices: choices.map(({ group, slot, node, chosenMs, isCritical, recovery }) => ({
+      lane: `${recovery?.node ?? node} ${group}`,
+      group,
+      slot,
+      isCritical,
+      atMs: chosenMs - startMs,
+    })),
+  }
+}
+
+/** The members of a group talk about much else: who leads, and how far the others are. */
+function isOfStory({ type, from, to, isCritical }: Passage): boolean {
+  return (
+    isCritical ||
+    groupOf(from) !== groupOf(to) ||
+    ['accept', 'accepted', 'prepareOp', 'prepareOk'].includes(type)
+  )
+}
+
+function messageMark(passage: Passage, trace: Trace): Omit<MessageMark, 'id'> {
+  const { type, from, to, sentMs, arrivedMs, lost, isCritical } = passage
+  const group = groupOf(to)
+  const isInside = groupOf(from) === group
+  const vote = type === 'vote' ? votedBy(passage, trace) : undefined
+  const label = isInside ? undefined : vote === undefined ? labels[type] : `vote ${vote}`
+  return {
+    from: laneOf(from),
+    to: laneOf(to),
+    type,
+    isCritical,
+    sentMs: sentMs - trace.startMs,
+    ...(arrivedMs !== undefined && { arrivedMs: arrivedMs - trace.startMs }),
+    ...(lost !== undefined && { lost }),
+    ...(isInside && { group }),
+    ...(label !== undefined && { label }),
+    words: messageWords(passage, vote),
+  }
+}
+
+/** A group votes as soon as it has written what it can do. */
+function votedBy({ from, sentMs }: Passage, { choices }: Trace): 'yes' | 'no' | undefined {
+  const last = choices.findLast(({ group, appliedMs }) => group === groupOf(from) && appliedMs <= sentMs)
+  if (last?.step === 'prepared') return 'yes'
+  return last?.step === 'refused' ? 'no' : undefined
+}
+
+/** By node; its gateway first, if it took the request. */
+export function lanesOf(trace: Trace, { messages, fsyncs, choices }: Marks, edge: string): readonly Lane[] {
+  const leads = new Set(choices.map(({ lane }) => lane))
+  const ids = new Set([
+    `${edge} ${gateway}`,
+    ...messages.flatMap(({ from, to }) => [from, to]),
+    ...fsyncs.map(({ lane }) => lane),
+    ...leads,
+  ])
+  // Whoever works on a question leads the group.
+  for (const { kind, node, attributes } of trace.spans) {
+    if (kind !== 'server' || attributes['synod.group'] === undefined) continue
+    const id = `${node} ${attributes['synod.group']}`
+    ids.add(id)
+    const answer = attributes['synod.answer']
+    if (answer !== undefined && answer !== 'notLeader') leads.add(id)
+  }
+  return [...ids]
+    .map(id => {
+      const [node = '', group = ''] = id.split(' ')
+      return { id, node, leads: leads.has(id), ...(group !== gateway && { group }) }
+    })
+    .sort((one, other) => {
+      return compare(one.node, other.node) || compare(one.group ?? '', other.group ?? '')
+    })
+}
+
+function compare(one: string, other: string): number {
+  return one.localeCompare(other, 'en', { numeric: true })
+}

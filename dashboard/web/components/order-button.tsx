@@ -1,0 +1,57 @@
+/** Buys something on the cluster. Afterwards, a link to the story of the order stands with the button. */
+import { hasShop } from '@synod/cluster/overview'
+import type { OrderOutcome } from '@synod/cluster/workloads'
+import { Link } from '@tanstack/react-router'
+import { type ReactNode, useState } from 'react'
+import { useWhyNot } from '../feed/access.ts'
+import { act, useView } from '../feed/index.ts'
+import { useLastOrder } from '../hooks/last-order.ts'
+import { visited } from '../hooks/visited.ts'
+import { Button } from './button.tsx'
+import { useReport } from './report.tsx'
+
+interface Props {
+  readonly kind?: 'plain' | 'main'
+  /** Where the link stands. `above` needs a parent with a position. */
+  readonly link?: 'beside' | 'above'
+  /** Called when the order has ended. */
+  readonly ordered?: (order: OrderOutcome) => void
+}
+
+export function OrderButton({ kind = 'plain', link = 'beside', ordered }: Props): ReactNode {
+  const report = useReport()
+  const why = useWhyNot()
+  const [isBuying, setBuying] = useState(false)
+  const { last, keep } = useLastOrder()
+  const { value: overview } = useView('overview')
+  const order = async () => {
+    setBuying(true)
+    try {
+      const made = await act<OrderOutcome>('POST', '/api/order')
+      keep(made)
+      ordered?.(made)
+      visited('order')
+    } finally {
+      setBuying(false)
+    }
+  }
+  if (overview !== undefined && (overview.recorded !== undefined || !hasShop(overview))) return null
+  return (
+    <>
+      <Button kind={kind} disabled={why !== undefined || isBuying} title={why} onClick={() => report(order)}>
+        Place an order
+      </Button>
+      {last !== undefined && (
+        <Link
+          to="/transactions/$id"
+          params={{ id: last.trace }}
+          className={`underline ${link === 'above' ? 'absolute bottom-full left-0 w-32 pb-2' : 'order-last self-center whitespace-nowrap'}`}
+        >
+          {last.outcome === 'paid'
+            ? 'Paid: view trace'
+            : `Not paid: ${last.detail ?? last.outcome}. View trace`}
+        </Link>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,142 @@
+/** One story: what it asks, its steps, and the button that plays it. */
+import { Link } from '@tanstack/react-router'
+import { type ReactNode, useState } from 'react'
+import { Button } from '../../components/button.tsx'
+import { Command } from '../../components/command.tsx'
+import { durationText } from '../../components/numbers.ts'
+import { useReport } from '../../components/report.tsx'
+import { Choice } from '../../components/sentence.tsx'
+import { type Step, Steps } from '../../components/steps.tsx'
+import { useWhyNot } from '../../feed/access.ts'
+import { act, useView } from '../../feed/index.ts'
+import { closeTo, deathsIn } from '../live/takeover/deaths.ts'
+import type { StoryView } from './scenario-list.tsx'
+
+interface Props {
+  readonly name: string
+  readonly story: StoryView
+  /** Why it cannot be played now. */
+  readonly why: string | undefined
+}
+
+export function StoryPanel({ name, story, why }: Props): ReactNode {
+  const { title, question, run } = story
+  const [seconds, setSeconds] = useState(story.seconds)
+  const report = useReport()
+  const whyNot = useWhyNot()
+  const isRunning = run !== undefined && run.endedMs === undefined
+  const isUsual = seconds === story.seconds
+  return (
+    <section aria-label={title}>
+      <h2 className="font-semibold text-figure">{title}</h2>
+      <p className="mt-0.5 mb-2 text-ink2">{question}</p>
+      <Steps heads={['expected', 'observed']} steps={stepsOf(story)} states={states} />
+      <End run={run} />
+      <div className="mt-4 flex flex-wrap items-center gap-2 pb-4">
+        {isRunning ? (
+          <Button
+            kind="main"
+            disabled={whyNot !== undefined}
+            title={whyNot}
+            onClick={() => report(() => act('DELETE', '/api/stories'))}
+          >
+            Stop and clear faults
+          </Button>
+        ) : (
+          <Button
+            kind="main"
+            disabled={why !== undefined}
+            title={why}
+            onClick={() => report(() => act('POST', `/api/stories/${name}`, isUsual ? {} : { seconds }))}
+          >
+            {run === undefined ? 'Run scenario' : 'Run scenario again'}
+          </Button>
+        )}
+        {run !== undefined && <InScore run={run} />}
+        {why !== undefined && !isRunning && <span className="text-ink2">{why}</span>}
+        {seconds !== undefined && why === undefined && (
+          <span className="ml-1 text-ink2">
+            with faults for <Times seconds={seconds} choose={setSeconds} />
+          </span>
+        )}
+        <span className="ml-auto">
+          <Command command={`cluster story ${name}${isUsual ? '' : ` --seconds ${seconds}`}`} />
+        </span>
+      </div>
+    </section>
+  )
+}
+
+const states = {
+  waiting: 'not started',
+  running: 'running',
+  ok: 'as expected',
+  unexpected: 'not as expected',
+  stopped: 'stopped',
+} as const
+
+function stepsOf({ steps, run }: StoryView): readonly Step[] {
+  return Object.entries(steps)
+    .toSorted(([one], [other]) => Number(one) - Number(other))
+    .map(([id, step]): Step => {
+      const { expected, seen, state = 'waiting', atMs, tookMs = 0 } = step
+      const isTimed = atMs !== undefined && run !== undefined
+      return { id, words: expected, seen, state, afterMs: isTimed ? atMs + tookMs - run.sinceMs : undefined }
+    })
+}
+
+type Run = NonNullable<StoryView['run']>
+
+function End({ run }: { readonly run: Run | undefined }): ReactNode {
+  if (run?.endedMs === undefined) return null
+  const { endedMs, sinceMs, result, problem } = run
+  const isBad = result !== 'as expected' && result !== 'stopped'
+  const words = {
+    'as expected': 'Scenario passed',
+    'not as expected': 'Unexpected result',
+    stopped: 'Stopped',
+  }
+  return (
+    <p className={`mt-3 ${isBad ? 'text-bad' : ''}`} role="status">
+      <span className="font-semibold">{result === undefined ? 'Scenario failed' : words[result]}</span>
+      {problem === undefined ? ` after ${durationText(endedMs - sinceMs)}.` : `: ${problem}`}
+    </p>
+  )
+}
+
+/** The moments before and after belong to the picture. */
+const aroundMs = 2_000
+
+function InScore({ run: { sinceMs, endedMs } }: { readonly run: Run }): ReactNode {
+  const range = endedMs === undefined ? {} : { from: sinceMs - aroundMs, to: endedMs + aroundMs }
+  const { value: past } = useView('past', range)
+  const death = past && deathsIn(past).find(({ fromMs }) => fromMs >= sinceMs)
+  return (
+    <Link
+      to="/score"
+      search={death === undefined ? range : closeTo(death)}
+      className="flex h-[26px] items-center rounded-control border border-edge px-2.5 font-medium hover:border-ink"
+    >
+      Show in timeline
+    </Link>
+  )
+}
+
+const times = [
+  [5, '5 s'],
+  [20, '20 s'],
+  [60, '1 min'],
+  [600, '10 min'],
+  [3_600, '1 h'],
+] as const
+
+function Times({
+  seconds,
+  choose,
+}: {
+  readonly seconds: number
+  readonly choose: (seconds: number) => void
+}) {
+  const options = times.map(([value, words]) => ({ value: value as number, words }))
+  return <Choice label="Duration" value={seconds} options={options} choose={choose} />
+}

@@ -1,0 +1,50 @@
+/** Stories: what should happen when something breaks, and what did. */
+import { hasShop, type Overview } from '@synod/cluster/overview'
+import { useParams } from '@tanstack/react-router'
+import type { ReactNode } from 'react'
+import { Empty } from '../../components/panel.tsx'
+import { Seen } from '../../components/view-boundary.tsx'
+import { useView } from '../../feed/index.ts'
+import { StoryPanel } from './scenario.tsx'
+import { inOrder, type StoriesView, StoryList } from './scenario-list.tsx'
+
+interface Props {
+  readonly overview: Overview
+  /** Why nothing can be broken now. */
+  readonly why: string | undefined
+}
+
+export function Stories({ overview, why }: Props): ReactNode {
+  const news = useView('stories')
+  const { story } = useParams({ strict: false }) as { readonly story?: string }
+  return (
+    <Seen news={news} reading="Loading fault scenarios" lines={9}>
+      {view => {
+        const chosen = story ?? view.running ?? inOrder(view.stories)[0]?.[0] ?? ''
+        const shown = view.stories[chosen]
+        return (
+          <div className="grid grid-cols-1 gap-9 min-[900px]:grid-cols-[244px_minmax(0,1fr)]">
+            <StoryList stories={view.stories} chosen={chosen} atMs={overview.atMs} />
+            {shown === undefined ? (
+              <Empty title={`Unknown fault scenario: ${chosen}.`} />
+            ) : (
+              <StoryPanel key={chosen} name={chosen} story={shown} why={why ?? whyNot(overview, view)} />
+            )}
+          </div>
+        )
+      }}
+    </Seen>
+  )
+}
+
+const leastNodes = 3
+
+function whyNot(overview: Overview, { running, stories }: StoriesView): string | undefined {
+  const { nodes, faults } = overview
+  if (!hasShop(overview)) return 'Fault scenarios need the example shop, which is disabled in this cluster.'
+  if (running !== undefined) return `“${stories[running]?.title}” is running.`
+  const count = Object.keys(nodes).length
+  if (count < leastNodes)
+    return `Fault scenarios need at least ${leastNodes} nodes; this cluster has ${count}.`
+  return Object.keys(faults).length > 0 ? 'Clear the injected faults first.' : undefined
+}

@@ -1,0 +1,37 @@
+import type { Verdict, WayOut } from '@synod/cluster/overview'
+import type { ReactNode } from 'react'
+import { Button } from '../../components/button.tsx'
+import { Command } from '../../components/command.tsx'
+import { useReport } from '../../components/report.tsx'
+import { useWhyNot } from '../../feed/access.ts'
+import { act } from '../../feed/index.ts'
+
+/** What requests get during a trouble, and the actions that end it. */
+export function WaysOut({ verdict: { requests, wayOut } }: { readonly verdict: Verdict }): ReactNode {
+  const report = useReport()
+  const why = useWhyNot()
+  return (
+    <>
+      <p className="text-ink2">{requests}</p>
+      <div className="mt-1 flex flex-wrap items-center gap-x-2 gap-y-1">
+        {wayOut
+          .filter(({ order }) => order !== undefined)
+          .map(({ words, order }, place) => (
+            <Button
+              key={words}
+              kind={place === 0 ? 'main' : 'plain'}
+              disabled={why !== undefined}
+              title={why}
+              onClick={() => report(() => carryOut(order))}
+            >
+              {words}
+            </Button>
+          ))}
+        {wayOut[0] !== undefined && <Command command={wayOut[0].command} />}
+      </div>
+    </>
+  )
+}
+
+const carryOut = (order: WayOut['order']) =>
+  order?.kind === 'reset' ? act('DELETE', '/api/faults') : act('POST', '/api/faults', order)

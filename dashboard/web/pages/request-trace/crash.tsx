@@ -1,0 +1,60 @@
+/** What a crash of the deciding node would have meant at each moment. A click makes it happen to another order. */
+import type { ReactNode } from 'react'
+import type { CrashMoment } from '../../../shared/request-trace/crash-points.ts'
+import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import { Figure, gutter } from '../../marks/figure.tsx'
+import { fitting } from '../../marks/labels.ts'
+import type { TimeScale } from '../../marks/time-scale.ts'
+import { useRunAgain } from './run-again.tsx'
+import { withUnit } from './times.ts'
+
+const looks = {
+  nothing: 'bg-wash text-ink2',
+  either: 'bg-warnwash text-warntext',
+  committed: 'bg-wash text-ink2',
+} as const
+
+export function Crash({ story, scale }: { readonly story: Story; readonly scale: TimeScale }): ReactNode {
+  const { crash } = story
+  const { node: leader, why, runAgain } = useRunAgain(story)
+  if (crash === undefined) return null
+  const { node, moments } = crash
+  const saying = ({ words }: CrashMoment) => words[0] ?? ''
+  return (
+    <Figure
+      caption={`If ${node} had crashed: ${moments.map(saying).join('; then ')}`}
+      height={30}
+      rows={moments}
+      columns={[
+        { head: 'from', cell: ({ fromMs }) => withUnit(fromMs), align: 'right', className: 'w-20' },
+        {
+          head: 'to',
+          cell: ({ toMs }) => (toMs === undefined ? '' : withUnit(toMs)),
+          align: 'right',
+          className: 'w-20',
+        },
+        { head: `if ${node} had crashed`, cell: saying, className: 'pl-6' },
+      ]}
+    >
+      <div className="absolute top-[3px] font-semibold">If {node} fails here</div>
+      {moments.map(moment => {
+        const { fromMs, toMs = scale.toMs, outcome, words } = moment
+        const left = scale.xOf(fromMs)
+        const width = scale.xOf(toMs) - left - 1
+        return (
+          <button
+            key={fromMs}
+            type="button"
+            disabled={why !== undefined}
+            title={`${saying(moment)}. ${why ?? `Click to place another order and kill ${leader} at this point`}`}
+            className={`absolute top-0 h-[22px] truncate px-2 text-left text-[12px] enabled:hover:outline enabled:hover:outline-edge ${looks[outcome]}`}
+            style={{ left: gutter + left, width: Math.max(2, width), padding: width < 20 ? 0 : undefined }}
+            onClick={() => runAgain(outcome)}
+          >
+            {fitting(words, width - 16)}
+          </button>
+        )
+      })}
+    </Figure>
+  )
+}

@@ -1,0 +1,56 @@
+/** Who led, and who was down, while a story ran. Moments are milliseconds since it began. */
+import type { PastView } from '../../../server/history/past.view.ts'
+import type { Lane } from '../../../shared/request-trace/marks.ts'
+import type { Story } from '../../../shared/request-trace/request-trace.ts'
+
+type When = Pick<Story, 'beganAt' | 'endMs'>
+
+interface Part {
+  readonly fromMs: number
+  readonly toMs: number
+}
+
+interface Ranged {
+  readonly fromMs: number
+  readonly toMs?: number
+}
+
+export function ledIn(
+  past: PastView | undefined,
+  story: When,
+  { group, node, leads }: Lane,
+): readonly Part[] {
+  const ofGroup = Object.values(past?.leads ?? {}).filter(lead => lead.group === group)
+  const known = ofGroup.flatMap(lead => within(story, lead).map(part => ({ ...part, node: lead.node })))
+  if (known.length > 0) return known.filter(part => part.node === node)
+  // The tapes do not reach back that far, or are not read yet.
+  return leads ? [{ fromMs: 0, toMs: Number.POSITIVE_INFINITY }] : []
+}
+
+export function downsIn(
+  past: PastView | undefined,
+  story: When,
+): readonly (Part & { readonly node: string })[] {
+  const parts = Object.values(past?.downs ?? {})
+    .flatMap(down => within(story, down).map(part => ({ ...part, node: down.node })))
+    .sort((one, other) => one.fromMs - other.fromMs)
+  const joined = new Map<string, (typeof parts)[number][]>()
+  for (const part of parts) {
+    const own = joined.get(part.node) ?? []
+    const last = own.at(-1)
+    // A node that was killed is still down while it starts.
+    if (last !== undefined && part.fromMs <= last.toMs) {
+      own[own.length - 1] = { ...last, toMs: Math.max(last.toMs, part.toMs) }
+    } else own.push(part)
+    joined.set(part.node, own)
+  }
+  return [...joined.values()].flat()
+}
+
+function within(
+  { beganAt, endMs }: When,
+  { fromMs, toMs = Number.POSITIVE_INFINITY }: Ranged,
+): readonly Part[] {
+  const part = { fromMs: Math.max(0, fromMs - beganAt), toMs: toMs - beganAt }
+  return part.toMs > 0 && part.fromMs < endMs ? [part] : []
+}

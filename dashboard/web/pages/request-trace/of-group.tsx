@@ -1,0 +1,26 @@
+import { type ReactNode, useMemo } from 'react'
+import { coloursOf } from '../../components/groups.tsx'
+import { hoversGroup, useIsFaded } from '../../components/hovered-group.ts'
+import { useScore } from '../../timeline/context.tsx'
+
+interface Props {
+  /** Left out: the marks belong to no group. */
+  readonly group: string | undefined
+  readonly children: ReactNode
+}
+
+/** Marks of a group, in an SVG. */
+export function OfGroup({ group, children }: Props): ReactNode {
+  return (
+    <g opacity={useIsFaded(group) ? 0.25 : 1} {...hoversGroup(group)}>
+      {children}
+    </g>
+  )
+}
+
+/** The colour of each group. */
+export function useColours(): (group: string | undefined) => string {
+  const { past } = useScore()
+  const groups = past?.groups
+  return useMemo(() => coloursOf(groups), [groups])
+}

@@ -1,0 +1,106 @@
+/** Orders something again, and kills the node that decides about it at a certain step. */
+
+import type { OrderOutcome } from '@synod/cluster/workloads'
+import { useRouter } from '@tanstack/react-router'
+import { type ReactNode, useState } from 'react'
+import type { CrashMoment } from '../../../shared/request-trace/crash-points.ts'
+import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import { Menu } from '../../components/menu.tsx'
+import { useReport } from '../../components/report.tsx'
+import { needsFaults, onlyLooks, useMayAct } from '../../feed/access.ts'
+import { act, useView } from '../../feed/index.ts'
+import { visited } from '../../hooks/visited.ts'
+
+type Outcome = CrashMoment['outcome']
+
+/** Messages that only checkouts have. */
+const steps: Readonly<
+  Record<Outcome, { readonly words: string; readonly messageType: string; readonly when: string }>
+> = {
+  nothing: { words: 'before the commit decision', messageType: 'vote', when: 'before' },
+  either: { words: 'during the commit decision', messageType: 'vote', when: 'committed' },
+  committed: { words: 'after the commit', messageType: 'finished', when: 'before' },
+}
+
+/** Other orders take the same steps. */
+function isCheckout({ asked, phases }: Pick<Story, 'asked' | 'phases'>): boolean {
+  return asked.startsWith('Checkout') && phases.some(({ role }) => role === 'takes part')
+}
+
+interface RunAgain {
+  /** The node that would decide now. */
+  readonly node: string
+  /** Why it cannot be done. */
+  readonly why: string | undefined
+  readonly isRunning: boolean
+  readonly runAgain: (outcome: Outcome) => void
+}
+
+/** Orders something, and kills the node that decides about it. Then it opens the story of the order. */
+export function useOrderAndKill() {
+  const report = useReport()
+  const router = useRouter()
+  const [isRunning, run] = useState(false)
+  const orderAndKill = (leader: { readonly node: string; readonly group: string }, outcome: Outcome) => {
+    const { messageType, when } = steps[outcome]
+    const { pathname } = router.state.location
+    report(async () => {
+      run(true)
+      try {
+        const fault = { kind: 'crash', ...leader, messageType, when, restart: true }
+        const { trace, atMs, outcome: ending } = await act<OrderOutcome>('POST', '/api/order', { fault })
+        if (ending === 'paid') visited('kill')
+        // Whoever has opened another page meanwhile stays there.
+        if (router.state.location.pathname !== pathname) return
+        await router.navigate({
+          to: '/transactions/$id',
+          params: { id: trace },
+          search: ({ win }) => ({ win, at: Math.round(atMs) }),
+          // Nobody has chosen its moment.
+          state: { isOfStory: true },
+        })
+      } finally {
+        run(false)
+      }
+    })
+  }
+  return { isRunning, orderAndKill }
+}
+
+export function useRunAgain(story: Story): RunAgain {
+  const { crash, phases } = story
+  const { value } = useView('overview')
+  const mayAct = useMayAct()
+  const { isRunning, orderAndKill } = useOrderAndKill()
+  const group = phases.find(({ role }) => role === 'coordinates')?.group
+  const node = value?.groups[group ?? '']?.leader ?? crash?.node ?? ''
+  const why = mayAct ? whyNot(story, value?.faultsAllowed, isRunning) : onlyLooks
+  const runAgain = (outcome: Outcome) => {
+    if (crash !== undefined && group !== undefined) orderAndKill({ node, group }, outcome)
+  }
+  return { node, why, isRunning, runAgain }
+}
+
+function whyNot(story: Story, faultsAllowed: boolean | undefined, isRunning: boolean): string | undefined {
+  if (faultsAllowed === false) return needsFaults
+  if (!isCheckout(story)) return 'Only checkouts can be repeated from this page.'
+  return isRunning ? 'An order is in progress.' : undefined
+}
+
+export function RunAgainMenu({ story }: { readonly story: Story }): ReactNode {
+  const { node, why, isRunning, runAgain } = useRunAgain(story)
+  if (story.crash === undefined || !isCheckout(story)) return null
+  return (
+    <Menu
+      label={`Repeat and kill ${node}`}
+      why={why}
+      className="h-[26px] whitespace-nowrap rounded-control border border-ink bg-ink px-2.5 font-medium text-paper"
+      items={(['nothing', 'either', 'committed'] as const).map(outcome => ({
+        words: steps[outcome].words,
+        act: () => runAgain(outcome),
+      }))}
+    >
+      {isRunning ? 'Placing an order…' : `Repeat and kill ${node}…`}
+    </Menu>
+  )
+}

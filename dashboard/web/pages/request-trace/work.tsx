@@ -1,0 +1,145 @@
+/** Which work took how long. Solid: the time of its own; thin: it waited for other work. */
+import type { ReactNode } from 'react'
+import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { TimedWork } from '../../../shared/request-trace/time-spent.ts'
+import { counted } from '../../components/numbers.ts'
+import { Figure, Plot } from '../../marks/figure.tsx'
+import { textWidth } from '../../marks/labels.ts'
+import type { TimeScale } from '../../marks/time-scale.ts'
+import { OfGroup, useColours } from './of-group.tsx'
+import { outcomeOf } from './outcome.ts'
+import { inMs, withUnit } from './times.ts'
+
+const rowHeight = 17
+const barHeight = 8
+
+export function Work({ story, scale }: { readonly story: Story; readonly scale: TimeScale }): ReactNode {
+  const { work, moreWork } = story
+  const colourOf = useColours()
+  const markedX = scale.xOf(outcomeOf(story)?.atMs ?? Number.POSITIVE_INFINITY)
+  const height = Math.max(3, work.length + (moreWork > 0 ? 1 : 0)) * rowHeight + 4
+  return (
+    <Figure
+      caption={`Time spent: ${work.map(({ name, fromMs, toMs }) => `${name} ${withUnit(toMs - fromMs)}`).join(', ')}`}
+      height={height}
+      rows={work}
+      columns={[
+        { head: 'operation', cell: ({ name }) => name },
+        { head: 'critical path', cell: ({ isCritical }) => (isCritical ? 'yes' : 'no') },
+        {
+          head: 'from',
+          cell: ({ fromMs }) => withUnit(fromMs),
+          by: ({ fromMs }) => fromMs,
+          align: 'right',
+        },
+        { head: 'duration', cell: item => withUnit(tookOf(item)), by: tookOf, align: 'right' },
+      ]}
+    >
+      <div className="absolute top-0 w-24 leading-4">
+        <div className="font-semibold">Time spent</div>
+        <div className="text-ink3 text-label leading-[13px]">bold: on the critical path</div>
+      </div>
+      <Plot width={scale.width} height={height}>
+        {work.map((item, row) => (
+          <OfGroup key={`${item.name} ${item.fromMs}`} group={item.group}>
+            <Row
+              item={item}
+              y={row * rowHeight + 8}
+              scale={scale}
+              colour={colourOf(item.group)}
+              markedX={markedX}
+            />
+          </OfGroup>
+        ))}
+        {moreWork > 0 && (
+          <text x="0" y={work.length * rowHeight + 12} className="fill-ink3" fontSize="11.5">
+            and {counted(moreWork, 'shorter operation')} in the span view
+          </text>
+        )}
+      </Plot>
+    </Figure>
+  )
+}
+
+function tookOf({ fromMs, toMs }: TimedWork): number {
+  return toMs - fromMs
+}
+
+interface RowProps {
+  readonly item: TimedWork
+  readonly y: number
+  readonly scale: TimeScale
+  readonly colour: string
+  /** Of the upright, which no text should cross. */
+  readonly markedX: number
+}
+
+function Row({ item, y, scale, colour, markedX }: RowProps): ReactNode {
+  const { name, fromMs, toMs, own, isCritical, error } = item
+  const [x, end] = [scale.xOf(fromMs), scale.xOf(toMs)]
+  const took = inMs(toMs - fromMs)
+  // The title of the page says what took so long, if there is no room for it here.
+  const names = [`${name} `, `${name.split(/\W/)[0]} `, '']
+  const bar = { x, end }
+  const text = names
+    .map(shown => ({ shown, place: placeText(bar, textWidth(shown + took), scale.width, markedX) }))
+    .find(({ place }) => place !== undefined)
+  const pale = `color-mix(in srgb, ${colour} 30%, var(--paper))`
+  return (
+    <>
+      <rect x={x} y={y - 2} width={Math.max(1.5, end - x)} height={4} fill={pale} />
+      {isCritical &&
+        own.map(([from, to]) => (
+          <rect
+            key={from}
+            x={scale.xOf(from)}
+            y={y - barHeight / 2}
+            width={Math.max(1.5, scale.xOf(to) - scale.xOf(from))}
+            height={barHeight}
+            fill={colour}
+          />
+        ))}
+      {text?.place !== undefined && (
+        <text
+          x={text.place.x}
+          y={y + 4}
+          textAnchor={text.place.anchor}
+          fontSize="11.5"
+          className={error === undefined ? 'fill-ink' : 'fill-bad'}
+        >
+          {text.shown}
+          <title>{error ?? name}</title>
+          <tspan className="fill-ink3">{took}</tspan>
+        </text>
+      )}
+    </>
+  )
+}
+
+interface Bar {
+  readonly x: number
+  readonly end: number
+}
+
+interface Place {
+  readonly x: number
+  readonly anchor: 'start' | 'end'
+}
+
+const gap = 7
+
+/** After the bar if there is room, or before it, or on the other side of the upright. */
+export function placeText({ x, end }: Bar, width: number, most: number, markedX: number): Place | undefined {
+  const places: readonly Place[] = [
+    { x: end + gap, anchor: 'start' },
+    { x: x - gap, anchor: 'end' },
+    end < markedX ? { x: markedX + gap, anchor: 'start' } : { x: markedX - gap, anchor: 'end' },
+  ]
+  return places.find(({ x: at, anchor }) => {
+    const from = anchor === 'start' ? at : at - width
+    const to = from + width
+    const isCrossed = from < markedX && to > markedX
+    const isOnBar = from < end && to > x
+    return from >= 0 && to <= most && !isCrossed && !isOnBar
+  })
+}

@@ -1,0 +1,116 @@
+/** The messages, fsyncs and choices, on a canvas, and what the message under the pointer says. */
+import { termLabel } from '@synod/cluster/recording'
+import { type ReactNode, useEffect, useMemo, useRef, useState } from 'react'
+import { messageWords } from '../../../shared/request-trace/message-text.ts'
+import { durationText } from '../../components/numbers.ts'
+import { Arrow } from '../../marks/arrow.tsx'
+import { type Palette, paint } from './paint.ts'
+import { type ArrowMark, arrowAt, type Scene } from './scene.ts'
+
+interface Props {
+  readonly scene: Scene
+  /** Of a group: `var(--g1)`. */
+  readonly colourOf: (group: string | undefined) => string
+  readonly width: number
+  readonly height: number
+}
+
+export function Marks({ scene, colourOf, width, height }: Props): ReactNode {
+  const canvas = useRef<HTMLCanvasElement>(null)
+  const [pointed, point] = useState<ArrowMark>()
+  const [isDark, setDark] = useState(false)
+  useEffect(() => {
+    const dark = matchMedia('(prefers-color-scheme: dark)')
+    const turn = () => setDark(dark.matches)
+    turn()
+    dark.addEventListener('change', turn)
+    return () => dark.removeEventListener('change', turn)
+  }, [])
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the colours depend on the scheme
+  const palette = useMemo(() => paletteOf(colourOf), [colourOf, isDark])
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the canvas has the size of its place
+  useEffect(() => {
+    if (canvas.current !== null) paint(canvas.current, scene, palette)
+  }, [scene, palette, width, height])
+  const isThere = pointed !== undefined && scene.arrows.includes(pointed)
+  return (
+    <div
+      className="absolute inset-0"
+      onPointerMove={event => {
+        const { left, top } = event.currentTarget.getBoundingClientRect()
+        point(arrowAt(scene.arrows, { x: event.clientX - left, y: event.clientY - top }))
+      }}
+      onPointerLeave={() => point(undefined)}
+    >
+      <canvas ref={canvas} className="absolute inset-0 size-full" />
+      {isThere && (
+        <>
+          <svg
+            className="pointer-events-none absolute inset-0"
+            width={width}
+            height={height}
+            aria-hidden="true"
+          >
+            <Arrow
+              from={pointed.from}
+              to={pointed.to}
+              colour={colourOf(pointed.group)}
+              end={pointed.message.arrivedMs === undefined ? 'lost' : 'arrived'}
+            />
+            <circle
+              cx={(pointed.from.x + pointed.to.x) / 2}
+              cy={(pointed.from.y + pointed.to.y) / 2}
+              r="4.5"
+              fill="var(--paper)"
+              stroke="var(--ink)"
+              strokeWidth="2"
+            />
+          </svg>
+          <Hint arrow={pointed} within={width} />
+        </>
+      )}
+    </div>
+  )
+}
+
+const hintWidth = 280
+
+function Hint({ arrow, within }: { readonly arrow: ArrowMark; readonly within: number }): ReactNode {
+  const { from, to, message } = arrow
+  const { type, sentMs, arrivedMs, slot, term } = message
+  const left = Math.min(Math.max(0, (from.x + to.x) / 2 + 16), within - hintWidth)
+  const ballot = term === undefined ? undefined : termLabel(term)
+  const about = [slot === undefined ? undefined : `slot ${slot}`, ballot].filter(Boolean).join(', ')
+  return (
+    <div
+      role="tooltip"
+      className="pointer-events-none absolute z-20 rounded-node border border-ink bg-paper px-3 py-2"
+      style={{ left, top: (from.y + to.y) / 2 + 12, width: hintWidth }}
+    >
+      {messageWords(message)}
+      <div className="mt-1 flex justify-between gap-3 text-ink2 text-label">
+        <span>{arrivedMs === undefined ? 'never arrived' : `took ${durationText(arrivedMs - sentMs)}`}</span>
+        <span>{about}</span>
+        <code className="font-code">{type}</code>
+      </div>
+    </div>
+  )
+}
+
+/** A canvas knows no variables, but an element's colour is computed. That takes long, so each is asked for once. */
+function paletteOf(colourOf: Props['colourOf']): Palette {
+  const known = new Map<string, string>()
+  const computed = (canvas: HTMLCanvasElement, colour: string) => {
+    const found = known.get(colour)
+    if (found !== undefined) return found
+    canvas.style.color = colour
+    const value = getComputedStyle(canvas).color
+    known.set(colour, value)
+    return value
+  }
+  return canvas => ({
+    of: group => computed(canvas, colourOf(group)),
+    paper: computed(canvas, 'var(--paper)'),
+    bad: computed(canvas, 'var(--bad)'),
+  })
+}

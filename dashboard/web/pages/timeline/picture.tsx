@@ -1,0 +1,154 @@
+/** A short time from close: a lane for each node and group, with everything that passed between them. */
+
+import type { Closeup, CloseupMessage } from '@synod/cluster/recording'
+import { type ReactNode, useMemo } from 'react'
+import type { PastView } from '../../../server/history/past.view.ts'
+import { coloursOf } from '../../components/groups.tsx'
+import { counted, digits, durationText, exactTime } from '../../components/numbers.ts'
+import { useSize } from '../../hooks/size.ts'
+import { Figure, gutter } from '../../marks/figure.tsx'
+import { LaneNames } from '../../marks/lane-names.tsx'
+import { Wedge } from '../../timeline/wedge.tsx'
+import { Axis, axisHeight } from './axis.tsx'
+import { Hovered, Names } from './cursors.tsx'
+import { outlineIn, placedLanes, scaleFor } from './drawing.ts'
+import { momentsIn } from './landmarks.ts'
+import { Lines } from './lines.tsx'
+import { Marks } from './marks.tsx'
+import { Plane } from './plane.tsx'
+import { longestMs } from './range.ts'
+import { notationOf, sceneOf } from './scene.ts'
+import type { Range } from './use-range.ts'
+
+interface Props {
+  readonly past: PastView
+  readonly closeup: Closeup
+  readonly range: Range
+  /** The groups whose lanes are shown, in their order. */
+  readonly groups: readonly string[]
+}
+
+const pageMargin = 24
+const top = 46
+
+export function Picture({ past, closeup, range, groups }: Props): ReactNode {
+  const [ref, size] = useSize()
+  const width = Math.max(1, size.width - gutter)
+  const { zeroMs, placed, moments, scale, xOf, scene, colourOf } = useDrawing(
+    { past, closeup, range, groups },
+    width,
+  )
+  const { height } = placed
+  const { messages, fsyncs, oneIn, leftOut, unsent, errorMs, recorded } = closeup
+  const written = fsyncs.reduce((sum, { count }) => sum + count, 0)
+  const lacking = lackingIn(past, recorded, range)
+  return (
+    <div ref={ref}>
+      {size.width > 0 && (
+        <>
+          <Figure
+            caption={`${messages.length} messages and ${written} fsyncs in ${durationText(range.toMs - range.fromMs)}`}
+            height={top + height + axisHeight}
+            rows={messages}
+            columns={columns}
+          >
+            <div className="absolute inset-x-0" style={{ top, height }}>
+              <div className="absolute inset-x-0 top-0 -bottom-px border-rule border-y" />
+              <LaneNames placed={placed} size="text-figure" colourOf={colourOf} />
+              <Plane range={range} timeAt={x => zeroMs + scale.timeAt(x)}>
+                <svg width={width} height={height} className="absolute" aria-hidden="true" fill="none">
+                  <Lines past={past} placed={placed} range={range} recorded={recorded} xOf={xOf} />
+                </svg>
+                <Marks scene={scene} colourOf={colourOf} width={width} height={height} />
+                {scene.arrows.length === 0 && <Nothing isLong={range.toMs - range.fromMs > longestMs} />}
+              </Plane>
+            </div>
+            <div className="pointer-events-none absolute inset-y-0" style={{ left: gutter, width }}>
+              <Names moments={moments} xOf={xOf} width={width} height={top + height} />
+              <Axis scale={scale} zeroMs={zeroMs} top={top + height} errorMs={errorMs} />
+              <Hovered range={range} xOf={xOf} top={top} height={height} />
+            </div>
+          </Figure>
+          {(oneIn > 1 || unsent > 0 || lacking.length > 0) && (
+            <p className="text-ink2 text-label">
+              {oneIn > 1 && `Showing 1 in ${counted(oneIn, 'message')}; ${digits(leftOut)} omitted. `}
+              {unsent > 0 &&
+                `${counted(unsent, 'more message')} arrived with no recorded send in this range. `}
+              {lacking.length > 0 && `The recording of ${lacking.join(' and ')} no longer covers this range.`}
+            </p>
+          )}
+          <Wedge fromMs={range.fromMs} toMs={range.toMs} left={pageMargin + gutter} width={width} />
+        </>
+      )}
+    </div>
+  )
+}
+
+/** Nodes that ran, and whose recordings of this time were replaced by newer ones. */
+function lackingIn({ nodes, downs }: PastView, recorded: readonly string[], { fromMs }: Range): string[] {
+  return Object.keys(nodes).filter(node => {
+    const isDown = Object.values(downs).some(down => {
+      return down.node === node && down.fromMs <= fromMs && (down.toMs ?? fromMs) >= fromMs
+    })
+    return !isDown && !recorded.includes(node)
+  })
+}
+
+function useDrawing({ past, closeup, range, groups }: Props, width: number) {
+  const { fromMs, toMs } = range
+  const { nodes, groups: known, events } = past
+  const placed = useMemo(
+    () => placedLanes({ nodes, groups: known }, closeup, groups),
+    [nodes, known, closeup, groups],
+  )
+  const moments = useMemo(
+    () => momentsIn({ events }, closeup, { fromMs, toMs }),
+    [events, closeup, fromMs, toMs],
+  )
+  // Times are counted from the first named moment, or from the begin.
+  const zeroMs = moments[0]?.atMs ?? fromMs
+  const outline = useMemo(() => outlineIn(closeup), [closeup])
+  const { scale, xOf } = useMemo(() => {
+    return scaleFor(
+      outline,
+      moments.map(({ atMs }) => atMs),
+      { fromMs, toMs },
+      zeroMs,
+      width,
+    )
+  }, [outline, moments, fromMs, toMs, zeroMs, width])
+  const notation = useMemo(() => notationOf(closeup, placed), [closeup, placed])
+  const scene = useMemo(() => sceneOf(notation, xOf, { fromMs, toMs }), [notation, xOf, fromMs, toMs])
+  const colourOf = useMemo(() => coloursOf(known), [known])
+  return { zeroMs, placed, moments, scale, xOf, scene, colourOf }
+}
+
+function Nothing({ isLong }: { readonly isLong: boolean }): ReactNode {
+  return (
+    <p className="pointer-events-none absolute inset-x-0 top-1/2 text-center text-ink3">
+      <span className="bg-paper px-2">
+        {isLong
+          ? `Messages are shown for ranges of up to ${durationText(longestMs)}. Scroll to zoom in, or drag to select a shorter range.`
+          : 'No matching messages. Heartbeats are hidden by default.'}
+      </span>
+    </p>
+  )
+}
+
+const columns = [
+  {
+    head: 'sent',
+    cell: ({ sentMs }: CloseupMessage) => exactTime(sentMs),
+    by: ({ sentMs }: CloseupMessage) => sentMs,
+    className: 'w-28',
+  },
+  { head: 'message', cell: ({ type }: CloseupMessage) => type },
+  { head: 'from', cell: ({ from }: CloseupMessage) => from },
+  { head: 'to', cell: ({ to }: CloseupMessage) => to },
+  {
+    head: 'latency',
+    cell: ({ sentMs, arrivedMs, lost }: CloseupMessage) =>
+      arrivedMs === undefined ? (lost ?? 'unknown') : durationText(arrivedMs - sentMs),
+    align: 'right',
+  },
+] as const

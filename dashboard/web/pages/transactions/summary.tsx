@@ -1,0 +1,49 @@
+/** A transaction in words, beside the table: while nothing waits, the chosen or the newest one. */
+import { Link } from '@tanstack/react-router'
+import { type ReactNode, useState } from 'react'
+import type { TransactionsView } from '../../../server/transactions/transactions.view.ts'
+import { Head, Loading } from '../../components/panel.tsx'
+import { useView } from '../../feed/index.ts'
+import { Telling } from '../request-trace/narrative.tsx'
+
+interface Props {
+  readonly rows: TransactionsView['rows']
+  /** A row. */
+  readonly chosen: string | undefined
+}
+
+export function Told({ rows, chosen }: Props): ReactNode {
+  const newest = Object.values(rows)
+    .filter(({ trace }) => trace !== undefined)
+    .toSorted((one, other) => other.beganMs - one.beganMs)[0]
+  // Others end all the time, and nobody reads so fast.
+  const [first, setFirst] = useState(newest)
+  if (first === undefined && newest !== undefined) setFirst(newest)
+  const { trace, title, beganMs } = (chosen !== undefined && rows[chosen]) || first || {}
+  return trace === undefined || beganMs === undefined ? null : (
+    <section aria-label={title}>
+      <Head
+        title={title}
+        aside={
+          <Link
+            to="/transactions/$id"
+            params={{ id: trace }}
+            className="whitespace-nowrap pl-3 underline underline-offset-2"
+          >
+            Request trace
+          </Link>
+        }
+      />
+      <div className="mt-3">
+        <Words id={trace} near={Math.floor(beganMs)} />
+      </div>
+    </section>
+  )
+}
+
+function Words(query: { readonly id: string; readonly near: number }): ReactNode {
+  const { value, problem } = useView('story', query)
+  if (value !== undefined) return <Telling story={value} />
+  if (problem === undefined) return <Loading reading="Loading recordings" />
+  return <p className="text-ink3">Details are unavailable: {problem}</p>
+}

@@ -1,0 +1,172 @@
+/** What moves with time in the score: lanes, leads that jump between them, cuts, faults, and rows of figures. */
+import type { ReactNode } from 'react'
+import { lookOf } from '../components/groups.tsx'
+import { xOf as placeOf } from './axis.ts'
+import { useScore } from './context.tsx'
+import { curveOf, pointsOf, type RowName } from './figures.ts'
+import { type Drawing, Lane } from './lane.tsx'
+import { reach } from './layer.tsx'
+import type { ScoreLayout } from './layout.ts'
+import { groupsInScore, leadsIn, movesOf } from './leads.ts'
+
+interface Props {
+  readonly layout: ScoreLayout
+  readonly rows: readonly RowName[]
+}
+
+export function Marks({ layout, rows }: Props): ReactNode {
+  const { axis, past, nowMs, edgeMs } = useScore()
+  if (past === undefined) return null
+  const { rightMs, windowMs } = axis
+  const drawing: Drawing = {
+    past,
+    nowMs: nowMs(),
+    drawn: { fromMs: rightMs - 1.1 * windowMs, toMs: rightMs + reach * windowMs },
+    xOf: atMs => Math.round(placeOf(axis, atMs) * 10) / 10,
+  }
+  const shown = groupsInScore(past)
+  const leads = leadsIn(past).filter(({ group }) => shown.includes(group))
+  const loads = Object.keys(past.nodes).flatMap(node => pointsOf(past, { node }).map(({ value }) => value))
+  const mostRequests = layout.isTall ? Math.max(5, ...loads) : undefined
+  return (
+    <svg
+      width="1"
+      height={layout.height}
+      className="absolute top-0 left-0 overflow-visible"
+      fill="none"
+      aria-hidden="true"
+    >
+      <FaultMarks {...drawing} layout={layout} endX={drawing.xOf(edgeMs())} />
+      {Object.entries(layout.lanes).map(([node, lane]) => (
+        <Lane
+          key={node}
+          {...drawing}
+          node={node}
+          lane={lane}
+          thick={layout.lead}
+          leads={leads.filter(lead => lead.node === node)}
+          mostRequests={mostRequests}
+        />
+      ))}
+      {movesOf(leads).map(({ group, from, to }) => (
+        <path
+          key={`${group} ${to.atMs}`}
+          d={`M${drawing.xOf(from.atMs)} ${layout.lanes[from.node]?.lines[group]}L${drawing.xOf(to.atMs)} ${layout.lanes[to.node]?.lines[group]}`}
+          stroke={lookOf(past.groups[group]?.place ?? 0).colour}
+          strokeWidth="1.25"
+        />
+      ))}
+      <CutMarks {...drawing} layout={layout} />
+      {layout.rows.map(({ y, height }, place) => {
+        const name = rows[place]
+        return name === undefined ? null : (
+          <Row key={name} {...drawing} name={name} top={y + 5} bottom={y + height} />
+        )
+      })}
+    </svg>
+  )
+}
+
+interface MarkProps extends Drawing {
+  readonly layout: ScoreLayout
+}
+
+function CutMarks({ past, layout, drawn, xOf }: MarkProps): ReactNode {
+  return Object.values(past.cuts).map(({ node, fromMs, toMs }) => {
+    const lane = layout.lanes[node]
+    if (lane === undefined) return null
+    const line = (y: number) => `M${xOf(Math.max(fromMs, drawn.fromMs))} ${y}H${xOf(toMs ?? drawn.toMs)}`
+    return (
+      <path
+        key={`${node} ${fromMs}`}
+        d={line(lane.y + 1) + line(lane.y + lane.height - 1)}
+        stroke={toMs === undefined ? 'var(--bad)' : 'var(--ink2)'}
+        strokeWidth="2"
+        strokeDasharray="6 3"
+      />
+    )
+  })
+}
+
+/** Above the lanes: a bar while a fault is active, and a bracket for one that is over. */
+const barY = 19.5
+const letter = 5.2
+
+interface FaultProps extends MarkProps {
+  /** The right edge of the picture: no name reaches beyond it. */
+  readonly endX: number
+}
+
+function FaultMarks({ past, layout, drawn, xOf, endX }: FaultProps): ReactNode {
+  let free = Number.NEGATIVE_INFINITY
+  const faults = Object.values(past.faults).sort((one, other) => one.fromMs - other.fromMs)
+  return faults.map(({ text, fromMs, toMs }) => {
+    const isNow = toMs === undefined
+    const from = xOf(Math.max(fromMs, drawn.fromMs))
+    const to = xOf(toMs ?? drawn.toMs)
+    const words = text.replaceAll('|', ' | ')
+    // Names that would lie over each other are left to the list of events.
+    const width = words.length * letter + 8
+    const left = Math.min(from, endX - width)
+    const hasRoom = left >= free
+    if (hasRoom) free = left + width
+    return (
+      <g key={`${text} ${fromMs}`}>
+        {isNow && <rect x={from} y="0" width={to - from} height={layout.axisY} fill="var(--badwash)" />}
+        <path
+          d={`M${from} ${barY}H${Math.max(to, from + 2)}`}
+          stroke={isNow ? 'var(--bad)' : 'var(--ink3)'}
+          strokeWidth={isNow ? 2 : 1.5}
+        />
+        {!isNow && (
+          <path
+            d={`M${from} ${barY}V${layout.axisY}M${to} ${barY}V${layout.axisY}`}
+            stroke="var(--rule2)"
+            strokeDasharray="1 3"
+          />
+        )}
+        {hasRoom && (
+          <text
+            x={left + 1}
+            y="13.5"
+            className="font-medium text-[10.5px] [font-stretch:85%]"
+            fill={isNow ? 'var(--bad)' : 'var(--ink2)'}
+          >
+            {words}
+          </text>
+        )}
+      </g>
+    )
+  })
+}
+
+interface RowProps extends Drawing {
+  readonly name: RowName
+  readonly top: number
+  readonly bottom: number
+}
+
+/** A row is never scaled to less, so that small numbers look small. */
+const leastScale: Readonly<Record<RowName, number>> = {
+  requests: 10,
+  checkouts: 5,
+  refused: 5,
+  p99Ms: 20,
+  waitMs: 2,
+  inDoubt: 4,
+}
+
+function Row({ past, name, top, bottom, nowMs, xOf }: RowProps): ReactNode {
+  const points = pointsOf(past, name)
+  const most = Math.max(leastScale[name], ...points.map(({ value }) => value))
+  const { line, area } = curveOf(points, past.stepMs, nowMs, {
+    xOf,
+    yOf: value => bottom - 1 - (value / most) * (bottom - top - 1),
+  })
+  return (
+    <>
+      <path d={area} fill="var(--load)" />
+      <path d={line} stroke="var(--ink2)" strokeWidth="1.25" strokeLinejoin="round" />
+    </>
+  )
+}

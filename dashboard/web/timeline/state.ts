@@ -1,0 +1,50 @@
+/** How each node was at a moment, in a word or two. */
+import type { PastView } from '../../server/history/past.view.ts'
+
+export interface NodeWord {
+  /** Empty if it leads something. */
+  readonly word: string
+  readonly isBad: boolean
+  /** The groups that it led. */
+  readonly leads: readonly string[]
+}
+
+interface Ranged {
+  readonly fromMs: number
+  readonly toMs?: number
+}
+const holds = ({ fromMs, toMs = Number.POSITIVE_INFINITY }: Ranged, atMs: number) => {
+  return fromMs <= atMs && atMs < toMs
+}
+const words = {
+  killed: 'killed',
+  paused: 'paused',
+  stopped: 'stopped',
+  died: 'exited',
+  starting: 'starting',
+} as const
+const orderly: ReadonlySet<string> = new Set(['stopped', 'starting'])
+
+export function wordOf({ nodes, leads, downs, cuts }: PastView, node: string, atMs: number): NodeWord {
+  const own = Object.values(leads).filter(lead => lead.node === node)
+  const led = own.filter(lead => holds(lead, atMs)).map(({ group }) => group)
+  const down = Object.values(downs).find(one => one.node === node && holds(one, atMs))
+  if (down !== undefined) return { word: words[down.kind], isBad: !orderly.has(down.kind), leads: [] }
+  if (Object.values(cuts).some(cut => cut.node === node && holds(cut, atMs))) {
+    return { word: 'isolated', isBad: true, leads: led }
+  }
+  if (led.length > 0) return { word: '', isBad: false, leads: led }
+  const gaveUp = own.some(({ group, end, toMs = 0 }) => {
+    return end === 'no majority' && toMs <= atMs && !isLed(leads, group, toMs, atMs)
+  })
+  return gaveUp
+    ? { word: 'no quorum', isBad: true, leads: [] }
+    : { word: nodes[node]?.isReadReplica ? 'read replica' : 'follower', isBad: false, leads: [] }
+}
+
+/** Whether anybody has led the group since. */
+function isLed(leads: PastView['leads'], group: string, fromMs: number, toMs: number): boolean {
+  return Object.values(leads).some(
+    lead => lead.group === group && lead.fromMs >= fromMs && lead.fromMs <= toMs,
+  )
+}

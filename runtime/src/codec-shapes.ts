@@ -1,0 +1,54 @@
+/**
+ * Objects whose field names are not written: the static table of the encoding, like the header table of HPACK (RFC
+ * 7541, appendix A). The listed shapes cover most data that nodes store and send. All other objects are written with
+ * their names.
+ *
+ * The table is part of the wire format and of every file. A change needs a new level (cluster-version.ts), and may only
+ * append. Beyond 32 shapes, each would take two bytes and need a mechanism of the library that trusts its input.
+ *
+ * A shape that only messages use may be replaced with a new `wireVersion`. The old shape must stay readable
+ * (`replaced`), because a client may have stored a value of that shape.
+ */
+export const shapes: readonly string[] = [
+  // rows and operations
+  'value,version',
+  'value',
+  'version',
+  'keyspace,key',
+  'op,keyspace,key',
+  'op,keyspace,key,value',
+  'op,keyspace,key,version',
+  'op,keyspace,key,amount,min',
+  'user,items,total,paid',
+  // log entries of groups
+  'type,ballot,slot,value,chosen',
+  'type,ballot,slot,incarnation',
+  'round,by',
+  'timeMs,tx',
+  // sessions
+  'session,sequence',
+  'type,operations,id,firstIncomplete,deadlineMs',
+  'type,tx,attempt,epoch,firstIncomplete,operations',
+  'type,tag,epoch,keys,fast',
+  'type,tag,values',
+  'type,id,outcome',
+  'status,results',
+  // transactions over groups
+  'index,operation',
+  'index,result',
+  'group,operations',
+  'group,prepared,results',
+  'tx,attempt',
+  'tx,attempt,group',
+  'tx,attempt,prepared',
+  'type,id,shares,epoch,firstIncomplete,patienceMs,send,after',
+  'type,tx,attempt,age,epoch,coordinator,participants,operations',
+  'type,tx,attempt,nonce,group,vote,prepared,results',
+  'type,tx,attempt,epoch,firstIncomplete,operations,votes',
+  'type,coordinator,commit,abort',
+]
+
+/** The shape before a vote had a nonce. */
+export const replaced: Readonly<Record<string, string>> = {
+  'type,tx,attempt,nonce,group,vote,prepared,results': 'type,tx,attempt,group,vote,prepared,results',
+}

@@ -1,0 +1,175 @@
+/**
+ * The amnesia rule on a production node (membership/SPEC.md). It holds this node's claim, its sightings of peers and
+ * the peers' sightings of it, and decides when these prove that the node has forgotten something.
+ */
+import { type NodeId, nodeId } from '../address.ts'
+import {
+  noIncarnation,
+  provesLossLater,
+  type Standing,
+  settle,
+  type Wait,
+} from '../membership/data-loss-detection.ts'
+import { Sightings } from '../membership/peer-progress.ts'
+import { type Life, type Testimony, Witnesses, type WitnessLists } from '../membership/witnesses.ts'
+import type { Claim } from '../mesh/frame.ts'
+import type { Met } from '../mesh/handshake.ts'
+import type { Identity, Sighting, Storage } from '../storage/storage.ts'
+import type { NodeOptions } from './options.ts'
+
+export class MemoryCheck {
+  readonly sightings: Sightings
+  readonly #options: NodeOptions
+  readonly #storage: Storage
+  /** The latest that this node knows or has heard of. */
+  #asked: WitnessLists
+  /** The durable turn that this process found on its disk. */
+  #bootTurn: number
+  readonly #witnesses: Witnesses
+  /** The number of the latest link to each peer. As long as a link lasts, the same process is at its end. */
+  readonly #links = new Map<NodeId, number>()
+  #identity: Identity | undefined
+  #settled = false
+  #wait: Wait | undefined
+  /** Set for a turn that only persists sightings. Such a turn is not claimed towards peers (AM11). */
+  #unclaimed: { readonly turn: number; readonly claimed: number } | undefined
+
+  constructor(options: NodeOptions, storage: Storage) {
+    this.#options = options
+    this.#storage = storage
+    this.#asked = { epoch: 0, lists: [options.members.map(member => nodeId(member.id))] }
+    this.#bootTurn = storage.turn()
+    this.#identity = storage.identity()
+    this.sightings = new Sightings(storage.sightings())
+    this.#witnesses = new Witnesses(options.node)
+  }
+
+  get identity(): Identity | undefined {
+    return this.#identity
+  }
+
+  claim(): Claim {
+    const turn = this.#storage.turn()
+    const claimed =
+      this.#unclaimed !== undefined && turn <= this.#unclaimed.turn ? this.#unclaimed.claimed : turn
+    return { incarnation: this.#identity?.incarnation ?? noIncarnation, turn: claimed }
+  }
+
+  get settled(): boolean {
+    return this.#settled
+  }
+
+  /** What the node waits for before it settles. */
+  get wait(): Wait | undefined {
+    return this.#wait
+  }
+
+  /** The testimony that this node gives a peer that opens a link. */
+  testimony(): Testimony {
+    const asked = this.#latestAsked()
+    return { settled: this.#settled, sightings: this.sightings.copy(), ...(asked.epoch > 0 && { asked }) }
+  }
+
+  /**
+   * Records a peer's testimony. Returns true if the node must settle, for the first time or again (AM10).
+   *
+   * Until the node has settled, this process says nothing new about itself, so every testimony is about earlier
+   * lives. Afterwards, frames go to a peer only after it has answered, so its first answer is about earlier lives,
+   * too. Later answers may repeat this process's own claims (AM12). Each sighting is compared with the disk as it was
+   * when this life began.
+   */
+  witnessed({ peer, claim, testimony }: Met, nowMs: number): boolean {
+    if (this.#settled && this.#witnesses.has(peer)) return false
+    this.#links.set(peer, (this.#links.get(peer) ?? 0) + 1)
+    this.#witnesses.heard(peer, this.#life(peer, claim), testimony, nowMs)
+    if (testimony.asked !== undefined) this.#learn(testimony.asked)
+    if (!this.#settled) return true
+    const seenOfUs = testimony.sightings.get(this.#options.node)
+    return seenOfUs !== undefined && provesLossLater(this.#identity, this.#bootTurn, seenOfUs)
+  }
+
+  /**
+   * A peer answered a ping that was sent at `askedMs`. Returns false if the peer is no longer in the same life and
+   * must be asked for its sightings again (AM13).
+   */
+  confirmed(peer: NodeId, claim: Claim, askedMs: number): boolean {
+    return this.#settled || this.#witnesses.confirmed(peer, this.#life(peer, claim), askedMs)
+  }
+
+  /** Tries to settle. If it succeeds, the identity is durable. */
+  settle(): Standing {
+    const { cluster, node, groups, begin } = this.#options
+    const lists = this.#latestAsked().lists.map(list => [...new Set([...list, node])])
+    const standing =
+      this.#initialize() ??
+      settle({
+        cluster,
+        node,
+        own: this.#identity,
+        ownTurn: this.#bootTurn,
+        hole: this.#storage.hole?.(),
+        counted: this.#witnesses.counted(),
+        remembering: this.#witnesses.remembering(),
+        seen: this.#witnesses.seenOfUs(),
+        members: [...new Set(lists.flat())],
+        lists,
+        groups,
+        begin,
+        runs: this.#settled,
+        random: Math.random,
+      })
+    this.#wait = standing.settled ? undefined : standing.wait
+    if (!standing.settled) return standing
+    if (standing.how !== 'kept') {
+      this.#storage.setIdentity(standing.identity, this.sightings.learn(this.#witnesses.told))
+    }
+    this.#identity = standing.identity
+    this.#settled = true
+    return standing
+  }
+
+  /** Lets the host fill an empty store, which then counts as found on the disk. Returns a standing if it must wait. */
+  #initialize(): Standing | undefined {
+    if (this.#identity !== undefined) return undefined
+    const reason = this.#options.initialize?.({
+      storage: this.#storage,
+      counted: this.#witnesses.counted(),
+      remembering: this.#witnesses.remembering(),
+      seen: this.#witnesses.seenOfUs(),
+      begin: this.#options.begin === true,
+    })
+    if (reason !== undefined)
+      return { settled: false, wait: { to: 'begin', missing: 0, absent: [], forgetful: [], reason } }
+    this.#identity = this.#storage.identity()
+    if (this.#identity === undefined) return undefined
+    this.#bootTurn = this.#storage.turn()
+    for (const [peer, { incarnation, turn }] of this.#storage.sightings())
+      this.sightings.claimed(peer, incarnation, turn)
+    return undefined
+  }
+
+  #latestAsked(): WitnessLists {
+    const known = this.#options.asked?.()
+    if (known !== undefined) this.#learn(known)
+    return this.#asked
+  }
+
+  #learn(asked: WitnessLists): void {
+    if (asked.epoch > this.#asked.epoch) this.#asked = asked
+  }
+
+  #life(peer: NodeId, { incarnation, turn }: Claim): Life {
+    return {
+      id: `${this.#links.get(peer)} ${incarnation}`,
+      disk: incarnation === noIncarnation ? undefined : { incarnation, turn },
+    }
+  }
+
+  /** The sightings for the commit that begins now (AM8). None before the node has settled (AM16). */
+  takeSightings(hasRows: boolean): ReadonlyMap<NodeId, Sighting> | undefined {
+    const news = this.#settled ? this.sightings.takeNews() : undefined
+    if (news !== undefined && !hasRows)
+      this.#unclaimed = { turn: this.#storage.turn() + 1, claimed: this.claim().turn }
+    return news
+  }
+}

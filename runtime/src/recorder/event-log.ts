@@ -1,0 +1,71 @@
+/**
+ * The coarse tape (SPEC.md, RC20): few notes, which last for hours and across restarts. Each note is written at
+ * once.
+ */
+import type { Json } from '../actor.ts'
+import { monotonicMs, wallMs } from '../node/clock.ts'
+import { excerpt, type Position } from './excerpt.ts'
+import { BlockWriter } from './format/block-writer.ts'
+import { writeNote } from './note.ts'
+import { RingFile } from './ring-file.ts'
+
+/** In a node's data folder. */
+export const tapeFile = 'tape.rec'
+
+const blockBytes = 64 << 10
+/** 8 MB for a node. The launcher notes little, but begins a block with each start. */
+const blocks = { node: 128, launcher: 32 } as const
+export type TapeKind = keyof typeof blocks
+
+export class Tape {
+  readonly #file: RingFile
+  readonly #block: BlockWriter
+
+  constructor(path: string, kind: TapeKind, about: () => Readonly<Record<string, unknown>>) {
+    this.#file = new RingFile(path, blockBytes, blocks[kind])
+    this.#block = new BlockWriter({
+      words: blockBytes / 4,
+      first: this.#file.next,
+      clock: { monotonicMs, wallMs },
+      sink: this.#file,
+      about,
+    })
+  }
+
+  /** The number of the current block. The first note of a block cannot lean on earlier ones. */
+  get block(): number {
+    return this.#block.sequence
+  }
+
+  note(actor: string, name: string, attributes: Readonly<Record<string, Json>>): void {
+    // The last note may be hours old.
+    this.#block.renew()
+    writeNote(this.#block, 0, monotonicMs(), actor, name, attributes)
+    this.#block.flush()
+  }
+
+  read(fromMs: number, toMs: number, after?: Position): Iterable<Uint8Array> {
+    return excerpt(this.#file, fromMs, toMs, after)
+  }
+
+  close(): void {
+    this.#file.close()
+  }
+}
+
+/** The same from the file of a process that may be gone. */
+export function* readTape(
+  path: string,
+  kind: TapeKind,
+  fromMs: number,
+  toMs: number,
+  after?: Position,
+): Iterable<Uint8Array> {
+  const file = RingFile.openForReading(path, blockBytes, blocks[kind])
+  if (file === undefined) return
+  try {
+    yield* excerpt(file, fromMs, toMs, after)
+  } finally {
+    file.close()
+  }
+}

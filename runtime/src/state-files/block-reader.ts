@@ -1,0 +1,140 @@
+/**
+ * Reads a state file through one SQLite connection. SQLite only locates blocks: every result is proved by their
+ * checksums and fence keys (DF20). Each read is one statement, so it sees one commit.
+ */
+import type { Database } from 'better-sqlite3'
+import {
+  covers,
+  decodeBlock,
+  EntryCursor,
+  InvalidData,
+  keyBytes,
+  maxKey,
+  noBytes,
+  StaleBlocks,
+  type StoredBlock,
+} from './block.ts'
+import { BlockSource } from './block-stream.ts'
+import type { DeferredBlocks } from './deferred-blocks.ts'
+import { type BlockLookup, type Head, hasChecksumTable, readHead, selectBlocks } from './sqlite/schema.ts'
+import type { PageRequest, StatePage, StateReader } from './state-files.ts'
+
+export class BlockReader implements StateReader {
+  readonly database: Database
+  /** As of the construction. */
+  readonly hasChecksums: boolean
+  readonly #deferred: DeferredBlocks | undefined
+  readonly #covering: BlockLookup
+  readonly #ascending: BlockLookup
+  readonly #descending: BlockLookup
+
+  constructor(database: Database, deferred?: DeferredBlocks) {
+    this.database = database
+    this.#deferred = deferred
+    this.hasChecksums = hasChecksumTable(database)
+    const select = (where: string): BlockLookup => selectBlocks(database, this.hasChecksums, where)
+    this.#covering = select('low <= ? ORDER BY low DESC LIMIT 1')
+    this.#ascending = select('low >= (SELECT max(low) FROM blocks WHERE low <= ?) ORDER BY low')
+    this.#descending = select('low < ? ORDER BY low DESC')
+  }
+
+  get(key: string): Uint8Array | undefined {
+    const wanted = keyBytes(key)
+    this.#deferred?.load(wanted)
+    const row = this.#covering.get(wanted)
+    const block = decodeBlock(row?.[0], row?.[1])
+    const data = block.data as Buffer<ArrayBuffer>
+    if (!covers(block, wanted)) throw missingBlock()
+    const entry = new EntryCursor(block.entries)
+    let order = -1
+    while (order < 0 && entry.next()) order = entry.compare(wanted)
+    const value = order === 0 ? Buffer.from(entry.value()) : undefined
+    // Dead buffers count towards V8's next full collection. Under steady misses, it would run every second.
+    if (data.buffer.byteLength === data.length) data.buffer.transfer(0)
+    return value && new Uint8Array(value.buffer, value.byteOffset, value.length)
+  }
+
+  page({ from, to, reverse, maxRows, maxBytes }: PageRequest): StatePage {
+    const low = keyBytes(from)
+    const high = to === undefined ? maxKey : keyBytes(to)
+    const keys: string[] = []
+    const values: Uint8Array[] = []
+    if (low.compare(high) >= 0) return { keys, values, more: false }
+    let bytes = 0
+    for (const block of reverse ? this.#blocksDown(low, high) : this.#blocksUp(low, high)) {
+      const entry = new EntryCursor(block.entries)
+      const offsets: number[] = []
+      while (entry.next() && entry.compare(high) < 0) {
+        if (offsets.length > 0 || entry.compare(low) >= 0) offsets.push(entry.start)
+      }
+      for (const offset of reverse ? offsets.reverse() : offsets) {
+        const isFull = keys.length >= maxRows || bytes >= maxBytes
+        if (isFull && keys.length > 0) return { keys, values, more: true }
+        entry.seek(offset)
+        keys.push(entry.keyText())
+        values.push(entry.value())
+        bytes += entry.end - entry.valueStart
+      }
+    }
+    return { keys, values, more: false }
+  }
+
+  /** [DF21] Checks about `maxBytes` of blocks and advances `head`. Returns true when a pass is complete. */
+  scrub(head: Head, maxBytes: number): boolean {
+    let bytes = 0
+    for (const block of this.#blocksUp(head.scrubKey, maxKey)) {
+      if (bytes >= maxBytes) return false
+      // After a merge, the first block can start in the part that is already counted.
+      if (block.low.equals(head.scrubKey)) head.scrubDigest = (head.scrubDigest + block.checksum) >>> 0
+      head.scrubKey = block.high
+      bytes += block.entries.length + block.high.length
+    }
+    if (head.scrubDigest !== head.digest) throw new StaleBlocks()
+    head.scrubKey = noBytes
+    head.scrubDigest = 0
+    return true
+  }
+
+  /** Checks the whole file. */
+  verify(): void {
+    this.scrub({ ...readHead(this.database), scrubKey: noBytes, scrubDigest: 0 }, Number.POSITIVE_INFINITY)
+  }
+
+  /** The connection must stay on its current commit. */
+  source(): BlockSource {
+    const { digest } = readHead(this.database)
+    return new BlockSource({ digest, blocksFrom: fence => this.#blocksUp(fence, maxKey) })
+  }
+
+  *#blocksUp(low: Buffer, high: Buffer): Generator<StoredBlock> {
+    let fence: Buffer | undefined
+    do {
+      for (const [data, checksum] of this.#ascending.iterate(fence ?? low)) {
+        const block = decodeBlock(data, checksum)
+        if (!(fence ? block.low.equals(fence) : covers(block, low))) break
+        yield block
+        fence = block.high
+        if (fence.compare(high) >= 0) return
+      }
+    } while (this.#deferred?.load(fence ?? low))
+    throw missingBlock()
+  }
+
+  *#blocksDown(low: Buffer, high: Buffer): Generator<StoredBlock> {
+    let fence: Buffer | undefined
+    do {
+      for (const [data, checksum] of this.#descending.iterate(fence ?? high)) {
+        const block = decodeBlock(data, checksum)
+        if (!(fence ? block.high.equals(fence) : block.high.compare(high) >= 0)) break
+        yield block
+        fence = block.low
+        if (fence.compare(low) <= 0) return
+      }
+    } while (this.#deferred?.load(fence ?? high, 'below'))
+    throw missingBlock()
+  }
+}
+
+export function missingBlock(): InvalidData {
+  return new InvalidData('a block is missing')
+}

@@ -1,0 +1,130 @@
+/**
+ * The write-ahead log of a process that did not end properly. After a failed fsync, the system shows pages that never
+ * reached the disk, and takes them for written. Turns that follow such a hole would be acknowledged, and lost with the
+ * next power failure, because SQLite reads the log only up to the first wrong checksum. Nobody can know what the last
+ * process died of, so no log is continued: its turns go into a new file, which is on the disk before the store writes
+ * anything.
+ */
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  fsyncSync,
+  ftruncateSync,
+  openSync,
+  readSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs'
+import { dirname } from 'node:path'
+import { syncFolders } from '../sync-folders.ts'
+import { Frames, frameHeaderBytes, headerBytes, readHeader } from './format.ts'
+
+/** How much is copied at once. */
+const chunkBytes = 1 << 20
+
+/** Exists while the store lacks turns that were lost from its log, and the node has not taken a new identity since. */
+export const holeOf = (file: string): string => `${file}.hole`
+
+export function recordHole(file: string): void {
+  // It is empty, so that a full disk can store it.
+  writeFileSync(holeOf(file), '', { mode: 0o600, flush: true })
+  syncFolders(dirname(file), dirname(file))
+}
+
+/**
+ * Replaces the log by a copy of its whole transactions, and returns false if there are none. `file` is the store, locked
+ * by this process. An SQLite connection still has the old log, so it must be closed.
+ */
+export function renewLog(file: string): boolean {
+  const log = `${file}-wal`
+  rmSync(`${log}.copy`, { force: true })
+  if (!existsSync(log)) return false
+  const descriptor = openSync(log, 'r+')
+  try {
+    const { committedBytes, hasHole } = scan(descriptor)
+    if (hasHole) recordHole(file)
+    // Windows cannot replace a file that SQLite has open.
+    const isReplaced =
+      committedBytes > 0 && process.platform !== 'win32' && replace(log, descriptor, committedBytes)
+    if (!isReplaced && fstatSync(descriptor).size > 0) copyPrefix(descriptor, descriptor, committedBytes)
+    return committedBytes > 0
+  } finally {
+    closeSync(descriptor)
+  }
+}
+
+/** False if the disk has no space for the copy. */
+function replace(log: string, from: number, bytes: number): boolean {
+  const { bavail, bsize } = statfsSync(log)
+  if (bavail * bsize < bytes) return false
+  const copy = `${log}.copy`
+  let to: number | undefined
+  try {
+    to = openSync(copy, 'w', 0o600)
+    copyPrefix(from, to, bytes)
+    renameSync(copy, log)
+  } catch (error) {
+    rmSync(copy, { force: true })
+    if (/^(ENOSPC|EDQUOT)$/.test((error as NodeJS.ErrnoException).code ?? '')) return false
+    throw error
+  } finally {
+    if (to !== undefined) closeSync(to)
+  }
+  syncFolders(dirname(log), dirname(log))
+  return true
+}
+
+/** Within one file, this makes the system write the same bytes again, so an interruption is safe. */
+function copyPrefix(from: number, to: number, bytes: number): void {
+  const chunk = Buffer.alloc(chunkBytes)
+  for (let at = 0; at < bytes; ) {
+    const read = readSync(from, chunk, 0, Math.min(chunkBytes, bytes - at), at)
+    if (read === 0) throw new Error('another program has truncated the write-ahead log')
+    at += writeSync(to, chunk, 0, read, at)
+  }
+  ftruncateSync(to, bytes)
+  fsyncSync(to)
+}
+
+/** Whether the log has damage that neither a crash nor a copy of a running node leaves. */
+export function isDamagedLog(path: string): boolean {
+  const log = openSync(path, 'r')
+  try {
+    return !new Frames(readHeader(log)).isLog || scan(log).hasHole
+  } finally {
+    closeSync(log)
+  }
+}
+
+function scan(log: number): { readonly committedBytes: number; readonly hasHole: boolean } {
+  const frames = new Frames(readHeader(log))
+  if (!frames.isLog) return { committedBytes: 0, hasHole: false }
+  const chunk = Buffer.alloc(frames.bytes * Math.ceil(chunkBytes / frames.bytes))
+  for (let isWhole = true; isWhole; ) {
+    const read = readSync(log, chunk, 0, chunk.length, frames.offset)
+    isWhole = frames.fit(chunk.subarray(0, read)) === chunk.length
+  }
+  return {
+    committedBytes: frames.committed === 0 ? 0 : headerBytes + frames.committed * frames.bytes,
+    hasHole: isContinued(log, frames.offset, frames),
+  }
+}
+
+/**
+ * Whether turns that were acknowledged begin at a damaged frame. One commit from there on may be the end of the last
+ * transaction, which a power failure cut short. But a second one was only begun when the first was on the disk.
+ */
+function isContinued(log: number, damaged: number, frames: Frames): boolean {
+  const header = Buffer.alloc(frameHeaderBytes)
+  let commits = 0
+  let at = damaged
+  while (commits < 2 && readSync(log, header, 0, frameHeaderBytes, at) === frameHeaderBytes) {
+    if (frames.isCommit(header)) commits += 1
+    at += frames.bytes
+  }
+  return commits === 2
+}

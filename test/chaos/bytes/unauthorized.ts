@@ -1,0 +1,113 @@
+/**
+ * Connections that must not be accepted: a wrong secret, cluster, version or name; damaged greetings; bytes without
+ * WebSocket frames; a thousand silent ones.
+ */
+import type { NodeId } from '@synod/runtime/protocol'
+import type { Random } from '@synod/runtime/simulation'
+import { webSocketCodes } from '../../../cluster/src/node/socket/socket-codes.ts'
+import { closeCodes } from '../../../runtime/src/mesh/close-codes.ts'
+import { Handshake, wireVersion } from '../../../runtime/src/mesh/handshake.ts'
+import { within } from './attack.ts'
+import { documentedMesh, type Member, partyOf } from './mesh-socket.ts'
+import { mutateBytes } from './mutate.ts'
+import { type Closed, framed, RawSocket } from './raw-socket.ts'
+
+/**
+ * Sends one message after the upgrade, and returns how the connection ended. `answer` computes the second message,
+ * once.
+ */
+async function say(url: string, first: string, answer?: (text: string) => string): Promise<Closed> {
+  const socket: RawSocket = await RawSocket.open(url, '/mesh', ({ bytes }) => {
+    if (answer !== undefined) socket.sendText(answer(bytes.toString()))
+  })
+  socket.sendText(first)
+  return within(socket.closed, 'the end of a stranger')
+}
+
+/** Each must be closed with the code that the SPEC names for it. */
+export async function wrongHellos(
+  url: string,
+  peer: NodeId,
+  member: Member,
+): Promise<Record<string, number | undefined>> {
+  const hello = (changes: Partial<Member>, more: object = {}) =>
+    JSON.stringify({
+      ...JSON.parse(new Handshake(partyOf({ ...member, ...changes }), true, () => peer).hello()),
+      ...more,
+    })
+  const prover = new Handshake(partyOf({ ...member, secret: 'guessed' }), true, () => peer)
+  return {
+    badVersion: (await say(url, hello({}, { version: wireVersion + 1 }))).code,
+    wrongCluster: (await say(url, hello({ cluster: 'another' }))).code,
+    unknownNode: (await say(url, hello({ node: 'n77' as NodeId }))).code,
+    badSecret: (await say(url, prover.hello(), challenge => prover.receive(challenge).say ?? '')).code,
+  }
+}
+
+/**
+ * Sends damaged hellos and proofs, none of which may be accepted. Returns the names of the codes, and unexpected
+ * endings.
+ */
+export async function damagedWords(url: string, peer: NodeId, member: Member, count: number, random: Random) {
+  const closed = new Map<string, number>()
+  const strange: string[] = []
+  for (let at = 0; at < count; at++) {
+    const handshake = new Handshake(partyOf(member), true, () => peer)
+    const damage = (text: string) =>
+      Buffer.from(mutateBytes(random, [Buffer.from(text)]).bytes).toString('latin1')
+    const late = random.chance(0.5)
+    const first = late ? handshake.hello() : damage(handshake.hello())
+    const end = await say(url, first, text => damage(late ? proofOf(handshake, text) : text))
+    const name = documentedMesh.get(end.code ?? 0)
+    if (name === undefined) strange.push(`${end.code} ${end.reason}`)
+    else closed.set(name, (closed.get(name) ?? 0) + 1)
+  }
+  return { closed, strange }
+}
+
+function proofOf(handshake: Handshake, challenge: string): string {
+  return handshake.receive(challenge).say ?? ''
+}
+
+/**
+ * Damages the layer below the messages: lengths, opcodes, masks, UTF-8. This must never end more than one connection.
+ */
+export async function damagedWebSocket(url: string, path: string, count: number, random: Random) {
+  const frames = [
+    framed(1, Buffer.from('{"type":"hello"}')),
+    framed(2, Buffer.alloc(200, 7)),
+    framed(9, Buffer.from('ping')),
+  ]
+  const known = new Set<number>([...Object.values(webSocketCodes), ...Object.values(closeCodes), 4001])
+  const strange: string[] = []
+  let closed = 0
+  for (let at = 0; at < count; at++) {
+    const socket = await RawSocket.open(url, path, () => undefined)
+    socket.raw(mutateBytes(random, frames).bytes)
+    // The start of a frame waits for the rest. These bytes are certainly invalid, whatever came before them.
+    socket.raw(Buffer.alloc(70_000, 0xff))
+    const { code } = await within(socket.closed, `an end to damage on ${path}`)
+    if (code === undefined || !known.has(code)) strange.push(`${path}: ${code ?? 'no close frame'}`)
+    else closed++
+  }
+  return { closed, strange }
+}
+
+export interface Idle {
+  /** Resolves to the way in which the connections ended. */
+  end(): Promise<readonly Closed[]>
+  destroy(): void
+}
+
+/** Opens connections that stay silent. */
+export async function idle(url: string, path: string, count: number): Promise<Idle> {
+  const sockets = await Promise.all(
+    Array.from({ length: count }, () => RawSocket.open(url, path, () => undefined)),
+  )
+  return {
+    end: () => Promise.all(sockets.map(socket => within(socket.closed, 'an end to silence'))),
+    destroy() {
+      for (const socket of sockets) socket.destroy()
+    },
+  }
+}

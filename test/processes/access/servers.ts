@@ -1,0 +1,64 @@
+/**
+ * Every server that Synod opens, with its real gate. What stands behind the gate answers 200 to each request, and accepts
+ * each upgrade. Runs in any version of Node.
+ */
+import { createHash } from 'node:crypto'
+import { createServer, type IncomingMessage, type Server } from 'node:http'
+import type { Duplex } from 'node:stream'
+import { mount } from '../../../cluster/src/app/join/mount.ts'
+import { TokenVerifier } from '../../../cluster/src/node/http/auth/token-verifier.ts'
+import { createNodeServer, meshPath } from '../../../cluster/src/node/http/server.ts'
+import { Cluster } from '../../../dashboard/server/cluster/cluster.ts'
+import { Pages } from '../../../dashboard/server/pages/pages.ts'
+import { dashboardServer, otlpServer } from '../../../dashboard/server/server.ts'
+import { sourcesOf } from '../../../dashboard/server/sources.ts'
+
+interface Start {
+  readonly base: number
+  readonly admin: string
+  readonly access: string
+  readonly hosts: readonly string[]
+  readonly table: TokenVerifier['table']
+}
+const { base, table, ...given } = JSON.parse(process.argv[2] ?? '') as Start
+const settings = { ...given, tokens: new TokenVerifier() }
+settings.tokens.replace(table)
+settings.tokens.isConfirmed = true
+
+/** HAProxy checks the answer (RFC 6455 §4.2.2). */
+function accept({ headers }: IncomingMessage, socket: Duplex): void {
+  const key = `${headers['sec-websocket-key']}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`
+  const lines = ['HTTP/1.1 101 Switching Protocols', 'Connection: Upgrade', 'Upgrade: websocket']
+  const proof = createHash('sha1').update(key).digest('base64')
+  socket.end(`${lines.join('\r\n')}\r\nSec-WebSocket-Accept: ${proof}\r\n\r\n`)
+}
+
+function node(isClosed: boolean, requireToken = false) {
+  const door = createNodeServer('n1', { ...settings, isClosed, requireToken })
+  door.upgrades.add(meshPath).add('/client')
+  door.server.on('upgrade', accept)
+  door.serve(() => new Response('behind the gate'))
+  return door
+}
+
+/** A service with routes of its own, and a node below `/_synod`. */
+function application(): Server {
+  const server = createServer((_request, response) => response.end('of the application'))
+  mount(server, '/_synod', node(true))
+  return server
+}
+
+const traces = { fetch: () => new Response('behind the gate') }
+const cluster = new Cluster({ launcher: undefined, nodes: [] }, settings.admin)
+const servers = [
+  node(false).server,
+  application(),
+  dashboardServer(sourcesOf(cluster), { ...settings, port: base + 2 }, traces, new Pages()),
+  otlpServer(settings, traces),
+  node(false, true).server,
+]
+await Promise.all(
+  servers.map((server, at) => new Promise<void>(resolve => server.listen(base + at, '127.0.0.1', resolve))),
+)
+process.send?.('ready')
+process.once('disconnect', () => process.exit())
