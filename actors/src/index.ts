@@ -125,4 +125,3 @@ export { addTallies, regroup, regroupInSteps, type ShardPlaces } from './transac
 export type * from './transactions/operations.ts'
 export { settle, settleInSteps } from './transactions/resolve-in-doubt.ts'
 export { talliesIn } from './transactions/rows.ts'
-export { predicateLevel } from './transactions/tracked-predicates.ts'

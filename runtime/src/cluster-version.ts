@@ -1,9 +1,10 @@
 /**
- * Whatever two releases could understand differently has one number, the level: the format of stores, the rules of log
- * entries, and later what nodes say. A release reads each level here, and writes that of its cluster, so that nodes of
- * two releases can stand side by side, and go back (cluster/src/node/cluster-version/SPEC.md).
+ * The cluster version, and the features that it gates. A release reads all its versions and writes that of its cluster,
+ * which permits a rolling upgrade and a rollback (cluster/src/node/cluster-version/SPEC.md). Released fields call the
+ * version `level`, and log entries call it `rules`.
  */
 export interface Level {
+  /** The cluster version. */
   readonly level: number
   /** The format of `node.db`. */
   readonly file: number
@@ -11,17 +12,57 @@ export interface Level {
   readonly release: string
 }
 
-const oldest: Level = { level: 1, file: 7, release: '0.1.0' }
-/** Transaction records store the position of their key, so shards can move. */
-const second: Level = { level: 2, file: 8, release: '0.2.0' }
-/** An idempotency record can outlive its result. Saga journals have a new format. */
-const third: Level = { level: 3, file: 9, release: '0.3.0' }
-/** Validated reads, resumable erasure, block snapshots, checksum tables and scaled log retention. */
-const newest: Level = { level: 4, file: 10, release: '0.4.0' }
+export const levels: readonly Level[] = [
+  { level: 1, file: 7, release: '0.1.0' },
+  { level: 2, file: 8, release: '0.2.0' },
+  { level: 3, file: 9, release: '0.3.0' },
+  { level: 4, file: 10, release: '0.4.0' },
+]
+export const oldestLevel: number = 1
+export const newestLevel: number = levels.length
 
-export const levels: readonly Level[] = [oldest, second, third, newest]
-export const oldestLevel = oldest.level
-export const newestLevel = newest.level
+/** The first cluster version of each feature. Below it, a node of an earlier release would misread the feature's data. */
+export const featureVersions = {
+  /** Size limits for stored values and responses; bounded records of replicated objects. */
+  storageLimits: 1,
+  clusterId: 2,
+  /** Membership changes and shard moves. Transaction records store the position of their key. */
+  reconfiguration: 2,
+  collections: 3,
+  /** Members serve `connect`. */
+  clients: 3,
+  fastClaims: 3,
+  followerReads: 3,
+  /** The shard map can store the address of an initial member. */
+  founderAddresses: 3,
+  /** [EO9, EO10] */
+  fullRetention: 3,
+  itemizedMoves: 3,
+  /** The current saga journal, waits, erasure, and idempotency records that outlive their results. */
+  libraryRecords: 3,
+  readReplicas: 3,
+  /** Dates, cron schedules and `context.run`. */
+  schedules: 3,
+  /** Replicas no longer mirror their rows in `node.db`, whose log may be longer and whose free pages are returned. */
+  stateFiles: 3,
+  timelines: 3,
+  tokens: 3,
+  /** [RP32, BU42] Transfers and backups consist of the blocks of state files. */
+  blockSnapshots: 4,
+  checksumTables: 4,
+  resumableErasure: 4,
+  /** Replicas report their progress, and log retention follows the size of the data. */
+  scaledRetention: 4,
+  /** The fields `predicate`, `labels` and `yields` of operations. */
+  validatedReads: 4,
+} as const
+
+export type Feature = keyof typeof featureVersions
+
+/** A log entry replays under the version that it records, which is 0 if it predates cluster versions. */
+export function supports(version: number, feature: Feature): boolean {
+  return version >= featureVersions[feature]
+}
 
 /** Undefined if this release does not know the format. */
 export function levelOfFile(format: number): number | undefined {
@@ -29,8 +70,8 @@ export function levelOfFile(format: number): number | undefined {
 }
 
 /** Throws a `RangeError` if this release does not know the level. */
-export function fileOfLevel(level: number): number {
-  const found = levels.find(one => one.level === level)
-  if (found === undefined) throw new RangeError(`this release does not support cluster version ${level}`)
+export function fileOfLevel(version: number): number {
+  const found = levels.find(one => one.level === version)
+  if (found === undefined) throw new RangeError(`this release does not support cluster version ${version}`)
   return found.file
 }

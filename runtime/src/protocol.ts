@@ -10,7 +10,7 @@ export {
   /** @deprecated The earlier name of `ChurnMap`. */
   ChurnMap as SlabMap,
 } from './churn-map.ts'
-export { newestLevel } from './cluster-version.ts'
+export { type Feature, featureVersions, newestLevel, supports } from './cluster-version.ts'
 export { decode, decodeReceived, encode, encodeKept, hasDoubtfulText } from './codec.ts'
 export * from './delays.ts'
 export { disposable, disposableCopy, freeBuffer } from './disposable.ts'

@@ -2,7 +2,7 @@
  * Tells the local log which slots other replicas still lack, and how much space is free (../paxos/SPEC.md, PX52, PX53).
  * It affects only the cost of catching up, never safety.
  */
-import { activitiesOf, type NodeId, type Outbox } from '@synod/runtime/protocol'
+import { activitiesOf, type NodeId, type Outbox, supports } from '@synod/runtime/protocol'
 import type { Retention } from '../replicated/log.ts'
 import { rulesFor } from '../replicated/machine-host.ts'
 import { type ReplicaState, toLog, toOtherReplica } from './state.ts'
@@ -17,8 +17,6 @@ export interface PeerProgress {
 }
 
 const readersRow = 'readers'
-/** Earlier releases fail on `replica.progress`. */
-const minLevel = 4
 /** The tail of the log is longer than what a smaller group would retain. */
 const minDataBytes = 1 << 20
 
@@ -62,7 +60,7 @@ function sendProgress(state: ReplicaState, retention: Retention | undefined, out
 }
 
 function updateReaders(state: ReplicaState, out: Outbox): void {
-  if (rulesFor(out) < minLevel) return
+  if (!supports(rulesFor(out), 'scaledRetention')) return
   const { feed, place, base } = state
   const progress = progressOf(state, out)
   const slots = new Map(Object.entries(progress.readers))
@@ -79,7 +77,7 @@ function updateReaders(state: ReplicaState, out: Outbox): void {
 function retentionOf(state: ReplicaState, out: Outbox): Retention | undefined {
   const { place, host, files } = state
   if (!place.isMember) return undefined
-  const dataBytes = rulesFor(out) < minLevel ? 0 : (host.store.file?.usedBytes ?? 0)
+  const dataBytes = supports(rulesFor(out), 'scaledRetention') ? (host.store.file?.usedBytes ?? 0) : 0
   const needs = dataBytes < minDataBytes ? undefined : { dataBytes, ...neededSlots(state, out) }
   const activities = activitiesOf(files)
   const freeBytes = activities.availableDiskBytes('reclaim')

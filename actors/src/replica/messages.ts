@@ -3,7 +3,7 @@
  * (../replicated/log.ts).
  */
 
-import type { NodeId, Outbox } from '@synod/runtime/protocol'
+import { type NodeId, newestLevel, type Outbox, supports } from '@synod/runtime/protocol'
 import type { FollowerRead } from '../replicated/follower-read.ts'
 import type { GroupConfig } from '../replicated/group.ts'
 import type { GroupBegins, GroupEnds } from '../replicated/group-lifecycle.ts'
@@ -129,11 +129,9 @@ export interface SnapshotChunk {
 
 export type ChunkBody = Omit<SnapshotChunk, 'capture' | 'slot' | 'index' | 'timeMs' | 'digest'>
 
-const blockLevel = 4
-
 /** [RP32] */
-export function usesBlocks({ level = blockLevel }: Outbox): boolean {
-  return level >= blockLevel
+export function usesBlocks({ level = newestLevel }: Outbox): boolean {
+  return supports(level, 'blockSnapshots')
 }
 
 export const replicaMessages: Messages[string] = {

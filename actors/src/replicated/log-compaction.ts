@@ -1,5 +1,5 @@
 /** How much of its flushed prefix a log keeps (../paxos/SPEC.md, PX10, PX34, PX52, PX53). */
-import { newestLevel, type Outbox } from '@synod/runtime/protocol'
+import { newestLevel, type Outbox, supports } from '@synod/runtime/protocol'
 import type { Retention } from './log.ts'
 import { defaultTuning, type LogTuning } from './log-tuning.ts'
 
@@ -48,9 +48,13 @@ export function compactionPoint(
   )
   const maxMissedBytes = Math.min(dataBytes * (tuning.retainedShare ?? 0), (availableBytes + diskBytes()) / 4)
   const { maxRetainedSlots, maxRetainedBytes } = tuning
-  const maxBytes = level >= 3 ? maxRetainedBytes : Math.min(maxRetainedBytes, maxRollbackBytes)
+  const maxBytes = supports(level, 'stateFiles')
+    ? maxRetainedBytes
+    : Math.min(maxRetainedBytes, maxRollbackBytes)
   const maxSlots =
-    level < 4 && maxRetainedSlots === defaultTuning.maxRetainedSlots ? maxRollbackSlots : maxRetainedSlots
+    !supports(level, 'scaledRetention') && maxRetainedSlots === defaultTuning.maxRetainedSlots
+      ? maxRollbackSlots
+      : maxRetainedSlots
   const fits = (slots: number, valueBytes: number): boolean =>
     log.chosen - base <= slots && bytes <= valueBytes && diskBytes() <= maxDiskBytes
   while (base < log.limit && !fits(tuning.tailSlots, tuning.tailBytes)) {

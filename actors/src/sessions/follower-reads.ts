@@ -1,4 +1,6 @@
 /** Routes a read with `maxAgeMs` to the replica on this node, and combines the ages of its parts (SPEC.md, FR). */
+
+import { supports } from '@synod/runtime/protocol'
 import type { FollowerRead } from '../replicated/follower-read.ts'
 import { frontDoor } from '../replicated/group.ts'
 import { rulesFor } from '../replicated/machine-host.ts'
@@ -8,15 +10,14 @@ import { messageOf } from './call-message.ts'
 import type { Staleness } from './messages.ts'
 import type { SessionCall, SessionContext, SessionState } from './state.ts'
 
-/** Leaders of earlier releases do not know read index requests. */
-const minLevel = 3
 /** After this time, or half of the remaining time, the leader is asked as well. */
 const localTimeoutMs = 500
 
 /** [FR6] Returns false if the call must go to the leader. */
 export function sendLocally(context: SessionContext, call: SessionCall, maxAgeMs: number): boolean {
   const { state, nowMs, out } = context
-  if (rulesFor(out) < minLevel || !hostsReplica(state.map, state.node, call.group)) return false
+  if (!supports(rulesFor(out), 'followerReads') || !hostsReplica(state.map, state.node, call.group))
+    return false
   call.phase = 'local'
   call.retryAt = nowMs + Math.min(localTimeoutMs, (call.deadlineAt - nowMs) / 2)
   const query = messageOf(context, call) as ReadKeys | ScanKeys

@@ -2,10 +2,12 @@
  * Applies `decide`, `execute`, `refuse` and `abort` in the coordinating group, where the first decision in the log
  * wins. `execute` decides a transaction whose keys all lie in this group.
  */
+
+import { supports } from '@synod/runtime/protocol'
 import type { ApplyContext, Store } from '../replicated/state-machine.ts'
 import { applyWrites, type Measures } from './changes.ts'
 import type { Abort, AbortResult, Decide, Decision, Execute, NumberedResult, Refuse } from './commands.ts'
-import { fullRetentionLevel, hasRoom, keepAnswer, recordBytes } from './dedup/capacity.ts'
+import { hasRoom, keepAnswer, recordBytes } from './dedup/capacity.ts'
 import { isExpired, record, recorded } from './dedup/exactly-once.ts'
 import { evaluate } from './evaluate.ts'
 import { roomFor } from './limits.ts'
@@ -33,7 +35,7 @@ export function applyDecide(
   if (assignmentOf(store)?.epoch !== command.epoch) return { status: 'wrongEpoch' }
   const work = workOf(command.operations)
   if (isLocked(store, work)) return { status: 'locked' }
-  const at = context.rules < 2 ? undefined : placeOf(command.operations)
+  const at = supports(context.rules, 'reconfiguration') ? placeOf(command.operations) : undefined
   const version = context.index
   const votes = command.type === 'decide' ? command.votes : noVotes
   const own = evaluate(store, work, { version, decides: true, room: roomFor(context, votes) })
@@ -44,7 +46,10 @@ export function applyDecide(
   }
   if (command.type === 'decide' && command.probe === true) return { status: 'possible' }
   const outcome = { status: 'committed', results: inOrder(own.results, votes) } as const
-  if (context.rules > 0 && !hasRoom(store, outcome, command.retainMs !== undefined, context.rules)) {
+  if (
+    supports(context.rules, 'storageLimits') &&
+    !hasRoom(store, outcome, command.retainMs !== undefined, context.rules)
+  ) {
     return { status: 'overloaded' }
   }
   const { tx } = before
@@ -70,7 +75,8 @@ export function applyRefuse(store: Store, command: Refuse, context: ApplyContext
   const before = recorded(store, command, command.fingerprint)
   if (before.status !== 'new') return before
   // [TX37] Earlier rules recorded a refusal in any epoch.
-  if (context.rules >= 2 && assignmentOf(store)?.epoch !== command.epoch) return { status: 'wrongEpoch' }
+  if (supports(context.rules, 'reconfiguration') && assignmentOf(store)?.epoch !== command.epoch)
+    return { status: 'wrongEpoch' }
   return record(store, command, before, command.at, { status: 'refused', ...command.refused }, context)
 }
 
@@ -90,7 +96,7 @@ export function applyAbort(store: Store, command: Abort, context: ApplyContext):
       const place = before?.at ?? at
       const closing: RecordRow = { closed: last, timeMs: context.timeMs }
       // [EO10]
-      const isKeyed = retainMs !== undefined && context.rules >= fullRetentionLevel
+      const isKeyed = retainMs !== undefined && supports(context.rules, 'fullRetention')
       const retainUntilMs = isKeyed ? context.timeMs + retainMs : before?.retainUntilMs
       if (isKeyed) keepAnswer(store, recordBytes - (before?.bytes ?? 0))
       table.records(store).put(tx, {

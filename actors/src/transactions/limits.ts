@@ -1,5 +1,5 @@
 /** The limits of a transaction, and of the work that a leader accepts. */
-import type { Json } from '@synod/runtime/protocol'
+import { type Json, supports } from '@synod/runtime/protocol'
 import type { ApplyContext } from '../replicated/state-machine.ts'
 import type { NumberedResult, RefusedOperation } from './commands.ts'
 import type { Share } from './messages.ts'
@@ -78,7 +78,7 @@ export function roomFor(
   { rules }: Pick<ApplyContext, 'rules'>,
   votes: readonly { readonly results: readonly NumberedResult[] }[] = [],
 ): number {
-  if (rules === 0) return Number.POSITIVE_INFINITY
+  if (!supports(rules, 'storageLimits')) return Number.POSITIVE_INFINITY
   let room: number = limits.resultBytes
   for (const { results } of votes) for (const { result } of results) room -= sizeOfResult(result)
   return room

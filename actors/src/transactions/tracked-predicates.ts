@@ -6,9 +6,6 @@ import { type Labels, labelIn, type Predicate, scopeOf } from '../concurrency/pr
 import type { ReadonlyStore, Store } from '../replicated/state-machine.ts'
 import { assignmentOf, rowKey } from './rows.ts'
 
-/** The cluster version that introduces `predicate`, `labels` and `yields`. */
-export const predicateLevel = 4
-
 /** Values are spread over buckets, so that a change copies only a small row. */
 export const trackingLimits = { indexes: 128, buckets: 256, valuesPerBucket: 32 } as const
 

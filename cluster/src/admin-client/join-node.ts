@@ -1,11 +1,11 @@
 /** One more node, which joins a cluster while the others serve: the launcher starts it, or somebody on another machine. */
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ShardMap } from '@synod/actors'
-import type { NodeId } from '@synod/runtime/protocol'
+import { oldestLevel } from '@synod/runtime/host'
+import { type NodeId, supports } from '@synod/runtime/protocol'
 import { clusterLine } from '../config/command.ts'
 import type { NodeStatus } from '../launcher/node-process.ts'
 import type { NodeOrder } from '../node/members/nodes.ts'
-import { readReplicaLevel } from '../node/members/roles.ts'
 import type { NodeNow } from '../node/status/node-status.ts'
 import { hasMajority, takesPart } from '../overview/majority.ts'
 import type { Overview } from '../overview/overview.ts'
@@ -54,8 +54,8 @@ export async function requireReadReplicas(found: FoundCluster): Promise<void> {
   const deadlineMs = performance.now() + electionMs
   for (;;) {
     const { level } = await askAny<NodeNow>(found, '/now')
-    if (level !== undefined && level.level >= readReplicaLevel) return
-    if (level?.level !== 1 || level.next !== undefined || performance.now() > deadlineMs) {
+    if (level !== undefined && supports(level.level, 'readReplicas')) return
+    if (level?.level !== oldestLevel || level.next !== undefined || performance.now() > deadlineMs) {
       throw new Failure(
         'read replicas require release 0.3.0 on all nodes, so no node was added; finalize the upgrade first (this disables rollback): synod upgrade --confirm',
       )

@@ -24,9 +24,6 @@ export const guardGroups: Readonly<Record<number, string>> = {
   4: '(this backup needs Synod 0.4.0 or later)',
 }
 
-/** [BU42] The first cluster version whose backups have `blocks` frames. */
-export const blocksLevel = 4
-
 export function isGuardGroup(group: string): boolean {
   return Object.values(guardGroups).includes(group)
 }

@@ -1,12 +1,12 @@
 /** A member of a running cluster, from which backups come. */
 import type { ShardMap } from '@synod/actors'
 import { newestLevel, type RunningNode } from '@synod/runtime/host'
-import { freeBuffer } from '@synod/runtime/protocol'
+import { freeBuffer, supports } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { collect } from './collect.ts'
 import type { DataDisk } from './disk-space.ts'
 import { isStream, writeOwnBackup } from './file.ts'
-import { type BackupFrame, type Begin, blocksLevel, encodeFrame, guardFrames } from './format.ts'
+import { type BackupFrame, type Begin, encodeFrame, guardFrames } from './format.ts'
 import type { Asking } from './requests.ts'
 import { SnapshotLost } from './snapshot-reader.ts'
 import { nextSecond } from './time-format.ts'
@@ -94,7 +94,7 @@ export class BackupSource {
       this.#asker(),
       { cluster, keyspaces, map, madeMs: 0 },
       {
-        blocks: (storedLevel?.() ?? 0) >= blocksLevel,
+        blocks: supports(storedLevel?.() ?? 0, 'blockSnapshots'),
         work: dataDisk?.budget.of(`#${++this.#lastId}`),
       },
     )

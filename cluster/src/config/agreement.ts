@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto'
 import type { ShardMap } from '@synod/actors'
 import { type Agreement, levels, newestLevel, oldestLevel, termsFit } from '@synod/runtime/host'
+import { featureVersions } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import { type History, restoreOfferSchema, timelineSchema } from './history.ts'
 import { changedSettings, type KeyspaceSettings, written } from './keyspaces.ts'
@@ -66,7 +67,6 @@ export interface LevelExchange {
   met(peer: Levels, clusterId?: string): void
 }
 
-const timelinesLevel = 3
 /** Room for the terms that are added while the node runs. */
 const reserve = ' '.repeat(512)
 
@@ -99,7 +99,7 @@ export function agreementOf(
       const own = { ...full, ...present(), ...history?.required() }
       const reason = difference({ node, terms: own }, { node: peer, terms })
       if (reason !== undefined) return reason
-      history?.met(peer, terms, Object.hasOwn(terms.levels ?? {}, timelinesLevel))
+      history?.met(peer, terms, Object.hasOwn(terms.levels ?? {}, featureVersions.timelines))
       const clusterId = members.includes(peer) ? terms.named : undefined
       if (terms.level !== undefined && terms.written !== undefined)
         level?.met({ stored: terms.level, written: terms.written }, clusterId)

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { bytesToImport, importSegments, machineOf, replicaType } from '@synod/actors'
 import { type DiskStorage, monotonicMs, openSqlite, StorageError } from '@synod/runtime/host'
-import { actorId } from '@synod/runtime/protocol'
+import { actorId, supports } from '@synod/runtime/protocol'
 import { markConversion, unmarkConversion } from '../process/conversion-marker.ts'
 import { Failure } from '../process/failure.ts'
 import { inMb } from './capacity/messages.ts'
@@ -21,8 +21,6 @@ interface Ports {
   readonly open?: (folder: string) => DiskStorage
 }
 
-/** From this cluster version on, `node.db` has no segments to import. */
-const stateFilesLevel = 3
 /** State files have partly filled pages. */
 const sizeFactor = 1.6
 /** Of one transaction of the import. */
@@ -38,7 +36,7 @@ export async function convertData(
   { freeBytes = freeBytesOf, open = openSqlite }: Ports = {},
 ): Promise<void> {
   const { folder, isNew, map } = data
-  if (isNew || ((map.written ?? 0) >= stateFilesLevel && existsSync(join(folder, 'state')))) return
+  if (isNew || (supports(map.written ?? 0, 'stateFiles') && existsSync(join(folder, 'state')))) return
   try {
     const storage = open(folder)
     try {

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import { hostname } from 'node:os'
 import { directoryGroup, type ShardMap } from '@synod/actors'
 import { monotonicMs, oldestLevel } from '@synod/runtime/host'
+import { supports } from '@synod/runtime/protocol'
 import { IsolatedFs } from '../backup/scheduled/isolated-fs.ts'
 import type { Owner } from '../backup/scheduled/retention.ts'
 import { tickMs } from '../backup/scheduled/schedule.ts'
@@ -114,7 +115,7 @@ export function startBackups(
 function recordOrigin(data: string, { running, level }: StartedActors): boolean {
   const recorded = keptMap(data)?.isUpgraded
   if (recorded !== undefined) return recorded
-  const isUpgraded = !level.told().isNew && running.storedLevel() < 3
+  const isUpgraded = !level.told().isNew && !supports(running.storedLevel(), 'timelines')
   learn(data, { isUpgraded })
   return isUpgraded
 }

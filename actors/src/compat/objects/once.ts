@@ -4,6 +4,7 @@
  * received it.
  */
 
+import { supports } from '@synod/runtime/protocol'
 import type { ApplyContext, Store } from '../../replicated/state-machine.ts'
 import { type Done, doneName, floorOf, forget, onceTable, remember } from './once-rows.ts'
 
@@ -32,7 +33,7 @@ export function applyOnce(store: Store, command: Invoke, context: ApplyContext, 
   const floor = floorOf(rows, session)
   if (sequence < floor) throw new Error(`the answer to command ${sequence} of this session is forgotten`)
   const result = run()
-  if (context.rules > 0) {
+  if (supports(context.rules, 'storageLimits')) {
     remember(rows, command, floor, result, context)
     return result
   }

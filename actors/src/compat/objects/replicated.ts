@@ -11,6 +11,7 @@ import {
   type NodeId,
   type Placement,
   type Synchronous,
+  supports,
   synchronous,
 } from '@synod/runtime/protocol'
 import { defaultReplication, type GroupConfig } from '../../replicated/group.ts'
@@ -96,7 +97,7 @@ export function machineOf(name: string, { commands, queries }: Definition): Stat
       applyOnce(store, command, context, () => {
         const handle = handler(commands, command.name)
         // [RM10] Keep the behaviour of the time when these commands were proposed.
-        if (context.rules === 0) return handle(store, command.args, context)
+        if (!supports(context.rules, 'storageLimits')) return handle(store, command.args, context)
         return answerOf(command.name, handle(new ApplicationStore(store), command.args, context))
       }),
     leader: onceLeader((store, query, args) =>

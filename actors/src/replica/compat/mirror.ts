@@ -1,5 +1,6 @@
 /** Writes checkpoints and snapshots as segments too, until the cluster can no longer be rolled back (SPEC.md). */
-import { assert, type Outbox } from '@synod/runtime/protocol'
+import { assert, type Outbox, supports } from '@synod/runtime/protocol'
+import { rulesFor } from '../../replicated/machine-host.ts'
 import type { StoreData } from '../../replicated/store/data.ts'
 import { checkpointedValue, frozenRows } from '../../replicated/store/file.ts'
 import { checkFileStep, type FileCheck, releaseFileCheck } from '../../replicated/store/file-check.ts'
@@ -55,7 +56,6 @@ interface MirrorCheckpoint {
   changedBytes: number
 }
 
-const stateFileLevel = 3
 const erasedPerTurn = 32
 /** Longer than the interval at which the host repeats its report. */
 const holdMs = 5_000
@@ -79,7 +79,7 @@ export function emptyGeneration(number: number): Generation {
 
 /** [LG4] Retires the mirror once the upgrade is finalized. */
 export function tickMirror(mirror: Mirror, out: Outbox): void {
-  if (mirror.committed === undefined || (out.level ?? stateFileLevel) < stateFileLevel) return
+  if (mirror.committed === undefined || !supports(rulesFor(out), 'stateFiles')) return
   discardMirror(mirror, out)
   dropStagedMirror(mirror, out)
   mirror.committed = undefined

@@ -3,6 +3,8 @@
  * sum. Answers with a retention of their own count, and so do answers with large values. All others are small, and are
  * removed when their session confirms them.
  */
+
+import { supports } from '@synod/runtime/protocol'
 import type { ApplyContext, ReadonlyStore, Store } from '../../replicated/state-machine.ts'
 import { setNumbered } from '../../replicated/store/store.ts'
 import { limits, mebibytes, sizeOfResult } from '../limits.ts'
@@ -13,12 +15,9 @@ import { ownText, type RecordRow, rowKey, table } from '../rows.ts'
 /** The capacity that a record uses in addition to the values in it, in bytes. */
 export const recordBytes = 1_024
 
-/** The first level with EO9 and EO10. */
-export const fullRetentionLevel = 3
-
 /** [EO6, RM10] Earlier releases hold all records in memory. */
 export function answerCapacity(rules: number): number {
-  return rules < fullRetentionLevel ? 2 ** 30 : limits.answerBytes
+  return supports(rules, 'fullRetention') ? limits.answerBytes : 2 ** 30
 }
 
 /** [EO9] How long a large result is kept while the group is under pressure. */
@@ -76,7 +75,7 @@ export function mayExpireResult(
   record: RecordRow,
   { timeMs, rules }: Pick<ApplyContext, 'timeMs' | 'rules'>,
 ): boolean {
-  if (rules < fullRetentionLevel || record.retainUntilMs === undefined) return false
+  if (!supports(rules, 'fullRetention') || record.retainUntilMs === undefined) return false
   const isLarge = (record.bytes ?? 0) >= 2 * recordBytes
   return isLarge && record.timeMs + tightRetentionMs <= timeMs && isUnderPressure(store, rules)
 }

@@ -6,6 +6,8 @@
  * by the group's clock. An id without a record cannot execute again: the floor rejects ids below it, and the ledger of
  * expired ids (expired-ids.ts) rejects the others.
  */
+
+import { supports } from '@synod/runtime/protocol'
 import type { ApplyContext, ReadonlyStore, ReadonlyTable, Store } from '../../replicated/state-machine.ts'
 import { getNumbered, setNumbered } from '../../replicated/store/store.ts'
 import type { Decision, Retention } from '../commands.ts'
@@ -14,7 +16,6 @@ import type { Outcome, TxId } from '../operations.ts'
 import { afterPrefix, type RecordRow, table, txId, txKey } from '../rows.ts'
 import {
   dropRecord,
-  fullRetentionLevel,
   isOversized,
   isUnderPressure,
   keepAnswer,
@@ -123,7 +124,7 @@ export function record(
 ): Decision {
   const row: RecordRow =
     at === undefined ? { outcome, closed: attempt, timeMs } : { outcome, closed: attempt, timeMs, at }
-  const bytes = rules === 0 ? 0 : sizeOfAnswer(outcome, retainMs !== undefined)
+  const bytes = supports(rules, 'storageLimits') ? sizeOfAnswer(outcome, retainMs !== undefined) : 0
   keepAnswer(store, bytes - usedBytes)
   setNumbered(
     table.records(store),
@@ -180,15 +181,20 @@ export function mayExpire(
 ): boolean {
   if (table.unfinished(store).has(tx)) return false
   // [RM10] Earlier releases shortened the retention under pressure, and their commands must replay as they ran.
-  const mayShorten = rules > 0 && rules < fullRetentionLevel && record.retainUntilMs !== undefined
+  const mayShorten =
+    supports(rules, 'storageLimits') &&
+    !supports(rules, 'fullRetention') &&
+    record.retainUntilMs !== undefined
   if (mayShorten && isUnderPressure(store, rules) && record.timeMs + tightRetentionMs <= timeMs) return true
-  return expiresAt(store, record, rules) <= timeMs || (rules > 0 && isOversized(record))
+  return (
+    expiresAt(store, record, rules) <= timeMs || (supports(rules, 'storageLimits') && isOversized(record))
+  )
 }
 
 /** By the group's clock. [EO6] Only records without a retention of their own can expire sooner. */
 export function expiresAt(store: ReadonlyStore, record: RecordRow, rules: number): number {
   if (record.retainUntilMs !== undefined) return record.retainUntilMs
-  const isCrowded = rules > 0 && table.records(store).size > recordsAtEase
+  const isCrowded = supports(rules, 'storageLimits') && table.records(store).size > recordsAtEase
   return record.timeMs + (isCrowded ? crowdedRetentionMs : defaultRetentionMs)
 }
 

@@ -3,7 +3,7 @@
  * For the others, the leader locks its own share in memory, sends prepares in parallel, logs the decision, and answers.
  * Nobody waits for the steps after that (finish, forget).
  */
-import type { Address, Request } from '@synod/runtime/protocol'
+import { type Address, type Request, supports } from '@synod/runtime/protocol'
 import { rulesFor } from '../../replicated/machine-host.ts'
 import { noteAnswer } from '../../retransmission-timer.ts'
 import type { Decide, Decision, Execute, RefusedOperation, Retention, YesVote } from '../commands.ts'
@@ -301,7 +301,7 @@ export function entrantOf(running: Running): Entrant {
 
 /** [EO8] For commands that do not have the operations themselves. */
 function placeFor({ out }: Turn, running: Running): { readonly at?: number } {
-  const at = rulesFor(out) < 2 ? undefined : placeOf(ownOperations(running))
+  const at = supports(rulesFor(out), 'reconfiguration') ? placeOf(ownOperations(running)) : undefined
   return at === undefined ? {} : { at }
 }
 

@@ -2,7 +2,14 @@
  * The leader side of a shard: coordinator and participant at once. This file lists its events and their handlers. Every
  * event ends by serving the lock queue, so that transactions continue as soon as their locks are free.
  */
-import { type Address, type Event, type NodeId, type Request, unreachable } from '@synod/runtime/protocol'
+import {
+  type Address,
+  type Event,
+  type NodeId,
+  type Request,
+  supports,
+  unreachable,
+} from '@synod/runtime/protocol'
 import { rulesFor } from '../../replicated/machine-host.ts'
 import type { Applied, LeaderOutbox, LeaderSide, Seat } from '../../replicated/state-machine.ts'
 import { releaseFileCheck } from '../../replicated/store/file-check.ts'
@@ -16,7 +23,6 @@ import type {
   Result,
 } from '../commands.ts'
 import type { Heated, TransactionMessage } from '../messages.ts'
-import { itemizedLevel } from '../migration/moved-rows.ts'
 import { measure } from '../migration/size-samples.ts'
 import { table } from '../rows.ts'
 import { onAssign, onAssigned } from './assignment.ts'
@@ -154,7 +160,7 @@ function onMessage(turn: Turn, from: Address | Request, message: TransactionMess
         group: seat.group,
         leader: seat.node,
         marks,
-        ...(rulesFor(turn.out) >= itemizedLevel && { outgoing: verifiedOutgoingStatus(turn) }),
+        ...(supports(rulesFor(turn.out), 'itemizedMoves') && { outgoing: verifiedOutgoingStatus(turn) }),
       } satisfies Heated)
     }
     default:

@@ -2,12 +2,12 @@
  * Both sides of a shard that moves (../../sharding/SPEC.md, SH11). The leader of its new group asks for the rows, portion
  * by portion. The leader of the old one waits until nobody uses them.
  */
-import type { Address } from '@synod/runtime/protocol'
+import { type Address, supports } from '@synod/runtime/protocol'
 import { rulesFor } from '../../replicated/machine-host.ts'
 import type { MovingShard } from '../../sharding/shard-map.ts'
 import type { MoveResult, ReleaseRows } from '../commands.ts'
 import type { MovedRows, TakeRows } from '../messages.ts'
-import { arrivalOf, isInUse, isNext, itemizedLevel, rowsAfter } from '../migration/moved-rows.ts'
+import { arrivalOf, isInUse, isNext, rowsAfter } from '../migration/moved-rows.ts'
 import { assignmentOf } from '../rows.ts'
 import { verifyForMove } from './move-check.ts'
 import { heardFrom, isSilentSince, toLeader, transitTimeoutMs, turnTo } from './routes.ts'
@@ -49,7 +49,7 @@ export function onReleased(turn: Turn, { since, last, to }: ReleaseRows, result:
   const moving = assignmentOf(seat.store)?.moving
   if (result === null || moving?.source.since !== since) return
   if (!verifyForMove(turn)) return
-  const isItemized = rulesFor(out) >= itemizedLevel
+  const isItemized = supports(rulesFor(out), 'itemizedMoves')
   const portion = {
     ...rowsAfter(seat.store, moving, last, state.portion, isItemized),
     ...(isItemized && { isItemized }),

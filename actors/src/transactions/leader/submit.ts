@@ -1,7 +1,7 @@
 /**
  * Handles a submit of a session: the answer is already recorded, the transaction is already running, or it starts now.
  */
-import type { Address, Request } from '@synod/runtime/protocol'
+import { type Address, featureVersions, type Request, supports } from '@synod/runtime/protocol'
 import { rulesFor } from '../../replicated/machine-host.ts'
 import { isFull, noRoom } from '../dedup/capacity.ts'
 import { known, recordOf } from '../dedup/exactly-once.ts'
@@ -9,7 +9,6 @@ import { firstUnfit, limits } from '../limits.ts'
 import type { Share, Submit, TxKey } from '../messages.ts'
 import type { Outcome } from '../operations.ts'
 import { assignmentOf, type RecordRow, txKey } from '../rows.ts'
-import { predicateLevel } from '../tracked-predicates.ts'
 import { rangeOf } from '../work.ts'
 import { scanAfterAdd, withAddsInOrder } from './adds-in-order.ts'
 import { answer, askerOf, attach, echo, refusedAs, submitted } from './callers.ts'
@@ -93,8 +92,8 @@ function start(
     return
   }
   // [TX45] The sender may have learned of the upgrade before this leader, so it should retry.
-  if (rulesFor(turn.out) < predicateLevel && message.shares.some(hasPredicate)) {
-    const detail = `predicates need cluster version ${predicateLevel}`
+  if (!supports(rulesFor(turn.out), 'validatedReads') && message.shares.some(hasPredicate)) {
+    const detail = `predicates need cluster version ${featureVersions.validatedReads}`
     answer(turn, from, { type: 'overloaded', group, tx, detail, ...echo(message) })
     return
   }

@@ -4,17 +4,13 @@
  *
  * An index by expiry would cost each keyed request further writes, and would delete in random key order.
  */
+
+import { supports } from '@synod/runtime/protocol'
 import { rulesFor } from '../../replicated/machine-host.ts'
 import type { ReadonlyTable } from '../../replicated/state-machine.ts'
 import { tombstoneMs } from '../apply-forget.ts'
 import type { ForgetResult } from '../commands.ts'
-import {
-  answerCapacity,
-  bytesKept,
-  fullRetentionLevel,
-  isOversized,
-  mayExpireResult,
-} from '../dedup/capacity.ts'
+import { answerCapacity, bytesKept, isOversized, mayExpireResult } from '../dedup/capacity.ts'
 import { defaultRetentionMs, expiresAt, sessionsKept } from '../dedup/exactly-once.ts'
 import { rowKey, table } from '../rows.ts'
 import type { Turn } from './state.ts'
@@ -76,7 +72,7 @@ function armSweep({ state, seat: { store }, out }: Turn, hasBacklog: boolean): v
 /** A long cycle saves its position, so that frequent elections do not keep it from reaching the last rows. */
 function cursorToSave({ state: { sweep }, seat, out }: Turn): string | undefined {
   sweep.pages = sweep.records === '' ? 0 : sweep.pages + 1
-  if (rulesFor(out) < fullRetentionLevel || sweep.pages % pagesPerSavedCursor !== 0) return undefined
+  if (!supports(rulesFor(out), 'fullRetention') || sweep.pages % pagesPerSavedCursor !== 0) return undefined
   return sweep.records === (seat.store.get(rowKey.sweep) ?? '') ? undefined : sweep.records
 }
 

@@ -44,8 +44,6 @@ export interface Portion {
   readonly isItemized?: true
 }
 
-export const itemizedLevel = 3
-
 /** A command must hold it. */
 export const mostRowBytes = 8 << 20
 

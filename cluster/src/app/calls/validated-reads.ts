@@ -1,5 +1,6 @@
 /** [VD1–VD5] The operations that validate counter reads and empty takes, and what writers add for their sake. */
-import { hash32, type Operation, type Predicate, predicateLevel, transactionLimits } from '@synod/actors'
+import { hash32, type Operation, type Predicate, transactionLimits } from '@synod/actors'
+import { supports } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type Ahead, type OnKey, placeOf } from '../../client/optimistic-retry.ts'
 import { nowhereIn } from '../groups/catch-up.ts'
@@ -75,7 +76,7 @@ export function commitOperations(draft: Draft, level: number, isClaimed: boolean
   const { actor } = draft
   const operations = draft.operations()
   const isIndexed = actor.definition.index !== undefined
-  if (level < predicateLevel || !(isIndexed || countersOf(actor).length > 0)) return operations
+  if (!supports(level, 'validatedReads') || !(isIndexed || countersOf(actor).length > 0)) return operations
   return operations.map((operation): Operation => {
     if (operation.op === 'add' && !isClaimed) return { yields: true, ...operation }
     if (operation.op !== 'put' || operation.key !== draft.rowKey || !isIndexed) return operation

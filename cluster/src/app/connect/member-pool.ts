@@ -1,17 +1,12 @@
 /** A client's connections, one per URL: handshakes, reconnection, and the choice of a member for each request. */
 import { placement } from '@synod/actors'
-import type { NodeId } from '@synod/runtime/protocol'
+import { type NodeId, supports } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
 import { LeaderReports } from '../../client/leader-reports.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { LeaderReport } from '../../node/socket/leaders.ts'
-import {
-  type ClientRequest,
-  clientLevel,
-  type MemberInfo,
-  type MemberResponse,
-} from '../groups/remote/client-protocol.ts'
+import type { ClientRequest, MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
 import type { Outside } from '../model/environment.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { StallDetector } from './stall-detector.ts'
@@ -322,7 +317,7 @@ function problemWith(
   if (response.type === 'failed' && response.status !== 'invalid') return problem(response.detail)
   if (response.type !== 'member')
     return problem('this member does not support connect: upgrade it to release 0.3.0')
-  if (response.level < clientLevel || response.clusterId === undefined) {
+  if (!supports(response.level, 'clients') || response.clusterId === undefined) {
     return problem(
       'the cluster does not accept clients yet: start all members; after an upgrade to 0.3.0, finalize it (this disables rollback): synod upgrade --confirm',
     )

@@ -1,5 +1,6 @@
 /** [ER9, ER10] One eraser's access to the marker of its tenant. Each write is conditional on the version last read. */
 import type { Operation } from '@synod/actors'
+import { supports } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { type Attempt, type Found, untilCommitted } from '../../client/optimistic-retry.ts'
 import type { Log } from '../../node/logging/log.ts'
@@ -22,7 +23,6 @@ export class Superseded extends Error {}
 
 type MarkerState = ErasureRow['state']
 
-const markerLevel = 4
 /** The lease doubles with each resumption, so that a blocked erasure backs off. */
 const leaseMs = { first: 10_000, max: 60_000 } as const
 const renewIntervalMs = 3_000
@@ -81,7 +81,7 @@ export class ErasureMarker {
   put(changes: Partial<MarkerState>): Operation[] {
     const { store, level, clusterId } = this.#ports
     const target = { keyspace, key: this.#key, version: this.#version }
-    if (this.state === undefined && level() < markerLevel) return []
+    if (this.state === undefined && !supports(level(), 'resumableErasure')) return []
     if (this.#isStorageFull) return [{ op: 'check', ...target }]
     const state: MarkerState = {
       ...(this.state ?? {

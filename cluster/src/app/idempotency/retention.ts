@@ -1,4 +1,6 @@
 /** [IK3, IK4] Keeps the records of an application within their limits, without forgetting a key. */
+
+import { supports } from '@synod/runtime/protocol'
 import type { Log } from '../../node/logging/log.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { rowKey } from '../model/actors/keys.ts'
@@ -18,8 +20,6 @@ export interface RetentionPorts {
   expireResult(row: string): Promise<void>
 }
 
-/** The first cluster level with the present formats of records. */
-const recordLevel = 3
 const maxConcurrentExpiries = 64
 
 export class Retention implements RecordSettings {
@@ -44,7 +44,7 @@ export class Retention implements RecordSettings {
   }
 
   writesLegacyFormat(): boolean {
-    return this.#ports.level() < recordLevel
+    return !supports(this.#ports.level(), 'libraryRecords')
   }
 
   nowMs(type: string, key: string): number {

@@ -1,6 +1,7 @@
 /** [CO9, CO10, VD6] Checks a commit with entries or predicates before it is sent. It throws `Refused`, so that a batch is split. */
-import { defaultSessionLimits, type Operation, predicateLevel } from '@synod/actors'
+import { defaultSessionLimits, type Operation } from '@synod/actors'
 import { levels } from '@synod/runtime/host'
+import { type Feature, featureVersions, supports } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { collectionLimits, jsonBytes, parseEntryKey } from '../model/collections/format.ts'
 import type { Caller, Outside } from '../model/environment.ts'
@@ -9,24 +10,20 @@ import { needsLevelCheck } from '../model/schedules/timers.ts'
 /** Returns a promise only if the commit has to wait. */
 export type Admission = (operations: readonly Operation[], caller: Caller) => Promise<void> | undefined
 
-const collectionLevel = 3
 const levelWaitMs = 8_000
 const pollMs = 50
 
 export function entryAdmission(outside: Outside, level: () => number): Admission {
   let waitEndsAt: number | undefined
-  const requireLevel = async (
-    { dueAt }: Caller,
-    features = 'collections',
-    needed = collectionLevel,
-  ): Promise<void> => {
+  const requireFeature = async ({ dueAt }: Caller, feature: Feature, description: string): Promise<void> => {
+    const needed = featureVersions[feature]
     waitEndsAt ??= outside.nowMs() + levelWaitMs
-    while (level() < needed) {
+    while (!supports(level(), feature)) {
       if (outside.nowMs() + 2 * pollMs >= Math.min(waitEndsAt, dueAt)) {
         throw new Refused(
           'unsupported',
           0,
-          `${features} need cluster version ${needed}; no changes were applied. If this member has just joined, or the upgrade was just finalized, retry. ` +
+          `${description} need cluster version ${needed}; no changes were applied. If this member has just joined, or the upgrade was just finalized, retry. ` +
             `Otherwise upgrade all members to ${levels.find(one => one.level === needed)?.release}, and run: synod upgrade --confirm`,
         )
       }
@@ -34,8 +31,8 @@ export function entryAdmission(outside: Outside, level: () => number): Admission
     }
   }
   return (operations, caller) => {
-    if (level() < predicateLevel && operations.some(one => 'predicate' in one))
-      return requireLevel(caller, 'validated takes', predicateLevel)
+    if (!supports(level(), 'validatedReads') && operations.some(one => 'predicate' in one))
+      return requireFeature(caller, 'validatedReads', 'validated takes')
     let bytes = 0
     for (const operation of operations) {
       if (operation.op === 'put' && parseEntryKey(operation.key) !== undefined)
@@ -43,8 +40,11 @@ export function entryAdmission(outside: Outside, level: () => number): Admission
     }
     if (bytes === 0) {
       const isEarly =
-        level() < collectionLevel && operations.some(one => one.op === 'put' && needsLevelCheck(one.value))
-      return isEarly ? requireLevel(caller, 'dates, cron schedules and context.run') : undefined
+        !supports(level(), 'schedules') &&
+        operations.some(one => one.op === 'put' && needsLevelCheck(one.value))
+      return isEarly
+        ? requireFeature(caller, 'schedules', 'dates, cron schedules and context.run')
+        : undefined
     }
     if (bytes > collectionLimits.commitBytes || operations.length > defaultSessionLimits.operations) {
       throw new Refused(
@@ -54,6 +54,6 @@ export function entryAdmission(outside: Outside, level: () => number): Admission
           'bytes; no changes were applied. Use several transactions',
       )
     }
-    return level() < collectionLevel ? requireLevel(caller) : undefined
+    return supports(level(), 'collections') ? undefined : requireFeature(caller, 'collections', 'collections')
   }
 }

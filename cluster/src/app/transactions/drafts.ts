@@ -1,7 +1,7 @@
 /** A transaction over actors: all of its changes are kept, or none. */
 
-import { defaultSessionLimits, type Operation, type Predicate, predicateLevel } from '@synod/actors'
-import { assert, usageError } from '@synod/runtime/protocol'
+import { defaultSessionLimits, type Operation, type Predicate } from '@synod/actors'
+import { assert, supports, usageError } from '@synod/runtime/protocol'
 import type { Ahead, Found, OnKey } from '../../client/optimistic-retry.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { TransactionBacklogs } from '../calls/timer-backlog.ts'
@@ -190,7 +190,7 @@ export class Drafts implements Transaction {
     const track = (): Promise<readonly Operation[]> =>
       (checks ??= this.#ports.track(predicateOf(actor, index, value)))
     // [VD6] Fails whether or not an actor matches.
-    if (this.#ports.level() < predicateLevel) await track()
+    if (!supports(this.#ports.level(), 'validatedReads')) await track()
     const row =
       (await this.#takeAhead(actor, index, value)) ?? (await this.#search(actor, index, value, track))
     if (row !== undefined) return row

@@ -1,5 +1,6 @@
 /** [TB4, TB5] Commits uncontended transactions at once, and queues the others for batches (contended-batch.ts). */
 import { AsyncResource } from 'node:async_hooks'
+import { supports } from '@synod/runtime/protocol'
 import { Refused, Unavailable } from '../../client/errors.ts'
 import { isConflict } from '../../client/optimistic-retry.ts'
 import type { Caller } from '../model/environment.ts'
@@ -179,7 +180,7 @@ export class Sequencer {
     const releaseAny = this.#reserve(isCombined ? [anyRow] : [], maxSharedWaitMs)
     const ports = {
       store: this.#store,
-      hasFastClaims: this.#level() >= 3,
+      hasFastClaims: supports(this.#level(), 'fastClaims'),
       nextVersion: () => --this.#version,
       onContended: this.#markHot,
       onStalled: isCombined ? this.#separate : undefined,

@@ -4,7 +4,7 @@
  */
 import { isOutOfSpace } from '@synod/runtime/disk-space'
 import { type Level, levels, newestLevel, oldestLevel, type RunningNode } from '@synod/runtime/host'
-import type { NodeId } from '@synod/runtime/protocol'
+import { type NodeId, supports } from '@synod/runtime/protocol'
 import { release } from '../../config/release.ts'
 import type { Learned } from '../../config/stored-layout.ts'
 import { Failure } from '../../process/failure.ts'
@@ -71,8 +71,6 @@ export interface LevelPorts {
 
 type Running = Pick<RunningNode, 'identity' | 'storedLevel' | 'raiseStore' | 'writtenLevel' | 'note'>
 
-/** The first level with which a cluster has an id. */
-const withId = 2
 const dayMs = 24 * 60 * 60 * 1_000
 /** Of the last word of a node that still counts. */
 const freshMs = 5_000
@@ -240,7 +238,7 @@ export class ClusterLevel {
     const everywhere = Math.min(...this.#others.map(one => this.#heard.get(one)?.told.stored ?? oldestLevel))
     const written = Math.max(everywhere, ...all.map(one => one.written))
     this.#write(node, Math.min(written, node.storedLevel()))
-    if (node.writtenLevel >= withId) this.#name(all)
+    if (supports(node.writtenLevel, 'clusterId')) this.#name(all)
   }
 
   /** [LV6] */

@@ -1,7 +1,7 @@
 /** `POST /admin/nodes`: a node joins the cluster, or is to leave it. Any node can be asked. */
 import { isDeepStrictEqual } from 'node:util'
 import { hasLeft, type MapNode, type ShardMap } from '@synod/actors'
-import type { NodeId } from '@synod/runtime/protocol'
+import { type NodeId, supports } from '@synod/runtime/protocol'
 import type { Context } from 'hono'
 import { z } from 'zod'
 import type { Member } from '../../config/config.ts'
@@ -13,7 +13,7 @@ import { changeMap, currentMap, requestDeadline, withDeadline } from './director
 import { nodesIn } from './map-cache.ts'
 import { whyNotLeave } from './next-step.ts'
 import { type MembersPorts, whenOnLevel } from './place.ts'
-import { readReplicaLevel, withRole } from './roles.ts'
+import { withRole } from './roles.ts'
 
 export const addressSchema = z.strictObject({
   host: z.string(),
@@ -72,7 +72,7 @@ export async function orderNode(
   const node = withDeadline(unbounded, deadlineMs)
   if (readReplica && order.at === undefined)
     throw new BadInput('only a new node can become a read replica: synod join --read-replica')
-  await whenOnLevel(level, readReplica && readReplicaLevel)
+  await whenOnLevel(level, readReplica && 'readReplicas')
   // This node may have been away, or have an emptied disk.
   const { map: known } = await currentMap(node, kept())
   const ids = nodesIn(known, first)
@@ -105,9 +105,6 @@ export async function orderNode(
   return nodes?.[id as NodeId]
 }
 
-/** Earlier releases would take a founding member with an address in the map for a node that joined. */
-const founderAddressLevel = 3
-
 /** [ME13] Stores the verified new address of a member. Returns false if it has to be tried again later. */
 export async function recordAddress(
   { id: name, ...at }: Member,
@@ -115,7 +112,7 @@ export async function recordAddress(
 ): Promise<boolean> {
   const id = name as NodeId
   const isFounder = first.includes(id)
-  if (isFounder && level.told().written < founderAddressLevel) return false
+  if (isFounder && !supports(level.told().written, 'founderAddresses')) return false
   try {
     await changeMap(node, map(), ({ nodes }) => {
       const entry = nodes?.[id]

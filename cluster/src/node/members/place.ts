@@ -8,7 +8,7 @@ import {
   successionOf,
   successorOf,
 } from '@synod/actors'
-import type { NodeId } from '@synod/runtime/protocol'
+import { type Feature, type NodeId, supports } from '@synod/runtime/protocol'
 import type { Context } from 'hono'
 import { z } from 'zod'
 import { listed } from '../../text/format.ts'
@@ -30,7 +30,6 @@ export interface PlacedGroup {
   readonly leader: string
 }
 
-const withSuccession = 2
 const askMs = 1_000
 const lookMs = 25
 /** Nodes tell each other their levels once a second. */
@@ -77,12 +76,12 @@ export async function place(order: PlaceOrder, ports: MembersPorts): Promise<Pla
 
 /** Nodes of the first level do not know groups that change their members. */
 export function mayChange(level: Pick<ClusterLevel, 'told'>): boolean {
-  return level.told().written >= withSuccession
+  return supports(level.told().written, 'reconfiguration')
 }
 
-export function whenOnLevel(level: LevelView, required = withSuccession): Promise<void> {
+export function whenOnLevel(level: LevelView, feature: Feature = 'reconfiguration'): Promise<void> {
   return requireLevel(level, {
-    level: required,
+    feature,
     deadlineMs: performance.now() + levelWithinMs,
     notFinalized: 'finalize the upgrade first (this disables rollback): synod upgrade --confirm',
   })

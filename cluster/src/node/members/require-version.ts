@@ -1,12 +1,13 @@
 /** Guards requests that need a cluster level. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { type Feature, supports } from '@synod/runtime/protocol'
 import type { ClusterLevel } from '../cluster-version/cluster-version.ts'
 import { BadInput } from '../gateway/problem.ts'
 
 export type LevelView = Pick<ClusterLevel, 'told' | 'absentFounders'>
 
 export interface LevelRequirement {
-  readonly level: number
+  readonly feature: Feature
   /** On the clock of `performance.now()`. */
   readonly deadlineMs: number
   /** The error message if the operator has not finalized the upgrade. */
@@ -18,12 +19,12 @@ const pollMs = 25
 /** [LV6] Waits while a new or just finalized cluster raises its level. Throws `BadInput` if it does not get there. */
 export async function requireLevel(
   cluster: LevelView,
-  { level, deadlineMs, notFinalized }: LevelRequirement,
+  { feature, deadlineMs, notFinalized }: LevelRequirement,
 ): Promise<void> {
   for (;;) {
     const { isNew, stored, written } = cluster.told()
-    if (written >= level) return
-    const isFinalized = stored >= level
+    if (supports(written, feature)) return
+    const isFinalized = supports(stored, feature)
     if ((isNew || isFinalized) && performance.now() < deadlineMs)
       await sleep(pollMs, undefined, { ref: false })
     else if (isFinalized)

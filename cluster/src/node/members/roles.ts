@@ -4,9 +4,6 @@ import type { NodeId } from '@synod/runtime/protocol'
 import { BadInput } from '../gateway/problem.ts'
 import type { MembersPorts } from './place.ts'
 
-/** Earlier releases would give a read replica groups, and count it at restarts. */
-export const readReplicaLevel = 3
-
 interface RoleRequest {
   readonly readReplica: true | undefined
   readonly promote: true | undefined

@@ -26,7 +26,6 @@ export interface TokenPorts {
 export const maxTokens = 256
 const maxKeyspaces = 32
 const maxTtlMs = 3_650 * 86_400_000
-const requiredLevel = 3
 /** With the wait for acknowledgements, below the CLI's timeout of 15 s. */
 const changeTimeoutMs = 10_000
 const listTimeoutMs = 1_500
@@ -97,7 +96,7 @@ export async function createToken(
     throw new BadInput(`the ${scope.role} role cannot be combined with keyspace permissions`)
   // [TK2]
   await requireLevel(ports.level, {
-    level: requiredLevel,
+    feature: 'tokens',
     deadlineMs,
     notFinalized:
       'named tokens require a finalized upgrade (this disables rollback): synod upgrade --confirm',

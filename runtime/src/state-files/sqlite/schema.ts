@@ -23,8 +23,6 @@ const schema = [
 
 /** [DF32] The expected checksums of blocks, on other pages than the blocks. */
 export const checksumTable = 'CREATE TABLE checksums (id INTEGER PRIMARY KEY, checksum INTEGER NOT NULL)'
-/** Earlier releases take a file with that table for corrupt. */
-export const checksumTableLevel = 4
 
 export function hasChecksumTable(database: Database): boolean {
   return database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'checksums'").get() !== undefined

@@ -2,6 +2,7 @@
 
 import { dirname } from 'node:path'
 import type { Activities } from '../../budget/activities.ts'
+import { supports } from '../../cluster-version.ts'
 import { DiskFull, freeBytesAt, shrinksInPlace } from '../../storage/disk-space.ts'
 import { DescriptorsExhausted, StorageError, type StoreSpace } from '../../storage/storage.ts'
 import { noBytes } from '../block.ts'
@@ -21,7 +22,7 @@ import { packBatch, type WriterOptions, type WriterRequest, type WriterResponse 
 import { Compaction } from './compaction.ts'
 import { openReader, recoverFile } from './lifecycle.ts'
 import type { StateLimits } from './limits.ts'
-import { checksumTableLevel, limitPageCache, openingFiles, readHead, stateError } from './schema.ts'
+import { limitPageCache, openingFiles, readHead, stateError } from './schema.ts'
 import { SqliteStream, type StreamHost } from './stream.ts'
 import { fileSpace } from './writer.ts'
 
@@ -440,7 +441,7 @@ export class SqliteStateFile implements StateFile {
     if (hasUnzeroedPages) this.#compaction.isUrgent = true
     if (space) {
       this.space = space
-      this.#isReaderOutdated = !this.#reader.hasChecksums && this.#settings.level >= checksumTableLevel
+      this.#isReaderOutdated = !this.#reader.hasChecksums && supports(this.#settings.level, 'checksumTables')
     }
     if (error?.lacksDescriptors) this.failure ??= new DescriptorsExhausted(error.message)
     if (error?.lacksSpace) this.failure ??= new DiskFull(error.message)

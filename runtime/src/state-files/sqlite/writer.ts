@@ -6,6 +6,7 @@
 import { existsSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type Sqlite from 'better-sqlite3'
+import { supports } from '../../cluster-version.ts'
 import { releaseBallast, withBallast } from '../../storage/ballast.ts'
 import { lacksDescriptors } from '../../storage/descriptors.ts'
 import { freeBytesAt, isOutOfSpace, lowDiskBytes } from '../../storage/disk-space.ts'
@@ -25,7 +26,6 @@ import {
 import { FileRewrite } from './rewrite.ts'
 import {
   checksumTable,
-  checksumTableLevel,
   openingFiles,
   pageBytes,
   pageSizeOf,
@@ -287,7 +287,7 @@ export class FileWriter {
     let response: WriterResponse = {}
     for (let group = this.#groups[this.#writtenGroups]; group; group = this.#groups[this.#writtenGroups]) {
       if (this.#writtenGroups === 0) this.#markJournal({ isComplete: false })
-      if (this.#level >= checksumTableLevel) this.#addChecksumTable()
+      if (supports(this.#level, 'checksumTables')) this.#addChecksumTable()
       const { database, writer } = this.#connect()
       if (!database.inTransaction)
         writer.maxZeroedBytes = Math.max(minZeroedBytes, freeBytesAt(this.#dataFolder) / 4)

@@ -6,7 +6,7 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import Database from 'better-sqlite3'
-import { fileOfLevel, levelOfFile, newestLevel, oldestLevel } from '../../cluster-version.ts'
+import { fileOfLevel, levelOfFile, newestLevel, oldestLevel, supports } from '../../cluster-version.ts'
 import { corruptionRemedy } from '../../remedies.ts'
 import { makeRoomForStart } from '../ballast.ts'
 import { rowChecksum } from '../checksum.ts'
@@ -186,7 +186,7 @@ function settle(database: Database.Database, file: string): void {
 
 /** [ST40] Before level 3, segments reuse the free pages. */
 export function compact(database: Database.Database, file: string): void {
-  if (levelOf(database) < 3) return
+  if (!supports(levelOf(database), 'stateFiles')) return
   compactIfSparse(database, spaceOf(database), file)
   reserveWal(file, walBytes)
 }

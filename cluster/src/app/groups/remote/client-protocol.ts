@@ -8,9 +8,6 @@ import type { IdempotencyLimits } from '../../model/idempotency/records.ts'
 import type { Change } from '../../replica/change-feed.ts'
 import type { Asked, Portion } from './server.ts'
 
-/** From this cluster level on, all members serve clients. */
-export const clientLevel = 3
-
 export type ClientRequest =
   | SessionRequest
   /** The handshake. It is repeated to follow leaders and membership. */
