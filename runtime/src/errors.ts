@@ -39,6 +39,11 @@ function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]'
 }
 
+/** The message of any thrown value. */
+export function errorMessage(thrown: unknown): string {
+  return isError(thrown) ? thrown.message : String(thrown)
+}
+
 /** Adds an error to the hierarchy without changing its class, on which programs may depend. A code that it has stays. */
 export function withCode<Thrown>(error: Thrown, code: string): Thrown {
   if (isError(error) && !(lineage in error) && Object.isExtensible(error)) {

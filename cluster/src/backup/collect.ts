@@ -12,7 +12,7 @@ import {
   type ScanAnswer,
   type ShardMap,
 } from '@synod/actors'
-import { type Activities, address, encode, type NodeId } from '@synod/runtime/protocol'
+import { type Activities, address, encode, errorMessage, type NodeId } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { type BackupFrame, type Begin, backupFormat } from './format.ts'
 import { type Asking, answerMs, ask, askForData, mostTries, pauseMs } from './requests.ts'
@@ -73,7 +73,7 @@ export async function* collect(
       yield frame
     }
   } catch (error) {
-    failure = error instanceof Error ? error.message : String(error)
+    failure = errorMessage(error)
     throw error
   } finally {
     stopTimer?.()

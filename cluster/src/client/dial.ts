@@ -1,4 +1,6 @@
 /** Opens the socket to a node, and explains a failure. */
+
+import { errorMessage } from '@synod/runtime/protocol'
 import { WebSocket } from 'ws'
 import { handshakeProblem } from '../config/tls-client.ts'
 import { briefAnswers, leaderReports } from '../node/socket/socket-codes.ts'
@@ -48,5 +50,5 @@ export function troubleWith(url: string, error: Error): string {
   if (problem !== undefined) return `${url}: ${problem}`
   // For a name with several addresses, the error is a list of errors, without a text of its own.
   const [first] = error instanceof AggregateError ? error.errors : [error]
-  return `${url}: ${first instanceof Error ? first.message : String(first)}`
+  return `${url}: ${errorMessage(first)}`
 }

@@ -1,7 +1,7 @@
 /** A protocol from a file of the reader: one more row in the table of a lesson. */
 import { basename, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type { AnyActorType } from '@synod/runtime/protocol'
+import { type AnyActorType, errorMessage } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import type { Protocol } from './lesson.ts'
 import { sentenceOf } from './step-text.ts'
@@ -22,7 +22,7 @@ async function loaded(path: string): Promise<{ readonly default?: unknown }> {
   try {
     return await import(pathToFileURL(path).href)
   } catch (error) {
-    const cause = error instanceof Error ? error.message : String(error)
+    const cause = errorMessage(error)
     const isCommonJs = /token 'export'|outside a module/.test(cause)
     const remedy = isCommonJs ? '; use the extension .mts, or set "type": "module" in package.json' : ''
     throw new Failure(`${path} cannot be loaded: ${cause}${remedy}`)

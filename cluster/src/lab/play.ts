@@ -1,5 +1,5 @@
 /** A run that the reader steps through: what has happened, and all that could happen next. */
-import type { AnyActorType, NodeId } from '@synod/runtime/protocol'
+import { type AnyActorType, errorMessage, type NodeId } from '@synod/runtime/protocol'
 import {
   type ArmedTimer,
   armedTimers,
@@ -135,7 +135,7 @@ export class Play {
       for (const holds of Object.values(this.#model.rules)) holds(world)
       return undefined
     } catch (error) {
-      return error instanceof Error ? error.message : String(error)
+      return errorMessage(error)
     }
   }
 }

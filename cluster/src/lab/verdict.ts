@@ -1,5 +1,5 @@
 /** Judges a protocol: one search for each trouble, and one run in which all goes well. */
-import type { AnyActorType } from '@synod/runtime/protocol'
+import { type AnyActorType, errorMessage } from '@synod/runtime/protocol'
 import {
   armedTimers,
   type Broken,
@@ -168,7 +168,7 @@ export class Unfit extends Error {
   readonly way: readonly Move<unknown>[]
 
   constructor(cause: unknown, way: readonly Move<unknown>[]) {
-    super(cause instanceof Error ? cause.message : String(cause), { cause })
+    super(errorMessage(cause), { cause })
     this.way = way
   }
 }

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import type { Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { errorMessage } from '@synod/runtime/protocol'
 import type { ClusterConfig } from '../config/config.ts'
 import { mapOf } from '../config/shard-map.ts'
 import { trustCaFile } from '../config/tls-client.ts'
@@ -342,7 +343,7 @@ export class Launcher {
 }
 
 function report(node: NodeProcess, error: unknown): void {
-  const reason = error instanceof Error ? error.message : String(error)
+  const reason = errorMessage(error)
   process.stderr.write(`cannot send fault rules to ${node.spec.id}: ${reason}\n`)
 }
 

@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { Json } from '@synod/runtime/protocol'
+import { errorMessage, type Json } from '@synod/runtime/protocol'
 import { type FaultRequest, withFirstFaults } from '../node/admin/faults.ts'
 import { nodeEnvironment } from '../process/node-flags.ts'
 import type { ToLauncher } from '../process/parent.ts'
@@ -126,7 +126,7 @@ export class NodeProcess {
       child = spawnNode(this.spec, this.firstFaults())
     } catch (error) {
       // An error thrown from here would end the launcher, and with it the nodes that serve.
-      this.#startLater(`cannot start: ${error instanceof Error ? error.message : String(error)}`)
+      this.#startLater(`cannot start: ${errorMessage(error)}`)
       return
     }
     this.#child = child

@@ -1,4 +1,6 @@
 /** The ways in which a process of the launcher ends. The launcher learns the reason, and whether a restart may help. */
+
+import { errorMessage } from '@synod/runtime/protocol'
 import { ConfigError } from '../config/config-error.ts'
 import { exitCode, Failure, systemProblem } from '../process/failure.ts'
 import { parent } from '../process/parent.ts'
@@ -24,7 +26,7 @@ export function refuse(message: string, code: number): never {
 
 /** Ends the process for a reason that a restart may solve. */
 export function fail(error: unknown): never {
-  const message = error instanceof Error ? error.message : String(error)
+  const message = errorMessage(error)
   parent.tell({ type: 'failing', message: message.slice(0, mostReason) })
   process.exit(exitCode.fatal)
 }

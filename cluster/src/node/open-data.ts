@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs'
 import { type ShardMap, telling } from '@synod/actors'
 import { monotonicMs, StorageError } from '@synod/runtime/host'
-import { Budget, nodeId } from '@synod/runtime/protocol'
+import { Budget, errorMessage, nodeId } from '@synod/runtime/protocol'
 import { readBackup } from '../backup/file.ts'
 import {
   discardUnusedStore,
@@ -136,7 +136,7 @@ async function prepareRestore(
     work.release('restore')
   } catch (cause) {
     const error = scratch.explain(cause)
-    work.release('restore', error instanceof Error ? error.message : String(error))
+    work.release('restore', errorMessage(error))
     if (isAlone || !(error instanceof Failure || codeOf(error) !== undefined)) throw error
     const problem = (error as Error).message
     log('warn', 'the backup cannot be restored, so this node can only get its data from other nodes', {

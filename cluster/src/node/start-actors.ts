@@ -17,7 +17,7 @@ import {
   type RunningNode,
   startNode,
 } from '@synod/runtime/host'
-import { address, nodeId, type Placement } from '@synod/runtime/protocol'
+import { address, errorMessage, nodeId, type Placement } from '@synod/runtime/protocol'
 import type { Timeline } from '../backup/format.ts'
 import { agreementOf, type NodeAgreement } from '../config/agreement.ts'
 import type { Member, NodeConfig } from '../config/config.ts'
@@ -255,7 +255,7 @@ function kernelLimits({ limits: { mailbox, requests, turnEvents, turnMs } }: Nod
 }
 
 function briefly(error: unknown): string {
-  return (error instanceof Error ? error.message : String(error)).slice(0, 300)
+  return errorMessage(error).slice(0, 300)
 }
 
 /** [PX31, PX32] A follower lags anyway: it learns with the next heartbeat that the last slot is chosen. */

@@ -1,4 +1,5 @@
 /** The last answer to a question that is asked again and again, one request at a time. */
+import { errorMessage } from '@synod/runtime/protocol'
 
 export interface Read<Value> {
   readonly value?: Value
@@ -42,7 +43,7 @@ export class Latest<Value extends object> {
     try {
       this.#last = { value: await ask() }
     } catch (error) {
-      this.#last = { problem: error instanceof Error ? error.message : String(error) }
+      this.#last = { problem: errorMessage(error) }
     }
     this.#answeredAt = performance.now()
     this.#asking = undefined

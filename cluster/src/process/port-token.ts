@@ -6,6 +6,7 @@ import { mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { withSpareDescriptors } from '@synod/runtime/descriptors'
+import { errorMessage } from '@synod/runtime/protocol'
 import { writeDurably } from './durable-file.ts'
 import { codeOf } from './failure.ts'
 import { isAlive, type ProcessId, processId } from './process-id.ts'
@@ -39,7 +40,7 @@ export function leaveToken(
     mkdirSync(dirname(fileOf(port)), { recursive: true, mode: 0o700 })
     writeDurably(fileOf(port), JSON.stringify(own))
   } catch (error) {
-    tell(`commands with --url need --secret-file: ${error instanceof Error ? error.message : String(error)}`)
+    tell(`commands with --url need --secret-file: ${errorMessage(error)}`)
     return () => undefined
   }
   const remove = () => {

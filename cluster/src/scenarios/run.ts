@@ -1,4 +1,6 @@
 /** Plays a story step after step. However it goes, everything is undone and proved at the end (SPEC.md, FS2 to FS4). */
+
+import { errorMessage } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { stepsOf } from './catalog.ts'
 import type { Result, StepState, StoryLine } from './line.ts'
@@ -63,7 +65,7 @@ class Player {
         return say('stopped', error.message)
       }
       if (!(error instanceof Unexpected || error instanceof Failure)) this.#bugs.push(error)
-      return say('unexpected', error instanceof Error ? error.message : String(error))
+      return say('unexpected', errorMessage(error))
     } finally {
       this.#stage.onSaid = () => undefined
     }

@@ -3,7 +3,7 @@
  * whether any group took a command in the meantime. If none did, all looks together are one consistent cut.
  */
 import { type Audit, type GroupAudit, type GroupStatus, readReplicasIn, type ShardMap } from '@synod/actors'
-import { nodeId } from '@synod/runtime/protocol'
+import { errorMessage, nodeId } from '@synod/runtime/protocol'
 import type { MemberNow, NodeNow } from '../node/status/node-status.ts'
 import { Failure } from '../process/failure.ts'
 
@@ -189,6 +189,6 @@ async function attempt(ask: () => Promise<unknown>): Promise<Attempt> {
   try {
     return { value: await ask() }
   } catch (error) {
-    return { why: error instanceof Error ? error.message : String(error) }
+    return { why: errorMessage(error) }
   }
 }

@@ -3,6 +3,7 @@
  * something moves, it looks again until the time is up. Then the open findings stay `unknown`, with the reason.
  */
 import { shopKeyspaces } from '@synod/actors'
+import { errorMessage } from '@synod/runtime/protocol'
 import { askingOnce } from './answering.ts'
 import { checkConservation } from './conservation.ts'
 import { type CheckVerdict, type Finding, worst } from './finding.ts'
@@ -123,7 +124,7 @@ async function readAll(cluster: Cluster, keyspaces: readonly string[]): Promise<
   try {
     return await Promise.all(keyspaces.map(keyspace => readKeyspace(cluster, keyspace)))
   } catch (error) {
-    const detail = `the rows cannot be read: ${error instanceof Error ? error.message : String(error)}`
+    const detail = `the rows cannot be read: ${errorMessage(error)}`
     return { check: 'rows', verdict: 'unknown', detail }
   }
 }

@@ -1,6 +1,7 @@
 /** Turns a definition into an actor type: starts it from its rows, calls its handlers, saves the changed fields. */
 import { type ActorType, type Event, type Outbox, type PeerEvent, Refusal } from '../actor.ts'
 import { type Address, actorOf } from '../address.ts'
+import { errorMessage } from '../errors.ts'
 import { synchronous } from '../synchronous.ts'
 import { ActorContext } from './context.ts'
 import { copy, picture } from './copy.ts'
@@ -71,7 +72,7 @@ export function actorTypeOf<State extends object, H extends Readonly<Record<stri
  * it.
  */
 function refusalOf(error: unknown): Refusal {
-  const problem = error instanceof Error ? error.message : String(error)
+  const problem = errorMessage(error)
   return new Refusal(problem, {
     cause: error,
     answer: { ok: false, problem, cause: error } satisfies Returned,

@@ -1,4 +1,6 @@
 /** The states of several actors, as lists and subscriptions tell them. One that cannot be read hides no other. */
+
+import { errorMessage } from '@synod/runtime/protocol'
 import type { Actor, WithoutCounters } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import { stateOf } from '../model/actors/row.ts'
@@ -26,5 +28,5 @@ export function listed<State>(actor: Actor, { row, kept }: Change): Listed<State
 }
 
 export function unreadable({ row }: Change, error: unknown): Unreadable {
-  return { key: actorIn(row)?.key ?? '', reason: error instanceof Error ? error.message : String(error) }
+  return { key: actorIn(row)?.key ?? '', reason: errorMessage(error) }
 }

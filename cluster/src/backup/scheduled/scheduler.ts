@@ -1,4 +1,6 @@
 /** [BU7] Scheduled backups: runs the tasks that `schedule.ts` selects, and reports their status. */
+
+import { errorMessage } from '@synod/runtime/protocol'
 import type { BackupSettings } from '../../config/config.ts'
 import { Failure } from '../../process/failure.ts'
 import { DiskShortage } from '../disk-space.ts'
@@ -156,7 +158,7 @@ const failureMessages: Readonly<Record<Task, string>> = {
 
 function taskError(error: unknown): TaskError {
   return {
-    message: error instanceof Error ? error.message : String(error),
+    message: errorMessage(error),
     isTransient:
       (error instanceof Failure && !(error instanceof DiskShortage)) || error instanceof ConcurrentWrite,
   }

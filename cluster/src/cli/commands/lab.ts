@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { closeSync, constants, copyFileSync, openSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { errorMessage } from '@synod/runtime/protocol'
 import { clusterLine } from '../../config/command.ts'
 import { suggestion } from '../../config/suggestions.ts'
 import type { Lesson, Protocol } from '../../lab/lesson.ts'
@@ -93,9 +94,7 @@ function writeStarter({ name, example }: Lesson, file: string): void {
   } catch (error) {
     if (codeOf(error) === 'EEXIST')
       throw new Failure(`${file} already exists and was not changed; choose another name`)
-    throw new Failure(
-      `${file} could not be written: ${error instanceof Error ? error.message : String(error)}`,
-    )
+    throw new Failure(`${file} could not be written: ${errorMessage(error)}`)
   }
   print(`Wrote ${file}. Check it: ${clusterLine('lab', name, '--protocol', file)}`)
 }

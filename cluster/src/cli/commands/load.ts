@@ -1,5 +1,6 @@
 /** `cluster load`: runs simulated users on a cluster, and reports their results. */
 import { resolve } from 'node:path'
+import { errorMessage } from '@synod/runtime/protocol'
 import {
   dataFolder,
   findCluster,
@@ -174,7 +175,7 @@ export function cannotPrepare(error: unknown, where: WhereOptions): never {
 
 /** The cluster went away, but the measurements so far are still reported. */
 function cannotSay(error: unknown): readonly Finding[] {
-  const detail = `the cluster stopped responding: ${error instanceof Error ? error.message : String(error)}`
+  const detail = `the cluster stopped responding: ${errorMessage(error)}`
   return [{ check: 'after it', verdict: 'unknown', detail }]
 }
 

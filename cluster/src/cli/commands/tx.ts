@@ -1,5 +1,6 @@
 /** `cluster tx`: one transaction, all or nothing. */
 import type { Operation } from '@synod/actors'
+import { errorMessage } from '@synod/runtime/protocol'
 import { callAny } from '../../admin-client/call-node.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
 import { unfitText } from '../../node/gateway/plain-json.ts'
@@ -76,7 +77,7 @@ function parsed(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = errorMessage(error)
     const at = /\bposition\b/.test(reason) ? '' : ` (of ${text.length} characters)`
     throw new Failure(`the operations are not JSON: ${reason}${at}`, exitCode.usage)
   }

@@ -1,6 +1,7 @@
 /** The only port of a node: HTTP for clients and operators, and the upgrades of mesh links and client sockets. */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import { getRequestListener } from '@hono/node-server'
+import { errorMessage } from '@synod/runtime/protocol'
 import { brokenRequest, notHttp } from '../gateway/broken-request.ts'
 import { type ProblemType, problemText } from '../gateway/problem.ts'
 import type { NoteRequestEnd } from '../metrics/node-metrics.ts'
@@ -222,7 +223,7 @@ export function refuseBroken(error: Error, response: ServerResponse): void {
 
 /** The input has a request line and headers, but is not a valid request: for example, its address is invalid. */
 function badRequest(error: unknown): Response {
-  const detail = `this request cannot be served: ${error instanceof Error ? error.message : String(error)}`
+  const detail = `this request cannot be served: ${errorMessage(error)}`
   return new Response(problemText(400, 'bad-request', detail), {
     status: 400,
     headers: { 'Content-Type': 'application/problem+json' },

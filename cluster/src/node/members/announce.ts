@@ -2,6 +2,7 @@
 
 import type { Agent } from 'node:https'
 import { setTimeout as pause } from 'node:timers/promises'
+import { errorMessage } from '@synod/runtime/protocol'
 import type { Member, NodeConfig } from '../../config/config.ts'
 import { urlOfMember } from '../../config/endpoint.ts'
 import { adminToken } from '../http/auth/access.ts'
@@ -57,7 +58,7 @@ export async function announce(
       .then(answer => refusalIn(answer, member.id))
       .catch((error: unknown): Refusal => {
         return {
-          why: `${member.id} is unreachable: ${error instanceof Error ? error.message : String(error)}`,
+          why: `${member.id} is unreachable: ${errorMessage(error)}`,
         }
       })
     if (refusal === undefined) return

@@ -1,6 +1,6 @@
 /** Takes the steps of the plan (next-step.ts), one at a time, on the node that leads the directory. */
 import type { ShardMap } from '@synod/actors'
-import type { NodeId } from '@synod/runtime/protocol'
+import { errorMessage, type NodeId } from '@synod/runtime/protocol'
 import type { Log } from '../logging/log.ts'
 import type { PlanNow } from '../status/node-status.ts'
 import { hasMembershipChanged } from './map-cache.ts'
@@ -91,7 +91,7 @@ export class Planner {
       }
     } catch (error) {
       this.#failures++
-      this.#problem = error instanceof Error ? error.message : String(error)
+      this.#problem = errorMessage(error)
       log('warn', 'a membership change failed', { group: step?.group, err: error })
     } finally {
       this.#isBusy = false

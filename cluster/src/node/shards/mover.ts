@@ -9,6 +9,7 @@ import {
   type ShardMap,
   takesShards,
 } from '@synod/actors'
+import { errorMessage } from '@synod/runtime/protocol'
 import type { Log } from '../logging/log.ts'
 import { changeMap } from '../members/directory.ts'
 import { mayChange } from '../members/place.ts'
@@ -63,7 +64,7 @@ export class Mover {
     try {
       await this.#step(map())
     } catch (error) {
-      const problem = error instanceof Error ? error.message : String(error)
+      const problem = errorMessage(error)
       if (problem !== this.#problem) log('warn', 'could not move shards', { err: error })
       this.#problem = problem
     } finally {

@@ -7,6 +7,7 @@
 import type { Now, Placement } from '../../actor.ts'
 import type { ActorId, NodeId } from '../../address.ts'
 import { newestLevel } from '../../cluster-version.ts'
+import { errorMessage } from '../../errors.ts'
 import { Kernel } from '../../kernel/kernel.ts'
 import type { Envelope, KernelPorts } from '../../kernel/ports.ts'
 import type { Standing } from '../../membership/data-loss-detection.ts'
@@ -381,7 +382,7 @@ export class SimNode {
     if (end === undefined) this.#world.fail(`the kernel of ${this.id} threw`, error)
     else this.#world.happened.add(end)
     if (error instanceof DamagedRow) this.damage = error
-    this.crash(error instanceof Error ? error.message : String(error))
+    this.crash(errorMessage(error))
   }
 
   /** Messages and answers leave when the turn is over, unless the node has died in the meantime. */

@@ -1,5 +1,6 @@
 /** The faults are over: messages in flight arrive, timers fire, and soon everything must be in order. */
 import type { NodeId } from '../../address.ts'
+import { errorMessage } from '../../errors.ts'
 import type { Flight, SearchModel, World } from './model.ts'
 import { armedTimers, type Move, type Moves } from './moves.ts'
 
@@ -13,7 +14,7 @@ export class RoundLimitError extends Error {
   readonly rounds: number
 
   constructor(rounds: number, cause: unknown) {
-    super(cause instanceof Error ? cause.message : String(cause), { cause })
+    super(errorMessage(cause), { cause })
     this.rounds = rounds
   }
 }

@@ -7,6 +7,7 @@ import { existsSync, mkdirSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import Database from 'better-sqlite3'
 import { fileOfLevel, levelOfFile, newestLevel, oldestLevel, supports } from '../../cluster-version.ts'
+import { errorMessage } from '../../errors.ts'
 import { corruptionRemedy } from '../../remedies.ts'
 import { makeRoomForStart } from '../ballast.ts'
 import { rowChecksum } from '../checksum.ts'
@@ -161,7 +162,7 @@ function renewed(file: string): boolean {
   try {
     return renewLog(file)
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause)
+    const why = errorMessage(cause)
     throw new StorageError(
       `${file}: the turns in its write-ahead log cannot be copied (${why}), so a power failure could lose them; ` +
         'free some space, or copy the folder to another disk, and start the node there',

@@ -5,6 +5,8 @@
  *
  * Digests of the form are stored and sent, so a change to it causes rebuilds, and scans during an upgrade.
  */
+
+import { errorMessage } from '@synod/runtime/protocol'
 import { type AnyFunction, capturedScopes } from './captured.ts'
 import { describeConstant, digest, isPrimitive, standardGlobals } from './constants.ts'
 import { invoke } from './interpreter.ts'
@@ -28,7 +30,7 @@ export function normalForm(target: AnyFunction, arity: number): NormalForm {
   try {
     return { digest: analysis.digestOf(analysis.closureOf(target), 0, arity) }
   } catch (error) {
-    return { obstacle: error instanceof Error ? error.message : String(error) }
+    return { obstacle: errorMessage(error) }
   }
 }
 

@@ -1,5 +1,5 @@
 /** Evaluates the index functions of an application. */
-import { usageError } from '@synod/runtime/protocol'
+import { errorMessage, usageError } from '@synod/runtime/protocol'
 import type { Change } from '../../replica/change-feed.ts'
 import type { Actor } from '../actors/definition.ts'
 import { actorIn } from '../actors/keys.ts'
@@ -22,7 +22,7 @@ export function valueIn(actor: Actor, name: string, { row, kept }: Change): Inde
     const key = index?.[name]?.length === 1 ? undefined : keyOf(row)
     value = index?.[name]?.(state as never, key as string)
   } catch (error) {
-    throw fail(error instanceof Error ? error.message : String(error), error)
+    throw fail(errorMessage(error), error)
   }
   if (value === undefined) return undefined
   // The promise is reported as an invalid value. Its rejection must not end every process that applies the row.
