@@ -3,12 +3,12 @@
  * everything else.
  */
 import { execFile } from 'node:child_process'
-import { existsSync, globSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { houses, importTables, linterRules, named } from './layers.ts'
+import { foldersOf, importTables, layerOf, linterRules, named, trees } from './layers.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 const planted: readonly [file: string, from: string, allowed: boolean][] = [
@@ -59,6 +59,13 @@ const planted: readonly [file: string, from: string, allowed: boolean][] = [
   ['cluster/src/node/d.ts', './admin/admin.ts', true],
   ['cluster/src/client/a.ts', '../node/host.ts', false],
   ['cluster/src/cli/commands/a.ts', '../output.ts', true],
+  ['cluster/src/app/model/actors/a.ts', '../../store/store.ts', false],
+  ['cluster/src/app/model/actors/b.ts', '../sagas/journal.ts', true],
+  ['cluster/src/app/transactions/a.ts', '../sagas/engine.ts', false],
+  ['cluster/src/app/sagas/a.ts', '../transactions/drafts.ts', true],
+  ['cluster/src/app/sagas/b.ts', '../index.ts', false],
+  ['cluster/src/app/groups/remote/a.ts', '../../calls/actor-calls.ts', false],
+  ['cluster/src/app/new-folder/a.ts', '../sagas/engine.ts', false],
   ['cluster/src/new-folder/a.ts', '../config/config.ts', false],
   ['cluster/packages/a.ts', '../../dashboard/server/server.ts', false],
   ['cluster/packages/synod-cli.ts', '../../dashboard/server/server.ts', true],
@@ -104,16 +111,14 @@ test('the table names only what exists, and a name without a file is noticed', (
   expect(missing([...named(), 'dashboard/src'])).toEqual(['dashboard/src'])
 })
 
-test.each(Object.entries(houses))(
-  'each folder of %s has a floor, and imports only those below',
-  (house, { floors }) => {
-    const files = globSync('*/**/*.ts', { cwd: join(root, house) })
-    const folders = files.filter(file => !/\.(test|fixture)\.ts$/.test(file)).map(dirname)
-    const layerOf = (folder: string) =>
-      floors[dirname(folder)]?.includesSubfolders ? dirname(folder) : folder
-    expect(Object.keys(floors).sort()).toEqual([...new Set(folders.map(layerOf))].sort())
-    const order = Object.keys(floors)
-    const upwards = Object.entries(floors).flatMap(([folder, { imports }], at) =>
+test.each(Object.entries(trees))(
+  'each folder of %s has a layer, and imports only those below',
+  (tree, { layers }) => {
+    expect(Object.keys(layers).sort()).toEqual(
+      [...new Set(foldersOf(tree).map(folder => layerOf(folder, layers)))].sort(),
+    )
+    const order = Object.keys(layers)
+    const upwards = Object.entries(layers).flatMap(([folder, { imports }], at) =>
       imports.filter(path => order.indexOf(path) >= at).map(path => `${folder} → ${path}`),
     )
     expect(upwards).toEqual([])

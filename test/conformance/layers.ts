@@ -2,22 +2,24 @@
  * Which folder may import which: one table for the linter and for imports.md. `node test/conformance/layers.ts`
  * writes both anew after a change (`biome.layers.json`, and the tables between the marks).
  */
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join, relative } from 'node:path'
+import { globSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path'
 
-interface Floor {
+interface Layer {
   readonly holds: string
   /** Folders, with all inside them, and files. Those inside the folder itself need no mention. */
   readonly imports: readonly string[]
-  /** Whether its subfolders form one layer with it: they may import each other, and what it may import. */
-  readonly includesSubfolders?: true
+  /** Replaces the list in imports.md. */
+  readonly summary?: string
 }
 
-interface House {
-  /** What no floor may import unless it names it, as patterns of the linter. */
+interface SourceTree {
+  /** What every layer may import. */
+  readonly shared?: readonly string[]
+  /** What no layer may import unless it names it, as patterns of the linter. */
   readonly closed: readonly string[]
-  /** From the ground up: a floor imports only those before it. A folder without a floor imports no other. */
-  readonly floors: Readonly<Record<string, Floor>>
+  /** From the bottom up: a layer imports only those before it. A folder without a layer imports no other. */
+  readonly layers: Readonly<Record<string, Layer>>
 }
 
 /** Package → its code, and the packages that it may import, by what they export. */
@@ -33,10 +35,47 @@ const packages: Readonly<
 /** They measure and test the others. Nobody imports them. */
 const outside = ['bench', 'test']
 
-export const houses: Readonly<Record<string, House>> = {
+/** The folders of the library, from the bottom up. Each may import all that precede it. */
+const library: Readonly<Record<string, string>> = {
+  model: 'the data model: definitions, rows, drafts, journals; no I/O',
+  budget: 'memory and disk budgets',
+  store: 'reads and commits through a session',
+  replica: 'the local replica of a group: change feed, clock and indexes',
+  groups: 'access to a group, local or remote',
+  calls: 'method calls, and the admission and tracing of all calls',
+  transactions: 'transactions over actors',
+  queries: '`read`, `list`, `find` and `entries`',
+  watch: 'subscriptions',
+  idempotency: 'retention of idempotency keys and results',
+  timers: 'the timer scheduler and the outbox',
+  collections: 'garbage collection of entries',
+  sagas: 'the saga engine and its workers',
+  erasure: 'erasure of a tenant',
+  application: 'the API, and the wiring of the layers',
+  join: 'host: a member',
+  connect: 'host: a client',
+  simulation: 'host: `simulate`',
+}
+const belowLibrary = ['process', 'config', 'recording', 'backup', 'node', 'client']
+
+function libraryLayers(): Record<string, Layer> {
+  const folders = Object.keys(library).map(name => `app/${name}`)
+  return Object.fromEntries(
+    Object.values(library).map((holds, at) => [
+      folders[at],
+      {
+        holds,
+        imports: [...belowLibrary, ...folders.slice(0, at)],
+        summary: 'as `app/`, and the `app/` folders listed before it',
+      },
+    ]),
+  )
+}
+
+export const trees: Readonly<Record<string, SourceTree>> = {
   'actors/src': {
     closed: ['**', '!./**', '!@synod/runtime/protocol'],
-    floors: {
+    layers: {
       replicated: { holds: 'the contract between logs, replicas and state machines', imports: [] },
       concurrency: { holds: 'locks and escrow', imports: [] },
       paxos: { holds: 'a log', imports: ['replicated'] },
@@ -44,10 +83,12 @@ export const houses: Readonly<Record<string, House>> = {
       replica: {
         holds: 'the applied state, the same for every log',
         imports: ['replicated'],
-        includesSubfolders: true,
       },
-      detours: { holds: 'relaying around a broken link', imports: ['replicated'] },
-      objects: { holds: 'replicated objects of programs', imports: ['replicated', 'replications.ts'] },
+      relay: { holds: 'relaying around a broken link', imports: ['replicated'] },
+      'compat/objects': {
+        holds: 'the deprecated replicated objects',
+        imports: ['replicated', 'replications.ts'],
+      },
       sharding: { holds: 'which group has which keys', imports: ['replicated', 'big-integer.ts'] },
       transactions: {
         holds: 'the state machine of a shard',
@@ -81,6 +122,10 @@ export const houses: Readonly<Record<string, House>> = {
         holds: 'orders, stock and payment',
         imports: ['sharding', 'transactions', 'services'],
       },
+      compat: {
+        holds: 'deprecated exports',
+        imports: ['replicated', 'paxos', 'replica', 'replications.ts'],
+      },
       'lab/commit': { holds: 'atomic commit protocols', imports: [] },
       'lab/replication': { holds: 'replication protocols', imports: [] },
       'lab/isolation': { holds: 'isolation levels', imports: [] },
@@ -98,7 +143,9 @@ export const houses: Readonly<Record<string, House>> = {
   },
   'cluster/src': {
     closed: ['../**'],
-    floors: {
+    shared: ['text'],
+    layers: {
+      text: { holds: 'formatting of durations, sizes and lists', imports: [] },
       process: {
         holds: 'errors, durable files, ports and memory',
         imports: [],
@@ -111,13 +158,17 @@ export const houses: Readonly<Record<string, House>> = {
         holds: 'the event log: events, faults and per-second statistics',
         imports: [],
       },
-      recording: { holds: 'from records to traces; pure', imports: [] },
+      recording: { holds: 'from records to traces; pure', imports: ['recording/event-log'] },
       backup: { holds: 'backup and restore', imports: ['process', 'config'] },
       'node/metrics': { holds: 'Prometheus metrics', imports: ['process'] },
       'node/logging': { holds: 'the log and the latest events', imports: ['node/metrics'] },
       'node/status': {
         holds: 'node status and readiness',
         imports: ['config', 'recording', 'backup', 'node/metrics', 'node/logging'],
+      },
+      'node/gossip': {
+        holds: 'polls the status of peers',
+        imports: ['node/capacity', 'node/cluster-version'],
       },
       'node/cluster-version': {
         holds: 'the cluster version',
@@ -200,10 +251,10 @@ export const houses: Readonly<Record<string, House>> = {
         imports: ['process', 'config', 'backup'],
       },
       client: { holds: '`@synod/cluster/client`: `connect(urls)`', imports: ['config', 'node/socket'] },
+      ...libraryLayers(),
       app: {
         holds: '`@synod/cluster/app`, published as `synod`: actors in the processes of a service',
-        imports: ['process', 'config', 'recording', 'backup', 'node', 'client'],
-        includesSubfolders: true,
+        imports: belowLibrary,
       },
       launcher: {
         holds: 'the parent of the processes of a local cluster; causes their faults',
@@ -274,7 +325,9 @@ export const houses: Readonly<Record<string, House>> = {
           'verify',
           'overview',
           'admin-client',
-          'trials',
+          'workloads',
+          'quorum-advisor',
+          'scenarios',
           'export',
           'app/model/salvage.ts',
           'lab',
@@ -285,8 +338,8 @@ export const houses: Readonly<Record<string, House>> = {
   },
 }
 
-/** Single folders that keep to a contract, wherever their house stands. */
-const cells: Readonly<Record<string, readonly string[]>> = {
+/** Single folders that keep to a contract, wherever their tree stands. */
+const isolatedFolders: Readonly<Record<string, readonly string[]>> = {
   'runtime/src/kernel': [
     'runtime/src/actor.ts',
     'runtime/src/address.ts',
@@ -306,10 +359,10 @@ export function named(): readonly string[] {
   return [
     ...Object.values(packages).flatMap(({ code, except = code }) => [code, except]),
     ...outside,
-    ...Object.entries(cells).flatMap(([folder, imports]) => [folder, ...imports.filter(isPath)]),
-    ...Object.entries(houses).flatMap(([house, { floors }]) =>
-      Object.entries(floors).flatMap(([folder, { imports }]) =>
-        [folder, ...imports].map(path => join(house, path)),
+    ...Object.entries(isolatedFolders).flatMap(([folder, imports]) => [folder, ...imports.filter(isPath)]),
+    ...Object.entries(trees).flatMap(([tree, { layers }]) =>
+      Object.entries(layers).flatMap(([folder, { imports }]) =>
+        [folder, ...imports].map(path => join(tree, path)),
       ),
     ),
   ]
@@ -326,27 +379,41 @@ export function linterRules(): string {
       const files = [`${name}/**`, ...(except === undefined ? [] : [`!${except}`])]
       const names = imports.map(other => `@synod/${other}`).join(' and ') || 'none'
       // Tests may share their fixtures.
-      const closed = [...strangersTo(name), '!**/*.fixture.ts']
+      const closed = [...forbiddenFor(name), '!**/*.fixture.ts']
       return rule(files, closed, `Of the other packages, ${name} may import ${names}. ${table}`)
     }),
-    ...Object.entries(houses).flatMap(([house, { closed: own, floors }]) => {
-      const closed = [...strangersTo(house.split('/')[0] ?? ''), ...own]
+    ...Object.entries(trees).flatMap(([tree, { closed: own, shared = [], layers }]) => {
+      const closed = [...forbiddenFor(tree.split('/')[0] ?? ''), ...own]
+      const folders = foldersOf(tree)
       return [
-        rule([`${house}/**`, ...tests], closed, `This folder has no floor yet. ${table}`),
-        ...byDepth(Object.entries(floors)).flatMap(([folder, { imports, includesSubfolders }]) => {
-          const paths = imports.map(path => join(house, path))
-          const own = floor(join(house, folder), closed, paths)
-          return includesSubfolders ? [own, subfolderRule(join(house, folder), closed, paths)] : [own]
+        rule([`${tree}/**`, ...tests], closed, `This folder has no layer yet. ${table}`),
+        ...folders.flatMap(folder => {
+          const layer = layerOf(folder, layers)
+          if (layer === undefined) return []
+          const siblings = folders.filter(other => other !== folder && layerOf(other, layers) === layer)
+          const paths = [...shared, ...(layers[layer]?.imports ?? [])].flatMap(path =>
+            folder.startsWith(`${path}/`) ? folders.filter(other => layerOf(other, layers) === path) : [path],
+          )
+          const allowed = [...paths, ...(folder === layer ? [] : siblings)].filter(path => path !== folder)
+          return [
+            folderRule(
+              join(tree, folder),
+              closed,
+              allowed.map(path => join(tree, path)),
+            ),
+          ]
         }),
       ]
     }),
-    ...Object.entries(cells).map(([folder, imports]) => floor(folder, ['**', '!./**'], imports)),
+    ...Object.entries(isolatedFolders).map(([folder, imports]) =>
+      folderRule(folder, ['**', '!./**'], imports),
+    ),
   ]
   return `{ "overrides": [\n${overrides.map(one => JSON.stringify(one)).join(',\n')}\n] }\n`
 }
 
 /** The packages that this one may not import, and the files of those that it may import by name only. */
-function strangersTo(name: string): string[] {
+function forbiddenFor(name: string): string[] {
   const others = [...Object.keys(packages), ...outside].filter(other => other !== name)
   return others.flatMap(other => [
     ...(packages[name]?.imports.includes(other) ? [] : [`@synod/${other}`, `@synod/${other}/**`]),
@@ -354,27 +421,26 @@ function strangersTo(name: string): string[] {
   ])
 }
 
-/** A folder comes before those inside it, so that their own rules count. */
-function byDepth<Entry extends readonly [folder: string, ...unknown[]]>(entries: readonly Entry[]): Entry[] {
-  const depth = ([folder]: Entry) => folder.split('/').length
-  return entries.toSorted((one, other) => depth(one) - depth(other))
+/** The folders that have source files. Each precedes its subfolders, whose rules must override its own. */
+export function foldersOf(tree: string): string[] {
+  const files = globSync('*/**/*.ts', { cwd: join(import.meta.dirname, '../..', tree) })
+  return [...new Set(files.filter(file => !/\.(test|fixture)\.ts$/.test(file)).map(dirname))].sort()
+}
+
+/** A subfolder without an entry belongs to the layer of its parent. */
+export function layerOf(folder: string, layers: SourceTree['layers']): string | undefined {
+  return [folder, dirname(folder)].find(path => path in layers)
 }
 
 const tests = ['!**/*.test.ts', '!**/*.test.tsx', '!**/*.fixture.ts']
 
-function floor(folder: string, closed: readonly string[], imports: readonly string[]) {
+function folderRule(folder: string, closed: readonly string[], imports: readonly string[]) {
   const open = imports.map(path => `!${isPath(path) ? patternFrom(folder, path) : path}`)
   const names = imports.length === 0 ? 'no other folder' : imports.join(', ')
   return rule([`${folder}/**`, ...tests], [...closed, ...open], `${folder} may import ${names}. ${table}`)
 }
 
-function subfolderRule(folder: string, closed: readonly string[], imports: readonly string[]) {
-  const open = imports.map(path => `!../${patternFrom(folder, path)}`)
-  const group = [...closed, '!../*.ts', '!../*/*.ts', '../../**', ...open]
-  return rule([`${folder}/*/*.ts`, ...tests], group, `${folder} may import ${imports.join(', ')}. ${table}`)
-}
-
-/** Of a folder around it, only the files: the folders beside it have floors of their own. */
+/** Of a folder around it, only the files: the folders beside it have layers of their own. */
 function patternFrom(folder: string, path: string): string {
   const way = relative(folder, path)
   if (way.endsWith('.ts')) return way
@@ -388,11 +454,11 @@ function rule(includes: readonly string[], group: readonly string[], message: st
 
 /** imports.md, with the tables as they are now. */
 export function importTables(text: string): string {
-  return Object.entries(houses).reduce((written, [house, { floors }]) => {
-    const rows = Object.entries(floors).map(([folder, { holds, imports }]) => [
+  return Object.entries(trees).reduce((written, [tree, { layers }]) => {
+    const rows = Object.entries(layers).map(([folder, { holds, imports, summary }]) => [
       `\`${folder}/\``,
       holds,
-      imports.map(path => `\`${path}\``).join(' ') || 'none of these',
+      summary ?? (imports.map(path => `\`${path}\``).join(' ') || 'none of these'),
     ])
     const all = [['Folder', 'Contents', 'May import'], ...rows]
     const widths = [0, 1, 2].map(at => Math.max(...all.map(row => row[at]?.length ?? 0)))
@@ -400,7 +466,7 @@ export function importTables(text: string): string {
       `| ${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join(' | ')} |`
     const [head = [], ...body] = all
     const lines = [line(head), line(widths.map(width => '-'.repeat(width))), ...body.map(line)]
-    const mark = `<!-- floors of ${house} -->`
+    const mark = `<!-- layers of ${tree} -->`
     const [before = '', , after] = written.split(mark)
     if (after === undefined) throw new Error(`imports.md lacks two marks ${mark}`)
     return [before, `\n\n${lines.join('\n')}\n\n`, after].join(mark)

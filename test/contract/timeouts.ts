@@ -21,10 +21,10 @@ const timeouts: Readonly<Record<string, readonly string[]>> = {
   'cluster/src/app/model/sagas/journal.ts': ['leaseMs', 'definitionWaitMs'],
   'cluster/src/app/timers/timer-scheduler.ts': ['lateMs'],
   'cluster/src/app/application/background.ts': ['offerAfterMs'],
-  'cluster/src/app/groups/work-board.ts': ['presenceMs', 'resendMs.first', 'resendMs.max'],
+  'cluster/src/app/groups/work-offers.ts': ['presenceMs', 'resendMs.first', 'resendMs.max'],
   'cluster/src/app/erasure/marker.ts': ['leaseMs.first', 'leaseMs.max'],
   // Requests
-  'cluster/src/app/application/application.ts': ['patienceMs'],
+  'cluster/src/app/application/wiring.ts': ['catchUpTimeoutMs'],
   'cluster/src/app/store/store.ts': ['maxSharedMs', 'releaseTimeoutMs'],
   'cluster/src/app/connect/member-pool.ts': ['handshakeTimeoutMs'],
   'cluster/src/app/connect/remote-node.ts': ['firstAttemptMs'],
@@ -71,5 +71,5 @@ export const raisedTimeouts: readonly Patch[] = [
   // A member must accept the raised timeouts of its clients.
   { file: 'cluster/src/app/join/client-service.ts', pattern: '60_000', replacement: String(deadlineMs) },
   // A worker finds a new leader only when its poll ends.
-  { file: 'cluster/src/app/groups/work-board.ts', pattern: 'mostWaitMs(?=, resolve)', replacement: '1_000' },
+  { file: 'cluster/src/app/groups/work-offers.ts', pattern: 'mostWaitMs(?=, resolve)', replacement: '1_000' },
 ]

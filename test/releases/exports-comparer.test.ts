@@ -12,7 +12,7 @@ const index = app('index')
 const actors = app('model/actors/definition')
 const sagas = app('model/sagas/definition')
 const options = app('join/join-options')
-const transaction = app('transactions/drafts')
+const transaction = app('model/transaction')
 const journal = app('model/sagas/journal')
 const replicated = 'actors/src/compat/objects/replicated.d.ts'
 const defineActor = 'runtime/src/compat/define-actor.d.ts'
@@ -56,8 +56,8 @@ test.each([
     'interface Logger {',
     '$& debug(): void;',
   ],
-  ['synod join', '.leave(argument 1) became required', app('join/join'), 'leave(options?', 'leave(options'],
-  ['synod join', '.leave(argument 1) was removed', app('join/join'), 'options?: LeaveOptions', ''],
+  ['synod join', '.leave(argument 1) became required', app('join/member'), 'leave(options?', 'leave(options'],
+  ['synod join', '.leave(argument 1) was removed', app('join/member'), 'options?: LeaveOptions', ''],
   ['synod join', '.ageMs can now be undefined', app('queries/read'), 'ageMs: number', '$& | undefined'],
   ['synod join', 'can no longer be "parked"', journal, /['"]parked['"]/g, "'paused'"],
   ['synod Undone', 'was removed', index, ', Undone', ''],
@@ -98,7 +98,7 @@ test('additions pass', () => {
   plant(sagas, 'Step | WaitStep', '$& | { child: string }')
   plant(options, 'data: string;', 'data: string | URL; zone?: string;')
   plant(transaction, 'interface Transaction {', '$& abort(): void;')
-  plant(app('join/join'), 'backup(file: string)', 'backup(): Promise<Uint8Array>; $&')
+  plant(app('join/member'), 'backup(file: string)', 'backup(): Promise<Uint8Array>; $&')
   plant(app('model/sagas/status'), 'interface SagaStatus {', '$& worker: string;')
   plant(journal, 'type SagaState =', "$& 'paused' |")
   plant('actors/src/replicated/state-machine.d.ts', 'interface ApplyContext {', '$& added: number;')

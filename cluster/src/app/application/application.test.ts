@@ -64,7 +64,7 @@ test('[AP15] a process that leaves finishes its calls, and refuses later ones at
       await tx.get(Shelf, 'b').take({ by: 'y' })
       return tx.get(Shelf, 'c').take({ by: 'y' })
     })
-    const ended = app.end()
+    const ended = app.wiring.end()
     const beganAt = outside.nowMs()
     await expect(app.get(Shelf, 'a').look()).rejects.toThrow('this process has left its cluster')
     expect(outside.nowMs()).toBe(beganAt)

@@ -1,5 +1,7 @@
+import { monotonicMs } from '@synod/runtime/host'
 import { ChurnMap } from '@synod/runtime/protocol'
-import type { Outside } from '../model/environment.ts'
+import { nanoid } from 'nanoid'
+import type { EventLoop, Outside } from '../model/environment.ts'
 
 /** [CN9, AP118] Released timers still fire, so that background loops end, but they do not keep the process alive. */
 export function releasableTimers<System extends Outside>(
@@ -27,4 +29,17 @@ export function releasableTimers<System extends Outside>(
       for (const timer of timers.keys()) timer.unref()
     },
   }
+}
+
+/** The real clock, timers and randomness. */
+export const outside: Outside & EventLoop = {
+  defer: run => void setImmediate(run),
+  nowMs: monotonicMs,
+  sleep: ms => new Promise(done => setTimeout(done, ms)),
+  schedule(ms, run) {
+    const timer = setTimeout(run, Math.min(ms, 2 ** 31 - 1))
+    return () => clearTimeout(timer)
+  },
+  random: Math.random,
+  unique: () => nanoid(),
 }

@@ -1,7 +1,7 @@
 /** The library's activities in the budget of its process (SPEC.md). */
 import { Budget, heapShares } from '@synod/runtime/protocol'
 import { oldLimitBytes } from '../../node/capacity/heap-limit.ts'
-import type { NoRoom } from '../store/store.ts'
+import type { NoRoom } from '../model/environment.ts'
 import { HeapAllowance } from './heap-allowance.ts'
 import { SharedActivity } from './shared-activity.ts'
 import { StoragePause } from './storage-pause.ts'

@@ -2,7 +2,7 @@
 import type { Activities } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { leaves } from '../../node/capacity/growth.ts'
-import type { NoRoom } from '../store/store.ts'
+import type { NoRoom } from '../model/environment.ts'
 
 export function isStorageFull(error: unknown): boolean {
   return error instanceof Refused && error.message.startsWith('insufficient storage: ')

@@ -1,7 +1,8 @@
 import { expect, test, vi } from 'vitest'
 import type { Draft } from '../model/actors/draft.ts'
 import type { Outside } from '../model/environment.ts'
-import { DropRecorder, type DropReport } from './dropped-runs.ts'
+import type { DropReport } from '../model/schedules/timer-pass.ts'
+import { DropRecorder } from './dropped-runs.ts'
 
 test('[WT19] a client repeats a report whose response was lost, and the member counts it once', async () => {
   const schedule: Outside['schedule'] = (_ms, run) => {

@@ -5,7 +5,7 @@ import type { Log } from '../../node/logging/log.ts'
 import { counter, type Metric } from '../../node/metrics/metric.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import type { Outside } from '../model/environment.ts'
-import { type DroppedRuns, dropReasons } from '../model/schedules/timer-pass.ts'
+import { type Count, type DroppedRuns, type DropReport, dropReasons } from '../model/schedules/timer-pass.ts'
 
 const limits = { series: 3_000, reportIds: 1_000 } as const
 const retryMs = { first: 250, max: 30_000 } as const
@@ -14,16 +14,6 @@ const reportSchema = z.object({
   id: z.string().max(128),
   counts: z.array(z.object({ type: z.string().max(63), reason: z.enum(dropReasons), count: z.int().min(0) })),
 })
-
-interface Count extends Pick<DroppedRuns, 'reason' | 'count'> {
-  readonly type: string
-}
-
-export interface DropReport {
-  /** The same in every retry. */
-  readonly id: string
-  readonly counts: readonly Count[]
-}
 
 export interface DropRecorderPorts {
   readonly log: Log

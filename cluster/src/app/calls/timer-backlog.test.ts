@@ -56,7 +56,7 @@ const stops = {
 
 function droppedIn(processes: readonly Process[]) {
   return processes
-    .flatMap(({ application }) => applicationMetrics(application.monitored))
+    .flatMap(({ application }) => applicationMetrics(application.wiring))
     .flatMap(({ name, samples }) => (name === 'synod_app_timer_runs_dropped_total' ? samples : []))
 }
 
@@ -77,7 +77,7 @@ test('[WT8, WT18] with several groups, a backlog starts every saga although the 
   play(
     async ({ sim, app, processes, jump }) => {
       await app.get(Rental, 'a').start({ kind: 'mail' })
-      const groupOf = ({ application }: Process) => application.monitored.groups.of(rowKey('rentals', 'a'))
+      const groupOf = ({ application }: Process) => application.wiring.groups.of(rowKey('rentals', 'a'))
       const remote = (processes.find(one => !groupOf(one).isHere) as Process).application
       await jump(60 * day, 0)
       const stopped = stops.transaction(remote)
@@ -183,6 +183,6 @@ test('[AP102, WT19] a transaction fires timers outside its async context, and re
     await client.get(Rental, 'a').start({ missed: 'once' })
     await jump(3 * day)
     expect(await user.run('ann', () => client.transaction(tx => tx.get(Rental, 'a').text()))).toBe('')
-    await client.end()
+    await client.wiring.end()
     expect(droppedIn(processes)).toMatchObject([{ value: 2 }])
   }, onClients))

@@ -1,11 +1,8 @@
 /** [WT18] Holds calls back while their actor fires more missed runs than fit in one commit. */
 import { Refused, Unavailable } from '../../client/errors.ts'
-import type { Draft, Method } from '../model/actors/draft.ts'
+import { awaitBacklog, type Draft } from '../model/actors/draft.ts'
 import type { Caller, Outside } from '../model/environment.ts'
 import type { ActorCalls } from './actor-calls.ts'
-
-/** A call that only waits for the backlog. It resolves to true if the backlog has stalled. */
-export const awaitBacklog: Method = { name: '', args: undefined }
 
 const pauseMs = { first: 10, max: 200 } as const
 /** A call that has queued for most of its deadline must not mistake a short pause for a stall. */

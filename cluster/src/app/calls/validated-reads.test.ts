@@ -5,10 +5,10 @@ import type { App } from '../application/application.ts'
 import { counter } from '../model/actors/counter.ts'
 import { type Actor, actor } from '../model/actors/definition.ts'
 import { collection } from '../model/collections/collection.ts'
+import type { Transaction } from '../model/transaction.ts'
 import { Courier } from '../queries/courier.fixture.ts'
 import { Process } from '../simulation/process.ts'
 import { Store } from '../store/store.ts'
-import type { Transaction } from '../transactions/drafts.ts'
 import { predicateOf } from './validated-reads.ts'
 
 const Stock = actor({

@@ -6,8 +6,8 @@ import { checkSerializability } from '../../verify/checkers/serializability.ts'
 import type { App } from '../application/application.ts'
 import { counter } from '../model/actors/counter.ts'
 import { actor } from '../model/actors/definition.ts'
+import type { Transaction } from '../model/transaction.ts'
 import { simulate } from '../simulation/simulate.ts'
-import type { Transaction } from '../transactions/drafts.ts'
 
 /** A set of numbers. To the checker, each number is a list with at most one element. */
 interface Sets {

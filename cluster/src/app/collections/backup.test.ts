@@ -5,7 +5,8 @@ import { Readable } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import { readBackup } from '../../backup/file.ts'
 import { exportLines } from '../../export/ndjson.ts'
-import { type Joined, join } from '../join/join.ts'
+import { join } from '../join/join.ts'
+import type { Joined } from '../join/member.ts'
 import { Chat, fill, readAll } from './chat.fixture.ts'
 
 async function backupAndExport(app: Joined, file: string) {

@@ -12,7 +12,7 @@ import { immortal, type Process } from '../simulation/process.ts'
 import type { Store } from '../store/store.ts'
 import { Chat, fill, numbers, readAll } from './chat.fixture.ts'
 
-const rowsIn = (app: Application) => app.monitored.groups.all[0].feed.snapshot().map(({ row }) => row)
+const rowsIn = (app: Application) => app.wiring.groups.all[0].feed.snapshot().map(({ row }) => row)
 
 test('[CO1] an append writes two small rows, at 10 entries and at 20,000', () => {
   let kept: Kept = { row: undefined, version: 0 }
@@ -150,7 +150,7 @@ test('[CO5] a new leader resumes garbage collection, without the definition', ()
       for (let ms = 0; ms < 2_000 && rowsIn(leader.application).length >= 1_500; ms++) await outside.sleep(1)
       expect(rowsIn(leader.application).length).toBe(1_251)
       sim.crash(leader.node)
-      await leader.application.end()
+      await leader.application.wiring.end()
       await outside.sleep(5_000)
       expect(rowsIn(follower).length).toBe(0)
     },

@@ -105,7 +105,7 @@ test('[CN6] a saga and a timer wait for a worker that connects much later', () =
     const script = connect({ sagas: [TopUp], worker: false })
     await script.transaction(tx => tx.run(TopUp, 'a', {}))
     await script.get(Wallet, 'b').bonusIn({ ms: 1_000 })
-    await script.end()
+    await script.wiring.end()
     await outside.sleep(70_000)
     const worker = connect({ sagas: [chargedBy('worker')] })
     await outside.sleep(65_000)
@@ -162,7 +162,7 @@ test.each(['closes', 'crashes'])(
       )
       await script.transaction(tx => tx.run(Hanging, 'a', {}))
       await outside.sleep(100)
-      if (how === 'closes') await script.end()
+      if (how === 'closes') await script.wiring.end()
       isDead = true
       expect(await member.run(TopUp, 'a', {})).toEqual({ charge: 'member', credit: 1 })
     })

@@ -7,8 +7,7 @@ import type { Log } from '../../node/logging/log.ts'
 import { type App, Application } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { checkLogger, type Logger, type PinoLogger, warningsTo, withLogger } from '../application/logger.ts'
-import { releasableTimers } from '../application/releasable-timers.ts'
-import { outside as system } from '../join/join.ts'
+import { releasableTimers, outside as system } from '../application/releasable-timers.ts'
 import { checkWorker, path } from '../join/join-options.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
@@ -101,7 +100,7 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
     })
     let closing: Promise<void> | undefined
     const close = (): Promise<void> => {
-      closing ??= app.end().finally(release)
+      closing ??= app.wiring.end().finally(release)
       return closing
     }
     return Object.assign(app, { close })

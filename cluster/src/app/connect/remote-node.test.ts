@@ -1,10 +1,10 @@
 /** A client against scripted members. */
 import { nodeId } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { outside as system } from '../application/releasable-timers.ts'
 import type { ClientRequest, MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
-import { WorkOffers, workLimits } from '../groups/work-board.ts'
+import { WorkOffers, workLimits } from '../groups/work-offers.ts'
 import { ClientService, maxPendingQueries } from '../join/client-service.ts'
-import { outside as system } from '../join/join.ts'
 import { idempotencyLimits } from '../model/idempotency/records.ts'
 import { Store } from '../store/store.ts'
 import { MemberPool } from './member-pool.ts'

@@ -48,7 +48,7 @@ test('[ER2] another process finishes an interrupted erasure of several batches',
     await fill(first, 1_100)
     const interrupted = second.erase('acme/').catch(error => error)
     while ((await first.get(Ledger, 'acme/0').read()).length > 0);
-    await second.end()
+    await second.wiring.end()
     expect(await interrupted).toBeInstanceOf(ErasureIncomplete)
     const { rows } = await first.erase('acme/')
     expect(rows).toBeGreaterThan(0)
@@ -141,7 +141,7 @@ test('[ER3] a saga that an actor has requested starts before the actor is erased
     const [app] = apps
     await app.get(Payer, 'acme').pay()
     await expect(app.erase('acme/')).rejects.toMatchObject({ sagas: [{ type: 'signups', key: 'payout' }] })
-    for (const one of apps) one.define([], [Signup])
+    for (const one of apps) one.wiring.define([], [Signup])
     await app.erase('acme/')
     expect(await app.sagas.status(Signup, 'payout')).toBeDefined()
   })
@@ -176,7 +176,7 @@ test('[ER3] a requested saga on an earlier page is cancelled before any actor is
     await app.get(User, 'acme/last').order()
     const erased = app.erase('acme/', { cancelSagas: true })
     await outside.sleep(300)
-    for (const one of apps) one.define([], [Order])
+    for (const one of apps) one.wiring.define([], [Order])
     expect(await erased).toEqual({ rows: 521 })
     expect(seen.at(-1)).toEqual(['x'])
   })
@@ -253,7 +253,7 @@ test('[ER5] an erased key is rejected until it would have expired, and new keys 
       await pay('acme/2')
       expect(await service.ledger('platform')).toEqual(['acme/1', 'acme/2'])
       await service.sleep(3_500)
-      expect(service.app().monitored.groups.all[0].keyCount).toBe(1)
+      expect(service.app().wiring.groups.all[0].keyCount).toBe(1)
       await pay('acme/1')
     },
     { idempotency: { retentionMs: 5_000 } },

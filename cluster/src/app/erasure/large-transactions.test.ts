@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { play } from '../app.fixture.ts'
 import { KeyErased } from '../model/erasure/errors.ts'
-import type { Transaction } from '../transactions/drafts.ts'
+import type { Transaction } from '../model/transaction.ts'
 import { Signup } from './tenant.fixture.ts'
 
 const startAll = (tx: Transaction, count: number) =>

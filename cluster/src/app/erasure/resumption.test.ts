@@ -49,7 +49,7 @@ function clusterOf(sim: Simulation, outside: Outside, options: Partial<ProcessOp
     async startOrder(): Promise<void> {
       const worker = connect({ sagas: [Order] })
       await worker.transaction(tx => tx.run(Order, 'acme/order'))
-      await worker.end()
+      await worker.wiring.end()
     },
     /** Freezes an eraser at its first request in this phase. Resolves to the function that lets it finish. */
     async freezeIn(

@@ -10,8 +10,9 @@ import { keptMap } from '../../config/stored-layout.ts'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
 import { adminToken } from '../../node/http/auth/access.ts'
 import { keyIn } from '../app.fixture.ts'
-import { type Joined, join } from '../join/join.ts'
+import { join } from '../join/join.ts'
 import type { JoinOptions } from '../join/join-options.ts'
+import type { Joined } from '../join/member.ts'
 import { Bell } from '../timers/bell.fixture.ts'
 
 const keys = [0, 1, 2, 3, 4].flatMap(group => [keyIn(group, 'a'), keyIn(group, 'b')])

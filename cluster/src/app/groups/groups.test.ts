@@ -4,10 +4,10 @@ import { type Five, keyIn, next, playGroups, Shelf } from '../app.fixture.ts'
 import { ActorCalls } from '../calls/actor-calls.ts'
 import { actor } from '../model/actors/definition.ts'
 import { saga } from '../model/sagas/definition.ts'
+import type { Transaction } from '../model/transaction.ts'
 import { Courier } from '../queries/courier.fixture.ts'
 import type { ChangeFeed } from '../replica/change-feed.ts'
 import { Store } from '../store/store.ts'
-import type { Transaction } from '../transactions/drafts.ts'
 
 const Note = actor({
   type: 'notes',

@@ -4,17 +4,17 @@
  */
 import { placement } from '@synod/actors'
 import { firstDue, type Row } from '../model/actors/row.ts'
-import type { Caller, Outside } from '../model/environment.ts'
+import type { Caller, ClusterTime, Outside } from '../model/environment.ts'
 import type { ChangeFeed } from '../replica/change-feed.ts'
 import { Choices, type Share } from '../replica/choices.ts'
-import { ClusterClock, type ClusterTime } from '../replica/cluster-clock.ts'
+import { ClusterClock } from '../replica/cluster-clock.ts'
 import { Indexes } from '../replica/indexes.ts'
 import { JournalIndex } from '../replica/journal-index.ts'
 import { RecordIndex } from '../replica/record-index.ts'
 import type { Replica } from '../replica/replicas.ts'
 import { ScanCounters } from '../replica/scan-reports.ts'
 import type { RemoteClient } from './remote/client.ts'
-import { WorkOffers } from './work-board.ts'
+import { WorkOffers } from './work-offers.ts'
 
 export interface GroupPorts {
   readonly outside: Outside

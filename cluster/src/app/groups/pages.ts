@@ -3,8 +3,8 @@
  * member has applied since the previous one. Applied in this order, they give the state at one point of the log.
  */
 import type { NodeId } from '@synod/runtime/protocol'
+import type { Change } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
-import type { Change } from '../replica/change-feed.ts'
 import type { Points } from './catch-up.ts'
 import type { Group } from './groups.ts'
 import type { RangeName } from './range.ts'

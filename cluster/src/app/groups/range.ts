@@ -4,7 +4,7 @@ import { getHeapStatistics } from 'node:v8'
 import { heapSizeOf, sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { actorIn, rowKey } from '../model/actors/keys.ts'
-import type { Change } from '../replica/change-feed.ts'
+import type { Change } from '../model/actors/row.ts'
 import type { Group } from './groups.ts'
 
 export interface RangeName {

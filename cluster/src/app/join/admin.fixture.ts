@@ -8,8 +8,9 @@ import { join as inFolder } from 'node:path'
 import { adminToken } from '../../node/http/auth/access.ts'
 import { saga } from '../model/sagas/definition.ts'
 import { Impossible } from '../model/sagas/errors.ts'
-import { type Joined, join } from './join.ts'
+import { join } from './join.ts'
 import type { JoinOptions } from './join-options.ts'
+import type { Joined } from './member.ts'
 
 export const Invoice = saga({
   type: 'invoices',

@@ -20,7 +20,7 @@ import { ifReadable } from '../replica/try-read.ts'
 import { applicationMetrics } from './metrics.ts'
 
 export function attachAdmin(calls: Served['calls'], app: Application): void {
-  const { groups } = app.monitored
+  const { groups } = app.wiring
   const replicas = (query: SagaQuery): ReplicaSagas[] =>
     groups.all
       .filter(({ isHere, journals }) => isHere && journals.isReady)
@@ -37,7 +37,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
         count: sum(found.map(({ stuck }) => stuck)),
       }
     },
-    metrics: () => ifReadable(() => applicationMetrics(app.monitored)) ?? [],
+    metrics: () => ifReadable(() => applicationMetrics(app.wiring)) ?? [],
     sagas: {
       list: query => ({
         groups: groups.all.map(({ name }) => name),

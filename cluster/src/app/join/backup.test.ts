@@ -8,7 +8,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { rangesIn } from '../../backup/catalog.ts'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
 import { actor } from '../model/actors/definition.ts'
-import { type Joined, join } from './join.ts'
+import { join } from './join.ts'
+import type { Joined } from './member.ts'
 
 const Counter = actor({
   type: 'counters',

@@ -7,8 +7,9 @@ import { afterEach, expect, test } from 'vitest'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
 import { actor } from '../model/actors/definition.ts'
 import { saga } from '../model/sagas/definition.ts'
-import { type Joined, join } from './join.ts'
+import { join } from './join.ts'
 import type { JoinOptions } from './join-options.ts'
+import type { Joined } from './member.ts'
 
 const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add: state => ++state.count } })
 

@@ -6,7 +6,7 @@ import type { Group } from '../groups/groups.ts'
 import { scanMetric } from '../replica/scan-reports.ts'
 import type { SagaCounters } from '../sagas/engine.ts'
 
-export function applicationMetrics({ drops, engine, retention, groups }: Application['monitored']): Metric[] {
+export function applicationMetrics({ drops, engine, retention, groups }: Application['wiring']): Metric[] {
   const local = groups.all.filter(({ isHere }) => isHere)
   const classes = local.flatMap(({ journals, now }) =>
     journals.classes().map(one => ({ ...one, stuck: journals.stuckCount(one, now().earliestMs) })),

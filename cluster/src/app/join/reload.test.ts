@@ -3,10 +3,12 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { outside } from '../application/releasable-timers.ts'
 import { actor } from '../model/actors/definition.ts'
 import { saga } from '../model/sagas/definition.ts'
-import { type Joined, join, outside } from './join.ts'
+import { join } from './join.ts'
 import type { JoinOptions } from './join-options.ts'
+import type { Joined } from './member.ts'
 
 let folder: string
 let warnings: string[]

@@ -8,7 +8,8 @@ import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { afterAll, expect, test } from 'vitest'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
 import { actor } from '../model/actors/definition.ts'
-import { type Joined, join } from './join.ts'
+import { join } from './join.ts'
+import type { Joined } from './member.ts'
 
 const folder = mkdtempSync(inFolder(tmpdir(), 'synod-tls-'))
 afterAll(() => rmSync(folder, { recursive: true }))

@@ -59,3 +59,25 @@ export interface SessionNode {
   readonly session: Address
   ask(to: Address, message: unknown, timeoutMs: number, open?: OpenRequest, span?: CallSpan): Promise<Answer>
 }
+
+/**
+ * The cluster's time lies between two moments, because every answer to the question for the time is a little old. What
+ * is due at `earliestMs` is due by every clock. What begins at `latestMs` begins too early by none. So no timer fires
+ * early, whichever process has armed it and whichever fires it (Spanner's TrueTime, OSDI 2012).
+ */
+export interface ClusterTime {
+  readonly earliestMs: number
+  readonly latestMs: number
+  /** The cluster's wall clock (WT2), in Unix milliseconds. */
+  readonly wallMs: number
+}
+
+/** The reason why the nodes do not take a change that leaves this much behind (`leaves`). */
+export type NoRoom = (left: number) => string | undefined
+
+export interface EventLoop {
+  /** [TB1] Runs a function after the pending I/O callbacks. A simulation has none, and omits it. */
+  readonly defer?: Defer
+}
+
+export type Defer = (run: () => void) => void

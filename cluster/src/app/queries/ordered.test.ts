@@ -226,7 +226,7 @@ test('[OQ6] a caller that cannot catch up reads from another member', () =>
       app,
       Object.fromEntries(Array.from({ length: 1_010 }, (_, at) => [`a/${1_000 + at}`, at % 1_000])),
     )
-    vi.spyOn(app.monitored.groups.all[0].feed, 'point', 'get').mockReturnValue(0)
+    vi.spyOn(app.wiring.groups.all[0].feed, 'point', 'get').mockReturnValue(0)
     expect(keysOf(await app.find(Item, 'value', { gt: 0 }, { limit: 3 }))).toEqual([
       'a/1001',
       'a/2001',

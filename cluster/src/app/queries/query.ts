@@ -2,6 +2,7 @@
 import { usageError } from '@synod/runtime/protocol'
 import type { Actor, IndexValue } from '../model/actors/definition.ts'
 import { actorIn, checkKey } from '../model/actors/keys.ts'
+import type { Change } from '../model/actors/row.ts'
 import {
   afterElements,
   encode,
@@ -11,7 +12,6 @@ import {
   keyAt,
 } from '../model/indexes/encoding.ts'
 import { checkIndex, checkIndexName, positionIn } from '../model/indexes/index-values.ts'
-import type { Change } from '../replica/change-feed.ts'
 import { beyond, type Interval, intersect, keysWithPrefix } from '../replica/seek.ts'
 
 type Leading<Value> = Value extends readonly [...infer Rest, unknown]

@@ -3,8 +3,7 @@
 import { errorMessage } from '@synod/runtime/protocol'
 import type { Actor, WithoutCounters } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
-import { stateOf } from '../model/actors/row.ts'
-import type { Change } from '../replica/change-feed.ts'
+import { type Change, stateOf } from '../model/actors/row.ts'
 
 /** An actor in a list or an update. */
 export interface Listed<State> {

@@ -1,9 +1,9 @@
 /** The first results of a query in one group. Rows may arrive in any order and repeatedly; the last version counts. */
 import { sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
+import type { Change } from '../model/actors/row.ts'
 import { encode } from '../model/indexes/encoding.ts'
 import { keyOf, valueIn } from '../model/indexes/index-values.ts'
-import type { Change } from '../replica/change-feed.ts'
 import {
   batchBytes,
   beyond,

@@ -3,11 +3,11 @@ import { afterEach, expect, test, vi } from 'vitest'
 import { Unavailable } from '../../client/errors.ts'
 import { keyIn, next, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
-import { inRowOrder } from '../compat/row-order.ts'
 import { answer } from '../groups/remote/handlers.ts'
 import { indexId, indexName } from '../groups/remote/protocol.ts'
 import { type Actor, actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
+import { inRowOrder } from '../model/compat/row-order.ts'
 import { ChangeFeed } from '../replica/change-feed.ts'
 import { IndexDefinitions } from '../replica/index-definitions.ts'
 import { validationLimits } from '../replica/index-validation.ts'
@@ -49,7 +49,7 @@ const take = (app: Application, onAttempt = () => {}) =>
 
 /** Lets the query indexes of these processes appear half built. */
 function stall(apps: readonly Application[]) {
-  for (const { feed } of apps.flatMap(app => app.monitored.groups.all)) {
+  for (const { feed } of apps.flatMap(app => app.wiring.groups.all)) {
     vi.spyOn(feed, 'storedIndex').mockImplementation(name =>
       /^(keys|items)/.test(name)
         ? ({ isReady: false, progress: 0.5 } as never)
@@ -128,9 +128,9 @@ test.each([
   play([Item], async ({ apps: [app] }) => {
     validationLimits.actors = actors
     await fill(app, 300)
-    app.define([above(299)])
+    app.wiring.define([above(299)])
     expect(await app.find(Item, 'above', true)).toEqual([])
-    app.define([above(limit)])
+    app.wiring.define([above(limit)])
     expect(await app.find(Item, 'above', true)).toHaveLength(299 - limit)
   }),
 )
@@ -139,10 +139,10 @@ test('[OQ10] beyond the sample, the background pass finds a changed constant', (
   play([Item], async ({ apps: [app], outside }) => {
     validationLimits.actors = 100
     await fill(app, 300)
-    app.define([above(280)])
+    app.wiring.define([above(280)])
     expect(await app.find(Item, 'above', true)).toHaveLength(19)
     Object.assign(validationLimits, { samples: 0, actorsPerStep: 0 })
-    app.define([above(270)])
+    app.wiring.define([above(270)])
     expect(await app.find(Item, 'above', true)).toHaveLength(19)
     await outside.sleep(3_000)
     expect(await app.find(Item, 'above', true)).toHaveLength(29)
@@ -154,8 +154,8 @@ test('[OQ10] the background pass also corrects an index that was built before it
   return play([Item], async ({ apps: [app], outside }) => {
     Object.assign(validationLimits, { actors: 100, samples: 0, actorsPerStep: 0 })
     await fill(app, 300)
-    app.define([Late])
-    app.monitored.groups.all[0].feed.definitions.define(Late)
+    app.wiring.define([Late])
+    app.wiring.groups.all[0].feed.definitions.define(Late)
     await outside.sleep(3_000)
     limit = 270
     expect(await app.find(Item, 'above', true)).toHaveLength(19)
@@ -170,7 +170,7 @@ test('[OQ14] queries from before and after a reload both complete, each with its
     await fill(app, 300)
     const before = app.find(Item, 'above', true)
     await outside.sleep(50)
-    app.define([above(290)])
+    app.wiring.define([above(290)])
     const found = await Promise.all([before, app.find(Item, 'above', true)])
     expect(found.map(({ length }) => length)).toEqual([299, 9])
   }))
@@ -186,8 +186,8 @@ test('[AP74] a query does not use the index of a member with another revision of
     () => [Item],
     async ({ apps }) => {
       const [app] = apps
-      for (const group of app.monitored.groups.all.keys()) await fill(app, 1, keyIn(group))
-      for (const one of apps) one.define([one === app ? withPlan('paid', 2) : withPlan('free', 1)])
+      for (const group of app.wiring.groups.all.keys()) await fill(app, 1, keyIn(group))
+      for (const one of apps) one.wiring.define([one === app ? withPlan('paid', 2) : withPlan('free', 1)])
       expect(await app.find(Item, 'above', true)).toHaveLength(5)
     },
   )
@@ -241,7 +241,7 @@ test('[OQ11] with partitioned data, queries use a member whose index is ready', 
         point: 0,
       } as const
       const ports = { outside, retentionMs: 0, actors: new Map<string, Actor>([['items', Item]]) }
-      expect(await answer(app.monitored.groups.all[0], released, ports as never)).toBeUndefined()
+      expect(await answer(app.wiring.groups.all[0], released, ports as never)).toBeUndefined()
     },
   ))
 
@@ -261,7 +261,7 @@ test('[OQ13] [AP53] take passes over entries that a nondeterministic function ha
   let limit = 0
   const Drifting = above(0, { index: { above: ({ n }: { n: number }) => n > limit } })
   return play([Item], async ({ apps: [app] }) => {
-    app.define([Drifting])
+    app.wiring.define([Drifting])
     await fill(app, 150)
     await app.find(Item, 'above', true)
     limit = 148

@@ -14,17 +14,10 @@ import {
 import { StorageError } from '@synod/runtime/protocol'
 import type { Found } from '../../client/optimistic-retry.ts'
 import { keyspace } from '../model/actors/keys.ts'
-import type { Kept, Row } from '../model/actors/row.ts'
+import type { Change, Kept, Row } from '../model/actors/row.ts'
 import type { LogPosition } from './cursor.ts'
 import { IndexDefinitions } from './index-definitions.ts'
 import { type ChangeHolder, RetainedChanges } from './retained-changes.ts'
-
-export interface Change {
-  /** The key in the store. */
-  readonly row: string
-  /** Undefined if the actor is in its first state again. */
-  readonly kept: Row | undefined
-}
 
 /** What changed at once. Its place in the history of all actors is the same in every process. */
 export interface Commit extends LogPosition {

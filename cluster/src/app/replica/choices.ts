@@ -134,3 +134,8 @@ function first(rows: Iterable<string>, fits: Fits): string | undefined {
   for (const row of rows) if (fits(row)) return row
   return undefined
 }
+
+export function otherIn({ type, keys }: Candidates, isKnown: (row: string) => boolean): string | undefined {
+  for (const key of keys({})) if (!isKnown(rowKey(type, key))) return rowKey(type, key)
+  return undefined
+}

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { ClusterClock, type ClusterTime } from './cluster-clock.ts'
+import type { ClusterTime } from '../model/environment.ts'
+import { ClusterClock } from './cluster-clock.ts'
 
 test('[AP14] calls that wait for the time of the cluster go on in the same moment', async () => {
   let told: ClusterTime | undefined

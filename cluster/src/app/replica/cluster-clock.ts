@@ -4,22 +4,10 @@
  */
 import type { ReplicaData } from '@synod/actors'
 import { Unavailable } from '../../client/errors.ts'
-import type { Outside } from '../model/environment.ts'
+import type { ClusterTime, Outside } from '../model/environment.ts'
 
 /** The pause before this process looks again. */
 const pauseMs = 10
-
-/**
- * The cluster's time lies between two moments, because every answer to the question for the time is a little old. What
- * is due at `earliestMs` is due by every clock. What begins at `latestMs` begins too early by none. So no timer fires
- * early, whichever process has armed it and whichever fires it (Spanner's TrueTime, OSDI 2012).
- */
-export interface ClusterTime {
-  readonly earliestMs: number
-  readonly latestMs: number
-  /** The cluster's wall clock (WT2), in Unix milliseconds. */
-  readonly wallMs: number
-}
 
 /** By a replica, when the monotonic clock of its node shows this time. */
 export function clusterTime(

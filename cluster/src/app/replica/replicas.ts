@@ -10,8 +10,9 @@ import {
 import type { NodeId } from '@synod/runtime/protocol'
 import type { Actor } from '../model/actors/definition.ts'
 import { keyspace } from '../model/actors/keys.ts'
+import type { ClusterTime } from '../model/environment.ts'
 import { ChangeFeed } from './change-feed.ts'
-import { type ClusterTime, clusterTime } from './cluster-clock.ts'
+import { clusterTime } from './cluster-clock.ts'
 import { RetainedChanges } from './retained-changes.ts'
 
 export interface ReplicaPorts {

@@ -2,7 +2,7 @@
 import { sizeOf } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import { rowKey } from '../model/actors/keys.ts'
-import type { Change } from './change-feed.ts'
+import type { Change } from '../model/actors/row.ts'
 
 /** An interval of positions (../model/indexes/encoding.ts), with a direction. In a list, a position is the actor's key. */
 export interface Interval {

@@ -1,10 +1,10 @@
 /** [WT12] Two persistent indexes order rows by their earliest delay (group clock) and their earliest date (wall clock). */
 import type { IndexDefinition } from '@synod/actors'
 import { isRow, type Row } from '../model/actors/row.ts'
+import type { ClusterTime } from '../model/environment.ts'
 import { rowIndex } from '../model/indexes/row-index.ts'
 import { datesIn } from '../model/schedules/date-queue.ts'
 import type { ChangeFeed } from './change-feed.ts'
-import type { ClusterTime } from './cluster-clock.ts'
 
 export const timerKinds = ['delays', 'dates'] as const
 export type TimerKind = (typeof timerKinds)[number]

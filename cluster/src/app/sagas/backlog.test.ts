@@ -13,7 +13,7 @@ test('[SG30, SG31] a backlog beyond the queue stays in its rows, is counted with
     service.deploy({ slow: { call, concurrency: 1 } })
     const runs = Array.from({ length: 20 }, (_, n) => service.run(`k${n}`))
     await service.sleep(62_000)
-    const { engine, groups } = service.app().monitored
+    const { engine, groups } = service.app().wiring
     expect(engine.activeCount).toBeLessThanOrEqual(4)
     const attach = vi.fn()
     attachAdmin({ attach } as never, service.app())
@@ -22,7 +22,7 @@ test('[SG30, SG31] a backlog beyond the queue stays in its rows, is counted with
     expect(reads).toHaveBeenCalledTimes(3)
     gate.resolve()
     await Promise.all(runs)
-    await service.until(() => service.app().openSagas().length === 0)
+    await service.until(() => service.app().wiring.openSagas().length === 0)
     expect(call).toHaveBeenCalledTimes(20)
   })
 })

@@ -53,7 +53,7 @@ test.each([
         await deployed(service, { debit, charge, credit })
         expect(await requestsOf(service, follower(service), key)).toEqual(['transact', 'transact'])
         expect(await service.ledger(key)).toEqual(['debited', 'credited'])
-        const counted = service.apps.map(app => app.monitored.engine.counters.get('orders')?.completed)
+        const counted = service.apps.map(app => app.wiring.engine.counters.get('orders')?.completed)
         expect(counted[follower(service)]).toBe(2)
       },
       { level: () => level },

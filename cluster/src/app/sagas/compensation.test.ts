@@ -68,7 +68,12 @@ describe.each([2, 3])('at cluster level %i', level => {
         const why = 'charge: its outcome is unknown, and no attempts are left: service down'
         expect(service.reports).toMatchObject([{ state: 'parked', waitingFor: why }])
         await service.sleep(500)
-        expect(service.app(2).stuck()).toMatchObject([{ saga: 'orders a', why }])
+        expect(
+          service
+            .app(2)
+            .wiring.openSagas()
+            .filter(one => one.isStuck),
+        ).toMatchObject([{ type: 'orders', key: 'a', waitingFor: why }])
         await service.command(command)
         await service.reaches('compensated')
         expect([call.mock.calls.length, refund.mock.calls.length]).toEqual([charges, refunds])

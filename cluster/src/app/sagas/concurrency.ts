@@ -2,6 +2,8 @@
 import { type HeapAllowance, smallRowBytes } from '../budget/heap-allowance.ts'
 import { Overcommit } from '../budget/overcommit.ts'
 import type { Outside } from '../model/environment.ts'
+import { type Saga, workOf } from '../model/sagas/definition.ts'
+import type { Task } from '../model/sagas/journal.ts'
 
 export interface Pool {
   readonly name: string
@@ -31,6 +33,7 @@ interface Slots {
 /** [SG31] */
 export const queueLimits = { sagas: 5_000 }
 
+const defaultConcurrency = 1_000
 const resultDecay = 0.9
 
 export class ConcurrencyLimiter {
@@ -140,4 +143,10 @@ export class ConcurrencyLimiter {
 function weightOf({ isWeightless, resultBytes }: Slots, holder: SlotHolder): number {
   const payloadBytes = isWeightless ? 0 : holder.payloadBytes + resultBytes
   return payloadBytes > smallRowBytes ? 2 * payloadBytes : 0
+}
+
+/** @internal */
+export function poolOf(saga: Saga, task: Task): Pool {
+  const size = workOf(saga, task).concurrency ?? defaultConcurrency
+  return { name: `${saga.type} ${task.type} ${task.steps[0]}`, size }
 }

@@ -6,7 +6,7 @@ import { requireNotErased, requireSagaNotErased } from '../model/erasure/tombsto
 import { Fenced } from '../model/sagas/errors.ts'
 import type { Applied, EventBatch, StartRequest } from '../model/sagas/journal-actor.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
-import type { Transaction } from '../transactions/drafts.ts'
+import type { Transaction } from '../model/transaction.ts'
 import type { JournalStore, SagaName } from './journal-store.ts'
 
 export interface StartPorts {

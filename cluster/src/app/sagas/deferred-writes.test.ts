@@ -69,7 +69,7 @@ test.each([
     service.deploy({ debit, charge: { call } })
     injectFaults(fault, unavailable)
     expect(await service.run()).toMatchObject({ name })
-    await service.until(() => service.app().monitored.engine.activeCount === 0)
+    await service.until(() => service.app().wiring.engine.activeCount === 0)
     expect([await service.status(), await service.ledger(), call.mock.calls, service.logs]).toEqual([
       undefined,
       [],
@@ -144,7 +144,7 @@ test('[SG1, SG35] the change of a worker that was replaced does not commit', () 
         },
       )
       expect(await service.run()).not.toMatchObject({ charge: 0 })
-      await service.until(() => service.app().monitored.engine.activeCount === 0)
+      await service.until(() => service.app().wiring.engine.activeCount === 0)
       expect(await service.ledger()).toEqual(['credited by other'])
     },
     { deadlineMs: 60_000 },

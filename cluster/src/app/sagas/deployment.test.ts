@@ -1,8 +1,8 @@
 /** Sagas that are running when the application's code, or Synod itself, is replaced. */
 import { expect, test, vi } from 'vitest'
 import { actor } from '../model/actors/definition.ts'
+import { emptyLegacyJournal, type LegacyJournal } from '../model/compat/legacy-journal.ts'
 import type { Step } from '../model/sagas/definition.ts'
-import { emptyLegacyJournal, type LegacyJournal } from '../model/sagas/journal-format.ts'
 import { append, type Service, withService } from './sagas.fixture.ts'
 
 const blocked: Step = { call: () => Promise.reject(new Error('service down')) }
@@ -59,7 +59,7 @@ test.each([
     await service.until(() => service.logs.some(line => line.includes('is parked')))
     expect((await service.status())?.waitingFor).toContain('the deployed code does not define this step')
     service.deploy({ debit, gate, credit })
-    await service.until(() => service.app().openSagas().length === 0)
+    await service.until(() => service.app().wiring.openSagas().length === 0)
     expect(await service.ledger()).toEqual(['debit', 'credit'])
   }),
 )

@@ -9,13 +9,7 @@ import type { Registry } from '../model/actors/registry.ts'
 import type { Row } from '../model/actors/row.ts'
 import type { Caller } from '../model/environment.ts'
 import { requireSagaNotErased } from '../model/erasure/tombstones.ts'
-import {
-  poolOf,
-  type RescheduleOptions,
-  type RunOptions,
-  type Saga,
-  workOf,
-} from '../model/sagas/definition.ts'
+import { type RescheduleOptions, type RunOptions, type Saga, workOf } from '../model/sagas/definition.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import type { Start } from '../model/sagas/events.ts'
 import { awaitsReporter, hasIncident, sagaLimits, type Task } from '../model/sagas/journal.ts'
@@ -26,8 +20,9 @@ import { type StepOrigin, spanContextOf, startStepSpan, storedTraceOf } from '..
 import { noEffects, preview } from '../model/sagas/transitions.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
 import { overdueMs as timerOverdueMs } from '../model/schedules/timers.ts'
-import type { Transaction } from '../transactions/drafts.ts'
-import { ConcurrencyLimiter } from './concurrency.ts'
+import type { Transaction } from '../model/transaction.ts'
+import type { SagaCommands, SagaTarget } from '../transactions/drafts.ts'
+import { ConcurrencyLimiter, poolOf } from './concurrency.ts'
 import { DeferredStart, type StartPorts } from './deferred-start.ts'
 import { JournalClient, maxDeferralMs } from './journal-client.ts'
 import type { SagaName } from './journal-store.ts'
@@ -74,7 +69,7 @@ const shutdown = { drainMs: 1_000, callsMs: 4_000, commitMs: 1_000 } as const
 const maxFollowDelayMs = 500
 const levelWait = { timeoutMs: 8_000, pollMs: 50 } as const
 
-export class SagaEngine {
+export class SagaEngine implements SagaCommands {
   readonly outcomes: Outcomes
   /** By saga type. */
   readonly counters = new Map<string, SagaCounters>()
@@ -158,17 +153,11 @@ export class SagaEngine {
     return span === undefined ? deferred.committed : deferred.committed.then(stored => linked(span, stored))
   }
 
-  /** Starts a saga in `tx`, or finds the one with this key. Call `assign` once `tx` has committed. */
-  async start(
-    tx: Transaction,
-    requested: Saga,
-    key: string,
-    args?: object,
-    options?: RunOptions,
-    span?: CallSpan,
-  ): Promise<Assignment> {
-    const saga = this.#registry.require(requested)
-    return await this.#startIn(tx, saga, key, checkedStart(saga, args, options), span)
+  /** Starts a saga in a transaction, or finds the one with this key. */
+  async start(target: SagaTarget, args?: object, options?: RunOptions, span?: CallSpan): Promise<void> {
+    const saga = this.#registry.require(target.saga)
+    const started = await this.#startIn(target.tx, saga, target.key, checkedStart(saga, args, options), span)
+    target.afterCommit(() => this.assign(started))
   }
 
   async #startIn(
@@ -188,24 +177,21 @@ export class SagaEngine {
     return { saga, key, owner, sinceMs, journal, context: journal.id === owner ? span?.context : undefined }
   }
 
-  /** [SG23] Call `assign` with the assignment, if there is one, once `tx` has committed. */
-  async signal(
-    tx: Transaction,
-    requested: Saga,
-    key: string,
-    name: string,
-    value: unknown,
-  ): Promise<{ readonly outcome: SignalOutcome; readonly assignment?: Assignment }> {
+  /** [SG23] */
+  async signal(target: SagaTarget, name: string, value: unknown): Promise<SignalOutcome> {
     const { store, outside } = this.#ports
-    const saga = this.#registry.require(requested)
+    const { tx, key } = target
+    const saga = this.#registry.require(target.saga)
     await this.#awaitLevel()
     const { outcome, journal } = await sendSignal({ tx, store, saga, key }, name, value)
-    if (outcome !== 'accepted' || journal === undefined) return { outcome }
-    return { outcome, assignment: { saga, key, journal, owner: outside.unique(), sinceMs: outside.nowMs() } }
+    if (outcome !== 'accepted' || journal === undefined) return outcome
+    const assignment = { saga, key, journal, owner: outside.unique(), sinceMs: outside.nowMs() }
+    target.afterCommit(() => this.assign(assignment))
+    return outcome
   }
 
   /** [SG27] */
-  async reschedule(tx: Transaction, saga: Saga, key: string, options: RescheduleOptions): Promise<void> {
+  async reschedule({ tx, saga, key }: SagaTarget, options: RescheduleOptions): Promise<void> {
     await reschedule({ tx, store: this.#ports.store, saga: this.#registry.require(saga), key }, options)
   }
 

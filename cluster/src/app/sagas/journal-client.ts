@@ -10,7 +10,7 @@ import { sagaLimits } from '../model/sagas/journal.ts'
 import type { Applied, EventBatch } from '../model/sagas/journal-actor.ts'
 import type { StoredJournal } from '../model/sagas/journal-format.ts'
 import { holdsLease, preview } from '../model/sagas/transitions.ts'
-import type { Transaction } from '../transactions/drafts.ts'
+import type { Transaction } from '../model/transaction.ts'
 import type { DeferredStart } from './deferred-start.ts'
 
 export interface JournalPorts {

@@ -15,8 +15,8 @@ import {
   journalActor,
 } from '../model/sagas/journal-actor.ts'
 import { decodeJournal, type StoredJournal } from '../model/sagas/journal-format.ts'
+import type { Transaction } from '../model/transaction.ts'
 import type { JournalListener } from '../replica/journal-index.ts'
-import type { Transaction } from '../transactions/drafts.ts'
 import type { Update } from '../watch/watch.ts'
 
 export interface SagaName {
@@ -28,7 +28,7 @@ export interface SagaName {
 export interface JournalStorePorts {
   readonly groups: Groups
   readonly settings: Retention
-  readonly cells: Pick<ActorCalls, 'pinned' | 'mayExist'>
+  readonly cells: Pick<ActorCalls, 'cache' | 'mayExist'>
   /** The steps of a saga type in the code of this process. */
   definitionOf(type: string): readonly StepSpec[] | undefined
   get<On extends Methods>(actor: Actor<On>, key: string): Ref<On>
@@ -88,7 +88,7 @@ export class JournalStore {
   /** [SG39] Remembers what this process reads and writes of a saga. Returns the function that stops it. */
   pin(name: SagaName): () => void {
     const rows = this.locate(name).group.isHere ? [] : rowsOf(name)
-    const unpins = rows.map(row => this.#ports.cells.pinned.pin(row))
+    const unpins = rows.map(row => this.#ports.cells.cache.pinned.pin(row))
     return () => {
       for (const unpin of unpins) unpin()
     }

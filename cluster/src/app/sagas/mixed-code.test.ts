@@ -34,11 +34,11 @@ test('[SG33] onFailure waits for a definition, beyond the retention period and a
     await service.sleep(1_500)
     expect(lines(service, 'failed at step paid')).toHaveLength(1)
     expect((await service.status(key))?.waitingFor).toContain('onFailure')
-    expect(service.app().openSagas()).toMatchObject([{ key, state: 'waiting', isStuck: false }])
+    expect(service.app().wiring.openSagas()).toMatchObject([{ key, state: 'waiting', isStuck: false }])
     service.deploy(unpaid)
     await service.until(async () => (await service.status(key)) === undefined)
     expect(service.reports).toMatchObject([{ failure: { cause: 'timeout' } }])
-    expect(service.app().openSagas()).toEqual([])
+    expect(service.app().wiring.openSagas()).toEqual([])
   }, options))
 
 test.each([true, false])('[SG33] a saga of a removed type expires (skip needed: %s)', hasOnFailure =>

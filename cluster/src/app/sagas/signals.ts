@@ -10,7 +10,7 @@ import { type Journal, sagaLimits, sagaState } from '../model/sagas/journal.ts'
 import { digestOf, type Signalled } from '../model/sagas/journal-actor.ts'
 import { checkRescheduleOptions } from '../model/sagas/option-names.ts'
 import { requireJson } from '../model/sagas/results.ts'
-import type { Transaction } from '../transactions/drafts.ts'
+import type { Transaction } from '../model/transaction.ts'
 import type { JournalStore } from './journal-store.ts'
 
 interface Target {

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { saga } from '../model/sagas/definition.ts'
+import type { Transaction } from '../model/transaction.ts'
 import { simulate } from '../simulation/simulate.ts'
-import type { Transaction } from '../transactions/drafts.ts'
 import { Ledger } from './sagas.fixture.ts'
 
 const dayMs = 86_400_000

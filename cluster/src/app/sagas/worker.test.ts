@@ -191,7 +191,7 @@ test.each([
     service.deploy({ send: { call }, sell: append('sold') })
     const waiting = service.run()
     await service.until(() => call.mock.calls.length > 0)
-    await service.app().end()
+    await service.app().wiring.end()
     expect(await waiting).toMatchObject({ name: 'IndefiniteError' })
     await service.run('a', { at: 1 })
     expect([call.mock.calls.length, await service.ledger('a', 1)]).toEqual([calls, ['sold']])
@@ -236,7 +236,7 @@ test('run resolves with the last commit of its own worker, without waiting for t
     service.deploy({ hold, sell: append('sold') })
     await service.run('first')
     const at = (service.leader + 1) % 3
-    const [{ feed }] = service.app(at).monitored.groups.all
+    const [{ feed }] = service.app(at).wiring.groups.all
     vi.spyOn(feed, 'changed').mockReturnValue()
     const stalled = service.sleep(2_000).then(() => 'stalled')
     expect(await Promise.race([service.run('a', { at }), stalled])).toEqual({})

@@ -11,7 +11,8 @@ import {
 import { newestLevel } from '@synod/runtime/host'
 import { address, type NodeId, nodeOf } from '@synod/runtime/protocol'
 import { epochMs, type Application as Outside, type Simulation } from '@synod/runtime/simulation'
-import { Application, type ApplicationPorts } from '../application/application.ts'
+import { Application } from '../application/application.ts'
+import type { ApplicationPorts } from '../application/wiring.ts'
 import type { CallLog } from '../calls/call-log.ts'
 import { MemberPool } from '../connect/member-pool.ts'
 import { clientPorts } from '../connect/remote-node.ts'
@@ -214,7 +215,7 @@ export class Process {
       return feed && tellingMachines(map, stirring(feed, outside))(group)
     }
     const desk = remoteServer((...asked) => {
-      this.application.serve(...asked)
+      this.application.wiring.serve(...asked)
       outside.stir()
     })
     const actors = nodeActors({ node: this.node, map, machine })

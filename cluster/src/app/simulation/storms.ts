@@ -134,7 +134,7 @@ export class Storms {
 /** [SG20] A storm at every renewal of its lease would never let a long step finish, and would park its saga (SG8). */
 function hasLongStep(processes: readonly Process[], idleMs: number): boolean {
   if (idleMs > sagaLimits.leaseMs) return false
-  const sagas = processes.flatMap(({ application }) => application.openSagas())
+  const sagas = processes.flatMap(({ application }) => application.wiring.openSagas())
   return sagas.some(({ state, stalledMs }) => state !== 'parked' && stalledMs > sagaLimits.leaseMs)
 }
 

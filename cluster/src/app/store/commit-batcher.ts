@@ -8,7 +8,7 @@ import { isLongerThan } from '@synod/runtime/protocol'
 import { DefiniteError, Refused } from '../../client/errors.ts'
 import { isConflict, isRejection, type OnKey } from '../../client/optimistic-retry.ts'
 import { copyOf } from '../model/actors/copy.ts'
-import { type Caller, callerOf, dueSecond } from '../model/environment.ts'
+import { type Caller, callerOf, type Defer, dueSecond } from '../model/environment.ts'
 
 export type Commit = (
   operations: readonly Operation[],
@@ -21,8 +21,6 @@ export class Stalled extends DefiniteError {}
 
 /** The same for all rows of one group. */
 export type GroupOf = (row: string) => unknown
-
-export type Defer = (run: () => void) => void
 
 interface Part {
   readonly operations: readonly Operation[]
@@ -85,15 +83,9 @@ export class CommitBatcher {
 
   /** A refusal means that nothing has happened. So the parts that it does not concern try again. */
   #fail(parts: readonly Part[], error: unknown): void {
-    if (!isRejection(error) || parts.length === 1) {
-      for (const { reject } of parts) reject(parts.length === 1 ? error : copyOf(error))
-      return
-    }
-    const refused = isConflict(error) ? partOf(parts, error.operation) : undefined
+    const refused = isConflict(error) && parts.length > 1 ? partOf(parts, error.operation) : undefined
     if (refused === undefined || !isConflict(error)) {
-      // Together they may be too large, or one of them is not allowed.
-      const half = Math.floor(parts.length / 2)
-      this.#again(parts.slice(0, half), parts.slice(half))
+      this.#again(...splitOrReject(parts, error))
       return
     }
     const { part, from } = refused
@@ -107,6 +99,20 @@ export class CommitBatcher {
   #again(...groups: readonly (readonly Part[])[]): void {
     for (const parts of groups) if (parts.length > 0) void this.#together(parts)
   }
+}
+
+/**
+ * Returns the halves of a batch that was rejected without effect: it may be too large, or one part may be invalid.
+ * Otherwise it fails every part, and returns nothing to retry.
+ */
+export function splitOrReject<One extends Pick<Part, 'reject'>>(
+  parts: readonly One[],
+  error: unknown,
+): One[][] {
+  const half = Math.floor(parts.length / 2)
+  if (isRejection(error) && half > 0) return [parts.slice(0, half), parts.slice(half)]
+  for (const { reject } of parts) reject(parts.length === 1 ? error : copyOf(error))
+  return []
 }
 
 /** Those that may go together. */

@@ -1,8 +1,8 @@
 /** [TB1] Concurrent reads of one group share a request, which costs much more than one more key in it. */
 import { type Found, isRejection, type OnKey } from '../../client/optimistic-retry.ts'
 import { copyOf } from '../model/actors/copy.ts'
-import { type Caller, callerOf } from '../model/environment.ts'
-import { type Defer, type GroupOf, jointParts } from './commit-batcher.ts'
+import { type Caller, callerOf, type Defer } from '../model/environment.ts'
+import { type GroupOf, jointParts } from './commit-batcher.ts'
 
 export type Read = (rows: readonly OnKey[], caller: Caller, isShared?: boolean) => Promise<readonly Found[]>
 

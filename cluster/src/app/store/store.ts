@@ -12,9 +12,9 @@ import { leaves } from '../../node/capacity/growth.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import { firstState, type Kept, type Row } from '../model/actors/row.ts'
-import type { Caller, Outside, SessionNode } from '../model/environment.ts'
+import type { Caller, Defer, EventLoop, NoRoom, Outside, SessionNode } from '../model/environment.ts'
 import { CallQueue } from './call-queue.ts'
-import { CommitBatcher, type Defer, type GroupOf, Stalled } from './commit-batcher.ts'
+import { CommitBatcher, type GroupOf, Stalled } from './commit-batcher.ts'
 import { batchedReads, type Read } from './read-batcher.ts'
 import { SessionClient } from './session-client.ts'
 import type { Admission } from './version-gate.ts'
@@ -31,14 +31,6 @@ const maxSharedMs = 2_000
 
 type How = Pick<Extract<SessionRequest, { type: 'read' }>, 'claim' | 'fast'>
 type Page = Extract<ScanAnswer, { status: 'ok' }>
-
-/** The reason why the nodes do not take a change that leaves this much behind (`leaves`). */
-export type NoRoom = (left: number) => string | undefined
-
-export interface EventLoop {
-  /** [TB1] Runs a function after the pending I/O callbacks. A simulation has none, and omits it. */
-  readonly defer?: Defer
-}
 
 export class Store {
   readonly outside: Outside

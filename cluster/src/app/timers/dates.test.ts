@@ -97,7 +97,7 @@ test('[WT9] old code keeps dates and requests until a follower has the new code'
   play(
     async ({ app, processes, ledger, jump, log, fired }) => {
       const deploy = (sagas: (typeof Renewal)[]) =>
-        processes.find(({ leads }) => !leads)?.application.define([Plan], sagas)
+        processes.find(({ leads }) => !leads)?.application.wiring.define([Plan], sagas)
       await ledger.dates()
       const set = (name: 'note' | 'renew', at: number) =>
         processes

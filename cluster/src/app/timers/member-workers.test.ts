@@ -1,7 +1,7 @@
 import { Simulation } from '@synod/runtime/simulation'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { keyIn, play, playGroups, Shelf } from '../app.fixture.ts'
-import { WorkOffers } from '../groups/work-board.ts'
+import { WorkOffers } from '../groups/work-offers.ts'
 import { saga } from '../model/sagas/definition.ts'
 import { nodesFor, Process } from '../simulation/process.ts'
 

@@ -8,7 +8,7 @@ import { KeyErased } from '../model/erasure/errors.ts'
 import type { Saga } from '../model/sagas/definition.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import type { SagaRequest } from '../model/schedules/timers.ts'
-import type { Transaction } from '../transactions/drafts.ts'
+import type { Transaction } from '../model/transaction.ts'
 
 export interface OutboxPorts {
   readonly sagas: ReadonlyMap<string, Saga>

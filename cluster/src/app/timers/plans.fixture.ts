@@ -2,7 +2,7 @@
 import { actor } from '../model/actors/definition.ts'
 import { saga } from '../model/sagas/definition.ts'
 import type { TimerDue } from '../model/schedules/agenda.ts'
-import type { Transaction } from '../transactions/drafts.ts'
+import type { Transaction } from '../model/transaction.ts'
 
 export const day = 86_400_000
 

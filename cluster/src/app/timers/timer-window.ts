@@ -8,8 +8,9 @@
  * own quota, which a row uses until its first attempt ends, so rows that keep failing block no source.
  */
 import type { IndexReader } from '@synod/actors'
-import type { Change, ChangeFeed } from '../replica/change-feed.ts'
-import type { ClusterTime } from '../replica/cluster-clock.ts'
+import type { Change } from '../model/actors/row.ts'
+import type { ClusterTime } from '../model/environment.ts'
+import type { ChangeFeed } from '../replica/change-feed.ts'
 import {
   earliestOf,
   leadingNumber,

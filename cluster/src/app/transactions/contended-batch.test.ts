@@ -7,9 +7,9 @@ import { RemoteClient } from '../groups/remote/client.ts'
 import { counter } from '../model/actors/counter.ts'
 import { actor } from '../model/actors/definition.ts'
 import { saga } from '../model/sagas/definition.ts'
+import type { Transaction } from '../model/transaction.ts'
 import { Courier } from '../queries/courier.fixture.ts'
 import { Store } from '../store/store.ts'
-import type { Transaction } from './drafts.ts'
 
 const Cell = actor({
   type: 'cells',

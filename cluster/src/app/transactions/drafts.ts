@@ -1,8 +1,9 @@
-/** A transaction over actors: all of its changes are kept, or none. */
+/** One attempt of a transaction: the drafts of the actors that its body uses, and the checks of what it has read. */
 
 import { defaultSessionLimits, type Operation, type Predicate } from '@synod/actors'
 import { assert, supports, usageError } from '@synod/runtime/protocol'
 import type { Ahead, Found, OnKey } from '../../client/optimistic-retry.ts'
+import type { CallSpan } from '../../client/tracing.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { TransactionBacklogs } from '../calls/timer-backlog.ts'
 import { predicateOf } from '../calls/validated-reads.ts'
@@ -17,28 +18,11 @@ import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks } from '../model/erasure/tombstones.ts'
 import { encode, type IndexKey, sameValue } from '../model/indexes/encoding.ts'
 import { checkIndex, positionIn } from '../model/indexes/index-values.ts'
-import type {
-  RescheduleOptions,
-  RunInput,
-  RunOptions,
-  Saga,
-  SignalInput,
-  SignalName,
-  Steps,
-} from '../model/sagas/definition.ts'
+import type { RescheduleOptions, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
-import type { Assignment, SagaEngine } from '../sagas/engine.ts'
+import type { TakeOptions, Transaction } from '../model/transaction.ts'
 import { foundIn, keptOf, rowsOf } from '../store/store.ts'
 import type { Taking, Wanted } from './take.ts'
-
-/** The options of `take`. */
-export interface TakeOptions {
-  /**
-   * Makes an empty result serializable: if an actor gains the value before the commit, the transaction runs again.
-   * Needs cluster version 4. Default false.
-   */
-  readonly validate?: boolean | undefined
-}
 
 const checkTakeOptions = warnOnUnknownOptions<TakeOptions>(
   'take',
@@ -46,53 +30,26 @@ const checkTakeOptions = warnOnUnknownOptions<TakeOptions>(
   { serializable: 'validate' },
 )
 
-/** The parameter of a transaction body. It is valid until the body returns, so await every call. */
-export interface Transaction {
-  /** Returns a reference to an actor, whose calls are part of this transaction. */
-  get<On extends Methods>(actor: Actor<On>, key: string): Ref<On>
-  /**
-   * Selects one of the actors that have `value` in an index. To claim it, call a method that changes that value: of
-   * the transactions that do so concurrently, one commits and the others run again.
-   *
-   * Resolves to undefined if no actor matched at some time during this attempt. With `replicas`, that time may differ
-   * between replication groups. With `validate: true`, the commit checks that there is still no match.
-   *
-   * @example
-   * const courier = await tx.take(Courier, 'free', 'north')
-   * if (courier === undefined) throw new Error('no courier is free')
-   * await courier.assign({ order })
-   * await tx.get(Order, order).sendWith({ courier: courier.key })
-   */
-  take<Type extends Actor, Name extends IndexOf<Type>>(
-    actor: Type,
-    index: Name,
-    value: ValueOf<Type, Name>,
-    options?: TakeOptions,
-  ): Promise<Taken<Type> | undefined>
-  /**
-   * Starts a saga if this transaction commits. The same key again does nothing until it expires, by default a day after
-   * the saga has finished. Throws a `TypeError` if the key was used with other arguments.
-   */
-  run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void>
-  /**
-   * Sends a signal to the `wait` step of a saga if this transaction commits. An early signal is stored, even before the
-   * saga starts. Check the outcome: a `late` signal has no effect. The value is JSON of up to 32 KiB; default `true`.
-   */
-  signal<Of extends Steps, Name extends SignalName<Of>>(
-    saga: Saga<Of>,
-    key: string,
-    name: Name,
-    ...value: SignalInput<Of, Name>
-  ): Promise<SignalOutcome>
-  /** Moves a date of a saga if this transaction commits. Throws `SagaCommandRejected` if the saga is past that date. */
-  reschedule<Of extends Steps>(saga: Saga<Of>, key: string, options: RescheduleOptions): Promise<void>
-}
-
 /** Far below the number of rows that `checks` can validate. */
 const maxGuessedRows = 500
 
 /** `guessable`: the actor, if a stale row would do, as for `guess`. */
 type ReadRows = (rows: readonly OnKey[], guessable?: Actor) => Promise<readonly Found[]>
+
+export interface SagaTarget {
+  readonly tx: Transaction
+  readonly saga: Saga
+  readonly key: string
+  /** Registers work that starts if `tx` commits. */
+  afterCommit(work: () => void): void
+}
+
+/** The saga engine implements the saga methods of `Transaction`. */
+export interface SagaCommands {
+  start(target: SagaTarget, args?: object, options?: RunOptions, span?: CallSpan): Promise<void>
+  signal(target: SagaTarget, name: string, value: unknown): Promise<SignalOutcome>
+  reschedule(target: SagaTarget, options: RescheduleOptions): Promise<void>
+}
 
 export interface DraftPorts {
   readonly read: ReadRows
@@ -106,7 +63,7 @@ export interface DraftPorts {
   readonly groups: Groups
   readonly taking: Taking
   readonly registry: Registry
-  readonly sagas: Pick<SagaEngine, 'start' | 'signal' | 'reschedule'>
+  readonly sagas: SagaCommands
   readonly caller: Caller
   readonly backlogs: TransactionBacklogs
   /** The cluster version. */
@@ -124,7 +81,7 @@ export class Drafts implements Transaction {
   readonly #withCounters: Draft[] = []
   /** [VD3] One for each group and each value for which a validated `take` found nothing. */
   readonly predicateChecks: Operation[] = []
-  readonly begun: Assignment[] = []
+  readonly afterCommit: (() => void)[] = []
   #hasEnded = false
   #usesTake = false
 
@@ -255,17 +212,19 @@ export class Drafts implements Transaction {
   async run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void> {
     const [args, options] = input as [args?: object, options?: RunOptions]
     const { sagas, caller } = this.#ports
-    this.begun.push(await sagas.start(this, saga, key, args, options, caller.spans?.[0]))
+    await sagas.start(this.#target(saga, key), args, options, caller.spans?.[0])
   }
 
-  async signal(saga: Saga, key: string, name: string, ...[value]: unknown[]): Promise<SignalOutcome> {
-    const { outcome, assignment } = await this.#ports.sagas.signal(this, saga, key, name, value)
-    if (assignment !== undefined) this.begun.push(assignment)
-    return outcome
+  signal(saga: Saga, key: string, name: string, ...[value]: unknown[]): Promise<SignalOutcome> {
+    return this.#ports.sagas.signal(this.#target(saga, key), name, value)
   }
 
   reschedule(saga: Saga, key: string, options: RescheduleOptions): Promise<void> {
-    return this.#ports.sagas.reschedule(this, saga, key, options)
+    return this.#ports.sagas.reschedule(this.#target(saga, key), options)
+  }
+
+  #target(saga: Saga, key: string): SagaTarget {
+    return { tx: this, saga, key, afterCommit: work => void this.afterCommit.push(work) }
   }
 
   /** [TB4] Counters and indexes do not reflect the uncommitted writes of a batch. */

@@ -27,16 +27,15 @@ import type { Draft } from '../model/actors/draft.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks, needsLeaderRead } from '../model/erasure/tombstones.ts'
-import type { Assignment, SagaEngine } from '../sagas/engine.ts'
+import type { Transaction } from '../model/transaction.ts'
 import type { Store } from '../store/store.ts'
 import { type Member, maxBodyWaitMs } from './contended-batch.ts'
-import { type DraftPorts, Drafts, type Transaction } from './drafts.ts'
+import { type DraftPorts, Drafts } from './drafts.ts'
 import type { Sequencer } from './sequencer.ts'
 import { Taking } from './take.ts'
 import type { RowOperation, WriteBatch } from './write-batch.ts'
 
-export interface Parts extends Pick<DraftPorts, 'groups' | 'registry' | 'level'> {
-  readonly sagas: DraftPorts['sagas'] & Pick<SagaEngine, 'assign'>
+export interface Parts extends Pick<DraftPorts, 'groups' | 'registry' | 'level' | 'sagas'> {
   readonly store: Store
   readonly sequencer: Sequencer
   readonly cells: ActorCalls
@@ -54,7 +53,7 @@ type Body<Result> = (tx: Transaction) => Promise<Result>
 
 interface Run<Result> extends Attempt<CallResult<Result>> {
   readonly changed: readonly Draft[]
-  readonly begun: readonly Assignment[]
+  readonly afterCommit: readonly (() => void)[]
   /** The operations, if they can be part of a batch. */
   readonly shareable: readonly RowOperation[] | undefined
   /** [VD5] Checks that also validate the attempt if its operations have a conflict. */
@@ -110,9 +109,9 @@ class Execution<Result> {
       if (mayQueue && first?.shareable !== undefined && first.changed.length > 0) {
         await this.#commitShared(first.shareable)
       } else await this.#commitAlone([], first)
-      const { result, begun } = this.#last as Run<Result>
+      const { result, afterCommit } = this.#last as Run<Result>
       const value = resultOf(result)
-      for (const one of begun) this.#parts.sagas.assign(one)
+      for (const work of afterCommit) work()
       return value
     } finally {
       this.#reservation.release()
@@ -212,7 +211,7 @@ class Execution<Result> {
 
   /** [TB3] */
   #local(actor: Actor, row: string): Found | undefined {
-    return this.#mayGuess(actor, row) ? this.#parts.cells.local(row) : undefined
+    return this.#mayGuess(actor, row) ? this.#parts.cells.cache.local(row) : undefined
   }
 
   #mayGuess(actor: Actor, row: string): boolean {
@@ -305,7 +304,7 @@ class Execution<Result> {
       result,
       operations,
       changed,
-      begun: drafts.begun,
+      afterCommit: drafts.afterCommit,
       shareable: isShareable ? operations : undefined,
       fallback: this.#last && checksAtSnapshot(operations, this.#last.operations, ahead),
       waitedMs,
@@ -329,7 +328,7 @@ class Execution<Result> {
     }
     for (const draft of changed) {
       this.#parts.drops?.record(draft)
-      if (!replaced.has(draft.rowKey)) cells.changed(draft, points.get(groups.of(draft.rowKey)) ?? 0)
+      if (!replaced.has(draft.rowKey)) cells.cache.changed(draft, points.get(groups.of(draft.rowKey)) ?? 0)
     }
   }
 }

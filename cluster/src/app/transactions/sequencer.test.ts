@@ -5,12 +5,12 @@ import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { play } from '../app.fixture.ts'
 import type { App } from '../application/application.ts'
-import { ActorCalls } from '../calls/actor-calls.ts'
+import { RowCache } from '../calls/row-cache.ts'
 import { join } from '../join/join.ts'
 import { counter } from '../model/actors/counter.ts'
 import { actor } from '../model/actors/definition.ts'
+import type { Transaction } from '../model/transaction.ts'
 import { Store } from '../store/store.ts'
-import type { Transaction } from './drafts.ts'
 
 const Cell = actor({
   type: 'cells',
@@ -37,8 +37,7 @@ const spyOnRequests = () => ({
   reads: vi.spyOn(Store.prototype, 'read'),
   commits: vi.spyOn(Store.prototype, 'commitAlone'),
 })
-const hideLocalRows = () =>
-  vi.spyOn(ActorCalls.prototype, 'local').mockReturnValue({ value: null, version: 0 })
+const hideLocalRows = () => vi.spyOn(RowCache.prototype, 'local').mockReturnValue({ value: null, version: 0 })
 
 test('[TB1] calls from separate callbacks of one event loop iteration share a request', async () => {
   const data = await mkdtemp(`${tmpdir()}/synod-batches-`)

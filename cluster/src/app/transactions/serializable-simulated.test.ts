@@ -4,8 +4,8 @@ import type { ListStep, ListTransaction } from '../../verify/checkers/history.ts
 import { checkSerializability } from '../../verify/checkers/serializability.ts'
 import type { App } from '../application/application.ts'
 import { actor } from '../model/actors/definition.ts'
+import type { Transaction } from '../model/transaction.ts'
 import { simulate } from '../simulation/simulate.ts'
-import type { Transaction } from './drafts.ts'
 
 const List = actor({
   type: 'lists',

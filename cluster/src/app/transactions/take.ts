@@ -8,12 +8,12 @@ import { pagesIn } from '../groups/pages.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
 import { type Answers, indexName, type Of } from '../groups/remote/protocol.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
+import { actorIn, keyspace } from '../model/actors/keys.ts'
+import type { Change } from '../model/actors/row.ts'
 import type { Caller, Outside } from '../model/environment.ts'
 import { encode, type IndexKey, sameValue } from '../model/indexes/encoding.ts'
 import { positionIn, valueIn } from '../model/indexes/index-values.ts'
-import type { Change } from '../replica/change-feed.ts'
-import type { Candidates } from '../replica/choices.ts'
+import { otherIn } from '../replica/choices.ts'
 import { keptOf, rowsOf } from '../store/store.ts'
 
 export interface TakingPorts {
@@ -252,9 +252,4 @@ function fits({ actor, index, value, failures }: Search, change: Change): boolea
     if (failures.size === 0) failures.set(change.row, error)
     return false
   }
-}
-
-export function otherIn({ type, keys }: Candidates, isKnown: (row: string) => boolean): string | undefined {
-  for (const key of keys({})) if (!isKnown(rowKey(type, key))) return rowKey(type, key)
-  return undefined
 }

@@ -4,7 +4,7 @@ import { play, playGroups } from '../app.fixture.ts'
 import type { App } from '../application/application.ts'
 import { counter } from '../model/actors/counter.ts'
 import { actor } from '../model/actors/definition.ts'
-import type { Transaction } from './drafts.ts'
+import type { Transaction } from '../model/transaction.ts'
 
 const request = new AsyncLocalStorage<number>()
 const edit = (doc: { edits: number }): number | undefined => {

@@ -4,7 +4,7 @@ import { play } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { counter } from '../model/actors/counter.ts'
 import { actor } from '../model/actors/definition.ts'
-import type { Transaction } from './drafts.ts'
+import type { Transaction } from '../model/transaction.ts'
 
 const Purse = actor({
   type: 'purses',
@@ -117,8 +117,8 @@ test('[AP18] a transaction whose body never ends fails at its deadline, and then
       await new Promise(() => {})
     })
     const left = hangs.then(
-      () => app.end(),
-      () => app.end(),
+      () => app.wiring.end(),
+      () => app.wiring.end(),
     )
     await expect(hangs).rejects.toThrow('the body of the transaction exceeded its deadline of 10000 ms')
     await left

@@ -1,5 +1,7 @@
 /** What a subscription still has to tell. */
-import { type Change, type ChangeFeed, type Commit, type Follower, mostKept } from '../replica/change-feed.ts'
+
+import type { Change } from '../model/actors/row.ts'
+import { type ChangeFeed, type Commit, type Follower, mostKept } from '../replica/change-feed.ts'
 import type { ChangeHolder, RetainedChanges } from '../replica/retained-changes.ts'
 
 export class Backlog<Kept extends Commit = Commit> implements Follower, ChangeHolder {

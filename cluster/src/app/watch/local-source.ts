@@ -2,8 +2,8 @@
 
 import type { Group } from '../groups/groups.ts'
 import { type RangeName, snapshotRows } from '../groups/range.ts'
+import type { Change } from '../model/actors/row.ts'
 import type { Outside } from '../model/environment.ts'
-import type { Change } from '../replica/change-feed.ts'
 import { cursorOf, placeOf } from '../replica/cursor.ts'
 import { keyIndex } from '../replica/index-definitions.ts'
 import type { RetainedChanges } from '../replica/retained-changes.ts'

@@ -4,8 +4,9 @@
  */
 
 import { maxSnapshotBytes, type RangeName, rangeOf, snapshotBytes, snapshotLimits } from '../groups/range.ts'
+import type { Change } from '../model/actors/row.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
-import { type Change, mostKept } from '../replica/change-feed.ts'
+import { mostKept } from '../replica/change-feed.ts'
 import {
   batchBytes,
   type Entry,

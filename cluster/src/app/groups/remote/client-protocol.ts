@@ -3,9 +3,9 @@ import type { SessionRequest, Shard } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { CallAnswer } from '../../../client/responses.ts'
 import type { Denied } from '../../../client/retry-decision.ts'
-import type { DropReport } from '../../calls/dropped-runs.ts'
+import type { Change } from '../../model/actors/row.ts'
 import type { IdempotencyLimits } from '../../model/idempotency/records.ts'
-import type { Change } from '../../replica/change-feed.ts'
+import type { DropReport } from '../../model/schedules/timer-pass.ts'
 import type { Asked, Portion } from './server.ts'
 
 export type ClientRequest =

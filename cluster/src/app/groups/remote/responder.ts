@@ -1,14 +1,14 @@
 /** Responds to the questions that other members and clients send to this member. */
 import type { Request } from '@synod/runtime/protocol'
 import type { Log } from '../../../node/logging/log.ts'
-import type { DropRecorder } from '../../calls/dropped-runs.ts'
+import type { DropReport } from '../../model/schedules/timer-pass.ts'
 import type { Group } from '../groups.ts'
 import { type AnswerPorts, answer } from './handlers.ts'
 import { type Answered, type AnyQuestion, deskOf } from './server.ts'
 
 export interface ResponderPorts extends AnswerPorts {
   readonly log: Log
-  readonly drops?: DropRecorder
+  readonly drops?: { receive(report: DropReport): void }
   readonly onWorkerWanted?: (group: Group, type: string) => void
 }
 

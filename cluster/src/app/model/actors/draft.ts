@@ -2,12 +2,11 @@
 import { type Operation, sizeOf } from '@synod/actors'
 import { type Json, sameJson, synchronous, usageError, withoutUndefined } from '@synod/runtime/protocol'
 import { type CallSpan, detached, inSpan } from '../../../client/tracing.ts'
-import { awaitBacklog } from '../../calls/timer-backlog.ts'
-import type { ClusterTime } from '../../replica/cluster-clock.ts'
 import { collectionsOf, withoutCollections } from '../collections/fields.ts'
 import type { Heads } from '../collections/format.ts'
 import { type AppendTotals, MethodChanges } from '../collections/method-changes.ts'
 import { CollectionWrites } from '../collections/writes.ts'
+import type { ClusterTime } from '../environment.ts'
 import type { IndexKey } from '../indexes/encoding.ts'
 import { valueIn } from '../indexes/index-values.ts'
 import { Agenda, isOutboxBusy, scheduledIn } from '../schedules/agenda.ts'
@@ -531,3 +530,6 @@ function isStored(row: Row | undefined): boolean {
 function sizeOfRow(row: Row | undefined): number {
   return row === undefined ? 0 : sizeOf(row as unknown as Json)
 }
+
+/** A call that only waits for the backlog. It resolves to true if the backlog has stalled. */
+export const awaitBacklog: Method = { name: '', args: undefined }

@@ -9,9 +9,9 @@ import {
   withoutUndefined,
 } from '@synod/runtime/protocol'
 import { clusterLine } from '../../../config/command.ts'
-import type { ClusterTime } from '../../replica/cluster-clock.ts'
 import { collectionsOf, withLengths, withoutCollections } from '../collections/fields.ts'
 import { type Heads, headIn } from '../collections/format.ts'
+import type { ClusterTime } from '../environment.ts'
 import type { Scheduled } from '../schedules/timers.ts'
 import { Counter } from './counter.ts'
 import type { Actor } from './definition.ts'
@@ -183,4 +183,11 @@ export function isPresent(actor: Actor, row: Row): boolean {
   const state = row.state as object
   if (collectionsOf(actor).some(name => Object.hasOwn(state, name))) return false
   return missingIn(actor, state) === undefined && counterIn(actor, state) === undefined
+}
+
+export interface Change {
+  /** The key in the store. */
+  readonly row: string
+  /** Undefined if the actor is in its first state again. */
+  readonly kept: Row | undefined
 }

@@ -52,7 +52,7 @@ test.each([
       await app.transaction(tx => tx.get(New, 'b').update({ email: 'b@example.org' }))
       await app.get(New, 'c').remove()
       expect((await app.list(New, '')).map(({ state }) => state.email)).toEqual(['', 'b@example.org'])
-      await old.end()
+      await old.wiring.end()
       await ann.visitSoon()
       expect((await ann.get()).visits).toBe(2)
       await ann.visitSoon()
@@ -80,7 +80,7 @@ test('[AP100, AP101] invalid fields can be repaired one by one, and a timer can 
     [Old],
     async ({ apps: [old, app] }) => {
       await old.get(Old, 'a').update({ queue: [email, 'bad'] })
-      await old.end()
+      await old.wiring.end()
       const ann = app.get(New, 'a')
       await expect(ann.update({ email, queue: [email, 'worse'] })).rejects.toThrow(Invalid)
       await ann.update({ email })

@@ -45,7 +45,7 @@ test('[AP111] after a reload, the new code decides the outcome for a stale modul
   const old = load(source)
   await play([old.Seat], async ({ apps: [app] }) => {
     const sellWith = (code: string) => {
-      app.define([load(code).Seat])
+      app.wiring.define([load(code).Seat])
       return app
         .get(old.Seat, 'a')
         .sell()

@@ -4,12 +4,12 @@
  */
 import { createHash } from 'node:crypto'
 import { defaultSessionLimits, type Operation, placement } from '@synod/actors'
-import type { Transaction } from '../../transactions/drafts.ts'
 import { type Actor, actor } from '../actors/definition.ts'
 import { actorIn, checkKey, keyspace, rowKey } from '../actors/keys.ts'
 import { onceType, replaceState } from '../idempotency/records.ts'
 import type { JournalActor } from '../sagas/journal-actor.ts'
 import { timerNames } from '../sagas/journal-format.ts'
+import type { Transaction } from '../transaction.ts'
 import { KeyErased } from './errors.ts'
 
 const Tombstone = {

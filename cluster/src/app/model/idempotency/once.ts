@@ -1,11 +1,12 @@
 /** [IK1] Transactions with an idempotency key. Below cluster level 3, a record is a saga journal of 0.2.0 with one step. */
 import type { Json } from '@synod/runtime/protocol'
-import type { Transaction } from '../../transactions/drafts.ts'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { checkKey } from '../actors/keys.ts'
+import { emptyLegacyJournal, isLegacyJournal } from '../compat/legacy-journal.ts'
 import { requireNotErased } from '../erasure/tombstones.ts'
-import { emptyLegacyJournal, isLegacyJournal, timerNames } from '../sagas/journal-format.ts'
+import { timerNames } from '../sagas/journal-format.ts'
 import { requireJson } from '../sagas/results.ts'
+import type { Transaction } from '../transaction.ts'
 import { onceType, type RecordSettings, ResultExpired, replaceState } from './records.ts'
 
 export { onceType }

@@ -12,7 +12,7 @@ const indexed = (code: string, t?: number, id?: string): typeof Account =>
   accountWith({ index: { balance: new Function('t', `return ${code}`)(t) }, indexIds: id && { balance: id } })
 const guarded = (name: string): string => `${name} => { try { return ${name}.balance * t } finally {} }`
 const scansOf = (members: readonly Application[]) =>
-  scanMetric(members.flatMap(({ monitored }) => monitored.groups.all)).samples
+  scanMetric(members.flatMap(({ wiring }) => wiring.groups.all)).samples
 
 test.each([
   [
@@ -65,9 +65,9 @@ test('[OQ16] without an identity, as from 0.3.0, a member compares the source te
 test('[OQ9] a replica keeps its index for a minified definition, and rebuilds it for another constant', () =>
   deploy({}, async ({ members: [app] }) => {
     await open(app, numbered('', 3))
-    const [{ feed, indexes }] = app.monitored.groups.all
+    const [{ feed, indexes }] = app.wiring.groups.all
     const rebuilds = async (Type: typeof Account): Promise<boolean> => {
-      app.define([Type])
+      app.wiring.define([Type])
       feed.definitions.define(Type)
       const isBuilding = indexes.isBuilding(Type, 'balance')
       await app.find(Type, 'balance', 1)

@@ -1,9 +1,8 @@
 /** Evaluates the index functions of an application. */
 import { errorMessage, usageError } from '@synod/runtime/protocol'
-import type { Change } from '../../replica/change-feed.ts'
 import type { Actor } from '../actors/definition.ts'
 import { actorIn } from '../actors/keys.ts'
-import { stateOf } from '../actors/row.ts'
+import { type Change, stateOf } from '../actors/row.ts'
 import { encode, exceededLimit, type IndexKey, invalidValue } from './encoding.ts'
 
 /**

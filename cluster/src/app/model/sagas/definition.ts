@@ -2,9 +2,8 @@
 
 import { inspect } from 'node:util'
 import { usageError } from '@synod/runtime/protocol'
-import type { Pool } from '../../sagas/concurrency.ts'
-import type { Transaction } from '../../transactions/drafts.ts'
 import { checkType } from '../actors/definition.ts'
+import type { Transaction } from '../transaction.ts'
 import { type StepRecord, type StepSpec, sagaLimits, type Task, type WorkKind } from './journal.ts'
 import { checkSagaOptions, checkStepOptions, checkUndoOptions } from './option-names.ts'
 import type { SagaStatus } from './status.ts'
@@ -375,7 +374,6 @@ function checkWork(where: string, work: Work): WorkKind {
 }
 
 const defaultBackoff = { initialMs: 1_000, factor: 2, maxMs: 60_000 } as const
-const defaultConcurrency = 1_000
 
 /** The code and options for the first step of a task. @internal */
 export function workOf({ type, steps }: Saga, { type: action, steps: [name = ''] }: Task): Work {
@@ -383,12 +381,6 @@ export function workOf({ type, steps }: Saga, { type: action, steps: [name = '']
   if (work === undefined || isWait(work))
     throw new Error(`saga ${type} has no code to ${action} step ${name}`)
   return work
-}
-
-/** @internal */
-export function poolOf(saga: Saga, task: Task): Pool {
-  const size = workOf(saga, task).concurrency ?? defaultConcurrency
-  return { name: `${saga.type} ${task.type} ${task.steps[0]}`, size }
 }
 
 /** It grows, so that a call of any duration completes eventually, and one that hangs is still retried. @internal */

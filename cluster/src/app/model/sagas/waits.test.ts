@@ -2,7 +2,7 @@
 import { expect, expectTypeOf, test, vi } from 'vitest'
 import { attachAdmin } from '../../join/admin.ts'
 import { append, Ledger, type Service, withService } from '../../sagas/sagas.fixture.ts'
-import type { Transaction } from '../../transactions/drafts.ts'
+import type { Transaction } from '../transaction.ts'
 import { type ArgsOf, type RescheduleOptions, type ResultsOf, type RunOptions, saga } from './definition.ts'
 
 const hold = { ...append('hold'), undo: append('release') }
@@ -23,14 +23,14 @@ test('[SG22] a waiting saga has no worker, is not stuck, and continues after a r
     service.deploy(steps)
     await start(service)
     await service.sleep(62_000)
-    expect(service.app().openSagas()).toMatchObject([
+    expect(service.app().wiring.openSagas()).toMatchObject([
       { state: 'waiting', waitingFor: 'paid: signal paid, timeout 900 s', isStuck: false },
     ])
-    expect(service.apps.map(app => app.monitored.engine.activeCount)).toEqual([0, 0, 0])
+    expect(service.apps.map(app => app.wiring.engine.activeCount)).toEqual([0, 0, 0])
     service.deploy({ ...steps, ship: { call: () => service.sleep(1_000) } })
     expect(await signal(service, 7)).toBe('accepted')
     await service.sleep(300)
-    expect(service.app().openSagas()).toMatchObject([{ state: 'running', isStuck: false }])
+    expect(service.app().wiring.openSagas()).toMatchObject([{ state: 'running', isStuck: false }])
     expect(await service.run()).toEqual({ paid: 7 })
   }))
 
@@ -51,7 +51,7 @@ test('[SG22] a wait that continues after its timeout starts after the delay, and
     expect(service.nowMs() - startMs).toBeGreaterThanOrEqual(1_500)
     expect(await signal(service)).toBe('late')
     await service.sleep(1_000)
-    const counts = service.apps.map(app => app.monitored.engine.counters.get('orders')?.completed)
+    const counts = service.apps.map(app => app.wiring.engine.counters.get('orders')?.completed)
     expect([counts.sort(), service.reports]).toEqual([[0, 0, 1], []])
   }))
 
@@ -98,7 +98,7 @@ test('[SG24] signals before the start are kept within limits, and outlive the re
       await service.until(() =>
         service.logs.includes('signal paid expired, because saga orders b did not start'),
       )
-      await service.until(() => service.app(1).monitored.groups.all[0].keyCount === 1)
+      await service.until(() => service.app(1).wiring.groups.all[0].keyCount === 1)
       expect(await signal(service, 2, { key: 'b' })).toBe('buffered')
       expect((await service.status())?.unusedSignals).toEqual({ paid: 1 })
       await signal(service, undefined, { name: 'gate' })
@@ -290,7 +290,7 @@ test('[SG30] monitoring counts waiting sagas without reading them', () =>
     const attach = vi.fn()
     attachAdmin({ attach } as never, service.app())
     const admin = attach.mock.lastCall?.[0]
-    const reads = vi.spyOn(service.app().monitored.groups.all[0].feed, 'kept')
+    const reads = vi.spyOn(service.app().wiring.groups.all[0].feed, 'kept')
     expect(admin.stuck(10)).toEqual({ sagas: [], count: 0 })
     expect(admin.metrics()[0].samples).toContainEqual({
       labels: { type: 'orders', state: 'waiting' },

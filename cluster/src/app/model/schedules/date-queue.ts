@@ -3,7 +3,7 @@
  * treats it as a delay that has just ended. So retries and takeovers follow the group's clock.
  */
 import { type Due, DueHeap } from '@synod/runtime/host'
-import type { ClusterTime } from '../../replica/cluster-clock.ts'
+import type { ClusterTime } from '../environment.ts'
 import type { Scheduled } from './timers.ts'
 
 interface Entry extends Due {

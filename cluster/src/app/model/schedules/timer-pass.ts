@@ -1,8 +1,8 @@
 /** [WT15 to WT19] Decides which due timers of an actor fire in one commit, and in which order. */
 import { Unavailable } from '../../../client/errors.ts'
-import type { ClusterTime } from '../../replica/cluster-clock.ts'
 import type { TimerFailure } from '../actors/draft.ts'
 import type { AppendTotals } from '../collections/method-changes.ts'
+import type { ClusterTime } from '../environment.ts'
 import { isOutboxBusy, maxChainLength } from './agenda.ts'
 import { advance, countOccurrences, latestOccurrence, type ScheduleStep } from './cron.ts'
 import { type DateTimer, dueTimers, effectiveMs, type Scheduled, timerIn } from './timers.ts'
@@ -198,4 +198,14 @@ function mayBeLoop(timer: Timer): boolean {
   if ((timer.chain ?? 0) > 0) return true
   const aheadMs = timer.atMs - Date.now()
   return aheadMs > -localNowMs.before && aheadMs < localNowMs.after
+}
+
+export interface Count extends Pick<DroppedRuns, 'reason' | 'count'> {
+  readonly type: string
+}
+
+export interface DropReport {
+  /** The same in every retry. */
+  readonly id: string
+  readonly counts: readonly Count[]
 }

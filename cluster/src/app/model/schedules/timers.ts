@@ -1,6 +1,6 @@
 /** The scheduled work in an actor's row, and when it is due. Pure. */
 import type { Json } from '@synod/runtime/protocol'
-import type { ClusterTime } from '../../replica/cluster-clock.ts'
+import type { ClusterTime } from '../environment.ts'
 import { isJournalState, type StoredTrace } from '../sagas/journal-format.ts'
 import type { Schedule } from './cron.ts'
 

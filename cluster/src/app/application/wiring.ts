@@ -1,0 +1,372 @@
+/** Builds the components of an application, and connects its layers (../README.md). */
+import { getHeapStatistics } from 'node:v8'
+import type { Attributes } from '@opentelemetry/api'
+import { newestLevel } from '@synod/runtime/host'
+import { type Budget, milliseconds, type Request } from '@synod/runtime/protocol'
+import { Bodies } from '../../client/bodies.ts'
+import { oldLimitBytes, oldUsedBytes } from '../../node/capacity/heap-limit.ts'
+import type { Log } from '../../node/logging/log.ts'
+import { applicationBudget } from '../budget/application-budget.ts'
+import { ActorCalls } from '../calls/actor-calls.ts'
+import type { CallLog } from '../calls/call-log.ts'
+import { CallRunner } from '../calls/call-runner.ts'
+import { DropRecorder } from '../calls/dropped-runs.ts'
+import { checkInitialStates } from '../calls/initial-state.ts'
+import { LargeStateQueues } from '../calls/large-states.ts'
+import { asBody, refuseInBody } from '../calls/nested-calls.ts'
+import type { ErasurePorts } from '../erasure/erase.ts'
+import { catchUp, mark } from '../groups/catch-up.ts'
+import { type Group, Groups } from '../groups/groups.ts'
+import { markAsClient } from '../groups/log-position.ts'
+import { RemoteClient } from '../groups/remote/client.ts'
+import { type ResponderPorts, respond } from '../groups/remote/responder.ts'
+import type { AnyQuestion } from '../groups/remote/server.ts'
+import { Retention } from '../idempotency/retention.ts'
+import { type Actor, byType, type Methods, type Ref } from '../model/actors/definition.ts'
+import { actorIn, keyspace } from '../model/actors/keys.ts'
+import { refTo } from '../model/actors/ref.ts'
+import { Registry } from '../model/actors/registry.ts'
+import type { Row } from '../model/actors/row.ts'
+import type { Caller, NoRoom, Outside, SessionNode } from '../model/environment.ts'
+import { type OnceActor, onceActor, onceType } from '../model/idempotency/once.ts'
+import {
+  type IdempotencyLimits,
+  type IdempotencyOptions,
+  idempotencyLimits,
+} from '../model/idempotency/records.ts'
+import type { Saga } from '../model/sagas/definition.ts'
+import type { DropReport } from '../model/schedules/timer-pass.ts'
+import type { Transaction } from '../model/transaction.ts'
+import type { ListPorts } from '../queries/sources.ts'
+import type { OpenSaga } from '../replica/journal-index.ts'
+import type { Replica } from '../replica/replicas.ts'
+import { RetainedChanges } from '../replica/retained-changes.ts'
+import { SagaEngine } from '../sagas/engine.ts'
+import { JournalStore } from '../sagas/journal-store.ts'
+import { AccessDenied, whileAllowed } from '../store/access-errors.ts'
+import { Store } from '../store/store.ts'
+import { entryAdmission } from '../store/version-gate.ts'
+import { type Parts, transact } from '../transactions/execution.ts'
+import { Sequencer } from '../transactions/sequencer.ts'
+import type { MergePorts } from '../watch/merge.ts'
+import { type Update, type WatchOptions, watch, watchGroups } from '../watch/watch.ts'
+import { BackgroundWork } from './background.ts'
+
+export interface ApplicationPorts {
+  readonly actors: readonly Actor[]
+  readonly sagas?: readonly Saga[] | undefined
+  readonly doors: readonly SessionNode[]
+  readonly outside: Outside
+  /** One for each group. */
+  readonly replicas: readonly Replica[]
+  /** Whether a process may lack the replica of a group. */
+  readonly isPartial: boolean
+  /** The reason why the node of this process does not take part yet. */
+  readonly waits?: (() => string | undefined) | undefined
+  /** Whether it fires the timers of the groups that its node leads; by default it does. */
+  readonly mayLead?: boolean | undefined
+  /** Whether it runs saga steps; by default it does. */
+  readonly worker?: boolean | undefined
+  /** Only in a client. The signal is aborted while the members reject its token. */
+  readonly access?: (() => AbortSignal) | undefined
+  /** Timers fire and sagas resume only after this. Their code may use variables that are set once `join` has resolved. */
+  readonly started?: Promise<void> | undefined
+  readonly deadlineMs?: number | undefined
+  readonly noRoom?: NoRoom | undefined
+  /** That of the node, if this process has one. */
+  readonly budget?: Budget | undefined
+  /** Records the calls. */
+  readonly log?: CallLog | undefined
+  /** The attributes of all spans. Without them it creates no spans, as in a simulation (OT9). */
+  readonly spanAttributes?: Attributes | undefined
+  /** Writes to the log of the process. */
+  readonly logger?: Log | undefined
+  /** Shows a warning to the developer; by default it is logged. */
+  readonly warn?: ((code: string, message: string) => void) | undefined
+  /** A reloaded definition has replaced another one on its first use. */
+  readonly onReplaced?: (() => void) | undefined
+  readonly idempotency?: IdempotencyOptions | undefined
+  /** In a client, in place of `idempotency`. */
+  readonly memberLimits?: (() => IdempotencyLimits) | undefined
+  /** The cluster level that this process may write; by default the newest. */
+  readonly level?: (() => number) | undefined
+  /** A restored cluster has a new ID. Undefined until this process knows it. */
+  readonly clusterId?: (() => string | undefined) | undefined
+  /** The same object for all applications of this cluster that share a process, as in a simulation. */
+  readonly cluster?: object | undefined
+}
+
+const defaultDeadlineMs = 10_000
+/** More than the store waits for an answer after the deadline. */
+const bodyGraceMs = 600
+/** How long a list waits until this process has caught up. Then it asks the other members. */
+const catchUpTimeoutMs = 1_000
+/** Of one attempt to check the initial states. It is short, because it can delay the exit of a process that has left. */
+const checkTimeoutMs = 2_000
+
+export class Wiring {
+  readonly registry: Registry
+  readonly groups: Groups
+  readonly store: Store
+  readonly calls: CallRunner
+  readonly cells: ActorCalls
+  readonly drops: DropRecorder
+  readonly retention: Retention
+  readonly once: OnceActor
+  readonly journals: JournalStore
+  readonly engine: SagaEngine
+  readonly erasure: Omit<ErasurePorts, 'call'>
+  readonly #ports: ApplicationPorts
+  readonly #members: RemoteClient
+  readonly #responder: ResponderPorts
+  readonly #transactions: Parts
+  readonly #backlogs = new RetainedChanges()
+  readonly #deadlineMs: number
+  readonly #cluster: object
+
+  /** Builds the layers from the bottom up. Callbacks connect a lower layer to a higher one. */
+  constructor(ports: ApplicationPorts) {
+    const { doors, outside, replicas, waits, access, noRoom, log: callLog, spanAttributes } = ports
+    const { worker: isWorker = true, logger: log = () => undefined, level = () => newestLevel } = ports
+    const { warn = (code, message) => log('warn', message, { code }), clusterId = () => 'simulation' } = ports
+    const deadlineMs = milliseconds('deadlineMs', ports.deadlineMs ?? defaultDeadlineMs, { least: 1 })
+    const node = doors[0] as SessionNode
+    this.#ports = ports
+    this.#deadlineMs = deadlineMs
+    this.#cluster = ports.cluster ?? this
+    this.registry = new Registry({ warn, replaced: () => ports.onReplaced?.() })
+    this.define(ports.actors, ports.sagas)
+    const budget = applicationBudget(ports.budget, noRoom)
+    const limits = idempotencyLimits(ports.idempotency)
+
+    const send = async (dropped: DropReport): Promise<object | undefined> =>
+      groups.asking?.round(groups.all[0], { type: 'work', types: [], limit: 0, dropped })
+    this.drops = new DropRecorder({ log, outside, send: access && send })
+    this.#responder = {
+      onWorkerWanted: (group, type) => background.onWorkerWanted(group, type),
+      drops: this.drops,
+      outside,
+      actors: this.registry.actors,
+      retentionMs: limits.retentionMs,
+      node,
+      log,
+    }
+    this.#members = new RemoteClient(doors, this.#responder)
+    const asking = ports.isPartial ? this.#members : undefined
+    const isActorType = (type: string): boolean => this.registry.actors.has(type)
+    this.groups = new Groups(replicas, { outside, asking, waits, isActorType })
+    const groupOf = replicas.length > 1 ? (row: string): Group => groups.of(row) : undefined
+    this.store = new Store(doors, outside, noRoom, groupOf, entryAdmission(outside, level))
+    const { groups, store, registry, drops } = this
+
+    this.cells = new ActorCalls(store, groups, level, drops)
+    this.calls = new CallRunner({
+      cluster: this.#cluster,
+      log: callLog,
+      spanAttributes,
+      outside,
+      deadlineMs,
+      heap: {
+        limitBytes: oldLimitBytes(),
+        usedBytes: () => getHeapStatistics().used_heap_size,
+        oldUsedBytes,
+      },
+      begin: waitedMs => this.#begin(waitedMs),
+    })
+
+    this.retention = new Retention({
+      groups,
+      get limits(): IdempotencyLimits {
+        return ports.memberLimits?.() ?? limits
+      },
+      level,
+      expireResult: row => this.#expireResult(row),
+      log,
+    })
+    this.once = onceActor(this.retention)
+    this.journals = this.#journalStore()
+    const { journals, retention, calls, cells } = this
+    this.engine = new SagaEngine(registry, {
+      store: journals,
+      budget,
+      isWorker,
+      outside,
+      log,
+      spanAttributes,
+      traced: (name, key, run, span) => (callLog === undefined ? run() : callLog.run(name, key, run, span)),
+      transaction: (name, key, body, span) =>
+        calls.record(name, key, this.transact(body, { hasFastReads: true }), span),
+      transact: (body, caller, skipsQueue = false) => this.transact(body, { skipsQueue })(caller),
+    })
+    const shared = { store, groups, registry, cells }
+    this.#transactions = {
+      ...shared,
+      drops,
+      level,
+      sequencer: new Sequencer(store, level),
+      bodies: new Bodies(outside, deadlineMs, bodyGraceMs),
+      largeStates: new LargeStateQueues(outside, 'transactions'),
+      catchUp: caller => catchUp(store, groups, caller),
+      sagas: this.engine,
+    }
+    this.erasure = {
+      activity: budget.erasure,
+      store,
+      groups,
+      settings: retention,
+      journals,
+      log,
+      level,
+      clusterId,
+    }
+    const background = new BackgroundWork({
+      ...shared,
+      budget,
+      node,
+      remote: this.#members,
+      calls,
+      engine: this.engine,
+      retention,
+      once: this.once,
+      erasure: this.erasure,
+      log,
+      isWorker,
+      begin: () => this.#begin(),
+      transact: body => this.transact(body),
+    })
+    const startTimers = (): void => {
+      for (const group of groups.all) {
+        if (access === undefined) background.schedule(group, ports.mayLead ?? true)
+        else if (isWorker) background.poll(group)
+      }
+    }
+    if (ports.started === undefined) startTimers()
+    else void ports.started.then(startTimers)
+  }
+
+  /** [AP91] Adds or replaces definitions. */
+  define(actors: readonly Actor[], sagas: readonly Saga[] = []): void {
+    byType([...actors, ...sagas, { type: onceType }])
+    this.registry.register([...actors, ...sagas])
+  }
+
+  /** [AP82] */
+  async checkInitialStates(report: (message: string) => void): Promise<void> {
+    const caller = { dueAt: this.store.outside.nowMs() + checkTimeoutMs }
+    await checkInitialStates(this.store, [...this.registry.actors.values()], caller, report)
+  }
+
+  #journalStore(): JournalStore {
+    const { asking } = this.groups
+    return new JournalStore({
+      groups: this.groups,
+      settings: this.retention,
+      cells: this.cells,
+      definitionOf: type => this.registry.sagas.get(type)?.specs,
+      get: (actor, key) => this.#internalRef(actor, key),
+      read: async key => {
+        const [found] = await this.store.readRows([{ keyspace, key }], { dueAt: await this.#begin() })
+        return (found?.value ?? undefined) as Row | undefined
+      },
+      watch:
+        asking &&
+        ((journal, key, signal) => this.#watchGroups(asking, journal, key, { signal, lasts: true })),
+    })
+  }
+
+  /** Like `get`, but its calls are not traced, and work while the process leaves. */
+  #internalRef<On extends Methods>(actor: Actor<On>, key: string): Ref<On> {
+    return refTo(actor, async method => this.cells.call(actor, key, method, { dueAt: await this.#begin() }))
+  }
+
+  #expireResult(row: string): Promise<void> {
+    const { type = '', key = '' } = actorIn(row) ?? {}
+    if (type === onceType) return this.#internalRef(this.once, key).expireResult()
+    return this.#internalRef(this.journals.actor(type), key).expireResult()
+  }
+
+  /** The unfinished sagas in the groups of this process. */
+  openSagas(): readonly OpenSaga[] {
+    return this.groups.all.flatMap(({ journals, now }) => [...journals.open(now().earliestMs)])
+  }
+
+  /** Responds to the request of another process. */
+  serve(name: string, question: AnyQuestion, request: Request): void {
+    const group = this.groups.all.find(one => one.name === name)
+    // The node is in the middle of a turn.
+    if (group !== undefined) queueMicrotask(() => void respond(group, question, request, this.#responder))
+  }
+
+  transact<Result>(
+    body: (tx: Transaction) => Promise<Result>,
+    options?: Pick<Parts, 'hasFastReads' | 'skipsQueue'>,
+  ): (caller: Caller) => Promise<Result> {
+    const parts = options === undefined ? this.#transactions : { ...this.#transactions, ...options }
+    return caller => transact(parts, tx => asBody(this.#cluster, () => body(tx)), caller)
+  }
+
+  listPorts(caller: Caller): ListPorts {
+    const dueAt = Math.min(caller.dueAt, this.store.outside.nowMs() + catchUpTimeoutMs)
+    return {
+      store: this.store,
+      groups: this.groups,
+      members: this.#members,
+      catchUp: prefix => catchUp(this.store, this.groups, { ...caller, dueAt }, prefix),
+    }
+  }
+
+  watch<On extends Methods, State extends object>(
+    actor: Actor<On, State>,
+    keys: string,
+    options: WatchOptions,
+  ): AsyncGenerator<Update<State>, void, undefined> {
+    refuseInBody(this.#cluster, `${actor.type} watch`)
+    const { all, asking } = this.groups
+    if (asking !== undefined) return this.#watchGroups(asking, actor, keys, options)
+    const caughtUp = () => this.calls.run(`${actor.type} watch`, keys, this.#transactions.catchUp)
+    const ports = { group: all[0], outside: this.store.outside, catchUp: caughtUp, backlogs: this.#backlogs }
+    return watch(ports, actor, keys, options)
+  }
+
+  #watchGroups<On extends Methods, State extends object>(
+    asking: RemoteClient,
+    actor: Actor<On, State>,
+    keys: string,
+    options: WatchOptions & { readonly lasts?: boolean },
+  ): AsyncGenerator<Update<State>, void, undefined> {
+    const { store, groups } = this
+    const locate = this.#ports.access === undefined ? mark : markAsClient
+    const marked = (group: Group) =>
+      this.calls.run(`${actor.type} watch`, keys, caller => locate(store, groups, group, caller))
+    const ports: MergePorts = {
+      groups,
+      asking,
+      outside: store.outside,
+      mark: marked,
+      backlogs: this.#backlogs,
+    }
+    if (this.#ports.access === undefined) return watchGroups(ports, actor, keys, options)
+    return whileAllowed(this.#ports.access(), options.signal, signal =>
+      watchGroups(ports, actor, keys, { ...options, signal }),
+    )
+  }
+
+  /** Ends the subscriptions and rejects later calls. Resolves when the open ones have ended. */
+  async end(): Promise<void> {
+    for (const { feed } of this.groups.all) feed.end()
+    const ended = this.calls.end()
+    await this.engine.leave()
+    await ended
+    await this.drops.end()
+  }
+
+  /** Returns the time by which a call that begins now must end. */
+  async #begin(waitedMs = 0): Promise<number> {
+    const access = this.#ports.access?.()
+    if (access?.aborted) throw new AccessDenied(access.reason.message)
+    const dueAt = this.store.outside.nowMs() + this.#deadlineMs - waitedMs
+    const isReady = this.groups.asking && (() => this.#ports.waits?.() === undefined)
+    await this.groups.all[0].clock.known(dueAt, isReady)
+    return dueAt
+  }
+}

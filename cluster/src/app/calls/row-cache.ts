@@ -1,0 +1,140 @@
+import { heapSizeOf } from '@synod/actors'
+import { Pace } from '../../client/claim-policy.ts'
+import type { Found } from '../../client/optimistic-retry.ts'
+import type { Group, Groups } from '../groups/groups.ts'
+import type { Actor } from '../model/actors/definition.ts'
+import type { Draft } from '../model/actors/draft.ts'
+import type { Kept } from '../model/actors/row.ts'
+import { countersOf } from '../store/store.ts'
+import { PinnedRows } from './pinned-rows.ts'
+
+export interface CacheEntry {
+  /** The definition of the latest call. A hot reload replaces it. */
+  actor: Actor
+  readonly group: Group
+  /** A busy entry is not evicted. */
+  isBusy: boolean
+  /** The row after the last commit of this process. */
+  known: Kept | undefined
+  /** The log position of that commit. A row that it has deleted has no version. */
+  knownAt: number
+  /** Other processes change the row too, so calls claim it instead of trying the known row. */
+  isContended: boolean
+  readonly pace: Pace
+}
+
+const cacheLimits = { entries: 10_000, evictedTogether: 1_000 }
+/** The replica does not replace a known state that has counters, so large ones share a budget. */
+const largeStates = { minBytes: 1_024, totalBytes: 8 << 20 } as const
+
+export class RowCache {
+  readonly pinned = new PinnedRows()
+  readonly #groups: Groups
+  /** The least recently used first. */
+  readonly #entries = new Map<string, CacheEntry>()
+  /** Higher while that many entries are busy. */
+  #maxEntries: number = cacheLimits.entries
+  /** Their sizes, the least recently used first. */
+  readonly #large = new Map<CacheEntry, number>()
+  #largeBytes = 0
+
+  constructor(groups: Groups) {
+    this.#groups = groups
+    for (const { feed } of groups.all) {
+      feed.follow({
+        changed: ({ changes, point }) => {
+          for (const { row } of changes) this.#replicated(row, point)
+        },
+        skipped: () => undefined,
+        ended: () => undefined,
+      })
+    }
+  }
+
+  /** A transaction has changed the actor. Its next call here would otherwise find that the replica is behind. */
+  changed(draft: Draft, version: number): void {
+    if (this.#groups.of(draft.rowKey).isHere)
+      this.store(this.entryOf(draft.actor, draft.rowKey), draft, version)
+    else this.pinned.update(draft.rowKey, () => draft.keptAs(version))
+  }
+
+  /** [TB2] The latest row that this process knows of an actor without counters. */
+  local(row: string): Found | undefined {
+    const group = this.#groups.of(row)
+    if (!group.isHere) return foundOf(this.pinned.get(row))
+    const entry = this.#entries.get(row)
+    return foundOf(entry === undefined ? group.feed.kept(row) : this.latest(entry, row))
+  }
+
+  /** The newer one of what this process did last and what its replica has. */
+  latest({ group, known, knownAt, actor }: CacheEntry, row: string): Kept | undefined {
+    if (countersOf(actor).length > 0) return known
+    if (!group.isHere) return known ?? this.pinned.get(row)
+    const replicated = group.feed.kept(row)
+    return known === undefined || (replicated?.version ?? 0) > knownAt ? replicated : known
+  }
+
+  store(entry: CacheEntry, draft: Draft, version: number): void {
+    const kept = draft.keptAs(version)
+    entry.known = kept
+    entry.knownAt = Math.max(version, kept.version)
+    this.pinned.update(draft.rowKey, () => kept)
+    this.#replicated(draft.rowKey, entry.group.feed.kept(draft.rowKey)?.version ?? 0)
+    if (countersOf(entry.actor).length > 0) this.#limitLargeStates(entry)
+  }
+
+  #limitLargeStates(latest: CacheEntry): void {
+    const size = heapSizeOf(latest.known?.row?.state)
+    if (size < largeStates.minBytes) return
+    this.#largeBytes += size - (this.#large.get(latest) ?? 0)
+    this.#large.delete(latest)
+    this.#large.set(latest, size)
+    for (const [entry, bytes] of this.#large) {
+      if (this.#largeBytes <= largeStates.totalBytes) return
+      this.#large.delete(entry)
+      this.#largeBytes -= bytes
+      entry.known = undefined
+    }
+  }
+
+  /** The replica in this process has the row as it was at this point. A second copy would only take memory. */
+  #replicated(row: string, point: number): void {
+    const entry = this.#entries.get(row)
+    if (
+      entry?.known?.row !== undefined &&
+      countersOf(entry.actor).length === 0 &&
+      entry.known.version <= point
+    )
+      entry.known = undefined
+  }
+
+  /** Marks the entry as recently used. */
+  entryOf(actor: Actor, row: string): CacheEntry {
+    const entry = this.#entries.get(row) ?? {
+      actor,
+      group: this.#groups.of(row),
+      isBusy: false,
+      known: undefined,
+      knownAt: 0,
+      isContended: false,
+      pace: new Pace(),
+    }
+    this.#entries.delete(row)
+    if (this.#entries.size >= this.#maxEntries) this.#evict()
+    this.#entries.set(row, entry)
+    return entry
+  }
+
+  /** Many at a time, because each pass over a `Map` first steps over all that were deleted from its beginning. */
+  #evict(): void {
+    for (const [row, { isBusy }] of this.#entries) {
+      if (this.#entries.size <= cacheLimits.entries - cacheLimits.evictedTogether) break
+      if (!isBusy) this.#entries.delete(row)
+    }
+    this.#maxEntries = this.#entries.size + cacheLimits.evictedTogether
+  }
+}
+
+function foundOf(kept: Kept | undefined): Found | undefined {
+  return kept && { value: (kept.row ?? null) as Found['value'], version: kept.version }
+}

@@ -1,0 +1,381 @@
+import type { Server } from 'node:http'
+import { isDeepStrictEqual } from 'node:util'
+import { frontDoor, pendingRebuild } from '@synod/actors'
+import { monotonicMs } from '@synod/runtime/host'
+import { actorOf, address, nodeId, withCode } from '@synod/runtime/protocol'
+import { IndefiniteError, Unavailable } from '../../client/errors.ts'
+import { detached } from '../../client/tracing.ts'
+import type { NodeConfig } from '../../config/config.ts'
+import { urlOfMember } from '../../config/endpoint.ts'
+import { pathFrom } from '../../config/path.ts'
+import { mapOf } from '../../config/shard-map.ts'
+import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import { type HostedNode, startHost } from '../../node/host.ts'
+import { adminToken } from '../../node/http/auth/access.ts'
+import { createNodeServer } from '../../node/http/server.ts'
+import { type Log, logTo } from '../../node/logging/log.ts'
+import { LogOutput } from '../../node/logging/log-output.ts'
+import { waitText } from '../../node/status/readiness.ts'
+import { leaveToken } from '../../process/port-token.ts'
+import { type App, Application } from '../application/application.ts'
+import { startBackgroundWork } from '../application/build-phase.ts'
+import { type Warn, warningsTo, withLogger } from '../application/logger.ts'
+import { outside, releasableTimers } from '../application/releasable-timers.ts'
+import { CallLog } from '../calls/call-log.ts'
+import { refuseOtherLayout } from '../groups/layout.ts'
+import { remoteServer } from '../groups/remote/server.ts'
+import type { SessionNode } from '../model/environment.ts'
+import { idempotencyLimits } from '../model/idempotency/records.ts'
+import { messageOf } from '../model/sagas/errors.ts'
+import { defineIndexes, listenerFor, type Replica, replicasOf } from '../replica/replicas.ts'
+import { WallClock } from '../timers/wall-clock.ts'
+import { attachAdmin } from './admin.ts'
+import { ClientService } from './client-service.ts'
+import { requireInitialMembers } from './join-folder.ts'
+import { type JoinOptions, path, restoreOf } from './join-options.ts'
+import { mount } from './mount.ts'
+import { AlreadyJoined } from './open-folders.ts'
+
+/** The options of `leave`. */
+export interface LeaveOptions {
+  /** Decommissions this member. If the process starts again later, it rejoins the cluster. Default: false. */
+  readonly forGood?: boolean | undefined
+}
+
+export const checkLeaveOptions = warnOnUnknownOptions<LeaveOptions>('leave', { forGood: true })
+
+/** The result of `join`: an `Application`, and the lifecycle of its member. */
+export interface Joined extends App {
+  /** Resolves when this member is ready. Calls need not wait for it. */
+  readonly ready: Promise<void>
+  /**
+   * Shuts this member down gracefully: waits for calls in progress, rejects new ones with `Unavailable`, and ends
+   * subscriptions. The process remains a member, and counts as down until it restarts.
+   *
+   * With `forGood`, it also waits until its replicas have moved to other members. If too few members would remain, it
+   * throws, and this member keeps running.
+   */
+  leave(options?: LeaveOptions): Promise<void>
+  /**
+   * Writes an online backup of the whole cluster, for the `restore` option of `join`. The file is created or replaced
+   * only when the backup is complete.
+   */
+  backup(file: string): Promise<void>
+}
+
+const maxCheckWaitMs = 5_000
+
+const checkRetryMs = 500
+
+const rebuildPollMs = 10
+
+/** [AP117] The fake timers of Jest, Vitest and Sinon have a `clock` property. */
+const fakeTimers =
+  'fake timers are installed, so calls hang until they advance. Use real timers with join, or simulate({ faults: false }) for virtual time.'
+
+/** [AP92] What a member holds. It is released in reverse order, even if a step throws. */
+export class Resources {
+  readonly #releases: (() => unknown)[] = []
+
+  add(release: () => unknown): void {
+    this.#releases.push(release)
+  }
+
+  async release(): Promise<void> {
+    try {
+      await this.#releases.pop()?.()
+    } finally {
+      if (this.#releases.length > 0) await this.release()
+    }
+  }
+}
+
+export class Member {
+  readonly #config: NodeConfig
+  readonly #resources: Resources
+  readonly #settings: Settings
+  readonly #hasPeers: boolean
+  readonly #timers = releasableTimers(outside)
+  readonly #output: LogOutput
+  readonly #log: Log
+  readonly #warn: Warn
+  readonly #nodeServer: ReturnType<typeof createNodeServer>
+  readonly #replicas: readonly Replica[]
+  #logger: JoinOptions['logger']
+  #onFatal: (error: unknown) => void
+  #server: Server | undefined
+  #attachments: (() => void)[] = []
+  #hosted: HostedNode | undefined
+  #app: (Application & Joined) | undefined
+  #ending: Promise<void> | undefined
+  #lastBackup: Promise<void> = Promise.resolve()
+
+  constructor(options: JoinOptions, config: NodeConfig, resources: Resources) {
+    const initialMap = mapOf(config)
+    refuseOtherLayout(config.data, initialMap)
+    requireInitialMembers(config.data, initialMap)
+    this.#config = config
+    this.#resources = resources
+    this.#settings = fixedSettingsOf(options)
+    this.#hasPeers = options.members !== undefined
+    this.#logger = options.logger
+    this.#onFatal = options.onFatal ?? throwLater
+    resources.add(this.#timers.releaseTimers)
+    this.#output = new LogOutput(config.logFile)
+    resources.add(() => this.#output.close())
+    this.#log = withLogger(logTo(this.#output, { node: config.node }), config.node, () => this.#logger)
+    this.#warn = warningsTo(this.#log, () => this.#logger !== undefined)
+    if ('clock' in setTimeout) this.#warn('SYNOD_FAKE_TIMERS', fakeTimers)
+    const admin = adminToken(config.secret)
+    const acceptedAdmin = config.acceptedSecret && adminToken(config.acceptedSecret)
+    this.#nodeServer = createNodeServer(config.node, { admin, acceptedAdmin, isClosed: true })
+    this.#mountOn(options.server)
+    resources.add(() => this.#mountOn(undefined))
+    const node = nodeId(config.node)
+    const offsetsMs = () => this.#hosted?.running.links().map(({ clock }) => clock?.offsetMs) ?? []
+    const wallClock = new WallClock({ monotonicMs, localMs: () => Date.now(), offsetsMs })
+    this.#replicas = replicasOf(initialMap, {
+      node,
+      state: group => this.#hosted?.running.kernel?.state(actorOf(frontDoor(node, group))),
+      members: group => this.#hosted?.map().groups[group]?.members ?? [],
+      monotonicMs,
+      wallMs: () => wallClock.now(),
+    })
+    defineIndexes(this.#replicas, options.actors)
+  }
+
+  async start(options: JoinOptions): Promise<Joined> {
+    // [AP92] Until `join` resolves, a fatal error rejects it.
+    const failure = Promise.withResolvers<{ readonly error: unknown }>()
+    let reportFatal = (error: unknown): void => failure.resolve({ error })
+    const logging = { log: this.#log, output: this.#output }
+    const hosted = await startHost(this.#config, this.#nodeServer, logging, error => reportFatal(error), {
+      changes: group => listenerFor(this.#replicas, group),
+      beside: [remoteServer((...request) => this.#app?.wiring.serve(...request))],
+      begin: options.begin,
+      finalizeUpgrade: options.finalizeUpgrade,
+      mayHaveUnlistedPeers: this.#hasPeers,
+      restore: restoreOf(options),
+    })
+    this.#hosted = hosted
+    this.#resources.add(() => hosted.stop('the application is shutting down'))
+    const started = Promise.withResolvers<void>()
+    const app = Object.assign(this.#createApplication(options, hosted, started.promise), {
+      ready: hosted.running.whenReady,
+      leave: (leaveOptions?: LeaveOptions) => this.#leave(hosted, leaveOptions),
+      backup: (file: string) => this.#backup(hosted, file),
+    })
+    this.#app = app
+    void app.ready.then(() => hosted.part.begin())
+    const failed = await Promise.race([
+      failure.promise,
+      whenRebuilt(hosted).then(() => this.#checkInitialStates()),
+    ])
+    if (failed !== undefined) {
+      await app.leave()
+      throw failed.error
+    }
+    reportFatal = error => this.#onFatal(error)
+    void failure.promise.then(({ error }) => reportFatal(error))
+    startBackgroundWork(started.resolve)
+    return app
+  }
+
+  #createApplication(options: JoinOptions, hosted: HostedNode, started: Promise<void>): Application {
+    const { running, calls, noRoom, budget, part } = hosted
+    const { actors, sagas, worker, deadlineMs, idempotency } = options
+    const { node } = running
+    const { host, port } = this.#config.listen
+    const ask: SessionNode['ask'] = (to, message, timeoutMs, open) =>
+      calls.edge.asking(open, () => detached(() => running.ask(to, message, timeoutMs)))
+    const shared = { replicas: this.#replicas, clusterId: calls.clusterId, level: () => running.writtenLevel }
+    const app = new Application({
+      ...shared,
+      actors,
+      sagas,
+      worker,
+      deadlineMs,
+      idempotency,
+      noRoom,
+      budget,
+      started,
+      doors: [{ session: address(node, 'session', 'main'), ask }],
+      outside: this.#timers.outside,
+      isPartial: options.replicas !== undefined,
+      waits: () => {
+        const wait = running.waitsFor()
+        return wait === undefined ? part.lacks() : waitText(node, wait)
+      },
+      log: new CallLog({ ...calls, url: () => urlOf(this.#config, this.#server) }),
+      spanAttributes: {
+        'synod.node': node,
+        'server.address': host,
+        ...(this.#hasPeers && { 'server.port': port }),
+      },
+      logger: this.#log,
+      warn: this.#warn,
+      onReplaced: () => void this.#checkInitialStates(),
+    })
+    attachAdmin(calls, app)
+    const clients = new ClientService({
+      ...shared,
+      node,
+      ask,
+      idempotency: idempotencyLimits(idempotency),
+      reachablePeers: () => running.links().flatMap(({ peer, reachable }) => (reachable ? [peer] : [])),
+    })
+    calls.attachClients((request, principal) => clients.handle(request, principal))
+    return app
+  }
+
+  /** [AP91] Resolves to undefined, once the folder is free, if the member is leaving. */
+  async rejoin(next: JoinOptions): Promise<Joined | undefined> {
+    if (this.#ending !== undefined) return this.#ending.then(() => undefined)
+    requireSameSettings(this.#settings, next)
+    this.#logger = next.logger ?? this.#logger
+    this.#app?.wiring.define(next.actors, next.sagas)
+    defineIndexes(this.#replicas, next.actors)
+    this.#onFatal = next.onFatal ?? this.#onFatal
+    if (next.server !== undefined && next.server !== this.#server) this.#mountOn(next.server)
+    await this.#checkInitialStates()
+    return this.#app
+  }
+
+  #mountOn(server: Server | undefined): void {
+    for (const detach of this.#attachments.splice(0)) detach()
+    if (server === undefined) return
+    this.#server = server
+    const token = adminToken(this.#config.secret)
+    this.#attachments = [mount(server, path, this.#nodeServer), leaveTokenFor(server, token, this.#log)]
+  }
+
+  async #checkInitialStates(): Promise<void> {
+    const app = this.#app
+    if (app === undefined || this.#ending !== undefined) return
+    const checked = app.ready.then(() =>
+      reportInitialStates(app, this.#warn, () => this.#ending !== undefined),
+    )
+    // Members cannot wait for each other here: their servers may not listen yet. A server that does needs `app` now.
+    if (this.#hasPeers || this.#server?.listening === true) return
+    const timeout = Promise.withResolvers<void>()
+    await Promise.race([checked, timeout.promise]).finally(outside.schedule(maxCheckWaitMs, timeout.resolve))
+  }
+
+  /** One at a time, so that calls to a hanging share cannot fill libuv's thread pool. */
+  #backup({ running, backups }: HostedNode, file: string): Promise<void> {
+    const write = async (): Promise<void> => {
+      await running.whenReady
+      await backups.writeTo(pathFrom(process.cwd(), file)).catch(operationFailed)
+    }
+    this.#lastBackup = this.#lastBackup.then(write, write)
+    return this.#lastBackup
+  }
+
+  async #leave({ part }: HostedNode, options: LeaveOptions = {}): Promise<void> {
+    checkLeaveOptions(options)
+    const { forGood = false } = options
+    if (forGood && this.#ending === undefined) await part.leave().catch(operationFailed)
+    const end = async (): Promise<void> => {
+      await this.#app?.wiring.end()
+      if (forGood) await part.given()
+      await this.#resources.release()
+    }
+    this.#ending ??= end()
+    return this.#ending
+  }
+}
+
+/** [AP93] For errors from the node, the store and the file system. */
+export function operationFailed(error: unknown): never {
+  throw withCode(error, 'SYNOD_OPERATION_FAILED')
+}
+
+type Settings = Readonly<Record<string, unknown>>
+
+/** The options that a running member cannot change. */
+function fixedSettingsOf(options: JoinOptions): Settings {
+  const { name, members, address, replicas, secret, acceptedSecret, backup, deadlineMs, idempotency } =
+    options
+  return JSON.parse(
+    JSON.stringify({
+      name,
+      members,
+      address,
+      replicas,
+      secret,
+      acceptedSecret,
+      backup,
+      deadlineMs,
+      idempotency,
+      worker: options.worker ?? true,
+      finalizeUpgrade: options.finalizeUpgrade ?? false,
+      recordValues: options.recordValues ?? true,
+    }),
+  )
+}
+
+function requireSameSettings(settings: Settings, options: JoinOptions): void {
+  const next = fixedSettingsOf(options)
+  const changed = Object.keys({ ...settings, ...next }).filter(
+    name => !isDeepStrictEqual(settings[name], next[name]),
+  )
+  if (changed.length === 0) return
+  throw new AlreadyJoined(
+    `this process has already joined with the folder ${options.data}, and these options differ: ${changed.join(', ')}. ` +
+      'To change them, call leave() first or restart the process. Another member needs its own folder.',
+  )
+}
+
+/** [AP92] The only replica of a group finds out in its first turns whether its log can replace a lost state file. */
+async function whenRebuilt({ running, map }: HostedNode): Promise<void> {
+  const deadline = monotonicMs() + maxCheckWaitMs
+  const rebuildsAlone = (group: string): boolean =>
+    pendingRebuild(running.kernel?.state(actorOf(frontDoor(running.node, group))))?.hasPeers === false
+  while (Object.keys(map().groups).some(rebuildsAlone) && monotonicMs() < deadline)
+    await outside.sleep(rebuildPollMs)
+}
+
+/** [AP82] Retries until the cluster is available. */
+async function reportInitialStates(app: Application, warn: Warn, hasLeft: () => boolean): Promise<void> {
+  while (!hasLeft()) {
+    try {
+      return await app.wiring.checkInitialStates(message => warn('SYNOD_INITIAL_STATE_CHANGED', message))
+    } catch (error) {
+      if (hasLeft()) return
+      if (!(error instanceof Unavailable || error instanceof IndefiniteError)) {
+        return warn('SYNOD_INITIAL_STATE_UNCHECKED', `cannot check the initial states: ${messageOf(error)}`)
+      }
+      await outside.sleep(checkRetryMs)
+    }
+  }
+}
+
+/** Where commands can ask this process. A process that is alone does not know its address, but the port of its server. */
+function urlOf({ node, members, later = [] }: NodeConfig, server: Server | undefined): string | undefined {
+  const at = server?.address()
+  const self = [...members, ...later].find(({ id }) => id === node)
+  if (typeof at !== 'object' || at === null || self === undefined) return undefined
+  return urlOfMember(members.length + later.length > 1 ? self : { ...self, port: at.port })
+}
+
+/** For commands on this machine, as soon as the application listens. Returns the function that takes it back. */
+function leaveTokenFor(server: Server, admin: string, log: Log): () => void {
+  let forget: () => void = () => undefined
+  const leave = () => {
+    const address = server.address()
+    if (address === null || typeof address === 'string') return
+    forget = leaveToken(address.port, admin, reason => log('warn', reason, {}))
+  }
+  if (server.listening) leave()
+  else server.once('listening', leave)
+  return () => {
+    server.off('listening', leave)
+    forget()
+  }
+}
+
+function throwLater(error: unknown): void {
+  setImmediate(() => {
+    throw error
+  })
+}

@@ -1,0 +1,54 @@
+import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from './actors/definition.ts'
+import type { RescheduleOptions, RunInput, Saga, SignalInput, SignalName, Steps } from './sagas/definition.ts'
+import type { SignalOutcome } from './sagas/waits.ts'
+
+/** The options of `take`. */
+export interface TakeOptions {
+  /**
+   * Makes an empty result serializable: if an actor gains the value before the commit, the transaction runs again.
+   * Needs cluster version 4. Default false.
+   */
+  readonly validate?: boolean | undefined
+}
+
+/** The parameter of a transaction body. It is valid until the body returns, so await every call. */
+export interface Transaction {
+  /** Returns a reference to an actor, whose calls are part of this transaction. */
+  get<On extends Methods>(actor: Actor<On>, key: string): Ref<On>
+  /**
+   * Selects one of the actors that have `value` in an index. To claim it, call a method that changes that value: of
+   * the transactions that do so concurrently, one commits and the others run again.
+   *
+   * Resolves to undefined if no actor matched at some time during this attempt. With `replicas`, that time may differ
+   * between replication groups. With `validate: true`, the commit checks that there is still no match.
+   *
+   * @example
+   * const courier = await tx.take(Courier, 'free', 'north')
+   * if (courier === undefined) throw new Error('no courier is free')
+   * await courier.assign({ order })
+   * await tx.get(Order, order).sendWith({ courier: courier.key })
+   */
+  take<Type extends Actor, Name extends IndexOf<Type>>(
+    actor: Type,
+    index: Name,
+    value: ValueOf<Type, Name>,
+    options?: TakeOptions,
+  ): Promise<Taken<Type> | undefined>
+  /**
+   * Starts a saga if this transaction commits. The same key again does nothing until it expires, by default a day after
+   * the saga has finished. Throws a `TypeError` if the key was used with other arguments.
+   */
+  run<Of extends Steps>(saga: Saga<Of>, key: string, ...input: RunInput<Of>): Promise<void>
+  /**
+   * Sends a signal to the `wait` step of a saga if this transaction commits. An early signal is stored, even before the
+   * saga starts. Check the outcome: a `late` signal has no effect. The value is JSON of up to 32 KiB; default `true`.
+   */
+  signal<Of extends Steps, Name extends SignalName<Of>>(
+    saga: Saga<Of>,
+    key: string,
+    name: Name,
+    ...value: SignalInput<Of, Name>
+  ): Promise<SignalOutcome>
+  /** Moves a date of a saga if this transaction commits. Throws `SagaCommandRejected` if the saga is past that date. */
+  reschedule<Of extends Steps>(saga: Saga<Of>, key: string, options: RescheduleOptions): Promise<void>
+}
