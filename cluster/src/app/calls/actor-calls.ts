@@ -5,6 +5,7 @@
  */
 import type { Operation } from '@synod/actors'
 import { heapSizeOf } from '@synod/actors'
+import { ChurnMap } from '@synod/runtime/protocol'
 import { type AsyncContext, currentContext, inEmptyContext } from '../../client/async-context.ts'
 import {
   type Ahead,
@@ -80,7 +81,7 @@ export class ActorCalls {
   /** Separate, because a call may wait for a transaction that reads, and only stale reads work without a quorum. */
   readonly #readQueues: Readonly<Record<ReadKind, LargeStateQueues>>
   /** Of the busy actors. */
-  readonly #waiting = new Map<CacheEntry, Call[]>()
+  readonly #waiting = new ChurnMap<CacheEntry, Call[]>()
   /** The methods that changed their actor in their last call to a group elsewhere, like `seats.hold`. */
   readonly #changing = new Set<string>()
 
