@@ -16,13 +16,12 @@ import {
 } from '../replicated/store/file.ts'
 import type { PlacedRow } from '../replicated/store/snapshot.ts'
 import { StoreReader } from '../replicated/store/store.ts'
-import { abortMirror, beginMirror, commitMirror, mirrorSlice } from './compat/mirror.ts'
+import { abortMirror, beginMirror, commitMirror, mirrorSlice } from './compat/index.ts'
 import { checkpointDiskBytes, exceedsCheckpointLimit, measureDisk } from './disk-pressure.ts'
 import { canWrite, createFile, type FileWriter, writeBatch } from './file-writer.ts'
 import { reportFlushed } from './log-retention.ts'
 import { finishRebuild } from './rebuild.ts'
-import { releaseCaptures } from './snapshots/serving.ts'
-import { askForReplay, hasUnwritableRow, type ReplicaState } from './state.ts'
+import { askForReplay, hasUnwritableRow, type ReplicaState, releaseCaptures } from './state.ts'
 import {
   type CheckpointMeta,
   type Position,

@@ -20,8 +20,14 @@ import { finishLoad, finishLoadSync, type Loader, loadBatch, newLoader } from '.
 import type { PlacedRow } from '../replicated/store/snapshot.ts'
 import { placedRows, StoreReader, StoreWriter } from '../replicated/store/store.ts'
 import { finished } from '../replicated/store/walk.ts'
-import { segmentPosition, segmentRows } from './compat/import.ts'
-import { appendAll, noSegments, type StateRow, stateRow } from './compat/segments.ts'
+import {
+  appendAll,
+  noSegments,
+  type StateRow,
+  segmentPosition,
+  segmentRows,
+  stateRow,
+} from './compat/index.ts'
 import { defaultReplicaTuning } from './config.ts'
 import { type CheckpointMeta, openState, pointerRow, type StatePointer } from './state-pointer.ts'
 

@@ -6,7 +6,7 @@ import type { GroupFigures, GroupLog, GroupQuery, GroupStatus } from '../replica
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { dirtyBytes, frozenBytes } from '../replicated/store/file.ts'
 import { onAudit } from './audit.ts'
-import { mirrorFigures } from './compat/mirror.ts'
+import { mirrorFigures } from './compat/index.ts'
 import { onCutAsked } from './consistent-cut.ts'
 import type { Of } from './messages.ts'
 import { lagMs } from './read-replica.ts'

@@ -14,10 +14,15 @@ import { newHost } from '../replicated/machine-host.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { readMeta } from '../replicated/store/file.ts'
 import { pointerTo } from './checkpoint.ts'
-import { matchingFile, unlessCorrupt } from './compat/import.ts'
-import { type Mirror, mirrorRow } from './compat/mirror.ts'
-import { type StateRow, stateRow } from './compat/segments.ts'
-import { startMirror } from './compat/start.ts'
+import {
+  type Mirror,
+  matchingFile,
+  mirrorRow,
+  type StateRow,
+  startMirror,
+  stateRow,
+  unlessCorrupt,
+} from './compat/index.ts'
 import { placeIn, placeOf, type ReplicaConfig, type ReplicaMembership } from './config.ts'
 import { newFollowerReads } from './follower-reads.ts'
 import { beginRebuild, type Rebuild } from './rebuild.ts'

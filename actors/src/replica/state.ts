@@ -14,7 +14,7 @@ import { StoreReader } from '../replicated/store/store.ts'
 import type { Pending } from './apply.ts'
 import type { AuditPoint } from './audit.ts'
 import type { Checkpoint } from './checkpoint.ts'
-import type { Mirror } from './compat/mirror.ts'
+import type { Mirror } from './compat/index.ts'
 import type { ReplicaMembership } from './config.ts'
 import type { Cut } from './consistent-cut.ts'
 import type { DiskPressure } from './disk-pressure.ts'
@@ -130,6 +130,15 @@ export function hasUnwritableRow({ host, unwritable }: ReplicaState): boolean {
   if (unwritable === undefined) return false
   const [prefix, name, value] = unwritable
   return new StoreReader(host.store).get(prefix + name) === value
+}
+
+export function releaseCaptures(
+  state: ReplicaState,
+  matches: (capture: Capture) => boolean = () => true,
+): void {
+  const released = state.captures.filter(matches)
+  for (const { source } of released) source.pin.release()
+  state.captures = state.captures.filter(capture => !released.includes(capture))
 }
 
 /** The machine's leader side, while we lead. */

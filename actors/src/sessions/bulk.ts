@@ -9,7 +9,7 @@ import { closeCall } from './calls.ts'
 import type { BulkAnswer, SessionRequest } from './messages.ts'
 import { planChunks } from './plan.ts'
 import { type BulkAsk, type SessionContext, takeNumber } from './state.ts'
-import { outcomeAtDeadline, submit } from './transact.ts'
+import { outcomeAtDeadline, submit } from './submit.ts'
 import { closeId, leaveSession } from './transaction-ids.ts'
 
 export function onBulk(

@@ -1,14 +1,14 @@
 /** Transactions run exactly once, however often they are sent (SPEC.md, EX). */
-import { assert, type NodeId } from '@synod/runtime/protocol'
+import type { NodeId } from '@synod/runtime/protocol'
 import type { Share, Submitted, TxKey } from '../transactions/messages.ts'
 import type { Operation, Outcome, TxId } from '../transactions/operations.ts'
 import { txKey } from '../transactions/rows.ts'
 import { sharesOf } from '../transactions/shares.ts'
 import { onChunkOutcome } from './bulk.ts'
 import { type Asker, answer } from './caller.ts'
-import { answered, closeCall, closedUpTo, heardBy, openCall, troubleOf, waitAfter } from './calls.ts'
+import { answered, closeCall, closedUpTo, heardBy, troubleOf, waitAfter } from './calls.ts'
 import { onTried } from './lookup.ts'
-import type { SessionRequest, TransactAnswer } from './messages.ts'
+import type { TransactAnswer } from './messages.ts'
 import {
   type Ask,
   openSubmit,
@@ -17,9 +17,8 @@ import {
   type SubmitWork,
   takeNumber,
 } from './state.ts'
-import { closeId, leaveSession, takeId } from './transaction-ids.ts'
-
-type Transact = Extract<SessionRequest, { type: 'transact' }>
+import { outcomeAtDeadline, submit, type Transact } from './submit.ts'
+import { closeId, leaveSession } from './transaction-ids.ts'
 
 export function onTransact(context: SessionContext, asker: Asker, request: Transact) {
   const { state } = context
@@ -41,40 +40,6 @@ export function onTransact(context: SessionContext, asker: Asker, request: Trans
   }
   const work = submit(context, [number], request.operations, shares, request)
   state.asks.set(number, { kind: 'transact', number, asker, deadlineAt, id: work.id })
-}
-
-/** Opens the call of a planned transaction. If the request has no id, this session assigns one. */
-export function submit(
-  context: SessionContext,
-  asks: number[],
-  operations: readonly Operation[],
-  shares: readonly Share[],
-  request: Pick<Transact, 'id' | 'firstIncomplete' | 'fingerprint' | 'retainMs' | 'deadlineMs'>,
-): SubmitWork {
-  const { state } = context
-  const coordinator = shares[0]
-  assert(coordinator !== undefined, 'a planned transaction has a coordinating group')
-  const taken =
-    request.id === undefined
-      ? takeId(state.own)
-      : { id: request.id, firstIncomplete: request.firstIncomplete ?? 0 }
-  const work: SubmitWork = {
-    kind: 'submit',
-    id: taken.id,
-    tx: txKey(taken.id),
-    firstIncomplete: taken.firstIncomplete,
-    operations,
-    shares,
-    epoch: state.map.epoch,
-    fingerprint: request.fingerprint,
-    retainMs: request.retainMs,
-    asks,
-    after: 0,
-    unsettled: [],
-  }
-  const call = openCall(context, work, coordinator.group, context.nowMs + request.deadlineMs)
-  state.submits.set(work.tx, call.number)
-  return work
 }
 
 /** Refuses transactions that no group needs to be asked about. */
@@ -142,12 +107,6 @@ function onOutcome(context: SessionContext, ask: Ask, group: string, id: TxId, o
   context.state.asks.delete(ask.number)
   const result: TransactAnswer = { type: 'transacted', id, outcome }
   answer(ask.asker, result, context.out)
-}
-
-/** The outcome of a transaction at its deadline: definite if no send can have an effect any longer. */
-export function outcomeAtDeadline(call: SessionCall, work: SubmitWork): Outcome {
-  if (work.unsettled.length === 0) return troubleOf(call)
-  return { status: 'unknown', detail: `the response from ${call.group} did not arrive in time` }
 }
 
 /** [EX5] If a retry cannot succeed, the call ends before its deadline. */

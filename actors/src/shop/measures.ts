@@ -2,7 +2,8 @@
  * The goods and money in a value, which must be conserved: goods in units, money in its smallest unit (SPEC.md, SV4).
  */
 import type { Json } from '@synod/runtime/protocol'
-import { orderOf, ordersKeyspace, paymentKeyspace, stockKeyspace, units } from './order.ts'
+import { ordersKeyspace, paymentKeyspace, stockKeyspace } from './keyspaces.ts'
+import { orderOf, units } from './order.ts'
 
 /** Must be pure, because every replica keeps sums of measures and their differences. */
 export type Measure = (key: string, value: Json | undefined) => Record<string, number>

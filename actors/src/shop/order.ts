@@ -2,6 +2,7 @@
 import type { Json } from '@synod/runtime/protocol'
 import { type Decision, type Held, type Key, transact } from '../services/logic.ts'
 import type { Operation } from '../transactions/operations.ts'
+import { ordersKeyspace, paymentKeyspace, stockKeyspace } from './keyspaces.ts'
 import { refused } from './refusal.ts'
 
 /** Item, quantity, and the price of one unit that was agreed when the item was added. */
@@ -18,11 +19,6 @@ export interface Order {
    */
   readonly prepaid?: number
 }
-
-export const ordersKeyspace = 'orders'
-export const stockKeyspace = 'stock'
-export const paymentKeyspace = 'payment'
-export const shopKeyspaces: readonly string[] = [ordersKeyspace, stockKeyspace, paymentKeyspace]
 
 export const orderKey = (order: string): Key => ({ keyspace: ordersKeyspace, key: order })
 export const priceKey = (item: string): Key => ({ keyspace: stockKeyspace, key: `${item}/price` })

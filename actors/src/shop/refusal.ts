@@ -3,8 +3,8 @@
 import type { Decision } from '../services/logic.ts'
 import type { ServiceAnswer } from '../services/messages.ts'
 import type { Operation, RefusedOutcome } from '../transactions/operations.ts'
+import { paymentKeyspace, stockKeyspace } from './keyspaces.ts'
 import type { ShopRefusal } from './messages.ts'
-import { paymentKeyspace, stockKeyspace } from './order.ts'
 
 /** Undefined if the values have changed since the read, so that another round begins. */
 export function explain(

@@ -8,7 +8,7 @@ import { captureRows } from '../../replicated/store/snapshot.ts'
 import { beginCheckpoint } from '../checkpoint.ts'
 import { resumeMs } from '../config.ts'
 import { type SnapshotChunk, usesBlocks } from '../messages.ts'
-import { hasUnwritableRow, type ReplicaState } from '../state.ts'
+import { hasUnwritableRow, type ReplicaState, releaseCaptures } from '../state.ts'
 import { type Position, positionOf } from '../state-pointer.ts'
 import { type BlockSource, blockSource, readBlocks } from './blocks.ts'
 import { type RowSource, readRows, rowSource } from './rows.ts'
@@ -142,13 +142,4 @@ function maxIdleMs({ place, base }: ReplicaState, capture: Capture): number {
   if (isFinished(capture)) return lingerRetries * retryMs
   const canResume = capture.applied >= base && [...capture.receivers.values()].some(one => one.isStreaming)
   return canResume ? resumeMs(place.tuning) : snapshotIdleMs
-}
-
-export function releaseCaptures(
-  state: ReplicaState,
-  matches: (capture: Capture) => boolean = () => true,
-): void {
-  const released = state.captures.filter(matches)
-  for (const { source } of released) source.pin.release()
-  state.captures = state.captures.filter(capture => !released.includes(capture))
 }

@@ -26,8 +26,6 @@ import {
   type SendWindow,
 } from './window.ts'
 
-export { releaseCaptures } from './captures.ts'
-
 /** A replica that reads a capture. */
 export interface Receiver {
   readonly window: SendWindow
