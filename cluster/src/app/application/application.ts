@@ -1,5 +1,4 @@
 /** The API that `join`, `connect` and `simulate` return. `wiring.ts` builds the components behind it. */
-
 import type { ReadOptions } from '../../client/read-options.ts'
 import { withCallSite } from '../calls/call-site.ts'
 import { argumentBytesOf } from '../calls/open-calls.ts'
@@ -125,16 +124,9 @@ export class Application {
     key: string,
     options: ReadOptions = {},
   ): Promise<ReadResult<State>> {
-    const read = (caller: Caller) =>
-      readState(
-        this.#wiring.store,
-        this.#wiring.cells,
-        this.#wiring.registry.prefer(actor),
-        key,
-        options,
-        caller,
-      )
-    return withCallSite(() => this.#wiring.calls.run(`${actor.type} read`, key, read))
+    const { calls, cells, registry, store } = this.#wiring
+    const read = (caller: Caller) => readState(store, cells, registry.prefer(actor), key, options, caller)
+    return withCallSite(() => calls.run(`${actor.type} read`, key, read))
   }
 
   /**
@@ -149,9 +141,10 @@ export class Application {
     prefix: string,
     options: ListOptions = {},
   ): Promise<Listing<State>> {
+    const { calls, registry } = this.#wiring
     const read = (caller: Caller) =>
-      list(this.#wiring.listPorts(caller), this.#wiring.registry.prefer(actor), prefix, options, caller)
-    return withCallSite(() => this.#wiring.calls.run(`${actor.type} list`, prefix, read))
+      list(this.#wiring.listPorts(caller), registry.prefer(actor), prefix, options, caller)
+    return withCallSite(() => calls.run(`${actor.type} list`, prefix, read))
   }
 
   /**
@@ -166,21 +159,11 @@ export class Application {
     value: ValueOf<Type, Name> | IndexRange<ValueOf<Type, Name>>,
     options: ListOptions = {},
   ): Promise<Listing<StateOf<Type>>> {
+    const { calls, registry } = this.#wiring
     const read = (caller: Caller) =>
-      find(
-        this.#wiring.listPorts(caller),
-        this.#wiring.registry.require(actor),
-        index,
-        value,
-        options,
-        caller,
-      )
+      find(this.#wiring.listPorts(caller), registry.require(actor), index, value, options, caller)
     return withCallSite(() =>
-      this.#wiring.calls.run(
-        `${actor.type} find`,
-        typeof value === 'object' ? index : `${index} ${value}`,
-        read,
-      ),
+      calls.run(`${actor.type} find`, typeof value === 'object' ? index : `${index} ${value}`, read),
     )
   }
 
@@ -194,14 +177,10 @@ export class Application {
     field: Name,
     options: EntriesOptions = {},
   ): Promise<EntryPage<EntryOf<Type, Name>>> {
+    const { calls, registry, store } = this.#wiring
     const read = (caller: Caller) =>
-      readEntries(
-        this.#wiring.store,
-        { actor: this.#wiring.registry.prefer(actor), key, field },
-        options,
-        caller,
-      )
-    return withCallSite(() => this.#wiring.calls.run(`${actor.type} entries`, key, read)) as Promise<
+      readEntries(store, { actor: registry.prefer(actor), key, field }, options, caller)
+    return withCallSite(() => calls.run(`${actor.type} entries`, key, read)) as Promise<
       EntryPage<EntryOf<Type, Name>>
     >
   }

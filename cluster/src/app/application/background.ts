@@ -1,4 +1,4 @@
-/** The work that no caller asks for: due timers, sagas and erasures that resume, and cleanup. */
+/** Starts and dispatches background work: due timers, resumed sagas and erasures, and garbage collection. */
 import { usageError } from '@synod/runtime/protocol'
 import { detached, inSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
@@ -63,16 +63,12 @@ export class BackgroundWork {
   #hasStarted = false
 
   constructor(ports: BackgroundPorts) {
-    const {
-      node,
-      groups,
-      store: { outside },
-    } = ports
+    const { node, groups, store } = ports
     this.#ports = ports
     this.#memberWorkers = new MemberWorkers({
       node,
       groups,
-      outside,
+      outside: store.outside,
       poll: (group, types) => this.#poll(group, types),
     })
   }
@@ -162,22 +158,23 @@ export class BackgroundWork {
   /** [CN6] A row that stays due is offered too, because a client may have newer code or free capacity. */
   async #fireOrOffer(group: Group, row: string): Promise<TimerFailure | undefined> {
     const { type = '' } = actorIn(row) ?? {}
-    const kept = group.feed.kept(row)?.row
+    const stored = group.feed.kept(row)?.row
     const isSagaDue = (): boolean =>
-      group.journals.isJournal(row, kept) &&
-      dueTimers(kept, group.now).every(name => name === timerNames.wake)
+      group.journals.isJournal(row, stored) &&
+      dueTimers(stored, group.now).every(name => name === timerNames.wake)
     const { storage } = this.#ports.budget
     if (storage.isFull && isSagaDue() && storage.pauses('sagas')) return undefined
     const runsHere = this.#runs(type)
-    const isOverdue = group.now().earliestMs - firstDue(kept, group.now()) > offerAfterMs
+    const isOverdue = group.now().earliestMs - firstDue(stored, group.now()) > offerAfterMs
     const needsCode = (): boolean =>
-      !group.journals.isJournal(row, kept) || dueTimers(kept, group.now).includes(timerNames.wake)
+      !group.journals.isJournal(row, stored) || dueTimers(stored, group.now).includes(timerNames.wake)
     if (!runsHere && group.replica.leads && needsCode()) this.#memberWorkers.invite(group, type)
     const hasClient = (!runsHere || isOverdue) && group.offers.offer(type, row)
     if (runsHere || !hasClient) return await this.#fire(row)
     // The other timers of a saga need no application code. Its wake timer would park it while the clients are busy.
     const needsNoCode =
-      group.journals.isJournal(row, kept) && dueTimers(kept, group.now).some(name => name !== timerNames.wake)
+      group.journals.isJournal(row, stored) &&
+      dueTimers(stored, group.now).some(name => name !== timerNames.wake)
     return needsNoCode ? await this.#fire(row) : undefined
   }
 
@@ -194,7 +191,7 @@ export class BackgroundWork {
     // The expiry of an idempotency key runs no application code, and needs no span.
     if (type === onceType) return await calls.admit(`${type} timer`, key, fire)
     const { feed, now } = groups.of(row)
-    const kept = offered ?? feed.kept(row)?.row
+    const stored = offered ?? feed.kept(row)?.row
     const transaction: OutboxPorts['transaction'] = (body, trace) => {
       const parent = trace && restoredSpan(trace)
       // A process without an SDK has no span of its own, and passes the trace on.
@@ -202,8 +199,8 @@ export class BackgroundWork {
       return inSpan(parent, () => calls.run(`${type} outbox`, key, caller => transact(body)(traced(caller))))
     }
     const ports = { sagas: registry.sagas, log, transaction }
-    const failure = kept?.outbox && (await drainOutbox(ports, actor, key, kept.outbox))
-    if (kept?.outbox !== undefined && dueTimers(kept, now).length === 0) return failure
+    const failure = stored?.outbox && (await drainOutbox(ports, actor, key, stored.outbox))
+    if (stored?.outbox !== undefined && dueTimers(stored, now).length === 0) return failure
     return (await calls.runTimer(`${type} timer`, key, fire)) ?? failure
   }
 }

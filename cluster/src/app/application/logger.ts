@@ -58,8 +58,6 @@ export function withLogger(log: Log, node: string, current: () => AnyLogger | un
   }
 }
 
-export type { Warn }
-
 /** Writes each warning once, to the log and, unless the application has a logger, to standard error. */
 export function warningsTo(log: Log, hasLogger: () => boolean): Warn {
   return deduplicated((code, message) => {

@@ -1,3 +1,4 @@
+/** The `Environment` of a real process. */
 import { monotonicMs } from '@synod/runtime/host'
 import { ChurnMap } from '@synod/runtime/protocol'
 import { nanoid } from 'nanoid'

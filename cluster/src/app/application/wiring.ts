@@ -48,7 +48,6 @@ import { Store } from '../store/store.ts'
 import { entryAdmission } from '../store/version-gate.ts'
 import { type Parts, transact } from '../transactions/execution.ts'
 import { Sequencer } from '../transactions/sequencer.ts'
-import type { MergePorts } from '../watch/merge.ts'
 import { type Update, type WatchOptions, watch, watchGroups } from '../watch/watch.ts'
 import { BackgroundWork } from './background.ts'
 
@@ -61,7 +60,7 @@ export interface ApplicationPorts {
   readonly replicas: readonly Replica[]
   /** Whether a process may lack the replica of a group. */
   readonly isPartial: boolean
-  /** The reason why the node of this process does not take part yet. */
+  /** Why the node of this process is not ready yet. */
   readonly waits?: (() => string | undefined) | undefined
   /** Whether it fires the timers of the groups that its node leads; by default it does. */
   readonly mayLead?: boolean | undefined
@@ -88,7 +87,7 @@ export interface ApplicationPorts {
   readonly idempotency?: IdempotencyOptions | undefined
   /** In a client, in place of `idempotency`. */
   readonly memberLimits?: (() => IdempotencyLimits) | undefined
-  /** The cluster level that this process may write; by default the newest. */
+  /** The cluster version that this process may write; by default the newest. */
   readonly level?: (() => number) | undefined
   /** A restored cluster has a new ID. Undefined until this process knows it. */
   readonly clusterId?: (() => string | undefined) | undefined
@@ -97,9 +96,9 @@ export interface ApplicationPorts {
 }
 
 const defaultDeadlineMs = 10_000
-/** More than the store waits for an answer after the deadline. */
+/** Longer than the store waits for a response after the deadline. */
 const bodyGraceMs = 600
-/** How long a list waits until this process has caught up. Then it asks the other members. */
+/** How long a list waits for the local replica to catch up, before it queries other members. */
 const catchUpTimeoutMs = 1_000
 /** Of one attempt to check the initial states. It is short, because it can delay the exit of a process that has left. */
 const checkTimeoutMs = 2_000
@@ -117,7 +116,7 @@ export class Wiring {
   readonly engine: SagaEngine
   readonly erasure: Omit<ErasurePorts, 'call'>
   readonly #ports: ApplicationPorts
-  readonly #members: RemoteClient
+  readonly #remote: RemoteClient
   readonly #responder: ResponderPorts
   readonly #transactions: Parts
   readonly #backlogs = new RetainedChanges()
@@ -151,8 +150,8 @@ export class Wiring {
       node,
       log,
     }
-    this.#members = new RemoteClient(doors, this.#responder)
-    const asking = ports.isPartial ? this.#members : undefined
+    this.#remote = new RemoteClient(doors, this.#responder)
+    const asking = ports.isPartial ? this.#remote : undefined
     const isActorType = (type: string): boolean => this.registry.actors.has(type)
     this.groups = new Groups(replicas, { outside, asking, waits, isActorType })
     const groupOf = replicas.length > 1 ? (row: string): Group => groups.of(row) : undefined
@@ -223,7 +222,7 @@ export class Wiring {
       ...shared,
       budget,
       node,
-      remote: this.#members,
+      remote: this.#remote,
       calls,
       engine: this.engine,
       retention,
@@ -291,10 +290,10 @@ export class Wiring {
   }
 
   /** Responds to the request of another process. */
-  serve(name: string, question: AnyQuestion, request: Request): void {
+  serve(name: string, query: AnyQuestion, request: Request): void {
     const group = this.groups.all.find(one => one.name === name)
     // The node is in the middle of a turn.
-    if (group !== undefined) queueMicrotask(() => void respond(group, question, request, this.#responder))
+    if (group !== undefined) queueMicrotask(() => void respond(group, query, request, this.#responder))
   }
 
   transact<Result>(
@@ -310,7 +309,7 @@ export class Wiring {
     return {
       store: this.store,
       groups: this.groups,
-      members: this.#members,
+      members: this.#remote,
       catchUp: prefix => catchUp(this.store, this.groups, { ...caller, dueAt }, prefix),
     }
   }
@@ -338,13 +337,7 @@ export class Wiring {
     const locate = this.#ports.access === undefined ? mark : markAsClient
     const marked = (group: Group) =>
       this.calls.run(`${actor.type} watch`, keys, caller => locate(store, groups, group, caller))
-    const ports: MergePorts = {
-      groups,
-      asking,
-      outside: store.outside,
-      mark: marked,
-      backlogs: this.#backlogs,
-    }
+    const ports = { groups, asking, outside: store.outside, mark: marked, backlogs: this.#backlogs }
     if (this.#ports.access === undefined) return watchGroups(ports, actor, keys, options)
     return whileAllowed(this.#ports.access(), options.signal, signal =>
       watchGroups(ports, actor, keys, { ...options, signal }),
@@ -360,7 +353,7 @@ export class Wiring {
     await this.drops.end()
   }
 
-  /** Returns the time by which a call that begins now must end. */
+  /** Waits until the cluster's time is known, and returns the deadline of a call that starts now. */
   async #begin(waitedMs = 0): Promise<number> {
     const access = this.#ports.access?.()
     if (access?.aborted) throw new AccessDenied(access.reason.message)

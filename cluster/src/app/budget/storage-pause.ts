@@ -13,7 +13,7 @@ export class StoragePause {
   readonly #noRoom: NoRoom
   readonly #paused = new Set<string>()
 
-  /** A client has no `noRoom`, and learns of full storage only from rejections. */
+  /** A client has no `capacityError`, and learns of full storage only from rejections. */
   constructor(activities: Activities, noRoom: NoRoom = () => undefined) {
     this.#activities = activities
     this.#noRoom = noRoom

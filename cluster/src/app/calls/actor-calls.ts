@@ -1,10 +1,8 @@
 /**
- * The calls of this process to one actor wait for each other, and those that wait together share a commit. So many calls
- * at once cost little, and do not conflict. Calls of other processes are found by the version of the row, and then
- * they wait for each other at the leader (../../client/optimistic-retry.ts).
+ * Queues the calls of this process per actor. Calls that wait together share a commit, so they do not conflict. The row's
+ * version detects calls of other processes, which then queue at the leader (../../client/optimistic-retry.ts).
  */
-import type { Operation } from '@synod/actors'
-import { heapSizeOf } from '@synod/actors'
+import { heapSizeOf, type Operation } from '@synod/actors'
 import { ChurnMap } from '@synod/runtime/protocol'
 import { type AsyncContext, currentContext, inEmptyContext } from '../../client/async-context.ts'
 import {
@@ -20,9 +18,10 @@ import type { Actor } from '../model/actors/definition.ts'
 import { Draft, type Method } from '../model/actors/draft.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Kept, Row } from '../model/actors/row.ts'
-import { type Caller, callerOf, dueSecond } from '../model/environment.ts'
+import { countersOf, keptOf } from '../model/actors/stored-actor.ts'
+import { type Caller, callerOf, dueSecond, shareTransactionId } from '../model/environment.ts'
 import { splitOrReject } from '../store/commit-batcher.ts'
-import { countersOf, keptOf, type Store } from '../store/store.ts'
+import type { Store } from '../store/store.ts'
 import type { DropRecorder } from './dropped-runs.ts'
 import { LargeStateQueues, StateReservation } from './large-states.ts'
 import { type CacheEntry, RowCache } from './row-cache.ts'
@@ -56,16 +55,16 @@ interface Batch {
   readonly calls: Call[]
   readonly gate: BacklogGate
   readonly reservation: StateReservation
-  /** Asks for all of them. */
+  /** Represents all calls in requests. */
   readonly caller: Caller
 }
 
 type ReadKind = 'linearizable' | 'stale'
 
-interface Ran {
+interface Executed {
   readonly draft: Draft
-  /** Tell the callers once the changes are kept. */
-  readonly ends: readonly (() => void)[]
+  /** They settle the calls after the commit. */
+  readonly settlers: readonly (() => void)[]
 }
 
 const maxBatchCalls = 100
@@ -76,20 +75,20 @@ export class ActorCalls {
   readonly #store: Store
   readonly #groups: Groups
   readonly #drops: DropRecorder
-  readonly #level: () => number
-  readonly #queues: LargeStateQueues
+  readonly #clusterVersion: () => number
+  readonly #largeStates: LargeStateQueues
   /** Separate, because a call may wait for a transaction that reads, and only stale reads work without a quorum. */
   readonly #readQueues: Readonly<Record<ReadKind, LargeStateQueues>>
   /** Of the busy actors. */
   readonly #waiting = new ChurnMap<CacheEntry, Call[]>()
-  /** The methods that changed their actor in their last call to a group elsewhere, like `seats.hold`. */
-  readonly #changing = new Set<string>()
+  /** [AP78] The methods, like `seats.hold`, whose last call to a remote group changed its actor. */
+  readonly #remoteWriters = new Set<string>()
 
-  constructor(store: Store, groups: Groups, level: () => number, drops: DropRecorder) {
+  constructor(store: Store, groups: Groups, clusterVersion: () => number, drops: DropRecorder) {
     this.#drops = drops
-    this.#level = level
+    this.#clusterVersion = clusterVersion
     this.#store = store
-    this.#queues = new LargeStateQueues(store.outside, 'calls')
+    this.#largeStates = new LargeStateQueues(store.outside, 'calls')
     this.#readQueues = {
       linearizable: new LargeStateQueues(store.outside, 'calls'),
       stale: new LargeStateQueues(store.outside, 'calls'),
@@ -106,7 +105,7 @@ export class ActorCalls {
       entry.actor = actor
       const waiting = this.#waiting.get(entry) ?? []
       waiting.push({ method, caller, context: currentContext(), resolve, reject })
-      if (!entry.isBusy) void inEmptyContext(() => this.#work({ entry, waiting, isSplitting: false }, key))
+      if (!entry.isBusy) void inEmptyContext(() => this.#drain({ entry, waiting, isSplitting: false }, key))
     })
   }
 
@@ -132,14 +131,12 @@ export class ActorCalls {
     const read = isResponsive ? store.guessRows : store.readRows
     const [found] = await store.line.run(caller, () => read([{ keyspace, key: row }], caller))
     const { value, version } = found as Found
-    this.cache.pinned.update(row, () => ({
-      row: version === 0 ? undefined : (value as unknown as Row),
-      version,
-    }))
+    const stored = { row: version === 0 ? undefined : (value as unknown as Row), version }
+    this.cache.pinned.update(row, () => stored)
     return version !== 0
   }
 
-  async #work(queue: ActorQueue, key: string): Promise<void> {
+  async #drain(queue: ActorQueue, key: string): Promise<void> {
     const { entry, waiting } = queue
     entry.isBusy = true
     this.#waiting.set(entry, waiting)
@@ -150,7 +147,7 @@ export class ActorCalls {
     this.#waiting.delete(entry)
     entry.isBusy = false
     if (entry.group.isHere) return
-    // Nothing would tell that others have changed the row, and a conflict costs more than a read.
+    // No change feed invalidates a remote row, and a conflict costs more than a read.
     entry.known = undefined
     entry.isContended = false
   }
@@ -159,19 +156,17 @@ export class ActorCalls {
     const { entry } = queue
     try {
       const caller = callerOf(calls)
-      const { line, outside } = this.#store
       const gate = new BacklogGate(calls.some(({ method }) => method !== undefined))
       const commit = async (): Promise<void> => {
-        const reservation = new StateReservation(this.#queues, caller)
+        const reservation = new StateReservation(this.#largeStates, caller)
+        const batch = { queue, entry, actor, key, calls, gate, caller, reservation }
         try {
-          await line.run(caller, () =>
-            this.#start({ queue, entry, actor, key, calls, gate, caller, reservation }),
-          )
+          await this.#store.line.run(caller, () => this.#start(batch))
         } finally {
           reservation.release()
         }
       }
-      await gate.run(outside, caller, commit, () => releaseScheduler(calls, queue.waiting))
+      await gate.run(this.#store.outside, caller, commit, () => releaseScheduler(calls, queue.waiting))
     } catch (error) {
       entry.known = undefined
       queue.isSplitting = true
@@ -197,8 +192,8 @@ export class ActorCalls {
 
   /** [AP78] Undefined if the batch had to wait for memory. */
   async #guess({ actor, key, caller, reservation }: Batch): Promise<Kept | undefined> {
-    const kept = await this.#store.guessActor(actor, key, caller)
-    return reservation.growTo(heapSizeOf(kept.row?.state))?.then(() => undefined) ?? kept
+    const stored = await this.#store.guessActor(actor, key, caller)
+    return reservation.growTo(heapSizeOf(stored.row?.state))?.then(() => undefined) ?? stored
   }
 
   async #run(batch: Batch, initial: Kept | undefined): Promise<void> {
@@ -214,67 +209,69 @@ export class ActorCalls {
       if (written !== undefined && 'version' in written) version = written.version
       return results
     }
-    const attempt = (ahead: Ahead) => {
-      const claimed = ahead.get(placeOf(at))
+    const attempt = (prefetched: Ahead) => {
+      const claimed = prefetched.get(placeOf(at))
       if (claimed !== undefined) entry.isContended = claimed.version !== before
       let first = known
       if (claimed !== undefined) first = addLateCalls(batch) ? keptOf(actor, [claimed]) : undefined
       // If this attempt fails, the row was outdated.
       known = undefined
       entry.known = undefined
-      return this.#attempt(batch, ahead, first)
+      return this.#attempt(batch, prefetched, first)
     }
-    const ways = { ...committer, commit, paces: undefined, contendedWith: counterClaims }
+    const ports = { ...committer, commit, paces: undefined, contendedWith: counterClaims }
     const nowMs = this.#store.outside.nowMs()
     const mustClaim = entry.pace.mustClaim(nowMs, entry.isContended)
     if (mustClaim) entry.pace.hadTurn(nowMs)
     const remote = entry.group.isHere ? undefined : `${actor.type}.${batch.calls[0]?.method?.name}`
     // [AP78]
-    if (remote !== undefined && this.#changing.has(remote) && !mustClaim) known ??= await this.#guess(batch)
-    const { draft, ends } = await untilCommitted(attempt, ways, mustClaim ? [at] : [])
-    if (remote !== undefined) this.#changing[draft.isChanged ? 'add' : 'delete'](remote)
+    if (remote !== undefined && this.#remoteWriters.has(remote) && !mustClaim)
+      known ??= await this.#guess(batch)
+    const { draft, settlers } = await untilCommitted(attempt, ports, mustClaim ? [at] : [])
+    if (remote !== undefined) this.#remoteWriters[draft.isChanged ? 'add' : 'delete'](remote)
     this.cache.store(entry, draft, version)
     this.#drops.record(draft)
-    for (const { caller: own } of batch.calls) {
-      if (own.open !== undefined) own.open.transaction = caller.open?.transaction
-    }
-    for (const end of ends) end()
+    shareTransactionId(batch.calls, caller)
+    for (const settle of settlers) settle()
   }
 
   /** `known`: a row that may be stale. `read`: one from a linearizable read. */
-  async #attempt(batch: Batch, ahead: Ahead, known?: Kept, read?: Kept): Promise<Attempt<Ran>> {
+  async #attempt(batch: Batch, prefetched: Ahead, known?: Kept, read?: Kept): Promise<Attempt<Executed>> {
     const { entry, actor, key, calls, caller } = batch
-    const kept = known ?? read ?? (await this.#store.readActor(actor, key, caller, ahead))
-    const reloaded = known === undefined ? this.#retryIfLarger(batch, ahead, kept.row?.state) : undefined
+    const stored = known ?? read ?? (await this.#store.readActor(actor, key, caller, prefetched))
+    const reloaded =
+      known === undefined ? this.#retryIfLarger(batch, prefetched, stored.row?.state) : undefined
     if (reloaded !== undefined) return reloaded
-    const time = entry.group.timeFor(kept.row, caller)
+    const time = entry.group.timeFor(stored.row, caller)
     if (time !== undefined) await time
     // Due timers fire here.
     const timerSpan = calls.find(({ method }) => method === undefined)?.caller.spans?.[0]
-    const draft = new Draft(actor, key, kept, entry.group.now, entry.group.unique, timerSpan)
-    const ends = batch.gate.holds(draft) ? [] : calls.map(call => endOf(draft, call))
+    const draft = new Draft(actor, key, stored, entry.group.now, entry.group.unique, timerSpan)
+    const settlers = batch.gate.holds(draft) ? [] : calls.map(call => runMethod(draft, call))
     const isChecked = draft.isChanged && !draft.isDoubtful
-    // No commit would show that these answers are outdated.
+    // No commit would detect that these results are stale.
     if (known !== undefined && !isChecked) {
       const current = await this.#store.readActor(actor, key, caller, noRows)
-      if (!givesSameResults(known, current)) return this.#attempt(batch, ahead, undefined, current)
+      if (!givesSameResults(known, current)) return this.#attempt(batch, prefetched, undefined, current)
     }
     if (draft.isChanged)
       this.#store.requireRoom(
         () => draft.isLarger,
         () => draft.isSmaller,
       )
-    const operations = draft.isChanged ? commitOperations(draft, this.#level(), ahead.size > 0) : []
+    const operations = draft.isChanged
+      ? commitOperations(draft, this.#clusterVersion(), prefetched.size > 0)
+      : []
     // Many small actors can grow at once, and a timer has no arguments that would predict it.
     const repeated =
-      calls[0]?.method === undefined ? this.#retryIfLarger(batch, ahead, operations) : undefined
-    return repeated ?? { result: { draft, ends }, operations }
+      calls[0]?.method === undefined ? this.#retryIfLarger(batch, prefetched, operations) : undefined
+    return repeated ?? { result: { draft, settlers }, operations }
   }
 
   /** [CQ5] Undefined if the batch may hold the value now. With claims it always may, because others wait for it. */
-  #retryIfLarger(batch: Batch, ahead: Ahead, value: unknown): Promise<Attempt<Ran>> | undefined {
-    if (ahead.size > 0) return undefined
-    return batch.reservation.growTo(heapSizeOf(value))?.then(() => this.#attempt(batch, ahead))
+  #retryIfLarger(batch: Batch, prefetched: Ahead, value: unknown): Promise<Attempt<Executed>> | undefined {
+    if (prefetched.size > 0) return undefined
+    return batch.reservation.growTo(heapSizeOf(value))?.then(() => this.#attempt(batch, prefetched))
   }
 }
 
@@ -316,14 +313,14 @@ function releaseScheduler(calls: readonly Call[], waiting: Call[]): void {
   for (const { method, resolve } of [...calls, ...queued]) if (method === undefined) resolve(undefined)
 }
 
-/** Runs the method now, and returns the function that tells its caller once the changes are kept. */
-function endOf(draft: Draft, { method, caller, context, resolve, reject }: Call): () => void {
+/** Returns the function that settles the call after the commit. */
+function runMethod(draft: Draft, { method, caller, context, resolve, reject }: Call): () => void {
   try {
-    const answer =
+    const result =
       method === undefined
         ? draft.timerFailure
         : context.runInAsyncScope(() => inSpan(caller.spans?.[0], () => draft.run(method, caller.spans?.[0])))
-    return () => resolve(answer)
+    return () => resolve(result)
   } catch (error) {
     return () => reject(error)
   }

@@ -1,3 +1,4 @@
+/** The rows that this process has recently committed, so that the next call needs no read. They may be stale. */
 import { heapSizeOf } from '@synod/actors'
 import { Pace } from '../../client/claim-policy.ts'
 import type { Found } from '../../client/optimistic-retry.ts'
@@ -5,7 +6,7 @@ import type { Group, Groups } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import type { Kept } from '../model/actors/row.ts'
-import { countersOf } from '../store/store.ts'
+import { countersOf } from '../model/actors/stored-actor.ts'
 import { PinnedRows } from './pinned-rows.ts'
 
 export interface CacheEntry {
@@ -43,7 +44,7 @@ export class RowCache {
     for (const { feed } of groups.all) {
       feed.follow({
         changed: ({ changes, point }) => {
-          for (const { row } of changes) this.#replicated(row, point)
+          for (const { row } of changes) this.#onReplicated(row, point)
         },
         skipped: () => undefined,
         ended: () => undefined,
@@ -66,7 +67,7 @@ export class RowCache {
     return foundOf(entry === undefined ? group.feed.kept(row) : this.latest(entry, row))
   }
 
-  /** The newer one of what this process did last and what its replica has. */
+  /** The newer of the cached row and that of the local replica. */
   latest({ group, known, knownAt, actor }: CacheEntry, row: string): Kept | undefined {
     if (countersOf(actor).length > 0) return known
     if (!group.isHere) return known ?? this.pinned.get(row)
@@ -75,11 +76,11 @@ export class RowCache {
   }
 
   store(entry: CacheEntry, draft: Draft, version: number): void {
-    const kept = draft.keptAs(version)
-    entry.known = kept
-    entry.knownAt = Math.max(version, kept.version)
-    this.pinned.update(draft.rowKey, () => kept)
-    this.#replicated(draft.rowKey, entry.group.feed.kept(draft.rowKey)?.version ?? 0)
+    const stored = draft.keptAs(version)
+    entry.known = stored
+    entry.knownAt = Math.max(version, stored.version)
+    this.pinned.update(draft.rowKey, () => stored)
+    this.#onReplicated(draft.rowKey, entry.group.feed.kept(draft.rowKey)?.version ?? 0)
     if (countersOf(entry.actor).length > 0) this.#limitLargeStates(entry)
   }
 
@@ -97,8 +98,8 @@ export class RowCache {
     }
   }
 
-  /** The replica in this process has the row as it was at this point. A second copy would only take memory. */
-  #replicated(row: string, point: number): void {
+  /** Drops the cached row once the local replica has it, to save memory. */
+  #onReplicated(row: string, point: number): void {
     const entry = this.#entries.get(row)
     if (
       entry?.known?.row !== undefined &&
@@ -135,6 +136,6 @@ export class RowCache {
   }
 }
 
-function foundOf(kept: Kept | undefined): Found | undefined {
-  return kept && { value: (kept.row ?? null) as Found['value'], version: kept.version }
+function foundOf(stored: Kept | undefined): Found | undefined {
+  return stored && { value: (stored.row ?? null) as Found['value'], version: stored.version }
 }

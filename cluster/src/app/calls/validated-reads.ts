@@ -9,11 +9,12 @@ import type { Actor } from '../model/actors/definition.ts'
 import type { Draft } from '../model/actors/draft.ts'
 import { actorIn, keyspace, rowKey } from '../model/actors/keys.ts'
 import type { Row } from '../model/actors/row.ts'
+import { countersOf } from '../model/actors/stored-actor.ts'
 import type { Caller } from '../model/environment.ts'
 import { identityOf } from '../model/index-identity/identity.ts'
 import { encode, type IndexKey } from '../model/indexes/encoding.ts'
 import { keyOf, positionIn } from '../model/indexes/index-values.ts'
-import { countersOf, type Store } from '../store/store.ts'
+import type { Store } from '../store/store.ts'
 
 const hashesByActor = new WeakMap<Actor, ReadonlyMap<string, number>>()
 

@@ -82,7 +82,7 @@ export class Erasure {
 
   /** For a call of `erase`. */
   async run(): Promise<EraseResult> {
-    await this.#ports.call(caller => this.#requireLevel(caller))
+    await this.#ports.call(caller => this.#requireVersion(caller))
     try {
       if (await this.#eraseOrWithdraw()) return { rows: this.#deletedRows }
     } catch (error) {
@@ -176,8 +176,8 @@ export class Erasure {
     return isEmpty
   }
 
-  /** [ER6] A process that has just started needs a few seconds to learn the level. */
-  async #requireLevel(caller: Caller): Promise<void> {
+  /** [ER6] A process that has just started needs a few seconds to learn the version. */
+  async #requireVersion(caller: Caller): Promise<void> {
     while (this.#ports.settings.writesLegacyFormat()) {
       if (await this.#pause(caller)) continue
       throw new DefiniteError(

@@ -1,7 +1,4 @@
-/**
- * The groups that keep the actors. Without the option `replicas` there is one, and each process is a member. With it, a
- * process asks a member for what it has no replica of (remote/client.ts).
- */
+/** The replication groups of the actors. With the option `replicas`, a process queries those that it lacks (remote/). */
 import { placement } from '@synod/actors'
 import { firstDue, type Row } from '../model/actors/row.ts'
 import type { Caller, ClusterTime, Outside } from '../model/environment.ts'
@@ -18,16 +15,16 @@ import { WorkOffers } from './work-offers.ts'
 
 export interface GroupPorts {
   readonly outside: Outside
-  /** Undefined if each process has all actors. */
+  /** Undefined if every process has a replica of every group. */
   readonly asking: RemoteClient | undefined
   /** Whether the application defines an actor with this type. */
   isActorType(type: string): boolean
-  /** The reason why the node of this process does not take part yet. */
+  /** Why the node of this process is not ready yet. */
   readonly waits: (() => string | undefined) | undefined
 }
 
-/** How long the time that a member has told is used. */
-const freshMs = 1_000
+/** How long a reading of a remote group's clock is used. */
+const maxReadingAgeMs = 1_000
 
 export class Group {
   readonly name: string
@@ -41,9 +38,9 @@ export class Group {
   readonly offers: WorkOffers
   readonly clock: ClusterClock
   readonly #ports: GroupPorts
-  /** What a member has told last. `askedAt`: by the clock of this process. */
-  #told: { readonly askedAt: number; readonly keyCount: number } | undefined
-  #question: Promise<void> | undefined
+  /** The last response to a `time` query, and when the query was sent, by the local clock. */
+  #lastReading: { readonly askedAt: number; readonly keyCount: number } | undefined
+  #timeQuery: Promise<void> | undefined
 
   constructor(replica: Replica, ports: GroupPorts) {
     this.name = replica.group
@@ -58,13 +55,13 @@ export class Group {
     this.#ports = ports
   }
 
-  /** Whether this process is a member, and has the rows. They may be a moment old. */
+  /** Whether this process has a replica with the rows. It may lag. */
   get isHere(): boolean {
     const { replica } = this
     return this.#ports.asking === undefined || (this.feed.point > 0 && replica.members.includes(replica.node))
   }
 
-  /** Whether the replica in this process is at this point or later, and knows the time. */
+  /** Whether the local replica has reached this log position, and knows the time. */
   has(point: number): boolean {
     if (this.#ports.asking === undefined) return true
     return this.isHere && this.feed.point >= point && this.replica.time !== undefined
@@ -77,43 +74,43 @@ export class Group {
 
   /** The number of idempotency keys in the group (IK4). */
   get keyCount(): number {
-    return this.isHere || this.#told === undefined ? this.records.keyCount : this.#told.keyCount
+    return this.isHere || this.#lastReading === undefined ? this.records.keyCount : this.#lastReading.keyCount
   }
 
   /**
-   * [AP73] Resolves when `now` is good for methods on a row that was just read. Undefined if it is so already. A group's
-   * clock goes back if all members restart, so an earlier answer never lets a timer fire.
+   * [AP73] Resolves when `now` is fresh enough for a row that was just read; undefined if it already is. A group's clock
+   * goes back if all members restart, so an earlier reading must not fire a timer.
    */
   timeFor(row: Row | undefined, caller: Caller): Promise<void> | undefined {
     if (this.has(0)) return undefined
     const nowMs = this.#ports.outside.nowMs()
     const now = this.now()
-    const since = firstDue(row, now) <= now.latestMs ? nowMs : nowMs - freshMs
-    return this.#wasTold(since) ? undefined : this.#learn(since, caller)
+    const since = firstDue(row, now) <= now.latestMs ? nowMs : nowMs - maxReadingAgeMs
+    return this.#hasReadingSince(since) ? undefined : this.#refreshClock(since, caller)
   }
 
-  #wasTold(since: number): boolean {
-    return this.#told !== undefined && this.#told.askedAt >= since
+  #hasReadingSince(since: number): boolean {
+    return this.#lastReading !== undefined && this.#lastReading.askedAt >= since
   }
 
-  async #learn(since: number, caller: Caller): Promise<void> {
+  async #refreshClock(since: number, caller: Caller): Promise<void> {
     await this.#ports.asking?.until(this, caller, async () => {
-      this.#question ??= this.#askTime().finally(() => {
-        this.#question = undefined
+      this.#timeQuery ??= this.#queryTime().finally(() => {
+        this.#timeQuery = undefined
       })
-      await this.#question
-      return this.#wasTold(since) || undefined
+      await this.#timeQuery
+      return this.#hasReadingSince(since) || undefined
     })
   }
 
-  async #askTime(): Promise<void> {
+  async #queryTime(): Promise<void> {
     const { outside, asking } = this.#ports
-    const told = await asking?.round(this, { type: 'time' })
-    if (told === undefined) return
+    const response = await asking?.round(this, { type: 'time' })
+    if (response === undefined) return
     // 0.2.0 sends no wall clock.
-    const { askedAt, keyCount = 0, earliestMs, latestMs, wallMs = Number.NEGATIVE_INFINITY } = told
+    const { askedAt, keyCount = 0, earliestMs, latestMs, wallMs = Number.NEGATIVE_INFINITY } = response
     this.clock.set({ earliestMs, latestMs: latestMs + outside.nowMs() - askedAt, wallMs })
-    this.#told = { askedAt, keyCount }
+    this.#lastReading = { askedAt, keyCount }
   }
 }
 

@@ -15,7 +15,7 @@ export interface RetentionPorts {
   /** In a client, they change when the members are deployed. */
   readonly limits: IdempotencyLimits
   readonly log: Log
-  /** The cluster level that this process may write. */
+  /** The cluster version that this process may write. */
   level(): number
   expireResult(row: string): Promise<void>
 }

@@ -1,3 +1,5 @@
+/** The lifecycle of a member: startup, hot reload, backups and shutdown. */
+
 import type { Server } from 'node:http'
 import { isDeepStrictEqual } from 'node:util'
 import { frontDoor, pendingRebuild } from '@synod/actors'
@@ -10,6 +12,7 @@ import { urlOfMember } from '../../config/endpoint.ts'
 import { pathFrom } from '../../config/path.ts'
 import { mapOf } from '../../config/shard-map.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
+import type { Warn } from '../../config/warnings.ts'
 import { type HostedNode, startHost } from '../../node/host.ts'
 import { adminToken } from '../../node/http/auth/access.ts'
 import { createNodeServer } from '../../node/http/server.ts'
@@ -19,7 +22,7 @@ import { waitText } from '../../node/status/readiness.ts'
 import { leaveToken } from '../../process/port-token.ts'
 import { type App, Application } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
-import { type Warn, warningsTo, withLogger } from '../application/logger.ts'
+import { warningsTo, withLogger } from '../application/logger.ts'
 import { outside, releasableTimers } from '../application/releasable-timers.ts'
 import { CallLog } from '../calls/call-log.ts'
 import { refuseOtherLayout } from '../groups/layout.ts'
@@ -64,9 +67,7 @@ export interface Joined extends App {
 }
 
 const maxCheckWaitMs = 5_000
-
 const checkRetryMs = 500
-
 const rebuildPollMs = 10
 
 /** [AP117] The fake timers of Jest, Vitest and Sinon have a `clock` property. */
@@ -246,7 +247,7 @@ export class Member {
     if (server === undefined) return
     this.#server = server
     const token = adminToken(this.#config.secret)
-    this.#attachments = [mount(server, path, this.#nodeServer), leaveTokenFor(server, token, this.#log)]
+    this.#attachments = [mount(server, path, this.#nodeServer), publishToken(server, token, this.#log)]
   }
 
   async #checkInitialStates(): Promise<void> {
@@ -350,7 +351,7 @@ async function reportInitialStates(app: Application, warn: Warn, hasLeft: () => 
   }
 }
 
-/** Where commands can ask this process. A process that is alone does not know its address, but the port of its server. */
+/** The URL of this process for the CLI. A single member has no configured address, so its server's port is used. */
 function urlOf({ node, members, later = [] }: NodeConfig, server: Server | undefined): string | undefined {
   const at = server?.address()
   const self = [...members, ...later].find(({ id }) => id === node)
@@ -358,19 +359,19 @@ function urlOf({ node, members, later = [] }: NodeConfig, server: Server | undef
   return urlOfMember(members.length + later.length > 1 ? self : { ...self, port: at.port })
 }
 
-/** For commands on this machine, as soon as the application listens. Returns the function that takes it back. */
-function leaveTokenFor(server: Server, admin: string, log: Log): () => void {
-  let forget: () => void = () => undefined
-  const leave = () => {
+/** Stores the admin token for the CLI on this machine, once the server listens. Returns a function that removes it. */
+function publishToken(server: Server, admin: string, log: Log): () => void {
+  let remove: () => void = () => undefined
+  const publish = () => {
     const address = server.address()
     if (address === null || typeof address === 'string') return
-    forget = leaveToken(address.port, admin, reason => log('warn', reason, {}))
+    remove = leaveToken(address.port, admin, reason => log('warn', reason, {}))
   }
-  if (server.listening) leave()
-  else server.once('listening', leave)
+  if (server.listening) publish()
+  else server.once('listening', publish)
   return () => {
-    server.off('listening', leave)
-    forget()
+    server.off('listening', publish)
+    remove()
   }
 }
 

@@ -1,24 +1,24 @@
-/** The parts of the world that an application's actors need: time, waiting, names, and a way to the cluster. */
+/** What a host provides to the library: clocks, timers, randomness, and the nodes that accept requests. */
 import type { Answer } from '@synod/runtime/host'
 import type { Address } from '@synod/runtime/protocol'
 import type { CallSpan } from '../../client/tracing.ts'
 import type { OpenRequest } from '../../node/gateway/request-recorder.ts'
 
 export interface Outside {
-  /** Milliseconds since any origin. */
+  /** Monotonic, with an arbitrary origin. */
   nowMs(): number
   sleep(ms: number): Promise<void>
   /** Like `sleep`, but returns a function that cancels the timer. It may run early after very long delays. */
   schedule(ms: number, run: () => void): () => void
   /** Uniform in [0, 1). */
   random(): number
-  /** A name that nobody else has or has ever had. */
+  /** A globally unique ID. */
   unique(): string
 }
 
-/** The call for which a node is asked. */
+/** The API call on whose behalf a request is sent. */
 export interface Caller {
-  /** When it must end, by `Outside.nowMs`. */
+  /** Its deadline, by `Environment.nowMs`. */
   readonly dueAt: number
   /** The call in the node's recording, if it has one. */
   readonly open?: OpenRequest | undefined
@@ -44,26 +44,29 @@ export function callerOf(parts: readonly { readonly caller: Caller }[]): Caller 
   return { dueAt, open: cause?.open, spans }
 }
 
+/** Records the transaction of a batch in each of its calls. */
+export function shareTransactionId(parts: readonly { readonly caller: Caller }[], { open }: Caller): void {
+  for (const { caller } of parts) if (caller.open !== undefined) caller.open.transaction = open?.transaction
+}
+
 function priorityOf({ open }: Caller): number {
   return open === undefined ? 0 : open.isSampled ? 2 : 1
 }
 
-/** Calls share a commit only if they must end in the same second. So none waits much longer because of others. */
+/** Calls share a commit only if their deadlines are in the same second, so that none waits much longer than its own. */
 export function dueSecond({ dueAt }: Caller): number {
   return Math.floor(dueAt / 1_000)
 }
 
-/** A node that takes requests. */
+/** A node that accepts requests, and the address of its session. */
 export interface SessionNode {
-  /** The node's session. */
   readonly session: Address
   ask(to: Address, message: unknown, timeoutMs: number, open?: OpenRequest, span?: CallSpan): Promise<Answer>
 }
 
 /**
- * The cluster's time lies between two moments, because every answer to the question for the time is a little old. What
- * is due at `earliestMs` is due by every clock. What begins at `latestMs` begins too early by none. So no timer fires
- * early, whichever process has armed it and whichever fires it (Spanner's TrueTime, OSDI 2012).
+ * An interval that contains the cluster's time, because every reading is slightly stale (Spanner's TrueTime, OSDI 2012).
+ * Timers count from `latestMs` and fire by `earliestMs`, so none fires early, whichever processes set and fire it.
  */
 export interface ClusterTime {
   readonly earliestMs: number
@@ -72,8 +75,8 @@ export interface ClusterTime {
   readonly wallMs: number
 }
 
-/** The reason why the nodes do not take a change that leaves this much behind (`leaves`). */
-export type NoRoom = (left: number) => string | undefined
+/** Why the nodes lack the capacity for a change, if they do. `growth`: its class in ../../node/capacity/growth.ts. */
+export type NoRoom = (growth: number) => string | undefined
 
 export interface EventLoop {
   /** [TB1] Runs a function after the pending I/O callbacks. A simulation has none, and omits it. */

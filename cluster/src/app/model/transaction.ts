@@ -1,3 +1,4 @@
+/** The public interface of a transaction. ../transactions/drafts.ts implements it. */
 import type { Actor, IndexOf, Methods, Ref, Taken, ValueOf } from './actors/definition.ts'
 import type { RescheduleOptions, RunInput, Saga, SignalInput, SignalName, Steps } from './sagas/definition.ts'
 import type { SignalOutcome } from './sagas/waits.ts'

@@ -67,7 +67,7 @@ export type SagaCounters = Record<'completed' | 'failed' | 'parked' | 'failedAtt
 const shutdown = { drainMs: 1_000, callsMs: 4_000, commitMs: 1_000 } as const
 /** [SG39] */
 const maxFollowDelayMs = 500
-const levelWait = { timeoutMs: 8_000, pollMs: 50 } as const
+const versionWait = { timeoutMs: 8_000, pollMs: 50 } as const
 
 export class SagaEngine implements SagaCommands {
   readonly outcomes: Outcomes
@@ -80,7 +80,7 @@ export class SagaEngine implements SagaCommands {
   readonly #workers = new Map<string, { readonly client: JournalClient; readonly ended: Promise<void> }>()
   #shutdownMs = Number.POSITIVE_INFINITY
   #hasStopped = false
-  #levelWaitEndsMs: number | undefined
+  #versionWaitEndsMs: number | undefined
 
   constructor(registry: Registry, ports: SagaEnginePorts) {
     this.#registry = registry
@@ -168,7 +168,7 @@ export class SagaEngine implements SagaCommands {
     span?: CallSpan,
   ): Promise<Assignment> {
     const { outside, store } = this.#ports
-    if (needsLevel3(start)) await this.#awaitLevel()
+    if (needsLevel3(start)) await this.#awaitVersion()
     const [owner, sinceMs] = [outside.unique(), outside.nowMs()]
     const claim = this.#canStartAtOnce(saga) ? claimFor(saga, owner) : undefined
     const request = { ...start, id: owner, claim, trace: span && storedTraceOf(span) }
@@ -182,7 +182,7 @@ export class SagaEngine implements SagaCommands {
     const { store, outside } = this.#ports
     const { tx, key } = target
     const saga = this.#registry.require(target.saga)
-    await this.#awaitLevel()
+    await this.#awaitVersion()
     const { outcome, journal } = await sendSignal({ tx, store, saga, key }, name, value)
     if (outcome !== 'accepted' || journal === undefined) return outcome
     const assignment = { saga, key, journal, owner: outside.unique(), sinceMs: outside.nowMs() }
@@ -195,12 +195,12 @@ export class SagaEngine implements SagaCommands {
     await reschedule({ tx, store: this.#ports.store, saga: this.#registry.require(saga), key }, options)
   }
 
-  /** [SG29] A new member needs a few seconds to learn the cluster level. Only the first calls wait for that. */
-  async #awaitLevel(): Promise<void> {
+  /** [SG29] A new member needs a few seconds to learn the cluster version. Only the first calls wait for that. */
+  async #awaitVersion(): Promise<void> {
     const { store, outside } = this.#ports
-    this.#levelWaitEndsMs ??= outside.nowMs() + levelWait.timeoutMs
-    while (store.writesLegacyFormat && outside.nowMs() < this.#levelWaitEndsMs)
-      await outside.sleep(levelWait.pollMs)
+    this.#versionWaitEndsMs ??= outside.nowMs() + versionWait.timeoutMs
+    while (store.writesLegacyFormat && outside.nowMs() < this.#versionWaitEndsMs)
+      await outside.sleep(versionWait.pollMs)
   }
 
   /** [SG9] A slot cannot be reserved for a transaction that may not commit. So a step with a limit claims later. */

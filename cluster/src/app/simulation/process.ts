@@ -214,12 +214,12 @@ export class Process {
       const feed = listenerFor(this.replicas, group.group)
       return feed && tellingMachines(map, stirring(feed, outside))(group)
     }
-    const desk = remoteServer((...asked) => {
-      this.application.wiring.serve(...asked)
+    const server = remoteServer((...query) => {
+      this.application.wiring.serve(...query)
       outside.stir()
     })
     const actors = nodeActors({ node: this.node, map, machine })
-    for (const actor of [...actors, desk]) this.#sim.place(this.node, actor)
+    for (const actor of [...actors, server]) this.#sim.place(this.node, actor)
   }
 }
 

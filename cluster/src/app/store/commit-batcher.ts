@@ -1,14 +1,13 @@
 /**
- * Calls that change different actors in the same moment share a transaction (../SPEC.md, AP14), because a transaction costs
- * the cluster much more than one more change in it: group commit, as in DeWitt and others, _Implementation Techniques for
- * Main Memory Database Systems_ (SIGMOD 1984).
+ * [AP14] Group commit: concurrent changes of different actors share a transaction, which costs much more than one more
+ * operation in it (DeWitt and others, _Implementation Techniques for Main Memory Database Systems_, SIGMOD 1984).
  */
 import type { Operation, OperationResult } from '@synod/actors'
 import { isLongerThan } from '@synod/runtime/protocol'
 import { DefiniteError, Refused } from '../../client/errors.ts'
 import { isConflict, isRejection, type OnKey } from '../../client/optimistic-retry.ts'
 import { copyOf } from '../model/actors/copy.ts'
-import { type Caller, callerOf, type Defer, dueSecond } from '../model/environment.ts'
+import { type Caller, callerOf, type Defer, dueSecond, shareTransactionId } from '../model/environment.ts'
 
 export type Commit = (
   operations: readonly Operation[],
@@ -29,8 +28,8 @@ interface Part {
   readonly reject: (error: unknown) => void
 }
 
-/** The parts of a transaction, and the length from which a part has one of its own. */
-const jointLimits = { parts: 16, length: 10_000 }
+/** The parts per batch, and the encoded size above which a part commits alone. */
+const batchLimits = { parts: 16, length: 10_000 }
 
 export class CommitBatcher {
   readonly #commit: Commit
@@ -47,7 +46,7 @@ export class CommitBatcher {
 
   /** As if the operations had a transaction of their own. */
   readonly commit: Commit = (operations, caller) => {
-    if (isLongerThan(jointLimits.length, operations)) return this.#commit(operations, caller)
+    if (isLongerThan(batchLimits.length, operations)) return this.#commit(operations, caller)
     return new Promise((resolve, reject) => {
       if (this.#parts.length === 0) this.#defer(this.#flush)
       this.#parts.push({ operations, caller, resolve, reject })
@@ -60,44 +59,43 @@ export class CommitBatcher {
     const groupOf = this.#groupOf
     // [AP70] Parts of several groups would need a two-phase commit.
     const groups = groupOf && Map.groupBy(parts, ({ operations }) => groupOf((operations[0] as OnKey).key))
-    for (const own of groups?.values() ?? [parts])
-      for (const joint of jointParts(own)) void this.#together(joint)
+    for (const own of groups?.values() ?? [parts]) for (const batch of jointParts(own)) void this.#send(batch)
   }
 
-  async #together(parts: readonly Part[]): Promise<void> {
+  async #send(parts: readonly Part[]): Promise<void> {
     const operations = parts.flatMap(part => part.operations)
     const caller = callerOf(parts)
     try {
       const commit = this.#commit(operations, caller, parts.length > 1)
-      const results = await commit.finally(() => nameIn(parts, caller))
+      const results = await commit.finally(() => shareTransactionId(parts, caller))
       let from = 0
       for (const { operations: own, resolve } of parts) {
         resolve(results.slice(from, from + own.length))
         from += own.length
       }
     } catch (error) {
-      if (error instanceof Stalled) this.#again(...parts.map(part => [part]))
+      if (error instanceof Stalled) this.#retry(...parts.map(part => [part]))
       else this.#fail(parts, error)
     }
   }
 
-  /** A refusal means that nothing has happened. So the parts that it does not concern try again. */
+  /** A rejected batch has had no effect, so the parts that did not cause the rejection are retried. */
   #fail(parts: readonly Part[], error: unknown): void {
-    const refused = isConflict(error) && parts.length > 1 ? partOf(parts, error.operation) : undefined
-    if (refused === undefined || !isConflict(error)) {
-      this.#again(...splitOrReject(parts, error))
+    const conflicting = isConflict(error) && parts.length > 1 ? partOf(parts, error.operation) : undefined
+    if (conflicting === undefined || !isConflict(error)) {
+      this.#retry(...splitOrReject(parts, error))
       return
     }
-    const { part, from } = refused
+    const { part, from } = conflicting
     const { reason, operation, message, trace } = error
     part.reject(new Refused(reason, operation - from, message, trace))
     const at = parts.indexOf(part)
-    // Those before the refused one were possible.
-    this.#again(parts.slice(0, at), parts.slice(at + 1))
+    // The earlier parts have passed their checks.
+    this.#retry(parts.slice(0, at), parts.slice(at + 1))
   }
 
-  #again(...groups: readonly (readonly Part[])[]): void {
-    for (const parts of groups) if (parts.length > 0) void this.#together(parts)
+  #retry(...batches: readonly (readonly Part[])[]): void {
+    for (const parts of batches) if (parts.length > 0) void this.#send(parts)
   }
 }
 
@@ -115,18 +113,13 @@ export function splitOrReject<One extends Pick<Part, 'reject'>>(
   return []
 }
 
-/** Those that may go together. */
+/** Divides parts into batches of limited size with similar deadlines. */
 export function* jointParts<One extends Pick<Part, 'caller'>>(
   parts: readonly One[],
 ): Iterable<readonly One[]> {
   for (const due of Map.groupBy(parts, ({ caller }) => dueSecond(caller)).values()) {
-    for (let at = 0; at < due.length; at += jointLimits.parts) yield due.slice(at, at + jointLimits.parts)
+    for (let at = 0; at < due.length; at += batchLimits.parts) yield due.slice(at, at + batchLimits.parts)
   }
-}
-
-/** All parts name the transaction that they were part of. */
-function nameIn(parts: readonly Part[], { open }: Caller): void {
-  for (const { caller } of parts) if (caller.open !== undefined) caller.open.transaction = open?.transaction
 }
 
 /** The part with this operation, and the position of its first one. */

@@ -14,21 +14,16 @@ interface Part extends PromiseWithResolvers<readonly Found[]> {
 
 export function batchedReads(read: Read, groupOf: GroupOf, defer: Defer): Read {
   let waiting: Part[] = []
-  const together = async (parts: readonly Part[]) => {
+  const send = async (parts: readonly Part[]) => {
     try {
-      const found = [
-        ...(await read(
-          parts.flatMap(({ rows }) => rows),
-          callerOf(parts),
-          parts.length > 1,
-        )),
-      ]
+      const keys = parts.flatMap(({ rows }) => rows)
+      const found = [...(await read(keys, callerOf(parts), parts.length > 1))]
       for (const { rows, resolve } of parts) resolve(found.splice(0, rows.length))
     } catch (error) {
       // The request was too large, or has stalled.
       const mayWorkAlone = parts.length > 1 && isRejection(error)
       for (const part of parts) {
-        if (mayWorkAlone) void together([part])
+        if (mayWorkAlone) void send([part])
         else part.reject(copyOf(error))
       }
     }
@@ -36,7 +31,7 @@ export function batchedReads(read: Read, groupOf: GroupOf, defer: Defer): Read {
   const flush = () => {
     const groups = Map.groupBy(waiting, ({ rows }) => groupOf((rows[0] as OnKey).key))
     waiting = []
-    for (const own of groups.values()) for (const parts of jointParts(own)) void together(parts)
+    for (const own of groups.values()) for (const parts of jointParts(own)) void send(parts)
   }
   return (rows, caller) => {
     const part = { ...Promise.withResolvers<readonly Found[]>(), rows, caller }

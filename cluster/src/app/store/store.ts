@@ -1,8 +1,9 @@
-/** Reads and commits rows through a session. Each commit happens once, however often it is sent. */
+/** Reads and commits rows through a session, in batches. A commit takes effect once, however often it is sent. */
+
 import type { Operation, OperationResult, ScanAnswer, SessionRequest } from '@synod/actors'
 import { Paces } from '../../client/claim-policy.ts'
 import { Refused, Unavailable } from '../../client/errors.ts'
-import { type Ahead, type Committer, type Found, type OnKey, placeOf } from '../../client/optimistic-retry.ts'
+import type { Ahead, Committer, Found, OnKey } from '../../client/optimistic-retry.ts'
 import type { AgeBound } from '../../client/read-options.ts'
 import { type CallAnswer, readError, results } from '../../client/responses.ts'
 import { Session } from '../../client/session.ts'
@@ -10,8 +11,9 @@ import { checkLogEntries, checkOperationCount, checkValueSizes } from '../../cli
 import type { RetryReason } from '../../client/tracing.ts'
 import { leaves } from '../../node/capacity/growth.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import { keyspace, rowKey } from '../model/actors/keys.ts'
-import { firstState, type Kept, type Row } from '../model/actors/row.ts'
+import { keyspace } from '../model/actors/keys.ts'
+import type { Kept } from '../model/actors/row.ts'
+import { foundIn, keptOf, rowsOf } from '../model/actors/stored-actor.ts'
 import type { Caller, Defer, EventLoop, NoRoom, Outside, SessionNode } from '../model/environment.ts'
 import { CallQueue } from './call-queue.ts'
 import { CommitBatcher, type GroupOf, Stalled } from './commit-batcher.ts'
@@ -21,35 +23,35 @@ import type { Admission } from './version-gate.ts'
 
 /** A claim expires after this time anyway (TX31). */
 const releaseTimeoutMs = 1_000
-const mostOnPage = 1_000
-/** More at a time would not be faster. */
-const mostWorking = 1_000
+const maxPageRows = 1_000
+/** More concurrency would not raise the throughput. */
+const maxRunningCalls = 1_000
 /** [TB3] */
 const responsiveMs = 200
 /** [TB11] Longer than a failover. */
 const maxSharedMs = 2_000
 
-type How = Pick<Extract<SessionRequest, { type: 'read' }>, 'claim' | 'fast'>
+type ReadMode = Pick<Extract<SessionRequest, { type: 'read' }>, 'claim' | 'fast'>
 type Page = Extract<ScanAnswer, { status: 'ok' }>
 
 export class Store {
   readonly outside: Outside
   readonly defer: Defer
   readonly hasOneGroup: boolean
-  /** For work that may come in thousands. */
+  /** [AP19] Limits the concurrent calls and transactions. */
   readonly line: CallQueue
-  /** Claims wait for other callers, who must go on meanwhile. */
-  readonly #claiming: CallQueue
+  /** Separate, because a claim waits for calls that need a place in the call queue. */
+  readonly #claimQueue: CallQueue
   readonly #client: SessionClient
   readonly #session: Session
   /** For commits with claims, because a claim ends with the next commit of its session. */
-  readonly #turns: Session
-  readonly #noRoom: NoRoom
-  readonly #admit: Admission
-  readonly #joint: CommitBatcher
-  /** The rows of one actor, as they are at one time. */
+  readonly #claimSession: Session
+  readonly #capacityError: NoRoom
+  readonly #versionGate: Admission
+  readonly #commitBatcher: CommitBatcher
+  /** A batched, linearizable read of one actor's rows. */
   readonly readRows: Read
-  /** The same as their leader has them, without a round of the group. Good only if a commit checks them. */
+  /** The same from the leader, without a quorum round. The rows may be stale, so a commit must validate them. */
   readonly guessRows: Read
   readonly paces = new Paces(() => this.outside.nowMs())
   readonly #groupOf: GroupOf
@@ -63,13 +65,13 @@ export class Store {
     outside: Outside & EventLoop,
     noRoom: NoRoom = () => undefined,
     groupOf?: GroupOf,
-    admit: Admission = () => undefined,
+    versionGate: Admission = () => undefined,
   ) {
-    this.#admit = admit
+    this.#versionGate = versionGate
     this.hasOneGroup = groupOf === undefined
     this.defer = outside.defer ?? process.nextTick
     this.#groupOf = groupOf ?? (() => undefined)
-    this.#joint = new CommitBatcher(
+    this.#commitBatcher = new CommitBatcher(
       (operations, caller, isShared) =>
         isShared && !this.hasOneGroup
           ? this.#untilStalled(caller, stallsAt => this.commitAlone(operations, caller, false, stallsAt))
@@ -77,33 +79,33 @@ export class Store {
       groupOf,
       this.defer,
     )
-    const joint = (how?: () => How): Read =>
+    const batched = (mode?: () => ReadMode): Read =>
       batchedReads(
         (rows, caller, isShared) =>
           isShared && !this.hasOneGroup
-            ? this.#untilStalled(caller, dueAt => this.read(rows, { ...caller, dueAt }, how))
-            : this.read(rows, caller, how),
+            ? this.#untilStalled(caller, dueAt => this.read(rows, { ...caller, dueAt }, mode))
+            : this.read(rows, caller, mode),
         this.#groupOf,
         this.defer,
       )
-    this.readRows = joint()
-    this.guessRows = joint(() => ({ fast: true }))
-    this.#noRoom = noRoom
+    this.readRows = batched()
+    this.guessRows = batched(() => ({ fast: true }))
+    this.#capacityError = noRoom
     this.#client = new SessionClient(doors, outside)
     this.outside = outside
-    this.line = new CallQueue(outside.nowMs, mostWorking)
-    this.#claiming = new CallQueue(outside.nowMs, mostWorking)
+    this.line = new CallQueue(outside.nowMs, maxRunningCalls)
+    this.#claimQueue = new CallQueue(outside.nowMs, maxRunningCalls)
     const name = `a.${outside.unique()}`
     this.#session = new Session(name)
-    this.#turns = new Session(`${name}.t`)
+    this.#claimSession = new Session(`${name}.t`)
   }
 
   /** [AP16] Throws `Refused` if the nodes are full. A change that only deletes data is always accepted. */
   requireRoom(isLarger: () => boolean, isSmaller: () => boolean = () => false): void {
-    const why = this.#noRoom(leaves.rows)
-    if (why === undefined || ((this.#noRoom(leaves.change) === undefined || isSmaller()) && !isLarger()))
-      return
-    throw new Refused('tooLarge', 0, `insufficient storage: ${why}`)
+    const reason = this.#capacityError(leaves.rows)
+    if (reason === undefined) return
+    if ((this.#capacityError(leaves.change) === undefined || isSmaller()) && !isLarger()) return
+    throw new Refused('tooLarge', 0, `insufficient storage: ${reason}`)
   }
 
   /** A clock that advances only between ticks, so that it measures waiting and not the CPU time of other calls. */
@@ -140,13 +142,13 @@ export class Store {
   /** For the attempts of one transaction. `hasFastClaims`: [TB12] claimed rows may be stale. */
   committer(caller: Caller, hasFastClaims = false): Committer {
     const { outside } = this
-    const beganAt = outside.nowMs()
+    const startedAt = outside.nowMs()
     const number = ++this.#claims
     const claim = () => ({
-      holder: `${this.#turns.name}/${number}`,
-      triedMs: outside.nowMs() - beganAt,
+      holder: `${this.#claimSession.name}/${number}`,
+      triedMs: outside.nowMs() - startedAt,
     })
-    const how = (keys: readonly OnKey[]): How => {
+    const mode = (keys: readonly OnKey[]): ReadMode => {
       const fast = hasFastClaims && keys.every(({ key }) => this.isResponsive(key))
       return { claim: claim(), ...(fast && { fast }) }
     }
@@ -155,9 +157,9 @@ export class Store {
         hasClaims ? this.commitAlone(operations, caller, true) : this.commit(operations, caller),
       paces: this.paces,
       spansGroups: keys => this.spansGroups(keys),
-      claim: keys => this.#claiming.run(caller, () => this.read(keys, caller, () => how(keys))),
+      claim: keys => this.#claimQueue.run(caller, () => this.read(keys, caller, () => mode(keys))),
       giveUp: keys => {
-        // If this is lost, the claims end by themselves.
+        // If this request is lost, the claims expire.
         this.read(keys, { dueAt: outside.nowMs() + releaseTimeoutMs }, () => ({
           claim: { ...claim(), over: true },
         })).catch(() => undefined)
@@ -167,24 +169,22 @@ export class Store {
     }
   }
 
-  /** The rows as they are at one time. */
-  async read(keys: readonly OnKey[], caller: Caller, how?: () => How): Promise<readonly Found[]> {
-    const request = (deadlineMs: number): SessionRequest => {
-      return { type: 'read', keys, ...how?.(), deadlineMs }
-    }
-    const answer = await this.#client.send(request, caller)
-    if (answer.type !== 'read' || answer.status !== 'ok') throw readError(answer)
-    if (how === undefined) this.#onResponse(keys)
-    return answer.values
+  /** Reads the rows atomically, in a request of their own. */
+  async read(keys: readonly OnKey[], caller: Caller, mode?: () => ReadMode): Promise<readonly Found[]> {
+    const request = (deadlineMs: number): SessionRequest => ({ type: 'read', keys, ...mode?.(), deadlineMs })
+    const response = await this.#client.send(request, caller)
+    if (response.type !== 'read' || response.status !== 'ok') throw readError(response)
+    if (mode === undefined) this.#onResponse(keys)
+    return response.values
   }
 
-  /** An actor with its counters, as they are at one time. `ahead`: what was just read. */
-  async readActor(actor: Actor, key: string, caller: Caller, ahead: Ahead): Promise<Kept> {
+  /** Reads an actor and its counters atomically, unless they were prefetched. */
+  async readActor(actor: Actor, key: string, caller: Caller, prefetched: Ahead): Promise<Kept> {
     const rows = rowsOf(actor, key)
-    return keptOf(actor, foundIn(ahead, rows) ?? (await this.readRows(rows, caller)))
+    return keptOf(actor, foundIn(prefetched, rows) ?? (await this.readRows(rows, caller)))
   }
 
-  /** [AP78] The actor as its leader has it. It may be outdated. */
+  /** [AP78] Reads an actor with `guessRows`, so it may be stale. */
   async guessActor(actor: Actor, key: string, caller: Caller): Promise<Kept> {
     return keptOf(actor, await this.guessRows(rowsOf(actor, key), caller))
   }
@@ -198,12 +198,10 @@ export class Store {
   ): Promise<Kept & { readonly ageMs: number }> {
     const keys = rowsOf(actor, key)
     if (bound === undefined) return { ...keptOf(actor, await this.readRows(keys, caller)), ageMs: 0 }
-    const answer = await this.#client.send(
-      deadlineMs => ({ type: 'read', keys, ...bound, deadlineMs }),
-      caller,
-    )
-    if (answer.type !== 'read' || answer.status !== 'ok') throw readError(answer)
-    return { ...keptOf(actor, answer.values), ageMs: answer.ageMs ?? 0 }
+    const request = (deadlineMs: number): SessionRequest => ({ type: 'read', keys, ...bound, deadlineMs })
+    const response = await this.#client.send(request, caller)
+    if (response.type !== 'read' || response.status !== 'ok') throw readError(response)
+    return { ...keptOf(actor, response.values), ageMs: response.ageMs ?? 0 }
   }
 
   /** Waits until this process's replicas satisfy the bound, and returns their age. Undefined if they cannot. */
@@ -218,18 +216,18 @@ export class Store {
     prefix: string,
     after: string | undefined,
     caller: Caller,
-    limit = mostOnPage,
+    limit = maxPageRows,
     bound?: AgeBound,
   ): Promise<Page> {
     const range = { keyspace, prefix, limit, ...(after !== undefined && { after }), ...bound }
-    const answer = await this.#client.send(deadlineMs => ({ type: 'scan', ...range, deadlineMs }), caller)
-    if (answer.type === 'scanned' && answer.status === 'ok') return answer
-    throw readError(answer)
+    const response = await this.#client.send(deadlineMs => ({ type: 'scan', ...range, deadlineMs }), caller)
+    if (response.type === 'scanned' && response.status === 'ok') return response
+    throw readError(response)
   }
 
   /** Throws `Refused`, `Unavailable`, `IndefiniteError`. It may share a transaction with others. */
   commit(operations: readonly Operation[], caller: Caller): Promise<readonly OperationResult[]> {
-    return this.#joint.commit(operations, caller)
+    return this.#commitBatcher.commit(operations, caller)
   }
 
   /** Like `commit`, but the rows may lie in several groups. */
@@ -250,12 +248,12 @@ export class Store {
     hasClaims: boolean,
     stallsAt?: number,
   ): Promise<readonly OperationResult[]> {
-    const admitted = this.#admit(operations, caller)
+    const admitted = this.#versionGate(operations, caller)
     if (admitted !== undefined) await admitted
     checkOperationCount(operations)
     const valueBytes = checkValueSizes(operations)
     if (!this.#client.isRemote) checkLogEntries(operations, valueBytes, this.#groupOf)
-    const session = hasClaims ? this.#turns : this.#session
+    const session = hasClaims ? this.#claimSession : this.#session
     const id = session.next()
     const { firstIncomplete } = session
     session.begin(id)
@@ -281,44 +279,10 @@ function recordRetry({ spans = [] }: Caller, reason: RetryReason): void {
 }
 
 /** A client's member rejects these before its session does. As on a member, they are `Refused`. */
-function commitResults(answer: CallAnswer): readonly OperationResult[] {
-  if (answer.type === 'failed' && answer.status === 'insufficientStorage')
-    throw new Refused('tooLarge', 0, `insufficient storage: ${answer.detail}`, answer.trace)
-  if (answer.type === 'failed' && answer.status === 'invalid')
-    throw new Refused('invalid', 0, answer.detail, answer.trace)
-  return results(answer)
-}
-
-const counterNames = new WeakMap<Actor, readonly string[]>()
-
-export function countersOf(actor: Actor): readonly string[] {
-  const known = counterNames.get(actor)
-  if (known !== undefined) return known
-  const names = [...firstState(actor).counters.keys()]
-  counterNames.set(actor, names)
-  return names
-}
-
-/** The row of an actor, and then those of its counters. */
-export function rowsOf(actor: Actor, key: string): readonly OnKey[] {
-  const own = { keyspace, key: rowKey(actor.type, key) }
-  return [own, ...countersOf(actor).map(name => ({ keyspace, key: rowKey(`${actor.type}#${name}`, key) }))]
-}
-
-/** `found`: the rows of the actor. */
-export function keptOf(actor: Actor, [own, ...values]: readonly Found[]): Kept {
-  const numbers = values.map(({ value, version }) => (version === 0 ? undefined : (value as number)))
-  const names = countersOf(actor)
-  return {
-    row: own === undefined || own.version === 0 ? undefined : (own.value as unknown as Row),
-    version: own?.version ?? 0,
-    ...(names.length > 0 && { counters: Object.fromEntries(names.map((name, at) => [name, numbers[at]])) }),
-  }
-}
-
-/** Undefined unless all rows are there. */
-export function foundIn(ahead: Ahead, rows: readonly OnKey[]): readonly Found[] | undefined {
-  if (ahead.size === 0) return undefined
-  const found = rows.map(row => ahead.get(placeOf(row))).filter(row => row !== undefined)
-  return found.length === rows.length ? found : undefined
+function commitResults(response: CallAnswer): readonly OperationResult[] {
+  if (response.type === 'failed' && response.status === 'insufficientStorage')
+    throw new Refused('tooLarge', 0, `insufficient storage: ${response.detail}`, response.trace)
+  if (response.type === 'failed' && response.status === 'invalid')
+    throw new Refused('invalid', 0, response.detail, response.trace)
+  return results(response)
 }

@@ -1,4 +1,7 @@
-/** [CO9, CO10, VD6] Checks a commit with entries or predicates before it is sent. It throws `Refused`, so that a batch is split. */
+/**
+ * [CO9, CO10, VD6, WT7] Checks a commit against the cluster version and the limits of collections before it is sent. It
+ * throws `Refused`, so that a batch is split.
+ */
 import { defaultSessionLimits, type Operation } from '@synod/actors'
 import { levels } from '@synod/runtime/host'
 import { type Feature, featureVersions, supports } from '@synod/runtime/protocol'
@@ -10,15 +13,15 @@ import { needsLevelCheck } from '../model/schedules/timers.ts'
 /** Returns a promise only if the commit has to wait. */
 export type Admission = (operations: readonly Operation[], caller: Caller) => Promise<void> | undefined
 
-const levelWaitMs = 8_000
+const versionWaitMs = 8_000
 const pollMs = 50
 
-export function entryAdmission(outside: Outside, level: () => number): Admission {
+export function entryAdmission(outside: Outside, version: () => number): Admission {
   let waitEndsAt: number | undefined
   const requireFeature = async ({ dueAt }: Caller, feature: Feature, description: string): Promise<void> => {
     const needed = featureVersions[feature]
-    waitEndsAt ??= outside.nowMs() + levelWaitMs
-    while (!supports(level(), feature)) {
+    waitEndsAt ??= outside.nowMs() + versionWaitMs
+    while (!supports(version(), feature)) {
       if (outside.nowMs() + 2 * pollMs >= Math.min(waitEndsAt, dueAt)) {
         throw new Refused(
           'unsupported',
@@ -31,7 +34,7 @@ export function entryAdmission(outside: Outside, level: () => number): Admission
     }
   }
   return (operations, caller) => {
-    if (!supports(level(), 'validatedReads') && operations.some(one => 'predicate' in one))
+    if (!supports(version(), 'validatedReads') && operations.some(one => 'predicate' in one))
       return requireFeature(caller, 'validatedReads', 'validated takes')
     let bytes = 0
     for (const operation of operations) {
@@ -40,7 +43,7 @@ export function entryAdmission(outside: Outside, level: () => number): Admission
     }
     if (bytes === 0) {
       const isEarly =
-        !supports(level(), 'schedules') &&
+        !supports(version(), 'schedules') &&
         operations.some(one => one.op === 'put' && needsLevelCheck(one.value))
       return isEarly
         ? requireFeature(caller, 'schedules', 'dates, cron schedules and context.run')
@@ -54,6 +57,8 @@ export function entryAdmission(outside: Outside, level: () => number): Admission
           'bytes; no changes were applied. Use several transactions',
       )
     }
-    return supports(level(), 'collections') ? undefined : requireFeature(caller, 'collections', 'collections')
+    return supports(version(), 'collections')
+      ? undefined
+      : requireFeature(caller, 'collections', 'collections')
   }
 }

@@ -1,10 +1,10 @@
-/** [TB4–TB6] One batch of transactions: claims their rows, runs them in sequence, and commits them together. */
+/** [TB4–TB6] A batch of contended transactions: claims their rows, runs them in sequence, and commits them together. */
 import type { OperationResult } from '@synod/actors'
 import { DefiniteError, IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type Committer, isConflict, isRejection, type OnKey } from '../../client/optimistic-retry.ts'
 import { copyOf } from '../model/actors/copy.ts'
 import { keyspace } from '../model/actors/keys.ts'
-import { type Caller, callerOf } from '../model/environment.ts'
+import { type Caller, callerOf, shareTransactionId } from '../model/environment.ts'
 import type { Store } from '../store/store.ts'
 import { type RowOperation, WriteBatch } from './write-batch.ts'
 
@@ -66,7 +66,7 @@ export class Round {
     this.#committer = store.committer({ ...caller, dueAt }, ports.hasFastClaims)
   }
 
-  /** Never rejects. Resolves to the members that need another round, and settles the others. */
+  /** Never rejects. Resolves to the members that need another batch, and settles the others. */
   async run(): Promise<readonly Member[]> {
     try {
       await this.#untilCommitted()
@@ -189,10 +189,7 @@ export class Round {
       this.#keys.add(key)
       return false
     } finally {
-      for (const {
-        caller: { open },
-      } of this.#members)
-        if (open !== undefined) open.transaction = caller.open?.transaction
+      shareTransactionId(this.#members, caller)
     }
   }
 

@@ -14,6 +14,7 @@ import { actorIn, checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Row } from '../model/actors/row.ts'
+import { foundIn, keptOf, rowsOf } from '../model/actors/stored-actor.ts'
 import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks } from '../model/erasure/tombstones.ts'
 import { encode, type IndexKey, sameValue } from '../model/indexes/encoding.ts'
@@ -21,7 +22,6 @@ import { checkIndex, positionIn } from '../model/indexes/index-values.ts'
 import type { RescheduleOptions, RunInput, RunOptions, Saga, Steps } from '../model/sagas/definition.ts'
 import type { SignalOutcome } from '../model/sagas/waits.ts'
 import type { TakeOptions, Transaction } from '../model/transaction.ts'
-import { foundIn, keptOf, rowsOf } from '../store/store.ts'
 import type { Taking, Wanted } from './take.ts'
 
 const checkTakeOptions = warnOnUnknownOptions<TakeOptions>(
@@ -95,7 +95,7 @@ export class Drafts implements Transaction {
     return refTo(
       actor,
       async method => {
-        this.#refuseLate()
+        this.#requireOpen()
         return (await this.#draftOf(actor, key)).run(method, this.#ports.caller.spans?.[0])
       },
       given,
@@ -108,7 +108,7 @@ export class Drafts implements Transaction {
     value: ValueOf<Type, Name>,
     options?: TakeOptions,
   ): Promise<Taken<Type> | undefined> {
-    this.#refuseLate()
+    this.#requireOpen()
     const actor = this.#ports.registry.prefer(given)
     this.#usesTake = true
     checkIndex(actor, index, value)
@@ -149,7 +149,7 @@ export class Drafts implements Transaction {
     // [VD6] Fails whether or not an actor matches.
     if (!supports(this.#ports.level(), 'validatedReads')) await track()
     const row =
-      (await this.#takeAhead(actor, index, value)) ?? (await this.#search(actor, index, value, track))
+      (await this.#takePrefetched(actor, index, value)) ?? (await this.#search(actor, index, value, track))
     if (row !== undefined) return row
     assert(checks !== undefined, 'a search tracks its predicate before it finds nothing')
     for (const check of await checks) {
@@ -160,7 +160,7 @@ export class Drafts implements Transaction {
   }
 
   /** [VD5] A match among the rows that were read before the attempt. The index may no longer have it. */
-  async #takeAhead(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
+  async #takePrefetched(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
     for (const [place, found] of this.#ports.ahead) {
       const row = place.slice(keyspace.length + 1)
       const name = actorIn(row)
@@ -193,7 +193,7 @@ export class Drafts implements Transaction {
     return true
   }
 
-  /** An actor that calls of this transaction have given the value, or that they have only looked at. */
+  /** An actor with the value among those that this transaction has already read or changed. */
   async #ownWith(actor: Actor, index: string, value: IndexKey): Promise<string | undefined> {
     for (const [row, opened] of this.#drafts) {
       const draft = await opened
@@ -204,8 +204,8 @@ export class Drafts implements Transaction {
     return undefined
   }
 
-  #refuseLate(): void {
-    // A call that nobody awaited would otherwise be lost silently.
+  #requireOpen(): void {
+    // A call that is not awaited would otherwise be lost silently.
     if (this.#hasEnded) throw usageError('this transaction has ended: await everything in its body')
   }
 
@@ -242,7 +242,7 @@ export class Drafts implements Transaction {
     return Promise.all(this.#drafts.values())
   }
 
-  /** Of the rows that were read. Those of unvalidated counters are left out, the last ones first, if there is no room for all. */
+  /** Validates the rows that were read. Above the operation limit, the last unvalidated counters are omitted. */
   checks(least: number): readonly Operation[] {
     const { own, counters } = this.#checks
     const validated = this.#withCounters.flatMap(draft => draft.counterChecks)
@@ -280,11 +280,11 @@ export class Drafts implements Transaction {
     const reserved = isReserved ? undefined : reserve((rows[0] as OnKey).key, found[0])
     if (reserved !== undefined) return reserved.then(() => this.#open(actor, key, true))
     this.#check(rows, found)
-    const kept = keptOf(actor, found)
+    const stored = keptOf(actor, found)
     const group = this.#ports.groups.of(rowKey(actor.type, key))
     // [AP17] Always yields, so that the body is awaiting the method, and appears in the stack of its error.
-    await this.#ports.timeFor(group, kept.row)
-    const draft = this.#ports.backlogs.admit(new Draft(actor, key, kept, group.now, group.unique))
+    await this.#ports.timeFor(group, stored.row)
+    const draft = this.#ports.backlogs.admit(new Draft(actor, key, stored, group.now, group.unique))
     if (rows.length > 1) this.#withCounters.push(draft)
     return draft
   }

@@ -19,9 +19,9 @@ const limits = {
   hotRows: 10_000,
   /** How long a row is claimed after a conflict. */
   hotMs: 500,
-  /** [TB14] The same while rounds are slow. */
+  /** [TB14] The same while batches are slow. */
   maxHotMs: 3_000,
-  /** After this time, a commit or round no longer delays others on its rows. */
+  /** After this time, a commit or batch no longer delays others on its rows. */
   stalledMs: 1_000,
   pollMs: 50,
   /** [TB8] The share of contended transactions above which unrelated ones share a batch. */
@@ -40,7 +40,7 @@ interface Reservation {
 export class Sequencer {
   readonly #store: Store
   readonly #level: () => number
-  /** The rows of this process's running commits and rounds. */
+  /** The rows of this process's running commits and batches. */
   readonly #busy = new Map<string, Reservation>()
   readonly #hotUntilMs = new Map<string, number>()
   readonly #queue: Member[] = []
@@ -49,8 +49,8 @@ export class Sequencer {
   #version = 0
   /** A moving average over the recent transactions. */
   #contendedShare = 0
-  /** A moving average of the duration of rounds. */
-  #roundMs = 0
+  /** A moving average of the duration of batches. */
+  #batchMs = 0
   #separateUntilMs = 0
 
   constructor(store: Store, level: () => number) {
@@ -128,7 +128,7 @@ export class Sequencer {
     if (this.#hotUntilMs.size >= limits.hotRows) this.#hotUntilMs.clear()
     this.#hotUntilMs.set(
       key,
-      this.#store.outside.nowMs() + Math.min(limits.hotMs + 4 * this.#roundMs, limits.maxHotMs),
+      this.#store.outside.nowMs() + Math.min(limits.hotMs + 4 * this.#batchMs, limits.maxHotMs),
     )
   }
 
@@ -187,7 +187,7 @@ export class Sequencer {
     }
     const startedMs = this.#store.outside.nowMs()
     this.#queue.unshift(...(await new Round(members, ports).run()))
-    this.#roundMs += (this.#store.outside.nowMs() - startedMs - this.#roundMs) / 4
+    this.#batchMs += (this.#store.outside.nowMs() - startedMs - this.#batchMs) / 4
     releaseAny()
     release()
   }

@@ -10,11 +10,11 @@ import { type Answers, indexName, type Of } from '../groups/remote/protocol.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
+import { keptOf, rowsOf } from '../model/actors/stored-actor.ts'
 import type { Caller, Outside } from '../model/environment.ts'
 import { encode, type IndexKey, sameValue } from '../model/indexes/encoding.ts'
 import { positionIn, valueIn } from '../model/indexes/index-values.ts'
 import { otherIn } from '../replica/choices.ts'
-import { keptOf, rowsOf } from '../store/store.ts'
 
 export interface TakingPorts {
   readonly groups: Groups

@@ -1,5 +1,4 @@
 /** What a subscription still has to tell. */
-
 import type { Change } from '../model/actors/row.ts'
 import { type ChangeFeed, type Commit, type Follower, mostKept } from '../replica/change-feed.ts'
 import type { ChangeHolder, RetainedChanges } from '../replica/retained-changes.ts'

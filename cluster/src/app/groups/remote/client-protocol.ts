@@ -26,6 +26,7 @@ export interface MemberInfo {
   readonly node: NodeId
   /** Undefined until the cluster has chosen it. */
   readonly clusterId: string | undefined
+  /** The cluster version. */
   readonly level: number
   readonly groups: readonly GroupInfo[]
   readonly idempotency: IdempotencyLimits

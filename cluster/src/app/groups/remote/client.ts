@@ -1,4 +1,4 @@
-/** Asks a member of a group: this process if it is one, and the others in turn (../../SPEC.md, AP71). */
+/** [AP71] Sends a query to the members of a group, one at a time, starting with the local replica. */
 import type { NodeId } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
 import type { Caller, SessionNode } from '../../model/environment.ts'
@@ -12,55 +12,54 @@ import { type Answers, mostWaitMs, type NotReady } from './protocol.ts'
 import type { ResponderPorts } from './responder.ts'
 import { type AnyQuestion, type Asked, deskOf, maxPortionMs, type Portion } from './server.ts'
 
-/** `askedAt`: by the clock of this process. */
-export type Told<Asks extends AnyQuestion> = (Answers & { readonly work: WorkAnswer })[Asks['type']] & {
+/** A response, its sender, and when the query was sent, by the local clock. */
+export type Told<Query extends AnyQuestion> = (Answers & { readonly work: WorkAnswer })[Query['type']] & {
   readonly askedAt: number
   readonly member: NodeId
 }
 
-export interface RoundOptions<Asks extends AnyQuestion> {
-  /** Otherwise the other members are asked, too. */
-  readonly isGood?: (told: Told<Asks>) => boolean
-  /** Begins so many members after the one that has answered last. */
+export interface RoundOptions<Query extends AnyQuestion> {
+  /** If it returns false, the next member is queried. */
+  readonly isGood?: (response: Told<Query>) => boolean
+  /** Starts this many members after the one that responded last. */
   readonly turn?: number
-  /** Asks this member before all others. */
+  /** Queries this member first. */
   readonly prefer?: NodeId | undefined
   /** If it passes while the members' indexes are not ready, the round throws `Unavailable` with their progress. */
   readonly dueAt?: number
 }
 
-/** How long an answer may travel. */
+/** The network's share of a query's timeout. */
 const travelMs = 1_000
-/** Before the members are asked again. */
+/** Between rounds. */
 const pauseMs = 20
 /** With less time left, the next round might not start before the deadline. */
 const lastRoundMs = 100
-/** Each takes one of the 20,000 requests that a node may have open. Further subscriptions wait for their turn. */
-const mostWaiting = 5_000
+/** Each takes one of the 20,000 requests that a node may have open. Further subscriptions are queued. */
+const maxLongPolls = 5_000
 
 export class RemoteClient {
   readonly scans: ScanLog
-  readonly #doors: readonly SessionNode[]
+  readonly #sessionNodes: readonly SessionNode[]
   readonly #ports: ResponderPorts
-  readonly #last = new Map<Group, NodeId>()
-  /** For questions that wait for a change at another process. */
-  readonly #line: CallQueue
-  #door = 0
+  readonly #lastResponder = new Map<Group, NodeId>()
+  readonly #longPolls: CallQueue
+  #failovers = 0
 
-  /** `doors`: the first one is the node of this process. */
+  /** The first node is that of this process. */
   constructor(doors: readonly SessionNode[], ports: ResponderPorts) {
     this.scans = new ScanLog(ports.log, ports.outside)
-    this.#doors = doors
+    this.#sessionNodes = doors
     this.#ports = ports
-    this.#line = new CallQueue(ports.outside.nowMs, mostWaiting)
+    this.#longPolls = new CallQueue(ports.outside.nowMs, maxLongPolls)
   }
 
-  /** Throws `Unavailable` if no member answers in time. */
-  ask<Asks extends AnyQuestion>(group: Group, question: Asks, caller: Caller): Promise<Told<Asks>> {
-    return this.until(group, caller, () => this.round(group, question, { dueAt: caller.dueAt }))
+  /** Throws `Unavailable` if no member responds in time. */
+  ask<Query extends AnyQuestion>(group: Group, query: Query, caller: Caller): Promise<Told<Query>> {
+    return this.until(group, caller, () => this.round(group, query, { dueAt: caller.dueAt }))
   }
 
-  /** Repeats `round` until it brings something. */
+  /** Repeats `round` until it has a result. */
   async until<Result>(group: Group, { dueAt }: Caller, round: () => Promise<Result | undefined>) {
     const { outside } = this.#ports
     for (;;) {
@@ -76,34 +75,34 @@ export class RemoteClient {
     }
   }
 
-  /** Asks each member once at most. Returns the first good answer, or else the last one, if there is any. */
-  async round<Asks extends AnyQuestion>(
+  /** Queries each member at most once. Returns the first acceptable response, or else the last one. */
+  async round<Query extends AnyQuestion>(
     group: Group,
-    question: Asks,
-    { isGood = () => true, turn = 0, prefer, dueAt = Number.POSITIVE_INFINITY }: RoundOptions<Asks> = {},
-  ): Promise<Told<Asks> | undefined> {
+    query: Query,
+    { isGood = () => true, turn = 0, prefer, dueAt = Number.POSITIVE_INFINITY }: RoundOptions<Query> = {},
+  ): Promise<Told<Query> | undefined> {
     const { outside } = this.#ports
-    const sent = { ...(question as AnyQuestion), acceptsNotReady: true } as const
-    let last: Told<Asks> | undefined
+    const sent = { ...(query as AnyQuestion), acceptsNotReady: true } as const
+    let last: Told<Query> | undefined
     let notReady: string | undefined
     const order = this.#order(group, turn)
     for (const member of prefer === undefined ? order : new Set([prefer, ...order])) {
       const askedAt = outside.nowMs()
       if (askedAt > dueAt) break
-      const got = await (member === group.replica.node && sent.type !== 'work'
+      const response = await (member === group.replica.node && sent.type !== 'work'
         ? answer(group, sent, this.#ports)
-        : this.#askOther(member, group, sent, dueAt))
-      if (got === undefined) continue
-      if ('notReady' in got) {
-        notReady = `${member}: ${(got as NotReady).notReady}`
+        : this.#queryRemote(member, group, sent, dueAt))
+      if (response === undefined) continue
+      if ('notReady' in response) {
+        notReady = `${member}: ${(response as NotReady).notReady}`
         continue
       }
-      last = { ...got, askedAt, member } as Told<Asks>
+      last = { ...response, askedAt, member } as Told<Query>
       if (!isGood(last)) continue
-      this.#last.set(group, member)
+      this.#lastResponder.set(group, member)
       return last
     }
-    this.#door += 1
+    this.#failovers += 1
     if (notReady === undefined) return last
     if (outside.nowMs() + lastRoundMs >= dueAt) throw new Unavailable(notReady)
     // The alternative to waiting for that index is a scan, which is slower than building it.
@@ -113,38 +112,43 @@ export class RemoteClient {
   #order(group: Group, turn: number): readonly NodeId[] {
     const { node, members } = group.replica
     const others = members.filter(member => member !== node)
-    const known = others.indexOf(this.#last.get(group) as NodeId)
+    const known = others.indexOf(this.#lastResponder.get(group) as NodeId)
     const first =
       (turn + (known < 0 ? Math.floor(this.#ports.outside.random() * others.length) : known)) % others.length
     return [...(group.isHere ? [node] : []), ...others.slice(first), ...others.slice(0, first)]
   }
 
-  async #askOther(
+  async #queryRemote(
     member: NodeId,
     group: Group,
-    question: AnyQuestion,
+    query: AnyQuestion,
     dueAt: number,
   ): Promise<object | undefined> {
-    const timeoutMs = travelMs + (question.type === 'time' ? 0 : mostWaitMs)
+    const timeoutMs = travelMs + (query.type === 'time' ? 0 : mostWaitMs)
     // Calls wait for the time, and do not pass their deadline.
-    const waitUntil = question.type === 'time' ? Number.NEGATIVE_INFINITY : dueAt
+    const waitUntil = query.type === 'time' ? Number.NEGATIVE_INFINITY : dueAt
     const send = () =>
-      this.#send(member, { type: 'app.question', group: group.name, question }, timeoutMs, waitUntil)
-    const waits = question.type === 'changes' && question.waitMs > 0
-    const first = await (waits ? this.#line.run({ dueAt: Number.POSITIVE_INFINITY }, send) : send())
-    const portions = []
-    for (let portion = first; portion !== undefined; ) {
-      portions.push(portion.items)
-      if (portion.rest === undefined) return { ...first?.answer, items: portions.flat() }
-      portion = await this.#send(member, { type: 'app.more', ...portion.rest }, timeoutMs, waitUntil)
+      this.#send(member, { type: 'app.question', group: group.name, question: query }, timeoutMs, waitUntil)
+    const isLongPoll = query.type === 'changes' && query.waitMs > 0
+    const first = await (isLongPoll ? this.#longPolls.run({ dueAt: Number.POSITIVE_INFINITY }, send) : send())
+    const chunks = []
+    for (let chunk = first; chunk !== undefined; ) {
+      chunks.push(chunk.items)
+      if (chunk.rest === undefined) return { ...first?.answer, items: chunks.flat() }
+      chunk = await this.#send(member, { type: 'app.more', ...chunk.rest }, timeoutMs, waitUntil)
     }
     return undefined
   }
 
-  async #send(member: NodeId, asked: Asked, timeoutMs: number, dueAt: number): Promise<Portion | undefined> {
-    const door = this.#doors[this.#door % this.#doors.length] as SessionEndpoint
+  async #send(
+    member: NodeId,
+    request: Asked,
+    timeoutMs: number,
+    dueAt: number,
+  ): Promise<Portion | undefined> {
+    const node = this.#sessionNodes[this.#failovers % this.#sessionNodes.length] as SessionEndpoint
     const maxWaitMs = Math.min(maxPortionMs, dueAt - this.#ports.outside.nowMs())
-    const reply = await door.ask(deskOf(member), asked, timeoutMs, undefined, undefined, { maxWaitMs })
+    const reply = await node.ask(deskOf(member), request, timeoutMs, undefined, undefined, { maxWaitMs })
     return (reply.outcome === 'answered' && (reply.result as Portion | null)) || undefined
   }
 }

@@ -1,10 +1,11 @@
-/** Answers questions about a group from the replica in this process: those of other processes, and its own. */
+/** Executes the queries of this and other processes on the local replica of a group. */
 import { type ScanAnswer, sizeOf } from '@synod/actors'
 import { type Json, StorageError } from '@synod/runtime/protocol'
 import { Unavailable } from '../../../client/errors.ts'
 import type { Actor } from '../../model/actors/definition.ts'
 import { actorIn, keyspace } from '../../model/actors/keys.ts'
 import type { Change } from '../../model/actors/row.ts'
+import { countersOf, rowsOf } from '../../model/actors/stored-actor.ts'
 import type { Outside, SessionNode } from '../../model/environment.ts'
 import { identityOf, isSameIndex } from '../../model/index-identity/identity.ts'
 import type { ChangeFeed } from '../../replica/change-feed.ts'
@@ -13,7 +14,6 @@ import type { LogPosition } from '../../replica/cursor.ts'
 import { type NamedIndex, needsOfList } from '../../replica/indexes.ts'
 import type { Mismatch } from '../../replica/scan-reports.ts'
 import { batchBytes } from '../../replica/seek.ts'
-import { countersOf, rowsOf } from '../../store/store.ts'
 import { catchUpMs } from '../catch-up.ts'
 import type { Group } from '../groups.ts'
 import { maxSnapshotBytes, type Range, rangeOf, snapshotRows } from '../range.ts'
@@ -41,32 +41,31 @@ export interface AnswerPorts {
 /** How long a member waits for its index before the caller tries the next member. */
 const indexWaitMs = 50
 
-/** Undefined if another member must answer, also to a question of a later release. */
+/** Undefined if another member must respond, as for an unknown query of a later release. */
 export async function answer(
   group: Group,
-  question: Question,
+  query: Question,
   ports: AnswerPorts,
 ): Promise<AnyAnswer | undefined> {
   const { feed } = group
-  if (question.type === 'changes') return changes(group, question, ports.outside)
-  if (question.type === 'time') return time(group, ports)
-  if (question.type === 'snapshot' && question.barrier) return afterBarrier(group, question.barrier, ports)
-  await reach(group, question.point, mostWaitMs, ports.outside)
-  if (!group.isHere || feed.isRebuilding || feed.point < question.point) return undefined
-  const respond = (): AnyAnswer | undefined => read(group, question, ports)
+  if (query.type === 'changes') return changes(group, query, ports.outside)
+  if (query.type === 'time') return time(group, ports)
+  if (query.type === 'snapshot' && query.barrier) return afterBarrier(group, query.barrier, ports)
+  await awaitPosition(group, query.point, mostWaitMs, ports.outside)
+  if (!group.isHere || feed.isRebuilding || feed.point < query.point) return undefined
+  const respond = (): AnyAnswer | undefined => read(group, query, ports)
   const dueAt = ports.outside.nowMs() + indexWaitMs
   try {
-    if (question.type === 'snapshot' && (question.range.keys !== '' || question.maxBytes === 0))
-      return respond()
+    if (query.type === 'snapshot' && (query.range.keys !== '' || query.maxBytes === 0)) return respond()
     // A reload may replace the definition meanwhile.
-    const wanted = indexFor(question, ports)
-    const isList = question.type === 'page' && question.seek && !question.seek.index
-    return await group.indexes.whenReady(isList ? needsOfList(question.seek) : wanted, dueAt, () =>
-      indexFor(question, ports)?.actor === wanted?.actor ? respond() : undefined,
+    const wanted = indexFor(query, ports)
+    const isList = query.type === 'page' && query.seek && !query.seek.index
+    return await group.indexes.whenReady(isList ? needsOfList(query.seek) : wanted, dueAt, () =>
+      indexFor(query, ports)?.actor === wanted?.actor ? respond() : undefined,
     )
   } catch (error) {
     if (!(error instanceof Unavailable || error instanceof StorageError)) throw error
-    return question.acceptsNotReady && { notReady: error.message }
+    return query.acceptsNotReady && { notReady: error.message }
   }
 }
 
@@ -91,25 +90,25 @@ async function afterBarrier(
   const scanned = reply.outcome === 'answered' ? (reply.result as ScanAnswer) : undefined
   if (scanned?.status !== 'ok' || !scanned.local || !group.isHere || feed.contents !== contents)
     return undefined
-  return { items: [], place: placeIn(feed), point: feed.point, ageMs: scanned.ageMs ?? 0 }
+  return { items: [], place: positionOf(feed), point: feed.point, ageMs: scanned.ageMs ?? 0 }
 }
 
-function indexFor(question: Question, ports: AnswerPorts): NamedIndex | undefined {
-  if (question.type !== 'page' && question.type !== 'choice') return undefined
-  const id = question.type === 'page' ? (question.seek?.index ?? question.index) : question.index
+function indexFor(query: Question, ports: AnswerPorts): NamedIndex | undefined {
+  if (query.type !== 'page' && query.type !== 'choice') return undefined
+  const id = query.type === 'page' ? (query.seek?.index ?? query.index) : query.index
   const actor = id && actorWith(id, ports)
   return id && actor && { actor, index: id.name }
 }
 
-function read(group: Group, question: Question, ports: AnswerPorts): AnyAnswer | undefined {
+function read(group: Group, query: Question, ports: AnswerPorts): AnyAnswer | undefined {
   group.feed.notice()
-  switch (question.type) {
+  switch (query.type) {
     case 'snapshot':
-      return snapshot(group, question)
+      return snapshot(group, query)
     case 'page':
-      return orderedPage(group, question, ports) ?? page(group, question, ports)
+      return orderedPage(group, query, ports) ?? page(group, query, ports)
     case 'choice':
-      return choice(group, question, ports)
+      return choice(group, query, ports)
     default:
       return undefined
   }
@@ -119,7 +118,7 @@ function snapshot(group: Group, { range, maxBytes }: Of<'snapshot'>): Answers['s
   // 0.2.0 would take a rejection for an empty snapshot. While it runs, the data of a group fits in memory.
   const limit = maxBytes === undefined ? Number.POSITIVE_INFINITY : Math.min(maxBytes, maxSnapshotBytes())
   const items = snapshotRows(group, range, limit)
-  const position = { place: placeIn(group.feed), point: group.feed.point }
+  const position = { place: positionOf(group.feed), point: group.feed.point }
   return items === undefined ? { ...position, items: [], exceededBytes: limit } : { ...position, items }
 }
 
@@ -128,12 +127,12 @@ function time(group: Group, { retentionMs }: AnswerPorts): Answers['time'] | und
   return now && { ...now, rememberMs: retentionMs, keyCount: group.records.keyCount }
 }
 
-async function reach(group: Group, point: number, waitMs: number, outside: Outside): Promise<void> {
+async function awaitPosition(group: Group, point: number, waitMs: number, outside: Outside): Promise<void> {
   const dueAt = outside.nowMs() + waitMs
   while (group.isHere && group.feed.point < point && outside.nowMs() < dueAt) await outside.sleep(catchUpMs)
 }
 
-function placeIn({ place: { point, history } }: ChangeFeed): LogPosition {
+function positionOf({ place: { point, history } }: ChangeFeed): LogPosition {
   return { point, history }
 }
 
@@ -145,7 +144,7 @@ async function changes(
   const { feed } = group
   const range = rangeOf(name)
   const dueAt = outside.nowMs() + Math.min(waitMs, mostWaitMs)
-  await reach(group, after.point, dueAt - outside.nowMs(), outside)
+  await awaitPosition(group, after.point, dueAt - outside.nowMs(), outside)
   const since = (place: LogPosition): Answers['changes'] | undefined => {
     if (!group.isHere) return undefined
     if (feed.point < place.point) return { status: 'behind' }
@@ -153,16 +152,16 @@ async function changes(
     const commits = feed.after(place)?.filter(commit => commit.changes.some(range.has))
     if (commits === undefined) return { status: 'forgotten' }
     const items = commits.map(commit => ({ ...commit, changes: commit.changes.filter(range.has) }))
-    return { status: 'ok', items, place: placeIn(feed) }
+    return { status: 'ok', items, place: positionOf(feed) }
   }
   const now = since(after)
   const leftMs = dueAt - outside.nowMs()
   if (now?.status !== 'ok' || now.items.length > 0 || leftMs <= 0) return now
-  return since({ point: await quietUntil(feed, range, outside.sleep(leftMs)), history: undefined })
+  return since({ point: await awaitChange(feed, range, outside.sleep(leftMs)), history: undefined })
 }
 
-/** Waits for a change in the range. Returns the last point before it, so that no number of other changes is too much. */
-function quietUntil(feed: ChangeFeed, range: Range, late: Promise<void>): Promise<number> {
+/** Resolves to the position before the next change in the range, so that unrelated changes cannot expire the cursor. */
+function awaitChange(feed: ChangeFeed, range: Range, timeout: Promise<void>): Promise<number> {
   return new Promise(resolve => {
     let { point } = feed
     const end = () => {
@@ -175,14 +174,14 @@ function quietUntil(feed: ChangeFeed, range: Range, late: Promise<void>): Promis
         else point = Math.max(point, commit.point)
       },
       skipped: end,
-      // A process that leaves for good is a member for a while yet.
+      // A process that is being decommissioned remains a member for a while.
       ended: () => undefined,
     })
-    void late.then(end)
+    void timeout.then(end)
   })
 }
 
-/** Undefined if this process has no such index, or another one. */
+/** Undefined if this process lacks the index, or defines it differently. */
 function actorWith(id: IndexId, ports: AnswerPorts): Actor | undefined {
   const { name, identity, counters, code } = id
   const actor = definingActor(id, ports)
@@ -243,8 +242,8 @@ function choice(group: Group, { index, known, how }: Of<'choice'>, ports: Answer
   const actor = actorWith(index, ports)
   if (actor === undefined) return { status: 'otherCode', mismatch: mismatchOf(index, ports) }
   const rows = indexes.candidates(actor, index.name, index.value)
-  const left = new Set(known)
-  const isKnown = (row: string) => left.has(row)
+  const excluded = new Set(known)
+  const isKnown = (row: string) => excluded.has(row)
   const row =
     how === 'look' ? otherIn(rows, isKnown) : choices.lend({ rows, isKnown, isBold: how === 'bold' })
   if (row === undefined) {

@@ -1,8 +1,9 @@
-/** What a process can ask a member of a group, and the answers. Releases of an application talk to each other by these. */
+/** The queries that a member of a group serves, and their responses. This is a wire format between releases. */
 import { hash32 } from '@synod/actors'
 import type { Found } from '../../../client/optimistic-retry.ts'
 import type { Actor } from '../../model/actors/definition.ts'
 import type { Change } from '../../model/actors/row.ts'
+import { countersOf } from '../../model/actors/stored-actor.ts'
 import type { ClusterTime } from '../../model/environment.ts'
 import { type IndexIdentity, identityOf } from '../../model/index-identity/identity.ts'
 import type { IndexKey } from '../../model/indexes/encoding.ts'
@@ -10,7 +11,6 @@ import type { Commit } from '../../replica/change-feed.ts'
 import type { LogPosition } from '../../replica/cursor.ts'
 import type { Mismatch, ScanNotice } from '../../replica/scan-reports.ts'
 import type { Seek } from '../../replica/seek.ts'
-import { countersOf } from '../../store/store.ts'
 import type { RangeName } from '../range.ts'
 
 export interface IndexId {
@@ -49,8 +49,8 @@ export function indexName(actor: Actor, name: string, value: IndexKey): IndexNam
   return { ...indexId(actor, name), value }
 }
 
-/** `point`: a member that is not there yet waits a little, and then does not answer. */
-export type Question = Query & {
+/** `point`: a log position. A member that does not reach it within `maxQueryWaitMs` does not respond. */
+export type Question = QueryBody & {
   /** The sender understands `NotReady`. 0.2.0 does not, and gets no response instead. */
   readonly acceptsNotReady?: true
 }
@@ -66,9 +66,9 @@ export interface Barrier {
   readonly maxAgeMs: number
 }
 
-type Query =
+type QueryBody =
   | { readonly type: 'time' }
-  /** All rows of a subscription, at one moment. */
+  /** All rows of a subscription, at one log position. */
   | {
       readonly type: 'snapshot'
       readonly range: RangeName
@@ -78,7 +78,7 @@ type Query =
       /** [OQ20] The member first makes this follower read, and responds only if its replica serves it. 0.3.0 ignores it. */
       readonly barrier?: Barrier
     }
-  /** What has happened to them since. The member waits so long for the first change. */
+  /** A long poll for their later changes. */
   | {
       readonly type: 'changes'
       readonly range: RangeName
@@ -98,7 +98,7 @@ type Query =
       readonly scan?: ScanNotice | undefined
       readonly point: number
     }
-  /** Any row of an index but the `known` ones. `look`: nobody takes it. `bold`: also one that others may have chosen. */
+  /** Any row of an index but the `known` ones. `look` reserves nothing; `bold` also accepts a reserved row. */
   | {
       readonly type: 'choice'
       readonly index: IndexName
@@ -107,7 +107,7 @@ type Query =
       readonly point: number
     }
 
-/** `items` may be many, and travel in portions. */
+/** By query type. `items` are sent in chunks, and `place` is a log position with its history. */
 export interface Answers {
   /** 0.2.0 sends no `keyCount`, and takes the retention of idempotency keys from `rememberMs`. */
   readonly time: ClusterTime & { readonly rememberMs: number; readonly keyCount?: number }
@@ -133,7 +133,7 @@ export interface Answers {
   }
   readonly choice: /** `found`: the row, and those of its counters. */
     | { readonly status: 'chosen'; readonly row: string; readonly found: readonly Found[] }
-    /** `unknown`: a row whose value the member cannot tell. */
+    /** `unknown`: a row whose index value the member cannot compute. */
     | { readonly status: 'none'; readonly unknown: Change | undefined }
     | { readonly status: 'otherCode'; readonly mismatch?: Mismatch }
 }
@@ -141,5 +141,5 @@ export interface Answers {
 export type Of<Type extends Question['type']> = Extract<Question, { readonly type: Type }>
 export type AnyAnswer = Answers[Question['type']] | NotReady
 
-/** How long a member waits for a point, or for a change. */
+/** How long a member waits for a log position, or for a change. */
 export const mostWaitMs = 1_000

@@ -1,4 +1,4 @@
-/** Responds to the questions that other members and clients send to this member. */
+/** Responds to the queries that other members and clients send to this member. */
 import type { Request } from '@synod/runtime/protocol'
 import type { Log } from '../../../node/logging/log.ts'
 import type { DropReport } from '../../model/schedules/timer-pass.ts'
@@ -14,37 +14,36 @@ export interface ResponderPorts extends AnswerPorts {
 
 const replyTimeoutMs = 1_000
 
-/** Never rejects. If the response is lost, the sender asks again. */
+/** Never rejects. If the response is lost, the sender retries. */
 export async function respond(
   group: Group,
-  question: AnyQuestion,
+  query: AnyQuestion,
   request: Request,
   ports: ResponderPorts,
 ): Promise<void> {
-  const response = await responseTo(group, question, ports).catch((error: unknown) => {
+  const response = await responseTo(group, query, ports).catch((error: unknown) => {
     ports.log('warn', 'a query of another process failed', { group: group.name, err: error })
     return undefined
   })
-  const answered: Answered = { type: 'app.answered', request, answer: response }
-  await ports.node.ask(deskOf(group.replica.node), answered, replyTimeoutMs)
+  const completion: Answered = { type: 'app.answered', request, answer: response }
+  await ports.node.ask(deskOf(group.replica.node), completion, replyTimeoutMs)
 }
 
 async function responseTo(
   group: Group,
-  question: AnyQuestion,
+  query: AnyQuestion,
   ports: ResponderPorts,
 ): Promise<Answered['answer']> {
   const { feed, replica, offers } = group
-  if (question.type === 'work' && question.wanted !== undefined)
-    ports.onWorkerWanted?.(group, question.wanted)
+  if (query.type === 'work' && query.wanted !== undefined) ports.onWorkerWanted?.(group, query.wanted)
   // Without `replicas`, `isHere` is true even before the replica has its rows.
   if (feed.point === 0 || !replica.members.includes(replica.node)) return undefined
-  if (question.type !== 'work') return await answer(group, question, ports)
-  if (replica.leads && 'dropped' in question) {
-    ports.drops?.receive(question.dropped)
+  if (query.type !== 'work') return await answer(group, query, ports)
+  if (replica.leads && 'dropped' in query) {
+    ports.drops?.receive(query.dropped)
     return { items: [] }
   }
-  if (replica.leads && question.limit > 0) return await offers.poll(question)
-  offers.announce(question.types)
+  if (replica.leads && query.limit > 0) return await offers.poll(query)
+  offers.announce(query.types)
   return undefined
 }

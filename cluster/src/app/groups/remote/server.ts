@@ -1,6 +1,6 @@
 /**
- * Where the questions of other processes arrive: an actor of the node, which saves nothing. It hands each question to the
- * application, and gets the answer later. Long answers wait here, and are fetched in portions.
+ * The runtime actor that receives the queries of other processes, and passes them to the application. It stores nothing
+ * durably. Long responses are fetched from it in chunks. Its messages call a query `question`, and a response `answer`.
  */
 import { sizeOf } from '@synod/actors'
 import {
@@ -19,83 +19,83 @@ export type AnyQuestion = Question | WorkQuestion
 
 export type Asked =
   | { readonly type: 'app.question'; readonly group: string; readonly question: AnyQuestion }
-  | ({ readonly type: 'app.more' } & Rest)
+  | ({ readonly type: 'app.more' } & Continuation)
 
-/** From the application to the desk of its own node. `answer` undefined: another member must be asked. */
+/** From the application to the server on its own node. Without `answer`, the sender must try another member. */
 export interface Answered {
   readonly type: 'app.answered'
   readonly request: Request
   readonly answer: AnyAnswer | WorkAnswer | undefined
 }
 
-interface Rest {
+interface Continuation {
   readonly id: number
   readonly from: number
 }
 
-/** A desk replies with this, or with null. */
+/** The server replies with a chunk, or with null. */
 export interface Portion {
-  /** Without its items. Only in the first portion. */
+  /** The response without its items. Only in the first chunk. */
   readonly answer?: object
   readonly items: readonly unknown[]
-  readonly rest: Rest | undefined
+  readonly rest: Continuation | undefined
 }
 
-export type OnQuestion = (group: string, question: AnyQuestion, request: Request) => void
+export type OnQuestion = (group: string, query: AnyQuestion, request: Request) => void
 
-interface Desk {
-  readonly onQuestion: OnQuestion
-  readonly long: Map<number, readonly unknown[]>
+interface ServerState {
+  readonly onQuery: OnQuestion
+  readonly pending: Map<number, readonly unknown[]>
 }
 
-const portionBytes = 1 << 20
-/** [CN31] Enough for a portion at 1 Mbit/s. */
+const chunkBytes = 1 << 20
+/** [CN31] Enough for a chunk at 1 Mbit/s. */
 export const maxPortionMs = 15_000
-/** How many long answers wait, and how long for the next request. They share their rows with the replica. */
-const longLimits = { answers: 100, waitMs: maxPortionMs } as const
+/** Responses that wait for the request for their next chunk. They share their rows with the replica. */
+const pendingLimits = { responses: 100, waitMs: maxPortionMs } as const
 
-const desk: ActorType<Desk, Asked | Answered, OnQuestion> = {
+const server: ActorType<ServerState, Asked | Answered, OnQuestion> = {
   type: 'questions',
-  start: ({ config }) => ({ onQuestion: config, long: new Map() }),
-  receive({ onQuestion, long }, event, out) {
-    if (event.kind === 'timer') long.delete(Number(event.name))
+  start: ({ config }) => ({ onQuery: config, pending: new Map() }),
+  receive({ onQuery, pending }, event, out) {
+    if (event.kind === 'timer') pending.delete(Number(event.name))
     if (event.kind !== 'request') return
     const { message, request } = event
-    const portion = (items: readonly unknown[], { id, from }: Rest): Portion | null => {
-      const to = endOfPortion(items, from)
-      long.delete(id)
+    const chunk = (items: readonly unknown[], { id, from }: Continuation): Portion | null => {
+      const to = endOfChunk(items, from)
+      pending.delete(id)
       if (to === items.length) return { items: items.slice(from), rest: undefined }
-      if (long.size >= longLimits.answers) return null
-      long.set(id, items)
-      out.setTimer(`${id}`, longLimits.waitMs)
+      if (pending.size >= pendingLimits.responses) return null
+      pending.set(id, items)
+      out.setTimer(`${id}`, pendingLimits.waitMs)
       return { items: items.slice(from, to), rest: { id, from: to } }
     }
-    if (message.type === 'app.question') onQuestion(message.group, message.question, request)
+    if (message.type === 'app.question') onQuery(message.group, message.question, request)
     else if (message.type === 'app.more') {
-      const items = long.get(message.id)
-      out.reply(request, items === undefined ? null : portion(items, message))
+      const items = pending.get(message.id)
+      out.reply(request, items === undefined ? null : chunk(items, message))
     } else if (message.type === 'app.answered') {
       const { items = [], ...answer }: { readonly items?: readonly unknown[] } = (message.answer ??
         {}) as object
-      // A number of an earlier life of this node must find nothing.
-      const first = message.answer && portion(items, { id: out.random(), from: 0 })
+      // The ID is random, so that one from before a restart matches nothing.
+      const first = message.answer && chunk(items, { id: out.random(), from: 0 })
       out.reply(message.request, first ? { ...first, answer } : null)
       out.reply(request, null)
     } else out.reply(request, null)
   },
-  describe: ({ long }) => ({ long: long.size }),
+  describe: ({ pending }) => ({ long: pending.size }),
 }
 
-function endOfPortion(items: readonly unknown[], from: number): number {
+function endOfChunk(items: readonly unknown[], from: number): number {
   let to = from
-  for (let bytes = 0; to < items.length && bytes < portionBytes; to++) bytes += sizeOf(items[to] as Json)
+  for (let bytes = 0; to < items.length && bytes < chunkBytes; to++) bytes += sizeOf(items[to] as Json)
   return to
 }
 
-export function remoteServer(onQuestion: OnQuestion): Placement {
-  return { type: desk, name: 'main', config: onQuestion }
+export function remoteServer(onQuery: OnQuestion): Placement {
+  return { type: server, name: 'main', config: onQuery }
 }
 
 export function deskOf(node: NodeId): Address {
-  return address(node, desk.type, 'main')
+  return address(node, server.type, 'main')
 }

@@ -1,4 +1,4 @@
-/** [IK1] Transactions with an idempotency key. Below cluster level 3, a record is a saga journal of 0.2.0 with one step. */
+/** [IK1] Transactions with an idempotency key. Below cluster version 3, a record is a saga journal of 0.2.0 with one step. */
 import type { Json } from '@synod/runtime/protocol'
 import { type Actor, actor, type Context } from '../actors/definition.ts'
 import { checkKey } from '../actors/keys.ts'

@@ -103,7 +103,7 @@ export function journalActor(
     return isAccepted
   }
   const create = (state: object, request: StartRequest, context: Context): StoredJournal => {
-    if (needsLevel3(request)) requireLevel(type, settings)
+    if (needsLevel3(request)) requireVersion(type, settings)
     const signals = bufferedSignals(state)
     if (signals === undefined) settings.requireCapacity(type, context.key)
     else context.cancelTimer(timerNames.expire)
@@ -195,7 +195,7 @@ function buffer(
   const signals = bufferedSignals(state) ?? []
   const earlier = signals.find(({ name, step }) => name === signal.name || step === signal.step)
   if (earlier !== undefined) return repetitionOf(earlier, signal)
-  requireLevel(type, settings)
+  requireVersion(type, settings)
   if (signals.length === 0) settings.requireCapacity(type, context.key)
   if (signals.length >= sagaLimits.maxSignals) {
     throw usageError(
@@ -211,8 +211,8 @@ export function needsLevel3({ atMs, definition }: Start): boolean {
   return atMs !== undefined || !definition.every(spec => spec.retired || isPlain(spec))
 }
 
-/** [SG29] The error is retryable, because a member that has just joined learns the level a few seconds later. */
-function requireLevel(type: string, settings: RecordSettings): void {
+/** [SG29] The error is retryable, because a member that has just joined learns the version a few seconds later. */
+function requireVersion(type: string, settings: RecordSettings): void {
   if (!settings.writesLegacyFormat()) return
   throw new Unavailable(
     `saga ${type}: signals, dates and conditions need cluster version 3; no changes were applied. ` +

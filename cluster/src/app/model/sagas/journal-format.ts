@@ -1,3 +1,4 @@
+/** [SG17] From cluster version 3, a journal is stored as `{ $saga: journal }`. Below it, see ../compat/legacy-journal.ts. */
 import { decodeLegacyJournal, encodeLegacyJournal, isLegacyJournal } from '../compat/legacy-journal.ts'
 import type { Journal, Signal } from './journal.ts'
 
@@ -35,7 +36,7 @@ export function bufferedSignals(state: object): readonly Signal[] | undefined {
 }
 
 export function encodeJournal(journal: StoredJournal, isLegacy: boolean): object {
-  // A wait implies level 3, although a member that has just joined may not know that yet.
+  // A wait implies cluster version 3, although a member that has just joined may not know that yet.
   if (!isLegacy || journal.startAtMs !== undefined || journal.steps.some(({ kind }) => kind === 'wait'))
     return { $saga: journal }
   return encodeLegacyJournal(journal)

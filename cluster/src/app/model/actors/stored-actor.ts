@@ -1,0 +1,39 @@
+/** Maps an actor to its rows in the store, and back. Each counter has a row of its own. */
+import { type Ahead, type Found, type OnKey, placeOf } from '../../../client/optimistic-retry.ts'
+import type { Actor } from './definition.ts'
+import { keyspace, rowKey } from './keys.ts'
+import { firstState, type Kept, type Row } from './row.ts'
+
+const counterNames = new WeakMap<Actor, readonly string[]>()
+
+export function countersOf(actor: Actor): readonly string[] {
+  const known = counterNames.get(actor)
+  if (known !== undefined) return known
+  const names = [...firstState(actor).counters.keys()]
+  counterNames.set(actor, names)
+  return names
+}
+
+/** The row of an actor, and then those of its counters. */
+export function rowsOf(actor: Actor, key: string): readonly OnKey[] {
+  const own = { keyspace, key: rowKey(actor.type, key) }
+  return [own, ...countersOf(actor).map(name => ({ keyspace, key: rowKey(`${actor.type}#${name}`, key) }))]
+}
+
+/** Decodes the result of reading `rowsOf`. */
+export function keptOf(actor: Actor, [own, ...values]: readonly Found[]): Kept {
+  const numbers = values.map(({ value, version }) => (version === 0 ? undefined : (value as number)))
+  const names = countersOf(actor)
+  return {
+    row: own === undefined || own.version === 0 ? undefined : (own.value as unknown as Row),
+    version: own?.version ?? 0,
+    ...(names.length > 0 && { counters: Object.fromEntries(names.map((name, at) => [name, numbers[at]])) }),
+  }
+}
+
+/** Undefined unless all rows were prefetched. */
+export function foundIn(prefetched: Ahead, rows: readonly OnKey[]): readonly Found[] | undefined {
+  if (prefetched.size === 0) return undefined
+  const found = rows.map(row => prefetched.get(placeOf(row))).filter(row => row !== undefined)
+  return found.length === rows.length ? found : undefined
+}
