@@ -1,9 +1,8 @@
-/**
- * `@synod/cluster/edge`, for the dashboard's server: HTTP and access rules as the nodes have them, and the connection to
- * the launcher.
- */
+/** `@synod/cluster/edge`, for the dashboard's server: the nodes' HTTP and access rules, and requests to the cluster. */
 export { type BlockReader, type RecordingEntry, type Requested, readBlocks } from '@synod/runtime/host'
 export { restrictFolder, restrictToOwner } from '@synod/runtime/private-files'
+export { errorMessage } from '@synod/runtime/protocol'
+export { sendRequest } from './admin-client/find-cluster.ts'
 export { actorIn } from './app/model/actors/keys.ts'
 export { isRow, type Row } from './app/model/actors/row.ts'
 export type { LegacyJournal as JournalState } from './app/model/compat/legacy-journal.ts'

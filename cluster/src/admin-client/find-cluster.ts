@@ -157,33 +157,39 @@ async function knownAnswer(response: Response): Promise<unknown> {
 
 export interface AdminCall {
   readonly method?: string
+  /** Sent as JSON, except that an `ArrayBuffer` is sent unchanged. */
   readonly body?: unknown
   readonly token: string | undefined
   readonly timeoutMs?: number
+  /** Replaces the timeout. */
+  readonly signal?: AbortSignal
   readonly headers?: Readonly<Record<string, string>>
 }
 
-/** Throws `Failure` if nobody answers. */
-export async function request(url: string, call: AdminCall): Promise<Response> {
-  const { timeoutMs = 15_000 } = call
+const defaultTimeoutMs = 15_000
+
+/** Rejects as `fetch` does, for callers that have their own error messages. */
+export function sendRequest(url: string | URL, call: AdminCall): Promise<Response> {
+  const { method = 'GET', body, token, timeoutMs = defaultTimeoutMs } = call
+  const isRaw = body === undefined || body instanceof ArrayBuffer
   const headers = new Headers(call.headers)
-  if (call.token !== undefined) headers.set('Authorization', `Bearer ${call.token}`)
-  if (call.body !== undefined) headers.set('Content-Type', 'application/json')
-  try {
-    return await fetch(url, {
-      method: call.method ?? 'GET',
-      headers,
-      body: call.body === undefined ? null : JSON.stringify(call.body),
-      signal: AbortSignal.timeout(timeoutMs),
-    })
-  } catch (error) {
+  if (token !== undefined) headers.set('Authorization', `Bearer ${token}`)
+  if (!isRaw) headers.set('Content-Type', 'application/json')
+  const signal = call.signal ?? AbortSignal.timeout(timeoutMs)
+  return fetch(url, { method, headers, body: isRaw ? (body ?? null) : JSON.stringify(body), signal })
+}
+
+/** Throws `Failure` if the server does not respond. */
+export async function request(url: string, call: AdminCall): Promise<Response> {
+  const { timeoutMs = defaultTimeoutMs } = call
+  return sendRequest(url, call).catch((error: unknown) => {
     const problem = handshakeProblem(error)
     if (problem !== undefined) throw new Failure(`${new URL(url).origin}: ${problem}`)
     const isLate = error instanceof Error && error.name === 'TimeoutError'
     throw new Failure(
       `${url} does not respond${isLate ? ` within ${timeoutMs / 1000} s` : `: ${reason(error)}`}`,
     )
-  }
+  })
 }
 
 /** Whether `request` failed before it sent anything. */

@@ -1,5 +1,5 @@
 /** Reads what a node tells about itself under `/admin`. */
-import { handshakeProblem } from '@synod/cluster/edge'
+import { handshakeProblem, sendRequest } from '@synod/cluster/edge'
 
 /** The page is rebuilt every two seconds, so a slow node is asked again then. */
 const answerWithinMs = 1_000
@@ -20,11 +20,7 @@ export async function askNode<Answer>(
 
 /** Throws an error that says what is wrong with the server: `does not answer`. */
 export async function getJson(url: string, adminToken: string, timeoutMs: number): Promise<unknown> {
-  const request = {
-    headers: { Authorization: `Bearer ${adminToken}` },
-    signal: AbortSignal.timeout(timeoutMs),
-  }
-  const response = await fetch(url, request).catch((error: unknown) => {
+  const response = await sendRequest(url, { token: adminToken, timeoutMs }).catch((error: unknown) => {
     const problem = handshakeProblem(error)
     throw new Error(problem === undefined ? 'is not responding' : `is unreachable: ${problem}`)
   })

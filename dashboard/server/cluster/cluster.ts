@@ -1,6 +1,12 @@
 /** The cluster that this dashboard shows: its nodes, and its launcher if they have a common one. */
 import type { FoundCluster } from '@synod/cluster/cli'
-import { ClusterObserver, type ClusterView, type DashboardSettings, Proof } from '@synod/cluster/edge'
+import {
+  ClusterObserver,
+  type ClusterView,
+  type DashboardSettings,
+  Proof,
+  sendRequest,
+} from '@synod/cluster/edge'
 import type { Overview, ProofView } from '@synod/cluster/overview'
 import type { SavedRecording } from '../saved/saved-recording.ts'
 import { type AnswerOrProblem, askNode, getJson } from './ask-node.ts'
@@ -34,15 +40,10 @@ export class Cluster {
     this.address = launcher ?? nodes[0]?.url ?? ''
     this.#nodes = new Nodes(nodes, adminToken)
     const get = (url: string, timeoutMs: number) => getJson(url, adminToken, timeoutMs)
-    const download = (url: string, signal: AbortSignal): Promise<Response> =>
-      fetch(url, { headers: { Authorization: `Bearer ${adminToken}` }, signal })
+    const download = (url: string, signal: AbortSignal) => sendRequest(url, { token: adminToken, signal })
+    const headers = { 'Content-Type': 'application/json' }
     const send = (method: string, url: string, body?: object): Promise<Response> =>
-      fetch(url, {
-        method,
-        headers: { Authorization: `Bearer ${adminToken}`, 'Content-Type': 'application/json' },
-        body: body === undefined ? null : JSON.stringify(body),
-        signal: AbortSignal.timeout(recordTimeoutMs),
-      })
+      sendRequest(url, { method, headers, body, token: adminToken, timeoutMs: recordTimeoutMs })
     const recording = { send, warn: (message: string): void => this.#onCheckError?.(new Error(message)) }
     this.#proof = saved === undefined ? new Proof({ get, download, recording }) : undefined
     this.#observer = new ClusterObserver({ nodes, launcher, get, ...(this.#proof && { proof: this.#proof }) })

@@ -1,5 +1,5 @@
 /** Hands requests to the launcher of a local cluster, or to a node. */
-import { onBehalfOf, problem } from '@synod/cluster/edge'
+import { errorMessage, onBehalfOf, problem, sendRequest } from '@synod/cluster/edge'
 import type { Context } from 'hono'
 
 /** The launcher itself waits a few seconds for nodes that get a fault rule. */
@@ -19,21 +19,20 @@ export async function forwardTo(
 ): Promise<Response> {
   const { method, url } = c.req.raw
   const { pathname, search } = new URL(url)
-  const headers = new Headers({ Authorization: `Bearer ${adminToken}`, ...onBehalfOf(c) })
   const type = c.req.header('content-type')
-  if (type !== undefined) headers.set('Content-Type', type)
-  const body = method === 'GET' || method === 'HEAD' ? null : await c.req.arrayBuffer()
+  const headers = { ...onBehalfOf(c), ...(type !== undefined && { 'Content-Type': type }) }
+  const body = method === 'GET' || method === 'HEAD' ? undefined : await c.req.arrayBuffer()
   const late = new AbortController()
   const timer = setTimeout(() => late.abort(new Error('timed out')), answerWithinMs)
   try {
-    const init = { method, headers, body, signal: late.signal }
-    const answer = await fetch(`${target}${search}`, init)
+    const call = { method, headers, body, token: adminToken, signal: late.signal }
+    const answer = await sendRequest(`${target}${search}`, call)
     const answered = { 'Content-Type': answer.headers.get('content-type') ?? 'application/json' }
     // As it comes: a recording is large.
     return new Response(answer.body, { status: answer.status, headers: answered })
   } catch (error) {
-    const detail = `${who} is not responding: ${error instanceof Error ? error.message : String(error)}`
-    return body === null
+    const detail = `${who} is not responding: ${errorMessage(error)}`
+    return body === undefined
       ? problem(c, 503, 'unavailable', detail)
       : problem(c, 504, 'outcome-unknown', `${detail}; the outcome is unknown, check with GET ${pathname}`)
   } finally {
@@ -48,10 +47,11 @@ export async function askLauncher<Answer>(
   adminToken: string,
   body?: object,
 ): Promise<Answer> {
-  const answer = await fetch(`${launcher}${path}`, {
-    headers: { Authorization: `Bearer ${adminToken}`, 'Content-Type': 'application/json' },
-    signal: AbortSignal.timeout(answerWithinMs),
-    ...(body !== undefined && { method: 'POST', body: JSON.stringify(body) }),
+  const answer = await sendRequest(`${launcher}${path}`, {
+    token: adminToken,
+    headers: { 'Content-Type': 'application/json' },
+    timeoutMs: answerWithinMs,
+    ...(body !== undefined && { method: 'POST', body }),
   })
   if (answer.ok) return (await answer.json()) as Answer
   const { detail = `the launcher returned HTTP ${answer.status}` } = (await answer.json()) as {

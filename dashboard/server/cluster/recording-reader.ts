@@ -1,5 +1,5 @@
 /** Reads a recording of one node, or the launcher's tape: each record once. */
-import { type BlockReader, readBlocks } from '@synod/cluster/edge'
+import { type BlockReader, readBlocks, sendRequest } from '@synod/cluster/edge'
 
 /** A node that is starting or overloaded is asked again in the next round. */
 const answerWithinMs = 5_000
@@ -49,10 +49,7 @@ export class RecordingReader {
       const url = new URL(address)
       for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value)
       try {
-        const answer = await fetch(url, {
-          headers: { Authorization: `Bearer ${this.#adminToken}` },
-          signal: AbortSignal.timeout(answerWithinMs),
-        })
+        const answer = await sendRequest(url, { token: this.#adminToken, timeoutMs: answerWithinMs })
         if (answer.ok) return new Uint8Array(await answer.arrayBuffer())
         await answer.body?.cancel()
       } catch {

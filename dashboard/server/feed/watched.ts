@@ -1,4 +1,5 @@
 /** One view with one query, read for everybody who watches it, as long as somebody does. */
+import { errorMessage } from '@synod/cluster/edge'
 import { difference, type Value } from '../../shared/merge-patch.ts'
 import type { Sources, View } from '../views/view.ts'
 import { Unreadable } from '../views/view.ts'
@@ -118,7 +119,7 @@ export class Watched {
   }
 
   #fail(error: unknown): void {
-    const problem = error instanceof Error ? error.message : String(error)
+    const problem = errorMessage(error)
     if (!(error instanceof Unreadable)) process.stderr.write(`cannot read a view: ${problem}\n`)
     if (problem === this.#problem) return
     this.#problem = problem
