@@ -10,6 +10,7 @@ import {
   type DashboardSettings,
   decodeText,
   endFailedStart,
+  errorMessage,
   fail,
   leaveToken,
   listen,
@@ -111,7 +112,7 @@ async function start(settings: DashboardSettings): Promise<void> {
     )
   }
   if (saved !== undefined) return
-  void sources.monitor.follow(sources.tapes)
+  void sources.monitor.follow(sources.eventLogs)
   const { collect } = await import('./collector/index.ts')
   collecting = collect({
     nodes: async () => (await members.view()).nodes,
@@ -136,7 +137,7 @@ async function alsoListen(server: Server, host: string, port: number, isNews = t
   try {
     await listen(server, host, port, '--otlp-port')
   } catch (error) {
-    if (isNews) process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`)
+    if (isNews) process.stderr.write(`${errorMessage(error)}\n`)
     setTimeout(() => void alsoListen(server, host, port, false), tryAgainMs)
   }
 }

@@ -14,16 +14,16 @@ export function sourcesOf(
   known: Pick<Sources, 'store' | 'jaeger'> = {},
   incidentFile?: string,
 ): Sources {
-  const tapes = new Tapes(cluster)
+  const eventLogs = new Tapes(cluster)
   return {
     ...known,
     cluster,
-    tapes,
-    incidents: new IncidentMonitor(cluster, tapes, incidentFile),
+    eventLogs,
+    incidents: new IncidentMonitor(cluster, eventLogs, incidentFile),
     monitor: new NodeMonitor(cluster),
     actors: new Actors(cluster),
     requests: new Requests(cluster),
     load: new Load(cluster),
-    stories: new Stories(cluster),
+    scenarios: new Stories(cluster),
   }
 }

@@ -27,7 +27,7 @@ const orderSchema = z.strictObject({
 
 const sagaSchema = z.strictObject({ type: z.string(), key: z.string(), reason: z.string().optional() })
 
-export function actionRoutes({ cluster, load, stories }: Sources): Hono {
+export function actionRoutes({ cluster, load, scenarios }: Sources): Hono {
   let orders = 0
   return new Hono()
     .post('/api/order', async c => {
@@ -54,12 +54,12 @@ export function actionRoutes({ cluster, load, stories }: Sources): Hono {
     .post('/api/load', async c => c.json(load.start(parse(loadSchema, await bodyOf(c))), 202))
     .delete('/api/load', c => c.json(load.stop(), 202))
     .post('/api/stories/:name', async c => {
-      await stories.play(c.req.param('name'), parse(playSchema, await bodyOf(c)))
-      return c.json(stories.view, 202)
+      await scenarios.play(c.req.param('name'), parse(playSchema, await bodyOf(c)))
+      return c.json(scenarios.view, 202)
     })
     .delete('/api/stories', c => {
-      stories.stop()
-      return c.json(stories.view, 202)
+      scenarios.stop()
+      return c.json(scenarios.view, 202)
     })
     .post('/api/sagas/:command', async c => {
       const { command } = parse(z.object({ command: z.enum(sagaCommands) }), c.req.param())

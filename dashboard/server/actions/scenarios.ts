@@ -1,4 +1,4 @@
-/** The stories that pages play: `cluster story`, one at a time. The last run of each one is kept. */
+/** Runs fault scenarios with `cluster story`, one at a time, and keeps the last run of each. */
 import { BadInput } from '@synod/cluster/edge'
 import { type Result, type StepState, type StoryLine, stories, told } from '@synod/cluster/stories'
 import { z } from 'zod'
@@ -6,44 +6,44 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { type Command, runCommand } from './command.ts'
 
 export const playSchema = z.strictObject({
-  /** How long the trouble lasts, in a story that could go on for ever. */
+  /** The duration of the faults, in an open-ended scenario. */
   seconds: z.int().min(1).max(86_400).optional(),
 })
 export type PlayOrder = z.output<typeof playSchema>
 
 export interface StoriesView {
-  /** By name. */
+  /** The fault scenarios, by name. */
   readonly stories: Readonly<Record<string, StoryView>>
-  /** The name of the story that runs. */
+  /** The name of the running scenario. */
   readonly running?: string
 }
 
 export interface StoryView {
-  /** 0, 1, … */
+  /** The position in the catalog, from 0. */
   readonly place: number
   readonly title: string
   readonly question: string
-  /** How long the trouble lasts if nobody says. Left out if the story has an end of its own. */
+  /** The default duration of the faults. Absent unless the scenario is open-ended. */
   readonly seconds?: number
-  /** By 0, 1, … */
+  /** By index. */
   readonly steps: Readonly<Record<number, StepView>>
-  /** The last run. Left out if there was none since the dashboard started. */
+  /** The last run since the dashboard started, if any. */
   readonly run?: RunView
 }
 
-/** Only `expected` is there before the step begins. */
+/** A step that has not started has only `expected`. */
 export interface StepView {
   readonly expected: string
   readonly state?: StepState
   readonly seen?: string
-  /** The begin in Unix milliseconds, and the duration until the last news. */
+  /** The start in Unix milliseconds, and the time until the last update. */
   readonly atMs?: number
   readonly tookMs?: number
 }
 
 export interface RunView {
   readonly sinceMs: number
-  /** Left out, like the next two, while it runs. */
+  /** Absent, like the next two fields, during the run. */
   readonly endedMs?: number
   readonly result?: Result
   /** Why it ended without a result. */
@@ -60,20 +60,23 @@ export class Stories {
   }
 
   get view(): StoriesView {
-    const all = stories.map((story, place) => [story.name, viewOf(story, place, this.#runs.get(story.name))])
+    const all = stories.map((scenario, place) => [
+      scenario.name,
+      viewOf(scenario, place, this.#runs.get(scenario.name)),
+    ])
     return { stories: Object.fromEntries(all), ...(this.#running && { running: this.#running.name }) }
   }
 
-  /** Resolves when the story has begun. Rejects with `BadInput` if it cannot be played now. */
+  /** Resolves when the scenario has started. Rejects with `HttpProblem` if it cannot run now. */
   async play(name: string, { seconds }: PlayOrder): Promise<void> {
-    this.#refuse(name)
+    this.#checkCanStart(name)
     const run = new Run()
-    const begun = Promise.withResolvers<undefined>()
+    const started = Promise.withResolvers<undefined>()
     const words = ['story', name, '--json', ...(seconds === undefined ? [] : ['--seconds', `${seconds}`])]
     const command = runCommand(this.#cluster, words, line => {
-      run.hear(line as StoryLine)
+      run.record(line as StoryLine)
       this.#runs.set(name, run)
-      begun.resolve(undefined)
+      started.resolve(undefined)
     })
     this.#running = { name, command }
     const ended = command.ended.then(({ problem }) => {
@@ -81,17 +84,17 @@ export class Stories {
       run.end(problem)
       return problem
     })
-    const refusal = await Promise.race([begun.promise, ended])
-    if (refusal !== undefined) throw new BadInput(refusal, 409, 'refused')
+    const rejection = await Promise.race([started.promise, ended])
+    if (rejection !== undefined) throw new BadInput(rejection, 409, 'refused')
   }
 
-  /** The story undoes what it broke, and proves the data. Only then it ends. */
+  /** The scenario clears its faults and checks consistency before it ends. */
   stop(): void {
     this.#running?.command.stop()
   }
 
-  #refuse(name: string): void {
-    const known = stories.map(story => story.name)
+  #checkCanStart(name: string): void {
+    const known = stories.map(scenario => scenario.name)
     if (!known.includes(name)) {
       throw new BadInput(
         `unknown fault scenario ${name}; available scenarios: ${known.join(', ')}`,
@@ -106,12 +109,12 @@ export class Stories {
 }
 
 class Run {
-  /** The last one of each step. */
+  /** The latest line of each step. */
   readonly lines = new Map<number, StoryLine>()
   cast: StoryLine['cast'] = {}
   view: RunView = { sinceMs: 0 }
 
-  hear(line: StoryLine): void {
+  record(line: StoryLine): void {
     const { step, cast, result, atMs } = line
     if (this.lines.size === 0) this.view = { sinceMs: atMs }
     this.lines.set(step, line)
@@ -125,8 +128,8 @@ class Run {
   }
 }
 
-function viewOf(story: (typeof stories)[number], place: number, run: Run | undefined): StoryView {
-  const { name: _, steps, ...words } = told(story, run?.cast)
+function viewOf(scenario: (typeof stories)[number], place: number, run: Run | undefined): StoryView {
+  const { name: _, steps, ...words } = told(scenario, run?.cast)
   const seen = steps.map((expected, at): [number, StepView] => {
     const line = run?.lines.get(at)
     if (line === undefined) return [at, { expected }]

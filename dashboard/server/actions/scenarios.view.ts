@@ -1,4 +1,4 @@
-/** The stories that a page can play, and the last run of each. */
+/** The view `stories`: the fault scenarios, and the last run of each. */
 import { z } from 'zod'
 import { view } from '../views/view.ts'
 import type { StoriesView } from './scenarios.ts'
@@ -7,6 +7,6 @@ export const stories = view({
   query: z.strictObject({}),
   everyMs: 250,
   async read(_query, sources): Promise<StoriesView> {
-    return sources.stories.view
+    return sources.scenarios.view
   },
 })

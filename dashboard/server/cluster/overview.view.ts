@@ -26,14 +26,14 @@ export const overview = view({
   },
 })
 
-async function readPast({ cluster, tapes }: Sources, atMs: number): Promise<Overview> {
+async function readPast({ cluster, eventLogs }: Sources, atMs: number): Promise<Overview> {
   const present = await cluster.overview()
   const nodes = Object.entries(present.nodes).map(([id, { url }]) => ({ id, url }))
   const [past, lines] = await Promise.all([
-    tapes.look(nodes),
-    tapes.told(nodes, atMs - linesBeforeMs, atMs + linesAfterMs),
+    eventLogs.look(nodes),
+    eventLogs.told(nodes, atMs - linesBeforeMs, atMs + linesAfterMs),
   ])
-  if (!tapes.isWhole) throw new Unreadable(503, 'the recordings are still loading')
+  if (!eventLogs.isWhole) throw new Unreadable(503, 'the recordings are still loading')
   const isLineless = cluster.saved?.isLineless ?? false
   const found = overviewAt({ present, past, lines, isLineless }, atMs)
   if (found === undefined) throw new Unreadable(404, 'no recording covers this time')

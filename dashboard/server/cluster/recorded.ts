@@ -25,8 +25,8 @@ export function around({ nowMs }: Cluster, nearMs: number | undefined) {
     : { fromMs: nearMs - marginMs, toMs: nearMs + marginMs }
 }
 
-/** Of each node. Of busy nodes, only what they kept on purpose is read, because this process has other work. */
-const mostDetail = 8 << 20
+/** Bytes per node. Above this limit only archived traces are read, because this process has other work. */
+export const mostDetail = 8 << 20
 
 /** What all nodes recorded in the second before a moment, in the order of time. Empty if nothing is left of it. */
 export async function secondBefore(cluster: Cluster, atMs: number): Promise<readonly RecordingEntry[]> {

@@ -1,28 +1,24 @@
-/**
- * A look at the cluster that everybody shares who asks within a short time. The next look begins only when the last one
- * has ended: each continues where the one before has stopped to read.
- */
-export class SharedLook<Seen> {
-  readonly #look: () => Promise<Seen>
-  readonly #leastMs: number
-  #seen: Promise<Seen> | undefined
-  #isLooking = false
-  #beganAt = Number.NEGATIVE_INFINITY
+/** Callers within `minIntervalMs` share one poll. Polls never overlap, because each resumes where the last stopped. */
+export class SharedLook<Result> {
+  readonly #poll: () => Promise<Result>
+  readonly #minIntervalMs: number
+  #result: Promise<Result> | undefined
+  #isPolling = false
+  #startedAt = Number.NEGATIVE_INFINITY
 
-  /** `leastMs`: whoever asks again sooner sees the same. */
-  constructor(leastMs: number, look: () => Promise<Seen>) {
-    this.#leastMs = leastMs
-    this.#look = look
+  constructor(minIntervalMs: number, poll: () => Promise<Result>) {
+    this.#minIntervalMs = minIntervalMs
+    this.#poll = poll
   }
 
-  get(): Promise<Seen> {
-    const isNew = performance.now() - this.#beganAt < this.#leastMs
-    if (this.#seen !== undefined && (this.#isLooking || isNew)) return this.#seen
-    this.#beganAt = performance.now()
-    this.#isLooking = true
-    this.#seen = this.#look().finally(() => {
-      this.#isLooking = false
+  get(): Promise<Result> {
+    const isFresh = performance.now() - this.#startedAt < this.#minIntervalMs
+    if (this.#result !== undefined && (this.#isPolling || isFresh)) return this.#result
+    this.#startedAt = performance.now()
+    this.#isPolling = true
+    this.#result = this.#poll().finally(() => {
+      this.#isPolling = false
     })
-    return this.#seen
+    return this.#result
   }
 }

@@ -20,14 +20,14 @@ const stepMs = 5_000
 export const heat = view({
   query: z.strictObject({ group: z.string(), at: z.coerce.number().optional() }),
   everyMs: stepMs,
-  async read({ group, at }, { cluster, tapes }): Promise<HeatView> {
+  async read({ group, at }, { cluster, eventLogs }): Promise<HeatView> {
     const found = await cluster.running()
     if (found.nodes.length === 0) throw new Unreadable(503, 'No node is available.')
     const shards = await shardsOf(found, group)
     // Whole steps, so that only the last ones change.
     const toMs = Math.floor((at ?? cluster.nowMs) / stepMs) * stepMs
     const fromMs = toMs - heatSteps * stepMs
-    const notes = await tapes.told(found.nodes, fromMs, toMs)
+    const notes = await eventLogs.told(found.nodes, fromMs, toMs)
     return {
       ...heatOf(notes, [...shards.keys()], fromMs, stepMs),
       keyspaces: Object.fromEntries(shards),

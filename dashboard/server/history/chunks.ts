@@ -1,16 +1,12 @@
-/**
- * The figures of all seconds, thinned to steps. They come in chunks of a fixed place in time, so that a page which
- * follows them gets only the last one again.
- */
+/** Downsamples per-second metrics. Chunks have fixed time ranges, so a live page receives only the last one again. */
 import type { FigureName, Seconds, TapeNote } from '@synod/cluster/recording'
 
 /** Steps in a chunk. */
 export const chunkSteps = 32
-const mostChunks = 1_000
-/** In seconds. */
-const patience = 2
+const maxChunks = 1_000
+const maxLagSeconds = 2
 
-/** For each step a value, or -1 for a gap. */
+/** One value per step, or -1 for a gap. */
 export interface Chunk {
   readonly requests: readonly number[]
   readonly checkouts: readonly number[]
@@ -22,17 +18,17 @@ export interface Chunk {
   readonly load: Readonly<Record<string, readonly number[]>>
 }
 
-/** In milliseconds. A picture has some thousand pixels. */
-const steps = [1, 2, 5, 10, 20, 30, 60, 120].map(seconds => seconds * 1_000)
-const mostSteps = 1_000
+/** A chart is about a thousand pixels wide, so more steps would not be visible. */
+const stepsMs = [1, 2, 5, 10, 20, 30, 60, 120].map(seconds => seconds * 1_000)
+const maxSteps = 1_000
 
 export function stepFor(rangeMs: number): number {
-  return steps.find(step => rangeMs / step <= mostSteps) ?? 120_000
+  return stepsMs.find(step => rangeMs / step <= maxSteps) ?? 120_000
 }
 
 export class Chunks {
   readonly #seconds: ReadonlyMap<string, Seconds>
-  readonly #known = new Map<
+  readonly #cached = new Map<
     string,
     { readonly fromMs: number; readonly toMs: number; readonly chunk: Chunk }
   >()
@@ -42,7 +38,7 @@ export class Chunks {
     this.#seconds = seconds
   }
 
-  /** By their numbers: chunk 7 begins `7 * chunkSteps` steps after 1970. */
+  /** By chunk number: chunk 7 starts `7 * chunkSteps` steps after the Unix epoch. */
   between(fromMs: number, toMs: number, stepMs: number): Record<string, Chunk> {
     const chunkMs = stepMs * chunkSteps
     const chunks: Record<string, Chunk> = {}
@@ -52,42 +48,48 @@ export class Chunks {
     return chunks
   }
 
-  /** `notes`: what is new, in the order of time. */
+  /** `notes`: the new entries, oldest first. */
   forget(notes: readonly TapeNote[]): void {
     const fromMs = (notes[0]?.atMs ?? 0) - 2_000
     const untilMs = notes.at(-1)?.atMs ?? 0
-    for (const [key, known] of this.#known) {
-      if (known.fromMs <= untilMs && known.toMs >= fromMs) this.#known.delete(key)
+    for (const [key, cached] of this.#cached) {
+      if (cached.fromMs <= untilMs && cached.toMs >= fromMs) this.#cached.delete(key)
     }
   }
 
   #chunk(number: number, stepMs: number): Chunk {
     const key = `${stepMs} ${number}`
-    const known = this.#known.get(key)
-    if (known !== undefined) return known.chunk
+    const cached = this.#cached.get(key)
+    if (cached !== undefined) return cached.chunk
     const fromMs = number * stepMs * chunkSteps
-    const chunk = this.#make(fromMs / 1_000, stepMs / 1_000)
-    this.#known.set(key, { fromMs, toMs: fromMs + stepMs * chunkSteps, chunk })
-    const [oldest] = this.#known.keys()
-    if (this.#known.size > mostChunks && oldest !== undefined) this.#known.delete(oldest)
+    const chunk = this.#build(fromMs / 1_000, stepMs / 1_000)
+    this.#cached.set(key, { fromMs, toMs: fromMs + stepMs * chunkSteps, chunk })
+    const [oldest] = this.#cached.keys()
+    if (this.#cached.size > maxChunks && oldest !== undefined) this.#cached.delete(oldest)
     return chunk
   }
 
-  /** The last second that all nodes have told which write at all. A sum without some of them would be too low. */
-  #toldByAll(): number {
+  /** The last second that all active nodes have reported. A later sum would be too low. */
+  #lastCompleteSecond(): number {
     const lasts = [...this.#seconds.values()].map(({ last }) => last)
     const newest = Math.max(...lasts)
-    return Math.min(...lasts.filter(last => last >= newest - patience))
+    return Math.min(...lasts.filter(last => last >= newest - maxLagSeconds))
   }
 
   /** In seconds. */
-  #make(from: number, step: number): Chunk {
+  #build(from: number, step: number): Chunk {
     const nodes = [...this.#seconds.values()]
-    const end = this.#toldByAll() + 1
-    const row = (name: FigureName, of: readonly Seconds[], join: Join) =>
+    const end = this.#lastCompleteSecond() + 1
+    const row = (name: FigureName, of: readonly Seconds[], aggregate: Aggregate) =>
       Array.from({ length: chunkSteps }, (_, index) => {
-        const begin = from + index * step
-        return thinned(of, name, begin, of === nodes ? Math.min(end, begin + step) : begin + step, join)
+        const start = from + index * step
+        return downsample(
+          of,
+          name,
+          start,
+          of === nodes ? Math.min(end, start + step) : start + step,
+          aggregate,
+        )
       })
     return {
       requests: row('requests', nodes, mean),
@@ -103,17 +105,23 @@ export class Chunks {
   }
 }
 
-/** Makes one value of those of a step: all nodes for each second. */
-type Join = (seconds: readonly (readonly number[])[]) => number
+/** Reduces a step to one value. Each second has one value per node. */
+type Aggregate = (seconds: readonly (readonly number[])[]) => number
 
-const mean: Join = seconds => seconds.flat().reduce((all, value) => all + value, 0) / seconds.length
-const highest: Join = seconds => Math.max(...seconds.flat())
+const mean: Aggregate = seconds => seconds.flat().reduce((all, value) => all + value, 0) / seconds.length
+const highest: Aggregate = seconds => Math.max(...seconds.flat())
 
-function thinned(nodes: readonly Seconds[], name: FigureName, from: number, to: number, join: Join): number {
+function downsample(
+  nodes: readonly Seconds[],
+  name: FigureName,
+  from: number,
+  to: number,
+  aggregate: Aggregate,
+): number {
   const seconds: number[][] = []
   for (let second = from; second < to; second++) {
     const values = nodes.flatMap(node => node.at(second, name) ?? [])
     if (values.length > 0) seconds.push(values)
   }
-  return seconds.length === 0 ? -1 : Number(join(seconds).toPrecision(3))
+  return seconds.length === 0 ? -1 : Number(aggregate(seconds).toPrecision(3))
 }

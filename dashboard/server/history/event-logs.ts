@@ -1,5 +1,6 @@
-/** Follows the tapes of all nodes and of the launcher. */
+/** Follows the event logs of all nodes and of the launcher. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { FoundCluster } from '@synod/cluster/cli'
 import { type Past, pastOf, TapeMemory, type TapeNote, tapeNotes } from '@synod/cluster/recording'
 import type { Cluster } from '../cluster/cluster.ts'
 import { RecordingReader } from '../cluster/recording-reader.ts'
@@ -8,25 +9,22 @@ import { ResourceHistory } from '../nodes/history.ts'
 import { breather } from '../traces/yield.ts'
 import { Chunks } from './chunks.ts'
 
-/** The others do not wait longer for a node that does not answer. The first picture should have all of them. */
-const patienceMs = { first: 4_000, next: 300 } as const
+/** How long a poll waits for a slow node. The first waits longer, so that the first chart has all nodes. */
+const timeoutsMs = { first: 4_000, next: 300 } as const
 
-interface NodeAt {
-  readonly id: string
-  readonly url: string
-}
+type NodeAt = FoundCluster['nodes'][number]
 
-interface Followed {
+interface FollowedLog {
   readonly reader: RecordingReader
-  isKnown: boolean
+  wasRead: boolean
   reading?: Promise<void> | undefined
 }
 
 export class Tapes {
   readonly #cluster: Cluster
-  readonly #memory = new TapeMemory()
-  readonly #followed = new Map<string, Followed>()
-  readonly chunks = new Chunks(this.#memory.seconds)
+  readonly #cache = new TapeMemory()
+  readonly #followed = new Map<string, FollowedLog>()
+  readonly chunks = new Chunks(this.#cache.seconds)
   /** By node. */
   readonly activity = new Map<string, NodeActivity>()
   #past: Past = pastOf([])
@@ -37,20 +35,20 @@ export class Tapes {
     this.#cluster = cluster
   }
 
-  /** Whether each tape was read to its end, or cannot be read. Before, a look may lack the past of a node. */
+  /** Whether each log was read to its end, or is unreadable. Until then, a poll may lack a node's history. */
   get isWhole(): boolean {
-    return [...this.#followed.values()].every(({ isKnown }) => isKnown)
+    return [...this.#followed.values()].every(({ wasRead }) => wasRead)
   }
 
-  /** `nodes`: whose tapes to read. Several callers at once share one look. */
+  /** Concurrent callers share the reads. */
   async look(nodes: readonly NodeAt[]): Promise<Past> {
-    const patience = this.#isFirst ? patienceMs.first : patienceMs.next
-    await Promise.race([this.readAll(nodes), sleep(patience)])
+    const timeoutMs = this.#isFirst ? timeoutsMs.first : timeoutsMs.next
+    await Promise.race([this.readAll(nodes), sleep(timeoutMs)])
     this.#isFirst = false
     return this.#past
   }
 
-  /** Like `look`, but waits until every node has responded or timed out. */
+  /** Like `poll`, but waits until every node has responded or timed out. */
   async readAll(nodes: readonly NodeAt[]): Promise<Past> {
     for (const node of nodes) this.#follow(node.id, node)
     this.#follow('')
@@ -60,20 +58,20 @@ export class Tapes {
 
   /** Events before this time have been dropped from memory. */
   get horizonMs(): number {
-    return this.#memory.horizonMs
+    return this.#cache.horizonMs
   }
 
-  /** All that nodes told in a short time, in the order of time. */
+  /** All entries of a short range, oldest first. */
   async told(nodes: readonly NodeAt[], fromMs: number, toMs: number): Promise<readonly TapeNote[]> {
     const read = await Promise.all(nodes.map(node => this.#reader(node.id, node).read(fromMs, toMs)))
     return tapeNotes(read.flatMap(blocks => blocks ?? [])).filter(({ atMs }) => atMs >= fromMs && atMs < toMs)
   }
 
   #follow(id: string, node?: NodeAt): void {
-    if (!this.#followed.has(id)) this.#followed.set(id, { reader: this.#reader(id, node), isKnown: false })
+    if (!this.#followed.has(id)) this.#followed.set(id, { reader: this.#reader(id, node), wasRead: false })
   }
 
-  /** The launcher has a tape of its own, and the files of nodes that are down. */
+  /** The launcher has its own event log, and also serves those of nodes that are down. */
   #reader(id: string, node?: NodeAt): RecordingReader {
     const { launcher, adminToken } = this.#cluster
     const urls = node === undefined ? [] : [`${node.url}/admin/recording?file=tape`]
@@ -89,22 +87,22 @@ export class Tapes {
     }
   }
 
-  async #read(followed: Followed): Promise<void> {
-    const breathe = breather()
-    let isNews = false
+  async #read(followed: FollowedLog): Promise<void> {
+    const yieldIfDue = breather()
+    let hasChanged = false
     try {
       for (const block of (await followed.reader.read(0)) ?? []) {
         const notes = tapeNotes([block])
-        isNews = this.#memory.take(notes) || isNews
+        hasChanged = this.#cache.take(notes) || hasChanged
         this.chunks.forget(notes)
         this.resources.add(notes)
         this.#track(notes)
-        await breathe()
+        await yieldIfDue()
       }
     } finally {
       followed.reading = undefined
-      followed.isKnown = true
-      if (isNews) this.#past = pastOf(this.#memory.notes())
+      followed.wasRead = true
+      if (hasChanged) this.#past = pastOf(this.#cache.notes())
     }
   }
 }

@@ -1,20 +1,16 @@
-/** The events of a cluster as a list shows them: each with its mark. */
+/** Turns cluster events into the entries of the event history. */
 import { type ClusterEvent, downKindOf } from '@synod/cluster/recording'
 
-/**
- * The marks of the score. `leads`: the dots of the groups. `gave up`, `ended` (a cross), `paused`, `cut`: broken. `back`:
- * well again. `note`: neither.
- */
+/** An event's icon. `leads` shows the groups' dots; `kinds` below classifies the others. */
 export type Mark = 'leads' | 'gave up' | 'ended' | 'paused' | 'cut' | 'fault' | 'back' | 'note'
 
 export interface EventView {
   readonly atMs: number
   readonly mark: Mark
-  /** The groups that it is about. */
   readonly groups?: readonly string[]
   readonly text: string
   readonly why?: string
-  /** Of events that repeat themselves: how many there were, and when the first one was. */
+  /** For repeated events: their count, and the time of the first. */
   readonly times?: number
   readonly fromMs?: number
   /** The folded events, oldest first. */
@@ -39,7 +35,7 @@ const marks: Readonly<Record<string, Mark>> = {
   'acceptor has recovered': 'back',
 }
 /** A node that takes over several groups from another does so within this time. */
-const togetherMs = 1_000
+const takeoverWindowMs = 1_000
 const verbs: Readonly<Record<string, string>> = { leads: 'leads', 'lost the lead': 'gave up' }
 
 export const eventKinds = ['failures', 'leaders', 'recoveries', 'others'] as const
@@ -71,13 +67,13 @@ export function eventsOf(events: readonly ClusterEvent[]): Record<string, EventV
   const views: Record<string, EventView> = {}
   /** The last event of each kind, node and reason. */
   const open = new Map<string, string>()
-  const { single, repeated } = withoutRepeats(events)
+  const { single, repeated } = splitRepeats(events)
   for (const event of single) {
     const { id, of, name, atMs, attributes } = event
     const key = [of, name, attributes.why, attributes.from].join(' ')
     const before = open.get(key)
     const known = before === undefined ? undefined : views[before]
-    const isPart = verbs[name] !== undefined && known !== undefined && atMs - known.atMs < togetherMs
+    const isPart = verbs[name] !== undefined && known !== undefined && atMs - known.atMs < takeoverWindowMs
     if (isPart && before !== undefined) {
       const groups = [...new Set([...(known.groups ?? []), String(attributes.group)])]
       views[before] = { ...known, groups, text: `${of} ${verbs[name]} ${groups.join(', ')}` }
@@ -86,17 +82,16 @@ export function eventsOf(events: readonly ClusterEvent[]): Record<string, EventV
       open.set(key, id)
     }
   }
-  for (const events of repeated) Object.assign(views, together(events))
+  for (const events of repeated) Object.assign(views, foldRepeats(events))
   return views
 }
 
-/** Events of the same kind follow each other within this time, or they are no repetition. */
-const againMs = 60_000
-/** A leader that dies moves some groups there and back. */
-const fewest = { moves: 9, others: 3 }
+const maxRepeatGapMs = 60_000
+/** A leader's crash alone moves several groups away and back. */
+const minRepeats = { moves: 9, others: 3 }
 
 /** Repetitions would push everything else out of the list. */
-function withoutRepeats(events: readonly ClusterEvent[]) {
+function splitRepeats(events: readonly ClusterEvent[]) {
   const runs: ClusterEvent[][] = []
   const last = new Map<string, ClusterEvent[]>()
   for (const event of events) {
@@ -104,14 +99,14 @@ function withoutRepeats(events: readonly ClusterEvent[]) {
     if (isQuorumLoss(event)) last.delete('moves')
     const kind = kindOf(event)
     const run = last.get(kind)
-    if (run !== undefined && event.atMs - (run.at(-1)?.atMs ?? 0) < againMs) run.push(event)
+    if (run !== undefined && event.atMs - (run.at(-1)?.atMs ?? 0) < maxRepeatGapMs) run.push(event)
     else {
-      const begun = [event]
-      runs.push(begun)
-      last.set(kind, begun)
+      const newRun = [event]
+      runs.push(newRun)
+      last.set(kind, newRun)
     }
   }
-  const repeated = runs.filter(run => run.length >= (isMove(run[0]) ? fewest.moves : fewest.others))
+  const repeated = runs.filter(run => run.length >= (isMove(run[0]) ? minRepeats.moves : minRepeats.others))
   const folded = new Set(repeated.flat())
   return { single: events.filter(event => !folded.has(event)), repeated }
 }
@@ -132,13 +127,13 @@ function isMove(event: ClusterEvent | undefined): boolean {
 
 function kindOf(event: ClusterEvent): string {
   if (isMove(event)) return 'moves'
-  // Takeovers are told one by one.
+  // Takeovers are listed individually.
   if (verbs[event.name] !== undefined) return event.id
   return `${event.name} ${event.text.replace(/[\d.]+ s\b/g, '')}`
 }
 
-/** One line for all, at the moment of the last one, with the most frequent reason. */
-function together(events: readonly ClusterEvent[]): Record<string, EventView> {
+/** One entry, with the time of the last event and the most frequent reason. */
+function foldRepeats(events: readonly ClusterEvent[]): Record<string, EventView> {
   const [first] = events
   const last = events.at(-1)
   if (first === undefined || last === undefined) return {}
@@ -146,8 +141,8 @@ function together(events: readonly ClusterEvent[]): Record<string, EventView> {
   if (!isMove(last)) return { [first.id]: { ...viewOf(last), ...since } }
   const groups = [...new Set(events.map(({ attributes }) => String(attributes.group)))]
   const causes = Map.groupBy(events, ({ name, attributes: { why, from } }) => `${name} ${why} ${from}`)
-  const [often = []] = [...causes.values()].toSorted((one, other) => other.length - one.length)
-  const { why } = often.at(-1) ?? last
+  const [commonest = []] = [...causes.values()].toSorted((one, other) => other.length - one.length)
+  const { why } = commonest.at(-1) ?? last
   return {
     [first.id]: {
       atMs: Math.round(last.atMs),
@@ -174,7 +169,7 @@ function viewOf(event: ClusterEvent): EventView {
 
 function markOf(event: ClusterEvent): Mark {
   if (downKindOf(event) === 'stopped') return 'note'
-  // A crash at a step is over as soon as the node has died of it.
+  // A crash-point fault ends as soon as it has killed the node.
   if (event.name === 'fault over' && event.attributes.happened === true) return 'ended'
   if (event.name === 'fault' && Array.isArray(event.attributes.sides)) return 'cut'
   return marks[event.name] ?? 'note'

@@ -1,4 +1,4 @@
-/** What happened between the nodes in some seconds or milliseconds, from their recordings. */
+/** The view `closeup`: the messages and commits of a time slice, from the flight recorders. */
 import { type RecordingEntry, subjectOf } from '@synod/cluster/edge'
 import type { ReplicaSetView } from '@synod/cluster/overview'
 import {
@@ -12,48 +12,45 @@ import {
   type ReplicaVotes,
 } from '@synod/cluster/recording'
 import { z } from 'zod'
-import { recordedBy } from '../cluster/recorded.ts'
+import { mostDetail, recordedBy } from '../cluster/recorded.ts'
 import { breather } from '../traces/yield.ts'
 import { Unreadable, view } from '../views/view.ts'
 import { longCommits, maxCommitMs } from './long-commits.ts'
 
-/** Of each node. Of busy nodes, only what they kept on purpose is read, because this process has other work. */
-const mostDetail = 8 << 20
-const mostMessages = 2_000
-const longestCloseupMs = 20_000
-/** A message may be on its way at either end. */
+const maxMessages = 2_000
+const maxSliceMs = 20_000
+/** A message may be in flight at either end. */
 const marginMs = 500
-/** Nodes copy what they keep within this time. */
+/** Nodes archive their traces within this time. */
 const settledMs = 10_000
 
 /** Over HTTP: `a,b`. */
 const list = z.union([z.array(z.string()), z.string().transform(text => text.split(',').filter(Boolean))])
-const moment = z.coerce.number().nonnegative()
+const timestamp = z.coerce.number().nonnegative()
 
 export interface CloseupView extends Closeup {
   readonly fromMs: number
   readonly toMs: number
-  /** It may still get more complete. */
+  /** More records may still arrive. */
   readonly isNew: boolean
 }
 
 export const closeup = view({
   query: z.strictObject({
-    from: moment,
-    to: moment,
-    /** Left out: all. */
+    from: timestamp,
+    to: timestamp,
+    /** Default: all. */
     groups: list.optional(),
-    /** Left out: all but heartbeats. */
     kinds: list
       .pipe(z.array(z.enum(messageKinds)))
       .default(messageKinds.filter(kind => kind !== 'heartbeats')),
   }),
   everyMs: 4_000,
   isFinal: ({ isNew }: CloseupView) => !isNew,
-  async read({ from, to, groups, kinds }, { cluster, tapes }): Promise<CloseupView> {
+  async read({ from, to, groups, kinds }, { cluster, eventLogs }): Promise<CloseupView> {
     if (to <= from) throw new Unreadable(400, '`from` must be before `to`')
-    if (to - from > longestCloseupMs)
-      throw new Unreadable(400, `messages are available for ranges of up to ${longestCloseupMs / 1_000} s`)
+    if (to - from > maxSliceMs)
+      throw new Unreadable(400, `messages are available for ranges of up to ${maxSliceMs / 1_000} s`)
     const { nodes, replicaSets = {} } = await cluster.overview()
     const recorded = await recordedBy(cluster)
     const around = { fromMs: from - marginMs, toMs: to + marginMs }
@@ -62,7 +59,7 @@ export const closeup = view({
     const { entries, clocks } = entriesOf(blocks, around)
     const urls = Object.entries(nodes).map(([id, { url }]) => ({ id, url }))
     const commits = await longCommits(
-      await tapes.told(urls, from, to + maxCommitMs),
+      await eventLogs.told(urls, from, to + maxCommitMs),
       { fromMs: from, toMs: to },
       marginMs,
       async second => (await (await recordedBy(cluster, second.node)).blocks(second, mostDetail)).blocks,
@@ -75,13 +72,13 @@ export const closeup = view({
       fromMs: from,
       toMs: to,
       kinds: new Set(kinds),
-      most: mostMessages,
+      most: maxMessages,
       kindOf,
       ...(groups !== undefined && { groups: new Set(groups) }),
       replicaSets: Object.fromEntries(Object.entries(replicaSets).map(([name, set]) => [name, votesIn(set)])),
     }
-    const found = await closeupOf(all(), clocks, query, breather())
-    return { fromMs: from, toMs: to, ...found, isNew: Date.now() - to < settledMs }
+    const slice = await closeupOf(all(), clocks, query, breather())
+    return { fromMs: from, toMs: to, ...slice, isNew: Date.now() - to < settledMs }
   },
 })
 
@@ -102,10 +99,10 @@ function votesIn({ members, read, write }: ReplicaSetView): ReplicaVotes {
 const isVoter = (address: string) => address.includes('/quorumReplica/')
 
 function kindOf({ from, to, type }: Pick<CloseupMessage, 'from' | 'to' | 'type'>): MessageKind {
-  // Voters also compare themselves with each other, all the time.
+  // Messages between voters are continuous anti-entropy.
   if (isVoter(from) || isVoter(to)) return isVoter(from) && isVoter(to) ? 'heartbeats' : 'replication'
   const subject = subjectOf(to.split('/')[1] ?? '', type)
-  // A leader asks its own group whether it still leads.
+  // A leader confirms its leadership with its own group.
   if (subject === 'read' && groupOf(from) === groupOf(to)) return 'heartbeats'
   // All others are housekeeping between nodes.
   return kindsBySubject[subject ?? ''] ?? 'heartbeats'

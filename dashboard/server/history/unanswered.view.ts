@@ -1,26 +1,25 @@
-/** How many requests a node had not answered when it died. Their clients lost their connections, and had to ask again. */
+/** Counts the requests that were in flight when a node crashed. Their clients were disconnected, and had to retry. */
 import { entriesOf, Recording, rootsOf } from '@synod/cluster/recording'
 import { z } from 'zod'
-import { recordedBy } from '../cluster/recorded.ts'
+import { mostDetail, recordedBy } from '../cluster/recorded.ts'
 import { breather } from '../traces/yield.ts'
 import { Unreadable, view } from '../views/view.ts'
 
-/** By then, requests are refused. */
-const longestMs = 10_000
-/** The launcher notes the end of a process a little later. */
-const noticedMs = 100
-const mostDetail = 8 << 20
+/** Older requests have been rejected. */
+const maxRequestMs = 10_000
+/** The launcher records a process's exit slightly late. */
+const exitDelayMs = 100
 
 export const unanswered = view({
   query: z.strictObject({
     node: z.string(),
-    /** The death, in Unix milliseconds. */
+    /** The time of the crash, in Unix milliseconds. */
     at: z.coerce.number().nonnegative(),
   }),
-  /** Without `count`, nothing is left of its recording. */
+  /** `count` is absent if the recording no longer covers the crash. */
   async read({ node, at }, { cluster }): Promise<{ readonly count?: number }> {
     const recorded = await recordedBy(cluster, node)
-    const time = { fromMs: at - longestMs, toMs: at + noticedMs }
+    const time = { fromMs: at - maxRequestMs, toMs: at + exitDelayMs }
     const { blocks, missing } = await recorded.blocks({ node, ...time }, mostDetail)
     if (missing.length > 0) throw new Unreadable(503, `The recording of ${node} is currently unavailable.`)
     const { entries, clocks } = entriesOf(blocks, time)
@@ -29,7 +28,7 @@ export const unanswered = view({
   },
 })
 
-/** `recording`: of one node, until its death. */
+/** `recording`: one node's records up to its crash. */
 export function unansweredIn(recording: Recording): number {
   return rootsOf(recording).filter(({ kind }) => kind === 'handled').length
 }

@@ -22,15 +22,15 @@ const noElection = 'The recordings contain no election yet, so recent incidents 
 
 export class IncidentMonitor {
   readonly #cluster: Cluster
-  readonly #tapes: Tapes
+  readonly #eventLogs: Tapes
   readonly #store: IncidentStore
   /** Retained while no node responds. */
   #groups: Evidence['groups'] = {}
   #problem: string | undefined = 'The recordings are still loading, so recent incidents may be missing.'
 
-  constructor(cluster: Cluster, tapes: Tapes, file?: string) {
+  constructor(cluster: Cluster, eventLogs: Tapes, file?: string) {
     this.#cluster = cluster
-    this.#tapes = tapes
+    this.#eventLogs = eventLogs
     this.#store = new IncidentStore(file)
   }
 
@@ -74,12 +74,12 @@ export class IncidentMonitor {
     const nodes = Object.entries(overview.nodes)
     const members = nodes.filter(([, { change }]) => change !== 'left')
     const { nowMs, saved } = this.#cluster
-    const past = await this.#tapes.readAll(nodes.map(([id, { url }]) => ({ id, url })))
+    const past = await this.#eventLogs.readAll(nodes.map(([id, { url }]) => ({ id, url })))
     return {
       nowMs,
       past,
-      horizonMs: this.#tapes.horizonMs,
-      activity: this.#tapes.activity,
+      horizonMs: this.#eventLogs.horizonMs,
+      activity: this.#eventLogs.activity,
       groups: this.#groups,
       nodes: Object.fromEntries(
         members.map(([id, { state }]) => [id, saved !== undefined || state === 'ready']),

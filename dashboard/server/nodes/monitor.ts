@@ -23,12 +23,12 @@ export class NodeMonitor {
   }
 
   /** [NP4] Polls until the process exits. With a launcher, a dead node's files are readable, so it returns at once. */
-  async follow(tapes: Tapes): Promise<void> {
+  async follow(eventLogs: Tapes): Promise<void> {
     while (this.#cluster.launcher === undefined) {
       try {
         const { nodes } = await this.#cluster.view()
         for (const id of this.#lines.keys()) if (!nodes.some(node => node.id === id)) this.#lines.delete(id)
-        await Promise.all([tapes.look(nodes), ...nodes.map(({ id, url }) => this.log(id, url))])
+        await Promise.all([eventLogs.look(nodes), ...nodes.map(({ id, url }) => this.log(id, url))])
       } catch (error) {
         process.stderr.write(`cannot poll the nodes: ${String(error)}\n`)
       }

@@ -1,17 +1,14 @@
-/** The story of one request, by the id of its trace or transaction, or by a key in its path, such as that of an order. */
+/** The view `story`: a request trace, by trace ID, transaction ID, or a key in the path, such as an order ID. */
 import { Failure, follow, recordedName } from '@synod/cluster/cli'
 import { z } from 'zod'
 import { type Story, storyOf } from '../../shared/request-trace/request-trace.ts'
-import { around, recordedBy } from '../cluster/recorded.ts'
+import { around, mostDetail, recordedBy } from '../cluster/recorded.ts'
 import { Unreadable, view } from '../views/view.ts'
-
-/** Of each node. Of busy nodes, only the stories that they kept are read, because this process has other work. */
-const mostDetail = 8 << 20
 
 export const story = view({
   query: z.strictObject({
     id: z.string().min(1).max(1_000),
-    /** A moment near the request, in Unix milliseconds: it is found sooner. */
+    /** The approximate time of the request, in Unix milliseconds. It speeds up the search. */
     near: z.coerce.number().nonnegative().optional(),
   }),
   everyMs: 3_000,

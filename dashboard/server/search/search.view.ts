@@ -60,9 +60,9 @@ async function requestsLike(
   return {}
 }
 
-async function eventsLike(words: string, { cluster, tapes }: Sources): Promise<SearchView['events']> {
+async function eventsLike(words: string, { cluster, eventLogs }: Sources): Promise<SearchView['events']> {
   const { nodes } = await cluster.overview()
-  const past = await tapes.look(Object.entries(nodes).map(([id, { url }]) => ({ id, url })))
+  const past = await eventLogs.look(Object.entries(nodes).map(([id, { url }]) => ({ id, url })))
   const alike = Object.entries(eventsOf(past.events)).flatMap(([id, { text, why = '', atMs }]) => {
     return `${text} ${why}`.toLowerCase().includes(words) ? [[id, { text, atMs }] as const] : []
   })

@@ -1,13 +1,12 @@
 import { setImmediate } from 'node:timers/promises'
 
-/** How long the process may work on one request before others get their turn. */
-const turn_ms = 10
+const maxBlockingMs = 10
 
-/** Returns a function that waits for other work of the process if the last wait was long ago. */
+/** Returns a function that yields to the event loop if it has not done so for `maxBlockingMs`. */
 export function breather(): () => Promise<void> {
   let since = performance.now()
   return async () => {
-    if (performance.now() - since < turn_ms) return
+    if (performance.now() - since < maxBlockingMs) return
     await setImmediate()
     since = performance.now()
   }

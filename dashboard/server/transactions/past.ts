@@ -31,11 +31,11 @@ const beforeMs = 10_000
 const lineMs = 1_000
 const mostRunning = 100
 
-export async function momentOf({ cluster, requests, tapes }: Sources, atMs: number): Promise<PastMoment> {
+export async function momentOf({ cluster, requests, eventLogs }: Sources, atMs: number): Promise<PastMoment> {
   const { nodes } = await cluster.running()
   const [found, notes] = await Promise.all([
     requests.find({ fromMs: atMs, toMs: atMs, order: 'newest', limit: mostRunning }),
-    tapes.told(nodes, atMs - beforeMs, atMs + lineMs),
+    eventLogs.told(nodes, atMs - beforeMs, atMs + lineMs),
   ])
   return { running: found.requests.filter(one => !isRead(one)), ...linesAt(notes, atMs) }
 }

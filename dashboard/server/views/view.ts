@@ -16,13 +16,13 @@ import type { TraceStore } from '../traces/index.ts'
 /** The world that views are read from. */
 export interface Sources {
   readonly cluster: Cluster
-  readonly tapes: Tapes
+  readonly eventLogs: Tapes
   readonly incidents: IncidentMonitor
   readonly monitor: NodeMonitor
   readonly actors: Actors
   readonly requests: Requests
   readonly load: Load
-  readonly stories: Stories
+  readonly scenarios: Stories
   /** Traces that the nodes no longer have. */
   readonly store?: Pick<TraceStore, 'trace'>
   /** The address of a Jaeger UI that has the traces, too. */

@@ -1,8 +1,8 @@
-/** The marks of a story: a lane for each node and group, and on the lanes messages, commits and choices. */
+/** The marks of a request trace: a lane for each node and group, with messages, fsyncs and chosen slots. */
 import { groupOf, isAsker, nodeOf, type Passage, type Trace } from '@synod/cluster/recording'
 import { messageWords } from './message-text.ts'
 
-/** A line of a node: one of its groups, or its gateway. */
+/** One of a node's groups, or its gateway. */
 export interface Lane {
   /** `n1 orders.0` */
   readonly id: string
@@ -14,21 +14,21 @@ export interface Lane {
 }
 
 export interface MessageMark {
-  /** Its place in the order of time. The moments themselves may still shift, as more clocks are compared. */
+  /** The index in time order. Timestamps may still shift as clock alignment improves. */
   readonly id: number
-  /** Of lanes. */
+  /** Lane IDs. */
   readonly from: string
   readonly to: string
   readonly type: string
   readonly sentMs: number
-  /** Absent if it was lost, or if nobody knows. */
+  /** Absent if the message was lost, or its arrival was not recorded. */
   readonly arrivedMs?: number
   readonly lost?: string
-  /** The caller waited for it. */
+  /** On the critical path. */
   readonly isCritical: boolean
-  /** Of a message between members of one group. */
+  /** Set for a message within one group. */
   readonly group?: string
-  /** `prepare`: only where the word helps to read the picture. */
+  /** Such as `prepare`. Set only where it helps to read the diagram. */
   readonly label?: string
   /** A sentence. */
   readonly words: string
@@ -55,13 +55,13 @@ export interface ChoiceMark {
 
 export interface Marks {
   readonly messages: readonly MessageMark[]
-  /** Messages that are not listed, because there are too many. */
+  /** The number of messages omitted because of the limit. */
   readonly moreMessages: number
   readonly fsyncs: readonly FsyncMark[]
   readonly choices: readonly ChoiceMark[]
 }
 
-const mostMessages = 400
+const maxMessages = 400
 const gateway = 'gateway'
 const labels: Readonly<Record<string, string>> = {
   readKeys: 'read',
@@ -77,12 +77,12 @@ export function laneOf(address: string): string {
 
 export function marksOf(trace: Trace): Marks {
   const { startMs, choices } = trace
-  const wanted = trace.messages.filter(isOfStory)
-  // If there are too many, the client's way through them stays.
-  const shown = wanted.length <= mostMessages ? wanted : wanted.filter(({ isCritical }) => isCritical)
+  const wanted = trace.messages.filter(belongsToRequest)
+  // Over the limit, only the critical path is kept.
+  const shown = wanted.length <= maxMessages ? wanted : wanted.filter(({ isCritical }) => isCritical)
   return {
-    messages: shown.slice(0, mostMessages).map((passage, id) => ({ id, ...messageMark(passage, trace) })),
-    moreMessages: wanted.length - Math.min(shown.length, mostMessages),
+    messages: shown.slice(0, maxMessages).map((passage, id) => ({ id, ...messageMark(passage, trace) })),
+    moreMessages: wanted.length - Math.min(shown.length, maxMessages),
     fsyncs: choices.flatMap(({ group, slot, disks, chosenMs }) =>
       disks.map(({ node, fromMs, toMs, isCritical }) => ({
         lane: `${node} ${group}`,
@@ -104,8 +104,8 @@ export function marksOf(trace: Trace): Marks {
   }
 }
 
-/** The members of a group talk about much else: who leads, and how far the others are. */
-function isOfStory({ type, from, to, isCritical }: Passage): boolean {
+/** Excludes a group's other traffic, such as elections and progress reports. */
+function belongsToRequest({ type, from, to, isCritical }: Passage): boolean {
   return (
     isCritical ||
     groupOf(from) !== groupOf(to) ||
@@ -133,14 +133,14 @@ function messageMark(passage: Passage, trace: Trace): Omit<MessageMark, 'id'> {
   }
 }
 
-/** A group votes as soon as it has written what it can do. */
+/** A group votes as soon as it has logged the result of its prepare step. */
 function votedBy({ from, sentMs }: Passage, { choices }: Trace): 'yes' | 'no' | undefined {
   const last = choices.findLast(({ group, appliedMs }) => group === groupOf(from) && appliedMs <= sentMs)
   if (last?.step === 'prepared') return 'yes'
   return last?.step === 'refused' ? 'no' : undefined
 }
 
-/** By node; its gateway first, if it took the request. */
+/** Sorted by node, with the gateway first. `edge`: the node that received the request. */
 export function lanesOf(trace: Trace, { messages, fsyncs, choices }: Marks, edge: string): readonly Lane[] {
   const leads = new Set(choices.map(({ lane }) => lane))
   const ids = new Set([
@@ -149,13 +149,13 @@ export function lanesOf(trace: Trace, { messages, fsyncs, choices }: Marks, edge
     ...fsyncs.map(({ lane }) => lane),
     ...leads,
   ])
-  // Whoever works on a question leads the group.
+  // A node that serves a request to a group is its leader.
   for (const { kind, node, attributes } of trace.spans) {
     if (kind !== 'server' || attributes['synod.group'] === undefined) continue
     const id = `${node} ${attributes['synod.group']}`
     ids.add(id)
-    const answer = attributes['synod.answer']
-    if (answer !== undefined && answer !== 'notLeader') leads.add(id)
+    const response = attributes['synod.answer']
+    if (response !== undefined && response !== 'notLeader') leads.add(id)
   }
   return [...ids]
     .map(id => {

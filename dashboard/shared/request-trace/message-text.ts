@@ -1,7 +1,7 @@
-/** What a message says, in a sentence. */
+/** Describes a message in one sentence. */
 import { groupOf, nodeOf, type Passage } from '@synod/cluster/recording'
 
-type About = Pick<Passage, 'type' | 'from' | 'to' | 'slot' | 'lost'>
+type Message = Pick<Passage, 'type' | 'from' | 'to' | 'slot' | 'lost'>
 
 /** `from` and `to` are nodes; `sender` and `group` are the groups at both ends. */
 interface Ends {
@@ -48,7 +48,7 @@ const sentences: Readonly<Record<string, (ends: Ends) => string>> = {
   overloaded: ({ from, to }) => `${from} notifies ${to} that it is overloaded`,
 }
 
-export function messageWords({ type, from, to, slot, lost }: About, vote = 'not recorded'): string {
+export function messageWords({ type, from, to, slot, lost }: Message, vote = 'not recorded'): string {
   const ends = {
     from: nodeOf(from),
     to: nodeOf(to),

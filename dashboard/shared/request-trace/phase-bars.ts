@@ -1,19 +1,21 @@
-/** The phases of each group, in words that fit on a bar. */
+/** The transaction phases of each group, as labelled bars. */
 import type { Phase, Trace } from '@synod/cluster/recording'
 
-/** The last phase of each group lasts for good. */
+/** The last phase of each group is open-ended. */
 export interface PhaseBar {
   readonly group: string
   readonly role: Phase['role']
   readonly name: string
   readonly fromMs: number
   readonly toMs?: number
-  /** The longest first. */
+  /** Alternative labels, longest first. */
   readonly words: readonly string[]
 }
 
-export function phaseBars({ phases, startMs }: Trace, asked: string): readonly PhaseBar[] {
-  const others = [...new Set(phases.filter(({ role }) => role === 'takes part').map(({ group }) => group))]
+export function phaseBars({ phases, startMs }: Trace, title: string): readonly PhaseBar[] {
+  const participants = [
+    ...new Set(phases.filter(({ role }) => role === 'takes part').map(({ group }) => group)),
+  ]
   return phases.map(({ group, role, name, fromMs, toMs }, at) => {
     const isLast = !phases.slice(at + 1).some(next => next.group === group)
     return {
@@ -22,24 +24,24 @@ export function phaseBars({ phases, startMs }: Trace, asked: string): readonly P
       name,
       fromMs: fromMs - startMs,
       ...(!isLast && { toMs: toMs - startMs }),
-      words: wordsOf({ group, role, name }, others, asked),
+      words: labelsOf({ group, role, name }, participants, title),
     }
   })
 }
 
-function wordsOf(
+function labelsOf(
   { group, role, name }: Pick<Phase, 'group' | 'role' | 'name'>,
-  others: readonly string[],
-  asked: string,
+  participants: readonly string[],
+  title: string,
 ): readonly string[] {
-  const sells = asked.startsWith('Checkout') && group.startsWith('stock')
+  const sells = title.startsWith('Checkout') && group.startsWith('stock')
   switch (name) {
     case 'preparing':
       if (role === 'takes part') return sells ? ['reserving stock', 'reserving'] : ['preparing']
-      return others.length === 0
+      return participants.length === 0
         ? ['preparing']
         : [
-            `preparing: waiting for the vote${others.length > 1 ? 's' : ''} of ${others.join(', ')}`,
+            `preparing: waiting for the vote${participants.length > 1 ? 's' : ''} of ${participants.join(', ')}`,
             'preparing',
           ]
     case 'prepared':

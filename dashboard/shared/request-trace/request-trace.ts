@@ -1,7 +1,4 @@
-/**
- * The story of a request as its page draws it. All moments are milliseconds since the request arrived, on the time axis
- * that all nodes share.
- */
+/** A request trace, as its page shows it. Times are milliseconds since the request arrived, on the aligned clock. */
 import type { Change, Trace } from '@synod/cluster/recording'
 import { type CrashMoment, crashMoments } from './crash-points.ts'
 import { type Lane, lanesOf, type Marks, marksOf } from './marks.ts'
@@ -11,43 +8,43 @@ import { type Spent, spentBy, type TimedWork, workOf } from './time-spent.ts'
 
 export interface Story extends Marks {
   readonly traceId: string
-  /** `session:sequence`. Absent if nothing was to be changed. */
+  /** `session:sequence`. Absent for a read-only request. */
   readonly transaction?: string
   /** Unix milliseconds. */
   readonly beganAt: number
   readonly tookMs: number
-  /** The last group has heard the decision. */
+  /** When the last group received the decision. */
   readonly endMs: number
-  /** No moment is further off than this. */
+  /** The maximum error of any timestamp. */
   readonly errorMs: number
-  /** The node that took the request. */
+  /** The gateway: the node that received the request. */
   readonly edge: string
-  /** `Checkout of order 7` */
+  /** The title: `Checkout of order 7`. */
   readonly asked: string
   readonly ending: Ending
   /** `out of stock` */
   readonly because?: string
-  /** Of HTTP. */
+  /** The HTTP status. */
   readonly status?: number
   readonly attempts: number
-  /** What it mostly waited for: `1.08 s without a leader of orders.0`. */
+  /** The main wait: `1.08 s without a leader of orders.0`. */
   readonly waited?: string
-  /** How long it waited for locks of others. */
+  /** The time spent waiting for locks. */
   readonly lockedMs: number
-  /** From here on, no crash can undo it. */
+  /** The commit point: no later crash can undo the transaction. */
   readonly committedMs?: number
   readonly lanes: readonly Lane[]
   readonly phases: readonly PhaseBar[]
-  /** What a crash of the deciding node would have meant. Absent if no group was asked to change something. */
+  /** The coordinator's node and its crash points (`moments`). Absent if no group received a write. */
   readonly crash?: { readonly node: string; readonly moments: readonly CrashMoment[] }
   readonly work: readonly TimedWork[]
-  /** More work that is not listed. */
+  /** The number of operations omitted from `work`. */
   readonly moreWork: number
   readonly spent: readonly Spent[]
   readonly lines: readonly { readonly atMs: number; readonly text: string }[]
-  /** Empty if nothing changed, or if no values were kept. */
+  /** Empty if nothing changed, or if no values were recorded. */
   readonly changes: readonly Change[]
-  /** Groups that committed, and of which no changed values are recorded. */
+  /** Groups that committed, but whose changed values were not recorded. */
   readonly unkept: readonly string[]
   /** Nodes whose records are missing. */
   readonly missing: readonly string[]
@@ -55,7 +52,7 @@ export interface Story extends Marks {
   readonly isComplete: boolean
 }
 
-/** Some seconds after the answer, all nodes have kept their parts. */
+/** All nodes have archived their records this long after the response. */
 const completeAfterMs = 12_000
 
 /** `nowMs`: Unix milliseconds. */
@@ -65,14 +62,18 @@ export function storyOf(followed: Followed, nowMs: number): Story {
   const { startMs } = trace
   const marks = marksOf(trace)
   const endMs = Math.max(request.tookMs, ...endsOf(trace))
-  const about = { ...request, endMs, ...(trace.committedMs && { committedMs: trace.committedMs - startMs }) }
-  const crash = crashMoments(trace, about)
+  const summary = {
+    ...request,
+    endMs,
+    ...(trace.committedMs && { committedMs: trace.committedMs - startMs }),
+  }
+  const crash = crashMoments(trace, summary)
   const { work, more } = workOf(trace)
   return {
     traceId: trace.traceId,
     beganAt: startMs,
     errorMs: trace.errorMs,
-    ...about,
+    ...summary,
     ...marks,
     lanes: lanesOf(trace, marks, request.edge),
     phases: phaseBars(trace, request.asked),
@@ -82,23 +83,22 @@ export function storyOf(followed: Followed, nowMs: number): Story {
     spent: spentBy(trace),
     lines: trace.lines.map(({ atMs, text }) => ({ atMs: atMs - startMs, text })),
     changes: trace.changes,
-    unkept: unkeptIn(trace),
-    missing: [...new Set([...missing, ...silentIn(trace)])],
+    unkept: groupsWithoutValues(trace),
+    missing: [...new Set([...missing, ...nodesWithoutRecords(trace)])],
     isComplete: request.ending !== 'running' && nowMs - startMs - request.tookMs > completeAfterMs,
   }
 }
 
-/** Nodes that must have done something, and kept nothing of it. */
-function silentIn({ path }: Trace): readonly string[] {
+function nodesWithoutRecords({ path }: Trace): readonly string[] {
   return path.flatMap(({ wait }) => wait?.missing ?? [])
 }
 
-function unkeptIn({ choices, changes }: Trace): readonly string[] {
+function groupsWithoutValues({ choices, changes }: Trace): readonly string[] {
   const changed = choices.filter(({ step }) => step === 'committed').map(({ group }) => group)
   return [...new Set(changed)].filter(group => !changes.some(change => change.group === group))
 }
 
-/** Only the transaction's own work counts: its groups go on talking. */
+/** Counts only the transaction's own work, because its groups keep exchanging messages. */
 function endsOf({ choices, messages, startMs }: Trace): number[] {
   const own = messages.filter(({ type, isCritical }) => isCritical || type === 'finish')
   return [

@@ -1,10 +1,10 @@
-/** What was asked, and how it ended, in the words of people who do not know the API. */
+/** Summarizes a request and its outcome for readers who do not know the API. */
 import type { Followed as Found } from '@synod/cluster/cli'
 import { titleOfRequest } from '../request-names.ts'
 
 export type Followed = Pick<Found, 'request' | 'trace' | 'missing'>
 
-/** `unknown`: the client was told that nobody knows. `gone`: it did not wait for the answer. */
+/** `unknown`: the response reported an unknown outcome. `gone`: the client disconnected first. */
 export type Ending =
   | 'running'
   | 'committed'
@@ -28,7 +28,7 @@ const endings: Readonly<Record<string, Ending>> = {
 export function requestOf({ request, trace }: Followed, nowMs: number) {
   const { outcome, status, node: edge, transaction } = request
   const hasCommitted = trace.choices.some(({ step }) => step === 'committed')
-  // The story of the group may be missing.
+  // The group's records may be missing.
   const ending = endingOf(request, hasCommitted || transaction !== undefined)
   const [, waited] = trace.explanation.split(', of which ')
   const waits = trace.path.filter(({ wait }) => wait?.why === 'a lock')

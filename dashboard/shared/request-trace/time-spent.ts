@@ -1,16 +1,15 @@
-/** Where the time of a request went: as bars on the time axis, and as sums. */
+/** The latency breakdown of a request, as bars on the time axis and as sums. */
 import { labelOf, type Span, sumsOf, type Trace } from '@synod/cluster/recording'
 
-/** A piece of work, such as a question to a group. */
+/** An operation, such as a request to a group. */
 export interface TimedWork {
   readonly name: string
-  /** Of the group that it is about. */
   readonly group?: string
   readonly fromMs: number
   readonly toMs: number
-  /** Its own time, while it did not wait for other work in the list. */
+  /** Self time: the intervals in which it did not wait for another listed operation. */
   readonly own: readonly (readonly [fromMs: number, toMs: number])[]
-  /** The caller waited for it. */
+  /** On the critical path. */
   readonly isCritical: boolean
   readonly error?: string
 }
@@ -22,21 +21,20 @@ export interface Spent {
   readonly note?: string
 }
 
-const mostWork = 12
-/** Shorter work cannot be seen. */
-const leastShare = 1 / 400
+const maxOperations = 12
+const minVisibleShare = 1 / 400
 
 export function workOf({ spans, startMs, endMs }: Trace): { work: readonly TimedWork[]; more: number } {
   const [root, ...others] = spans
   if (root === undefined) return { work: [], more: 0 }
-  const leastMs = (endMs - startMs) * leastShare
-  const known = others.filter(span => isWork(span) && span.endMs - span.startMs >= leastMs)
+  const minMs = (endMs - startMs) * minVisibleShare
+  const known = others.filter(span => isWork(span) && span.endMs - span.startMs >= minMs)
   const shown = new Set(
     known
       .toSorted(
         (one, other) => Number(other.isCritical) - Number(one.isCritical) || lengthOf(other) - lengthOf(one),
       )
-      .slice(0, mostWork - 1),
+      .slice(0, maxOperations - 1),
   )
   const list = [root, ...known.filter(span => shown.has(span))]
   const byId = new Map(spans.map(span => [span.spanId, span]))
@@ -48,7 +46,7 @@ export function workOf({ spans, startMs, endMs }: Trace): { work: readonly Timed
       ...(typeof group === 'string' && !span.name.startsWith('read') && { group }),
       fromMs: span.startMs - startMs,
       toMs: span.endMs - startMs,
-      own: without(span, below).map(([from, to]) => [from - startMs, to - startMs] as const),
+      own: uncoveredParts(span, below).map(([from, to]) => [from - startMs, to - startMs] as const),
       isCritical: span.isCritical,
       ...(span.error !== undefined && span !== root && { error: span.error }),
     }
@@ -56,7 +54,7 @@ export function workOf({ spans, startMs, endMs }: Trace): { work: readonly Timed
   return { work, more: known.length - (list.length - 1) }
 }
 
-/** Questions, slots and waits. What a group does for a question has the same time again, and fsyncs are above. */
+/** Requests, slots and waits. Server spans would repeat their request's time, and fsyncs are drawn on the lanes. */
 function isWork({ kind, name }: Span): boolean {
   return kind === 'client' || (kind === 'internal' && !name.startsWith('fsync'))
 }
@@ -71,8 +69,7 @@ function shownParent(span: Span, byId: ReadonlyMap<string, Span>, list: readonly
   return parent
 }
 
-/** The parts of a span that none of the others covers. */
-function without({ startMs, endMs }: Span, others: readonly Span[]): [number, number][] {
+function uncoveredParts({ startMs, endMs }: Span, others: readonly Span[]): [number, number][] {
   const parts: [number, number][] = []
   let fromMs = startMs
   for (const other of others.toSorted((one, two) => one.startMs - two.startMs)) {
@@ -83,15 +80,15 @@ function without({ startMs, endMs }: Span, others: readonly Span[]): [number, nu
   return parts
 }
 
-/** Parts of nothing are left out. */
+/** Omits the kinds that took no time. */
 export function spentBy({ path, messages, choices }: Trace): readonly Spent[] {
   const sums = sumsOf(path)
   const hops = messages.filter(({ isCritical }) => isCritical).length
   const disks = choices.flatMap(choice => choice.disks)
   const waited = disks.filter(({ isCritical }) => isCritical).length
-  const longest = path.reduce<(typeof path)[number] | undefined>((most, one) => {
-    if (one.wait === undefined) return most
-    return most === undefined || one.toMs - one.fromMs > most.toMs - most.fromMs ? one : most
+  const longest = path.reduce<(typeof path)[number] | undefined>((max, one) => {
+    if (one.wait === undefined) return max
+    return max === undefined || one.toMs - one.fromMs > max.toMs - max.fromMs ? one : max
   }, undefined)
   const all: readonly Spent[] = [
     { kind: 'network', ms: sums.network, note: hops === 1 ? '1 hop' : `${hops} hops` },

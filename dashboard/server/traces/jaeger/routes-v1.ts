@@ -1,5 +1,5 @@
 /**
- * Jaeger's first query API, `/api`. Grafana and the Jaeger UI before 2.19 search with it, and every Jaeger UI reads single
+ * Jaeger's v1 query API, `/api`. Grafana and the Jaeger UI before 2.19 search with it, and every Jaeger UI reads single
  * traces and the dependency graph from it.
  */
 import { type Context, Hono } from 'hono'
@@ -32,13 +32,13 @@ const day_ms = 86_400_000
 export function routesLegacy(store: TraceStore): Hono {
   const app = new Hono()
   app.onError((error, context) => {
-    if (error instanceof BadParameter) return failed(context, 400, error.message)
-    if (error instanceof UnservedRequest) return failed(context, error.status, error.message)
-    if (error instanceof SearchTooSlow) return failed(context, 503, error.message)
+    if (error instanceof BadParameter) return respondError(context, 400, error.message)
+    if (error instanceof UnservedRequest) return respondError(context, error.status, error.message)
+    if (error instanceof SearchTooSlow) return respondError(context, 503, error.message)
     throw error
   })
   app.use(prettyJSON({ query: 'prettyPrint' }))
-  names(app, store)
+  nameRoutes(app, store)
   traces(app, store)
   app.get('/dependencies', async context => {
     const query = queryOf(context)
@@ -46,31 +46,33 @@ export function routesLegacy(store: TraceStore): Hono {
     const from_ms = to_ms - (wholeNumber(query, 'lookback') ?? day_ms)
     const service = first(query, 'service')
     const calls = await store.calls(from_ms * 1_000, to_ms * 1_000 + 999)
-    return answered(
+    return respond(
       context,
       calls.filter(({ parent, child }) => service === undefined || parent === service || child === service),
     )
   })
-  // The UI's monitor tab needs a store of metrics. Jaeger without one answers the same.
+  // The UI's monitor tab needs a metrics store. Jaeger responds the same way without one.
   app.get('/metrics/*', context =>
-    failed(context, 501, 'metrics querying is not supported: see /metrics of the nodes'),
+    respondError(context, 501, 'metrics querying is not supported: see /metrics of the nodes'),
   )
-  app.all('/*', context => failed(context, 404, `no route for ${context.req.method} ${context.req.path}`))
+  app.all('/*', context =>
+    respondError(context, 404, `no route for ${context.req.method} ${context.req.path}`),
+  )
   return app
 }
 
-function names(app: Hono, store: TraceStore): void {
-  app.get('/services', context => answered(context, store.services()))
+function nameRoutes(app: Hono, store: TraceStore): void {
+  app.get('/services', context => respond(context, store.services()))
   // A service's name may hold a slash, which Grafana does not encode.
   app.get('/services/:service{.+}/operations', context => {
     const operations = store.operations(context.req.param('service'))
-    return answered(context, [...new Set(operations.map(({ name }) => name))])
+    return respond(context, [...new Set(operations.map(({ name }) => name))])
   })
   app.get('/operations', context => {
     const query = queryOf(context)
     const kind = first(query, 'spanKind')
     const operations = store.operations(first(query, 'service') ?? '')
-    return answered(
+    return respond(
       context,
       operations.filter(({ spanKind }) => kind === undefined || spanKind === kind),
     )
@@ -81,26 +83,26 @@ function traces(app: Hono, store: TraceStore): void {
   app.get('/traces', async context => {
     const query = queryOf(context)
     const ids = query.getAll('traceID')
-    if (ids.length > 0) return severalTraces(context, store, ids)
-    return answered(context, drawn(await wholeTraces(store.search(searchOf(query)))))
+    if (ids.length > 0) return tracesById(context, store, ids)
+    return respond(context, toV1(await wholeTraces(store.search(searchOf(query)))))
   })
   // `start` and `end` are hints for stores that are sorted by time. Grafana sends them in a wrong unit.
   app.get('/traces/:id', context => {
     const found = store.trace(traceIdOf(context.req.param('id')))
-    if (found === undefined) return failed(context, 404, 'trace not found')
-    return answered(context, drawn([found]))
+    if (found === undefined) return respondError(context, 404, 'trace not found')
+    return respond(context, toV1([found]))
   })
   app.post('/archive/:id', context => {
     const found = store.trace(traceIdOf(context.req.param('id')))
-    return found === undefined ? failed(context, 404, 'trace not found') : answered(context, [])
+    return found === undefined ? respondError(context, 404, 'trace not found') : respond(context, [])
   })
-  // The UI's upload of a file: an OTLP message comes back in the form that the UI draws.
+  // The UI's file upload: converts an OTLP message to the v1 format.
   app.post('/transform', async context => {
     const given = await withBody(context.req.raw, limits.uploadBytes, body =>
       portionsOf(body, jsonFormat).flatMap(read => read()),
     )
     const { traces, drops } = clean(given)
-    return answered(
+    return respond(
       context,
       [...traces].map(([traceId, parts]) => legacyTrace(traceId, merge(parts))),
       [...drops].map(([reason, spans]) => ({ msg: `spans omitted: ${spans} (${reason})` })),
@@ -108,16 +110,16 @@ function traces(app: Hono, store: TraceStore): void {
   })
 }
 
-/** Names those that it does not send: the UI waits for each trace, and knows it by the id in the request. */
-async function severalTraces(context: Context, store: TraceStore, ids: readonly string[]): Promise<Response> {
+/** Lists omitted traces as errors: the UI waits for each trace, and identifies it by the ID as requested. */
+async function tracesById(context: Context, store: TraceStore, ids: readonly string[]): Promise<Response> {
   const reasons = new Map(ids.map(id => [traceIdOf(id), 'the response would be too large']))
-  const pause = breather()
+  const yieldIfDue = breather()
   async function* traces(): AsyncGenerator<FoundTrace> {
     for (const traceId of reasons.keys()) {
       const trace = store.trace(traceId)
       if (trace === undefined) reasons.set(traceId, 'trace not found')
       else yield trace
-      await pause()
+      await yieldIfDue()
     }
   }
   const found = await wholeTraces(traces())
@@ -126,10 +128,10 @@ async function severalTraces(context: Context, store: TraceStore, ids: readonly 
     const msg = reasons.get(traceIdOf(traceID))
     return msg === undefined ? [] : [{ msg, traceID }]
   })
-  return answered(context, drawn(found), errors)
+  return respond(context, toV1(found), errors)
 }
 
-function drawn(traces: readonly FoundTrace[]): LegacyTrace[] {
+function toV1(traces: readonly FoundTrace[]): LegacyTrace[] {
   return traces.map(({ traceId, resourceSpans }) => legacyTrace(traceId, resourceSpans))
 }
 
@@ -146,7 +148,7 @@ function searchOf(query: URLSearchParams): TraceQuery {
   }
 }
 
-function answered(context: Context, data: readonly unknown[], errors: readonly unknown[] = []): Response {
+function respond(context: Context, data: readonly unknown[], errors: readonly unknown[] = []): Response {
   return context.json({
     data,
     total: data.length,
@@ -156,6 +158,6 @@ function answered(context: Context, data: readonly unknown[], errors: readonly u
   })
 }
 
-function failed(context: Context, code: ContentfulStatusCode, msg: string): Response {
+function respondError(context: Context, code: ContentfulStatusCode, msg: string): Response {
   return context.json({ data: null, total: 0, limit: 0, offset: 0, errors: [{ code, msg }] }, code)
 }

@@ -1,4 +1,4 @@
-/** A trace in the form of Jaeger's first API: `GET /api/traces/{id}`. The Jaeger UI and Grafana draw it. */
+/** The trace format of Jaeger's v1 API (`GET /api/traces/{id}`), which the Jaeger UI and Grafana read. */
 
 import {
   micros,
@@ -45,7 +45,7 @@ export interface LegacyTrace {
 export function legacyTrace(traceId: string, trace: readonly ResourceSpans[]): LegacyTrace {
   const processIds = new Map(trace.map((resource, index) => [resource, `p${index + 1}`]))
   const spans = placedSpans(trace)
-    .map(each => legacySpan(each, processIds.get(each.resource) ?? ''))
+    .map(each => spanV1(each, processIds.get(each.resource) ?? ''))
     .sort((a, b) => a.startTime - b.startTime)
   const processes = trace.map(({ resource }, index) => [
     `p${index + 1}`,
@@ -53,19 +53,21 @@ export function legacyTrace(traceId: string, trace: readonly ResourceSpans[]): L
   ])
   return {
     traceID: traceId,
-    spans: withoutCircles(spans),
+    spans: withoutCycles(spans),
     processes: Object.fromEntries(processes),
     warnings: null,
   }
 }
 
-function withoutCircles(spans: readonly LegacySpan[]): readonly LegacySpan[] {
+function withoutCycles(spans: readonly LegacySpan[]): readonly LegacySpan[] {
   const closing = closingReferences(spans)
   if (closing.size === 0) return spans
   return spans.map(span => {
-    const left = span.references.filter(reference => closing.has(reference))
-    if (left.length === 0) return span
-    const warnings = left.map(({ spanID }) => `the reference to span ${spanID} was dropped: it forms a cycle`)
+    const dropped = span.references.filter(reference => closing.has(reference))
+    if (dropped.length === 0) return span
+    const warnings = dropped.map(
+      ({ spanID }) => `the reference to span ${spanID} was dropped: it forms a cycle`,
+    )
     return {
       ...span,
       references: span.references.filter(reference => !closing.has(reference)),
@@ -74,7 +76,7 @@ function withoutCircles(spans: readonly LegacySpan[]): readonly LegacySpan[] {
   })
 }
 
-function legacySpan({ scope, span }: PlacedSpan, processID: string): LegacySpan {
+function spanV1({ scope, span }: PlacedSpan, processID: string): LegacySpan {
   const startTime = micros(span.startTimeUnixNano)
   return {
     traceID: span.traceId,
@@ -108,11 +110,13 @@ function referencesOf(span: OtlpSpan): LegacyReference[] {
 
 /** The Jaeger UI shows them at the span. */
 function warningsOf(span: OtlpSpan): string[] | null {
-  const left = [
+  const dropped = [
     [span.droppedAttributesCount, 'attributes'],
     [span.droppedEventsCount, 'events'],
     [span.droppedLinksCount, 'links'],
   ] as const
-  const warnings = left.flatMap(([count, name]) => (count === undefined ? [] : [`missing ${name}: ${count}`]))
+  const warnings = dropped.flatMap(([count, name]) =>
+    count === undefined ? [] : [`missing ${name}: ${count}`],
+  )
   return warnings.length > 0 ? warnings : null
 }

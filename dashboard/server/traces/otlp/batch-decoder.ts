@@ -1,7 +1,4 @@
-/**
- * Reads an OTLP message some spans at a time. Decoded as a whole, a large one would take ten times its size in memory,
- * and keep everybody else waiting.
- */
+/** Decodes OTLP in batches of spans. A whole message would take ten times its size in memory, and block other work. */
 
 import { tooLarge } from '../clean.ts'
 import { limits } from '../limits.ts'
@@ -18,45 +15,45 @@ export interface Format {
   readonly decode: (message: Buffer, type: Message) => unknown
 }
 
-/** Decodes some spans: a part of the field `resourceSpans`. Throws `UnservedRequest` if one of them is malformed. */
+/** Decodes a part of the field `resourceSpans`. Throws `UnservedRequest` if a span is malformed. */
 export type Portion = () => readonly object[]
 
-const spansAtOnce = 1_000
+const spansPerBatch = 1_000
 
-/** Throws `UnservedRequest` if the message is malformed, as far as it is read here. */
+/** Throws `UnservedRequest` if the structure around the spans is malformed. */
 export function portionsOf(body: Buffer, format: Format): Portion[] {
-  const portions: Portion[][] = [[]]
-  let room = spansAtOnce
-  for (const resource of opened(body, 'ExportTraceServiceRequest', 'resourceSpans', format).elements) {
-    const scopes = opened(resource, 'ResourceSpans', 'scopeSpans', format)
+  const batches: Portion[][] = [[]]
+  let capacity = spansPerBatch
+  for (const resource of splitMessage(body, 'ExportTraceServiceRequest', 'resourceSpans', format).elements) {
+    const scopes = splitMessage(resource, 'ResourceSpans', 'scopeSpans', format)
     for (const scope of scopes.elements) {
-      const { about, elements } = opened(scope, 'ScopeSpans', 'spans', format)
+      const { fields, elements } = splitMessage(scope, 'ScopeSpans', 'spans', format)
       for (let at = 0; at < elements.length; ) {
-        const some = elements.slice(at, at + room)
-        at += some.length
-        room -= some.length
-        portions.at(-1)?.push(() => {
-          const spans = some.map(span => decoded(span, 'Span', format) ?? tooLarge)
-          return [{ ...scopes.about, scopeSpans: [{ ...about, spans }] }]
+        const encoded = elements.slice(at, at + capacity)
+        at += encoded.length
+        capacity -= encoded.length
+        batches.at(-1)?.push(() => {
+          const spans = encoded.map(span => decoded(span, 'Span', format) ?? tooLarge)
+          return [{ ...scopes.fields, scopeSpans: [{ ...fields, spans }] }]
         })
-        if (room > 0) continue
-        portions.push([])
-        room = spansAtOnce
+        if (capacity > 0) continue
+        batches.push([])
+        capacity = spansPerBatch
       }
     }
   }
-  return portions.map(parts => () => parts.flatMap(part => part()))
+  return batches.map(parts => () => parts.flatMap(part => part()))
 }
 
-function opened(message: Buffer, type: Message, list: List, format: Format) {
+function splitMessage(message: Buffer, type: Message, list: List, format: Format) {
   const elements: Buffer[] = []
   const take = (element: Buffer) => {
     if (elements.push(element) > limits.spansPerRequest) throw tooMany
   }
-  const rest = readable(() => format.split(message, list, take))
-  const about = decoded(rest, type, format)
-  if (about === undefined) throw new UnservedRequest(413, `the body has a ${type} that is too large`)
-  return { about, elements }
+  const rest = rejectMalformed(() => format.split(message, list, take))
+  const fields = decoded(rest, type, format)
+  if (fields === undefined) throw new UnservedRequest(413, `the body has a ${type} that is too large`)
+  return { fields, elements }
 }
 
 const tooMany = new UnservedRequest(
@@ -67,12 +64,12 @@ const tooMany = new UnservedRequest(
 /** Undefined if the message is too large. */
 function decoded(message: Buffer, type: Message, { decode }: Format): object | undefined {
   if (message.length > limits.decodedBytes) return undefined
-  const fields = readable(() => decode(message, type))
+  const fields = rejectMalformed(() => decode(message, type))
   if (typeof fields === 'object' && fields !== null) return fields
   throw new UnservedRequest(400, `the body is not an OTLP message: a ${type} is ${fields}`)
 }
 
-function readable<Result>(read: () => Result): Result {
+function rejectMalformed<Result>(read: () => Result): Result {
   try {
     return read()
   } catch (error) {
