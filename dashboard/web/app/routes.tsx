@@ -79,7 +79,7 @@ declare module '@tanstack/react-router' {
     router: typeof router
   }
   interface HistoryState {
-    /** The moment in the address is that of the story on the page. */
+    /** The request trace page selected the time in the URL; the user did not. */
     readonly isOfStory?: boolean
   }
 }

@@ -18,8 +18,8 @@ import { SourceNotice } from './source-notice.tsx'
 
 /** Nobody should take the past for the present. A story has a time of its own. */
 function PastNote(): ReactNode {
-  const { moment, goLive, past } = useScore()
-  const { isLive, at, from, to } = moment
+  const { selection, goLive, past } = useScore()
+  const { isLive, at, from, to } = selection
   const isOfStory = useRouterState({ select: ({ location }) => location.state.isOfStory === true })
   const { value: overview } = useView('overview')
   const shownMs = at ?? from

@@ -1,4 +1,4 @@
-/** The body of a panel that shows a view: it says that it is loading, why it cannot be read, and since when it is old. */
+/** Renders a view's value, and its loading, error and stale states. */
 import type { ReactNode } from 'react'
 import type { Seen as News } from '../feed/feed.ts'
 import { useSilence } from '../feed/index.ts'
@@ -7,7 +7,7 @@ import { Sign } from './sign.tsx'
 
 interface Props<Value> {
   readonly news: News<Value>
-  /** What is being read, for the time until it is there. */
+  /** The loading message. */
   readonly reading: string
   readonly lines?: number
   readonly children: (value: Value) => ReactNode
@@ -19,15 +19,15 @@ export function Seen<Value>({ news: { value, problem }, reading, lines, children
     if (problem === undefined) return <Loading reading={reading} {...(lines !== undefined && { lines })} />
     return <Problem title={problem}>Retrying every few seconds.</Problem>
   }
-  const why = silence === undefined ? problem : `Last update ${silence} s ago`
+  const warning = silence === undefined ? problem : `Last update ${silence} s ago`
   return (
     <>
-      {why !== undefined && (
+      {warning !== undefined && (
         <p className="flex items-center gap-2 py-1 text-warntext" role="status">
-          <Sign level="warn" /> {why} <span className="text-ink2">Showing the last known state.</span>
+          <Sign level="warn" /> {warning} <span className="text-ink2">Showing the last known state.</span>
         </p>
       )}
-      <div className={why === undefined ? 'contents' : 'opacity-60'}>{children(value)}</div>
+      <div className={warning === undefined ? 'contents' : 'opacity-60'}>{children(value)}</div>
     </>
   )
 }

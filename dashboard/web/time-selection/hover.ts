@@ -1,4 +1,4 @@
-/** The time under the pointer: each picture with a time axis shows it as an upright. */
+/** The hovered time. Each chart with a time axis shows it as a cursor. */
 import { useSyncExternalStore } from 'react'
 
 let hovered: number | undefined

@@ -1,11 +1,8 @@
-/**
- * The moment that the page shows. It stands in the address: `at` a moment, `from` and `to` a range, `win` the width of the
- * score. Without `at` and `from`, the page is live.
- */
+/** The time selection in the URL: a timestamp (`at`) or a range (`from`, `to`). Without either, the page is live. */
 import { useNavigate, useSearch } from '@tanstack/react-router'
 import { useCallback, useMemo } from 'react'
 
-/** All in Unix milliseconds, `win` in milliseconds. */
+/** Unix milliseconds. `win` is the width of the timeline, in milliseconds. */
 export interface MomentQuery {
   readonly at?: number | undefined
   readonly from?: number | undefined
@@ -13,11 +10,11 @@ export interface MomentQuery {
   readonly win?: number | undefined
 }
 
-const usualWindowMs = 300_000
+const defaultWindowMs = 300_000
 export const shortestWindowMs = 10_000
 export const longestWindowMs = 24 * 3_600_000
 
-/** Reads the query of an address, which a person may have typed. */
+/** Ignores invalid parameters, because the user may have typed the URL. */
 export function momentIn(search: Readonly<Record<string, unknown>>): MomentQuery {
   const [at, from, to, win] = ['at', 'from', 'to', 'win'].map(name => numberIn(search[name]))
   return {
@@ -35,12 +32,12 @@ function numberIn(value: unknown): number | undefined {
 export interface Moment extends MomentQuery {
   readonly isLive: boolean
   readonly windowMs: number
-  /** For views: the moment to show, or nothing if the page is live. */
+  /** The query for views. Empty if the page is live. */
   readonly query: { readonly at?: number }
-  /** Shows another moment, on the same page. `isStep`: the browser's "back" leads to the moment before. */
-  readonly show: (query: MomentQuery, isStep?: boolean) => void
+  /** Selects another time on the same page. */
+  readonly show: (query: MomentQuery, addsHistoryEntry?: boolean) => void
   readonly goLive: () => void
-  /** Changes the width of the score. This is no step of its own for the browser's "back". */
+  /** Sets the width of the timeline, without adding a browser history entry. */
   readonly widen: (windowMs: number) => void
 }
 
@@ -49,16 +46,16 @@ export function useMoment(): Moment {
   const navigate = useNavigate()
   const { at, from, to, win } = search
   const show = useCallback(
-    (query: MomentQuery, isStep = true) => {
-      const forget = { at: undefined, from: undefined, to: undefined }
-      const search = (before: object) => ({ ...before, ...forget, ...query })
-      void navigate({ to: '.', search, replace: !isStep })
+    (query: MomentQuery, addsHistoryEntry = true) => {
+      const cleared = { at: undefined, from: undefined, to: undefined }
+      const search = (before: object) => ({ ...before, ...cleared, ...query })
+      void navigate({ to: '.', search, replace: !addsHistoryEntry })
     },
     [navigate],
   )
   const widen = useCallback(
     (windowMs: number) => {
-      const win = windowMs === usualWindowMs ? undefined : Math.round(windowMs)
+      const win = windowMs === defaultWindowMs ? undefined : Math.round(windowMs)
       void navigate({ to: '.', search: (before: object) => ({ ...before, win }), replace: true })
     },
     [navigate],
@@ -68,7 +65,7 @@ export function useMoment(): Moment {
     return {
       ...momentIn({ at, from, to, win }),
       isLive: shown === undefined,
-      windowMs: win ?? usualWindowMs,
+      windowMs: win ?? defaultWindowMs,
       query: shown === undefined ? {} : { at: shown },
       show,
       goLive: () => show({}),

@@ -1,6 +1,7 @@
-/** From times to pixels and back, and the times that an axis names. */
+/** Converts times to pixels, and chooses the ticks of an axis. */
+import type { Span } from './spans.ts'
 
-/** Pixel 0 is the right edge at the moment `rightMs`, so that a picture that moves with time need not be drawn again. */
+/** Pixel 0 is at the time `rightMs`, so that a scrolling chart need not be redrawn. */
 export interface Axis {
   readonly rightMs: number
   readonly windowMs: number
@@ -11,7 +12,7 @@ export function xOf({ rightMs, windowMs, width }: Axis, atMs: number): number {
   return ((atMs - rightMs) * width) / windowMs
 }
 
-/** The middle of a label for a time. Near the right edge of the plot, it stays left of it. */
+/** The centre of a time label, which stays left of the plot's right edge. */
 export function labelXOf(axis: Axis, edgeMs: number, atMs: number, halfWidth: number): number {
   return Math.min(xOf(axis, atMs), xOf(axis, edgeMs) - halfWidth)
 }
@@ -25,14 +26,16 @@ const steps = [
   ...[1, 2, 5, 15, 30].map(minutes => minutes * minute),
   ...[1, 2, 6, 12, 24].map(hours => hours * hour),
 ]
-/** Between two times. */
-const leastWidth = 150
+const minTickSpacing = 150
 
-export function stepOf({ windowMs, width }: Pick<Axis, 'windowMs' | 'width'>, least = leastWidth): number {
-  return steps.find(step => (step * width) / windowMs >= least) ?? 24 * hour
+export function stepOf(
+  { windowMs, width }: Pick<Axis, 'windowMs' | 'width'>,
+  spacing = minTickSpacing,
+): number {
+  return steps.find(step => (step * width) / windowMs >= spacing) ?? 24 * hour
 }
 
-/** Round times of the reader's clock, which is `offsetMs` ahead of UTC. */
+/** Round times in the user's time zone, which is `offsetMs` ahead of UTC. */
 export function ticksBetween(fromMs: number, toMs: number, stepMs: number, offsetMs = 0): number[] {
   const first = Math.ceil((fromMs + offsetMs) / stepMs)
   const last = Math.floor((toMs + offsetMs) / stepMs)
@@ -41,12 +44,8 @@ export function ticksBetween(fromMs: number, toMs: number, stepMs: number, offse
   })
 }
 
-/** The part that was between the two edges, after zooming at a point in between. */
-export function zoomed(
-  { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number },
-  atMs: number,
-  windowMs: number,
-): { readonly fromMs: number; readonly toMs: number } {
+/** The visible range after zooming to `windowMs` around `atMs`. */
+export function zoomed({ fromMs, toMs }: Span, atMs: number, windowMs: number): Span {
   const share = (toMs - atMs) / (toMs - fromMs)
   const end = atMs + share * windowMs
   return { fromMs: end - windowMs, toMs: end }

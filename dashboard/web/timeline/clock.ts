@@ -1,7 +1,7 @@
-/** The clock of the cluster, from the moments that its views name. */
+/** Estimates the cluster's clock from the timestamps in views. */
 
-/** News may take so long without meaning that the clocks differ. */
-const usualDelayMs = 500
+/** A smaller difference may be delivery delay rather than clock skew. */
+const toleranceMs = 500
 
 export class ClusterClock {
   #aheadMs = 0
@@ -10,9 +10,9 @@ export class ClusterClock {
     return Date.now() + this.#aheadMs
   }
 
-  /** `nowMs`: what the cluster's clock showed a moment ago. */
+  /** `nowMs`: a recent reading of the cluster's clock. */
   hear(nowMs: number): void {
     const aheadMs = nowMs - Date.now()
-    if (Math.abs(aheadMs - this.#aheadMs) > usualDelayMs) this.#aheadMs = aheadMs
+    if (Math.abs(aheadMs - this.#aheadMs) > toleranceMs) this.#aheadMs = aheadMs
   }
 }

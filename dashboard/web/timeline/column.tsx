@@ -1,6 +1,7 @@
-/** Right of the plot: how each node is and what the figures are, now or at the moment under the pointer. */
+/** The column right of the plot: node states and metrics, now or at the hovered time. */
 import type { ReactNode } from 'react'
 import type { PastView } from '../../server/history/past.view.ts'
+import { inDisplayOrder } from '../components/display-order.ts'
 import { lookOf } from '../components/groups.tsx'
 import { digits, duration } from '../components/numbers.ts'
 import { pointsOf, type RowName, valueAt } from './figures.ts'
@@ -8,11 +9,14 @@ import { column, type ScoreLayout } from './layout.ts'
 import { groupsInScore } from './leads.ts'
 import { wordOf } from './state.ts'
 
-interface Props {
+interface CellProps {
   readonly past: PastView
+  readonly atMs: number
+}
+
+interface Props extends CellProps {
   readonly layout: ScoreLayout
   readonly rows: readonly RowName[]
-  readonly atMs: number
 }
 
 export function Column({ past, layout, rows, atMs }: Props): ReactNode {
@@ -53,40 +57,30 @@ export function Column({ past, layout, rows, atMs }: Props): ReactNode {
   )
 }
 
-/** Letters, with the space between the names. */
-const mostLetters = 19
-/** Of `+ 12`. */
-const moreLetters = 5
+/** Includes the spaces between the names. */
+const maxCharacters = 19
+/** For a suffix such as `+ 12`. */
+const suffixCharacters = 5
 
 function namesThatFit(names: readonly string[]): readonly string[] {
   const lengthOf = (some: readonly string[]) => some.join(' ').length
-  if (lengthOf(names) <= mostLetters) return names
-  const most = names.findLastIndex(
-    (_, place) => lengthOf(names.slice(0, place + 1)) <= mostLetters - moreLetters,
+  if (lengthOf(names) <= maxCharacters) return names
+  const last = names.findLastIndex(
+    (_, place) => lengthOf(names.slice(0, place + 1)) <= maxCharacters - suffixCharacters,
   )
-  return names.slice(0, Math.max(1, most + 1))
+  return names.slice(0, Math.max(1, last + 1))
 }
 
-function NodeState({
-  past,
-  node,
-  atMs,
-}: {
-  readonly past: PastView
-  readonly node: string
-  readonly atMs: number
-}): ReactNode {
+function NodeState({ past, node, atMs }: CellProps & { readonly node: string }): ReactNode {
   const { word, isBad, leads } = wordOf(past, node, atMs)
   if (word !== '') {
     return <span className={isBad ? 'text-bad' : 'font-normal text-ink3'}>{word}</span>
   }
-  const placeOf = (group: string) => past.groups[group]?.place ?? 0
-  const sorted = leads.toSorted((one, other) => placeOf(one) - placeOf(other))
-  const shown = namesThatFit(sorted)
+  const shown = namesThatFit(inDisplayOrder(past.groups, leads))
   return (
     <>
       {shown.map(group => (
-        <span key={group} style={{ color: lookOf(placeOf(group)).colour }}>
+        <span key={group} style={{ color: lookOf(past.groups[group]?.place ?? 0).colour }}>
           {group}
         </span>
       ))}
@@ -106,15 +100,7 @@ const units: Readonly<Record<RowName, string>> = {
   inDoubt: 'in doubt',
 }
 
-function Value({
-  past,
-  name,
-  atMs,
-}: {
-  readonly past: PastView
-  readonly name: RowName
-  readonly atMs: number
-}): ReactNode {
+function Value({ past, name, atMs }: CellProps & { readonly name: RowName }): ReactNode {
   const at = (row: RowName) => valueAt(pointsOf(past, row), past.stepMs, atMs)
   const value = at(name)
   const isTime = name === 'p99Ms' || name === 'waitMs'

@@ -1,4 +1,4 @@
-/** The part of time that the score shows, and what is known about it. The page's own rows share its axis. */
+/** The timeline's visible range and its history. A page's own rows share the axis. */
 import {
   createContext,
   type ReactNode,
@@ -18,11 +18,11 @@ import { ClusterClock } from './clock.ts'
 
 export interface Score {
   readonly axis: Axis
-  /** Undefined until it was read for the first time. */
+  /** Undefined until the history has loaded. */
   readonly past: PastView | undefined
-  /** Why it cannot be read now. */
+  /** Why the history cannot be read now. */
   readonly problem: string | undefined
-  readonly moment: Moment
+  readonly selection: Moment
   /** The right edge moves with the present. */
   readonly isFollowing: boolean
   /** By the cluster's clock. */
@@ -30,7 +30,7 @@ export interface Score {
   /** The time at the right edge. */
   readonly edgeMs: () => number
   readonly setWidth: (width: number) => void
-  /** The place for rows of the page. */
+  /** The portal target for the page's rows. */
   readonly slot: HTMLElement | null
   readonly setSlot: (slot: HTMLElement | null) => void
   readonly goLive: () => void
@@ -39,28 +39,28 @@ export interface Score {
   readonly move: (byMs: number) => void
 }
 
-/** News of the last second are on their way, so the score ends here. */
+/** The data of the last second is still in flight, so the timeline ends before it. */
 const behindMs = 1_000
-const settledMs = 300
+const debounceMs = 300
 
 const Context = createContext<Score | undefined>(undefined)
 
 export function useScore(): Score {
-  const score = useContext(Context)
-  if (score === undefined) throw new Error('this component must be inside a timeline provider')
-  return score
+  const timeline = useContext(Context)
+  if (timeline === undefined) throw new Error('this component must be inside a timeline provider')
+  return timeline
 }
 
 export function ScoreProvider({ children }: { readonly children: ReactNode }): ReactNode {
-  const moment = useMoment()
+  const selection = useMoment()
   const [clock] = useState(() => new ClusterClock())
   const [width, setWidth] = useState(1_000)
   const [slot, setSlot] = useState<HTMLElement | null>(null)
-  const { windowMs, widen } = useWindow(moment)
+  const { windowMs, widen } = useWindow(selection)
   const presentMs = useCallback(() => clock.nowMs - behindMs, [clock])
-  const { heldMs, hold } = useHeld(moment, windowMs, presentMs)
+  const { heldMs, hold } = useHeld(selection, windowMs, presentMs)
   const { value, problem } = useView('past', askedFor(windowMs, heldMs))
-  // While another part is read, the last one stays.
+  // The previous range stays visible while the next one loads.
   const last = useRef<PastView>(undefined)
   if (value !== undefined && value !== last.current) {
     last.current = value
@@ -71,13 +71,13 @@ export function ScoreProvider({ children }: { readonly children: ReactNode }): R
   const axis = useMemo(() => ({ rightMs, windowMs, width }), [rightMs, windowMs, width])
   const past = last.current
   const edgeMs = useCallback(() => heldMs ?? presentMs(), [heldMs, presentMs])
-  // biome-ignore lint/correctness/useExhaustiveDependencies: while nothing is heard, time passes all the same
-  const score = useMemo((): Score => {
+  // biome-ignore lint/correctness/useExhaustiveDependencies: time passes even while no updates arrive
+  const timeline = useMemo((): Score => {
     return {
       axis,
       past,
       problem,
-      moment,
+      selection,
       isFollowing: heldMs === undefined,
       nowMs: () => clock.nowMs,
       edgeMs,
@@ -86,7 +86,7 @@ export function ScoreProvider({ children }: { readonly children: ReactNode }): R
       setSlot,
       goLive() {
         hold(undefined)
-        if (!moment.isLive) moment.goLive()
+        if (!selection.isLive) selection.goLive()
       },
       zoom(factor, atMs = edgeMs()) {
         const next = Math.min(Math.max(windowMs * factor, shortestWindowMs), longestWindowMs)
@@ -96,33 +96,33 @@ export function ScoreProvider({ children }: { readonly children: ReactNode }): R
       },
       move: byMs => hold(edgeMs() + byMs),
     }
-  }, [silence, axis, past, slot, problem, moment, heldMs, hold, windowMs, widen, clock, edgeMs])
-  return <Context value={score}>{children}</Context>
+  }, [silence, axis, past, slot, problem, selection, heldMs, hold, windowMs, widen, clock, edgeMs])
+  return <Context value={timeline}>{children}</Context>
 }
 
-/** The address gets the width when zooming has come to rest. */
-function useWindow(moment: Moment): {
+/** Writes the width to the URL once zooming has stopped. */
+function useWindow(selection: Moment): {
   readonly windowMs: number
   readonly widen: (windowMs: number) => void
 } {
   const [zoomedMs, widen] = useState<number>()
-  const [keptMs, setKept] = useState(moment.windowMs)
-  const { widen: keep } = moment
-  if (moment.windowMs !== keptMs) {
-    setKept(moment.windowMs)
+  const [keptMs, setKept] = useState(selection.windowMs)
+  const { widen: keep } = selection
+  if (selection.windowMs !== keptMs) {
+    setKept(selection.windowMs)
     widen(undefined)
   }
   useEffect(() => {
     if (zoomedMs === undefined) return
-    const timer = setTimeout(() => keep(zoomedMs), settledMs)
+    const timer = setTimeout(() => keep(zoomedMs), debounceMs)
     return () => clearTimeout(timer)
   }, [zoomedMs, keep])
-  return { windowMs: zoomedMs ?? moment.windowMs, widen }
+  return { windowMs: zoomedMs ?? selection.windowMs, widen }
 }
 
-/** The right edge of a score that does not follow the present. A moment that the page shows is always in sight. */
-function useHeld(moment: Moment, windowMs: number, presentMs: () => number) {
-  const { at, from = at, to = at } = moment
+/** The right edge of a paused timeline. It moves to keep the selection visible. */
+function useHeld(selection: Moment, windowMs: number, presentMs: () => number) {
+  const { at, from = at, to = at } = selection
   const shown = `${from} ${to}`
   const [seen, setSeen] = useState('undefined undefined')
   const [heldMs, setHeld] = useState<number>()
@@ -131,26 +131,26 @@ function useHeld(moment: Moment, windowMs: number, presentMs: () => number) {
     if (from === undefined || to === undefined) setHeld(undefined)
     else {
       const rightMs = heldMs ?? presentMs()
-      const isInSight = from >= rightMs - windowMs && to <= rightMs
-      setHeld(isInSight ? rightMs : Math.min(presentMs(), (from + to + windowMs) / 2))
+      const isVisible = from >= rightMs - windowMs && to <= rightMs
+      setHeld(isVisible ? rightMs : Math.min(presentMs(), (from + to + windowMs) / 2))
     }
   }
   const hold = useCallback(
     (toMs: number | undefined) => {
-      // Moved back to the present, a live page follows it again.
+      // A live page that is panned back to the present follows it again.
       const isPresent = toMs !== undefined && toMs >= presentMs()
-      setHeld(isPresent ? (moment.isLive ? undefined : presentMs()) : toMs)
+      setHeld(isPresent ? (selection.isLive ? undefined : presentMs()) : toMs)
     },
-    [moment.isLive, presentMs],
+    [selection.isLive, presentMs],
   )
   return { heldMs, hold }
 }
 
-/** Where pixel 0 is. Everything is drawn again only once in the time that crosses the window. */
+/** The time at pixel 0. It changes, which redraws everything, only once per window width. */
 function useRight(heldMs: number | undefined, windowMs: number, presentMs: () => number): number {
-  const [epochMs, begin] = useState(presentMs)
+  const [epochMs, setEpoch] = useState(presentMs)
   if (heldMs !== undefined) return heldMs
   const edgeMs = presentMs()
-  if (edgeMs - epochMs > windowMs || edgeMs < epochMs) begin(edgeMs)
+  if (edgeMs - epochMs > windowMs || edgeMs < epochMs) setEpoch(edgeMs)
   return epochMs
 }

@@ -1,4 +1,4 @@
-/** The moment that the page shows, and the one under the pointer. */
+/** The timeline's cursors: the selected time or range, and the hovered time. */
 import type { ReactNode } from 'react'
 import { durationText, exactTime, timeOfDay } from '../components/numbers.ts'
 import { useHoveredTime } from '../time-selection/hover.ts'
@@ -9,17 +9,16 @@ interface Props {
   readonly axisY: number
 }
 
-/** Half of the width of a time: of the pointer's, and of the moment that the page shows. */
 export const halves = { hovered: 34, shown: 42 } as const
 
 export function Uprights({ axisY }: Props): ReactNode {
-  const { axis, edgeMs, moment } = useScore()
-  const { at, from, to } = moment
+  const { axis, edgeMs, selection } = useScore()
+  const { at, from, to } = selection
   const hovered = useHoveredTime()
   const shown = from ?? at
   const middleOf = (atMs: number, half: number) => labelXOf(axis, edgeMs(), atMs, half)
   const isAtEnd = (atMs: number) => middleOf(atMs, 2 * halves.shown) < xOf(axis, atMs)
-  /** Beside the moment that the page shows, the pointer's own time has no room. */
+  /** Whether the hover label would overlap the selection's label. */
   const isNear = (atMs: number) =>
     shown !== undefined &&
     Math.abs(middleOf(atMs, halves.hovered) - middleOf(shown, halves.shown)) < halves.hovered + halves.shown
@@ -42,7 +41,7 @@ export function Uprights({ axisY }: Props): ReactNode {
       )}
       {at !== undefined && from === undefined && (
         <>
-          <Line x={xOf(axis, at)} height={axisY} look="border-ink border-l-[1.5px]" />
+          <Line x={xOf(axis, at)} height={axisY} border="border-ink border-l-[1.5px]" />
           <Tag x={middleOf(at, halves.shown)} y={axisY}>
             {exactTime(at)}
           </Tag>
@@ -50,7 +49,7 @@ export function Uprights({ axisY }: Props): ReactNode {
       )}
       {hovered !== undefined && (
         <>
-          <Line x={xOf(axis, hovered)} height={axisY} look="border-ink3 border-l" />
+          <Line x={xOf(axis, hovered)} height={axisY} border="border-ink3 border-l" />
           {!isNear(hovered) && (
             <span
               className="absolute -translate-x-1/2 text-ink text-label"
@@ -65,14 +64,22 @@ export function Uprights({ axisY }: Props): ReactNode {
   )
 }
 
-function Line({ x, height, look }: { readonly x: number; readonly height: number; readonly look: string }) {
-  return <div className={`absolute top-0 ${look}`} style={{ left: x, height }} />
+function Line({
+  x,
+  height,
+  border,
+}: {
+  readonly x: number
+  readonly height: number
+  readonly border: string
+}) {
+  return <div className={`absolute top-0 ${border}`} style={{ left: x, height }} />
 }
 
 interface TagProps {
   readonly x: number
   readonly y: number
-  /** On which side of the upright it stands. Left out: in the middle. */
+  /** The side of the cursor. Default: centred. */
   readonly side?: 'left' | 'right'
   readonly children: ReactNode
 }

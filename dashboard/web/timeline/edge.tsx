@@ -6,9 +6,9 @@ interface Props {
   readonly open: (isOpen: boolean) => void
 }
 
-/** The upper edge of the score: pull it up for the rows of figures, and down again. */
+/** The timeline's upper edge. Dragging it shows or hides the metric rows. */
 export function Edge({ isOpen, open }: Props): ReactNode {
-  const [fromY, begin] = useState<number>()
+  const [fromY, setFromY] = useState<number>()
   return (
     <button
       type="button"
@@ -18,7 +18,7 @@ export function Edge({ isOpen, open }: Props): ReactNode {
       onPointerDown={event => {
         event.stopPropagation()
         event.currentTarget.setPointerCapture(event.pointerId)
-        begin(event.clientY)
+        setFromY(event.clientY)
       }}
       onPointerMove={event => {
         event.stopPropagation()
@@ -28,7 +28,7 @@ export function Edge({ isOpen, open }: Props): ReactNode {
       onPointerUp={event => {
         event.stopPropagation()
         if (fromY !== undefined && Math.abs(event.clientY - fromY) <= clickPixels) open(!isOpen)
-        begin(undefined)
+        setFromY(undefined)
       }}
       onKeyDown={event => {
         if (event.key === 'Enter') open(!isOpen)

@@ -1,4 +1,4 @@
-/** Curves and gaps, from the chunks of figures that the view `past` sends. */
+/** Builds curves and gaps from the metric chunks of the view `past`. */
 import type { PastView } from '../../server/history/past.view.ts'
 import type { Span } from './spans.ts'
 
@@ -9,12 +9,13 @@ export interface FigurePoint {
 }
 export type Chunked = Pick<PastView, 'chunks' | 'chunkSteps' | 'stepMs'>
 export type RowName = Exclude<keyof PastView['chunks'][string], 'load'>
+type Series = RowName | { readonly node: string }
 
-/** Pictures ask for the same curves whenever the pointer moves, and the figures change once a second. */
+/** Cached: charts need the same curves on every pointer move, but the metrics change only once a second. */
 const known = new WeakMap<PastView['chunks'], Map<string, readonly FigurePoint[]>>()
 
-/** All steps in the order of time. `node`: its requests per second. */
-export function pointsOf(past: Chunked, of: RowName | { readonly node: string }): readonly FigurePoint[] {
+/** All steps, oldest first. `node` selects that node's requests per second. */
+export function pointsOf(past: Chunked, of: Series): readonly FigurePoint[] {
   const curves = known.get(past.chunks) ?? new Map<string, readonly FigurePoint[]>()
   known.set(past.chunks, curves)
   const name = typeof of === 'string' ? of : `of ${of.node}`
@@ -23,10 +24,7 @@ export function pointsOf(past: Chunked, of: RowName | { readonly node: string })
   return points
 }
 
-function read(
-  { chunks, chunkSteps, stepMs }: Chunked,
-  of: RowName | { readonly node: string },
-): FigurePoint[] {
+function read({ chunks, chunkSteps, stepMs }: Chunked, of: Series): FigurePoint[] {
   return Object.keys(chunks)
     .map(Number)
     .sort((one, other) => one - other)
@@ -37,45 +35,45 @@ function read(
     })
 }
 
-/** A line is written at the end of its second, and read within another. */
+/** A sample is written at the end of its second, and read within the next. */
 const lateMs = 3_500
 
 export interface Heard {
-  /** From the first line on. Undefined if there is none. */
+  /** Starts at the first sample. Undefined if there is none. */
   readonly span: Span | undefined
   readonly gaps: readonly Span[]
 }
 
-/** When a node was heard. `endMs`: the end of the picture, which may be later than now. */
+/** When a node reported metrics. `endMs`: the end of the chart, which may be in the future. */
 export function heardIn(points: readonly FigurePoint[], stepMs: number, nowMs: number, endMs: number): Heard {
   const known = points.filter(({ value }) => value >= 0)
   const [first] = known
   const last = known.at(-1)
   if (first === undefined || last === undefined) return { span: undefined, gaps: [] }
   const gaps: Span[] = []
-  let heardMs = first.atMs
+  let coveredMs = first.atMs
   for (const { atMs } of known) {
-    if (atMs > heardMs) gaps.push({ fromMs: heardMs, toMs: atMs })
-    heardMs = atMs + stepMs
+    if (atMs > coveredMs) gaps.push({ fromMs: coveredMs, toMs: atMs })
+    coveredMs = atMs + stepMs
   }
-  if (nowMs - heardMs > lateMs) gaps.push({ fromMs: heardMs, toMs: endMs })
+  if (nowMs - coveredMs > lateMs) gaps.push({ fromMs: coveredMs, toMs: endMs })
   return { span: { fromMs: first.atMs, toMs: endMs }, gaps }
 }
 
-/** How far the news of all nodes are behind. 0 if they come as usual, or if none of them ever came. */
+/** How far the metrics of all nodes lag. 0 if they arrive on time, or have never arrived. */
 export function lagOf(past: Chunked, nowMs: number): number {
   const last = pointsOf(past, 'requests').findLast(({ value }) => value >= 0)
   const lagMs = last === undefined ? 0 : nowMs - last.atMs - past.stepMs
   return lagMs > lateMs ? lagMs : 0
 }
 
-/** The value that counted at a moment; the last one while the next is on its way. */
+/** The value at a time, or the previous one while that is in flight. */
 export function valueAt(points: readonly FigurePoint[], stepMs: number, atMs: number): number | undefined {
   const earliestMs = atMs - Math.max(stepMs, lateMs)
   return points.findLast(point => point.atMs <= atMs && point.atMs > earliestMs && point.value >= 0)?.value
 }
 
-interface Drawn {
+interface Projection {
   readonly xOf: (atMs: number) => number
   readonly yOf: (value: number) => number
 }
@@ -86,12 +84,12 @@ export interface Curve {
   readonly area: string
 }
 
-/** One part for each stretch without a gap. The last value lasts until `untilMs` if it is new. */
+/** One segment for each run without a gap. A recent last value extends to `untilMs`. */
 export function curveOf(
   points: readonly FigurePoint[],
   stepMs: number,
   untilMs: number,
-  { xOf, yOf }: Drawn,
+  { xOf, yOf }: Projection,
 ): Curve {
   const lines: string[] = []
   const areas: string[] = []

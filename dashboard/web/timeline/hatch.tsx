@@ -1,8 +1,8 @@
-/** The hatching of a node that does not work. Each picture may fill with it, as the score is on every page. */
+/** The hatching for downtime. Any chart can use it, because the timeline is on every page. */
 import type { ReactNode } from 'react'
 
 export const hatch = 'url(#hatch)'
-/** While it lasts. */
+/** For an ongoing failure. */
 export const badHatch = 'url(#hatch-bad)'
 
 export function HatchPatterns(): ReactNode {

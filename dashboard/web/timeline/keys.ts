@@ -4,12 +4,12 @@ import { useScore } from './context.tsx'
 const zoomStep = 1.5
 
 export function useScoreKeys(): void {
-  const { past, moment, edgeMs, isFollowing, goLive, zoom } = useScore()
-  const isLive = moment.isLive && isFollowing
-  const shownMs = moment.at ?? moment.from ?? edgeMs()
+  const { past, selection, edgeMs, isFollowing, goLive, zoom } = useScore()
+  const isLive = selection.isLive && isFollowing
+  const shownMs = selection.at ?? selection.from ?? edgeMs()
   const events = Object.values(past?.events ?? {}).map(({ atMs }) => atMs)
   const show = (at: number | undefined) => {
-    if (at !== undefined) moment.show({ at })
+    if (at !== undefined) selection.show({ at })
   }
   useKeys([
     {

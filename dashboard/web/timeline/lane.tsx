@@ -1,4 +1,4 @@
-/** A node in the score: a line for each group, thick where the node leads it. */
+/** A node's lane in the timeline: a line for each group, thick where the node is the leader. */
 import type { ReactNode } from 'react'
 import type { PastView } from '../../server/history/past.view.ts'
 import { lookOf } from '../components/groups.tsx'
@@ -6,12 +6,11 @@ import { curveOf, heardIn, pointsOf } from './figures.ts'
 import { badHatch, hatch } from './hatch.tsx'
 import type { Lane as Place } from './layout.ts'
 import type { Lead } from './leads.ts'
-import { inside, type Span, without } from './spans.ts'
+import { clip, inside, type OpenSpan, type Span, without } from './spans.ts'
 
 export interface Drawing {
   readonly past: PastView
   readonly nowMs: number
-  /** The part that is drawn. */
   readonly drawn: Span
   readonly xOf: (atMs: number) => number
 }
@@ -19,51 +18,42 @@ export interface Drawing {
 interface Props extends Drawing {
   readonly node: string
   readonly lane: Place
-  /** How thick a lead is. */
-  readonly thick: number
+  readonly leaderThickness: number
   readonly leads: readonly Lead[]
-  /** For the requests behind the lines. Left out: they are not drawn. */
-  readonly mostRequests?: number | undefined
+  /** The scale of the request rate behind the lines, which is not drawn without it. */
+  readonly maxRequests?: number | undefined
 }
 
-/** The last line before an end, and the first after it, are not from the very moment. */
-const aroundDownMs = 3_000
+/** Samples stop slightly before downtime, and resume slightly after it. */
+const downtimeMarginMs = 3_000
 const loadShare = 0.6
 
 export function Lane(props: Props): ReactNode {
-  const { past, node, lane, thick, leads, mostRequests, nowMs, drawn, xOf } = props
-  const spanOf = ({
-    fromMs,
-    toMs = drawn.toMs,
-  }: {
-    readonly fromMs: number
-    readonly toMs?: number
-  }): Span => {
-    return { fromMs: Math.max(fromMs, drawn.fromMs), toMs: Math.min(toMs, drawn.toMs) }
-  }
+  const { past, node, lane, leaderThickness, leads, maxRequests, nowMs, drawn, xOf } = props
+  const spanOf = (span: OpenSpan) => clip(drawn, span)
   const points = pointsOf(past, { node })
-  const heard = heardIn(points, past.stepMs, nowMs, drawn.toMs)
+  const coverage = heardIn(points, past.stepMs, nowMs, drawn.toMs)
   const downs = Object.values(past.downs).filter(down => down.node === node)
   const off = downs.map(spanOf)
-  const gaps = heard.gaps.flatMap(gap =>
+  const gaps = coverage.gaps.flatMap(gap =>
     without(
       gap,
-      off.map(({ fromMs, toMs }) => ({ fromMs: fromMs - aroundDownMs, toMs: toMs + aroundDownMs })),
+      off.map(({ fromMs, toMs }) => ({ fromMs: fromMs - downtimeMarginMs, toMs: toMs + downtimeMarginMs })),
     ),
   )
-  const known = heard.span === undefined ? [] : without(spanOf(heard.span), [...off, ...gaps])
+  const known = coverage.span === undefined ? [] : without(spanOf(coverage.span), [...off, ...gaps])
   const lines = Object.entries(lane.lines).filter(([group]) => past.groups[group]?.members.includes(node))
   const follows = (spans: readonly Span[]) =>
     spans.flatMap(({ fromMs, toMs }) => lines.map(([, y]) => `M${xOf(fromMs)} ${y}H${xOf(toMs)}`)).join('')
   const bottom = lane.y + lane.height
   return (
     <g>
-      {mostRequests !== undefined && (
+      {maxRequests !== undefined && (
         <path
           d={
             curveOf(points, past.stepMs, nowMs, {
               xOf,
-              yOf: value => bottom - (value / mostRequests) * lane.height * loadShare,
+              yOf: value => bottom - (value / maxRequests) * lane.height * loadShare,
             }).area
           }
           fill="var(--load)"
@@ -91,7 +81,7 @@ export function Lane(props: Props): ReactNode {
           lead={lead}
           place={past.groups[lead.group]?.place ?? 0}
           y={lane.lines[lead.group] ?? lane.y}
-          thick={thick}
+          leaderThickness={leaderThickness}
           span={spanOf(lead)}
           gaps={gaps}
           xOf={xOf}
@@ -105,24 +95,29 @@ interface LeadProps {
   readonly lead: Lead
   readonly place: number
   readonly y: number
-  readonly thick: number
+  readonly leaderThickness: number
   readonly span: Span
   readonly gaps: readonly Span[]
   readonly xOf: (atMs: number) => number
 }
 
-function LeadLine({ lead, place, y, thick, span, gaps, xOf }: LeadProps): ReactNode {
+function LeadLine({ lead, place, y, leaderThickness, span, gaps, xOf }: LeadProps): ReactNode {
   const { colour, isStriped } = lookOf(place)
   const path = (spans: readonly Span[]) =>
     spans.map(({ fromMs, toMs }) => `M${xOf(fromMs)} ${y}H${xOf(toMs)}`).join('')
   const solid = path(without(span, gaps))
   const end = xOf(lead.toMs ?? span.toMs)
-  const size = thick === 3 ? 2.5 : 3
+  const size = leaderThickness === 3 ? 2.5 : 3
   return (
     <>
-      <path d={solid} stroke={colour} strokeWidth={thick} />
-      {isStriped && <path d={solid} stroke="var(--paper)" strokeWidth={thick / 3} />}
-      <path d={path(inside(span, gaps))} stroke={colour} strokeWidth={thick} strokeDasharray="2 4" />
+      <path d={solid} stroke={colour} strokeWidth={leaderThickness} />
+      {isStriped && <path d={solid} stroke="var(--paper)" strokeWidth={leaderThickness / 3} />}
+      <path
+        d={path(inside(span, gaps))}
+        stroke={colour}
+        strokeWidth={leaderThickness}
+        strokeDasharray="2 4"
+      />
       {lead.end === 'died' && (
         <path
           d={`M${end - size} ${y - size}l${2 * size} ${2 * size}m0 ${-2 * size}l${-2 * size} ${2 * size}`}

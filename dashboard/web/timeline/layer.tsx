@@ -1,10 +1,10 @@
-/** A layer on the axis of the score: it moves with time, and its content is drawn as if it stood still. */
+/** A layer that scrolls with the timeline's axis, so that its content has fixed coordinates. */
 import { type ReactNode, useLayoutEffect, useRef } from 'react'
 import { isCalm } from '../components/motion.ts'
 import { xOf } from './axis.ts'
 import { useScore } from './context.tsx'
 
-/** So long, in widths of the window, the content reaches into the future. */
+/** How far the content extends into the future, in window widths. */
 export const reach = 2
 
 export function Layer({ children }: { readonly children: ReactNode }): ReactNode {
@@ -13,7 +13,7 @@ export function Layer({ children }: { readonly children: ReactNode }): ReactNode
   useLayoutEffect(() => {
     const element = place.current
     if (element === null) return
-    // Whole pixels of the screen keep thin lines sharp.
+    // Whole device pixels keep thin lines sharp.
     const pixel = 1 / devicePixelRatio
     const left = Math.round((axis.width - xOf(axis, edgeMs())) / pixel) * pixel
     element.style.transform = `translateX(${left}px)`

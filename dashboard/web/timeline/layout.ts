@@ -1,17 +1,17 @@
-/** Where everything in the score is, from top to bottom. Pixels. */
+/** The layout of the timeline, in pixels. */
 
 export const gutter = 60
-/** Right of the plot: the state now. */
+/** The width of the state column, right of the plot. */
 export const column = 164
 
 const top = 22
-const looks = {
+const sizes = {
   slim: { lane: 24, spread: 4.9, lead: 3, axis: 24 },
   tall: { lane: 56, spread: 11, lead: 5, axis: 28 },
 }
 const rowHeight = 30
-/** For the lanes of a tall score. More than three nodes share it, or the page above would be too low. */
-const tallLanes = 3 * looks.tall.lane
+/** The lanes of an expanded timeline share this height, so that more than three nodes do not squeeze the page. */
+const tallLanes = 3 * sizes.tall.lane
 
 export interface RowBand {
   readonly y: number
@@ -25,7 +25,7 @@ export interface Lane extends RowBand {
 export interface ScoreLayout {
   readonly isTall: boolean
   readonly height: number
-  /** How thick a lead is. */
+  /** The thickness of a leader's line. */
   readonly lead: number
   /** By node. */
   readonly lanes: Readonly<Record<string, Lane>>
@@ -34,16 +34,16 @@ export interface ScoreLayout {
   readonly axisY: number
 }
 
-/** `nodes`, `groups`: in their order. */
+/** `nodes` and `groups` are in display order. */
 export function layoutOf(
   nodes: readonly string[],
   groups: readonly string[],
   isTall: boolean,
   rows: number,
 ): ScoreLayout {
-  const { spread, axis, ...look } = isTall ? looks.tall : looks.slim
-  const lane = Math.max(looks.slim.lane, Math.min(look.lane, Math.floor(tallLanes / nodes.length)))
-  const lead = lane < looks.tall.lane ? looks.slim.lead : look.lead
+  const { spread, axis, ...size } = isTall ? sizes.tall : sizes.slim
+  const lane = Math.max(sizes.slim.lane, Math.min(size.lane, Math.floor(tallLanes / nodes.length)))
+  const lead = lane < sizes.tall.lane ? sizes.slim.lead : size.lead
   const step = Math.min(spread, (lane - lead - 4) / Math.max(1, groups.length - 1))
   const lanes = nodes.map((node, place): [string, Lane] => {
     const y = top + place * lane
@@ -66,5 +66,4 @@ export function layoutOf(
   }
 }
 
-/** A hand is never quite still. */
 export const clickPixels = 3

@@ -1,5 +1,6 @@
-/** The lines of the groups: where they are thick, and how they jump from one node to another. */
+/** The leadership periods of the groups, and the moves between them. */
 import type { PastView } from '../../server/history/past.view.ts'
+import { inDisplayOrder } from '../components/display-order.ts'
 
 export type Lead = PastView['leads'][string]
 
@@ -9,35 +10,28 @@ export interface Move {
   readonly to: { readonly node: string; readonly atMs: number }
 }
 
-/** More lines in a staff could not be told apart. */
-const mostLines = 6
+/** More lines in a lane would be indistinguishable. */
+const maxLines = 6
 
-/**
- * The groups that have a line in the score, in the order of their creation. If there are too many, those whose lead
- * moved last go first.
- */
+/** The groups that get a line, in creation order. If there are too many, the latest leader changes take priority. */
 export function groupsInScore({ groups, leads }: Pick<PastView, 'groups' | 'leads'>): readonly string[] {
-  const placeOf = (group: string) => groups[group]?.place ?? 0
-  const byPlace = (one: string, other: string) => placeOf(one) - placeOf(other)
   const movedMs = new Map<string, number>()
   for (const { group, toMs } of Object.values(leads)) {
     if (toMs !== undefined) movedMs.set(group, Math.max(toMs, movedMs.get(group) ?? 0))
   }
   const lastMoved = (group: string) => movedMs.get(group) ?? 0
-  return Object.keys(groups)
-    .sort((one, other) => lastMoved(other) - lastMoved(one) || byPlace(one, other))
-    .slice(0, mostLines)
-    .sort(byPlace)
+  const byRecency = inDisplayOrder(groups).toSorted((one, other) => lastMoved(other) - lastMoved(one))
+  return inDisplayOrder(groups, byRecency.slice(0, maxLines))
 }
 
-/** In the order of time. */
+/** Oldest first. */
 export function leadsIn({ leads, groups, nodes }: Pick<PastView, 'leads' | 'groups' | 'nodes'>): Lead[] {
   return Object.values(leads)
     .filter(({ group, node }) => groups[group] !== undefined && nodes[node] !== undefined)
     .sort((one, other) => one.fromMs - other.fromMs)
 }
 
-/** From the end of each lead to the begin of the next one: the time without a leader. */
+/** A move spans the time without a leader. */
 export function movesOf(leads: readonly Lead[]): Move[] {
   const last = new Map<string, Lead>()
   return leads.flatMap(lead => {

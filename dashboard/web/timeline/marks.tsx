@@ -1,4 +1,4 @@
-/** What moves with time in the score: lanes, leads that jump between them, cuts, faults, and rows of figures. */
+/** The scrolling content of the timeline: lanes, leader changes, partitions, faults and metric rows. */
 import type { ReactNode } from 'react'
 import { lookOf } from '../components/groups.tsx'
 import { xOf as placeOf } from './axis.ts'
@@ -27,7 +27,7 @@ export function Marks({ layout, rows }: Props): ReactNode {
   const shown = groupsInScore(past)
   const leads = leadsIn(past).filter(({ group }) => shown.includes(group))
   const loads = Object.keys(past.nodes).flatMap(node => pointsOf(past, { node }).map(({ value }) => value))
-  const mostRequests = layout.isTall ? Math.max(5, ...loads) : undefined
+  const maxRequests = layout.isTall ? Math.max(5, ...loads) : undefined
   return (
     <svg
       width="1"
@@ -43,9 +43,9 @@ export function Marks({ layout, rows }: Props): ReactNode {
           {...drawing}
           node={node}
           lane={lane}
-          thick={layout.lead}
+          leaderThickness={layout.lead}
           leads={leads.filter(lead => lead.node === node)}
-          mostRequests={mostRequests}
+          maxRequests={maxRequests}
         />
       ))}
       {movesOf(leads).map(({ group, from, to }) => (
@@ -90,10 +90,10 @@ function CutMarks({ past, layout, drawn, xOf }: MarkProps): ReactNode {
 
 /** Above the lanes: a bar while a fault is active, and a bracket for one that is over. */
 const barY = 19.5
-const letter = 5.2
+const letterWidth = 5.2
 
 interface FaultProps extends MarkProps {
-  /** The right edge of the picture: no name reaches beyond it. */
+  /** The right edge of the chart, which no label crosses. */
   readonly endX: number
 }
 
@@ -104,12 +104,12 @@ function FaultMarks({ past, layout, drawn, xOf, endX }: FaultProps): ReactNode {
     const isNow = toMs === undefined
     const from = xOf(Math.max(fromMs, drawn.fromMs))
     const to = xOf(toMs ?? drawn.toMs)
-    const words = text.replaceAll('|', ' | ')
-    // Names that would lie over each other are left to the list of events.
-    const width = words.length * letter + 8
+    const label = text.replaceAll('|', ' | ')
+    // Overlapping labels are omitted; the event history still lists their faults.
+    const width = label.length * letterWidth + 8
     const left = Math.min(from, endX - width)
-    const hasRoom = left >= free
-    if (hasRoom) free = left + width
+    const fits = left >= free
+    if (fits) free = left + width
     return (
       <g key={`${text} ${fromMs}`}>
         {isNow && <rect x={from} y="0" width={to - from} height={layout.axisY} fill="var(--badwash)" />}
@@ -125,14 +125,14 @@ function FaultMarks({ past, layout, drawn, xOf, endX }: FaultProps): ReactNode {
             strokeDasharray="1 3"
           />
         )}
-        {hasRoom && (
+        {fits && (
           <text
             x={left + 1}
             y="13.5"
             className="font-medium text-[10.5px] [font-stretch:85%]"
             fill={isNow ? 'var(--bad)' : 'var(--ink2)'}
           >
-            {words}
+            {label}
           </text>
         )}
       </g>
@@ -146,8 +146,8 @@ interface RowProps extends Drawing {
   readonly bottom: number
 }
 
-/** A row is never scaled to less, so that small numbers look small. */
-const leastScale: Readonly<Record<RowName, number>> = {
+/** Makes small values look small. */
+const minScale: Readonly<Record<RowName, number>> = {
   requests: 10,
   checkouts: 5,
   refused: 5,
@@ -158,10 +158,10 @@ const leastScale: Readonly<Record<RowName, number>> = {
 
 function Row({ past, name, top, bottom, nowMs, xOf }: RowProps): ReactNode {
   const points = pointsOf(past, name)
-  const most = Math.max(leastScale[name], ...points.map(({ value }) => value))
+  const max = Math.max(minScale[name], ...points.map(({ value }) => value))
   const { line, area } = curveOf(points, past.stepMs, nowMs, {
     xOf,
-    yOf: value => bottom - 1 - (value / most) * (bottom - top - 1),
+    yOf: value => bottom - 1 - (value / max) * (bottom - top - 1),
   })
   return (
     <>

@@ -1,4 +1,4 @@
-/** The part of the score that the pointer moves over: click a moment, drag a range, zoom and move with the wheel. */
+/** The timeline's pointer area: a click selects a time, dragging selects a range, and the wheel zooms and pans. */
 import { type PointerEvent, type ReactNode, useEffect, useRef, useState } from 'react'
 import { useWheel, zoomPerPixel } from '../hooks/wheel.ts'
 import { hoverTime } from '../time-selection/hover.ts'
@@ -14,7 +14,7 @@ interface Props {
 }
 
 export function Plot({ height, isOpen, open, children }: Props): ReactNode {
-  const { axis, setWidth, edgeMs, moment, zoom, move } = useScore()
+  const { axis, setWidth, edgeMs, selection, zoom, move } = useScore()
   const place = useRef<HTMLDivElement>(null)
   const [pressedMs, press] = useState<number>()
   const [draggedMs, drag] = useState<number>()
@@ -39,7 +39,7 @@ export function Plot({ height, isOpen, open, children }: Props): ReactNode {
       const from = Math.round(Math.min(pressedMs, atMs))
       const to = Math.round(Math.max(pressedMs, atMs))
       const isClick = ((to - from) * axis.width) / axis.windowMs <= clickPixels
-      moment.show(isClick ? { at: Math.round(pressedMs) } : { from, to })
+      selection.show(isClick ? { at: Math.round(pressedMs) } : { from, to })
     }
     press(undefined)
     drag(undefined)
@@ -51,9 +51,9 @@ export function Plot({ height, isOpen, open, children }: Props): ReactNode {
         role="slider"
         aria-label="Timeline position"
         aria-valuetext={
-          moment.isLive ? 'now' : new Date(moment.at ?? moment.from ?? 0).toLocaleTimeString('en-GB')
+          selection.isLive ? 'now' : new Date(selection.at ?? selection.from ?? 0).toLocaleTimeString('en-GB')
         }
-        aria-valuenow={moment.at ?? moment.from ?? 0}
+        aria-valuenow={selection.at ?? selection.from ?? 0}
         tabIndex={0}
         className="absolute inset-0 cursor-crosshair touch-none select-none"
         onPointerDown={event => {

@@ -1,4 +1,4 @@
-/** A row of the page above the score, on the same axis: requests as dots, commits as bars. */
+/** A page's own row above the timeline, on the same axis: requests as dots, commits as bars. */
 import type { ReactNode } from 'react'
 import { createPortal } from 'react-dom'
 import { xOf } from './axis.ts'
@@ -10,7 +10,7 @@ interface Props {
   readonly height: number
   /** Right of the plot. */
   readonly aside?: ReactNode
-  /** Content of an SVG. `x` gives the place of a time. */
+  /** SVG content. `x` converts a time to pixels. */
   readonly children: (x: (atMs: number) => number) => ReactNode
 }
 

@@ -1,8 +1,18 @@
-/** Spans of time, and the parts that are left when others are taken out. */
+/** Time spans, with their differences and intersections. */
 
 export interface Span {
   readonly fromMs: number
   readonly toMs: number
+}
+
+export interface OpenSpan {
+  readonly fromMs: number
+  /** Absent while the span is ongoing. */
+  readonly toMs?: number
+}
+
+export function clip(range: Span, { fromMs, toMs = range.toMs }: OpenSpan): Span {
+  return { fromMs: Math.max(fromMs, range.fromMs), toMs: Math.min(toMs, range.toMs) }
 }
 
 /** `holes`: in any order. */
@@ -20,8 +30,6 @@ export function without(span: Span, holes: readonly Span[]): Span[] {
 }
 
 /** The parts of the holes that are within the span. */
-export function inside({ fromMs, toMs }: Span, holes: readonly Span[]): Span[] {
-  return holes
-    .map(hole => ({ fromMs: Math.max(fromMs, hole.fromMs), toMs: Math.min(toMs, hole.toMs) }))
-    .filter(hole => hole.toMs > hole.fromMs)
+export function inside(span: Span, holes: readonly Span[]): Span[] {
+  return holes.map(hole => clip(span, hole)).filter(hole => hole.toMs > hole.fromMs)
 }

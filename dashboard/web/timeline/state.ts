@@ -1,22 +1,19 @@
-/** How each node was at a moment, in a word or two. */
+/** A short label for a node's state at a given time. */
 import type { PastView } from '../../server/history/past.view.ts'
+import type { OpenSpan } from './spans.ts'
 
 export interface NodeWord {
-  /** Empty if it leads something. */
+  /** Empty if the node leads a group. */
   readonly word: string
   readonly isBad: boolean
   /** The groups that it led. */
   readonly leads: readonly string[]
 }
 
-interface Ranged {
-  readonly fromMs: number
-  readonly toMs?: number
-}
-const holds = ({ fromMs, toMs = Number.POSITIVE_INFINITY }: Ranged, atMs: number) => {
+const contains = ({ fromMs, toMs = Number.POSITIVE_INFINITY }: OpenSpan, atMs: number) => {
   return fromMs <= atMs && atMs < toMs
 }
-const words = {
+const downLabels = {
   killed: 'killed',
   paused: 'paused',
   stopped: 'stopped',
@@ -27,10 +24,10 @@ const orderly: ReadonlySet<string> = new Set(['stopped', 'starting'])
 
 export function wordOf({ nodes, leads, downs, cuts }: PastView, node: string, atMs: number): NodeWord {
   const own = Object.values(leads).filter(lead => lead.node === node)
-  const led = own.filter(lead => holds(lead, atMs)).map(({ group }) => group)
-  const down = Object.values(downs).find(one => one.node === node && holds(one, atMs))
-  if (down !== undefined) return { word: words[down.kind], isBad: !orderly.has(down.kind), leads: [] }
-  if (Object.values(cuts).some(cut => cut.node === node && holds(cut, atMs))) {
+  const led = own.filter(lead => contains(lead, atMs)).map(({ group }) => group)
+  const down = Object.values(downs).find(one => one.node === node && contains(one, atMs))
+  if (down !== undefined) return { word: downLabels[down.kind], isBad: !orderly.has(down.kind), leads: [] }
+  if (Object.values(cuts).some(cut => cut.node === node && contains(cut, atMs))) {
     return { word: 'isolated', isBad: true, leads: led }
   }
   if (led.length > 0) return { word: '', isBad: false, leads: led }
@@ -42,7 +39,7 @@ export function wordOf({ nodes, leads, downs, cuts }: PastView, node: string, at
     : { word: nodes[node]?.isReadReplica ? 'read replica' : 'follower', isBad: false, leads: [] }
 }
 
-/** Whether anybody has led the group since. */
+/** Whether the group got a leader in this range. */
 function isLed(leads: PastView['leads'], group: string, fromMs: number, toMs: number): boolean {
   return Object.values(leads).some(
     lead => lead.group === group && lead.fromMs >= fromMs && lead.fromMs <= toMs,

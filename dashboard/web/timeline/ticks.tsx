@@ -9,17 +9,17 @@ const halfLabelWidth = 28
 
 /** Round times below the lanes. */
 export function Ticks({ y }: { readonly y: number }): ReactNode {
-  const { axis, edgeMs, moment } = useScore()
+  const { axis, edgeMs, selection } = useScore()
   const hovered = useHoveredTime()
   const { windowMs, width } = axis
   const toMs = edgeMs()
   const offsetMs = -60_000 * new Date(toMs).getTimezoneOffset()
   // A label must not reach into the column at the right.
   const lastMs = toMs - (halfLabelWidth * windowMs) / width
-  // These moments have labels of their own.
+  // The cursors have their own labels.
   const named = [
     { atMs: hovered, half: halves.hovered },
-    { atMs: moment.from ?? moment.at, half: halves.shown },
+    { atMs: selection.from ?? selection.at, half: halves.shown },
   ].flatMap(({ atMs, half }) => (atMs === undefined ? [] : [{ x: labelXOf(axis, toMs, atMs, half), half }]))
   const isFree = (atMs: number) =>
     named.every(one => Math.abs(one.x - xOf(axis, atMs)) > one.half + halfLabelWidth)

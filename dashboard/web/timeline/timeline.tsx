@@ -1,9 +1,6 @@
-/**
- * The picture at the foot of each page: a node is a staff, a group is a line on it, time runs to the right. It says which
- * moment the page shows, and picks another.
- */
+/** The timeline at the foot of each page: a lane per node, a line per group. It shows and sets the time selection. */
 import { type ReactNode, useState } from 'react'
-import type { PastView } from '../../server/history/past.view.ts'
+import { inDisplayOrder } from '../components/display-order.ts'
 import { useView } from '../feed/index.ts'
 import { useHoveredTime } from '../time-selection/hover.ts'
 import { Column } from './column.tsx'
@@ -21,33 +18,33 @@ import { wordOf } from './state.ts'
 import { Ticks } from './ticks.tsx'
 import { Widths } from './widths.tsx'
 
-const usualRows = 3
+const metricRows = 3
 
-/** In a smaller window, a tall score would hide the lower half of the map on Live. */
+/** In a smaller window, an expanded timeline would hide the lower half of the map on Live. */
 const tallFrom = { width: 1_210, height: 780 }
 
-/** `isTall`: with rows of figures. The reader may change it. */
+/** `isTall`: initially expanded, with metric rows. */
 export function Score({ isTall: isWanted }: { readonly isTall: boolean }): ReactNode {
   const { past, setSlot } = useScore()
   const isTall = isWanted && window.innerHeight >= tallFrom.height && window.innerWidth >= tallFrom.width
-  const [usual, setUsual] = useState(isTall)
+  const [wasTall, setWasTall] = useState(isTall)
   const [isOpen, open] = useState(isTall)
-  if (isTall !== usual) {
-    setUsual(isTall)
+  if (isTall !== wasTall) {
+    setWasTall(isTall)
     open(isTall)
   }
   useScoreKeys()
-  const nodes = past === undefined ? ['', ' ', '  '] : inOrder(past.nodes)
+  const nodes = past === undefined ? ['', ' ', '  '] : inDisplayOrder(past.nodes)
   const groups = past === undefined ? [] : groupsInScore(past)
-  const layout = layoutOf(nodes, groups, isOpen, usualRows)
+  const layout = layoutOf(nodes, groups, isOpen, metricRows)
   return (
     <footer className="relative shrink-0 border-rule border-t bg-paper">
       <HatchPatterns />
       <div ref={setSlot} />
       <div className="relative overflow-hidden" style={{ height: layout.height }}>
-        <Staffs layout={layout} />
+        <Grid layout={layout} />
         <Plot height={layout.height} open={open} isOpen={isOpen}>
-          <Moving layout={layout} />
+          <ScrollingLayers layout={layout} />
         </Plot>
         <Now layout={layout} />
       </div>
@@ -55,11 +52,7 @@ export function Score({ isTall: isWanted }: { readonly isTall: boolean }): React
   )
 }
 
-function inOrder(nodes: PastView['nodes']): readonly string[] {
-  return Object.keys(nodes).sort((one, other) => (nodes[one]?.place ?? 0) - (nodes[other]?.place ?? 0))
-}
-
-function Moving({ layout }: { readonly layout: ScoreLayout }): ReactNode {
+function ScrollingLayers({ layout }: { readonly layout: ScoreLayout }): ReactNode {
   const rows = useRows()
   return (
     <>
@@ -76,20 +69,20 @@ function Moving({ layout }: { readonly layout: ScoreLayout }): ReactNode {
   )
 }
 
-/** In a trouble, it matters what clients get. */
+/** During a failure, the rows show the effect on clients. */
 function useRows(): readonly RowName[] {
-  const { past, edgeMs, moment } = useScore()
-  const { value: overview } = useView('overview', moment.query)
+  const { past, edgeMs, selection } = useScore()
+  const { value: overview } = useView('overview', selection.query)
   if (past === undefined) return []
   const refused = valueAt(pointsOf(past, 'refused'), past.stepMs, edgeMs()) ?? 0
   const hasShop = pointsOf(past, 'checkouts').some(({ value }) => value > 0)
   const first = hasShop ? 'checkouts' : 'requests'
-  const isTrouble = refused > 0 || (overview !== undefined && overview.verdict.level !== 'fine')
-  return isTrouble ? [first, 'refused', 'inDoubt'] : [first, 'p99Ms', 'waitMs']
+  const isUnhealthy = refused > 0 || (overview !== undefined && overview.verdict.level !== 'fine')
+  return isUnhealthy ? [first, 'refused', 'inDoubt'] : [first, 'p99Ms', 'waitMs']
 }
 
-/** What stands still: the names of the nodes, and the lines between lanes and rows. */
-function Staffs({ layout }: { readonly layout: ScoreLayout }): ReactNode {
+/** The fixed parts: node names, and the rules between lanes and rows. */
+function Grid({ layout }: { readonly layout: ScoreLayout }): ReactNode {
   const { past, edgeMs, problem } = useScore()
   const lanes = Object.entries(layout.lanes)
   const atMs = edgeMs()
@@ -123,15 +116,15 @@ function Staffs({ layout }: { readonly layout: ScoreLayout }): ReactNode {
   )
 }
 
-/** The now column, and the line to its left. */
+/** The state column, and the line to its left. */
 function Now({ layout }: { readonly layout: ScoreLayout }): ReactNode {
-  const { past, edgeMs, isFollowing, moment, goLive } = useScore()
+  const { past, edgeMs, isFollowing, selection, goLive } = useScore()
   const { value: overview } = useView('overview')
   const hovered = useHoveredTime()
   const rows = useRows()
-  const isLive = moment.isLive && isFollowing
+  const isLive = selection.isLive && isFollowing
   const behindMs = past === undefined ? 0 : lagOf(past, edgeMs())
-  const shown = hovered ?? moment.to ?? moment.at ?? edgeMs()
+  const shown = hovered ?? selection.to ?? selection.at ?? edgeMs()
   return (
     <>
       {isLive && (

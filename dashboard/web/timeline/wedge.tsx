@@ -1,4 +1,4 @@
-/** Joins a part of the score to the picture that it became. */
+/** Connects a range of the timeline to the diagram that magnifies it. */
 import type { ReactNode } from 'react'
 import { createPortal } from 'react-dom'
 import { xOf } from './axis.ts'
@@ -9,16 +9,16 @@ import type { Span } from './spans.ts'
 const height = 22
 
 interface Props extends Span {
-  /** Where the picture's axis begins in the window, and how wide it is. */
+  /** The position and width of the diagram's axis in the window. */
   readonly left: number
   readonly width: number
 }
 
 export function Wedge({ fromMs, toMs, left, width }: Props): ReactNode {
   const { isFollowing, axis, slot } = useScore()
-  const isInSight = fromMs >= axis.rightMs - axis.windowMs && toMs <= axis.rightMs
-  // A score that moves with time has no fixed place to point at.
-  if (isFollowing || !isInSight || slot === null) return null
+  const isVisible = fromMs >= axis.rightMs - axis.windowMs && toMs <= axis.rightMs
+  // A scrolling timeline has no fixed position to point at.
+  if (isFollowing || !isVisible || slot === null) return null
   const x = (atMs: number) => gutter + axis.width + xOf(axis, atMs)
   return createPortal(
     <svg width="100%" height={height} className="block" aria-hidden="true">

@@ -1,4 +1,4 @@
-/** How much time the score shows. */
+/** Selects the width of the timeline's window. */
 import type { ReactNode } from 'react'
 import { durationText } from '../components/numbers.ts'
 import { useScore } from './context.tsx'

@@ -4,6 +4,7 @@ import { faultLine, type Overview } from '@synod/cluster/overview'
 import { type ReactNode, useState } from 'react'
 import { Button } from '../../components/button.tsx'
 import { Command } from '../../components/command.tsx'
+import { inDisplayOrder } from '../../components/display-order.ts'
 import { useReport } from '../../components/report.tsx'
 import { act, useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
@@ -54,7 +55,11 @@ export function BreakSomething({ overview, why }: Props): ReactNode {
 function Order({ kind, overview, why }: Props & { readonly kind: FaultDraftKind }): ReactNode {
   const report = useReport()
   const { value: messages = {} } = useView('messages')
-  const names: Names = { nodes: inOrder(overview.nodes), groups: inOrder(overview.groups), messages }
+  const names: Names = {
+    nodes: inDisplayOrder(overview.nodes),
+    groups: inDisplayOrder(overview.groups),
+    messages,
+  }
   const [changes, setChanges] = useState<Partial<Draft>>({})
   if (names.nodes.length < 2 && isBetweenNodes(kind)) {
     return <p className="text-ink2 text-lead">Network faults need at least two nodes.</p>
@@ -86,9 +91,4 @@ function Order({ kind, overview, why }: Props & { readonly kind: FaultDraftKind 
       </Button>
     </div>
   )
-}
-
-function inOrder(all: Readonly<Record<string, { readonly place: number }>>): readonly string[] {
-  const sorted = Object.entries(all).toSorted(([, one], [, other]) => one.place - other.place)
-  return sorted.map(([name]) => name)
 }

@@ -1,4 +1,4 @@
-/** One story: what it asks, its steps, and the button that plays it. */
+/** One fault scenario: its question, its steps, and the button that runs it. */
 import { Link } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'
 import { Button } from '../../components/button.tsx'
@@ -14,24 +14,24 @@ import type { StoryView } from './scenario-list.tsx'
 
 interface Props {
   readonly name: string
-  readonly story: StoryView
-  /** Why it cannot be played now. */
+  readonly scenario: StoryView
+  /** Why the scenario cannot run now. */
   readonly why: string | undefined
 }
 
-export function StoryPanel({ name, story, why }: Props): ReactNode {
-  const { title, question, run } = story
-  const [seconds, setSeconds] = useState(story.seconds)
+export function StoryPanel({ name, scenario, why }: Props): ReactNode {
+  const { title, question, run } = scenario
+  const [seconds, setSeconds] = useState(scenario.seconds)
   const report = useReport()
   const whyNot = useWhyNot()
   const isRunning = run !== undefined && run.endedMs === undefined
-  const isUsual = seconds === story.seconds
+  const isDefault = seconds === scenario.seconds
   return (
     <section aria-label={title}>
       <h2 className="font-semibold text-figure">{title}</h2>
       <p className="mt-0.5 mb-2 text-ink2">{question}</p>
-      <Steps heads={['expected', 'observed']} steps={stepsOf(story)} states={states} />
-      <End run={run} />
+      <Steps heads={['expected', 'observed']} steps={stepsOf(scenario)} states={states} />
+      <RunResult run={run} />
       <div className="mt-4 flex flex-wrap items-center gap-2 pb-4">
         {isRunning ? (
           <Button
@@ -47,20 +47,20 @@ export function StoryPanel({ name, story, why }: Props): ReactNode {
             kind="main"
             disabled={why !== undefined}
             title={why}
-            onClick={() => report(() => act('POST', `/api/stories/${name}`, isUsual ? {} : { seconds }))}
+            onClick={() => report(() => act('POST', `/api/stories/${name}`, isDefault ? {} : { seconds }))}
           >
             {run === undefined ? 'Run scenario' : 'Run scenario again'}
           </Button>
         )}
-        {run !== undefined && <InScore run={run} />}
+        {run !== undefined && <TimelineLink run={run} />}
         {why !== undefined && !isRunning && <span className="text-ink2">{why}</span>}
         {seconds !== undefined && why === undefined && (
           <span className="ml-1 text-ink2">
-            with faults for <Times seconds={seconds} choose={setSeconds} />
+            with faults for <DurationChoice seconds={seconds} choose={setSeconds} />
           </span>
         )}
         <span className="ml-auto">
-          <Command command={`cluster story ${name}${isUsual ? '' : ` --seconds ${seconds}`}`} />
+          <Command command={`cluster story ${name}${isDefault ? '' : ` --seconds ${seconds}`}`} />
         </span>
       </div>
     </section>
@@ -87,7 +87,7 @@ function stepsOf({ steps, run }: StoryView): readonly Step[] {
 
 type Run = NonNullable<StoryView['run']>
 
-function End({ run }: { readonly run: Run | undefined }): ReactNode {
+function RunResult({ run }: { readonly run: Run | undefined }): ReactNode {
   if (run?.endedMs === undefined) return null
   const { endedMs, sinceMs, result, problem } = run
   const isBad = result !== 'as expected' && result !== 'stopped'
@@ -104,11 +104,10 @@ function End({ run }: { readonly run: Run | undefined }): ReactNode {
   )
 }
 
-/** The moments before and after belong to the picture. */
-const aroundMs = 2_000
+const marginMs = 2_000
 
-function InScore({ run: { sinceMs, endedMs } }: { readonly run: Run }): ReactNode {
-  const range = endedMs === undefined ? {} : { from: sinceMs - aroundMs, to: endedMs + aroundMs }
+function TimelineLink({ run: { sinceMs, endedMs } }: { readonly run: Run }): ReactNode {
+  const range = endedMs === undefined ? {} : { from: sinceMs - marginMs, to: endedMs + marginMs }
   const { value: past } = useView('past', range)
   const death = past && deathsIn(past).find(({ fromMs }) => fromMs >= sinceMs)
   return (
@@ -122,7 +121,7 @@ function InScore({ run: { sinceMs, endedMs } }: { readonly run: Run }): ReactNod
   )
 }
 
-const times = [
+const durations = [
   [5, '5 s'],
   [20, '20 s'],
   [60, '1 min'],
@@ -130,13 +129,13 @@ const times = [
   [3_600, '1 h'],
 ] as const
 
-function Times({
+function DurationChoice({
   seconds,
   choose,
 }: {
   readonly seconds: number
   readonly choose: (seconds: number) => void
 }) {
-  const options = times.map(([value, words]) => ({ value: value as number, words }))
+  const options = durations.map(([value, words]) => ({ value: value as number, words }))
   return <Choice label="Duration" value={seconds} options={options} choose={choose} />
 }

@@ -1,16 +1,17 @@
-/** Stories: what should happen when something breaks, and what did. */
+/** Fault scenarios, with their expected and observed behaviour. */
 import { hasShop, type Overview } from '@synod/cluster/overview'
 import { useParams } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
+import { inDisplayOrder } from '../../components/display-order.ts'
 import { Empty } from '../../components/panel.tsx'
 import { Seen } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { StoryPanel } from './scenario.tsx'
-import { inOrder, type StoriesView, StoryList } from './scenario-list.tsx'
+import { type StoriesView, StoryList } from './scenario-list.tsx'
 
 interface Props {
   readonly overview: Overview
-  /** Why nothing can be broken now. */
+  /** Why faults cannot be injected now. */
   readonly why: string | undefined
 }
 
@@ -20,15 +21,15 @@ export function Stories({ overview, why }: Props): ReactNode {
   return (
     <Seen news={news} reading="Loading fault scenarios" lines={9}>
       {view => {
-        const chosen = story ?? view.running ?? inOrder(view.stories)[0]?.[0] ?? ''
+        const chosen = story ?? view.running ?? inDisplayOrder(view.stories)[0] ?? ''
         const shown = view.stories[chosen]
         return (
           <div className="grid grid-cols-1 gap-9 min-[900px]:grid-cols-[244px_minmax(0,1fr)]">
-            <StoryList stories={view.stories} chosen={chosen} atMs={overview.atMs} />
+            <StoryList scenarios={view.stories} chosen={chosen} atMs={overview.atMs} />
             {shown === undefined ? (
               <Empty title={`Unknown fault scenario: ${chosen}.`} />
             ) : (
-              <StoryPanel key={chosen} name={chosen} story={shown} why={why ?? whyNot(overview, view)} />
+              <StoryPanel key={chosen} name={chosen} scenario={shown} why={why ?? whyNot(overview, view)} />
             )}
           </div>
         )
@@ -37,14 +38,13 @@ export function Stories({ overview, why }: Props): ReactNode {
   )
 }
 
-const leastNodes = 3
+const minNodes = 3
 
 function whyNot(overview: Overview, { running, stories }: StoriesView): string | undefined {
   const { nodes, faults } = overview
   if (!hasShop(overview)) return 'Fault scenarios need the example shop, which is disabled in this cluster.'
   if (running !== undefined) return `“${stories[running]?.title}” is running.`
   const count = Object.keys(nodes).length
-  if (count < leastNodes)
-    return `Fault scenarios need at least ${leastNodes} nodes; this cluster has ${count}.`
+  if (count < minNodes) return `Fault scenarios need at least ${minNodes} nodes; this cluster has ${count}.`
   return Object.keys(faults).length > 0 ? 'Clear the injected faults first.' : undefined
 }

@@ -11,8 +11,8 @@ const shown = 8
 const sameMs = 1_500
 
 export function Leaders({ group }: { readonly group: string }): ReactNode {
-  const { past, moment } = useScore()
-  const { at: shownMs = Number.POSITIVE_INFINITY } = moment.query
+  const { past, selection } = useScore()
+  const { at: shownMs = Number.POSITIVE_INFINITY } = selection.query
   const leads = Object.values(past?.leads ?? {})
     .filter(lead => lead.group === group && lead.fromMs <= shownMs)
     .sort((one, other) => other.fromMs - one.fromMs)

@@ -1,4 +1,4 @@
-/** The steps in words. They are also what the picture says, for readers who do not see it. */
+/** The narrative of a run's steps. It is also the diagram's text alternative. */
 import { capital, type Move, nameOf, sentenceOf } from '@synod/cluster/lab'
 import type { ReactNode } from 'react'
 
@@ -39,7 +39,7 @@ export function Telling({ way, steps, harm }: Props): ReactNode {
   )
 }
 
-/** What is sent stands out. */
+/** Shows the name of the sent message in bold. */
 function Emphasised({
   text,
   names,

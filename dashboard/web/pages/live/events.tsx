@@ -13,7 +13,7 @@ import { DeathLine } from './takeover/death-line.tsx'
 import { type Death, deathsIn } from './takeover/deaths.ts'
 
 const hourMs = 3_600_000
-const sameMs = 100
+const toleranceMs = 100
 const maxOutages = 3
 const kinds: readonly Option<EventKind | 'all'>[] = [
   { value: 'all', words: 'All events' },
@@ -23,17 +23,17 @@ const kinds: readonly Option<EventKind | 'all'>[] = [
   { value: 'others', words: 'Other events' },
 ]
 
-/** The takeover says who led, and when. */
-function isTold({ mark, atMs, text }: EventView, { heirs, fromMs, toMs }: Death): boolean {
-  if (mark !== 'leads' || atMs < fromMs - sameMs || atMs > toMs + sameMs) return false
+/** The takeover's entry already reports these leader changes. */
+function isPartOfTakeover({ mark, atMs, text }: EventView, { heirs, fromMs, toMs }: Death): boolean {
+  if (mark !== 'leads' || atMs < fromMs - toleranceMs || atMs > toMs + toleranceMs) return false
   return heirs.some(heir => text.startsWith(`${heir} `))
 }
 
-/** The events of the last hour, or of the hour before the moment that is shown; the newest first. */
+/** The events of the last hour, or of the hour before the selected time, newest first. */
 export function Happened(): ReactNode {
   const { at, from, to } = useMoment()
   const untilMs = at ?? from
-  // The moment itself belongs to it.
+  // The range includes the selected time.
   const query =
     from !== undefined && to !== undefined
       ? { from, to }
@@ -55,7 +55,7 @@ export function Happened(): ReactNode {
   const lines = [
     ...deaths.map(death => ({ id: `death ${death.fromMs}`, atMs: death.toMs, death })),
     ...Object.entries(value?.events ?? {}).flatMap(([id, event]) =>
-      deaths.some(death => isTold(event, death)) ? [] : [{ id, atMs: event.atMs, event }],
+      deaths.some(death => isPartOfTakeover(event, death)) ? [] : [{ id, atMs: event.atMs, event }],
     ),
   ].toSorted((one, other) => other.atMs - one.atMs)
   return (

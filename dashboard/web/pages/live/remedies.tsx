@@ -6,7 +6,7 @@ import { useReport } from '../../components/report.tsx'
 import { useWhyNot } from '../../feed/access.ts'
 import { act } from '../../feed/index.ts'
 
-/** What requests get during a trouble, and the actions that end it. */
+/** The effect of a failure on requests, and its remedies. */
 export function WaysOut({ verdict: { requests, wayOut } }: { readonly verdict: Verdict }): ReactNode {
   const report = useReport()
   const why = useWhyNot()
@@ -22,7 +22,7 @@ export function WaysOut({ verdict: { requests, wayOut } }: { readonly verdict: V
               kind={place === 0 ? 'main' : 'plain'}
               disabled={why !== undefined}
               title={why}
-              onClick={() => report(() => carryOut(order))}
+              onClick={() => report(() => applyRemedy(order))}
             >
               {words}
             </Button>
@@ -33,5 +33,5 @@ export function WaysOut({ verdict: { requests, wayOut } }: { readonly verdict: V
   )
 }
 
-const carryOut = (order: WayOut['order']) =>
+const applyRemedy = (order: WayOut['order']) =>
   order?.kind === 'reset' ? act('DELETE', '/api/faults') : act('POST', '/api/faults', order)

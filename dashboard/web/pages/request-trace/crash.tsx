@@ -1,4 +1,4 @@
-/** What a crash of the deciding node would have meant at each moment. A click makes it happen to another order. */
+/** The outcome of a coordinator crash at each crash point. A click injects that crash into a new order. */
 import type { ReactNode } from 'react'
 import type { CrashMoment } from '../../../shared/request-trace/crash-points.ts'
 import type { Story } from '../../../shared/request-trace/request-trace.ts'
@@ -8,21 +8,21 @@ import type { TimeScale } from '../../marks/time-scale.ts'
 import { useRunAgain } from './run-again.tsx'
 import { withUnit } from './times.ts'
 
-const looks = {
+const styles = {
   nothing: 'bg-wash text-ink2',
   either: 'bg-warnwash text-warntext',
   committed: 'bg-wash text-ink2',
 } as const
 
-export function Crash({ story, scale }: { readonly story: Story; readonly scale: TimeScale }): ReactNode {
-  const { crash } = story
-  const { node: leader, why, runAgain } = useRunAgain(story)
+export function Crash({ trace, scale }: { readonly trace: Story; readonly scale: TimeScale }): ReactNode {
+  const { crash } = trace
+  const { node: leader, why, runAgain } = useRunAgain(trace)
   if (crash === undefined) return null
   const { node, moments } = crash
-  const saying = ({ words }: CrashMoment) => words[0] ?? ''
+  const labelOf = ({ words }: CrashMoment) => words[0] ?? ''
   return (
     <Figure
-      caption={`If ${node} had crashed: ${moments.map(saying).join('; then ')}`}
+      caption={`If ${node} had crashed: ${moments.map(labelOf).join('; then ')}`}
       height={30}
       rows={moments}
       columns={[
@@ -33,12 +33,12 @@ export function Crash({ story, scale }: { readonly story: Story; readonly scale:
           align: 'right',
           className: 'w-20',
         },
-        { head: `if ${node} had crashed`, cell: saying, className: 'pl-6' },
+        { head: `if ${node} had crashed`, cell: labelOf, className: 'pl-6' },
       ]}
     >
       <div className="absolute top-[3px] font-semibold">If {node} fails here</div>
-      {moments.map(moment => {
-        const { fromMs, toMs = scale.toMs, outcome, words } = moment
+      {moments.map(point => {
+        const { fromMs, toMs = scale.toMs, outcome, words } = point
         const left = scale.xOf(fromMs)
         const width = scale.xOf(toMs) - left - 1
         return (
@@ -46,8 +46,8 @@ export function Crash({ story, scale }: { readonly story: Story; readonly scale:
             key={fromMs}
             type="button"
             disabled={why !== undefined}
-            title={`${saying(moment)}. ${why ?? `Click to place another order and kill ${leader} at this point`}`}
-            className={`absolute top-0 h-[22px] truncate px-2 text-left text-[12px] enabled:hover:outline enabled:hover:outline-edge ${looks[outcome]}`}
+            title={`${labelOf(point)}. ${why ?? `Click to place another order and kill ${leader} at this point`}`}
+            className={`absolute top-0 h-[22px] truncate px-2 text-left text-[12px] enabled:hover:outline enabled:hover:outline-edge ${styles[outcome]}`}
             style={{ left: gutter + left, width: Math.max(2, width), padding: width < 20 ? 0 : undefined }}
             onClick={() => runAgain(outcome)}
           >

@@ -1,4 +1,4 @@
-/** What was asked and how it ended, the stories beside it, and the way to try it again. */
+/** The header of a request trace: its outcome, links to adjacent traces, and the repeat menu. */
 import { Link, useNavigate } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import type { Story } from '../../../shared/request-trace/request-trace.ts'
@@ -9,22 +9,22 @@ import { RunAgainMenu } from './run-again.tsx'
 import { remarksOf, titleOf } from './title.ts'
 
 interface Props {
-  readonly story: Story
-  /** Why there is no news of it. */
+  readonly trace: Story
+  /** Why the trace cannot be updated. */
   readonly problem: string | undefined
 }
 
-export function Head({ story, problem }: Props): ReactNode {
-  const { transaction, traceId, missing } = story
+export function Head({ trace, problem }: Props): ReactNode {
+  const { transaction, traceId, missing } = trace
   return (
     <div className="flex flex-wrap items-start gap-x-6 gap-y-2">
       <div className="min-w-[min(100%,580px)] flex-1">
-        <h1 className="truncate text-title" title={titleOf(story)}>
-          {titleOf(story)}
+        <h1 className="truncate text-title" title={titleOf(trace)}>
+          {titleOf(trace)}
         </h1>
         <p className="flex flex-wrap gap-x-3 text-ink2">
           <code className="font-code">{transaction ?? traceId}</code>
-          {story.phases.length > 0 && <span>{remarksOf(story)}</span>}
+          {trace.phases.length > 0 && <span>{remarksOf(trace)}</span>}
           {problem !== undefined && <span className="truncate text-warntext">{problem}</span>}
           {missing.length > 0 && (
             <span className="text-warntext">Incomplete: records of {missing.join(' and ')} are missing</span>
@@ -32,8 +32,8 @@ export function Head({ story, problem }: Props): ReactNode {
         </p>
       </div>
       <div className="flex flex-wrap gap-2 pt-0.5">
-        <Beside story={story} to="previous" words="Previous" />
-        <Beside story={story} to="next" words="Next" />
+        <AdjacentButton trace={trace} to="previous" label="Previous" />
+        <AdjacentButton trace={trace} to="next" label="Next" />
         <Link
           to="/traces/{-$trace}"
           params={{ trace: traceId }}
@@ -41,19 +41,19 @@ export function Head({ story, problem }: Props): ReactNode {
         >
           Show spans
         </Link>
-        <RunAgainMenu story={story} />
+        <RunAgainMenu trace={trace} />
       </div>
     </div>
   )
 }
 
-interface BesideProps {
-  readonly story: Story
+interface AdjacentProps {
+  readonly trace: Story
   readonly to: 'previous' | 'next'
-  readonly words: string
+  readonly label: string
 }
 
-function Beside({ story: { traceId, beganAt }, to, words }: BesideProps): ReactNode {
+function AdjacentButton({ trace: { traceId, beganAt }, to, label }: AdjacentProps): ReactNode {
   const report = useReport()
   const navigate = useNavigate()
   const open = async () => {
@@ -65,5 +65,5 @@ function Beside({ story: { traceId, beganAt }, to, words }: BesideProps): ReactN
       state: true,
     })
   }
-  return <Button onClick={() => report(open)}>{words}</Button>
+  return <Button onClick={() => report(open)}>{label}</Button>
 }

@@ -1,10 +1,10 @@
-/** What the message under the pointer says. */
+/** The tooltip of the hovered message. */
 import type { ReactNode } from 'react'
 import type { MessageMark } from '../../../shared/request-trace/marks.ts'
 import { withUnit } from './times.ts'
 
 export interface Said {
-  /** In the plot. */
+  /** Plot coordinates. */
   readonly x: number
   readonly y: number
   readonly message: MessageMark
@@ -12,8 +12,8 @@ export interface Said {
 
 const width = 260
 
-export function Hint({ said, within }: { readonly said: Said; readonly within: number }): ReactNode {
-  const { x, y, message } = said
+export function Hint({ hint, within }: { readonly hint: Said; readonly within: number }): ReactNode {
+  const { x, y, message } = hint
   const { words, type, sentMs, arrivedMs, isCritical } = message
   const left = Math.min(Math.max(0, x - width / 2), within - width)
   return (

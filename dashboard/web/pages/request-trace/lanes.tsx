@@ -1,4 +1,4 @@
-/** The lines that messages travel between: thick and coloured where a node led the group. */
+/** The lanes of a request trace: thick and coloured where a node led the group. */
 import type { ReactNode } from 'react'
 import type { Lane } from '../../../shared/request-trace/marks.ts'
 import type { Story } from '../../../shared/request-trace/request-trace.ts'
@@ -12,21 +12,21 @@ import { clientLength } from './message-labels.ts'
 import { OfGroup, useColours } from './of-group.tsx'
 
 interface Props {
-  readonly story: Story
+  readonly trace: Story
   readonly placed: PlacedLanes
   readonly scale: TimeScale
 }
 
-export function Lanes({ story, placed, scale }: Props): ReactNode {
+export function Lanes({ trace, placed, scale }: Props): ReactNode {
   const { past } = useScore()
   const colourOf = useColours()
   const yOf = ({ id }: Lane) => placed.ys[id] ?? 0
   return (
     <>
-      {story.lanes.map(lane => (
+      {trace.lanes.map(lane => (
         <OfGroup key={lane.id} group={lane.group}>
           <path d={`M0 ${yOf(lane)}H${scale.width}`} stroke="var(--rule2)" />
-          {ledIn(past, story, lane).map(({ fromMs, toMs }) => (
+          {ledIn(past, trace, lane).map(({ fromMs, toMs }) => (
             <path
               key={fromMs}
               d={`M${scale.xOf(fromMs)} ${yOf(lane)}H${scale.xOf(toMs)}`}
@@ -36,8 +36,8 @@ export function Lanes({ story, placed, scale }: Props): ReactNode {
           ))}
         </OfGroup>
       ))}
-      {downsIn(past, story).map(({ node, fromMs, toMs }) => {
-        const own = story.lanes.filter(lane => lane.node === node).map(yOf)
+      {downsIn(past, trace).map(({ node, fromMs, toMs }) => {
+        const own = trace.lanes.filter(lane => lane.node === node).map(yOf)
         if (own.length === 0) return null
         const [x, y] = [scale.xOf(fromMs), Math.min(...own)]
         return (
@@ -53,22 +53,22 @@ export function Lanes({ story, placed, scale }: Props): ReactNode {
           </g>
         )
       })}
-      <Client story={story} y={placed.ys[`${story.edge} gateway`] ?? 0} scale={scale} />
+      <Client trace={trace} y={placed.ys[`${trace.edge} gateway`] ?? 0} scale={scale} />
     </>
   )
 }
 
 const halfHead = 3.5
 
-/** The request arrives at a gateway, and its answer leaves there. */
-function Client({ story, y, scale }: Omit<Props, 'placed'> & { readonly y: number }): ReactNode {
-  const { ending, tookMs } = story
-  const answeredX = scale.xOf(tookMs)
+/** The request and response arrows at the gateway. */
+function Client({ trace, y, scale }: Omit<Props, 'placed'> & { readonly y: number }): ReactNode {
+  const { ending, tookMs } = trace
+  const responseX = scale.xOf(tookMs)
   return (
     <>
       <Arrow from={{ x: halfHead, y: y - clientLength }} to={{ x: halfHead, y }} colour="var(--ink)" />
       {ending !== 'running' && (
-        <Arrow from={{ x: answeredX, y }} to={{ x: answeredX, y: y - clientLength }} colour="var(--ink)" />
+        <Arrow from={{ x: responseX, y }} to={{ x: responseX, y: y - clientLength }} colour="var(--ink)" />
       )}
     </>
   )

@@ -1,38 +1,29 @@
-/** Who led, and who was down, while a story ran. Moments are milliseconds since it began. */
+/** Leadership and downtime during a request trace, in milliseconds since its start. */
 import type { PastView } from '../../../server/history/past.view.ts'
 import type { Lane } from '../../../shared/request-trace/marks.ts'
 import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { OpenSpan, Span } from '../../timeline/spans.ts'
 
-type When = Pick<Story, 'beganAt' | 'endMs'>
-
-interface Part {
-  readonly fromMs: number
-  readonly toMs: number
-}
-
-interface Ranged {
-  readonly fromMs: number
-  readonly toMs?: number
-}
+type TraceRange = Pick<Story, 'beganAt' | 'endMs'>
 
 export function ledIn(
   past: PastView | undefined,
-  story: When,
+  trace: TraceRange,
   { group, node, leads }: Lane,
-): readonly Part[] {
+): readonly Span[] {
   const ofGroup = Object.values(past?.leads ?? {}).filter(lead => lead.group === group)
-  const known = ofGroup.flatMap(lead => within(story, lead).map(part => ({ ...part, node: lead.node })))
+  const known = ofGroup.flatMap(lead => within(trace, lead).map(part => ({ ...part, node: lead.node })))
   if (known.length > 0) return known.filter(part => part.node === node)
-  // The tapes do not reach back that far, or are not read yet.
+  // The event logs do not reach back that far, or are not loaded yet.
   return leads ? [{ fromMs: 0, toMs: Number.POSITIVE_INFINITY }] : []
 }
 
 export function downsIn(
   past: PastView | undefined,
-  story: When,
-): readonly (Part & { readonly node: string })[] {
+  trace: TraceRange,
+): readonly (Span & { readonly node: string })[] {
   const parts = Object.values(past?.downs ?? {})
-    .flatMap(down => within(story, down).map(part => ({ ...part, node: down.node })))
+    .flatMap(down => within(trace, down).map(part => ({ ...part, node: down.node })))
     .sort((one, other) => one.fromMs - other.fromMs)
   const joined = new Map<string, (typeof parts)[number][]>()
   for (const part of parts) {
@@ -48,9 +39,9 @@ export function downsIn(
 }
 
 function within(
-  { beganAt, endMs }: When,
-  { fromMs, toMs = Number.POSITIVE_INFINITY }: Ranged,
-): readonly Part[] {
+  { beganAt, endMs }: TraceRange,
+  { fromMs, toMs = Number.POSITIVE_INFINITY }: OpenSpan,
+): readonly Span[] {
   const part = { fromMs: Math.max(0, fromMs - beganAt), toMs: toMs - beganAt }
   return part.toMs > 0 && part.fromMs < endMs ? [part] : []
 }

@@ -1,4 +1,4 @@
-/** Which marks of a story get a label, and where there is room for it. */
+/** Chooses and places the labels of a request trace. */
 import type { Story } from '../../../shared/request-trace/request-trace.ts'
 import { type Box, type Label, type LabelPosition, placeLabels } from '../../marks/labels.ts'
 import type { PlacedLanes } from '../../marks/lanes.ts'
@@ -10,18 +10,18 @@ export interface MarkLabel extends Label {
   readonly isStrong: boolean
 }
 
-/** How long the arrows from and to the client are. */
+/** The length of the arrows from and to the client. */
 export const clientLength = 18
-/** The steps of a commit tell more than reads. */
+/** Commit steps take priority over reads. */
 const strong: ReadonlySet<string> = new Set(['vote yes', 'vote no', 'prepare', 'finish'])
 
 export function labelsOf(
-  story: Story,
+  trace: Story,
   { ys, height }: PlacedLanes,
   { xOf, width }: TimeScale,
 ): readonly (MarkLabel & LabelPosition)[] {
-  const { messages, fsyncs, choices, edge, status, ending, tookMs } = story
-  const outcome = outcomeOf(story)
+  const { messages, fsyncs, choices, edge, status, ending, tookMs } = trace
+  const outcome = outcomeOf(trace)
   const yOf = (lane: string) => ys[lane] ?? 0
   const seen = new Set<string>()
   const ofMessages = messages.flatMap(({ label, from, to, sentMs, arrivedMs = sentMs }): MarkLabel[] => {
@@ -43,7 +43,8 @@ export function labelsOf(
     const places = yOf(from) < yOf(to) ? besides : [middle, end, start]
     return [{ text: label, places, isStrong }]
   })
-  const answered = ending === 'running' ? [] : [answer(xOf(tookMs), yOf(`${edge} gateway`), tookMs, status)]
+  const response =
+    ending === 'running' ? [] : [responseLabel(xOf(tookMs), yOf(`${edge} gateway`), tookMs, status)]
   const ofDisks = fsyncs
     .toSorted((one, other) => Number(other.isCritical) - Number(one.isCritical))
     .map(({ lane, fromMs, toMs, isSpare, isCritical }): MarkLabel => {
@@ -73,10 +74,10 @@ export function labelsOf(
     from: { x: xOf(sentMs), y: yOf(from) },
     to: { x: xOf(arrivedMs), y: yOf(to) },
   }))
-  return placeLabels([...answered, ...important, ...ofDisks], plot, taken, lines)
+  return placeLabels([...response, ...important, ...ofDisks], plot, taken, lines)
 }
 
-function answer(x: number, y: number, tookMs: number, status: number | undefined): MarkLabel {
+function responseLabel(x: number, y: number, tookMs: number, status: number | undefined): MarkLabel {
   const text = `${status ?? 'response'} after ${withUnit(tookMs)}`
   return {
     text,

@@ -1,4 +1,4 @@
-/** The messages, fsyncs and choices of a story, on a lane for each node and group. */
+/** The messages, fsyncs and chosen slots of a request trace, on a lane for each node and group. */
 import { type ReactNode, useMemo } from 'react'
 import type { MessageMark } from '../../../shared/request-trace/marks.ts'
 import type { Story } from '../../../shared/request-trace/request-trace.ts'
@@ -15,13 +15,13 @@ import { OfGroup, useColours } from './of-group.tsx'
 import { withUnit } from './times.ts'
 
 interface Props {
-  readonly story: Story
+  readonly trace: Story
   readonly scale: TimeScale
-  readonly say: (said: Said | undefined) => void
+  readonly setHint: (hint: Said | undefined) => void
 }
 
-export function Messages({ story, scale, say }: Props): ReactNode {
-  const { lanes, messages, moreMessages, fsyncs } = story
+export function Messages({ trace, scale, setHint }: Props): ReactNode {
+  const { lanes, messages, moreMessages, fsyncs } = trace
   const placed = useMemo(() => placeLanes(lanes), [lanes])
   const leading = new Set(lanes.filter(({ leads }) => leads).map(({ id }) => id))
   const { height } = placed
@@ -39,15 +39,15 @@ export function Messages({ story, scale, say }: Props): ReactNode {
           align: 'right',
           className: 'w-20',
         },
-        { head: 'latency', cell: tookOf, align: 'right', className: 'w-20' },
+        { head: 'latency', cell: latencyOf, align: 'right', className: 'w-20' },
         { head: 'message', cell: ({ words }) => words, className: 'pl-6' },
         { head: 'critical path', cell: ({ isCritical }) => (isCritical ? 'yes' : 'no') },
       ]}
     >
       <LaneNames placed={placed} size="text-lead" colourOf={useColours()} leading={leading} />
       <Plot width={scale.width} height={height}>
-        <Lanes story={story} placed={placed} scale={scale} />
-        <Marks story={story} placed={placed} scale={scale} say={say} />
+        <Lanes trace={trace} placed={placed} scale={scale} />
+        <Marks trace={trace} placed={placed} scale={scale} setHint={setHint} />
       </Plot>
       {moreMessages > 0 && (
         <p className="absolute right-0 bottom-0 bg-paper text-ink3 text-label">
@@ -58,20 +58,20 @@ export function Messages({ story, scale, say }: Props): ReactNode {
   )
 }
 
-function tookOf({ sentMs, arrivedMs, lost }: MessageMark): string {
+function latencyOf({ sentMs, arrivedMs, lost }: MessageMark): string {
   if (arrivedMs !== undefined) return withUnit(arrivedMs - sentMs)
   return lost === undefined ? 'unknown' : 'lost'
 }
 
-function Marks({ story, placed, scale, say }: Props & { readonly placed: PlacedLanes }): ReactNode {
-  const { messages, fsyncs, choices } = story
+function Marks({ trace, placed, scale, setHint }: Props & { readonly placed: PlacedLanes }): ReactNode {
+  const { messages, fsyncs, choices } = trace
   const colourOf = useColours()
   const yOf = (lane: string) => placed.ys[lane] ?? 0
   const ends = ({ from, to, sentMs, arrivedMs }: MessageMark) => ({
     from: { x: scale.xOf(sentMs), y: yOf(from) },
     to: { x: scale.xOf(arrivedMs ?? sentMs + (scale.toMs - scale.fromMs) / 50), y: yOf(to) },
   })
-  const labels = useMemo(() => labelsOf(story, placed, scale), [story, placed, scale])
+  const labels = useMemo(() => labelsOf(trace, placed, scale), [trace, placed, scale])
   const sorted = messages.toSorted((one, other) => Number(one.isCritical) - Number(other.isCritical))
   return (
     <>
@@ -102,8 +102,8 @@ function Marks({ story, placed, scale, say }: Props & { readonly placed: PlacedL
               d={`M${from.x} ${from.y}L${to.x} ${to.y}`}
               stroke="transparent"
               strokeWidth="10"
-              onPointerEnter={() => say({ x: (from.x + to.x) / 2, y: Math.max(from.y, to.y), message })}
-              onPointerLeave={() => say(undefined)}
+              onPointerEnter={() => setHint({ x: (from.x + to.x) / 2, y: Math.max(from.y, to.y), message })}
+              onPointerLeave={() => setHint(undefined)}
             />
           </OfGroup>
         )

@@ -1,4 +1,4 @@
-/** The story in words, where its time went, and what it changed. */
+/** The narrative of a request trace, its latency breakdown, and its changes. */
 import type { ReactNode } from 'react'
 import type { Story } from '../../../shared/request-trace/request-trace.ts'
 import { GroupDot } from '../../components/groups.tsx'
@@ -7,18 +7,17 @@ import { useScore } from '../../timeline/context.tsx'
 import { inMs, withUnit } from './times.ts'
 import { valueText } from './value-text.ts'
 
-export function Telling({ story }: { readonly story: Story }): ReactNode {
+export function Telling({ trace }: { readonly trace: Story }): ReactNode {
   return (
     <div className="flex flex-col gap-5">
-      <Lines lines={story.lines} />
-      <Spent story={story} />
-      <Changes story={story} />
+      <Lines lines={trace.lines} />
+      <LatencyBreakdown trace={trace} />
+      <Changes trace={trace} />
     </div>
   )
 }
 
-/** The words that make a commit. */
-const strong = /(Committed\.|Rejected|prepare\b|votes yes|votes no|proposes|fails)/
+const commitKeywords = /(Committed\.|Rejected|prepare\b|votes yes|votes no|proposes|fails)/
 
 function Lines({ lines }: Pick<Story, 'lines'>): ReactNode {
   return (
@@ -27,7 +26,7 @@ function Lines({ lines }: Pick<Story, 'lines'>): ReactNode {
         <li key={`${atMs} ${text}`} className="flex gap-3">
           <span className="w-11 shrink-0 text-right text-ink3 text-label leading-[18px]">{inMs(atMs)}</span>
           <span>
-            {text.split(strong).map((part, at) => {
+            {text.split(commitKeywords).map((part, at) => {
               // biome-ignore lint/suspicious/noArrayIndexKey: the text never changes
               return at % 2 === 1 ? <b key={at}>{part}</b> : part
             })}
@@ -40,7 +39,7 @@ function Lines({ lines }: Pick<Story, 'lines'>): ReactNode {
 
 const shades = { network: 'bg-ink', disk: 'bg-ink3', code: 'bg-rule2', waiting: 'bg-warn' } as const
 
-function Spent({ story: { spent, tookMs } }: { readonly story: Story }): ReactNode {
+function LatencyBreakdown({ trace: { spent, tookMs } }: { readonly trace: Story }): ReactNode {
   if (spent.length === 0) return null
   return (
     <section aria-labelledby="spent">
@@ -72,7 +71,7 @@ function Spent({ story: { spent, tookMs } }: { readonly story: Story }): ReactNo
   )
 }
 
-function Changes({ story: { changes, unkept, isComplete } }: { readonly story: Story }): ReactNode {
+function Changes({ trace: { changes, unkept, isComplete } }: { readonly trace: Story }): ReactNode {
   const { past } = useScore()
   const isPartial = isComplete && unkept.length > 0
   if (changes.length === 0 && !isPartial) return null

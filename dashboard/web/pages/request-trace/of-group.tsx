@@ -4,12 +4,11 @@ import { hoversGroup, useIsFaded } from '../../components/hovered-group.ts'
 import { useScore } from '../../timeline/context.tsx'
 
 interface Props {
-  /** Left out: the marks belong to no group. */
   readonly group: string | undefined
   readonly children: ReactNode
 }
 
-/** Marks of a group, in an SVG. */
+/** SVG marks that fade while another group is hovered. */
 export function OfGroup({ group, children }: Props): ReactNode {
   return (
     <g opacity={useIsFaded(group) ? 0.25 : 1} {...hoversGroup(group)}>
@@ -18,7 +17,6 @@ export function OfGroup({ group, children }: Props): ReactNode {
   )
 }
 
-/** The colour of each group. */
 export function useColours(): (group: string | undefined) => string {
   const { past } = useScore()
   const groups = past?.groups

@@ -5,7 +5,7 @@ export interface ShownOutcome {
   readonly atMs: number
 }
 
-/** The moment that settled a transaction: an upright through all parts of its picture. */
+/** When the transaction was decided. The diagram marks it with a cursor. */
 export function outcomeOf({
   committedMs,
   phases,

@@ -1,4 +1,4 @@
-/** What each group was doing: outline works, dashed holds locks, filled has committed, struck through has given up. */
+/** The phases of each group. Outlined: working; dashed: holding locks; filled: committed; struck through: aborted. */
 import type { ReactNode } from 'react'
 import type { PhaseBar } from '../../../shared/request-trace/phase-bars.ts'
 import type { Story } from '../../../shared/request-trace/request-trace.ts'
@@ -8,7 +8,7 @@ import { fitting, textWidth } from '../../marks/labels.ts'
 import type { TimeScale } from '../../marks/time-scale.ts'
 import { OfGroup, useColours } from './of-group.tsx'
 import { outcomeOf } from './outcome.ts'
-import { withUnit } from './times.ts'
+import { fromColumn, withUnit } from './times.ts'
 
 const rowHeight = 34
 const barHeight = 25
@@ -17,15 +17,15 @@ const roleLabels: Readonly<Record<PhaseBar['role'], string>> = {
   'takes part': 'participant',
 }
 
-export function Phases({ story, scale }: { readonly story: Story; readonly scale: TimeScale }): ReactNode {
-  const { phases } = story
+export function Phases({ trace, scale }: { readonly trace: Story; readonly scale: TimeScale }): ReactNode {
+  const { phases } = trace
   const colourOf = useColours()
-  const markedX = scale.xOf(outcomeOf(story)?.atMs ?? Number.POSITIVE_INFINITY)
+  const cursorX = scale.xOf(outcomeOf(trace)?.atMs ?? Number.POSITIVE_INFINITY)
   const groups = [...Map.groupBy(phases, ({ group }) => group)]
   if (groups.length === 0) return null
   const height = groups.length * rowHeight + 6
   return (
-    <Figure
+    <Figure<PhaseBar>
       caption={`Phases: ${groups.map(([group, bars]) => `${group} ends as ${bars.at(-1)?.words[0]}`).join('; ')}`}
       height={height}
       rows={phases}
@@ -33,12 +33,7 @@ export function Phases({ story, scale }: { readonly story: Story; readonly scale
         { head: 'group', cell: ({ group }) => group },
         { head: 'role', cell: ({ role }) => roleLabels[role] },
         { head: 'phase', cell: ({ words }) => words[0] },
-        {
-          head: 'from',
-          cell: ({ fromMs }) => withUnit(fromMs),
-          by: ({ fromMs }) => fromMs,
-          align: 'right',
-        },
+        fromColumn,
         { head: 'to', cell: ({ toMs }) => (toMs === undefined ? '' : withUnit(toMs)), align: 'right' },
       ]}
     >
@@ -65,7 +60,7 @@ export function Phases({ story, scale }: { readonly story: Story; readonly scale
                 scale={scale}
                 y={row * rowHeight}
                 colour={colourOf(group)}
-                markedX={markedX}
+                cursorX={cursorX}
               />
             ))}
           </OfGroup>
@@ -80,24 +75,24 @@ interface BarProps {
   readonly scale: TimeScale
   readonly y: number
   readonly colour: string
-  /** Of the upright, which no text should cross. */
-  readonly markedX: number
+  /** No text may cross the cursor. */
+  readonly cursorX: number
 }
 
 const padding = 8
 
-function Bar({ bar, scale, y, colour, markedX }: BarProps): ReactNode {
+function Bar({ bar, scale, y, colour, cursorX }: BarProps): ReactNode {
   const { name, fromMs, toMs = scale.toMs, words } = bar
   const x = scale.xOf(fromMs) + 0.75
   const width = scale.xOf(toMs) - x - 1
   if (width < 1) return null
   const isFilled = name === 'committed'
-  // The longer part of a bar that the upright crosses has room for its words.
-  const isCrossed = markedX > x + 1 && markedX < x + width
-  const fromX = isCrossed && markedX - x < width / 2 ? markedX : x
-  const toX = isCrossed && fromX === x ? markedX : x + width
+  // If the cursor crosses the bar, the label goes in the longer part.
+  const isCrossed = cursorX > x + 1 && cursorX < x + width
+  const fromX = isCrossed && cursorX - x < width / 2 ? cursorX : x
+  const toX = isCrossed && fromX === x ? cursorX : x + width
   const text = fitting(words, toX - fromX - padding)
-  const isOver = name === 'aborted'
+  const isAborted = name === 'aborted'
   return (
     <>
       <rect
@@ -115,7 +110,7 @@ function Bar({ bar, scale, y, colour, markedX }: BarProps): ReactNode {
           {text}
         </text>
       )}
-      {isOver && text !== undefined && (
+      {isAborted && text !== undefined && (
         <path d={`M${fromX + padding} ${y + 13}h${textWidth(text, 12)}`} stroke={colour} />
       )}
     </>

@@ -1,4 +1,4 @@
-/** All parts of a story on one time axis, with the moment from which no crash can undo it. */
+/** The diagram of a request trace: all its parts on one time axis, with the commit point. */
 import { type PointerEvent, type ReactNode, useMemo, useState } from 'react'
 import type { Story } from '../../../shared/request-trace/request-trace.ts'
 import { useSize } from '../../hooks/size.ts'
@@ -17,21 +17,22 @@ import { Work } from './work.tsx'
 const pageMargin = 24
 const axisHeight = 40
 const axisY = 29
-/** A time is not named below the mark of the upright. */
-const markRoom = 62
-/** Room for the phase that begins with the last event. */
-const roomAfterLastEvent = 1.07
+/** Axis labels this close to the cursor are hidden. */
+const cursorClearance = 62
+/** Leaves space for the phase that starts with the last event. */
+const endPadding = 1.07
 
-export function Picture({ story }: { readonly story: Story }): ReactNode {
+export function Picture({ trace }: { readonly trace: Story }): ReactNode {
   const [ref, { width }] = useSize()
-  const [said, say] = useState<Said>()
+  const [hint, setHint] = useState<Said>()
   const plot = width - gutter
-  const scale = useMemo(() => timeScale(momentsOf(story), Math.max(1, plot)), [story, plot])
-  const marked = outcomeOf(story)
-  const hasRoom = (x: number) => marked === undefined || Math.abs(x - scale.xOf(marked.atMs)) > markRoom
+  const scale = useMemo(() => timeScale(momentsOf(trace), Math.max(1, plot)), [trace, plot])
+  const outcome = outcomeOf(trace)
+  const hasRoom = (x: number) =>
+    outcome === undefined || Math.abs(x - scale.xOf(outcome.atMs)) > cursorClearance
   const hover = ({ currentTarget, clientX }: PointerEvent) => {
     const x = clientX - currentTarget.getBoundingClientRect().left - gutter
-    hoverTime(x < 0 ? undefined : story.beganAt + scale.timeAt(x))
+    hoverTime(x < 0 ? undefined : trace.beganAt + scale.timeAt(x))
   }
   return (
     <div ref={ref} className="relative" onPointerMove={hover} onPointerLeave={() => hoverTime(undefined)}>
@@ -46,23 +47,23 @@ export function Picture({ story }: { readonly story: Story }): ReactNode {
           >
             <Axis scale={scale} y={axisY} hasRoom={hasRoom} />
           </svg>
-          <Phases story={story} scale={scale} />
+          <Phases trace={trace} scale={scale} />
           <div className="relative border-rule border-t">
-            <Messages story={story} scale={scale} say={say} />
-            {said !== undefined && (
+            <Messages trace={trace} scale={scale} setHint={setHint} />
+            {hint !== undefined && (
               <div className="pointer-events-none absolute inset-y-0 right-0" style={{ left: gutter }}>
-                <Hint said={said} within={plot} />
+                <Hint hint={hint} within={plot} />
               </div>
             )}
           </div>
           <div className="border-rule border-t pt-2.5">
-            <Crash story={story} scale={scale} />
-            <Work story={story} scale={scale} />
+            <Crash trace={trace} scale={scale} />
+            <Work trace={trace} scale={scale} />
           </div>
-          <Uprights story={story} scale={scale} />
+          <Cursors trace={trace} scale={scale} />
           <Wedge
-            fromMs={story.beganAt}
-            toMs={story.beganAt + story.endMs}
+            fromMs={trace.beganAt}
+            toMs={trace.beganAt + trace.endMs}
             left={pageMargin + gutter}
             width={plot}
           />
@@ -72,7 +73,7 @@ export function Picture({ story }: { readonly story: Story }): ReactNode {
   )
 }
 
-/** The begins and ends of everything that is drawn. Between them, time may be folded. */
+/** The start and end of each mark. The time between them may be folded. */
 export function momentsOf({
   endMs,
   tookMs,
@@ -82,7 +83,7 @@ export function momentsOf({
   phases,
   work,
 }: Story): readonly number[] {
-  const lastMs = endMs * roomAfterLastEvent
+  const lastMs = endMs * endPadding
   const all = [
     ...messages.flatMap(({ sentMs, arrivedMs = sentMs }) => [sentMs, arrivedMs]),
     ...fsyncs.flatMap(({ fromMs, toMs }) => [fromMs, toMs]),
@@ -93,9 +94,9 @@ export function momentsOf({
   return [0, tookMs, ...all.filter(atMs => atMs > 0 && atMs < lastMs), lastMs]
 }
 
-function Uprights({ story, scale }: { readonly story: Story; readonly scale: TimeScale }): ReactNode {
-  const { beganAt, endMs } = story
-  const outcome = outcomeOf(story)
+function Cursors({ trace, scale }: { readonly trace: Story; readonly scale: TimeScale }): ReactNode {
+  const { beganAt, endMs } = trace
+  const outcome = outcomeOf(trace)
   const hovered = useHoveredTime()
   const hoveredMs = hovered === undefined ? -1 : hovered - beganAt
   const x = gutter + scale.xOf(outcome?.atMs ?? 0)
@@ -112,7 +113,7 @@ function Uprights({ story, scale }: { readonly story: Story; readonly scale: Tim
           </div>
         </>
       )}
-      {hoveredMs >= 0 && hoveredMs <= endMs * roomAfterLastEvent && (
+      {hoveredMs >= 0 && hoveredMs <= endMs * endPadding && (
         <div
           className="absolute top-7 bottom-0 border-ink3 border-l"
           style={{ left: gutter + scale.xOf(hoveredMs) }}

@@ -1,4 +1,4 @@
-/** Orders something again, and kills the node that decides about it at a certain step. */
+/** Repeats a checkout, and kills its coordinator at a crash point. */
 
 import type { OrderOutcome } from '@synod/cluster/workloads'
 import { useRouter } from '@tanstack/react-router'
@@ -22,21 +22,21 @@ const steps: Readonly<
   committed: { words: 'after the commit', messageType: 'finished', when: 'before' },
 }
 
-/** Other orders take the same steps. */
+/** A new order would take the same steps. */
 function isCheckout({ asked, phases }: Pick<Story, 'asked' | 'phases'>): boolean {
   return asked.startsWith('Checkout') && phases.some(({ role }) => role === 'takes part')
 }
 
 interface RunAgain {
-  /** The node that would decide now. */
+  /** The current coordinator. */
   readonly node: string
-  /** Why it cannot be done. */
+  /** Why the action is disabled. */
   readonly why: string | undefined
   readonly isRunning: boolean
   readonly runAgain: (outcome: Outcome) => void
 }
 
-/** Orders something, and kills the node that decides about it. Then it opens the story of the order. */
+/** Places an order, kills its coordinator, and opens the request trace. */
 export function useOrderAndKill() {
   const report = useReport()
   const router = useRouter()
@@ -50,13 +50,13 @@ export function useOrderAndKill() {
         const fault = { kind: 'crash', ...leader, messageType, when, restart: true }
         const { trace, atMs, outcome: ending } = await act<OrderOutcome>('POST', '/api/order', { fault })
         if (ending === 'paid') visited('kill')
-        // Whoever has opened another page meanwhile stays there.
+        // A user who has opened another page meanwhile stays there.
         if (router.state.location.pathname !== pathname) return
         await router.navigate({
           to: '/transactions/$id',
           params: { id: trace },
           search: ({ win }) => ({ win, at: Math.round(atMs) }),
-          // Nobody has chosen its moment.
+          // The user did not select this time.
           state: { isOfStory: true },
         })
       } finally {
@@ -67,29 +67,29 @@ export function useOrderAndKill() {
   return { isRunning, orderAndKill }
 }
 
-export function useRunAgain(story: Story): RunAgain {
-  const { crash, phases } = story
+export function useRunAgain(trace: Story): RunAgain {
+  const { crash, phases } = trace
   const { value } = useView('overview')
   const mayAct = useMayAct()
   const { isRunning, orderAndKill } = useOrderAndKill()
   const group = phases.find(({ role }) => role === 'coordinates')?.group
   const node = value?.groups[group ?? '']?.leader ?? crash?.node ?? ''
-  const why = mayAct ? whyNot(story, value?.faultsAllowed, isRunning) : onlyLooks
+  const why = mayAct ? whyNot(trace, value?.faultsAllowed, isRunning) : onlyLooks
   const runAgain = (outcome: Outcome) => {
     if (crash !== undefined && group !== undefined) orderAndKill({ node, group }, outcome)
   }
   return { node, why, isRunning, runAgain }
 }
 
-function whyNot(story: Story, faultsAllowed: boolean | undefined, isRunning: boolean): string | undefined {
+function whyNot(trace: Story, faultsAllowed: boolean | undefined, isRunning: boolean): string | undefined {
   if (faultsAllowed === false) return needsFaults
-  if (!isCheckout(story)) return 'Only checkouts can be repeated from this page.'
+  if (!isCheckout(trace)) return 'Only checkouts can be repeated from this page.'
   return isRunning ? 'An order is in progress.' : undefined
 }
 
-export function RunAgainMenu({ story }: { readonly story: Story }): ReactNode {
-  const { node, why, isRunning, runAgain } = useRunAgain(story)
-  if (story.crash === undefined || !isCheckout(story)) return null
+export function RunAgainMenu({ trace }: { readonly trace: Story }): ReactNode {
+  const { node, why, isRunning, runAgain } = useRunAgain(trace)
+  if (trace.crash === undefined || !isCheckout(trace)) return null
   return (
     <Menu
       label={`Repeat and kill ${node}`}

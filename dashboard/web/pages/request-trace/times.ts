@@ -1,5 +1,6 @@
-/** Times of a story: milliseconds go without saying, and have one decimal, so that they stand below each other. */
+/** Formats the times of a request trace. Milliseconds are the default unit, with one decimal so that columns align. */
 import { duration } from '../../components/numbers.ts'
+import type { Column } from '../../components/table.tsx'
 
 /** `0.3`, `10.4`, `184`, `2.61 s` */
 export function inMs(ms: number): string {
@@ -12,4 +13,11 @@ export function inMs(ms: number): string {
 export function withUnit(ms: number): string {
   const text = inMs(ms)
   return text.includes(' ') ? text : `${text} ms`
+}
+
+export const fromColumn: Column<{ readonly fromMs: number }> = {
+  head: 'from',
+  cell: ({ fromMs }) => withUnit(fromMs),
+  by: ({ fromMs }) => fromMs,
+  align: 'right',
 }

@@ -1,11 +1,11 @@
-/** The answer of the page, in its title. */
+/** The page title, which states the request's outcome. */
 import type { Story } from '../../../shared/request-trace/request-trace.ts'
 import { withUnit } from './times.ts'
 
-type About = Pick<Story, 'asked' | 'ending' | 'because' | 'tookMs' | 'committedMs'>
+type Summary = Pick<Story, 'asked' | 'ending' | 'because' | 'tookMs' | 'committedMs'>
 
 /** `Checkout of order 7 committed in 10.4 ms` */
-export function titleOf({ asked, ending, because, tookMs, committedMs }: About): string {
+export function titleOf({ asked, ending, because, tookMs, committedMs }: Summary): string {
   const took = withUnit(tookMs)
   const hasCommitted = committedMs !== undefined
   switch (ending) {

@@ -1,4 +1,4 @@
-/** Which work took how long. Solid: the time of its own; thin: it waited for other work. */
+/** The duration of each operation. Solid: self time; thin: waiting for other operations. */
 import type { ReactNode } from 'react'
 import type { Story } from '../../../shared/request-trace/request-trace.ts'
 import type { TimedWork } from '../../../shared/request-trace/time-spent.ts'
@@ -8,31 +8,26 @@ import { textWidth } from '../../marks/labels.ts'
 import type { TimeScale } from '../../marks/time-scale.ts'
 import { OfGroup, useColours } from './of-group.tsx'
 import { outcomeOf } from './outcome.ts'
-import { inMs, withUnit } from './times.ts'
+import { fromColumn, inMs, withUnit } from './times.ts'
 
 const rowHeight = 17
 const barHeight = 8
 
-export function Work({ story, scale }: { readonly story: Story; readonly scale: TimeScale }): ReactNode {
-  const { work, moreWork } = story
+export function Work({ trace, scale }: { readonly trace: Story; readonly scale: TimeScale }): ReactNode {
+  const { work, moreWork } = trace
   const colourOf = useColours()
-  const markedX = scale.xOf(outcomeOf(story)?.atMs ?? Number.POSITIVE_INFINITY)
+  const cursorX = scale.xOf(outcomeOf(trace)?.atMs ?? Number.POSITIVE_INFINITY)
   const height = Math.max(3, work.length + (moreWork > 0 ? 1 : 0)) * rowHeight + 4
   return (
-    <Figure
+    <Figure<TimedWork>
       caption={`Time spent: ${work.map(({ name, fromMs, toMs }) => `${name} ${withUnit(toMs - fromMs)}`).join(', ')}`}
       height={height}
       rows={work}
       columns={[
         { head: 'operation', cell: ({ name }) => name },
         { head: 'critical path', cell: ({ isCritical }) => (isCritical ? 'yes' : 'no') },
-        {
-          head: 'from',
-          cell: ({ fromMs }) => withUnit(fromMs),
-          by: ({ fromMs }) => fromMs,
-          align: 'right',
-        },
-        { head: 'duration', cell: item => withUnit(tookOf(item)), by: tookOf, align: 'right' },
+        fromColumn,
+        { head: 'duration', cell: item => withUnit(durationOf(item)), by: durationOf, align: 'right' },
       ]}
     >
       <div className="absolute top-0 w-24 leading-4">
@@ -47,7 +42,7 @@ export function Work({ story, scale }: { readonly story: Story; readonly scale: 
               y={row * rowHeight + 8}
               scale={scale}
               colour={colourOf(item.group)}
-              markedX={markedX}
+              cursorX={cursorX}
             />
           </OfGroup>
         ))}
@@ -61,7 +56,7 @@ export function Work({ story, scale }: { readonly story: Story; readonly scale: 
   )
 }
 
-function tookOf({ fromMs, toMs }: TimedWork): number {
+function durationOf({ fromMs, toMs }: TimedWork): number {
   return toMs - fromMs
 }
 
@@ -70,19 +65,19 @@ interface RowProps {
   readonly y: number
   readonly scale: TimeScale
   readonly colour: string
-  /** Of the upright, which no text should cross. */
-  readonly markedX: number
+  /** No text may cross the cursor. */
+  readonly cursorX: number
 }
 
-function Row({ item, y, scale, colour, markedX }: RowProps): ReactNode {
+function Row({ item, y, scale, colour, cursorX }: RowProps): ReactNode {
   const { name, fromMs, toMs, own, isCritical, error } = item
   const [x, end] = [scale.xOf(fromMs), scale.xOf(toMs)]
   const took = inMs(toMs - fromMs)
-  // The title of the page says what took so long, if there is no room for it here.
+  // If the name does not fit, the page title still names the slow operation.
   const names = [`${name} `, `${name.split(/\W/)[0]} `, '']
   const bar = { x, end }
   const text = names
-    .map(shown => ({ shown, place: placeText(bar, textWidth(shown + took), scale.width, markedX) }))
+    .map(shown => ({ shown, place: placeText(bar, textWidth(shown + took), scale.width, cursorX) }))
     .find(({ place }) => place !== undefined)
   const pale = `color-mix(in srgb, ${colour} 30%, var(--paper))`
   return (
@@ -128,18 +123,18 @@ interface Place {
 
 const gap = 7
 
-/** After the bar if there is room, or before it, or on the other side of the upright. */
-export function placeText({ x, end }: Bar, width: number, most: number, markedX: number): Place | undefined {
+/** After the bar if the text fits, else before it, else across the cursor. */
+export function placeText({ x, end }: Bar, width: number, maxX: number, cursorX: number): Place | undefined {
   const places: readonly Place[] = [
     { x: end + gap, anchor: 'start' },
     { x: x - gap, anchor: 'end' },
-    end < markedX ? { x: markedX + gap, anchor: 'start' } : { x: markedX - gap, anchor: 'end' },
+    end < cursorX ? { x: cursorX + gap, anchor: 'start' } : { x: cursorX - gap, anchor: 'end' },
   ]
   return places.find(({ x: at, anchor }) => {
     const from = anchor === 'start' ? at : at - width
     const to = from + width
-    const isCrossed = from < markedX && to > markedX
+    const isCrossed = from < cursorX && to > cursorX
     const isOnBar = from < end && to > x
-    return from >= 0 && to <= most && !isCrossed && !isOnBar
+    return from >= 0 && to <= maxX && !isCrossed && !isOnBar
   })
 }

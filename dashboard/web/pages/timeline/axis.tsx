@@ -1,4 +1,4 @@
-/** Times below the picture, counted from one that has a name. */
+/** The time axis of the diagram, relative to a landmark. */
 import type { ReactNode } from 'react'
 import { durationText, exactTime } from '../../components/numbers.ts'
 import { Folds } from '../../marks/fold.tsx'

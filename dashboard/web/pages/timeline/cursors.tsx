@@ -1,27 +1,27 @@
-/** Uprights through the picture: moments with a name, and the one under the pointer. */
+/** The diagram's vertical cursors: one for each landmark, and one at the pointer. */
 import type { ReactNode } from 'react'
 import { textWidth } from '../../marks/labels.ts'
 import { useHoveredTime } from '../../time-selection/hover.ts'
 import type { Span } from '../../timeline/spans.ts'
 import type { NamedMoment } from './landmarks.ts'
 
-interface NamesProps {
-  readonly moments: readonly NamedMoment[]
+interface LandmarkProps {
+  readonly landmarks: readonly NamedMoment[]
   readonly xOf: (atMs: number) => number
   readonly width: number
   readonly height: number
 }
 
-/** Their names stand on top, as far as there is room. */
-export function Names({ moments, xOf, width, height }: NamesProps): ReactNode {
-  const xs = moments.map(({ atMs }) => xOf(atMs))
+/** A label that does not fit is omitted. */
+export function Names({ landmarks, xOf, width, height }: LandmarkProps): ReactNode {
+  const xs = landmarks.map(({ atMs }) => xOf(atMs))
   const sides = sidesOf(
-    moments.map(({ text, why = '' }, place) => {
+    landmarks.map(({ text, why = '' }, place) => {
       return { x: xs[place] ?? 0, wide: Math.max(textWidth(text, 13.5), textWidth(why, 12.5)) }
     }),
     width,
   )
-  return moments.map(({ atMs, text, why, isBad }, place) => {
+  return landmarks.map(({ atMs, text, why, isBad }, place) => {
     const side = sides[place]
     return (
       <div
@@ -42,16 +42,16 @@ export function Names({ moments, xOf, width, height }: NamesProps): ReactNode {
   })
 }
 
-interface Name {
+interface Label {
   readonly x: number
   readonly wide: number
 }
 const gap = 8
 
-/** On which side of its upright each name has room. No upright runs through a name. */
-export function sidesOf(names: readonly Name[], width: number): readonly ('left' | 'right' | undefined)[] {
-  const taken = names.map(({ x }) => [x, x] as const)
-  return names.map(({ x, wide }, place) => {
+/** The side of its cursor on which each label fits. No cursor crosses a label. */
+export function sidesOf(labels: readonly Label[], width: number): readonly ('left' | 'right' | undefined)[] {
+  const taken = labels.map(({ x }) => [x, x] as const)
+  return labels.map(({ x, wide }, place) => {
     const sides = { right: [x + 1, x + gap + wide], left: [x - gap - wide, x - 1] } as const
     const side = (['right', 'left'] as const).find(one => {
       const [from, to] = sides[one]
@@ -63,14 +63,14 @@ export function sidesOf(names: readonly Name[], width: number): readonly ('left'
   })
 }
 
-interface HoveredProps {
+interface HoverProps {
   readonly range: Span
   readonly xOf: (atMs: number) => number
   readonly top: number
   readonly height: number
 }
 
-export function Hovered({ range, xOf, top, height }: HoveredProps): ReactNode {
+export function Hovered({ range, xOf, top, height }: HoverProps): ReactNode {
   const hovered = useHoveredTime()
   if (hovered === undefined || hovered < range.fromMs || hovered > range.toMs) return null
   return <div className="absolute border-ink3 border-l" style={{ left: xOf(hovered), top, height }} />

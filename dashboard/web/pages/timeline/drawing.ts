@@ -1,56 +1,53 @@
-/** The lanes and the time scale of the picture. */
+/** The lanes and the time scale of the diagram. */
 import { type Closeup, isAsker, nodeOf, outlineOf } from '@synod/cluster/recording'
 import type { PastView } from '../../../server/history/past.view.ts'
+import { inDisplayOrder } from '../../components/display-order.ts'
 import { type PlacedLanes, placeLanes } from '../../marks/lanes.ts'
 import { type TimeScale, timeScale } from '../../marks/time-scale.ts'
 import { ticksBetween } from '../../timeline/axis.ts'
 import type { Span } from '../../timeline/spans.ts'
 
-/** A few lanes get more room, up to this height in all. */
-const usualHeight = 330
-const steps = { least: 26, most: 40 }
+/** A few lanes spread out, up to this total height. */
+const targetHeight = 330
+const steps = { min: 26, max: 40 }
 
-/** `groups`: whose lanes are shown, in their order. */
+/** `groups`: the groups to show, in order. */
 export function placedLanes(
   { nodes, groups: known }: Pick<PastView, 'nodes' | 'groups'>,
   { messages }: Pick<Closeup, 'messages'>,
   groups: readonly string[],
 ): PlacedLanes {
-  const places = Object.keys(nodes).sort(
-    (one, other) => (nodes[one]?.place ?? 0) - (nodes[other]?.place ?? 0),
-  )
-  const askers = new Set(messages.flatMap(({ from, to }) => [from, to].filter(isAtGateway).map(nodeOf)))
-  const lanes = places.flatMap(node => [
-    ...(askers.has(node) ? [{ id: `${node} gateway`, node }] : []),
+  const gateways = new Set(messages.flatMap(({ from, to }) => [from, to].filter(isAtGateway).map(nodeOf)))
+  const lanes = inDisplayOrder(nodes).flatMap(node => [
+    ...(gateways.has(node) ? [{ id: `${node} gateway`, node }] : []),
     ...groups
       .filter(group => known[group]?.members.includes(node))
       .map(group => ({ id: `${node} ${group}`, node })),
   ])
-  return placeLanes(lanes, Math.min(steps.most, Math.max(steps.least, usualHeight / lanes.length)))
+  return placeLanes(lanes, Math.min(steps.max, Math.max(steps.min, targetHeight / lanes.length)))
 }
 
-/** Sessions of clients, and requests that ask a node without one. */
+/** Client sessions, and requests without a session. */
 function isAtGateway(address: string): boolean {
   return isAsker(address) || address.endsWith('/kernel/asker')
 }
 
 export interface Scale {
-  /** Its moments are counted from `zeroMs`. */
+  /** Its times are relative to `zeroMs`. */
   readonly scale: TimeScale
   readonly xOf: (atMs: number) => number
 }
 
-/** `moments`: an outline of the closeup's. `named`: those that are in the picture besides. */
 export function scaleFor(
-  moments: readonly number[],
-  named: readonly number[],
+  outline: readonly number[],
+  landmarksMs: readonly number[],
   { fromMs, toMs }: Span,
   zeroMs: number,
   width: number,
 ): Scale {
   const isInside = (atMs: number) => atMs >= fromMs && atMs <= toMs
-  const own = moments.filter(isInside)
-  const seen = [fromMs, toMs, ...own, ...named.filter(isInside)]
+  const own = outline.filter(isInside)
+  const seen = [fromMs, toMs, ...own, ...landmarksMs.filter(isInside)]
   // Time is only folded between marks.
   if (own.length === 0) seen.push(...ticksBetween(fromMs, toMs, (toMs - fromMs) / 30))
   const scale = timeScale(
@@ -61,7 +58,7 @@ export function scaleFor(
   const perMs = width / (toMs - fromMs - foldedMs)
   return {
     scale,
-    // Messages that are on their way at an edge keep their slope.
+    // Messages in flight at an edge keep their slope.
     xOf(atMs) {
       const beyondMs = Math.min(0, atMs - fromMs) + Math.max(0, atMs - toMs)
       return scale.xOf(atMs - zeroMs) + beyondMs * perMs
@@ -69,7 +66,7 @@ export function scaleFor(
   }
 }
 
-/** Of everything in the closeup. */
+/** Summarizes the timestamps of a time slice, for `scaleFor`. */
 export function outlineIn({
   messages,
   fsyncs,

@@ -1,4 +1,4 @@
-/** Which groups and kinds of messages the picture shows. */
+/** Filters the diagram by group and message kind. */
 import type { MessageKind } from '@synod/cluster/recording'
 import type { ReactNode } from 'react'
 import { GroupDot } from '../../components/groups.tsx'
@@ -14,7 +14,7 @@ interface Props extends Required<Chosen> {
   readonly choose: (chosen: Chosen) => void
 }
 
-const kindWords: Readonly<Record<MessageKind, string>> = {
+const kindLabels: Readonly<Record<MessageKind, string>> = {
   replication: 'replication',
   elections: 'elections',
   groups: 'cross-group',
@@ -28,40 +28,40 @@ export function Filters({ all, places, groups, kinds, choose }: Props): ReactNod
         <Toggle
           key={group}
           isOn={groups.includes(group)}
-          turn={() => choose({ groups: turned(groups, group) })}
+          toggle={() => choose({ groups: toggled(groups, group) })}
         >
           <GroupDot place={places[group]?.place ?? 0} /> {group}
         </Toggle>
       ))}
       <span className="h-4 border-rule2 border-l" />
-      {(Object.keys(kindWords) as MessageKind[]).map(kind => (
-        <Toggle key={kind} isOn={kinds.includes(kind)} turn={() => choose({ kinds: turned(kinds, kind) })}>
-          {kindWords[kind]}
+      {(Object.keys(kindLabels) as MessageKind[]).map(kind => (
+        <Toggle key={kind} isOn={kinds.includes(kind)} toggle={() => choose({ kinds: toggled(kinds, kind) })}>
+          {kindLabels[kind]}
         </Toggle>
       ))}
     </div>
   )
 }
 
-/** The last one stays: nothing can be seen without it. */
-function turned<Name>(names: readonly Name[], name: Name): readonly Name[] {
+/** The last name cannot be removed, because the diagram would be empty. */
+function toggled<Name>(names: readonly Name[], name: Name): readonly Name[] {
   if (!names.includes(name)) return [...names, name]
   return names.length === 1 ? names : names.filter(one => one !== name)
 }
 
 interface ToggleProps {
   readonly isOn: boolean
-  readonly turn: () => void
+  readonly toggle: () => void
   readonly children: ReactNode
 }
 
-function Toggle({ isOn, turn, children }: ToggleProps): ReactNode {
+function Toggle({ isOn, toggle, children }: ToggleProps): ReactNode {
   return (
     <button
       type="button"
       aria-pressed={isOn}
       className={`flex h-6 items-center gap-1.5 ${isOn ? 'font-medium' : 'text-ink3 line-through'} hover:text-ink`}
-      onClick={turn}
+      onClick={toggle}
     >
       {children}
     </button>

@@ -1,7 +1,8 @@
-/** The moments of a range that have a name, and the one that gives the page its title. */
+/** Landmarks: the labelled events of a range, and the takeover that gives the page its title. */
 
 import type { Closeup } from '@synod/cluster/recording'
 import type { PastView } from '../../../server/history/past.view.ts'
+import { inDisplayOrder } from '../../components/display-order.ts'
 import type { Span } from '../../timeline/spans.ts'
 
 export interface NamedMoment {
@@ -17,16 +18,16 @@ const elections: Readonly<Record<string, string>> = {
   startViewChange: 'a view change',
 }
 
-const bad: ReadonlySet<string> = new Set(['ended', 'gave up', 'cut', 'fault', 'paused'])
+const failureMarks: ReadonlySet<string> = new Set(['ended', 'gave up', 'cut', 'fault', 'paused'])
 
-/** In the order of time. */
+/** Oldest first. */
 export function momentsIn(
   { events }: Pick<PastView, 'events'>,
   { messages }: Pick<Closeup, 'messages'>,
   { fromMs, toMs }: Span,
 ): readonly NamedMoment[] {
   const noted = Object.values(events).filter(({ atMs }) => atMs >= fromMs && atMs <= toMs)
-  const asked = new Set<string>()
+  const candidates = new Set<string>()
   const votes = messages.flatMap(({ type, from, sentMs }): NamedMoment[] => {
     const started = elections[type]
     if (started === undefined || sentMs < fromMs) return []
@@ -34,12 +35,12 @@ export function momentsIn(
     const hasWon = noted.some(
       ({ mark, text, atMs }) => mark === 'leads' && text.startsWith(`${node} `) && atMs > sentMs,
     )
-    if (!hasWon || asked.has(node)) return []
-    asked.add(node)
+    if (!hasWon || candidates.has(node)) return []
+    candidates.add(node)
     return [{ atMs: sentMs, text: `${node} starts ${started}`, isBad: false }]
   })
   const named = noted.map(({ atMs, text, why, mark }) => {
-    return { atMs, text, ...(why !== undefined && { why }), isBad: bad.has(mark) }
+    return { atMs, text, ...(why !== undefined && { why }), isBad: failureMarks.has(mark) }
   })
   return [...named, ...votes].sort((one, other) => one.atMs - other.atMs)
 }
@@ -48,14 +49,14 @@ export interface TakeOver extends Span {
   readonly node: string
   readonly from: string
   readonly groups: readonly string[]
-  /** The old leader has died. */
+  /** The old leader crashed. */
   readonly isDeath: boolean
 }
 
-/** Leads that move together are one take-over. */
-const togetherMs = 2_000
+/** Leader changes within this time are one takeover. */
+const takeOverWindowMs = 2_000
 
-/** The newest last. From the end of the old lead to the begin of the new one. */
+/** Oldest first. Each lasts from the end of the old leadership to the start of the new one. */
 export function takeOversIn({ leads, groups }: Pick<PastView, 'leads' | 'groups'>): readonly TakeOver[] {
   const all = Object.values(leads).sort((one, other) => one.fromMs - other.fromMs)
   const found: TakeOver[] = []
@@ -64,7 +65,7 @@ export function takeOversIn({ leads, groups }: Pick<PastView, 'leads' | 'groups'
     if (before?.toMs === undefined || before.node === lead.node || groups[lead.group] === undefined) continue
     const last = found.at(-1)
     const isSame =
-      last?.node === lead.node && last.from === before.node && lead.fromMs - last.toMs < togetherMs
+      last?.node === lead.node && last.from === before.node && lead.fromMs - last.toMs < takeOverWindowMs
     const isDeath = before.end === 'died'
     const took = { node: lead.node, from: before.node, fromMs: before.toMs, toMs: lead.fromMs, isDeath }
     if (!isSame) found.push({ ...took, groups: [lead.group] })
@@ -77,14 +78,10 @@ export function takeOversIn({ leads, groups }: Pick<PastView, 'leads' | 'groups'
       }
     }
   }
-  const placeOf = (group: string) => groups[group]?.place ?? 0
-  return found.map(one => ({
-    ...one,
-    groups: one.groups.toSorted((group, other) => placeOf(group) - placeOf(other)),
-  }))
+  return found.map(one => ({ ...one, groups: inDisplayOrder(groups, one.groups) }))
 }
 
-/** The one that a span of time is about: the last that ends in it. A death counts more than what followed it. */
+/** The last takeover that ends in the range. A crash takes priority over later changes. */
 export function takeOverIn(all: readonly TakeOver[], fromMs: number, toMs: number): TakeOver | undefined {
   const within = all.filter(one => one.toMs >= fromMs && one.toMs <= toMs)
   return within.findLast(({ isDeath }) => isDeath) ?? within.at(-1)

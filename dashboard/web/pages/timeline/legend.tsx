@@ -1,4 +1,4 @@
-/** What the marks mean, and take-overs that are worth a look. */
+/** The diagram's legend, and links to recent takeovers. */
 import type { ReactNode } from 'react'
 import { Explained } from '../../components/explained.tsx'
 import { timeOfDay } from '../../components/numbers.ts'
@@ -12,19 +12,19 @@ interface Props {
   /** The groups that are shown. */
   readonly groups: readonly string[]
   readonly vrGroups: readonly string[]
-  /** Some keys have no leader: a coordinator counts votes for them. */
+  /** The cluster has quorum keyspaces, whose coordinators count votes. */
   readonly hasVotes: boolean
   readonly takeOvers: readonly TakeOver[]
   readonly show: (range: Span) => void
 }
 
-const mostTakeOvers = 2
+const maxTakeOvers = 2
 const [from, to] = [
   { x: 1, y: 12 },
   { x: 28, y: 4 },
 ]
 const blue = 'var(--g1)'
-const chosenWords = 'chosen by a majority'
+const chosenLabel = 'chosen by a majority'
 const marks: readonly (readonly [string, ReactNode])[] = [
   ['leader', <path key="" d="M0 8h28" stroke="var(--ink2)" strokeWidth="3" />],
   ['accept, accepted', <Arrow key="" from={from} to={to} colour={blue} />],
@@ -32,7 +32,7 @@ const marks: readonly (readonly [string, ReactNode])[] = [
   ['cross-group', <Arrow key="" from={from} to={to} colour="var(--ink)" />],
   ['lost', <Arrow key="" from={from} to={{ x: 40, y: 1 }} colour={blue} end="lost" />],
   ['fsync: durable on completion', <Fsync key="" fromX={2} toX={26} y={8} colour={blue} isFaint />],
-  [chosenWords, <Chosen key="" x={14} y={8} colour={blue} />],
+  [chosenLabel, <Chosen key="" x={14} y={8} colour={blue} />],
 ]
 
 const vrLabels: Readonly<Record<string, string>> = {
@@ -49,24 +49,24 @@ export function Legend({ groups, vrGroups, hasVotes, takeOvers, show }: Props): 
   }
   return (
     <div className="flex flex-wrap items-center gap-x-5 gap-y-1 py-3 text-ink2">
-      {marks.map(([words, mark]) => (
-        <span key={words} className="flex items-center gap-2 text-label">
+      {marks.map(([label, mark]) => (
+        <span key={label} className="flex items-center gap-2 text-label">
           <svg width="30" height="16" fill="none" aria-hidden="true" className="overflow-visible">
             {mark}
           </svg>
           <span>
-            <Explained text={labelOf(words)} />
+            <Explained text={labelOf(label)} />
           </span>
-          {words === chosenWords && hasVotes && ' or quorum'}
+          {label === chosenLabel && hasVotes && ' or quorum'}
         </span>
       ))}
       <span className="ml-auto flex gap-4">
-        {takeOvers.slice(-mostTakeOvers).map(takeOver => (
+        {takeOvers.slice(-maxTakeOvers).map(takeOver => (
           <button
             key={takeOver.toMs}
             type="button"
             className="underline underline-offset-2 hover:text-ink"
-            onClick={() => show(around(takeOver))}
+            onClick={() => show(withMargin(takeOver))}
           >
             {timeOfDay(takeOver.toMs)} {takeOverWords(takeOver)}
           </button>
@@ -76,7 +76,6 @@ export function Legend({ groups, vrGroups, hasVotes, takeOvers, show }: Props): 
   )
 }
 
-/** With a little of before and after. */
-function around({ fromMs, toMs }: Span): Span {
+function withMargin({ fromMs, toMs }: Span): Span {
   return { fromMs: Math.max(fromMs - 20, toMs - longestMs + 40), toMs: toMs + 40 }
 }

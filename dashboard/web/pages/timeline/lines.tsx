@@ -5,13 +5,13 @@ import { lookOf } from '../../components/groups.tsx'
 import { Cross } from '../../marks/arrow.tsx'
 import type { PlacedLanes } from '../../marks/lanes.ts'
 import { hatch } from '../../timeline/hatch.tsx'
-import type { Span } from '../../timeline/spans.ts'
+import type { OpenSpan, Span } from '../../timeline/spans.ts'
 
 interface Props {
   readonly past: PastView
   readonly placed: PlacedLanes
   readonly range: Span
-  /** The nodes that have recorded this time. */
+  /** The nodes whose recordings cover the range. */
   readonly recorded: readonly string[]
   readonly xOf: (atMs: number) => number
 }
@@ -19,16 +19,15 @@ interface Props {
 export function Lines({ past, placed, range, recorded, xOf }: Props): ReactNode {
   const { ys } = placed
   const isRecorded = (lane: string) => recorded.includes(lane.split(' ', 1)[0] ?? '')
-  const isSeen = ({ fromMs, toMs = range.toMs }: { readonly fromMs: number; readonly toMs?: number }) =>
-    fromMs <= range.toMs && toMs >= range.fromMs
-  const place = ({ fromMs, toMs = range.toMs }: { readonly fromMs: number; readonly toMs?: number }) => {
+  const isVisible = ({ fromMs, toMs = range.toMs }: OpenSpan) => fromMs <= range.toMs && toMs >= range.fromMs
+  const place = ({ fromMs, toMs = range.toMs }: OpenSpan) => {
     return [xOf(Math.max(fromMs, range.fromMs)), xOf(Math.min(toMs, range.toMs))] as const
   }
-  const leads = Object.values(past.leads).filter(isSeen)
+  const leads = Object.values(past.leads).filter(isVisible)
   return (
     <>
       {Object.values(past.downs)
-        .filter(isSeen)
+        .filter(isVisible)
         .map(down => {
           const own = Object.entries(ys).flatMap(([id, y]) => (id.startsWith(`${down.node} `) ? [y] : []))
           if (own.length === 0) return null

@@ -1,4 +1,4 @@
-/** The messages, fsyncs and choices, on a canvas, and what the message under the pointer says. */
+/** The canvas of messages, fsyncs and chosen slots, and the tooltip of the hovered message. */
 import { termLabel } from '@synod/cluster/recording'
 import { type ReactNode, useEffect, useMemo, useRef, useState } from 'react'
 import { messageWords } from '../../../shared/request-trace/message-text.ts'
@@ -9,7 +9,7 @@ import { type ArrowMark, arrowAt, type Scene } from './scene.ts'
 
 interface Props {
   readonly scene: Scene
-  /** Of a group: `var(--g1)`. */
+  /** Returns a CSS colour, such as `var(--g1)`. */
   readonly colourOf: (group: string | undefined) => string
   readonly width: number
   readonly height: number
@@ -17,14 +17,14 @@ interface Props {
 
 export function Marks({ scene, colourOf, width, height }: Props): ReactNode {
   const canvas = useRef<HTMLCanvasElement>(null)
-  const [pointed, point] = useState<ArrowMark>()
+  const [hovered, setHovered] = useState<ArrowMark>()
   const [isDark, setDark] = useState(false)
   useEffect(() => {
     const dark = matchMedia('(prefers-color-scheme: dark)')
-    const turn = () => setDark(dark.matches)
-    turn()
-    dark.addEventListener('change', turn)
-    return () => dark.removeEventListener('change', turn)
+    const update = () => setDark(dark.matches)
+    update()
+    dark.addEventListener('change', update)
+    return () => dark.removeEventListener('change', update)
   }, [])
   // biome-ignore lint/correctness/useExhaustiveDependencies: the colours depend on the scheme
   const palette = useMemo(() => paletteOf(colourOf), [colourOf, isDark])
@@ -32,18 +32,18 @@ export function Marks({ scene, colourOf, width, height }: Props): ReactNode {
   useEffect(() => {
     if (canvas.current !== null) paint(canvas.current, scene, palette)
   }, [scene, palette, width, height])
-  const isThere = pointed !== undefined && scene.arrows.includes(pointed)
+  const isVisible = hovered !== undefined && scene.arrows.includes(hovered)
   return (
     <div
       className="absolute inset-0"
       onPointerMove={event => {
         const { left, top } = event.currentTarget.getBoundingClientRect()
-        point(arrowAt(scene.arrows, { x: event.clientX - left, y: event.clientY - top }))
+        setHovered(arrowAt(scene.arrows, { x: event.clientX - left, y: event.clientY - top }))
       }}
-      onPointerLeave={() => point(undefined)}
+      onPointerLeave={() => setHovered(undefined)}
     >
       <canvas ref={canvas} className="absolute inset-0 size-full" />
-      {isThere && (
+      {isVisible && (
         <>
           <svg
             className="pointer-events-none absolute inset-0"
@@ -52,21 +52,21 @@ export function Marks({ scene, colourOf, width, height }: Props): ReactNode {
             aria-hidden="true"
           >
             <Arrow
-              from={pointed.from}
-              to={pointed.to}
-              colour={colourOf(pointed.group)}
-              end={pointed.message.arrivedMs === undefined ? 'lost' : 'arrived'}
+              from={hovered.from}
+              to={hovered.to}
+              colour={colourOf(hovered.group)}
+              end={hovered.message.arrivedMs === undefined ? 'lost' : 'arrived'}
             />
             <circle
-              cx={(pointed.from.x + pointed.to.x) / 2}
-              cy={(pointed.from.y + pointed.to.y) / 2}
+              cx={(hovered.from.x + hovered.to.x) / 2}
+              cy={(hovered.from.y + hovered.to.y) / 2}
               r="4.5"
               fill="var(--paper)"
               stroke="var(--ink)"
               strokeWidth="2"
             />
           </svg>
-          <Hint arrow={pointed} within={width} />
+          <Hint arrow={hovered} within={width} />
         </>
       )}
     </div>
@@ -97,7 +97,7 @@ function Hint({ arrow, within }: { readonly arrow: ArrowMark; readonly within: n
   )
 }
 
-/** A canvas knows no variables, but an element's colour is computed. That takes long, so each is asked for once. */
+/** A canvas cannot use CSS variables, so they are resolved through its computed style. That is slow, hence the cache. */
 function paletteOf(colourOf: Props['colourOf']): Palette {
   const known = new Map<string, string>()
   const computed = (canvas: HTMLCanvasElement, colour: string) => {

@@ -1,8 +1,9 @@
-/** The score from close: what the nodes said to each other, and what their disks did. */
+/** `/score`: a time slice of the timeline, with the nodes' messages and fsyncs. */
 import { type Closeup, type MessageKind, messageKinds } from '@synod/cluster/recording'
 import { type ReactNode, useEffect, useMemo, useRef } from 'react'
 import type { PastView } from '../../../server/history/past.view.ts'
 import type { CloseupView } from '../../../server/history/time-slice.view.ts'
+import { inDisplayOrder } from '../../components/display-order.ts'
 import { durationText, exactTime, timeOfDay } from '../../components/numbers.ts'
 import { OrderButton } from '../../components/order-button.tsx'
 import { Seen } from '../../components/view-boundary.tsx'
@@ -14,16 +15,16 @@ import { Filters } from './filters.tsx'
 import { takeOverIn, takeOversIn, takeOverWords } from './landmarks.ts'
 import { Legend } from './legend.tsx'
 import { Picture } from './picture.tsx'
-import { askedAround } from './range.ts'
+import { askedAround, type RangeQuery } from './range.ts'
 import { usualLanes } from './scene.ts'
 import { type Range, useRange } from './use-range.ts'
 
-const usualKinds: readonly MessageKind[] = ['replication', 'elections', 'groups']
-/** Of a longer time, the groups that it is about are enough. */
-const manyMs = 300
+const defaultKinds: readonly MessageKind[] = ['replication', 'elections', 'groups']
+/** A longer range shows only the groups of its takeover by default. */
+const longRangeMs = 300
 
 export function ScorePage(): ReactNode {
-  const { moment } = useScore()
+  const { selection } = useScore()
   const past = usePast()
   const range = useRange()
   const [filters, choose] = useFilters<'groups' | 'kinds'>()
@@ -34,15 +35,12 @@ export function ScorePage(): ReactNode {
   useEffect(() => {
     if (isDeath) visited('takeover')
   }, [isDeath])
-  const all = useMemo(() => {
-    const groups = past?.groups ?? {}
-    return Object.keys(groups).sort((one, other) => (groups[one]?.place ?? 0) - (groups[other]?.place ?? 0))
-  }, [past?.groups])
-  const asked = askedAround(range)
-  const isLong = toMs - fromMs > manyMs
-  const usual = shown !== undefined && isLong && asked !== undefined ? shown.groups : all
+  const all = useMemo(() => inDisplayOrder(past?.groups ?? {}), [past?.groups])
+  const query = askedAround(range)
+  const isLong = toMs - fromMs > longRangeMs
+  const defaultGroups = shown !== undefined && isLong && query !== undefined ? shown.groups : all
   const chosen = filters.groups?.split(',')
-  const names = (chosen ?? usual).join()
+  const names = (chosen ?? defaultGroups).join()
   const groups = useMemo(() => all.filter(group => names.split(',').includes(group)), [all, names])
   const kinds = kindsIn(filters.kinds)
   return (
@@ -52,7 +50,7 @@ export function ScorePage(): ReactNode {
           {shown === undefined ? 'Messages between nodes' : takeOverWords(shown)}
         </h1>
         <span className="whitespace-nowrap text-ink2 text-lead">
-          {moment.isLive && !range.isQuiet
+          {selection.isLive && !range.isQuiet
             ? 'just now'
             : toMs - fromMs < 2_000
               ? exactTime(fromMs)
@@ -75,17 +73,17 @@ export function ScorePage(): ReactNode {
           <OrderButton />
         </div>
       )}
-      {past !== undefined && asked !== undefined && (
+      {past !== undefined && query !== undefined && (
         <Messages
-          asked={asked}
+          query={query}
           kinds={kinds}
           groups={groups}
           isChosen={filters.groups !== undefined}
           range={range}
         />
       )}
-      {past !== undefined && asked === undefined && (
-        <Picture past={past} closeup={nothingRead(past)} range={range} groups={groups} />
+      {past !== undefined && query === undefined && (
+        <Picture past={past} slice={emptySlice(past)} range={range} groups={groups} />
       )}
       <Legend
         groups={groups}
@@ -98,7 +96,7 @@ export function ScorePage(): ReactNode {
   )
 }
 
-/** Keys without a log have lanes as groups do. */
+/** The replica sets of quorum keyspaces get lanes, as groups do. */
 function usePast(): PastView | undefined {
   const { past } = useScore()
   return useMemo(() => {
@@ -107,14 +105,14 @@ function usePast(): PastView | undefined {
   }, [past])
 }
 
-/** Anybody may have typed the address. */
+/** `text` comes from the URL, and may be invalid. */
 function kindsIn(text: string | undefined): readonly MessageKind[] {
   const chosen = messageKinds.filter(kind => text?.split(',').includes(kind))
-  return chosen.length === 0 ? usualKinds : chosen
+  return chosen.length === 0 ? defaultKinds : chosen
 }
 
-/** Of a long time, only leads and events are shown. */
-function nothingRead({ nodes }: PastView): Closeup {
+/** A long range shows only leadership and events. */
+function emptySlice({ nodes }: PastView): Closeup {
   return {
     messages: [],
     fsyncs: [],
@@ -129,40 +127,40 @@ function nothingRead({ nodes }: PastView): Closeup {
 }
 
 interface Shown {
-  readonly closeup: CloseupView
+  readonly slice: CloseupView
   readonly range: Range
 }
 
 interface MessagesProps {
-  readonly asked: { readonly from: number; readonly to: number }
+  readonly query: RangeQuery
   readonly kinds: readonly MessageKind[]
   readonly groups: readonly string[]
-  /** A reader has chosen the groups. */
+  /** The user has chosen the groups. */
   readonly isChosen: boolean
   readonly range: Range
 }
 
-function Messages({ asked, kinds, groups, isChosen, range }: MessagesProps): ReactNode {
-  const { moment } = useScore()
+function Messages({ query, kinds, groups, isChosen, range }: MessagesProps): ReactNode {
+  const { selection } = useScore()
   const past = usePast()
-  const news = useView('closeup', { ...asked, kinds: [...kinds], groups: [...groups] })
+  const news = useView('closeup', { ...query, kinds: [...kinds], groups: [...groups] })
   const last = useRef<Shown>(undefined)
-  if (news.value !== undefined) last.current = { closeup: news.value, range }
-  // While another time is read, the last one stays.
+  if (news.value !== undefined) last.current = { slice: news.value, range }
+  // The previous slice stays visible while the next one loads.
   const kept = news.value === undefined && news.problem === undefined ? last.current : undefined
-  const shown = kept?.closeup ?? news.value
+  const shown = kept?.slice ?? news.value
   const lanes = useMemo(
     () => (isChosen || shown === undefined ? groups : usualLanes(shown, groups)),
     [isChosen, shown, groups],
   )
   return (
-    <Seen news={kept === undefined ? news : { value: kept.closeup }} reading="Loading recordings" lines={12}>
-      {closeup =>
+    <Seen news={kept === undefined ? news : { value: kept.slice }} reading="Loading recordings" lines={12}>
+      {slice =>
         past !== undefined && (
           <Picture
             past={past}
-            closeup={closeup}
-            range={moment.isLive && kept !== undefined ? kept.range : range}
+            slice={slice}
+            range={selection.isLive && kept !== undefined ? kept.range : range}
             groups={lanes}
           />
         )

@@ -2,7 +2,7 @@
 import { type Point, shapeOf } from '../../marks/arrow.tsx'
 import type { ArrowMark, Scene } from './scene.ts'
 
-/** Resolves `var(--g1)` for the canvas, which knows no variables. */
+/** Returns a resolved colour, because a canvas cannot use CSS variables. */
 export type Colour = (group: string | undefined) => string
 
 export interface Colours {
@@ -12,7 +12,7 @@ export interface Colours {
 }
 export type Palette = (canvas: HTMLCanvasElement) => Colours
 
-/** Beyond so many, arrows are thin and faint. */
+/** Above this count, arrows are thin and faint. */
 const crowded = 250
 const lostShare = 0.6
 const diamondRadius = 6.5
@@ -53,7 +53,7 @@ export function paintOn(context: CanvasRenderingContext2D, scene: Scene, colours
   }
 }
 
-/** A canvas that gets a size, even its own, begins again with new memory. */
+/** Setting a canvas's size reallocates it, even if the size is unchanged. */
 function clear(canvas: HTMLCanvasElement, context: CanvasRenderingContext2D): void {
   const { clientWidth, clientHeight } = canvas
   const width = Math.round(clientWidth * devicePixelRatio)

@@ -1,4 +1,4 @@
-/** A short time from close: a lane for each node and group, with everything that passed between them. */
+/** The diagram of a time slice: a lane for each node and group, and the messages between them. */
 
 import type { Closeup, CloseupMessage } from '@synod/cluster/recording'
 import { type ReactNode, useMemo } from 'react'
@@ -22,24 +22,24 @@ import type { Range } from './use-range.ts'
 
 interface Props {
   readonly past: PastView
-  readonly closeup: Closeup
+  readonly slice: Closeup
   readonly range: Range
-  /** The groups whose lanes are shown, in their order. */
+  /** The groups to show, in order. */
   readonly groups: readonly string[]
 }
 
 const pageMargin = 24
 const top = 46
 
-export function Picture({ past, closeup, range, groups }: Props): ReactNode {
+export function Picture({ past, slice, range, groups }: Props): ReactNode {
   const [ref, size] = useSize()
   const width = Math.max(1, size.width - gutter)
-  const { zeroMs, placed, moments, scale, xOf, scene, colourOf } = useDrawing(
-    { past, closeup, range, groups },
+  const { zeroMs, placed, landmarks, scale, xOf, scene, colourOf } = useDrawing(
+    { past, slice, range, groups },
     width,
   )
   const { height } = placed
-  const { messages, fsyncs, oneIn, leftOut, unsent, errorMs, recorded } = closeup
+  const { messages, fsyncs, oneIn, leftOut, unsent, errorMs, recorded } = slice
   const written = fsyncs.reduce((sum, { count }) => sum + count, 0)
   const lacking = lackingIn(past, recorded, range)
   return (
@@ -60,11 +60,11 @@ export function Picture({ past, closeup, range, groups }: Props): ReactNode {
                   <Lines past={past} placed={placed} range={range} recorded={recorded} xOf={xOf} />
                 </svg>
                 <Marks scene={scene} colourOf={colourOf} width={width} height={height} />
-                {scene.arrows.length === 0 && <Nothing isLong={range.toMs - range.fromMs > longestMs} />}
+                {scene.arrows.length === 0 && <EmptyNotice isLong={range.toMs - range.fromMs > longestMs} />}
               </Plane>
             </div>
             <div className="pointer-events-none absolute inset-y-0" style={{ left: gutter, width }}>
-              <Names moments={moments} xOf={xOf} width={width} height={top + height} />
+              <Names landmarks={landmarks} xOf={xOf} width={width} height={top + height} />
               <Axis scale={scale} zeroMs={zeroMs} top={top + height} errorMs={errorMs} />
               <Hovered range={range} xOf={xOf} top={top} height={height} />
             </div>
@@ -84,7 +84,7 @@ export function Picture({ past, closeup, range, groups }: Props): ReactNode {
   )
 }
 
-/** Nodes that ran, and whose recordings of this time were replaced by newer ones. */
+/** Nodes that were running, but whose records of this range have been overwritten. */
 function lackingIn({ nodes, downs }: PastView, recorded: readonly string[], { fromMs }: Range): string[] {
   return Object.keys(nodes).filter(node => {
     const isDown = Object.values(downs).some(down => {
@@ -94,36 +94,35 @@ function lackingIn({ nodes, downs }: PastView, recorded: readonly string[], { fr
   })
 }
 
-function useDrawing({ past, closeup, range, groups }: Props, width: number) {
+function useDrawing({ past, slice, range, groups }: Props, width: number) {
   const { fromMs, toMs } = range
   const { nodes, groups: known, events } = past
   const placed = useMemo(
-    () => placedLanes({ nodes, groups: known }, closeup, groups),
-    [nodes, known, closeup, groups],
+    () => placedLanes({ nodes, groups: known }, slice, groups),
+    [nodes, known, slice, groups],
   )
-  const moments = useMemo(
-    () => momentsIn({ events }, closeup, { fromMs, toMs }),
-    [events, closeup, fromMs, toMs],
+  const landmarks = useMemo(
+    () => momentsIn({ events }, slice, { fromMs, toMs }),
+    [events, slice, fromMs, toMs],
   )
-  // Times are counted from the first named moment, or from the begin.
-  const zeroMs = moments[0]?.atMs ?? fromMs
-  const outline = useMemo(() => outlineIn(closeup), [closeup])
+  const zeroMs = landmarks[0]?.atMs ?? fromMs
+  const outline = useMemo(() => outlineIn(slice), [slice])
   const { scale, xOf } = useMemo(() => {
     return scaleFor(
       outline,
-      moments.map(({ atMs }) => atMs),
+      landmarks.map(({ atMs }) => atMs),
       { fromMs, toMs },
       zeroMs,
       width,
     )
-  }, [outline, moments, fromMs, toMs, zeroMs, width])
-  const notation = useMemo(() => notationOf(closeup, placed), [closeup, placed])
+  }, [outline, landmarks, fromMs, toMs, zeroMs, width])
+  const notation = useMemo(() => notationOf(slice, placed), [slice, placed])
   const scene = useMemo(() => sceneOf(notation, xOf, { fromMs, toMs }), [notation, xOf, fromMs, toMs])
   const colourOf = useMemo(() => coloursOf(known), [known])
-  return { zeroMs, placed, moments, scale, xOf, scene, colourOf }
+  return { zeroMs, placed, landmarks, scale, xOf, scene, colourOf }
 }
 
-function Nothing({ isLong }: { readonly isLong: boolean }): ReactNode {
+function EmptyNotice({ isLong }: { readonly isLong: boolean }): ReactNode {
   return (
     <p className="pointer-events-none absolute inset-x-0 top-1/2 text-center text-ink3">
       <span className="bg-paper px-2">

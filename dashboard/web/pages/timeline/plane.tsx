@@ -1,4 +1,4 @@
-/** The part of the picture that the pointer moves over: zoom and move with the wheel, drag to look closer. */
+/** The diagram's pointer area: the wheel zooms and pans, and dragging selects a range. */
 import { type PointerEvent, type ReactNode, useRef, useState } from 'react'
 import { useWheel, zoomPerPixel } from '../../hooks/wheel.ts'
 import { gutter } from '../../marks/figure.tsx'
@@ -11,8 +11,7 @@ interface Props {
   readonly children: ReactNode
 }
 
-/** A hand is never quite still. */
-const clickPixels = 4
+const clickTolerancePixels = 4
 
 export function Plane({ range, timeAt, children }: Props): ReactNode {
   const place = useRef<HTMLDivElement>(null)
@@ -25,7 +24,7 @@ export function Plane({ range, timeAt, children }: Props): ReactNode {
     else range.zoom(timeAt(xIn(clientX)), zoomPerPixel ** down)
   })
   const end = ({ clientX }: PointerEvent) => {
-    if (pressed !== undefined && Math.abs(xIn(clientX) - pressed) > clickPixels) {
+    if (pressed !== undefined && Math.abs(xIn(clientX) - pressed) > clickTolerancePixels) {
       const [fromMs = 0, toMs = 0] = [timeAt(pressed), timeAt(xIn(clientX))].sort((one, other) => one - other)
       range.choose({ fromMs, toMs })
     }

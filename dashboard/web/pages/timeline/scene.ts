@@ -1,4 +1,4 @@
-/** Where each mark of the closeup is. */
+/** Positions the marks of a time slice. */
 import type { Choosing, Closeup, CloseupMessage, Fsync } from '@synod/cluster/recording'
 import { laneOf } from '../../../shared/request-trace/marks.ts'
 import type { Point } from '../../marks/arrow.tsx'
@@ -30,7 +30,7 @@ export interface Scene {
   readonly diamonds: readonly Diamond[]
 }
 
-/** The closeup on its lanes, without a scale: who zooms and moves sees the same marks in other places. */
+/** Marks on their lanes, without a time scale, so that zooming and panning can reuse them. */
 export interface Notation {
   readonly messages: readonly {
     readonly message: CloseupMessage
@@ -39,11 +39,11 @@ export interface Notation {
     readonly group?: string
   }[]
   readonly fsyncs: readonly (Fsync & { readonly y: number })[]
-  /** Also of quorums. */
+  /** Includes completed quorums. */
   readonly choices: readonly Pick<Diamond & Choosing, 'atMs' | 'y' | 'group'>[]
 }
 
-/** Leaves out what has no lane. */
+/** Omits marks that have no lane. */
 export function notationOf({ messages, fsyncs, choices, quorums }: Closeup, { ys }: PlacedLanes): Notation {
   const lineOf = (address: string) => ys[laneOf(address)] ?? ys[`${address.split('/', 1)[0]} gateway`]
   const placed = <Mark extends { readonly node: string }>(mark: Mark, lane: string) => {
@@ -66,19 +66,20 @@ export function notationOf({ messages, fsyncs, choices, quorums }: Closeup, { ys
   }
 }
 
-/** The marks that can be seen. */
+/** The visible marks. */
 export function sceneOf(
   { messages, fsyncs, choices }: Notation,
   xOf: (atMs: number) => number,
   { fromMs, toMs }: Span,
 ): Scene {
-  // Marks reach a little beyond their place.
+  // Marks extend slightly beyond their position.
   const marginMs = (toMs - fromMs) / 100
-  const isSeen = (beginMs: number, endMs: number) => beginMs <= toMs + marginMs && endMs >= fromMs - marginMs
+  const isVisible = (beginMs: number, endMs: number) =>
+    beginMs <= toMs + marginMs && endMs >= fromMs - marginMs
   const arrows: ArrowMark[] = []
   for (const { message, fromY, toY, group } of messages) {
     const { sentMs, arrivedMs = sentMs } = message
-    if (!isSeen(sentMs, arrivedMs)) continue
+    if (!isVisible(sentMs, arrivedMs)) continue
     const [from, to] = [
       { x: xOf(sentMs), y: fromY },
       { x: xOf(arrivedMs), y: toY },
@@ -88,52 +89,51 @@ export function sceneOf(
   return {
     arrows,
     blocks: fsyncs
-      .filter(fsync => isSeen(fsync.fromMs, fsync.toMs))
+      .filter(fsync => isVisible(fsync.fromMs, fsync.toMs))
       .map(fsync => ({ fromX: xOf(fsync.fromMs), toX: xOf(fsync.toMs), y: fsync.y, group: fsync.group })),
     diamonds: choices
-      .filter(({ atMs }) => isSeen(atMs, atMs))
+      .filter(({ atMs }) => isVisible(atMs, atMs))
       .map(({ atMs, y, group }) => ({ x: xOf(atMs), y, group })),
   }
 }
 
-/** Undefined between groups. Keys without a log are replicated by the node that was asked, for which nobody else leads. */
+/** Undefined between groups. In a quorum keyspace, the gateway replicates, because there is no leader. */
 function groupOf({ from, to, kind }: CloseupMessage): string | undefined {
   const ends = [groupIn(from), groupIn(to)].filter(group => group !== 'main')
   return kind === 'replication' || (ends.length === 2 && ends[0] === ends[1]) ? ends[0] : undefined
 }
 
-/** More lanes for each node could not be seen together. */
-const mostLanes = 6
+/** More lanes would not fit on the screen. */
+const maxLanesPerNode = 6
 
-/** The groups whose lanes are drawn if nobody has chosen any: of many, those that did something. */
+/** The groups to show without a filter: if there are too many, only the active ones. */
 export function usualLanes(
   { messages, fsyncs, choices }: Closeup,
   groups: readonly string[],
 ): readonly string[] {
-  if (groups.length <= mostLanes) return groups
+  if (groups.length <= maxLanesPerNode) return groups
   const busy = new Set([
     ...messages.flatMap(({ from, to }) => [groupIn(from), groupIn(to)]),
     ...[...fsyncs, ...choices].map(({ group }) => group),
   ])
   const shown = groups.filter(group => busy.has(group))
-  return shown.length === 0 ? groups.slice(0, mostLanes) : shown
+  return shown.length === 0 ? groups.slice(0, maxLanesPerNode) : shown
 }
 
 function groupIn(address: string): string {
   return address.slice(address.lastIndexOf('/') + 1)
 }
 
-/** The pointer need not meet the line. */
-const reach = 8
+const hitTolerancePixels = 8
 
 /** The arrow under the pointer, if there is one. */
 export function arrowAt(arrows: readonly ArrowMark[], at: Point): ArrowMark | undefined {
   let best: ArrowMark | undefined
-  let least = reach
+  let minDistance = hitTolerancePixels
   for (const arrow of arrows) {
     const distance = distanceTo(arrow, at)
-    if (distance < least) {
-      least = distance
+    if (distance < minDistance) {
+      minDistance = distance
       best = arrow
     }
   }

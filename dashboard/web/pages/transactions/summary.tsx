@@ -1,4 +1,4 @@
-/** A transaction in words, beside the table: while nothing waits, the chosen or the newest one. */
+/** The summary of the selected or newest transaction, shown next to the table while no transaction waits. */
 import { Link } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'
 import type { TransactionsView } from '../../../server/transactions/transactions.view.ts'
@@ -8,7 +8,7 @@ import { Telling } from '../request-trace/narrative.tsx'
 
 interface Props {
   readonly rows: TransactionsView['rows']
-  /** A row. */
+  /** The key of the selected row. */
   readonly chosen: string | undefined
 }
 
@@ -16,7 +16,7 @@ export function Told({ rows, chosen }: Props): ReactNode {
   const newest = Object.values(rows)
     .filter(({ trace }) => trace !== undefined)
     .toSorted((one, other) => other.beganMs - one.beganMs)[0]
-  // Others end all the time, and nobody reads so fast.
+  // Keep the first: new transactions finish faster than the user can read.
   const [first, setFirst] = useState(newest)
   if (first === undefined && newest !== undefined) setFirst(newest)
   const { trace, title, beganMs } = (chosen !== undefined && rows[chosen]) || first || {}
@@ -35,15 +35,15 @@ export function Told({ rows, chosen }: Props): ReactNode {
         }
       />
       <div className="mt-3">
-        <Words id={trace} near={Math.floor(beganMs)} />
+        <TraceNarrative id={trace} near={Math.floor(beganMs)} />
       </div>
     </section>
   )
 }
 
-function Words(query: { readonly id: string; readonly near: number }): ReactNode {
+function TraceNarrative(query: { readonly id: string; readonly near: number }): ReactNode {
   const { value, problem } = useView('story', query)
-  if (value !== undefined) return <Telling story={value} />
+  if (value !== undefined) return <Telling trace={value} />
   if (problem === undefined) return <Loading reading="Loading recordings" />
   return <p className="text-ink3">Details are unavailable: {problem}</p>
 }

@@ -1,4 +1,4 @@
-/** The score ends where the reader stands: each message on its way runs on to the line, and there it is a choice. */
+/** The diagram of a run up to the current step. Messages in flight end at the cursor, where they become choices. */
 import type { Choice, Lesson } from '@synod/cluster/lab'
 import { type ReactNode, useLayoutEffect, useRef } from 'react'
 import { useSize } from '../../../hooks/size.ts'
@@ -9,8 +9,8 @@ import { Axis, BarView, Line, Outside, Silence } from './marks.tsx'
 import type { Scene } from './scene.ts'
 
 const flag = 'top-0 mt-2 whitespace-nowrap px-2.5 py-1 font-semibold text-paper'
-const widest = 60
-const narrowest = 40
+const maxColumnWidth = 60
+const minColumnWidth = 40
 
 interface Props {
   readonly lesson: Lesson
@@ -18,14 +18,14 @@ interface Props {
   /** The run that the reader is following. */
   readonly whole: Scene | undefined
   readonly choices: readonly Choice[]
-  /** The choice that leads on to the trouble. */
+  /** The choice that leads to the violation. */
   readonly next: number | undefined
   readonly take: (choice: number) => void
   readonly harm: string | undefined
   readonly isOver: boolean
-  /** Beside each machine, once all is over. */
+  /** The outcome for each machine, shown when the run is over. */
   readonly ends: readonly string[]
-  /** Of chosen steps; what follows a death has no number. */
+  /** The number of chosen steps. The consequences of a crash are not numbered. */
   readonly steps: number
 }
 
@@ -38,13 +38,16 @@ export function Picture(props: Props): ReactNode {
   const isDone = isOver || harm !== undefined
   // On a small screen, the choices are a list of their own.
   const side = isDone ? (isSmall ? 104 : 150) : isSmall ? 0 : 226
-  const room = width - names - side
-  const column = Math.max(narrowest, Math.min(widest, room / (Math.max(scene.columns, 6) + 0.65)))
+  const plotWidth = width - names - side
+  const column = Math.max(
+    minColumnWidth,
+    Math.min(maxColumnWidth, plotWidth / (Math.max(scene.columns, 6) + 0.65)),
+  )
   const geometry = geometryOf(scene, column, whole)
   const { nowX, height, lanes, axisY } = geometry
   // biome-ignore lint/correctness/useExhaustiveDependencies: the plot appears with the first width
   useLayoutEffect(() => {
-    // Longer runs scroll, and the line stays in view.
+    // Longer runs scroll, and the cursor stays in view.
     if (plot.current !== null) plot.current.scrollLeft = nowX
   }, [nowX, width])
   const colour = harm === undefined ? 'var(--ink)' : 'var(--bad)'
@@ -125,7 +128,7 @@ export function Picture(props: Props): ReactNode {
         </div>
       )}
       {harm !== undefined && (
-        // It ends at the line, unless it is too long for that.
+        // The label ends at the cursor, unless it is too long.
         <div
           className="absolute top-0 left-0 flex w-max justify-end"
           style={{ minWidth: Math.min(names + nowX, width - side) }}
@@ -134,7 +137,7 @@ export function Picture(props: Props): ReactNode {
         </div>
       )}
       <div className="relative shrink-0" style={{ width: side }}>
-        {isDone && <Ends {...props} geometry={geometry} />}
+        {isDone && <Outcomes {...props} geometry={geometry} />}
         {!isDone && !isSmall && <Choices {...props} geometry={geometry} />}
       </div>
       <span className="sr-only">{`${lesson.statement} The steps are listed below.`}</span>
@@ -142,8 +145,7 @@ export function Picture(props: Props): ReactNode {
   )
 }
 
-/** What it means for people, once it is over. */
-function Ends({
+function Outcomes({
   scene,
   geometry,
   ends,

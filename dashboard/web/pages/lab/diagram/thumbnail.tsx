@@ -1,4 +1,4 @@
-/** A whole run, without words. */
+/** A thumbnail of a whole run, without labels. */
 import type { ReactNode } from 'react'
 import { lookOf } from '../../../components/groups.tsx'
 import { Cross } from '../../../marks/arrow.tsx'
@@ -72,7 +72,7 @@ export function SmallScore({ scene, width }: { readonly scene: Scene; readonly w
   )
 }
 
-/** The head of all arrows on the page. */
+/** Shared by all arrows on the page. */
 export function Heads(): ReactNode {
   return (
     <svg width="0" height="0" className="absolute" aria-hidden="true">
