@@ -1,38 +1,34 @@
-/** A run in words: one sentence for each step, as the protocol itself notes it. */
+/** The text of a step in a lesson: one sentence, from the protocol's own notes if it has any. */
 import { nodeOf } from '@synod/runtime/protocol'
 import type { Flight, Move } from '@synod/runtime/search'
+import { capitalized, counted } from '../text/format.ts'
 
-interface Named {
+interface MessageFields {
   readonly type?: string
-  /** That is written: `write 11`. */
+  /** The written value: `write 11`. */
   readonly value?: unknown
-  /** In the wish of a customer: `Ann: 100`. */
+  /** The customer of a purchase: `Ann: 100`. */
   readonly who?: string
   readonly amount?: number
 }
 
 export function nameOf({ message }: Flight): string {
-  const { type = 'message', value, who, amount } = (message ?? {}) as Named
+  const { type = 'message', value, who, amount } = (message ?? {}) as MessageFields
   if (amount !== undefined && who !== undefined) return `${who}: ${amount}`
   return typeof value === 'number' ? `${type} ${value}` : type
 }
 
-/** Machines are things, and people have names: `the shop`, `Ann`. */
+/** Adds an article, except to the name of a person: `the shop`, `Ann`. */
 export function spokenOf(machine: string): string {
   return /^[A-Z]/.test(machine) ? machine : `the ${machine}`
 }
 
-/** `1 step`, `9 steps`. */
 export function stepsText(steps: number): string {
-  return `${steps} ${steps === 1 ? 'step' : 'steps'}`
-}
-
-export function capital(text: string): string {
-  return text.slice(0, 1).toUpperCase() + text.slice(1)
+  return counted(steps, 'step')
 }
 
 export function sentenceOf(move: Move<unknown>): string {
-  return `${capital(clauseOf(move))}.`
+  return `${capitalized(clauseOf(move))}.`
 }
 
 function clauseOf({ step, outcome }: Move<unknown>): string {
@@ -43,10 +39,10 @@ function clauseOf({ step, outcome }: Move<unknown>): string {
   if (step.kind === 'commit') return `${who} completes a commit`
   const notes = (outcome?.notes ?? []).map(({ name }) => name)
   if (notes.length > 0) return `${who} ${notes.join('. It ')}`
-  const heard =
+  const trigger =
     step.kind === 'timer'
       ? 'times out'
       : `receives \`${nameOf(step.flight)}\` from ${spokenOf(nodeOf(step.flight.from))}`
   const sent = [...new Set((outcome?.sent ?? []).map(nameOf))].map(name => `\`${name}\``)
-  return `${who} ${heard}${sent.length === 0 ? '' : ` and sends ${sent.join(', ')}`}`
+  return `${who} ${trigger}${sent.length === 0 ? '' : ` and sends ${sent.join(', ')}`}`
 }

@@ -20,7 +20,7 @@ function watched() {
   const cluster = { slot: 7, elections: 0, isLed: true, isBusy: false, keys: 3, findings: ok, tookMs: 100 }
   const asked: VerifyOptions[] = []
   let get: (url: string) => Promise<unknown>
-  const proof = new Proof({
+  const scheduler = new Proof({
     get: () => Promise.resolve('an answer'),
     verifyOnline: () => Promise.resolve(cluster.findings),
     async verify(asCluster, options) {
@@ -44,7 +44,7 @@ function watched() {
       }
       return [id, silent.includes(id) ? undefined : nodeNow(id, { member: own })] as const
     })
-    return proof.look(toldBy(Object.fromEntries(nodes)).nodes)
+    return scheduler.look(toldBy(Object.fromEntries(nodes)).nodes)
   }
   const watch = async (seconds: number) => {
     for (let quarter = 0; quarter < 4 * seconds; quarter++) {
@@ -54,10 +54,10 @@ function watched() {
     }
     return look()
   }
-  return { proof, cluster, asked, ask: () => get('http://n1/'), look, watch }
+  return { scheduler, cluster, asked, ask: () => get('http://n1/'), look, watch }
 }
 
-test('[OV15] a cluster at rest is proved once, and again after something has moved', async () => {
+test('[OV15] an idle cluster is checked once, and again after something has moved', async () => {
   const { cluster, asked, watch } = watched()
   expect((await watch(5)).checks.money).toBe('unknown')
   expect(asked).toEqual([])
@@ -70,7 +70,7 @@ test('[OV15] a cluster at rest is proved once, and again after something has mov
   expect(asked).toHaveLength(2)
 })
 
-test('[OV15] elections and silent moments do not disturb a proof, and a node that comes back calls for one', async () => {
+test('[OV15] elections and silent moments do not disturb a check, and a node that comes back calls for one', async () => {
   const { cluster, asked, look, watch } = watched()
   await watch(5)
   cluster.elections++
@@ -91,14 +91,14 @@ test('[OV15, VF10] a new leader has its whole time to finish what was left', asy
   expect(asked).toMatchObject([{ stillForMs: 1_000 }])
 })
 
-test('[OV15, VF10] time without a leader does not count, although one may be elected during the proof', async () => {
+test('[OV15, VF10] time without a leader does not count, although one may be elected during the check', async () => {
   const { cluster, asked, watch } = watched()
   cluster.isLed = false
   await watch(7)
   expect(asked).toMatchObject([{ stillForMs: 0 }])
 })
 
-test('[OV1, VF10] a proof that cannot judge leaves a violation its counterexample and its moment', async () => {
+test('[OV1, VF10] a check that is inconclusive leaves a violation its counterexample and its moment', async () => {
   const { cluster, asked, watch } = watched()
   cluster.findings = [
     { check: 'conservation', verdict: 'violated', detail: '1 missing', measures: { money: 'violated' } },
@@ -111,7 +111,7 @@ test('[OV1, VF10] a proof that cannot judge leaves a violation its counterexampl
   expect(asked).toHaveLength(2)
 })
 
-test('[OV15] a large cluster is proved rarely, and without its rows', async () => {
+test('[OV15] a large cluster is checked rarely, and without its rows', async () => {
   const { cluster, asked, watch } = watched()
   Object.assign(cluster, { keys: 2_000_000, tookMs: 5_000 })
   await watch(12)
@@ -123,7 +123,7 @@ test('[OV15] a large cluster is proved rarely, and without its rows', async () =
   expect(asked).toHaveLength(2)
 })
 
-test('[OV16] a proof that requests interrupted changes nothing', async () => {
+test('[OV16] a check that requests interrupted changes nothing', async () => {
   const { cluster, asked, watch } = watched()
   const { comparedMs: _, ...before } = await watch(8)
   const findings: Finding[] = [
@@ -137,7 +137,7 @@ test('[OV16] a proof that requests interrupted changes nothing', async () => {
   expect(comparedMs).toBe(Date.now())
 })
 
-test('[OV16] it says when all was last proved, and how much has happened since', async () => {
+test('[OV16] it says when all was last checked, and how much has happened since', async () => {
   const { cluster, watch } = watched()
   const first = await watch(8)
   expect(first).not.toHaveProperty('unchecked')
@@ -152,7 +152,7 @@ test('[OV16] it says when all was last proved, and how much has happened since',
   expect(third).not.toHaveProperty('unchecked')
 })
 
-test('[OV15] a proof ends as soon as the cluster works again', async () => {
+test('[OV15] a check ends as soon as the cluster works again', async () => {
   const { cluster, asked, ask, watch } = watched()
   cluster.tookMs = 5_000
   while (asked.length < 1) await watch(1)
@@ -168,7 +168,7 @@ test('[OV16] a check that has nothing to judge stays unknown', async () => {
   expect((await watch(8)).checks).toEqual({ ...allOk, money: 'unknown', goods: 'unknown' })
 })
 
-test('[OV1, OV15] a failed proof tells the counterexample and its moment, until it passes again', async () => {
+test('[OV1, OV15] a failed check reports the counterexample and its moment, until it passes again', async () => {
   const { cluster, watch } = watched()
   const detail = 'money: 100 in − 0 out = 100, but 90 held (10 missing)'
   cluster.findings = [
@@ -227,11 +227,11 @@ test('[OV16, OV31] a check under traffic keeps a violation that it cannot examin
 test.each([false, true])(
   '[OV32] without a viewer, a violation is found within an hour (busy: %s)',
   async isBusy => {
-    const { proof, cluster, look } = watched()
+    const { scheduler, cluster, look } = watched()
     const errors: unknown[] = []
     let looks = 0
     cluster.findings = [{ check: 'replicas', verdict: 'violated', detail: 'their states differ' }]
-    void proof.runUnattended(
+    void scheduler.runUnattended(
       async () => {
         if (++looks === 1) throw new Error('no response')
         if (isBusy) cluster.slot++
@@ -242,7 +242,7 @@ test.each([false, true])(
     await vi.advanceTimersByTimeAsync(59 * 60_000)
     expect(looks).toBe(0)
     await vi.advanceTimersByTimeAsync(30 * 60_000)
-    expect(proof.hasFailed).toBe(true)
+    expect(scheduler.hasFailed).toBe(true)
     expect(errors).toHaveLength(1)
     expect(looks).toBeLessThan(60)
   },
@@ -256,7 +256,7 @@ test('[VF13] a recorded mismatch is checked again without new commands, until it
     now.mismatch = method === 'PUT' ? { id: 'a', detail: 'kv.0', sinceMs: 0 } : undefined
     return new Response()
   }
-  const proof = new Proof({
+  const scheduler = new Proof({
     get: () => Promise.resolve(),
     recording: { send, warn: expect.unreachable },
     verifyOnline: async () => findings(),
@@ -265,9 +265,9 @@ test('[VF13] a recorded mismatch is checked again without new commands, until it
   const failsAfter = async (seconds: number) => {
     for (let second = 0; second < seconds; second++) {
       await vi.advanceTimersByTimeAsync(1_000)
-      proof.look(toldBy({ n1: nodeNow('n1', { now }) }).nodes)
+      scheduler.look(toldBy({ n1: nodeNow('n1', { now }) }).nodes)
     }
-    return [proof.hasFailed, now.mismatch !== undefined]
+    return [scheduler.hasFailed, now.mismatch !== undefined]
   }
   expect(await failsAfter(10)).toEqual([true, true])
   // As after `synod verify`.

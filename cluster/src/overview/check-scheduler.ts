@@ -1,8 +1,4 @@
-/**
- * Schedules the consistency checks (SPEC.md, OV14–OV16). They are driven by the polls of an observer: continuously while a
- * page is open, and otherwise once an hour.
- */
-
+/** [OV14–OV16] Schedules consistency checks from an observer's polls: continuously if a page is open, else hourly. */
 import type { NodeNow } from '../node/status/node-status.ts'
 import type { Finding } from '../verify/finding.ts'
 import { recordComparison, type Send } from '../verify/mismatch.ts'
@@ -18,7 +14,7 @@ export interface Verifier {
   get(url: string, timeoutMs: number): Promise<unknown>
   /** [VF13] Without it, results are not recorded on the nodes. */
   readonly recording?: { readonly send: Send; warn(message: string): void }
-  /** `verifyCluster`. It is loaded with the first proof. */
+  /** Defaults to `verifyCluster`, which is loaded on first use. */
   readonly verify?: (cluster: Cluster, options: VerifyOptions) => Promise<Verification>
   /** Without it, money and goods are checked only in an idle cluster. */
   readonly download?: Download
@@ -26,15 +22,15 @@ export interface Verifier {
   readonly verifyOnline?: (cluster: Cluster, download?: Download) => Promise<readonly Finding[]>
 }
 
-/** Whatever is still prepared or locked after this time is orphaned (`orphanedAfterMs` of verify/locks.ts). */
-const restMs = 6_000
-const leastMs = 20_000
-/** A proof takes at most this part of the time. */
-const share = 1 / 5
-const mostRows = 1_000_000
-const answerWithinMs = 10_000
+/** A prepared transaction or lock that outlasts this is orphaned (`orphanedAfterMs` of verify/locks.ts). */
+const minIdleMs = 6_000
+const minIntervalMs = 20_000
+/** The fraction of the time that full checks may take. */
+const maxTimeShare = 1 / 5
+const maxRows = 1_000_000
+const responseTimeoutMs = 10_000
 /** [OV31] A check under traffic competes with requests, so it has tighter limits. */
-const online = { afterMs: 15_000, intervalMs: 60_000, share: 1 / 20, maxCutRows: 250_000 } as const
+const online = { afterMs: 15_000, intervalMs: 60_000, maxTimeShare: 1 / 20, maxCutRows: 250_000 } as const
 /** [OV32] The polls last longer than `online.afterMs`, so that a busy cluster is checked too. */
 const unattended = { intervalMs: 3_600_000, polls: 30, pollMs: 1_000 } as const
 
@@ -42,11 +38,11 @@ export class Proof {
   readonly #verifier: Verifier
   #view: ProofView = { checks: checksOf([]) }
   #difference: Required<Pick<ProofView, 'detail' | 'violatedMs'>> | undefined
-  readonly #rest = new Rest()
-  /** What had happened before the last proof. */
-  #proved = ''
-  /** How many commands there were when everything was last proved. */
-  #provedCommands = 0
+  readonly #idle = new Rest()
+  /** `#activity` at the start of the last conclusive full check. */
+  #checkedActivity = ''
+  /** The command count at the start of the last check that passed. */
+  #checkedCommands = 0
   #nextAt = 0
   #nextOnlineAt = 0
   /** Since when changes have waited for the full check of an idle cluster. */
@@ -78,14 +74,14 @@ export class Proof {
     }
   }
 
-  /** Takes what the nodes have just told, and returns what is known by now. */
+  /** Processes a poll, starts a check if one is due, and returns the latest results. */
   look(nodes: readonly NodeTold[]): ProofView {
-    const answers = nodes.flatMap(({ now }) => (now === undefined ? [] : [now]))
-    this.#compare(nodes, answers)
+    const responses = nodes.flatMap(({ now }) => (now === undefined ? [] : [now]))
+    this.#compare(nodes, responses)
     this.#followRecords(nodes)
-    this.#rest.look(answers)
-    if (answers.length > 0) this.#startIfDue(nodes)
-    const unchecked = this.#view.atMs === undefined ? 0 : this.#rest.commands - this.#provedCommands
+    this.#idle.observe(responses)
+    if (responses.length > 0) this.#startIfDue(nodes)
+    const unchecked = this.#view.atMs === undefined ? 0 : this.#idle.commands - this.#checkedCommands
     const view = { ...this.#view, ...(unchecked > 0 && { unchecked }) }
     if (this.#difference === undefined) return view
     return {
@@ -98,7 +94,7 @@ export class Proof {
   #startIfDue(nodes: readonly NodeTold[]): void {
     const now = performance.now()
     if (this.#isRunning) return
-    if (this.#proved === this.#happened) {
+    if (this.#checkedActivity === this.#activity) {
       this.#uncheckedSince = undefined
       // A replica can rebuild its file without a command or a restart.
       if (this.#recordedOn.length > 0 && now >= Math.max(this.#nextAt, this.#nextOnlineAt))
@@ -106,25 +102,26 @@ export class Proof {
       return
     }
     this.#uncheckedSince ??= now
-    if (this.#rest.forMs >= restMs) {
-      if (now >= this.#nextAt) void this.#prove(nodes)
+    if (this.#idle.forMs >= minIdleMs) {
+      if (now >= this.#nextAt) void this.#checkIdle(nodes)
     } else if (now - this.#uncheckedSince >= online.afterMs && now >= this.#nextOnlineAt)
       void this.#checkOnline(nodes)
   }
 
   async #checkOnline(nodes: readonly NodeTold[]): Promise<void> {
-    const [beganAt, beganMs, { commands }] = [performance.now(), Date.now(), this.#rest]
+    const [beganAt, beganMs, { commands }] = [performance.now(), Date.now(), this.#idle]
     this.#isRunning = true
     try {
       const verify = this.#verifier.verifyOnline ?? (await import('../verify/online.ts')).verifyOnline
       const download = rowsIn(nodes) <= online.maxCutRows ? this.#verifier.download : undefined
       const findings = await verify(this.#cluster(nodes), download)
       await this.#record(nodes, findings)
-      this.#take(findings, true, commands, beganMs)
+      this.#applyFindings(findings, true, commands, beganMs)
     } catch (error) {
-      this.#take([{ check: 'replicas', verdict: 'unknown', detail: String(error) }], true, commands)
+      this.#applyFindings([{ check: 'replicas', verdict: 'unknown', detail: String(error) }], true, commands)
     }
-    this.#nextOnlineAt = beganAt + Math.max(online.intervalMs, (performance.now() - beganAt) / online.share)
+    this.#nextOnlineAt =
+      beganAt + Math.max(online.intervalMs, (performance.now() - beganAt) / online.maxTimeShare)
     this.#isRunning = false
   }
 
@@ -145,13 +142,13 @@ export class Proof {
       .filter(({ id, now }) => (now ? now.mismatch : before.includes(id)))
       .map(({ id }) => id)
     if (before.length === 0 || this.#recordedOn.length > 0) return
-    this.#proved = ''
+    this.#checkedActivity = ''
     const failed = allChecks.filter(check => this.#view.checks[check] === 'violated')
     if (failed.length === 1 && failed[0] === 'replicas equal') this.#view = { checks: checksOf([]) }
   }
 
-  #compare(nodes: readonly NodeTold[], answers: readonly NodeNow[]): void {
-    const { difference, equal } = compareLogs(answers)
+  #compare(nodes: readonly NodeTold[], responses: readonly NodeNow[]): void {
+    const { difference, equal } = compareLogs(responses)
     if (difference !== undefined && this.#difference === undefined) {
       this.#difference = { detail: difference, violatedMs: Date.now() }
       void this.#record(nodes, [{ check: 'replicas', verdict: 'violated', detail: difference }])
@@ -159,41 +156,42 @@ export class Proof {
     if (equal !== 'none') this.#view = { ...this.#view, comparedMs: Date.now() }
   }
 
-  get #happened(): string {
-    return `${this.#rest.moves} moves, ${this.#rest.returns} returns`
+  get #activity(): string {
+    return `${this.#idle.changes} moves, ${this.#idle.reconnects} returns`
   }
 
-  async #prove(nodes: readonly NodeTold[]): Promise<void> {
-    const [beganAt, happened, { moves, ledForMs, commands }] = [performance.now(), this.#happened, this.#rest]
+  async #checkIdle(nodes: readonly NodeTold[]): Promise<void> {
+    const [beganAt, activity] = [performance.now(), this.#activity]
+    const { changes, ledForMs, commands } = this.#idle
     this.#isRunning = true
     try {
-      const rows = rowsIn(nodes) <= mostRows
+      const rows = rowsIn(nodes) <= maxRows
       const options = { patienceMs: 0, rows, stillForMs: ledForMs }
       const verify = this.#verifier.verify ?? (await import('../verify/verify.ts')).verifyCluster
-      const found = await verify(this.#cluster(nodes, moves), options)
+      const found = await verify(this.#cluster(nodes, changes), options)
       await this.#record(nodes, found.findings)
-      if (found.verdict !== 'unknown' || this.#rest.moves === moves)
-        this.#take(found.findings, rows, commands)
-      if (found.verdict !== 'unknown') this.#proved = happened
+      if (found.verdict !== 'unknown' || this.#idle.changes === changes)
+        this.#applyFindings(found.findings, rows, commands)
+      if (found.verdict !== 'unknown') this.#checkedActivity = activity
     } catch {
-      // No node answers: the verdict says so already.
+      // No node responds, which the health status already reports.
     }
     const now = performance.now()
     this.#uncheckedSince = undefined
-    this.#nextAt = Math.max(beganAt + leastMs, now + (now - beganAt) / share)
+    this.#nextAt = Math.max(beganAt + minIntervalMs, now + (now - beganAt) / maxTimeShare)
     this.#isRunning = false
   }
 
-  /** With `moves`, only while the cluster stays idle. Nodes that do not answer us are not asked. */
-  #cluster(nodes: readonly NodeTold[], moves?: number): Cluster {
+  /** With `changes`, requests fail once the cluster is no longer idle. Unresponsive nodes are not queried. */
+  #cluster(nodes: readonly NodeTold[], changes?: number): Cluster {
     return {
       nodes,
-      get: (url, withinMs = answerWithinMs) => {
-        if (moves !== undefined && this.#rest.moves !== moves)
+      get: (url, timeoutMs = responseTimeoutMs) => {
+        if (changes !== undefined && this.#idle.changes !== changes)
           return Promise.reject(new Error('the cluster is not idle'))
         const silent = nodes.find(node => node.now === undefined && url.startsWith(`${node.url}/`))
         if (silent !== undefined) return Promise.reject(new Error(silent.problem ?? 'it is down'))
-        return this.#verifier.get(url, withinMs)
+        return this.#verifier.get(url, timeoutMs)
       },
     }
   }
@@ -204,25 +202,25 @@ export class Proof {
     return check && { check, verdict: 'unknown', detail: 'not checked under traffic' }
   }
 
-  /** `commands`: how many there were when the proof began. `onlineMs`: when it began, if it ran under traffic. */
-  #take(findings: readonly Finding[], rows: boolean, commands: number, onlineMs?: number): void {
+  /** `commands`: their count at the start of the check. `onlineMs`: its start time, if it ran under traffic. */
+  #applyFindings(findings: readonly Finding[], rows: boolean, commands: number, onlineMs?: number): void {
     const found = checksOf(findings)
     const open =
       findings.find(is('violated')) ??
       findings.find(is('unknown')) ??
       (onlineMs === undefined ? undefined : this.#notRechecked(found))
     const { atMs, comparedMs, violatedMs = Date.now() } = this.#view
-    const provedMs = open === undefined ? (onlineMs ?? Date.now()) : atMs
-    if (open === undefined) this.#provedCommands = commands
-    // What could not be judged now is as it was, and counts as unchecked.
+    const passedMs = open === undefined ? (onlineMs ?? Date.now()) : atMs
+    if (open === undefined) this.#checkedCommands = commands
+    // An inconclusive check keeps its previous result, and the commands count as unchecked.
     const known = Object.entries(found).filter(([, result]) => result !== 'unknown')
     const checks = open === undefined ? found : { ...this.#view.checks, ...Object.fromEntries(known) }
     const isViolated = Object.values(checks).includes('violated')
-    const unread = rows ? undefined : `more than ${mostRows} rows: run synod verify to check them`
+    const unread = rows ? undefined : `more than ${maxRows} rows: run synod verify to check them`
     const detail = isViolated && open?.verdict === 'unknown' ? this.#view.detail : (open?.detail ?? unread)
     this.#view = {
       checks,
-      ...(provedMs !== undefined && { atMs: provedMs }),
+      ...(passedMs !== undefined && { atMs: passedMs }),
       ...(comparedMs !== undefined && { comparedMs }),
       ...(isViolated && { violatedMs }),
       ...(detail !== undefined && { detail }),

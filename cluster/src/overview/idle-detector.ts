@@ -1,17 +1,14 @@
-/**
- * Knows for how long the cluster has been at rest: no group has applied a command. Elections are no commands, and a node
- * that does not answer for a moment changes nothing.
- */
+/** Measures for how long no group has applied a command. Elections and missed polls do not end an idle period. */
 import type { GroupNow, NodeNow } from '../node/status/node-status.ts'
 
 export class Rest {
-  /** Grows with each look that finds new commands. */
-  moves = 0
-  /** Grows with each node that answers again. It may have lost something meanwhile. */
-  returns = 0
-  /** Group → how many commands any member has applied. */
+  /** Counts the polls that found new commands. */
+  changes = 0
+  /** Counts the polls in which a node responded again. It may have lost data meanwhile. */
+  reconnects = 0
+  /** By group: the highest command count of any member. */
   readonly #commands = new Map<string, number>()
-  #answering: ReadonlySet<string> = new Set()
+  #responding: ReadonlySet<string> = new Set()
   #since = performance.now()
   #leading = ''
   #ledSince = performance.now()
@@ -25,30 +22,30 @@ export class Rest {
     return Math.min(this.forMs, performance.now() - this.#ledSince)
   }
 
-  /** That all groups have applied. */
+  /** The total over all groups. */
   get commands(): number {
     return [...this.#commands.values()].reduce((sum, count) => sum + count, 0)
   }
 
-  look(answers: readonly NodeNow[]): void {
-    const members = answers.flatMap(({ groups }) => groups)
-    this.#lookAtLeaders(members)
-    let hasMoved = false
+  observe(responses: readonly NodeNow[]): void {
+    const members = responses.flatMap(({ groups }) => groups)
+    this.#observeLeaders(members)
+    let hasChanged = false
     for (const { group, member } of members) {
       const commands = member?.commands ?? 0
       if (commands <= (this.#commands.get(group) ?? -1)) continue
       this.#commands.set(group, commands)
-      hasMoved = true
+      hasChanged = true
     }
-    if (hasMoved) {
-      this.moves++
+    if (hasChanged) {
+      this.changes++
       this.#since = performance.now()
     }
-    if (answers.some(({ node }) => !this.#answering.has(node))) this.returns++
-    this.#answering = new Set(answers.map(({ node }) => node))
+    if (responses.some(({ node }) => !this.#responding.has(node))) this.reconnects++
+    this.#responding = new Set(responses.map(({ node }) => node))
   }
 
-  #lookAtLeaders(members: readonly GroupNow[]): void {
+  #observeLeaders(members: readonly GroupNow[]): void {
     const leaders = members.filter(({ member }) => member?.role === 'leader')
     const led = new Set(leaders.map(({ group }) => group))
     const leading = leaders.map(({ group, member }) => `${group} ${member?.ballot}`).join()

@@ -1,4 +1,4 @@
-/** The state of a running cluster in one value, and its verdict. Nothing here needs Node.js. */
+/** The state of a running cluster in one value, and its health status. Nothing here needs Node.js. */
 export type { FaultOrderInput } from '../launcher/faults/fault-requests.ts'
 export {
   longWaitMs,
@@ -13,6 +13,7 @@ export { undoOf } from './health/remedies.ts'
 export { isSlow } from './health/slow.ts'
 export { verdictOf } from './health/status.ts'
 export { isAside, takesPart } from './majority.ts'
+export type { Judged, ProofView, Verdict, WayOut } from './overview.ts'
 export * from './overview.ts'
 export { linesAfterMs, linesBeforeMs, overviewAt } from './past.ts'
 export { readReplicaText } from './read-replicas.ts'

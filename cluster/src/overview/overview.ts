@@ -224,7 +224,7 @@ export const troubles = [
 ] as const
 export type Trouble = (typeof troubles)[number]
 
-/** Everything but the verdict, which follows from it. */
+/** The overview without its health status (`verdict`), which is derived from the rest. */
 export type Judged = Omit<Overview, 'verdict'>
 
 export interface Verdict {

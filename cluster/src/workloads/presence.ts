@@ -5,6 +5,7 @@
 import { createHistogram } from 'node:perf_hooks'
 import { isStrict, type ShardMap } from '@synod/actors'
 import type { Client } from '../client/index.ts'
+import { inMilliseconds } from '../text/format.ts'
 import type { Finding } from '../verify/finding.ts'
 import { below, failedStep, KvClients, runName, keyspace as usualKeyspace } from './kv-clients.ts'
 import { OneWriter } from './one-writer.ts'
@@ -70,7 +71,7 @@ export class Presence implements Workload {
       return { check, verdict: 'ok', detail, evidence }
     }
     const share = ((100 * missed.count) / begun.read).toPrecision(2)
-    const detail = `${missed.count} of ${begun.read} reads (${share}%) missed a completed write; staleness p50 ${milliseconds(evidence.p50Ms)}, max ${milliseconds(evidence.mostMs)}${reported(reportedMs)}`
+    const detail = `${missed.count} of ${begun.read} reads (${share}%) missed a completed write; staleness p50 ${inMilliseconds(evidence.p50Ms)}, max ${inMilliseconds(evidence.mostMs)}${reported(reportedMs)}`
     return { check, verdict: strict ? 'violated' : 'ok', detail, evidence }
   }
 
@@ -120,9 +121,5 @@ export class Presence implements Workload {
 }
 
 function reported(ms: number): string {
-  return ms === 0 ? '' : `; responses reported a staleness of up to ${milliseconds(ms)}`
-}
-
-function milliseconds(ms: number): string {
-  return `${ms < 10 ? ms.toFixed(1) : Math.round(ms)} ms`
+  return ms === 0 ? '' : `; responses reported a staleness of up to ${inMilliseconds(ms)}`
 }

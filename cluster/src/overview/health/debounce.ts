@@ -1,30 +1,30 @@
-/** Keeps the headline steady for those who watch (../SPEC.md, OV9). A pure state machine. */
+/** [OV9] Debounces the headline of the health status. A pure state machine. */
 import { troubles, type Verdict } from '../overview.ts'
 
 /** The headline changes at most this often. */
-const leastMs = 1_000
-/** … and gets milder only after this time without the worse trouble. */
-const calmMs = 2_000
+const minIntervalMs = 1_000
+/** It improves only after this time without the more severe problem. */
+const recoveryMs = 2_000
 
 export interface Steady {
   readonly shown: Verdict
   /** When the headline last changed. */
   readonly changedMs: number
-  /** When the newest verdict was last as bad as the one shown. */
+  /** When the actual status was last as severe as the one shown. */
   readonly badMs: number
 }
 
-/** `atMs` never goes back. */
+/** `atMs` must be monotonic. */
 export function steady(before: Steady | undefined, newest: Verdict, atMs: number): Steady {
   if (before === undefined) return { shown: newest, changedMs: atMs, badMs: atMs }
   const { shown, changedMs } = before
   const badMs = rank(newest) <= rank(shown) ? atMs : before.badMs
   if (newest.headline === shown.headline) return { shown: newest, changedMs, badMs }
-  const mayChange = atMs - changedMs >= leastMs && (badMs === atMs || atMs - badMs >= calmMs)
+  const mayChange = atMs - changedMs >= minIntervalMs && (badMs === atMs || atMs - badMs >= recoveryMs)
   return mayChange ? { shown: newest, changedMs: atMs, badMs: atMs } : { shown, changedMs, badMs }
 }
 
-/** 0 is the worst. */
+/** 0 is the most severe. */
 function rank({ trouble }: Verdict): number {
   return troubles.indexOf(trouble)
 }

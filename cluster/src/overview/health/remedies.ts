@@ -1,4 +1,4 @@
-/** What ends a fault or a trouble: for a button, for the command line and for a page (../SPEC.md, OV7). */
+/** [OV7] Remedies for injected faults, each as a label, a command line and a fault request. */
 import type { FaultOrderInput } from '../../launcher/faults/fault-requests.ts'
 import { faultLine } from '../fault-line.ts'
 import type { Judged, LinkView, NodeView, WayOut } from '../overview.ts'
@@ -9,7 +9,7 @@ const resetAll: WayOut = {
   order: { kind: 'reset' },
 }
 
-function way(words: string, order: FaultOrderInput): WayOut {
+function remedy(words: string, order: FaultOrderInput): WayOut {
   return { words, command: faultLine(order), order }
 }
 
@@ -26,34 +26,31 @@ const names = {
 export function undoOf(id: string, order: FaultOrderInput): WayOut {
   switch (order.kind) {
     case 'kill':
-      return way(`Restart ${order.node}`, { kind: 'restart', node: order.node })
+      return remedy(`Restart ${order.node}`, { kind: 'restart', node: order.node })
     case 'pause':
-      return way(`Resume ${order.node}`, { kind: 'resume', node: order.node })
+      return remedy(`Resume ${order.node}`, { kind: 'resume', node: order.node })
     case 'partition':
-      return way('Heal the partition', { kind: 'heal' })
+      return remedy('Heal the partition', { kind: 'heal' })
     case 'resume':
     case 'restart':
     case 'heal':
     case 'end':
       return resetAll
     default:
-      return way(`Clear ${names[order.kind]}`, { kind: 'end', fault: id })
+      return remedy(`Clear ${names[order.kind]}`, { kind: 'end', fault: id })
   }
 }
 
-/**
- * The ways out that suffice alone, as `isMended` judges the overview after each. If there are none, but faults are
- * active, everything must be undone.
- */
-export function waysOut(overview: Judged, isMended: (after: Judged) => boolean): readonly WayOut[] {
+/** The remedies that each resolve the problem alone. If none does, the remedy is to clear all active faults. */
+export function waysOut(overview: Judged, isResolved: (after: Judged) => boolean): readonly WayOut[] {
   const undone = Object.values(overview.faults).map(({ undo }) => undo ?? resetAll)
-  const different = [...new Map(undone.map(way => [way.command, way])).values()]
-  const enough = different.filter(way => way !== resetAll && isMended(after(overview, way)))
-  if (enough.length > 0) return enough
-  return different.length === 0 ? [] : different.length === 1 ? different : [resetAll]
+  const distinct = [...new Map(undone.map(remedy => [remedy.command, remedy])).values()]
+  const sufficient = distinct.filter(remedy => remedy !== resetAll && isResolved(after(overview, remedy)))
+  if (sufficient.length > 0) return sufficient
+  return distinct.length === 0 ? [] : distinct.length === 1 ? distinct : [resetAll]
 }
 
-/** The overview as it will be once the way out was taken. */
+/** Predicts the overview after a remedy. */
 function after(overview: Judged, { order }: WayOut): Judged {
   if (order?.kind === 'heal')
     return { ...overview, links: relinked(overview, ({ cut }) => cut !== undefined) }
@@ -66,11 +63,11 @@ function after(overview: Judged, { order }: WayOut): Judged {
   return { ...overview, nodes, links }
 }
 
-function relinked({ links }: Judged, isWhole: (link: LinkView) => boolean): Judged['links'] {
+function relinked({ links }: Judged, isRestored: (link: LinkView) => boolean): Judged['links'] {
   const all = Object.entries(links).map(([name, link]): [string, LinkView] => {
-    if (!isWhole(link)) return [name, link]
-    const { cut, silent, sinceMs, ...whole } = link
-    return [name, whole]
+    if (!isRestored(link)) return [name, link]
+    const { cut, silent, sinceMs, ...restored } = link
+    return [name, restored]
   })
   return Object.fromEntries(all)
 }

@@ -3,7 +3,7 @@
 import type { DelayCause } from '@synod/runtime/protocol'
 import { type Delay, healthRules, longDelays, slowFactor } from '../../node/status/health-rules.ts'
 import type { NodeNow } from '../../node/status/node-status.ts'
-import { counted, listed } from '../../text/format.ts'
+import { compactDuration, counted, listed } from '../../text/format.ts'
 import { delaysOf } from '../figures.ts'
 import { inPlace } from '../majority.ts'
 import type { Judged, NodeView } from '../overview.ts'
@@ -44,13 +44,13 @@ export function slownessOf(
     if (!isStalled && ms < slowFactor * fastestMs) continue
     const { cause, subject } = measurements[delay]
     const comparison =
-      isStalled || fastestMs === 0 ? '' : `, compared with ${duration(fastestMs)} on the fastest node`
+      isStalled || fastestMs === 0 ? '' : `, compared with ${compactDuration(fastestMs)} on the fastest node`
     // The queueing delay of older nodes includes their commits.
     const isCauseKnown = cause === 'disk' || own.loopMs !== undefined
     return {
       slowSinceMs: atMs - now.slowForMs,
       ...(isCauseKnown && { slowCause: cause }),
-      slowReason: `${subject} ${duration(ms)}${comparison}.`,
+      slowReason: `${subject} ${compactDuration(ms)}${comparison}.`,
     }
   }
   return undefined
@@ -91,9 +91,4 @@ function laggingNode({ atMs, nodes, groups }: Judged): Slow | undefined {
     return { headline: `${id} is lagging.`, reason: `It is missing ${what}.`, sinceMs: behindSinceMs }
   }
   return undefined
-}
-
-function duration(ms: number): string {
-  if (ms >= 1_000) return `${Number((ms / 1_000).toFixed(1))} s`
-  return `${ms >= 10 ? Math.round(ms) : Number(ms.toPrecision(2))} ms`
 }

@@ -34,7 +34,7 @@ test('[OV8] a cluster without trouble is fine, whatever its size', () => {
   expect(verdictOf(overviewWith(5)).reason).toMatch(/^5 of 5 nodes are ready/)
 })
 
-test('[OV1] a failed proof names the check, the counterexample and the moment, before all else', () => {
+test('[OV1] a violation names the check, the counterexample and the moment, before all else', () => {
   const verdict = verdictOf(overviewWith(3, down('n1'), down('n2'), proved(failed('money'))))
   expect(verdict).toMatchObject({ trouble: 'violated', level: 'bad', headline: 'Money is not conserved.' })
   expect(verdict.reason).toBe('Money: 100 in − 0 out = 100, but 90 held (10 missing).')
@@ -43,7 +43,7 @@ test('[OV1] a failed proof names the check, the counterexample and the moment, b
   expect(verdictOf(overviewWith(3, proved(failed('locks')))).headline).toBe('Orphaned locks were found.')
 })
 
-test('[OV2, OV7] without any majority nothing is served, and either way out is enough', () => {
+test('[OV2, OV7] without any majority nothing is served, and either remedy is enough', () => {
   const overview = overviewWith(3, partition(['n1', 'n2'], ['n3']), down('n1'))
   const verdict = verdictOf(overview)
   expect(verdict).toMatchObject({
@@ -74,7 +74,7 @@ test('[OV2] the reason counts the nodes that are left', () => {
   )
 })
 
-test('[OV20] nodes that lost their data are missing, and their folders are the way out', () => {
+test('[OV20] nodes that lost their data are missing, and their folders are the remedy', () => {
   const lost = (id: string) => node(id, { state: 'starting', hasLostData: true })
   expect(verdictOf(overviewWith(3, lost('n1'))).reason).toBe(
     'n1 has lost its data. All 4 groups have a leader; one more node failure could cause an outage.',
@@ -88,7 +88,7 @@ test('[OV20] nodes that lost their data are missing, and their folders are the w
   })
 })
 
-test('[OV7] if no single way out is enough, everything is reset', () => {
+test('[OV7] if no single remedy is enough, everything is reset', () => {
   const overview = overviewWith(5, down('n1'), down('n2'), down('n3'), down('n4'))
   expect(commands(overview)).toEqual(['cluster fault reset'])
   expect(commands(overviewWith(3, down('n1', 'stopped'), down('n2', 'stopped')))).toEqual([])
@@ -123,7 +123,7 @@ test('[OV3] a group without a leader is never healthy, and is an outage after a 
   expect(headline('kv.0', 'orders.0', 'stock.0', 'directory')).toBe('The cluster is unavailable.')
 })
 
-test('[OV3] the verdict says who votes in a group that lacks members', () => {
+test('[OV3] the status says who votes in a group that lacks members', () => {
   const overview = overviewWith(
     5,
     group('orders.0', { members: ['n1', 'n2', 'n3'] }),
@@ -162,7 +162,7 @@ test('[OV4] transactions in doubt count once the oldest has waited for a second'
   })
 })
 
-test('[OV5] while all groups are led, the verdict says how many more nodes may fail', () => {
+test('[OV5] while all groups are led, the status says how many more nodes may fail', () => {
   expect(verdictOf(overviewWith(3, down('n1')))).toMatchObject({
     trouble: 'down',
     headline: 'One node is down.',
@@ -201,7 +201,7 @@ test('[OV5] a node that answers its peers is not down, even if it does not answe
   expect(verdictOf(overviewWith(3, down('n2', 'silent'))).reason).toMatch(/^n2 does not respond\./)
 })
 
-test('[OV22] the verdict says what the clients of each node get', () => {
+test('[OV22] the status says what the clients of each node get', () => {
   const told = (
     ...changes: Parameters<typeof overviewWith> extends [number, ...infer Rest] ? Rest : never
   ) => {

@@ -1,11 +1,8 @@
-/**
- * The verdict on a cluster: the worst trouble that it has, in a headline, a reason, what requests get, and the way out
- * (../SPEC.md, OV1–OV8). Pure, for the command line and for pages alike.
- */
+/** [OV1–OV8] The health status: a cluster's most severe problem, with its cause, effect and remedies. Pure. */
 
 import { healthRules } from '../../node/status/health-rules.ts'
 import type { ReplicaSetView } from '../../node/status/node-status.ts'
-import { are, capitalized, have, inWords, listed, putBack, span } from '../../text/format.ts'
+import { are, capitalized, have, inWords, listed, putBack, roundedDuration } from '../../text/format.ts'
 import { isPartial, whatClientsMiss, whatNodesServe } from '../clients.ts'
 import { hasMajority, inPlace, isAside, largestPart, majorityOf, mayFail, takesPart } from '../majority.ts'
 import type { GroupView, Judged, NodeView, Verdict } from '../overview.ts'
@@ -17,17 +14,17 @@ import { waysOut } from './remedies.ts'
 import { slowNode, slowNodes } from './slow.ts'
 import { violated } from './violations.ts'
 
-type Judge = (overview: Judged) => Verdict | undefined
+type Rule = (overview: Judged) => Verdict | undefined
 
 /** A shorter time without a leader is an election rather than an outage. */
-const shortMs = 1_000
+const maxElectionMs = 1_000
 const maxDoubtMs = healthRules.TransactionInDoubt.threshold * 1_000
 
 export function verdictOf(all: Judged): Verdict {
-  const overview = withoutAside(all)
-  for (const judge of judges) {
-    const verdict = judge(overview)
-    if (verdict === undefined) continue
+  const overview = withoutUnusedNodes(all)
+  for (const rule of rules) {
+    const status = rule(overview)
+    if (status === undefined) continue
     const independent: (Pick<Verdict, 'headline'> | undefined)[] = [
       full(overview),
       failingBackups(overview),
@@ -36,18 +33,18 @@ export function verdictOf(all: Judged): Verdict {
       unlistedMembers(overview),
     ]
     // A violation can last for days, and must not hide an outage.
-    if (judge === violated)
+    if (rule === violated)
       independent.unshift(unavailable(overview) ?? leaderless(overview) ?? down(overview))
     const also = independent
       .flatMap(other => other?.headline ?? [])
-      .filter(text => text !== verdict.headline && !verdict.reason.includes(text))
-    return also.length === 0 ? verdict : { ...verdict, also }
+      .filter(text => text !== status.headline && !status.reason.includes(text))
+    return also.length === 0 ? status : { ...status, also }
   }
-  return fine(overview)
+  return healthy(overview)
 }
 
-/** [OV25] Nobody misses them, unless keys without a log lack their votes. */
-function withoutAside(overview: Judged): Judged {
+/** [OV25] Ignores nodes that are joining or have left, unless a quorum keyspace needs their votes. */
+function withoutUnusedNodes(overview: Judged): Judged {
   const lacking = Object.values(overview.replicaSets ?? {}).filter(set => !canWrite(overview, set))
   const isLeftOut = (id: string) => {
     const node = overview.nodes[id]
@@ -66,16 +63,16 @@ function withoutAside(overview: Judged): Judged {
   }
 }
 
-const unavailable: Judge = overview => {
+const unavailable: Rule = overview => {
   const groups = Object.values(overview.groups)
-  const isMended = (after: Judged) => groups.every(group => hasMajority(after, group))
-  const can = groups.filter(group => hasMajority(overview, group)).length
-  if (can > 0 && !groups.every(group => isLeaderless(overview, group))) return undefined
+  const isResolved = (after: Judged) => groups.every(group => hasMajority(after, group))
+  const withQuorum = groups.filter(group => hasMajority(overview, group)).length
+  if (withQuorum > 0 && !groups.every(group => isLeaderless(overview, group))) return undefined
   if (Object.values(overview.replicaSets ?? {}).some(set => canRead(overview, set))) return undefined
-  // Before any node has answered, nothing is known of groups.
+  // Groups are unknown until a node has responded.
   if (groups.length === 0 && Object.keys(overview.nodes).some(id => takesPart(overview, id))) return undefined
   if (unheard(overview) !== undefined) return undefined
-  const wayOut = waysOut(overview, isMended)
+  const wayOut = waysOut(overview, isResolved)
   const enough =
     ['', '', ' Either action restores service:'][wayOut.length] ??
     ' Any one of these actions restores service:'
@@ -84,30 +81,32 @@ const unavailable: Judge = overview => {
     level: 'bad',
     headline: 'The cluster is unavailable.',
     reason:
-      can > 0 ? 'No group has a leader, although a majority of the nodes is connected.' : whyNone(overview),
-    requests: `${whatIsLost(overview)}Requests are rejected with 503 and have no effect.${enough}`,
+      withQuorum > 0
+        ? 'No group has a leader, although a majority of the nodes is connected.'
+        : outageReason(overview),
+    requests: `${dataLossText(overview)}Requests are rejected with 503 and have no effect.${enough}`,
     wayOut,
     ...since(groups.map(group => group.leaderlessSinceMs)),
   }
 }
 
-/** The way out is no command, because only the operator can know where the data is. */
-function whatIsLost({ nodes }: Judged): string {
+/** The remedy is not a command, because only the operator knows where the data is. */
+function dataLossText({ nodes }: Judged): string {
   const lost = inPlace(nodes).flatMap(([id, { hasLostData }]) => (hasLostData ? [id] : []))
   if (lost.length === 0) return 'Committed data is not affected. '
-  const anew = 'restore a new cluster from a backup of a surviving node (synod backup --from FOLDER FILE)'
-  return `${capitalized(putBack(lost))}. A majority of intact nodes is enough. If the data is permanently lost, ${anew}. `
+  const restore = 'restore a new cluster from a backup of a surviving node (synod backup --from FOLDER FILE)'
+  return `${capitalized(putBack(lost))}. A majority of intact nodes is enough. If the data is permanently lost, ${restore}. `
 }
 
-/** The silence of all nodes is no outage: it may be ours. Unless too few are left even if all that are silent work. */
-const unheard: Judge = overview => {
+/** [OV24] If no node responds, the observer may be at fault, unless too many nodes are known to be down. */
+const unheard: Rule = overview => {
   const silent = inPlace(overview.nodes).filter(([, { state }]) => state === 'silent')
   if (silent.length === 0 || Object.values(overview.nodes).some(({ state }) => state === 'ready'))
     return undefined
   const working = silent.map(([id, node]) => [id, { ...node, state: 'ready' }] as const)
-  const hopeful = { nodes: { ...overview.nodes, ...Object.fromEntries(working) }, links: {} }
+  const bestCase = { nodes: { ...overview.nodes, ...Object.fromEntries(working) }, links: {} }
   const groups = Object.values(overview.groups)
-  if (groups.length > 0 && !groups.some(group => hasMajority(hopeful, group))) return undefined
+  if (groups.length > 0 && !groups.some(group => hasMajority(bestCase, group))) return undefined
   return {
     trouble: 'unheard',
     level: 'warn',
@@ -119,7 +118,7 @@ const unheard: Judge = overview => {
   }
 }
 
-function whyNone(overview: Judged): string {
+function outageReason(overview: Judged): string {
   const { nodes, groups } = overview
   const all = Object.keys(nodes)
   const why = missing(overview)
@@ -138,28 +137,28 @@ function whyNone(overview: Judged): string {
 }
 
 function isLeaderless({ atMs }: Judged, { leader, leaderlessSinceMs }: GroupView): boolean {
-  return leader === undefined && leaderlessSinceMs !== undefined && atMs - leaderlessSinceMs > shortMs
+  return leader === undefined && leaderlessSinceMs !== undefined && atMs - leaderlessSinceMs > maxElectionMs
 }
 
-const leaderless: Judge = overview => {
+const leaderless: Rule = overview => {
   const without = inPlace(overview.groups).filter(([, group]) => isLeaderless(overview, group))
   const [first] = without
   if (first === undefined) return undefined
   const names = without.map(([name]) => name)
   const who = names.length < 3 ? listed(names) : `${names.length} groups`
-  const isMended = (after: Judged) => without.every(([, group]) => hasMajority(after, group))
+  const isResolved = (after: Judged) => without.every(([, group]) => hasMajority(after, group))
   return {
     trouble: 'leaderless',
     level: 'bad',
     headline: `${who} ${have(names.length)} no leader.`,
-    reason: whoVotes(overview, first[1]),
-    requests: `${whatIsLost(overview)}Requests that need ${listed(names)} are rejected with 503 and have no effect. Other requests are served.`,
-    wayOut: waysOut(overview, isMended),
+    reason: leaderlessReason(overview, first[1]),
+    requests: `${dataLossText(overview)}Requests that need ${listed(names)} are rejected with 503 and have no effect. Other requests are served.`,
+    wayOut: waysOut(overview, isResolved),
     ...since(without.map(([, group]) => group.leaderlessSinceMs)),
   }
 }
 
-const electing: Judge = overview => {
+const electing: Rule = overview => {
   const names = inPlace(overview.groups).flatMap(([name, group]) =>
     group.leaderlessSinceMs === undefined ? [] : [name],
   )
@@ -174,7 +173,7 @@ const electing: Judge = overview => {
   }
 }
 
-function whoVotes(overview: Judged, group: GroupView): string {
+function leaderlessReason(overview: Judged, group: GroupView): string {
   const voters = largestPart(overview, group)
   const needed = majorityOf(group)
   const { length } = voters
@@ -184,8 +183,8 @@ function whoVotes(overview: Judged, group: GroupView): string {
   return `${why}, so ${voting}, but a quorum requires ${inWords(needed)} of ${inWords(group.members.length)}.`
 }
 
-/** Keys without a log need votes instead of a leader. */
-const voteless: Judge = overview => {
+/** Quorum keyspaces need votes instead of a leader. */
+const voteless: Rule = overview => {
   const without = inPlace(overview.replicaSets ?? {}).filter(([, set]) => !canWrite(overview, set))
   const [first] = without
   if (first === undefined) return undefined
@@ -199,14 +198,14 @@ const voteless: Judge = overview => {
     trouble: 'voteless',
     level: 'bad',
     headline: `${names} cannot be ${isRead ? 'written' : 'read or written'}.`,
-    reason: whichVotes(overview, first[1]),
+    reason: votelessReason(overview, first[1]),
     requests: `${isRead ? 'Writes to' : 'Requests for'} ${names} wait for a quorum and then fail. ${others}`,
     wayOut: waysOut(overview, after => without.every(([, set]) => canWrite(after, set))),
     ...since(downNodes(overview).map(([, { sinceMs }]) => sinceMs)),
   }
 }
 
-function whichVotes(overview: Judged, set: ReplicaSetView): string {
+function votelessReason(overview: Judged, set: ReplicaSetView): string {
   const recovering = Object.entries(set.members).flatMap(([id, view]) => (view.recovering ? [id] : []))
   const lost = `${listed(recovering)} ${have(recovering.length)} lost ${recovering.length === 1 ? 'its' : 'their'} durable state`
   const why = [missing(overview), ...(recovering.length === 0 ? [] : [lost])].filter(Boolean).join(', and ')
@@ -215,7 +214,7 @@ function whichVotes(overview: Judged, set: ReplicaSetView): string {
   return `${why}, so ${inWords(toRead)} of ${inWords(sumOfVotes(set))} votes ${are(toRead)} available, but a quorum requires ${inWords(needed)}.`
 }
 
-const full: Judge = ({ full }) =>
+const full: Rule = ({ full }) =>
   full === undefined
     ? undefined
     : {
@@ -227,7 +226,7 @@ const full: Judge = ({ full }) =>
         wayOut: [],
       }
 
-const inDoubt: Judge = overview => {
+const inDoubt: Rule = overview => {
   const waiting = inPlace(overview.groups).filter(([, { oldestDoubtMs = 0 }]) => oldestDoubtMs > maxDoubtMs)
   if (waiting.length === 0) return undefined
   const count = waiting.reduce((sum, [, group]) => sum + group.inDoubt, 0)
@@ -237,40 +236,40 @@ const inDoubt: Judge = overview => {
     trouble: 'inDoubt',
     level: 'warn',
     headline: count === 1 ? 'One transaction is in doubt.' : `${count} transactions are in doubt.`,
-    reason: `${names} ${are(waiting.length)} waiting for a commit decision. The longest wait so far is ${span(oldestMs)}.`,
+    reason: `${names} ${are(waiting.length)} waiting for a commit decision. The longest wait so far is ${roundedDuration(oldestMs)}.`,
     requests: 'The affected rows stay locked until the decision arrives. Other requests are served.',
     wayOut: waysOut(overview, after => missing(after) === ''),
     atMs: overview.atMs - oldestMs,
   }
 }
 
-const down: Judge = overview => {
+const down: Rule = overview => {
   const nodes = downNodes(overview)
   if (nodes.length === 0) return undefined
   return {
     trouble: 'down',
     level: 'warn',
     headline: `${capitalized(inWords(nodes.length))} ${nodes.length === 1 ? 'node is' : 'nodes are'} down.`,
-    reason: `${missing(overview)}. ${margin(overview)}`,
-    requests: `${whatNodesServe(overview)}.${byItself(nodes)}${forGood(overview, nodes)}`,
+    reason: `${missing(overview)}. ${toleranceText(overview)}`,
+    requests: `${whatNodesServe(overview)}.${recoveryAdvice(nodes)}${replacementAdvice(overview, nodes)}`,
     wayOut: waysOut(overview, after => downNodes(after).length === 0),
     ...since(nodes.map(([, { sinceMs }]) => sinceMs)),
   }
 }
 
-/** What ends it, if no fault has caused it. */
-function byItself(nodes: readonly [string, NodeView][]): string {
-  const told = nodes.flatMap(([id, { state, detail }]) => {
+/** For nodes that are not down because of an injected fault. */
+function recoveryAdvice(nodes: readonly [string, NodeView][]): string {
+  const advice = nodes.flatMap(([id, { state, detail }]) => {
     if (state === 'killed' || state === 'paused') return []
     if (state === 'silent') return [`Check the host and the log of ${id}.`]
     if (detail !== undefined) return [`${id}: ${detail}.`]
     return state === 'starting' ? [`${id} will serve requests once it has caught up.`] : [`Restart ${id}.`]
   })
-  return told.map(sentence => ` ${sentence}`).join('')
+  return advice.map(sentence => ` ${sentence}`).join('')
 }
 
 /** [OV27] Only the operator knows whether a node comes back. */
-function forGood({ nodes, groups }: Judged, down: readonly [string, NodeView][]): string {
+function replacementAdvice({ nodes, groups }: Judged, down: readonly [string, NodeView][]): string {
   const staying = Object.keys(nodes).filter(id => nodes[id]?.change === undefined)
   const others = staying.filter(id => !nodes[id]?.readReplica && !down.some(([one]) => one === id))
   const mayShrink = Object.values(groups).every(({ members }) => members.length <= others.length)
@@ -283,7 +282,7 @@ function forGood({ nodes, groups }: Judged, down: readonly [string, NodeView][])
     .join('')
 }
 
-const cutOff: Judge = overview => {
+const cutOff: Rule = overview => {
   const { cutOff, pairs } = separationOf(overview)
   const [pair] = pairs
   if (cutOff.length === 0 && pair === undefined) return undefined
@@ -300,27 +299,27 @@ const cutOff: Judge = overview => {
     trouble: 'cutOff',
     level: 'warn',
     headline: `${cutOff.length > 0 ? away : apart}.`,
-    reason: isWhole ? margin(overview) : `${whatNodesServe(overview)}.`,
+    reason: isWhole ? toleranceText(overview) : `${whatNodesServe(overview)}.`,
     requests: isWhole
       ? `All requests are served: other nodes relay them, which adds latency.${network}`
-      : `Other requests time out with 503 and have no effect. ${margin(overview)}${network}`,
+      : `Other requests time out with 503 and have no effect. ${toleranceText(overview)}${network}`,
     wayOut,
     ...since(Object.values(overview.links).map(({ sinceMs }) => sinceMs)),
   }
 }
 
-/** How many groups are led, and how many more nodes may fail. */
-function margin(overview: Judged): string {
+/** How many groups have a leader, and how many more nodes may fail. */
+function toleranceText(overview: Judged): string {
   const sets = Object.values(overview.replicaSets ?? {})
   const more = Math.min(mayFail(overview), ...sets.map(set => spareIn(overview, set)))
   const rest =
     more === 0
       ? 'one more node failure could cause an outage'
       : `the cluster tolerates ${inWords(more)} more node ${more === 1 ? 'failure' : 'failures'}`
-  return `${capitalized(led(overview))}; ${rest}.`
+  return `${capitalized(leadersText(overview))}; ${rest}.`
 }
 
-function led({ groups }: Judged): string {
+function leadersText({ groups }: Judged): string {
   const all = Object.values(groups)
   const count = all.filter(({ leader }) => leader !== undefined).length
   if (all.length === 1)
@@ -330,8 +329,8 @@ function led({ groups }: Judged): string {
     : `${count} of ${all.length} groups have a leader`
 }
 
-/** Whatever the reason: clients who are refused, or wait, are not fine. */
-const refusing: Judge = overview => {
+/** [OV23] Rejected or delayed requests are a problem, whatever the cause. */
+const refusing: Rule = overview => {
   const missed = whatClientsMiss(overview)
   if (missed === '') return undefined
   const isRefused = Object.values(overview.nodes).some(
@@ -355,7 +354,7 @@ const refusing: Judge = overview => {
   }
 }
 
-const slow: Judge = overview => {
+const slow: Rule = overview => {
   const found = slowNode(overview)
   if (found === undefined) return undefined
   const { headline, reason, remedy, sinceMs } = found
@@ -370,7 +369,7 @@ const slow: Judge = overview => {
   }
 }
 
-function fine(overview: Judged): Verdict {
+function healthy(overview: Judged): Verdict {
   const all = Object.values(overview.nodes)
   const ready = all.filter(({ state }) => state === 'ready').length
   const silent = inPlace(overview.nodes).flatMap(([id, { state }]) => (state === 'silent' ? [id] : []))
@@ -379,12 +378,12 @@ function fine(overview: Judged): Verdict {
       ? ''
       : ` ${listed(silent)} ${are(silent.length)} reachable from the other nodes, but not from here.`
   const nodes = all.length === 1 ? 'The only node is ready' : `${ready} of ${all.length} nodes are ready`
-  const reason = `${nodes}, ${led(overview)}, no transaction is stuck.${unheard}`
+  const reason = `${nodes}, ${leadersText(overview)}, no transaction is stuck.${unheard}`
   return { trouble: 'none', level: 'fine', headline: 'Healthy.', reason, wayOut: [] }
 }
 
-/** The worst first. */
-const judges: readonly Judge[] = [
+/** The most severe first. */
+const rules: readonly Rule[] = [
   violated,
   unavailable,
   unheard,
