@@ -1,7 +1,7 @@
 /** Finds wrong wall clocks from the offsets that nodes measure (`synod_link_clock_offset_seconds`). */
 import type { ClockOffset, LinkStatus } from '@synod/runtime/host'
 import { answered, type NodeAnswer } from '../admin-client/ask-nodes.ts'
-import { duration } from './output.ts'
+import { duration } from '../text/format.ts'
 
 interface Clock extends ClockOffset {
   readonly id: string

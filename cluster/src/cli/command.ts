@@ -1,9 +1,9 @@
-/** A verb of the command line: one file in `commands/`, listed in `commands/index.ts` with its line for the help. */
+/** A command of the CLI. Each is defined in `commands/`, and listed with its summary in `commands/index.ts`. */
 import type { Command } from 'commander'
 
 export interface Verb {
-  /** Lines for the end of the verb's help. */
+  /** Shown at the end of the command's help. */
   readonly examples: readonly string[]
-  /** Adds arguments, options and the action. Name, summary and examples are already there. */
+  /** Adds arguments, options and the action. The name, summary and examples are already set. */
   define(command: Command): void
 }

@@ -1,4 +1,4 @@
-/** `@synod/cluster/cli`, for the dashboard's server: what the verbs that look at a cluster read from its nodes. */
+/** `@synod/cluster/cli`, for the dashboard's server: what the commands that look at a cluster read from its nodes. */
 
 export { answered, askAll, askAny, askOne, type NodeAnswer, type Told } from '../admin-client/ask-nodes.ts'
 export type { FoundCluster } from '../admin-client/find-cluster.ts'

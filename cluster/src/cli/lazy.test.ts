@@ -16,15 +16,15 @@ function loadedBy(...argv: string[]): string[] {
   return stdout.split('\n').filter(line => line.startsWith('file:'))
 }
 
-test.each([['--version'], ['--help'], ['strat']])('%s loads no verb', argument => {
+test.each([['--version'], ['--help'], ['strat']])('%s loads no command', argument => {
   const loaded = loadedBy(argument)
   expect(loaded.length).toBeGreaterThan(1)
-  expect(loaded.filter(url => /verbs\/(?!index)/.test(url))).toEqual([])
+  expect(loaded.filter(url => /commands\/(?!index)/.test(url))).toEqual([])
 })
 
 /** The reader of recordings, the TLS error texts and the file system helpers load nothing else. */
 const heavy =
-  /\/(actors|runtime)\/src\/(?!recording\.ts|mesh\/tls-errors\.ts|storage\/(sync-folders|descriptors|storage|ballast|disk-space)\.ts|recorder\/(reader|layout)\.ts)|\/zod\//
+  /\/(actors|runtime)\/src\/(?!recording\.ts|mesh\/tls-errors\.ts|storage\/(sync-folders|descriptors|storage|ballast|disk-space)\.ts|recorder\/format\/(reader|layout)\.ts)|\/zod\//
 
 test.each([
   ['status'],

@@ -41,8 +41,8 @@ test.each([
 })
 
 test('[ND12] for a server of somebody else, they say whom to ask', async () => {
-  for (const verb of ['token', 'link']) {
-    const { code, err } = await cluster(verb, '--url', '8002')
+  for (const command of ['token', 'link']) {
+    const { code, err } = await cluster(command, '--url', '8002')
     expect([code, err]).toEqual([
       1,
       expect.stringContaining('the current user has no server at http://127.0.0.1:8002'),

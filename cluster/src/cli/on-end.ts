@@ -1,4 +1,4 @@
-/** For verbs that must clean up after themselves, however they end. */
+/** For commands that must clean up after themselves, however they end. */
 import { parent } from '../process/parent.ts'
 import { outliveReader } from './closed-pipe.ts'
 

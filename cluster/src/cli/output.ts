@@ -1,4 +1,4 @@
-/** How verbs print: tables for people, JSON for programs, and colour only on a terminal that supports it. */
+/** How commands print: tables for people, JSON for programs, and colour only on a terminal that supports it. */
 
 import { stripVTControlCharacters } from 'node:util'
 import { nanoid } from 'nanoid'
@@ -120,13 +120,6 @@ export function table<Row>(rows: readonly Row[], columns: readonly Column<Row>[]
       .join('  ')
   const head = colour.bold(line(columns.map(column => column.title)))
   return [head, ...cells.map(line)].join('\n')
-}
-
-/** `340 ms`, `1.2 s`, `2.5 min`, `25.0 h`. */
-export function duration(ms: number): string {
-  if (ms < 1000) return `${Math.round(ms)} ms`
-  const [unit, name] = ms < 120_000 ? [1000, 's'] : ms < 7_200_000 ? [60_000, 'min'] : [3_600_000, 'h']
-  return `${(ms / unit).toFixed(1)} ${name}`
 }
 
 /** `18:04:09.123`, in local time. */

@@ -23,7 +23,7 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
     [['strat'], 'unknown command "strat"; did you mean "start"?'],
     [['stat'], 'unknown command "stat"; did you mean "status"?'],
     [['st'], 'unknown command "st"; did you mean "start" or "stop" or "status" or "story"?'],
-    [['zzzzzzzz'], `unknown command "zzzzzzzz"; known: ${verbs.map(verb => verb.name).join(', ')}`],
+    [['zzzzzzzz'], `unknown command "zzzzzzzz"; known: ${verbs.map(command => command.name).join(', ')}`],
     [['start', '--nods', '3'], "error: unknown option '--nods'\n(Did you mean --nodes?)"],
     [['start', '--nodes', '4'], '--nodes: must be 1, 3 or 5'],
     [
@@ -338,13 +338,13 @@ test('a suggested command names the same cluster, and is quoted for the shell', 
 })
 
 describe('help', () => {
-  test.each([['help'], ['-h'], ['--help']])('%s shows every verb', async argument => {
+  test.each([['help'], ['-h'], ['--help']])('%s shows every command', async argument => {
     const { code, out } = await cluster(argument)
     expect(code).toBe(0)
-    for (const verb of verbs) expect(out).toContain(`\n  ${verb.name} `)
+    for (const command of verbs) expect(out).toContain(`\n  ${command.name} `)
   })
 
-  test('help of a verb, and the version', async () => {
+  test('help of a command, and the version', async () => {
     expect((await cluster('help', 'start')).out).toContain('start a local cluster')
     expect(await cluster('--version')).toMatchObject({
       code: 0,
@@ -352,14 +352,14 @@ describe('help', () => {
     })
   })
 
-  test('alone shows every verb and the five to start with', async () => {
+  test('alone shows every command and the five to start with', async () => {
     const { code, out } = await cluster()
     expect(code).toBe(0)
-    for (const verb of verbs) expect(out).toContain(`\n  ${verb.name} `)
+    for (const command of verbs) expect(out).toContain(`\n  ${command.name} `)
     expect(out.split('\n').filter(line => line.startsWith(`  ${clusterCommand} `))).toHaveLength(5)
   })
 
-  test.each(verbs.map(verb => verb.name))('of %s has examples of itself', async name => {
+  test.each(verbs.map(command => command.name))('of %s has examples of itself', async name => {
     const { code, out } = await cluster(name, '--help')
     expect(code).toBe(0)
     expect(out).toContain(`  ${name === 'sim' ? pnpm : clusterCommand} ${name}`)
@@ -372,12 +372,12 @@ test('promises prints the table of the code, as JSON too', async () => {
   expect((await cluster('promises')).out.trimEnd().split('\n')).toHaveLength(promises().length + 1)
 })
 
-test.each(['export', 'backup'])('a failed download is reported as a failed %s', async verb => {
+test.each(['export', 'backup'])('a failed download is reported as a failed %s', async command => {
   const node = await fakeNode({ 'GET /admin/backup': { status: 503, detail: 'kv.0 has no leader' } })
   onTestFinished(() => void node.close())
-  const output = [...(verb === 'export' ? ['--output'] : []), join(folder, verb)]
-  expect(await cluster(verb, ...output, '--url', node.url)).toMatchObject({
+  const output = [...(command === 'export' ? ['--output'] : []), join(folder, command)]
+  expect(await cluster(command, ...output, '--url', node.url)).toMatchObject({
     code: 1,
-    err: `the ${verb} failed: n1: kv.0 has no leader`,
+    err: `the ${command} failed: n1: kv.0 has no leader`,
   })
 })

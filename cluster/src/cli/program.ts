@@ -1,4 +1,4 @@
-/** Builds the command line from its verbs: help, examples, suggestions, exit codes. */
+/** Builds the CLI from its commands: help, examples, suggestions, exit codes. */
 import { Command, CommanderError, Help, InvalidArgumentError, Option } from 'commander'
 import { clusterCommand, isInstalled, pnpm } from '../config/command.ts'
 import { ConfigError } from '../config/config-error.ts'
@@ -19,7 +19,7 @@ const firstSteps = `Getting started:
 
 For options and examples: ${clusterCommand} <command> --help`
 
-/** Commands of a clone beside `cluster`. `sim` is also a verb. */
+/** The programs of a clone other than `cluster`. `sim` is also a command of `cluster`. */
 const beside = isInstalled ? [] : ['bench', 'sim', 'test']
 
 /** A command as the user types it: `npx -y pnpm cluster start`, `npx -y pnpm bench`. */
@@ -27,7 +27,7 @@ function typed(line: string): string {
   return beside.includes(line.split(' ', 1)[0] ?? '') ? `${pnpm} ${line}` : `${clusterCommand} ${line}`
 }
 
-/** Loads the verb that the arguments name. Of the others, only the line for the help is known. */
+/** Loads the command that the arguments name. The others have only their summaries. */
 export async function program(argv: readonly string[]): Promise<Command> {
   const root = new Command('cluster')
     .description('Run, inspect and test a Synod cluster.')
@@ -46,12 +46,12 @@ export async function program(argv: readonly string[]): Promise<Command> {
       if (listed.name === wanted) complete(command, await listed.load())
     }
   }
-  root.argument('[verb]').action((name: string | undefined) => {
+  root.argument('[command]').action((name: string | undefined) => {
     if (name === undefined) root.outputHelp()
     else if (name === 'help') helpWith(root)
     else if (name.startsWith('-'))
       throw new Failure(`${name} must follow a command; ${right}`, exitCode.usage)
-    else throw new Failure(`unknown command ${JSON.stringify(name)}; ${verbHint(name)}`, exitCode.usage)
+    else throw new Failure(`unknown command ${JSON.stringify(name)}; ${commandHint(name)}`, exitCode.usage)
   })
   root.allowExcessArguments().allowUnknownOption()
   return root
@@ -69,16 +69,14 @@ function helpWith(root: Command): void {
   const [, name] = root.args
   const command = root.commands.find(one => one.name() === name)
   if (name !== undefined && command === undefined)
-    throw new Failure(`unknown command ${JSON.stringify(name)}; ${verbHint(name)}`, exitCode.usage)
+    throw new Failure(`unknown command ${JSON.stringify(name)}; ${commandHint(name)}`, exitCode.usage)
   ;(command ?? root).outputHelp()
 }
 
-function verbHint(name: string): string {
+function commandHint(name: string): string {
   if (beside.includes(name)) return `use ${typed(name)}`
-  return hint(
-    name,
-    verbs.map(verb => verb.name),
-  )
+  const names = verbs.map(listed => listed.name)
+  return hint(name, names)
 }
 
 /** The beginning of a word counts more than a similar name. */
@@ -87,13 +85,13 @@ function hint(name: string, known: readonly string[]): string {
   return begun.length === 0 ? suggestion(name, known) : `did you mean "${begun.join('" or "')}"?`
 }
 
-function complete(command: Command, verb: Verb): void {
+function complete(command: Command, definition: Verb): void {
   command
     .helpOption('-h, --help', 'show this help')
     .helpCommand(false)
     .showSuggestionAfterError()
-    .addHelpText('after', `\nExamples:\n${verb.examples.map(line => `  ${typed(line)}`).join('\n')}`)
-  verb.define(command)
+    .addHelpText('after', `\nExamples:\n${definition.examples.map(line => `  ${typed(line)}`).join('\n')}`)
+  definition.define(command)
   for (const one of [command, ...command.commands]) {
     sayUsage(one)
     for (const option of one.options) if (/<(file|folder)>$/.test(option.flags)) option.argParser(typedPath)
@@ -117,7 +115,7 @@ function sayUsage(command: Command): void {
   })
 }
 
-/** For a verb with subcommands that is called without one, or with an option in its place. */
+/** Handles a missing or unknown subcommand, or an option in its place. */
 function askForCommand(command: Command): void {
   const names = command.commands.map(one => one.name())
   command
@@ -126,14 +124,14 @@ function askForCommand(command: Command): void {
     .allowUnknownOption()
     .allowExcessArguments()
     .action((name: string | undefined) => {
-      const verb = command.name()
+      const parent = command.name()
       const wrong =
         name === undefined || name.startsWith('-')
-          ? `${verb} requires a subcommand`
-          : `${verb} has no subcommand ${JSON.stringify(name)}`
+          ? `${parent} requires a subcommand`
+          : `${parent} has no subcommand ${JSON.stringify(name)}`
       const right =
         name === undefined || name.startsWith('-') ? `known: ${names.join(', ')}` : hint(name, names)
-      throw new Failure(`${wrong}; ${right} (${clusterCommand} ${verb} --help)`, exitCode.usage)
+      throw new Failure(`${wrong}; ${right} (${clusterCommand} ${parent} --help)`, exitCode.usage)
     })
 }
 

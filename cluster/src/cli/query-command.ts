@@ -1,4 +1,4 @@
-/** The common parts of verbs that only show something: where, `--json`, and the nodes that did not answer. */
+/** Builds a command that fetches and prints one result, with the connection options and `--json`. */
 import type { Command } from 'commander'
 import {
   type FoundCluster,
@@ -13,29 +13,29 @@ export interface LookOptions extends WhereOptions {
   readonly json?: true
 }
 
-interface Look<Options extends LookOptions, Seen> extends Pick<Verb, 'examples'> {
+interface Query<Options extends LookOptions, Result> extends Pick<Verb, 'examples'> {
   /** Arguments and options beyond the common ones. */
   readonly define?: (command: Command) => void
-  see(found: FoundCluster, options: Options, args: readonly string[]): Promise<Seen>
-  show(seen: Seen, options: Options): string
-  /** What `--json` prints. Default: all that was seen. */
-  json?(seen: Seen): unknown
+  see(found: FoundCluster, options: Options, args: readonly string[]): Promise<Result>
+  show(result: Result, options: Options): string
+  /** What `--json` prints. Default: the whole result. */
+  json?(result: Result): unknown
   /** Default: 0. */
-  exitCode?(seen: Seen, options: Options): number
+  exitCode?(result: Result, options: Options): number
 }
 
-export function look<Options extends LookOptions, Seen>(verb: Look<Options, Seen>): Verb {
+export function look<Options extends LookOptions, Result>(query: Query<Options, Result>): Verb {
   return {
-    examples: verb.examples,
+    examples: query.examples,
     define(command) {
-      verb.define?.(command)
+      query.define?.(command)
       whereOptions(command).option('--json', 'print JSON')
       command.action(async () => {
         const options = command.opts<Options>()
-        const seen = await verb.see(await findCluster(options), options, command.processedArgs as string[])
-        if (options.json === true) printJson(verb.json?.(seen) ?? seen)
-        else print(verb.show(seen, options))
-        if (verb.exitCode !== undefined) process.exitCode = verb.exitCode(seen, options)
+        const result = await query.see(await findCluster(options), options, command.processedArgs as string[])
+        if (options.json === true) printJson(query.json?.(result) ?? result)
+        else print(query.show(result, options))
+        if (query.exitCode !== undefined) process.exitCode = query.exitCode(result, options)
       })
     },
   }

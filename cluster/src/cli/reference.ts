@@ -38,7 +38,7 @@ export async function cliReference(): Promise<string> {
   const contents: string[] = []
   const sections: string[] = []
   for (const chapter of chapters) {
-    const listed = verbs.filter(verb => verb.chapter === chapter)
+    const listed = verbs.filter(command => command.chapter === chapter)
     contents.push(`- ${chapter}: ${listed.map(({ name }) => `[${name}](#${name})`).join(', ')}`)
     sections.push(`## ${chapter}`, ...(await Promise.all(listed.map(commandSection))))
   }
@@ -55,13 +55,13 @@ export async function cliReference(): Promise<string> {
 }
 
 async function commandSection({ name, summary, load }: ListedVerb): Promise<string> {
-  const verb = await load()
+  const definition = await load()
   const command = new Command('synod').command(name).description(summary)
-  verb.define(command)
+  definition.define(command)
   return [
     `### ${name}`,
     ...describe(command),
-    ['```sh', ...verb.examples.map(example => `synod ${example}`), '```'].join('\n'),
+    ['```sh', ...definition.examples.map(example => `synod ${example}`), '```'].join('\n'),
     ...command.commands.flatMap(subcommand => [`#### ${name} ${subcommand.name()}`, ...describe(subcommand)]),
   ].join('\n\n')
 }

@@ -1,4 +1,4 @@
 #!/usr/bin/env node
-/** `pnpm sim …`: the verb `sim` as a separate command. */
+/** `pnpm sim …`: the command `sim` as a separate program. */
 process.argv.splice(2, 0, 'sim')
 await import('./main.ts')

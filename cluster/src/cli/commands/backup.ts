@@ -6,9 +6,10 @@ import type { Written } from '../../backup/file.ts'
 import { momentText } from '../../backup/time-format.ts'
 import { clusterLine } from '../../config/command.ts'
 import { exitCode, Failure, systemProblem } from '../../process/failure.ts'
+import { duration } from '../../text/format.ts'
 import type { Verb } from '../command.ts'
 import { interruptible, isStdout, writeToStdout } from '../data-output.ts'
-import { duration, print, printError, printJson } from '../output.ts'
+import { print, printError, printJson } from '../output.ts'
 
 interface Options extends WhereOptions {
   readonly from?: string

@@ -1,7 +1,4 @@
-/**
- * All verbs, in the order of the help. A command loads only the verb it needs: the line for the help is here, the
- * rest in the verb's file.
- */
+/** All commands, in the order of the help. The summaries are here, so that only the command that runs is loaded. */
 import type { Verb } from '../command.ts'
 
 export const chapters = ['Administration', 'Monitoring', 'Applications and data', 'Testing'] as const

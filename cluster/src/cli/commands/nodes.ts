@@ -1,7 +1,8 @@
 /** `cluster nodes`: each node, its memory, and its links. */
 import type { LinkStatus } from '@synod/runtime/host'
 import { askAll, type NodeAnswer, problems } from '../../admin-client/ask-nodes.ts'
-import { duration, table } from '../output.ts'
+import { duration } from '../../text/format.ts'
+import { table } from '../output.ts'
 import { look } from '../query-command.ts'
 
 interface NodeView {

@@ -9,9 +9,10 @@ import {
   whereOptions,
 } from '../../admin-client/find-cluster.ts'
 import { clusterLine } from '../../config/command.ts'
+import { duration } from '../../text/format.ts'
 import { orderSomething, type Post } from '../../workloads/order-something.ts'
 import type { Verb } from '../command.ts'
-import { colour, duration, print, printJson } from '../output.ts'
+import { colour, print, printJson } from '../output.ts'
 
 type Options = WhereOptions & { readonly json?: true }
 

@@ -8,10 +8,11 @@ import {
   whereOptions,
 } from '../../admin-client/find-cluster.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
+import { duration } from '../../text/format.ts'
 import { past } from '../arguments.ts'
 import type { Verb } from '../command.ts'
 import { sayMissing } from '../format/request.ts'
-import { duration, print, printJson, timeOfDay } from '../output.ts'
+import { print, printJson, timeOfDay } from '../output.ts'
 
 interface Options extends WhereOptions {
   readonly last: number

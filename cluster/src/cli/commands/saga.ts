@@ -14,9 +14,10 @@ import {
   stateFilters,
 } from '../../node/admin/saga-messages.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
+import { duration } from '../../text/format.ts'
 import { within } from '../arguments.ts'
 import type { Verb } from '../command.ts'
-import { duration, print, printable, printJson, shellWord, table } from '../output.ts'
+import { print, printable, printJson, shellWord, table } from '../output.ts'
 import type { LookOptions } from '../query-command.ts'
 
 interface Options extends LookOptions, SagaQuery {

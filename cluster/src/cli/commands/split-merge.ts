@@ -1,4 +1,4 @@
-/** `cluster split` and `cluster merge`: shards get other bounds. No row moves. */
+/** `cluster split` and `cluster merge` change the boundaries of shards. No row moves. */
 import { measuredWithinMs, orderAny } from '../../admin-client/ask-nodes.ts'
 import type { MergeOrder, NewBounds, SplitOrder } from '../../node/shards/split-merge.ts'
 import { position } from '../../text/format.ts'

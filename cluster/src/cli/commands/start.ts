@@ -32,10 +32,11 @@ import { endedEarly, runUntil, untilSignal } from '../../launcher/signals.ts'
 import { refuseOpenDoor } from '../../node/http/auth/listen-check.ts'
 import { linkTo } from '../../node/http/auth/signed-sessions.ts'
 import { exitCode, Failure, writableFolder } from '../../process/failure.ts'
+import { duration } from '../../text/format.ts'
 import { moment, wholeNumber, withToken } from '../arguments.ts'
 import { outliveReader } from '../closed-pipe.ts'
 import type { Verb } from '../command.ts'
-import { colour, duration, print, printError, printJson } from '../output.ts'
+import { colour, print, printError, printJson } from '../output.ts'
 import { type TlsOptions, tlsOptions, tlsSettingsOf } from '../tls-options.ts'
 
 interface Options extends TlsOptions {

@@ -9,10 +9,11 @@ import type { Result, StoryLine } from '../../scenarios/line.ts'
 import { breakable } from '../../scenarios/preconditions.ts'
 import { play } from '../../scenarios/run.ts'
 import type { Story } from '../../scenarios/scenario.ts'
+import { duration } from '../../text/format.ts'
 import { within } from '../arguments.ts'
 import type { Verb } from '../command.ts'
 import { onEnd } from '../on-end.ts'
-import { colour, duration, endProgress, print, printJson, progress, table } from '../output.ts'
+import { colour, endProgress, print, printJson, progress, table } from '../output.ts'
 
 interface Options extends WhereOptions {
   readonly seconds?: number

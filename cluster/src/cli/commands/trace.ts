@@ -3,14 +3,14 @@
 import { whereOptions } from '../../admin-client/find-cluster.ts'
 import { openRecorded, type RecordedOptions } from '../../admin-client/recorded.ts'
 import { recordedName } from '../../admin-client/request-id.ts'
-import { duration as exact } from '../../recording/explain.ts'
 import type { FoundRequest } from '../../recording/find-requests.ts'
 import type { Trace } from '../../recording/index.ts'
+import { duration, preciseDuration } from '../../text/format.ts'
 import type { Verb } from '../command.ts'
 import type { Followed } from '../follow-request.ts'
 import { changeLines } from '../format/change-lines.ts'
 import { outcomeOf, sayMissing, titleOf } from '../format/request.ts'
-import { colour, duration, print, printable, printJson, timeOfDay } from '../output.ts'
+import { colour, print, printable, printJson, timeOfDay } from '../output.ts'
 
 /** Where there is no terminal. */
 const usualWidth = 100
@@ -80,7 +80,7 @@ function bare({
 
 /** `  8.2 ms  Committed. Two of three disks have it.` */
 function storyOf({ lines, startMs, left }: Trace): string {
-  const moments = lines.map(({ atMs }) => exact(atMs - startMs))
+  const moments = lines.map(({ atMs }) => preciseDuration(atMs - startMs))
   const width = Math.max(0, ...moments.map(moment => moment.length))
   const story = lines.map(
     ({ text }, at) => `${colour.dim((moments[at] ?? '').padStart(width))}  ${printable(text)}`,

@@ -3,10 +3,11 @@
 import { whereOptions } from '../../admin-client/find-cluster.ts'
 import { openRecorded, type RecordedOptions } from '../../admin-client/recorded.ts'
 import type { FoundRequest } from '../../recording/find-requests.ts'
+import { duration } from '../../text/format.ts'
 import { past, within } from '../arguments.ts'
 import type { Verb } from '../command.ts'
 import { outcomeOf, sayMissing, titleOf } from '../format/request.ts'
-import { type Column, colour, duration, print, printJson, table, timeOfDay } from '../output.ts'
+import { type Column, colour, print, printJson, table, timeOfDay } from '../output.ts'
 
 const slowMs = 100
 

@@ -4,7 +4,8 @@ import { answered, askAll, problems, refuseUnknownGroup } from '../../admin-clie
 import { type GroupTransactions, transactionsOf } from '../../admin-client/transactions.ts'
 import type { GroupRow } from '../../node/admin/admin.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
-import { colour, duration, printable } from '../output.ts'
+import { duration } from '../../text/format.ts'
+import { colour, printable } from '../output.ts'
 import { look } from '../query-command.ts'
 import { summarize } from './groups.ts'
 

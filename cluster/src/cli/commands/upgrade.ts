@@ -16,8 +16,9 @@ import { release } from '../../config/release.ts'
 import type { LevelOrder } from '../../node/admin/cluster-version.ts'
 import type { LevelNow } from '../../node/status/node-status.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
+import { duration } from '../../text/format.ts'
 import type { Verb } from '../command.ts'
-import { duration, print, printJson, table } from '../output.ts'
+import { print, printJson, table } from '../output.ts'
 
 interface Options extends WhereOptions {
   readonly restart?: true

@@ -13,12 +13,13 @@ import { atHelp } from '../../admin-client/paths.ts'
 import { momentText } from '../../backup/time-format.ts'
 import type { NodeNow } from '../../node/status/node-status.ts'
 import { codeOf, exitCode, Failure } from '../../process/failure.ts'
+import { duration } from '../../text/format.ts'
 import { type CheckVerdict, type Finding, worst } from '../../verify/finding.ts'
 import { mismatchRemedy, recordComparison, type Send } from '../../verify/mismatch.ts'
 import { verifyCluster } from '../../verify/verify.ts'
 import { moment, within } from '../arguments.ts'
 import type { Verb } from '../command.ts'
-import { colour, duration, errorColour, print, printable, printError, printJson } from '../output.ts'
+import { colour, errorColour, print, printable, printError, printJson } from '../output.ts'
 
 interface Options extends WhereOptions {
   readonly at?: number

@@ -3,7 +3,7 @@ import { verdictOf } from '../../overview/health/status.ts'
 import { down, overviewWith, partition } from '../../overview/overview.fixture.ts'
 import { verdictLines } from './health-lines.ts'
 
-test('[OV7] each way out is a command for the same cluster that can be copied', () => {
+test('[OV7] each remedy is a command for the same cluster that can be copied', () => {
   const verdict = verdictOf(overviewWith(3, partition(['n1', 'n2'], ['n3']), down('n1')))
   const [first, requests, ...ways] = verdictLines(verdict, ['--data', '/my data'])
   expect(first).toMatch(/^The cluster is unavailable\. n1 was killed and n3 is isolated/)

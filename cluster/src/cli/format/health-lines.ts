@@ -1,4 +1,4 @@
-/** The verdict on a cluster for people: the headline with its reason, what requests get, and the ways out to copy. */
+/** Formats the health status: the headline and cause, the effect on requests, and remedies as commands to copy. */
 import { clusterLine } from '../../config/command.ts'
 import type { Verdict } from '../../overview/overview.ts'
 import { colour } from '../output.ts'
@@ -12,14 +12,14 @@ export function verdictLines(
   hasLauncher = true,
 ): string[] {
   const longest = Math.max(0, ...wayOut.map(({ words }) => words.length))
-  const ways = wayOut.map(({ words, command }) => {
+  const remedies = wayOut.map(({ words, command }) => {
     const [, ...rest] = command.split(' ')
     return `  ${words.padEnd(longest)}  ${clusterLine(...rest, ...where)}`
   })
   return [
     `${paint[level](headline)} ${reason}`,
     ...(requests === undefined ? [] : [withOptions(requests, where, hasLauncher)]),
-    ...ways,
+    ...remedies,
     ...(also === undefined ? [] : [`Also: ${also.join(' ')}`]),
   ]
 }

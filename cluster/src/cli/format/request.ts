@@ -1,4 +1,4 @@
-/** How commands name a request, and the nodes whose part of a recording is missing. */
+/** Formats a recorded request, and the warning about an incomplete recording. */
 import type { FoundRequest } from '../../recording/find-requests.ts'
 
 /** `POST /orders/checkout/1`; on the client socket `transact kv/a`. */
@@ -12,7 +12,6 @@ export function outcomeOf({ status, outcome }: FoundRequest): string {
   return outcome === 'ok' ? String(status) : `${status} ${outcome}`
 }
 
-/** To be printed on stderr. */
 export function sayMissing(missing: readonly string[]): void {
   if (missing.length === 0) return
   process.stderr.write(`${missing.join(' and ')} did not respond: that part of the recording is missing\n`)

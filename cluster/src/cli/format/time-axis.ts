@@ -1,6 +1,6 @@
 /** The time axis of a trace in a terminal. Long stretches in which nothing begins or ends are folded. */
-import { duration } from '../../recording/explain.ts'
 import { placeOf, type Stretch, stretchesOf } from '../../recording/stretches.ts'
+import { preciseDuration } from '../../text/format.ts'
 
 /** Columns for the length of a fold. */
 const foldColumns = 9
@@ -37,7 +37,7 @@ export class TimeAxis {
       if (isFree) for (const [index, letter] of [...text].entries()) line[from + index] = letter
     }
     for (const { fromMs, toMs, at, width, isFolded } of this.#stretches) {
-      const length = duration(toMs - fromMs)
+      const length = preciseDuration(toMs - fromMs)
       if (isFolded) put(Math.round(at + (width - length.length) / 2), length)
     }
     put(0, '0')

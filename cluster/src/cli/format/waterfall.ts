@@ -1,5 +1,6 @@
 /** Draws a trace in a terminal: a line for each span, and all bars on one time axis. */
-import { duration, type Trace } from '../../recording/index.ts'
+import type { Trace } from '../../recording/index.ts'
+import { preciseDuration } from '../../text/format.ts'
 import { colour, printable } from '../output.ts'
 import { TimeAxis } from './time-axis.ts'
 import { linesOf, type TraceLine } from './trace-lines.ts'
@@ -13,15 +14,15 @@ export function waterfall({ spans, startMs, endMs }: Trace, width: number): stri
   const lines = linesOf(spans)
   const widest = (text: (line: TraceLine) => string) => Math.max(0, ...lines.map(line => text(line).length))
   const nodes = widest(({ node }) => node)
-  const tooks = widest(({ tookMs }) => duration(tookMs))
+  const tooks = widest(({ tookMs }) => preciseDuration(tookMs))
   const room = Math.max(width, leastWidth) - nodes - tooks - 6
   const labels = Math.min(widest(labelOf), room - leastBar)
   const moments = lines.flatMap(line => [line.startMs, line.endMs])
   const axis = new TimeAxis([startMs, endMs, ...moments], room - labels)
-  const head = `${' '.repeat(labels + nodes + 4)}${axis.scale(endMs, duration(endMs - startMs))}`
+  const head = `${' '.repeat(labels + nodes + 4)}${axis.scale(endMs, preciseDuration(endMs - startMs))}`
   const drawn = lines.map(line => {
     const bar = axis.bar(line.startMs, line.endMs, line.isCritical ? critical : other).padEnd(axis.columns)
-    const took = duration(line.tookMs).padStart(tooks)
+    const took = preciseDuration(line.tookMs).padStart(tooks)
     return [
       cut(labelOf(line), labels).padEnd(labels),
       line.node.padEnd(nodes),
