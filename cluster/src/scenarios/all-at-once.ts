@@ -1,4 +1,4 @@
-/** Everything together, until the time is up: the network is bad all the time, and nodes fail in turn. */
+/** Combined faults: the network is unreliable throughout, and nodes fail one after another. */
 import type { FaultOrderInput } from '../launcher/faults/fault-requests.ts'
 import { counted } from '../text/format.ts'
 import { badNetwork } from './messages.ts'
@@ -14,17 +14,17 @@ export const allAtOnce: Story = {
     customers,
     {
       expected: 'Messages are dropped, duplicated and delayed',
-      async run(scene) {
-        for (const step of badNetwork) await step.run(scene)
+      async run(context) {
+        for (const step of badNetwork) await step.run(context)
         return 'between all nodes'
       },
     },
-    { expected: 'Nodes fail one after another', run: failInTurn },
+    { expected: 'Nodes fail one after another', run: rollingFailures },
     {
       expected: 'Checkouts resume after the faults are cleared',
-      async run(scene) {
-        await scene.undo()
-        return sell(scene)
+      async run(context) {
+        await context.undo()
+        return sell(context)
       },
     },
   ],
@@ -35,7 +35,7 @@ export const allAtOnce: Story = {
 const holdMs = 1_500
 const durationMs = holdMs
 
-/** Those without an end of their own need a second order. */
+/** A fault without a duration needs a second request to end it. */
 const failures: readonly ((node: string, others: string[]) => readonly FaultOrderInput[])[] = [
   node => [
     { kind: 'kill', node },
@@ -50,21 +50,21 @@ const failures: readonly ((node: string, others: string[]) => readonly FaultOrde
   node => [{ kind: 'slow-disk', node, delayMs: 200, durationMs }],
 ]
 
-async function failInTurn(scene: Scene): Promise<string> {
-  const [end, before] = [Date.now() + scene.seconds * 1_000, scene.paid]
-  const seen = (count: number) => `${counted(count, 'failure')}, ${scene.paid - before} orders paid`
+async function rollingFailures(context: Scene): Promise<string> {
+  const [end, before] = [Date.now() + context.seconds * 1_000, context.paid]
+  const seen = (count: number) => `${counted(count, 'failure')}, ${context.paid - before} orders paid`
   for (let count = 0; ; count++) {
     // Two nodes at once would be a majority of three.
-    await until(scene, startMs, 'a node was not ready', ({ nodes }) => {
-      scene.say(`${seen(count)}, ${rate(scene)}`)
+    await until(context, startMs, 'a node was not ready', ({ nodes }) => {
+      context.say(`${seen(count)}, ${rate(context)}`)
       return Object.values(nodes).every(({ state }) => state === 'ready') || undefined
     })
     if (count > 0 && Date.now() >= end) return seen(count)
-    const node = scene.nodes[count % scene.nodes.length] ?? ''
-    const others = scene.nodes.filter(other => other !== node)
+    const node = context.nodes[count % context.nodes.length] ?? ''
+    const others = context.nodes.filter(other => other !== node)
     for (const order of failures[count % failures.length]?.(node, others) ?? []) {
-      await scene.fault(order)
-      await scene.pause(holdMs)
+      await context.fault(order)
+      await context.pause(holdMs)
     }
   }
 }

@@ -6,14 +6,14 @@ import type { Scene } from './scenario.ts'
 import { judged } from './shoppers.ts'
 import { anotherLeads } from './steps.ts'
 
-test('[FS1] every story can be read without a cluster, and names nodes while it runs', () => {
+test('[FS1] every scenario can be read without a cluster, and names nodes while it runs', () => {
   expect(new Set(stories.map(({ name }) => name)).size).toBe(stories.length)
-  for (const story of stories) {
-    const { name, title, question, steps } = told(story)
+  for (const scenario of stories) {
+    const { name, title, question, steps } = told(scenario)
     expect(name).toMatch(/^[a-z-]+$/)
     for (const text of [title, question, ...steps]) expect(text).toMatch(/^[A-Z0-9][^{}]+$/)
-    const [first = ''] = told(story, { leader: 'n1', follower: 'n3' }).question.split(' ')
-    expect(story.question.startsWith('{')).toBe(first.startsWith('n'))
+    const [first = ''] = told(scenario, { leader: 'n1', follower: 'n3' }).question.split(' ')
+    expect(scenario.question.startsWith('{')).toBe(first.startsWith('n'))
   }
 })
 
@@ -21,7 +21,7 @@ const ready = { state: 'ready', restarts: 0, detail: '', pid: 1 } as const
 const nodes = ['n1', 'n2', 'n3'].map(id => ({ ...ready, id, url: '' }))
 const view = { faultsAllowed: true, faults: [], nodes, data: '/data' } as unknown as ClusterView
 
-test('[FS5] a story is refused with what to do', () => {
+test('[FS5] a scenario is rejected with a remedy', () => {
   expect(whyNot(view)).toBeUndefined()
   expect(whyNot({ ...view, faultsAllowed: false })).toMatch(
     /^fault injection is disabled; .* start --faults --data \/data/,
@@ -44,15 +44,15 @@ test('[FS10] another node leads so many milliseconds after the death of the lead
     nodes: { n1: { state: 'killed', sinceMs } },
     groups: { 'orders.0': { leader: 'n2' } },
   })
-  // The launcher has seen the end of the process only at the second look.
-  const looks = [overview(1_000), overview(1_362)]
-  const scene: Partial<Scene> = {
+  // The launcher has seen the end of the process only at the second poll.
+  const polls = [overview(1_000), overview(1_362)]
+  const context: Partial<Scene> = {
     cast: { leader: 'n1' },
     brokenMs: 1_000,
-    look: () => Promise.resolve(looks.shift() as never),
+    look: () => Promise.resolve(polls.shift() as never),
     ask: () =>
       Promise.resolve([{ name: 'leads', wallMs: 1_377, attributes: { group: 'orders.0' } }] as never),
     pause: () => Promise.resolve(),
   }
-  expect(await anotherLeads.run(scene as Scene)).toBe('n2, after 15.0 ms')
+  expect(await anotherLeads.run(context as Scene)).toBe('n2, after 15.0 ms')
 })

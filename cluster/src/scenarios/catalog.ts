@@ -1,4 +1,4 @@
-/** All stories, in the order of the list. */
+/** The catalog of fault scenarios, in display order. */
 import { allAtOnce } from './all-at-once.ts'
 import { coordinatorDies } from './coordinator-dies.ts'
 import { deadlock } from './deadlock.ts'
@@ -30,29 +30,28 @@ export const stories: readonly Story[] = [
   hot,
 ]
 
-/** With the steps that undo and prove. */
-export function stepsOf(story: Story): readonly StoryStep[] {
-  return [...story.steps, ...endOf(story.healed)]
+/** Includes the cleanup and the final check. */
+export function stepsOf(scenario: Story): readonly StoryStep[] {
+  return [...scenario.steps, ...endOf(scenario.healed)]
 }
 
-/** A story in words. */
 export interface ToldStory {
   readonly name: string
   readonly title: string
   readonly question: string
-  /** What is expected of each step. */
+  /** The expected outcome of each step. */
   readonly steps: readonly string[]
-  /** Only of a story that goes on until the time is up. */
+  /** Only if the scenario has no fixed length. */
   readonly seconds?: number
 }
 
-export function told(story: Story, cast: Cast = {}): ToldStory {
-  const { name, title, question, seconds } = story
+export function told(scenario: Story, roles: Cast = {}): ToldStory {
+  const { name, title, question, seconds } = scenario
   return {
     name,
     title,
-    question: spoken(question, cast),
-    steps: stepsOf(story).map(({ expected }) => spoken(expected, cast)),
+    question: spoken(question, roles),
+    steps: stepsOf(scenario).map(({ expected }) => spoken(expected, roles)),
     ...(seconds === undefined ? {} : { seconds }),
   }
 }

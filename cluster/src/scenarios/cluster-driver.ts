@@ -1,4 +1,4 @@
-/** A running cluster as the stage of a story. */
+/** Performs the operations of a scenario on a running cluster. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { partsOf } from '@synod/actors'
 import { orderAny } from '../admin-client/ask-nodes.ts'
@@ -19,27 +19,26 @@ import { type Answered, type Cast, Ended, Stopped } from './scenario.ts'
 import { Shoppers } from './shoppers.ts'
 import { until } from './steps.ts'
 
-/** A checkout has an answer after 13 s at the latest. */
-const decidedWithinMs = 30_000
-const answerWithinMs = 4_000
-/** Groups move one after the other. */
-const leaveWithinMs = 120_000
+/** A checkout responds within 13 s. */
+const checkoutTimeoutMs = 30_000
+const responseTimeoutMs = 4_000
+/** Replicas move one group at a time. */
+const drainTimeoutMs = 120_000
 
 export class LiveStage implements Stage {
   readonly cast: Cast = {}
   readonly seconds: number
   followed: readonly string[] = []
   brokenMs = 0
-  onSaid: Stage['onSaid'] = () => undefined
+  onProgress: Stage['onProgress'] = () => undefined
   readonly #cluster: Breakable
   readonly #stop: AbortSignal
   readonly #observer: ClusterObserver
-  readonly #lost: LostDisk[] = []
+  readonly #lostDisks: LostDisk[] = []
   readonly #nodes: NodeAt[]
-  /** They joined for this story. */
-  readonly #guests = new Set<string>()
-  /** Shard → its group before this story. */
-  readonly #homes = new Map<string, string>()
+  readonly #addedNodes = new Set<string>()
+  /** By moved shard. */
+  readonly #originalGroups = new Map<string, string>()
   #canStop = true
   #shoppers: Shoppers | undefined
 
@@ -63,7 +62,7 @@ export class LiveStage implements Stage {
   }
 
   async look(): Promise<Overview> {
-    this.#mayGoOn()
+    this.#throwIfStopped()
     const overview = await this.#observer.look()
     const isQuiet = Object.values(overview.nodes).every(
       ({ state }) => state === 'silent' || state === 'stopped',
@@ -72,29 +71,29 @@ export class LiveStage implements Stage {
     return overview
   }
 
-  ask<Answer>(node: string, path: string): Promise<Answer> {
-    this.#mayGoOn()
+  ask<Body>(node: string, path: string): Promise<Body> {
+    this.#throwIfStopped()
     return getJson(
       `${this.#urlOf(node)}/admin${path}`,
       this.#cluster.token,
-      answerWithinMs,
-    ) as Promise<Answer>
+      responseTimeoutMs,
+    ) as Promise<Body>
   }
 
   async call(node: string, method: 'GET' | 'PUT' | 'POST', path: string, body?: unknown): Promise<Answered> {
-    this.#mayGoOn()
+    this.#throwIfStopped()
     const { token } = this.#cluster
     const response = await request(`${this.#urlOf(node)}${path}`, { method, token, body })
     return { status: response.status, body: await bodyOf(response) }
   }
 
   async pause(ms: number): Promise<void> {
-    this.#mayGoOn()
+    this.#throwIfStopped()
     await sleep(ms)
   }
 
   async openShop(users: number): Promise<void> {
-    this.#mayGoOn()
+    this.#throwIfStopped()
     const { nodes, token } = this.#cluster
     this.#shoppers = new Shoppers(
       nodes.map(node => ({ ...node, token })),
@@ -105,16 +104,16 @@ export class LiveStage implements Stage {
   }
 
   async fault(order: FaultOrderInput): Promise<void> {
-    this.#mayGoOn()
+    this.#throwIfStopped()
     this.brokenMs = Date.now()
     await this.#askLauncher('POST', 'faults', order)
   }
 
   async join(): Promise<string> {
-    this.#mayGoOn()
-    const { id, url } = await joinNode(this.#cluster, this.#guests)
+    this.#throwIfStopped()
+    const { id, url } = await joinNode(this.#cluster, this.#addedNodes)
     if (!this.nodes.includes(id)) this.#nodes.push({ id, url })
-    this.#guests.add(id)
+    this.#addedNodes.add(id)
     return id
   }
 
@@ -122,7 +121,7 @@ export class LiveStage implements Stage {
     for (const node of nodes) await orderAny(this.#cluster, '/nodes', { node, leaves: true })
     await until(
       this,
-      leaveWithinMs,
+      drainTimeoutMs,
       `${listed(nodes)} still hosted replicas`,
       ({ nodes: seen, groups, progress }) => {
         this.say(progress ?? '')
@@ -130,33 +129,33 @@ export class LiveStage implements Stage {
         return (isOver && Object.values(groups).every(({ changes }) => changes !== true)) || undefined
       },
     )
-    for (const node of nodes) this.#guests.delete(node)
+    for (const node of nodes) this.#addedNodes.delete(node)
   }
 
   async move(shard: string, group: string): Promise<string> {
-    this.#mayGoOn()
+    this.#throwIfStopped()
     const [home] = partsOf(await presentMap(this.#cluster), shard)
-    if (home !== undefined && !this.#homes.has(shard)) this.#homes.set(shard, home.group)
+    if (home !== undefined && !this.#originalGroups.has(shard)) this.#originalGroups.set(shard, home.group)
     return (await moveShard(this.#cluster, { shard, group }, line => this.say(line))).group
   }
 
   async undo(): Promise<void> {
     await this.#askLauncher('DELETE', 'faults')
-    for (const [shard, group] of this.#homes) await this.move(shard, group)
-    if (this.#guests.size > 0) await this.leave([...this.#guests])
+    for (const [shard, group] of this.#originalGroups) await this.move(shard, group)
+    if (this.#addedNodes.size > 0) await this.leave([...this.#addedNodes])
   }
 
   loseDisk(node: string): number {
     const disk = new LostDisk(this.#cluster.data, node)
-    this.#lost.push(disk)
+    this.#lostDisks.push(disk)
     return disk.bytes
   }
 
   say(seen: string): void {
-    this.onSaid(seen)
+    this.onProgress(seen)
   }
 
-  beginEnd(): void {
+  startCleanup(): void {
     this.#canStop = false
   }
 
@@ -166,11 +165,11 @@ export class LiveStage implements Stage {
     const nodes = this.#nodes
     const get = (url: string) => getJson(url, token)
     if (shoppers === undefined) return proveAll({ nodes, get }, text => this.say(text))
-    await shoppers.end(decidedWithinMs, () => this.#askLauncher('GET', 'cluster'))
+    await shoppers.end(checkoutTimeoutMs, () => this.#askLauncher('GET', 'cluster'))
     const own = await shoppers.proved(path => get(`${nodes[0]?.url}${path}`))
     this.say(own)
     const all = await proveAll({ nodes, get }, text => this.say(`${own}; ${text}`))
-    for (const disk of this.#lost) disk.forget()
+    for (const disk of this.#lostDisks) disk.forget()
     return `${own}; ${all}`
   }
 
@@ -185,7 +184,7 @@ export class LiveStage implements Stage {
     try {
       await answerOf(await request(url, { method, token, ...(body && { body }) }), url)
     } catch (error) {
-      // A launcher that runs listens, however busy it is.
+      // A running launcher accepts connections, however busy it is.
       const isGone = error instanceof Failure && error.message.includes('ECONNREFUSED')
       throw isGone ? new Ended('the cluster has stopped') : error
     }
@@ -195,7 +194,7 @@ export class LiveStage implements Stage {
     return this.#nodes.find(({ id }) => id === node)?.url ?? ''
   }
 
-  #mayGoOn(): void {
+  #throwIfStopped(): void {
     if (this.#canStop && this.#stop.aborted) throw new Stopped()
   }
 }

@@ -1,7 +1,6 @@
-/** The leader of the orders coordinates each checkout. The group of the goods has voted, and cannot decide alone. */
+/** The orders leader coordinates each checkout. If it crashes, a participant that has voted cannot decide alone. */
 import type { Overview } from '../overview/overview.ts'
-import { duration } from '../recording/explain.ts'
-import { counted } from '../text/format.ts'
+import { counted, preciseDuration } from '../text/format.ts'
 import type { Scene, Story } from './scenario.ts'
 import {
   anotherLeads,
@@ -20,52 +19,52 @@ export const coordinatorDies: Story = {
   question: '{leader} requests votes and crashes before it decides. Is anything sold without payment?',
   steps: [
     customers,
-    { expected: '{leader} coordinates checkouts and crashes at the next vote', run: dieAtVote },
+    { expected: '{leader} coordinates checkouts and crashes at the next vote', run: crashAtVote },
     { expected: 'Stock and credit stay reserved while transactions are in doubt', run: waitInDoubt },
     anotherLeads,
-    { expected: 'The new leader resolves the transactions of {leader}', run: settle },
+    { expected: 'The new leader resolves the transactions of {leader}', run: awaitDecisions },
     usersGoOn,
   ],
   healed: '{leader} restarts with its durable state',
 }
 
-async function dieAtVote(scene: Scene): Promise<string> {
-  const node = await findLeader(scene)
-  const [group] = ordersIn(await scene.look())
-  await scene.fault({ kind: 'crash', node, messageType: 'vote', when: 'before', group })
-  scene.brokenMs = await until(scene, electionMs, `${node} did not crash`, ({ atMs, nodes }) => {
+async function crashAtVote(context: Scene): Promise<string> {
+  const node = await findLeader(context)
+  const [group] = ordersIn(await context.look())
+  await context.fault({ kind: 'crash', node, messageType: 'vote', when: 'before', group })
+  context.brokenMs = await until(context, electionMs, `${node} did not crash`, ({ atMs, nodes }) => {
     const now = nodes[node]
     return now?.state === 'killed' ? (now.sinceMs ?? atMs) : undefined
   })
   return `${node} crashed before it handled the vote`
 }
 
-async function waitInDoubt(scene: Scene): Promise<string> {
-  return until(scene, electionMs, 'there was no in-doubt transaction and no leader', async overview => {
-    scene.followed = await inDoubt(scene, overview)
-    if (scene.followed.length > 0) return `${counted(scene.followed.length, 'transaction')} in doubt`
+async function waitInDoubt(context: Scene): Promise<string> {
+  return until(context, electionMs, 'there was no in-doubt transaction and no leader', async overview => {
+    context.followed = await inDoubt(context, overview)
+    if (context.followed.length > 0) return `${counted(context.followed.length, 'transaction')} in doubt`
     const { leader } = ordersIn(overview)[1]
-    const isLed = leader !== undefined && leader !== scene.cast.leader
+    const isLed = leader !== undefined && leader !== context.cast.leader
     return isLed ? `${leader} has already decided` : undefined
   })
 }
 
-async function settle(scene: Scene): Promise<string> {
-  const { followed } = scene
-  return until(scene, electionMs, 'transactions were in doubt', async overview => {
-    const open = new Set(await inDoubt(scene, overview))
+async function awaitDecisions(context: Scene): Promise<string> {
+  const { followed } = context
+  return until(context, electionMs, 'transactions were in doubt', async overview => {
+    const open = new Set(await inDoubt(context, overview))
     const left = followed.filter(transaction => open.has(transaction)).length
-    scene.say(`${followed.length - left} of ${followed.length} decided`)
+    context.say(`${followed.length - left} of ${followed.length} decided`)
     return left > 0
       ? undefined
-      : `no transactions in doubt ${duration(overview.atMs - scene.brokenMs)} after the crash`
+      : `no transactions in doubt ${preciseDuration(overview.atMs - context.brokenMs)} after the crash`
   })
 }
 
 /** The transactions for whose decision other groups wait. */
-async function inDoubt(scene: Scene, overview: Overview): Promise<string[]> {
+async function inDoubt(context: Scene, overview: Overview): Promise<string[]> {
   const [orders] = ordersIn(overview)
-  return (await transactionsIn(scene, overview)).flatMap(group =>
+  return (await transactionsIn(context, overview)).flatMap(group =>
     group.inDoubt.filter(({ coordinator }) => coordinator === orders).map(({ tx }) => tx),
   )
 }

@@ -1,4 +1,4 @@
-import { duration } from '../recording/explain.ts'
+import { preciseDuration } from '../text/format.ts'
 import type { Scene, Story } from './scenario.ts'
 import { anotherLeads, caughtUp, customers, findLeader, startMs, until, usersGoOn } from './steps.ts'
 
@@ -10,10 +10,10 @@ export const diskLost: Story = {
     customers,
     {
       expected: '{leader} (orders group) crashes and loses its disk',
-      async run(scene) {
-        const leader = await findLeader(scene)
-        await scene.fault({ kind: 'kill', node: leader })
-        return `${scene.loseDisk(leader).toLocaleString('en')} bytes deleted`
+      async run(context) {
+        const leader = await findLeader(context)
+        await context.fault({ kind: 'kill', node: leader })
+        return `${context.loseDisk(leader).toLocaleString('en')} bytes deleted`
       },
     },
     anotherLeads,
@@ -24,18 +24,18 @@ export const diskLost: Story = {
   healed: 'All replicas converge',
 }
 
-async function startEmpty(scene: Scene): Promise<string> {
-  const { leader = '' } = scene.cast
-  await scene.fault({ kind: 'restart', node: leader })
-  return until(scene, startMs, `${leader} did not detect the loss`, async ({ nodes }) => {
+async function startEmpty(context: Scene): Promise<string> {
+  const { leader = '' } = context.cast
+  await context.fault({ kind: 'restart', node: leader })
+  return until(context, startMs, `${leader} did not detect the loss`, async ({ nodes }) => {
     if (nodes[leader]?.state !== 'ready' && nodes[leader]?.hasLostData !== true) return undefined
-    const { amnesiac } = await scene.ask<{ readonly amnesiac: boolean }>(leader, '/status')
+    const { amnesiac } = await context.ask<{ readonly amnesiac: boolean }>(leader, '/status')
     return amnesiac ? 'it does not vote until it has recovered' : undefined
   })
 }
 
-async function recover(scene: Scene): Promise<string> {
-  const { leader = '' } = scene.cast
-  await caughtUp(scene, [leader])
-  return `${duration(Date.now() - scene.brokenMs)} after its start`
+async function recover(context: Scene): Promise<string> {
+  const { leader = '' } = context.cast
+  await caughtUp(context, [leader])
+  return `${preciseDuration(Date.now() - context.brokenMs)} after its start`
 }

@@ -1,4 +1,4 @@
-/** Proves the whole cluster at the end of a story, as far as others let it rest (SPEC.md, FS6). */
+/** [FS6] The consistency check that ends a scenario. It is skipped if other clients keep the cluster busy. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Finding } from '../verify/finding.ts'
 import { type Cluster, positions } from '../verify/snapshot.ts'
@@ -6,18 +6,19 @@ import { verifyCluster } from '../verify/verify.ts'
 import { Unexpected } from './scenario.ts'
 
 const patienceMs = 5_000
-const longestMs = 120_000
-const betweenLooksMs = 1_000
+const timeoutMs = 120_000
+const pollMs = 1_000
 
 export async function proveAll(cluster: Cluster, onLook: (text: string) => void): Promise<string> {
-  const until = performance.now() + longestMs
+  const deadline = performance.now() + timeoutMs
   for (;;) {
-    // The rows are read for the story's own orders only, because a user's data may be large.
+    // User data may be large, so only the rows of the scenario's own orders are read, by `Shoppers`.
     const { verdict, findings } = await verifyCluster(cluster, { patienceMs, rows: false, onLook })
     if (verdict === 'ok') return 'all replicas are equal, and no locks remain'
     if (verdict === 'violated') throw new Unexpected(detailOf(findings, 'violated'))
-    if (await isUsed(cluster)) return 'other clients are active, so the full consistency check must run later'
-    if (performance.now() > until)
+    if (await hasOtherClients(cluster))
+      return 'other clients are active, so the full consistency check must run later'
+    if (performance.now() > deadline)
       throw new Unexpected(`consistency check inconclusive: ${detailOf(findings, 'unknown')}`)
   }
 }
@@ -26,10 +27,10 @@ function detailOf(findings: readonly Finding[], wanted: Finding['verdict']): str
   return findings.find(({ verdict }) => verdict === wanted)?.detail ?? wanted
 }
 
-/** The story itself has ended all its requests. */
-async function isUsed(cluster: Cluster): Promise<boolean> {
+/** The scenario's own requests have ended, so any new command comes from another client. */
+async function hasOtherClients(cluster: Cluster): Promise<boolean> {
   const before = await positions(cluster)
-  await sleep(betweenLooksMs)
+  await sleep(pollMs)
   const after = await positions(cluster)
   return [...after].some(([group, { commands }]) => commands !== before.get(group)?.commands)
 }

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { grow } from './grow.ts'
 import type { Scene } from './scenario.ts'
 
-/** n4 has a group at once, and n5 at the second look. */
-function stage() {
+/** n4 has a group at once, and n5 at the second poll. */
+function setUp() {
   const left: string[][] = []
   const members = [
     ['n1', 'n4'],
@@ -11,7 +11,7 @@ function stage() {
     ['n5', 'n4'],
   ]
   const joins = ['n4', 'n5']
-  const scene: Partial<Scene> = {
+  const context: Partial<Scene> = {
     nodes: ['n1'],
     cast: {},
     paid: 7,
@@ -22,11 +22,11 @@ function stage() {
     pause: async () => undefined,
     say: () => undefined,
   }
-  return { left, run: (step: number) => grow.steps[step]?.run(scene as Scene) }
+  return { left, run: (step: number) => grow.steps[step]?.run(context as Scene) }
 }
 
-test('[FS2] two nodes join, take their part, and leave', async () => {
-  const { left, run } = stage()
+test('[FS2] two nodes join, receive replicas, and leave', async () => {
+  const { left, run } = setUp()
   expect(await run(1)).toMatch(/^n4 and n5; 0 more orders paid/)
   expect(await run(2)).toMatch(/^n4 hosts kv\.0, n5 hosts kv\.0; /)
   expect(await run(3)).toMatch(/^they host no replicas; /)

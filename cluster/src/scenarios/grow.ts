@@ -1,6 +1,5 @@
-/** Nobody breaks anything here: two nodes join, and leave again. */
-import { duration } from '../recording/explain.ts'
-import { listed } from '../text/format.ts'
+/** Two nodes join and are drained again. No fault is injected. */
+import { listed, preciseDuration } from '../text/format.ts'
 import type { Scene, Story } from './scenario.ts'
 import { customers, startMs, until } from './steps.ts'
 
@@ -12,22 +11,22 @@ export const grow: Story = {
     customers,
     {
       expected: 'Two more nodes join',
-      run: scene =>
-        selling(scene, async () => {
-          scene.cast.first = await scene.join()
-          scene.cast.second = await scene.join()
-          return listed(newcomers(scene))
+      run: context =>
+        selling(context, async () => {
+          context.cast.first = await context.join()
+          context.cast.second = await context.join()
+          return listed(addedNodes(context))
         }),
     },
     {
       expected: '{first} and {second} receive replicas',
-      run: scene => selling(scene, () => takePart(scene)),
+      run: context => selling(context, () => awaitReplicas(context)),
     },
     {
       expected: '{first} and {second} are drained',
-      run: scene =>
-        selling(scene, async () => {
-          await scene.leave(newcomers(scene))
+      run: context =>
+        selling(context, async () => {
+          await context.leave(addedNodes(context))
           return 'they host no replicas'
         }),
     },
@@ -35,7 +34,7 @@ export const grow: Story = {
   healed: 'All replicas converge',
 }
 
-function newcomers({ cast: { first = '', second = '' } }: Scene): readonly string[] {
+function addedNodes({ cast: { first = '', second = '' } }: Scene): readonly string[] {
   return [first, second]
 }
 
@@ -44,34 +43,34 @@ interface Plan {
   readonly isQuiet: boolean
 }
 
-function takePart(scene: Scene): Promise<string> {
-  return until(scene, startMs, 'no replicas moved', async ({ groups, progress = '' }) => {
-    scene.say(progress)
-    const parts = newcomers(scene).map(node => {
+function awaitReplicas(context: Scene): Promise<string> {
+  return until(context, startMs, 'no replicas moved', async ({ groups, progress = '' }) => {
+    context.say(progress)
+    const parts = addedNodes(context).map(node => {
       const own = Object.entries(groups).filter(([, { members }]) => members.includes(node))
       return { node, own: own.map(([group]) => group) }
     })
     if (parts.some(({ own }) => own.length === 0)) return undefined
-    const { next, isQuiet } = await scene.ask<Plan>(scene.nodes[0] ?? '', '/plan')
+    const { next, isQuiet } = await context.ask<Plan>(context.nodes[0] ?? '', '/plan')
     if (next !== null || !isQuiet) return undefined
     return parts.map(({ node, own }) => `${node} hosts ${listed(own)}`).join(', ')
   })
 }
 
-const lookEveryMs = 10
+const pollMs = 10
 
 /** Adds how many orders were paid meanwhile, and the longest time without any. */
-async function selling(scene: Scene, act: () => Promise<string>): Promise<string> {
-  const before = scene.paid
+async function selling(context: Scene, act: () => Promise<string>): Promise<string> {
+  const before = context.paid
   let [paid, sinceMs, longestMs] = [before, performance.now(), 0]
   const timer = setInterval(() => {
     const nowMs = performance.now()
     longestMs = Math.max(longestMs, nowMs - sinceMs)
-    if (scene.paid !== paid) [paid, sinceMs] = [scene.paid, nowMs]
-  }, lookEveryMs)
+    if (context.paid !== paid) [paid, sinceMs] = [context.paid, nowMs]
+  }, pollMs)
   try {
     const seen = await act()
-    return `${seen}; ${scene.paid - before} more orders paid, longest gap ${duration(longestMs)}`
+    return `${seen}; ${context.paid - before} more orders paid, longest gap ${preciseDuration(longestMs)}`
   } finally {
     clearInterval(timer)
   }

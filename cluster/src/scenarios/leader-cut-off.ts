@@ -1,15 +1,15 @@
-/** Stories in which the leader runs on, but does not hear the others. */
+/** Scenarios in which the leader keeps running, but receives no messages. */
 import type { GroupRow } from '../node/admin/admin.ts'
 import type { Scene, Story, StoryStep } from './scenario.ts'
 import { anotherLeads, customers, electionMs, findLeader, others, until, usersGoOn } from './steps.ts'
 
-/** Nobody can tell it, so it has to notice that no majority answers. */
-const givesUp: StoryStep = {
+/** No peer can notify the leader, so it must detect the loss of its majority. */
+const stepsDown: StoryStep = {
   expected: '{leader} steps down automatically',
-  async run(scene: Scene) {
-    const { leader = '' } = scene.cast
-    return until(scene, electionMs, `${leader} still claimed leadership`, async () => {
-      const rows = await scene.ask<readonly GroupRow[]>(leader, '/groups')
+  async run(context: Scene) {
+    const { leader = '' } = context.cast
+    return until(context, electionMs, `${leader} still claimed leadership`, async () => {
+      const rows = await context.ask<readonly GroupRow[]>(leader, '/groups')
       return rows.some(row => 'role' in row && row.role === 'leader')
         ? undefined
         : `${leader} no longer leads any group`
@@ -25,14 +25,14 @@ export const leaderCutOff: Story = {
     customers,
     {
       expected: '{leader} (orders group) is isolated',
-      async run(scene) {
-        const leader = await findLeader(scene)
-        await scene.fault({ kind: 'partition', sides: [[leader], others(scene)] })
+      async run(context) {
+        const leader = await findLeader(context)
+        await context.fault({ kind: 'partition', sides: [[leader], others(context)] })
         return `all messages between ${leader} and its peers are dropped`
       },
     },
     anotherLeads,
-    givesUp,
+    stepsDown,
     usersGoOn,
   ],
   healed: '{leader} rejoins as a follower and catches up',
@@ -46,14 +46,14 @@ export const oneWayDeaf: Story = {
     customers,
     {
       expected: '{leader} (orders group) stops receiving messages',
-      async run(scene) {
-        const leader = await findLeader(scene)
-        await scene.fault({ kind: 'partition', sides: [others(scene), [leader]], oneWay: true })
+      async run(context) {
+        const leader = await findLeader(context)
+        await context.fault({ kind: 'partition', sides: [others(context), [leader]], oneWay: true })
         return `messages to ${leader} are lost, messages from it arrive`
       },
     },
     anotherLeads,
-    givesUp,
+    stepsDown,
     usersGoOn,
   ],
   healed: '{leader} receives messages again and catches up',

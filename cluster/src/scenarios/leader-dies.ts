@@ -9,9 +9,9 @@ export const leaderDies: Story = {
     customers,
     {
       expected: '{leader} (orders group) is killed',
-      async run(scene) {
-        const leader = await findLeader(scene)
-        await scene.fault({ kind: 'kill', node: leader })
+      async run(context) {
+        const leader = await findLeader(context)
+        await context.fault({ kind: 'kill', node: leader })
         return `${leader} is down`
       },
     },

@@ -1,22 +1,22 @@
-/** What a running story tells, line by line: `cluster story NAME --json`. */
+/** The lines that a running scenario reports: `cluster story NAME --json`. */
 import type { Cast } from './scenario.ts'
 
 export type StepState = 'running' | 'ok' | 'unexpected' | 'stopped'
 export type Result = 'as expected' | 'not as expected' | 'stopped'
 
-/** One step, as it stands now (SPEC.md, FS7). */
+/** [FS7] The current state of one step. */
 export interface StoryLine {
-  /** The name of the story. */
+  /** The name of the scenario. */
   readonly story: string
-  /** The nodes by the parts they play, as far as they are known. */
+  /** The roles that are assigned so far. */
   readonly cast: Cast
   /** 0, 1, … */
   readonly step: number
   readonly expected: string
-  /** Empty until something was seen. */
+  /** The observed outcome or progress; initially empty. */
   readonly seen: string
   readonly state: StepState
-  /** The begin of the step in Unix milliseconds, and its duration until this line. */
+  /** The start of the step in Unix milliseconds, and its duration so far. */
   readonly atMs: number
   readonly tookMs: number
   /** Only on the last line. */

@@ -1,10 +1,10 @@
-/** Takes the data of a node that is down, as if its disk were lost (SPEC.md, FS8). */
+/** [FS8] Simulates disk loss by moving aside the data of a node that is down. */
 import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { nodeFolder } from '../launcher/data/data-folder.ts'
 import { Failure } from '../process/failure.ts'
 
-/** The store and the state files. Logs and recordings stay, so that people can see what happened. */
+/** The store and the state files. Logs and recordings stay, for diagnosis. */
 const names = ['node.db', 'node.db-wal', 'node.db-shm', 'state']
 const lost = (path: string) => `${path}.lost`
 
@@ -25,7 +25,7 @@ export class LostDisk {
     for (const path of this.#paths) renameSync(path, lost(path))
   }
 
-  /** The others have given everything back. */
+  /** Deletes the moved files, once the node has recovered. */
   forget(): void {
     for (const path of this.#paths) rmSync(lost(path), { force: true, recursive: true })
   }

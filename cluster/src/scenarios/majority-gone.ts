@@ -1,7 +1,6 @@
-/** The one story in which nothing can be sold: without a majority, waiting is the right answer. */
+/** Quorum loss: the only scenario in which checkouts must stop. */
 
-import { duration } from '../recording/explain.ts'
-import { listed } from '../text/format.ts'
+import { listed, preciseDuration } from '../text/format.ts'
 import { type Scene, type Story, Unexpected } from './scenario.ts'
 import { customers, findLeader, ordersIn, sell } from './steps.ts'
 
@@ -12,40 +11,41 @@ export const majorityGone: Story = {
   steps: [
     customers,
     { expected: '{leader} (orders group) loses its majority', run: pauseMajority },
-    { expected: 'No checkout succeeds', run: standstill },
+    { expected: 'No checkout succeeds', run: awaitStall },
     {
       expected: 'The nodes resume, and checkouts succeed again',
-      async run(scene) {
-        await scene.undo()
-        return sell(scene)
+      async run(context) {
+        await context.undo()
+        return sell(context)
       },
     },
   ],
   healed: 'All replicas converge',
 }
 
-async function pauseMajority(scene: Scene): Promise<string> {
-  const leader = await findLeader(scene)
-  const { members } = ordersIn(await scene.look())[1]
+async function pauseMajority(context: Scene): Promise<string> {
+  const leader = await findLeader(context)
+  const { members } = ordersIn(await context.look())[1]
   const followers = members.filter(node => node !== leader)
-  // With the leader, the followers that stay are one too few.
+  // The leader and the remaining followers are one short of a majority.
   const gone = followers.slice(Math.floor(members.length / 2) - 1)
-  for (const node of gone) await scene.fault({ kind: 'pause', node })
+  for (const node of gone) await context.fault({ kind: 'pause', node })
   return `${listed(gone)} are paused`
 }
 
 const quietMs = 1_000
-const mostMs = 10_000
+const timeoutMs = 10_000
 
-/** Answers that were on their way may still arrive, so it waits for a whole second without any. */
-async function standstill(scene: Scene): Promise<string> {
-  const begin = Date.now()
-  let [paid, since] = [scene.paid, begin]
+/** Waits for a whole second without a payment, because responses may still be in flight. */
+async function awaitStall(context: Scene): Promise<string> {
+  const startedMs = Date.now()
+  let [paid, since] = [context.paid, startedMs]
   while (Date.now() - since < quietMs) {
-    await scene.pause(50)
-    if (scene.paid === paid) continue
-    ;[paid, since] = [scene.paid, Date.now()]
-    if (since - begin > mostMs) throw new Unexpected(`orders were still paid after ${duration(mostMs)}`)
+    await context.pause(50)
+    if (context.paid === paid) continue
+    ;[paid, since] = [context.paid, Date.now()]
+    if (since - startedMs > timeoutMs)
+      throw new Unexpected(`orders were still paid after ${preciseDuration(timeoutMs)}`)
   }
-  return `no order was paid for ${duration(quietMs)}`
+  return `no order was paid for ${preciseDuration(quietMs)}`
 }

@@ -5,8 +5,8 @@ import { customers, sell } from './steps.ts'
 function between(expected: string, seen: string, order: FaultOrderInput): StoryStep {
   return {
     expected,
-    async run(scene) {
-      await scene.fault(order)
+    async run(context) {
+      await context.fault(order)
       return seen
     },
   }
@@ -31,7 +31,7 @@ export const messages: Story = {
   steps: [
     customers,
     ...badNetwork,
-    { expected: 'Checkouts continue', run: scene => sell(scene, scene.seconds) },
+    { expected: 'Checkouts continue', run: context => sell(context, context.seconds) },
   ],
   healed: 'All replicas converge',
 }

@@ -1,4 +1,4 @@
-/** Refuses a cluster on which a story could not tell its own faults from others (SPEC.md, FS5). */
+/** [FS5] Rejects a cluster on which a scenario cannot run, or could not distinguish its own faults from others. */
 import { answered, askAll } from '../admin-client/ask-nodes.ts'
 import { type FoundCluster, getJson } from '../admin-client/find-cluster.ts'
 import { clusterLine } from '../config/command.ts'
@@ -6,7 +6,7 @@ import type { ClusterView } from '../launcher/http.ts'
 import type { GroupRow } from '../node/admin/admin.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 
-const leastNodes = 3
+const minNodes = 3
 
 export interface Breakable extends FoundCluster {
   readonly launcher: string
@@ -18,24 +18,24 @@ export interface Breakable extends FoundCluster {
 export async function breakable(found: FoundCluster): Promise<Breakable> {
   const { launcher, token } = found
   if (launcher === undefined)
-    throw unfit('fault injection requires the launcher: use --url with the base port')
+    throw usageError('fault injection requires the launcher: use --url with the base port')
   const view = (await getJson(`${launcher}/api/cluster`, token)) as ClusterView
   const why = whyNot(view)
-  if (why !== undefined) throw unfit(why)
+  if (why !== undefined) throw usageError(why)
   const rows = answered(await askAll<readonly GroupRow[]>(found, '/groups')).flatMap(({ answer }) => answer)
   if (rows.some(({ group }) => group.startsWith('orders.'))) return { ...found, launcher, data: view.data }
-  throw unfit('fault scenarios require the example shop, which is disabled in this cluster')
+  throw usageError('fault scenarios require the example shop, which is disabled in this cluster')
 }
 
-const unfit = (why: string) => new Failure(why, exitCode.usage)
+const usageError = (why: string) => new Failure(why, exitCode.usage)
 
 export function whyNot({ nodes, faults, faultsAllowed, data }: ClusterView): string | undefined {
   if (!faultsAllowed) {
     const again = clusterLine('start', '--faults', ...(data === null ? [] : ['--data', data]))
     return `fault injection is disabled; stop the cluster, then run: ${again} (the data is kept)`
   }
-  if (nodes.length < leastNodes) {
-    return `fault scenarios require at least ${leastNodes} nodes, and this cluster has ${nodes.length}`
+  if (nodes.length < minNodes) {
+    return `fault scenarios require at least ${minNodes} nodes, and this cluster has ${nodes.length}`
   }
   const broken = [
     ...faults.map(({ text }) => text),

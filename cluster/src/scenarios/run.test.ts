@@ -6,33 +6,33 @@ import { Ended, type Scene, Stopped, type Story, type StoryStep, Unexpected } fr
 const healed = 'All is well'
 const conserved = 'Money and stock are conserved'
 
-/** Plays steps on a stage without nodes. Returns all lines, and what the story did to the cluster. */
-async function played(...steps: readonly StoryStep[]) {
+/** Runs steps with a driver without nodes. Returns all lines, and what the scenario did to the cluster. */
+async function runSteps(...steps: readonly StoryStep[]) {
   const lines: StoryLine[] = []
   const done: string[] = []
-  const stage = {
+  const driver = {
     nodes: [],
     cast: {},
-    onSaid: () => undefined,
+    onProgress: () => undefined,
     look: async () => ({ groups: {}, nodes: {} }),
     undo: async () => void done.push('undo'),
     prove: async () => {
       done.push('prove')
       return 'proved'
     },
-    beginEnd: () => void done.push('end'),
-    say: (seen: string) => stage.onSaid(seen),
+    startCleanup: () => void done.push('end'),
+    say: (seen: string) => driver.onProgress(seen),
   } as unknown as Stage
-  const story: Story = { name: 'test', title: 'A test', question: 'Does it play?', steps, healed }
-  const result = await play(story, stage, line => lines.push(line)).catch((error: Error) => error)
+  const scenario: Story = { name: 'test', title: 'A test', question: 'Does it play?', steps, healed }
+  const result = await play(scenario, driver, line => lines.push(line)).catch((error: Error) => error)
   return { result, lines, done, states: lines.filter(({ state }) => state !== 'running').slice(0, -1) }
 }
 
 const fine = (expected: string): StoryStep => ({ expected, run: async () => `seen: ${expected}` })
 const failing = (error: Error): StoryStep => ({ expected: 'it fails', run: () => Promise.reject(error) })
 
-test('[FS2, FS3] steps run in order, and the last two undo and prove', async () => {
-  const { result, states, done } = await played(fine('one'), fine('two'))
+test('[FS2, FS3] steps run in order, and the last two clean up and check', async () => {
+  const { result, states, done } = await runSteps(fine('one'), fine('two'))
   expect(result).toBe('as expected')
   expect(states.map(({ step, expected }) => [step, expected])).toEqual([
     [0, 'one'],
@@ -47,9 +47,9 @@ test.each([
   ['not as expected', 'unexpected', new Unexpected('nobody led')],
   ['stopped', 'stopped', new Stopped()],
 ])(
-  '[FS2, FS3, FS4] a story that ends as "%s" skips its other steps, but never the last two',
+  '[FS2, FS3, FS4] a scenario that ends as "%s" skips its other steps, but never the last two',
   async (result, state, error) => {
-    const { states, done, ...ended } = await played(failing(error), fine('never'))
+    const { states, done, ...ended } = await runSteps(failing(error), fine('never'))
     expect(ended.result).toBe(result)
     expect(states.map(line => [line.expected, line.state])).toEqual([
       ['it fails', state],
@@ -62,26 +62,26 @@ test.each([
 
 test('[FS3] a bug in a step is thrown, but only after the end', async () => {
   const bug = new TypeError('a bug')
-  const { result, done } = await played(failing(bug))
+  const { result, done } = await runSteps(failing(bug))
   expect(result).toBe(bug)
   expect(done).toContain('prove')
 })
 
-test('[FS3] a story ends with its cluster', async () => {
-  const { result, states } = await played(failing(new Ended('the cluster has ended')))
+test('[FS3] a scenario ends with its cluster', async () => {
+  const { result, states } = await runSteps(failing(new Ended('the cluster has ended')))
   expect(result).toBe('stopped')
   expect(states).toMatchObject([{ state: 'stopped', seen: 'the cluster has ended' }])
 })
 
-test('[FS7] a line tells the step as it stands, with the names of nodes, and the last one has the result', async () => {
+test('[FS7] a line reports the state of its step, with the names of nodes, and the last one has the result', async () => {
   const names: StoryStep = {
     expected: '{leader} dies',
-    async run(scene: Scene) {
-      scene.cast.leader = 'n2'
+    async run(context: Scene) {
+      context.cast.leader = 'n2'
       return 'n2 is dead'
     },
   }
-  const { lines } = await played(names)
+  const { lines } = await runSteps(names)
   const begin = { story: 'test', step: 0, cast: {}, expected: 'The leader dies', seen: '', state: 'running' }
   expect(lines[0]).toMatchObject(begin)
   expect(lines[1]).toMatchObject({

@@ -1,4 +1,4 @@
-/** Plays a story step after step. However it goes, everything is undone and proved at the end (SPEC.md, FS2 to FS4). */
+/** [FS2–FS4] Runs the steps of a scenario. The cleanup and the final check run whatever the outcome. */
 
 import { errorMessage } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
@@ -7,82 +7,80 @@ import type { Result, StepState, StoryLine } from './line.ts'
 import { Ended, type Scene, Stopped, type Story, type StoryStep, spoken, Unexpected } from './scenario.ts'
 
 export interface Stage extends Scene {
-  /** Called with everything that a step says. */
-  onSaid: (seen: string) => void
-  /** From now on, nothing can be stopped. */
-  beginEnd(): void
+  /** Receives the progress reports of the current step. */
+  onProgress: (seen: string) => void
+  /** Makes the remaining steps ignore a stop request. */
+  startCleanup(): void
 }
 
-type Tell = (line: StoryLine) => void
+type Report = (line: StoryLine) => void
 
-/** Between two lines of a step that goes on. */
-const betweenLinesMs = 250
+const progressIntervalMs = 250
 
-/** Throws what a step threw because of a bug, but only after the end. */
-export async function play(story: Story, stage: Stage, tell: Tell): Promise<Result> {
-  const player = new Player(story, stage, tell)
+/** If a step throws because of a bug, the error is rethrown after the final check. */
+export async function play(scenario: Story, driver: Stage, report: Report): Promise<Result> {
+  const runner = new StepRunner(scenario, driver, report)
   let result: Result = 'as expected'
-  for (const [at, step] of stepsOf(story).entries()) {
-    if (at >= story.steps.length) stage.beginEnd()
+  for (const [at, step] of stepsOf(scenario).entries()) {
+    if (at >= scenario.steps.length) driver.startCleanup()
     else if (result !== 'as expected') continue
-    const state = await player.perform(at, step)
-    if (player.isOver) return player.end('stopped')
+    const state = await runner.perform(at, step)
+    if (runner.hasClusterStopped) return runner.end('stopped')
     if (state === 'unexpected') result = 'not as expected'
     else if (state === 'stopped') result = 'stopped'
   }
-  return player.end(result)
+  return runner.end(result)
 }
 
-class Player {
-  readonly #story: Story
-  readonly #stage: Stage
-  readonly #tell: Tell
+class StepRunner {
+  readonly #scenario: Story
+  readonly #driver: Stage
+  readonly #report: Report
   readonly #bugs: unknown[] = []
   #line: StoryLine | undefined
-  /** The cluster has ended. */
-  isOver = false
+  hasClusterStopped = false
 
-  constructor(story: Story, stage: Stage, tell: Tell) {
-    this.#story = story
-    this.#stage = stage
-    this.#tell = tell
+  constructor(scenario: Story, driver: Stage, report: Report) {
+    this.#scenario = scenario
+    this.#driver = driver
+    this.#report = report
   }
 
   async perform(at: number, step: StoryStep): Promise<StepState> {
     const atMs = Date.now()
-    const say = (state: StepState, seen: string) => this.#say(at, step, atMs, state, seen)
-    say('running', '')
-    this.#stage.onSaid = seen => {
+    const update = (state: StepState, seen: string) => this.#update(at, step, atMs, state, seen)
+    update('running', '')
+    this.#driver.onProgress = seen => {
       const { tookMs = 0 } = this.#line ?? {}
-      if (Date.now() - atMs - tookMs >= betweenLinesMs) say('running', seen)
+      if (Date.now() - atMs - tookMs >= progressIntervalMs) update('running', seen)
     }
     try {
-      return say('ok', await step.run(this.#stage))
+      return update('ok', await step.run(this.#driver))
     } catch (error) {
-      if (error instanceof Stopped) return say('stopped', 'stopped')
+      if (error instanceof Stopped) return update('stopped', 'stopped')
       if (error instanceof Ended) {
-        this.isOver = true
-        return say('stopped', error.message)
+        this.hasClusterStopped = true
+        return update('stopped', error.message)
       }
       if (!(error instanceof Unexpected || error instanceof Failure)) this.#bugs.push(error)
-      return say('unexpected', errorMessage(error))
+      return update('unexpected', errorMessage(error))
     } finally {
-      this.#stage.onSaid = () => undefined
+      this.#driver.onProgress = () => undefined
     }
   }
 
   end(result: Result): Result {
-    if (this.#line !== undefined) this.#tell({ ...this.#line, result })
+    if (this.#line !== undefined) this.#report({ ...this.#line, result })
     if (this.#bugs.length > 0) throw this.#bugs[0]
     return result
   }
 
-  #say(step: number, { expected }: StoryStep, atMs: number, state: StepState, seen: string): StepState {
-    const cast = { ...this.#stage.cast }
+  #update(step: number, { expected }: StoryStep, atMs: number, state: StepState, seen: string): StepState {
+    const cast = { ...this.#driver.cast }
     const tookMs = Date.now() - atMs
-    const story = this.#story.name
+    const story = this.#scenario.name
     this.#line = { story, cast, step, expected: spoken(expected, cast), seen, state, atMs, tookMs }
-    this.#tell(this.#line)
+    this.#report(this.#line)
     return state
   }
 }

@@ -1,7 +1,4 @@
-/**
- * A story breaks something on purpose, and says of each step what is expected (SPEC.md). Stories are data and functions
- * over a `Scene`. Nothing here needs Node.js.
- */
+/** A fault scenario injects faults, and states the expected outcome of each step (SPEC.md). Needs no Node.js API. */
 import type { FaultOrderInput } from '../launcher/faults/fault-requests.ts'
 import type { Overview } from '../overview/overview.ts'
 
@@ -11,35 +8,35 @@ export interface Story {
   readonly title: string
   readonly question: string
   readonly steps: readonly StoryStep[]
-  /** What is expected when all faults are undone. */
+  /** The expected outcome of clearing all faults. */
   readonly healed: string
-  /** How long the trouble lasts if nobody says, in a story that could go on for ever. */
+  /** The default duration of the faults, if the scenario has no fixed length. */
   readonly seconds?: number
 }
 
 export interface StoryStep {
-  /** `{leader}` stands for the node that plays this part. */
+  /** `{leader}` stands for the node with that role. */
   readonly expected: string
-  /** Resolves to what was seen, if it was expected. Throws `Unexpected` otherwise. */
-  run(scene: Scene): Promise<string>
+  /** Resolves to the observed outcome, or throws `Unexpected`. */
+  run(context: Scene): Promise<string>
 }
 
-/** Something else happened. The message says what. */
+/** The message describes the observed outcome. */
 export class Unexpected extends Error {
   override readonly name = 'Unexpected'
 }
 
-/** Thrown by a scene whose story was stopped. */
+/** Thrown by the context after the scenario was stopped. */
 export class Stopped extends Error {
   override readonly name = 'Stopped'
 }
 
-/** Thrown by a scene whose cluster has ended. There is nothing left to undo. */
+/** Thrown by the context after the cluster has stopped, which leaves nothing to undo. */
 export class Ended extends Error {
   override readonly name = 'Ended'
 }
 
-/** The nodes by the parts they play: `{ leader: 'n1' }`. */
+/** Nodes by role: `{ leader: 'n1' }`. */
 export type Cast = Record<string, string>
 
 export interface Answered {
@@ -48,49 +45,49 @@ export interface Answered {
   readonly body: unknown
 }
 
-/** The running cluster, as a story sees and breaks it. */
+/** The operations of a scenario on the running cluster. */
 export interface Scene {
   readonly nodes: readonly string[]
   readonly cast: Cast
-  /** How long the trouble lasts, in a story that could go on for ever. */
+  /** The duration of the faults, if the scenario has no fixed length. */
   readonly seconds: number
-  /** When this story last broke something, in Unix milliseconds. */
+  /** When the last fault was injected, in Unix milliseconds. */
   brokenMs: number
-  /** How many orders its users have paid. */
+  /** The number of orders that the scenario's users have paid. */
   readonly paid: number
   readonly checkoutsPerSecond: number
-  /** Transactions that the story keeps an eye on. */
+  /** The transactions that the scenario tracks. */
   followed: readonly string[]
-  /** Throws `Ended`. */
+  /** Polls the cluster. Throws `Ended`. */
   look(): Promise<Overview>
-  /** Asks a node: `path` begins after `/admin`. */
+  /** Queries a node. `path` is relative to `/admin`. */
   ask<Answer>(node: string, path: string): Promise<Answer>
-  /** Sends one request of a client to a node. */
+  /** Sends one client request to a node. */
   call(node: string, method: 'GET' | 'PUT' | 'POST', path: string, body?: unknown): Promise<Answered>
   pause(ms: number): Promise<void>
-  /** Users begin to buy, and go on until the data is proved. */
+  /** Starts the checkout workload, which runs until the final check. */
   openShop(users: number): Promise<void>
   fault(order: FaultOrderInput): Promise<void>
-  /** One more node joins the cluster, or one that has left comes back. Resolves to its name. */
+  /** Adds a new or previously drained node. Resolves to its name. */
   join(): Promise<string>
-  /** Resolves when the nodes have given all their groups to the others. */
+  /** Drains the nodes. */
   leave(nodes: readonly string[]): Promise<void>
-  /** Resolves to the group of the shard, when it has arrived. `group`: as for `cluster move`. */
+  /** Moves a shard, and resolves to its new group. `group`: as for `cluster move`. */
   move(shard: string, group: string): Promise<string>
-  /** Undoes all faults, moves shards back, and lets the nodes leave that have joined. Throws `Ended`. */
+  /** Clears all faults, moves shards back, and drains the added nodes. Throws `Ended`. */
   undo(): Promise<void>
-  /** Takes the data of a node that is down. Returns its size in bytes. */
+  /** Removes the data of a node that is down. Returns its size in bytes. */
   loseDisk(node: string): number
-  /** Ends the sale, and proves that everything adds up. */
+  /** Stops the workload, and runs the final consistency check. */
   prove(): Promise<string>
-  /** Shows what is seen before the step ends. */
+  /** Reports the progress of the current step. */
   say(seen: string): void
 }
 
-/** Puts in the names of nodes, as far as they are known: `n1 dies`, `The leader dies`. */
+/** Replaces each role with its node, if known: `n1 dies`, `The leader dies`. */
 export function spoken(text: string, cast: Cast): string {
   return text.replace(
     /\{(\w+)\}/g,
-    (_, part: string, at: number) => cast[part] ?? `${at === 0 ? 'The' : 'the'} ${part}`,
+    (_, role: string, at: number) => cast[role] ?? `${at === 0 ? 'The' : 'the'} ${role}`,
   )
 }

@@ -1,6 +1,5 @@
 /**
- * The users of a story. They, their goods and their orders are new, so nobody else changes them. So at the end their own
- * money and goods can be proved, whatever others do (SPEC.md, FS6).
+ * [FS6] The workload of a scenario. It has its own users, items and orders, so other clients cannot affect its totals.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeAt } from '../verify/snapshot.ts'
@@ -13,13 +12,13 @@ import { Unexpected } from './scenario.ts'
 
 const items = 10
 const unitsPerOrder = 2
-/** Of credit and of each item. */
-const plenty = 1_000_000
-/** A story shows what happens, and leaves the processor to the cluster. */
-const mostPerSecond = 100
-const longestS = 86_400
+/** The initial credit of each user, and stock of each item. */
+const supply = 1_000_000
+/** A scenario is a demonstration, and leaves the CPU to the cluster. */
+const maxPerSecond = 100
+const maxSeconds = 86_400
 const rateOverMs = 1_000
-const betweenTriesMs = 100
+const retryMs = 100
 
 export class Shoppers implements Workload {
   readonly unit = 'checkouts'
@@ -28,7 +27,7 @@ export class Shoppers implements Workload {
   readonly #undecided: string[] = []
   readonly #stop = new AbortController()
   #paid = 0
-  #lately: number[] = []
+  #recentPayments: number[] = []
   #beganAt = 0
   #driven: Promise<unknown> = Promise.resolve()
 
@@ -40,21 +39,21 @@ export class Shoppers implements Workload {
     return this.#paid
   }
 
-  /** In the last second, or since the begin. */
+  /** Over the last second, or since the start. */
   get perSecond(): number {
     const now = performance.now()
-    this.#lately = this.#lately.filter(at => at >= now - rateOverMs)
-    return Math.round((this.#lately.length * 1_000) / Math.min(rateOverMs, now - this.#beganAt))
+    this.#recentPayments = this.#recentPayments.filter(at => at >= now - rateOverMs)
+    return Math.round((this.#recentPayments.length * 1_000) / Math.min(rateOverMs, now - this.#beganAt))
   }
 
   async prepare(): Promise<void> {
-    await this.#must(`/payment/batch_init/${this.#users.length}/${plenty}/${this.#prefix}`)
-    await this.#must(`/stock/batch_init/${items}/${plenty}/1/${this.#prefix}`)
+    await this.#must(`/payment/batch_init/${this.#users.length}/${supply}/${this.#prefix}`)
+    await this.#must(`/stock/batch_init/${items}/${supply}/1/${this.#prefix}`)
   }
 
   begin(): void {
     this.#beganAt = performance.now()
-    const pace = { users: this.#users.length, seconds: longestS, rate: mostPerSecond }
+    const pace = { users: this.#users.length, seconds: maxSeconds, rate: maxPerSecond }
     this.#driven = drive(this, pace, () => undefined, this.#stop.signal)
   }
 
@@ -70,14 +69,14 @@ export class Shoppers implements Workload {
         `/orders/addItem/${order}/${this.#prefix}${below(items)}/1`,
         'added',
       )
-      // It may have been added, so the order is left alone: unpaid orders hold nothing.
+      // The item may have been added, so the order is abandoned. Unpaid orders reserve nothing.
       if (step.outcome !== 'ok') return step
     }
     return this.#checkout(shopper, order)
   }
 
-  /** Resolves when each checkout has a definite answer. `look` throws if there will be none. */
-  async end(withinMs: number, look: () => Promise<unknown>): Promise<void> {
+  /** Resolves when each checkout has a definite outcome. `probe` throws if the cluster has stopped. */
+  async end(withinMs: number, probe: () => Promise<unknown>): Promise<void> {
     this.#stop.abort()
     await this.#driven
     const until = performance.now() + withinMs
@@ -87,8 +86,8 @@ export class Shoppers implements Workload {
         throw new Unexpected(`the payment status of order ${open} is unknown: ${reason}`)
       }
       if (outcome === 'ok') continue
-      await look()
-      await sleep(betweenTriesMs)
+      await probe()
+      await sleep(retryMs)
     }
   }
 
@@ -98,8 +97,8 @@ export class Shoppers implements Workload {
     const goods = Array.from({ length: items }, (_, at) => `/stock/find/${this.#prefix}${at}`)
     const credits = (await Promise.all(users.map(read))) as { credit: number }[]
     const stocks = (await Promise.all(goods.map(read))) as { stock: number }[]
-    const money = credits.reduce((sum, { credit }) => sum + plenty - credit, 0)
-    const units = stocks.reduce((sum, { stock }) => sum + plenty - stock, 0)
+    const money = credits.reduce((sum, { credit }) => sum + supply - credit, 0)
+    const units = stocks.reduce((sum, { stock }) => sum + supply - stock, 0)
     return judged(this.#paid, units, money)
   }
 
@@ -116,7 +115,7 @@ export class Shoppers implements Workload {
     const { step } = await shopper.post(`/orders/checkout/${order}`, 'paid')
     if (step.outcome === 'ok') {
       this.#paid += 1
-      this.#lately.push(performance.now())
+      this.#recentPayments.push(performance.now())
     } else if (step.outcome !== 'refused') this.#undecided.push(order)
     return step
   }

@@ -14,20 +14,20 @@ export const slowDisk: Story = {
     { expected: 'The disk of {leader} (orders group) slows down', run: slowDown },
     anotherLeads,
     { expected: 'The health status names the disk of {leader}', run: awaitDiagnosis },
-    { expected: 'Checkouts continue', run: scene => sell(scene, scene.seconds) },
+    { expected: 'Checkouts continue', run: context => sell(context, context.seconds) },
   ],
   healed: '{leader} is up to date',
 }
 
-async function slowDown(scene: Scene): Promise<string> {
-  const node = await findLeader(scene)
-  await scene.fault({ kind: 'slow-disk', node, delayMs })
+async function slowDown(context: Scene): Promise<string> {
+  const node = await findLeader(context)
+  await context.fault({ kind: 'slow-disk', node, delayMs })
   return `commits on ${node} take ${delayMs} ms longer`
 }
 
-function awaitDiagnosis(scene: Scene): Promise<string> {
-  const { leader = '' } = scene.cast
-  return until(scene, 30_000, `the disk of ${leader} was not reported as slow`, overview => {
+function awaitDiagnosis(context: Scene): Promise<string> {
+  const { leader = '' } = context.cast
+  return until(context, 30_000, `the disk of ${leader} was not reported as slow`, overview => {
     const { slowCause, slowReason } = overview.nodes[leader] ?? {}
     return isSlow(overview, leader) && slowCause === 'disk' ? slowReason : undefined
   })

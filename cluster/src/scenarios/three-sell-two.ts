@@ -1,6 +1,5 @@
 /**
- * The same sale twice: of goods whose number is kept by quorums, and of goods of the shop. All buyers read before any of
- * them writes, so what goes wrong does so each time (SPEC.md, FS9).
+ * [FS9] The same sale in a quorum keyspace and in the shop. All reads precede all writes, so an update is always lost.
  */
 
 import { type Scene, type Story, Unexpected } from './scenario.ts'
@@ -10,7 +9,7 @@ const buyers = [0, 1, 2]
 const goods = 2
 const number = '/kv/lesson/goods'
 
-/** What the buyers of a running story know. */
+/** The state that the steps share. */
 interface Sale {
   readonly read: readonly number[]
   readonly item: string
@@ -38,44 +37,48 @@ export const threeSellTwo: Story = {
 const why =
   'between a read and its write, other clients can sell the same units; in a transaction, the leader checks and decrements the stock atomically'
 
-async function stockNumber(scene: Scene): Promise<string> {
-  const { version } = await must<{ version: number }>(scene.call(nodeOf(scene, 0), 'PUT', number, goods))
+async function stockNumber(context: Scene): Promise<string> {
+  const { version } = await must<{ version: number }>(context.call(nodeOf(context, 0), 'PUT', number, goods))
   return `the count is ${goods}, at version ${version}`
 }
 
-async function readNumber(scene: Scene): Promise<string> {
-  const answers = buyers.map(buyer =>
-    must<{ value: number }>(scene.call(nodeOf(scene, buyer), 'GET', number)),
+async function readNumber(context: Scene): Promise<string> {
+  const responses = buyers.map(buyer =>
+    must<{ value: number }>(context.call(nodeOf(context, buyer), 'GET', number)),
   )
-  const read = (await Promise.all(answers)).map(({ value }) => value)
+  const read = (await Promise.all(responses)).map(({ value }) => value)
   if (read.some(value => value !== goods)) throw new Unexpected(`they read ${read.join(', ')}`)
-  sales.set(scene, { read })
+  sales.set(context, { read })
   return `they read ${read.join(', ')}`
 }
 
-async function writeBack(scene: Scene): Promise<string> {
-  const { read = [] } = sales.get(scene) ?? {}
+async function writeBack(context: Scene): Promise<string> {
+  const { read = [] } = sales.get(context) ?? {}
   await Promise.all(
-    read.map((value, buyer) => must(scene.call(nodeOf(scene, buyer), 'PUT', number, value - 1))),
+    read.map((value, buyer) => must(context.call(nodeOf(context, buyer), 'PUT', number, value - 1))),
   )
-  const { value: left } = await must<{ value: number }>(scene.call(nodeOf(scene, 0), 'GET', number))
+  const { value: left } = await must<{ value: number }>(context.call(nodeOf(context, 0), 'GET', number))
   const seen = `${read.length} sold of ${goods}, and the stored count is ${left}`
   if (left !== goods - 1) throw new Unexpected(seen)
   return seen
 }
 
-async function stockShop(scene: Scene): Promise<string> {
-  const item = await stocked(scene, goods)
-  const filled = await Promise.all(buyers.map(buyer => orderOf(scene, nodeOf(scene, buyer), item)))
-  sales.set(scene, { item, users: filled.map(({ user }) => user), orders: filled.map(({ order }) => order) })
+async function stockShop(context: Scene): Promise<string> {
+  const item = await stocked(context, goods)
+  const filled = await Promise.all(buyers.map(buyer => orderOf(context, nodeOf(context, buyer), item)))
+  sales.set(context, {
+    item,
+    users: filled.map(({ user }) => user),
+    orders: filled.map(({ order }) => order),
+  })
   return `${goods} in stock, ${filled.length} orders of one unit`
 }
 
-async function checkOut(scene: Scene): Promise<string> {
-  const { item = '', users = [], orders = [] } = sales.get(scene) ?? {}
-  const paid = await Promise.all(orders.map((order, buyer) => isPaid(scene, nodeOf(scene, buyer), order)))
+async function checkOut(context: Scene): Promise<string> {
+  const { item = '', users = [], orders = [] } = sales.get(context) ?? {}
+  const paid = await Promise.all(orders.map((order, buyer) => isPaid(context, nodeOf(context, buyer), order)))
   const sold = paid.filter(Boolean).length
-  const get = <Body>(path: string) => must<Body>(scene.call(nodeOf(scene, 0), 'GET', path))
+  const get = <Body>(path: string) => must<Body>(context.call(nodeOf(context, 0), 'GET', path))
   const { stock } = await get<{ stock: number }>(`/stock/find/${item}`)
   const credits = await Promise.all(users.map(user => get<{ credit: number }>(`/payment/find_user/${user}`)))
   const money = credits.reduce((sum, { credit }) => sum + 1 - credit, 0)
