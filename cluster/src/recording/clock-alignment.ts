@@ -1,12 +1,11 @@
 /**
- * One time axis for the clocks of all nodes. Two nodes that exchange messages bound the difference of their clocks: no
- * message arrives before it left. The measured offsets, where a recording has them, are corrected to fit these bounds.
+ * [TR4] Aligns the clocks of all nodes. Recorded offsets are corrected so that no message arrives before it is sent.
  */
 
-/** By node, as its blocks say: how far the wall clocks of its peers are ahead of its own. */
+/** By node: how far the wall clocks of its peers are ahead of its own. */
 export type Clocks = Readonly<Record<string, Readonly<Record<string, { readonly offsetMs: number }>>>>
 
-/** A message between two nodes. By their own clocks, it took this long. */
+/** The arrival time by the receiver's clock, minus the send time by the sender's. */
 export interface Passage {
   readonly from: string
   readonly to: string
@@ -16,21 +15,21 @@ export interface Passage {
 /** Recordings round to microseconds, so simultaneous events may differ by this much. */
 export const roundingMs = 0.005
 
-const mostRounds = 50
+const maxRounds = 50
 
 export class Timeline {
-  /** No moment of the trace is further off than this. */
+  /** The maximum error of an aligned timestamp. */
   readonly errorMs: number
   readonly #reference: string
   readonly #shifts = new Map<string, number>()
-  /** The shortest passage for each direction of each link. */
+  /** The shortest delay in each direction of each link. */
   readonly #shortest = new Map<string, Passage>()
 
-  constructor(passages: Iterable<Passage>, clocks: Clocks = {}) {
-    for (const passage of passages) {
-      const key = `${passage.from} ${passage.to}`
+  constructor(delays: Iterable<Passage>, clocks: Clocks = {}) {
+    for (const delay of delays) {
+      const key = `${delay.from} ${delay.to}`
       const known = this.#shortest.get(key)
-      if (known === undefined || passage.tookMs < known.tookMs) this.#shortest.set(key, passage)
+      if (known === undefined || delay.tookMs < known.tookMs) this.#shortest.set(key, delay)
     }
     const nodes = new Set([...this.#shortest.values()].flatMap(({ from, to }) => [from, to]))
     for (const [node, peers] of Object.entries(clocks)) {
@@ -40,11 +39,11 @@ export class Timeline {
     this.#reference = reference
     for (const node of nodes) this.#shifts.set(node, this.#measured(node, clocks))
     this.#correct()
-    this.#settle()
+    this.#centre()
     this.errorMs = this.#error()
   }
 
-  /** To be added to the times of a node. */
+  /** The offset to add to the node's timestamps. */
   shift(node: string): number {
     return this.#shifts.get(node) ?? 0
   }
@@ -61,36 +60,36 @@ export class Timeline {
     return (here - there) / 2
   }
 
-  /** Moves the nodes apart until no message arrives before it left, which some clocks can always achieve. */
+  /** Shifts the clocks until no delay is negative. Such shifts always exist. */
   #correct(): void {
-    for (let round = 0; round < mostRounds; round++) {
-      let isRight = true
+    for (let round = 0; round < maxRounds; round++) {
+      let isCausal = true
       for (const { from, to, tookMs } of this.#shortest.values()) {
         const early = this.shift(from) - this.shift(to) - tookMs
         if (early <= 1e-6) continue
-        isRight = false
+        isCausal = false
         const part = from === this.#reference || to === this.#reference ? 1 : 0.5
         if (to !== this.#reference) this.#shifts.set(to, this.shift(to) + early * part)
         if (from !== this.#reference) this.#shifts.set(from, this.shift(from) - early * part)
       }
-      if (isRight) return
+      if (isCausal) return
     }
   }
 
-  /** The axis shows the clock in the middle, with which most nodes agree. */
-  #settle(): void {
+  /** Makes the median clock the time axis. */
+  #centre(): void {
     const sorted = [...this.#shifts.values()].sort((one, other) => one - other)
-    const usual = sorted[(sorted.length - 1) >> 1] ?? 0
-    for (const [node, shift] of this.#shifts) this.#shifts.set(node, shift - usual)
+    const median = sorted[(sorted.length - 1) >> 1] ?? 0
+    for (const [node, shift] of this.#shifts) this.#shifts.set(node, shift - median)
   }
 
-  /** A link with messages both ways leaves this much room for the difference of its clocks. */
+  /** Half the shortest round trip of a link bounds the error between its clocks. */
   #error(): number {
-    let most = 0
+    let maxMs = 0
     for (const { from, to, tookMs } of this.#shortest.values()) {
       const back = this.#shortest.get(`${to} ${from}`)
-      if (back !== undefined) most = Math.max(most, (tookMs + back.tookMs) / 2)
+      if (back !== undefined) maxMs = Math.max(maxMs, (tookMs + back.tookMs) / 2)
     }
-    return most
+    return maxMs
   }
 }

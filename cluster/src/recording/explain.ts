@@ -1,4 +1,6 @@
 /** Says in one sentence where the time of a request went. */
+
+import { millisecondDigits, preciseDuration } from '../text/format.ts'
 import type { Segment, Spent } from './trace/critical-path.ts'
 import type { Wait } from './trace/waits.ts'
 
@@ -17,10 +19,10 @@ const leastMs = 0.05
  */
 export function explain(tookMs: number, path: readonly Segment[]): string {
   const { network, disk, code, waiting } = sumsOf(path)
-  if (waiting > tookMs / 2) return `${duration(tookMs)}, of which ${waited(tookMs, path)}`
-  const unit = tookMs < 1_000 ? figure : duration
+  if (waiting > tookMs / 2) return `${preciseDuration(tookMs)}, of which ${waited(tookMs, path)}`
+  const unit = tookMs < 1_000 ? millisecondDigits : preciseDuration
   const parts = Object.entries({ network, disk, code, waiting }).filter(([, ms]) => ms >= leastMs)
-  return `${duration(tookMs)}: ${parts.map(([spent, ms]) => `${unit(ms)} ${spent}`).join(', ')}`
+  return `${preciseDuration(tookMs)}: ${parts.map(([spent, ms]) => `${unit(ms)} ${spent}`).join(', ')}`
 }
 
 /** The longest waits, with their reasons. A request may wait for the same thing several times. */
@@ -39,16 +41,7 @@ function waited(tookMs: number, path: readonly Segment[]): string {
     .filter(({ ms, wait }, index) => index === 0 || ms > tookMs / 10 || wait.why.startsWith('a leader'))
     .map(({ wait: { why, because }, ms }) => {
       const what = why.startsWith('a leader') ? `without ${why}` : `waiting for ${why}`
-      return `${duration(ms)} ${what}${because === undefined ? '' : ` (${because})`}`
+      return `${preciseDuration(ms)} ${what}${because === undefined ? '' : ` (${because})`}`
     })
     .join(' and ')
-}
-
-/** Three significant digits: `10.4 ms`, `2.61 s`. */
-export function duration(ms: number): string {
-  return ms < 1_000 ? `${figure(ms)} ms` : `${(ms / 1_000).toPrecision(3)} s`
-}
-
-function figure(ms: number): string {
-  return ms < 100 ? ms.toFixed(1) : ms.toFixed(0)
 }

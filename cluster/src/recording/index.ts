@@ -1,5 +1,6 @@
-/** From recordings of all nodes to traces that a person understands (README.md). Nothing here needs Node.js. */
+/** Builds request traces and the cluster history from recordings (README.md). Needs no Node.js API. */
 
+export { preciseDuration as duration } from '../text/format.ts'
 export type { Change } from './changes.ts'
 export type { Choice, Disk } from './choices.ts'
 export { type Clocks, Timeline } from './clock-alignment.ts'
@@ -12,7 +13,7 @@ export type { Lead } from './event-log/leadership.ts'
 export { type TapeNote, tapeNotes } from './event-log/notes.ts'
 export { type FigureName, Seconds } from './event-log/seconds.ts'
 export { isView, termLabel } from './event-log/term-label.ts'
-export { duration, explain, sumsOf } from './explain.ts'
+export { explain, sumsOf } from './explain.ts'
 export { joinFound, RequestFinder, type RequestQuery } from './find-requests.ts'
 export { entriesOf, recordingOf } from './from-blocks.ts'
 export type { Passage } from './messages.ts'

@@ -34,7 +34,7 @@ test('shows each message with both its ends, although the clocks differ and a re
   expect(choices).toMatchObject([{ node: 'n1', group: 'kv.0', slot: 7 }])
 })
 
-test('counts the messages that arrived, and of which nobody tells when they were sent', async () => {
+test('counts the messages that arrived, but whose send time is not recorded', async () => {
   const { entries } = putsInOneSlot(1)
   const arrived = entries.filter(({ kind }) => kind !== 'sent')
   expect(await closeupOf(arrived, {}, query, noPause)).toMatchObject({ messages: [], unsent: 2 })
@@ -43,7 +43,7 @@ test('counts the messages that arrived, and of which nobody tells when they were
   expect(await closeupOf(arrived, {}, others, noPause)).toMatchObject({ unsent: 0 })
 })
 
-test('a lost message is told once with its reason, whichever end noted it', async () => {
+test('a lost message is reported once with its reason, whichever end noted it', async () => {
   const { entries } = putsInOneSlot(1)
   const sent = entries.filter(entry => entry.kind === 'sent')
   const [accept, accepted] = sent
@@ -62,7 +62,7 @@ test('a lost message is told once with its reason, whichever end noted it', asyn
   }
 })
 
-test('of too many messages some are told, but every lost one, and only those of the wanted groups', async () => {
+test('of too many messages some are reported, but every lost one, and only those of the wanted groups', async () => {
   const { entries } = putsInOneSlot(1)
   const [one] = entries.filter(entry => entry.kind === 'sent')
   if (one === undefined) throw new Error('there is a message')

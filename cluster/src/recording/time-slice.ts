@@ -1,6 +1,6 @@
-/** Everything that happened in a short time: the messages between nodes, what their disks wrote, and what was chosen. */
+/** A time slice: the messages between nodes, the disk commits and the chosen slots of a short period. */
 import type { Committed, Handled, Lost, RecordingEntry, Sent } from '@synod/runtime/host'
-import { type Clocks, type Passage as Pair, Timeline } from './clock-alignment.ts'
+import { type Clocks, type Passage, Timeline } from './clock-alignment.ts'
 import { apart, joined } from './coalesce.ts'
 import { actorTypeOf, groupOf, isAsker, nodeOf } from './names.ts'
 import { type Quorum, Quorums, type ReplicaVotes } from './quorums.ts'
@@ -13,12 +13,12 @@ export type MessageKind = (typeof messageKinds)[number]
 export interface CloseupQuery {
   readonly fromMs: number
   readonly toMs: number
-  /** Left out: all. */
+  /** Default: all. */
   readonly groups?: ReadonlySet<string>
   readonly kinds: ReadonlySet<MessageKind>
-  /** The replica sets of keys without a log. */
+  /** The replica sets of quorum keyspaces. */
   readonly replicaSets?: Readonly<Record<string, ReplicaVotes>>
-  /** The most messages that are told one by one. */
+  /** Above this number, messages are sampled. */
   readonly most: number
   readonly kindOf: (message: Pick<Sent, 'from' | 'to' | 'type'>) => MessageKind
 }
@@ -31,7 +31,7 @@ export interface CloseupMessage {
   readonly slot?: number
   readonly term?: string
   readonly sentMs: number
-  /** Absent if it was lost, or if nobody knows. */
+  /** Absent if the message was lost, or its arrival is not recorded. */
   readonly arrivedMs?: number
   /** Why it was lost. */
   readonly lost?: string
@@ -42,7 +42,7 @@ export interface Fsync {
   readonly group: string
   readonly fromMs: number
   readonly toMs: number
-  /** Several that nobody could tell apart. */
+  /** The number of commits that were coalesced. */
   readonly count: number
 }
 
@@ -55,31 +55,28 @@ export interface Choosing {
 }
 
 export interface Closeup {
-  /** All in the order of time. */
+  /** All lists are sorted by time. */
   readonly messages: readonly CloseupMessage[]
-  /** 8: only every eighth message is told. Of lost ones and elections, as many as possible are. */
+  /** The sampling rate: 8 means every eighth message. Losses and elections are sampled separately, to keep more. */
   readonly oneIn: number
-  /** Messages that are not told. */
+  /** The number of messages that sampling omitted. */
   readonly leftOut: number
-  /**
-   * Messages that arrived from a sender whose record was not read: they had been on their way for long, or the record is
-   * gone. They are not told.
-   */
+  /** The number of messages omitted for lack of the sender's record, which is too early or was overwritten. */
   readonly unsent: number
   readonly fsyncs: readonly Fsync[]
   readonly choices: readonly Choosing[]
   readonly quorums: readonly Quorum[]
-  /** The nodes whose recordings have anything of this time. Each node does something several times a second. */
+  /** The nodes whose recordings cover the period. Even an idle node records several entries a second. */
   readonly recorded: readonly string[]
-  /** No moment is further off than this, because the clocks of the nodes differ. */
+  /** The maximum error of a timestamp due to clock skew. */
   readonly errorMs: number
 }
 
-const entriesInStep = 1_000
+const entriesPerPause = 1_000
 
 /**
- * `entries`: of a little more than the time that is asked for, because a message may be on its way at either end.
- * `pause` is awaited after each thousand, for a process that has other work.
+ * `entries` must cover slightly more than the period, because messages may be in flight at either end. `pause` is
+ * awaited regularly, so that the process can do other work.
  */
 export async function closeupOf(
   entries: Iterable<RecordingEntry>,
@@ -87,22 +84,22 @@ export async function closeupOf(
   query: CloseupQuery,
   pause: () => Promise<void>,
 ): Promise<Closeup> {
-  const seen = new Seen(query)
+  const builder = new SliceBuilder(query)
   let count = 0
   for (const entry of entries) {
-    seen.take(entry)
-    if (++count % entriesInStep === 0) await pause()
+    builder.add(entry)
+    if (++count % entriesPerPause === 0) await pause()
   }
-  return seen.result(clocks)
+  return builder.result(clocks)
 }
 
-class Seen {
+class SliceBuilder {
   readonly #query: CloseupQuery
-  /** By receiver and position: a message that was kept on purpose is recorded twice. */
+  /** By receiver and position, because an archived message is recorded twice. */
   readonly #sent = new Map<string, Sent>()
   readonly #arrivals = new Map<string, number>()
   /** Messages of other nodes, by receiver and position. */
-  readonly #heard = new Map<string, Handled>()
+  readonly #handled = new Map<string, Handled>()
   readonly #lost = new Map<string, Lost>()
   readonly #commits = new Map<string, Committed>()
   readonly #choices = new Map<string, Handled>()
@@ -114,7 +111,7 @@ class Seen {
     this.#quorums = new Quorums(query.replicaSets ?? {})
   }
 
-  take(entry: RecordingEntry): void {
+  add(entry: RecordingEntry): void {
     if (entry.node !== '') this.#nodes.add(entry.node)
     switch (entry.kind) {
       case 'sent':
@@ -126,73 +123,68 @@ class Seen {
         }
         return
       case 'lost':
-        if (nodeOf(senderOf(entry)) !== nodeOf(entry.to)) this.#lost.set(lossOf(entry), entry)
+        if (nodeOf(senderOf(entry)) !== nodeOf(entry.to)) this.#lost.set(lossKey(entry), entry)
         return
       case 'committed':
         this.#commits.set(`${entry.process} ${entry.turn}`, entry)
         return
       case 'handled':
         this.#quorums.take(entry)
-        if (entry.cause < 0) this.#heard.set(`${entry.node} ${entry.cause}`, entry)
+        if (entry.cause < 0) this.#handled.set(`${entry.node} ${entry.cause}`, entry)
         if (entry.type === 'chosen') this.#choices.set(`${groupOf(entry.actor)} ${entry.subject.slot}`, entry)
     }
   }
 
   result(clocks: Clocks): Closeup {
-    const timeline = new Timeline(this.#pairs(), clocks)
+    const alignment = new Timeline(this.#delays(), clocks)
     const at = (entry: { readonly node: string; readonly atMs: number }) => {
-      return entry.atMs + timeline.shift(entry.node)
+      return entry.atMs + alignment.shift(entry.node)
     }
     const { fromMs, toMs, most } = this.#query
     const isWithin = (beginMs: number, endMs: number) => endMs >= fromMs && beginMs <= toMs
-    const messages = this.#messages(timeline).filter(({ sentMs, arrivedMs = sentMs }) => {
+    const messages = this.#messages(alignment).filter(({ sentMs, arrivedMs = sentMs }) => {
       return isWithin(sentMs, arrivedMs)
     })
-    const told = thinned(messages, most)
+    const included = sampled(messages, most)
+    const isShown = ({ group, atMs }: Choosing | Quorum) => this.#isWanted(group) && isWithin(atMs, atMs)
+    const fsyncs = [...this.#commits.values()]
+      .flatMap(commit => this.#fsyncsOf(commit, at(commit)))
+      .filter(fsync => isWithin(fsync.fromMs, fsync.toMs))
+      .sort((one, other) => one.fromMs - other.fromMs)
+    const choices = [...this.#choices.values()]
+      .map(event => ({
+        node: event.node,
+        group: groupOf(event.actor),
+        slot: event.subject.slot ?? 0,
+        atMs: at(event),
+      }))
+      .filter(isShown)
+      .sort((one, other) => one.atMs - other.atMs)
     return {
-      messages: told,
+      messages: included,
       oneIn: oneInOf(messages, most),
-      leftOut: messages.length - told.length,
-      unsent: [...this.#heard].filter(([place, event]) => {
+      leftOut: messages.length - included.length,
+      unsent: [...this.#handled].filter(([key, event]) => {
         const { actor: to, from, type } = event
-        return !this.#sent.has(place) && isWithin(at(event), at(event)) && this.#isAsked({ from, to, type })
+        return !this.#sent.has(key) && isWithin(at(event), at(event)) && this.#matches({ from, to, type })
       }).length,
-      fsyncs: joined(
-        sorted(
-          [...this.#commits.values()].flatMap(commit => this.#fsyncsOf(commit, at(commit))),
-          ({ fromMs }) => fromMs,
-        ).filter(fsync => isWithin(fsync.fromMs, fsync.toMs)),
-        toMs - fromMs,
-      ),
-      choices: apart(
-        sorted(
-          [...this.#choices.values()].map(event => ({
-            node: event.node,
-            group: groupOf(event.actor),
-            slot: event.subject.slot ?? 0,
-            atMs: at(event),
-          })),
-          ({ atMs }) => atMs,
-        ).filter(({ group, atMs }) => this.#isWanted(group) && isWithin(atMs, atMs)),
-        toMs - fromMs,
-      ),
-      quorums: this.#quorums
-        .reached(this.#sent, at)
-        .filter(({ group, atMs }) => this.#isWanted(group) && isWithin(atMs, atMs)),
+      fsyncs: joined(fsyncs, toMs - fromMs),
+      choices: apart(choices, toMs - fromMs),
+      quorums: this.#quorums.reached(this.#sent, at).filter(isShown),
       recorded: [...this.#nodes].sort(),
-      errorMs: timeline.errorMs,
+      errorMs: alignment.errorMs,
     }
   }
 
-  #messages(timeline: Timeline): CloseupMessage[] {
+  #messages(alignment: Timeline): CloseupMessage[] {
     const losses = new Map(this.#lost)
     const messages: CloseupMessage[] = []
     const add = (entry: Sent | Lost, arrivedMs?: number, lost?: string) => {
       const { type, to, subject } = entry
       const from = senderOf(entry)
-      if (!this.#isAsked({ from, to, type })) return
+      if (!this.#matches({ from, to, type })) return
       const kind = this.#query.kindOf(entry)
-      const sentMs = entry.atMs + timeline.shift(entry.node)
+      const sentMs = entry.atMs + alignment.shift(entry.node)
       messages.push({
         kind,
         type,
@@ -205,17 +197,17 @@ class Seen {
         ...(lost !== undefined && { lost }),
       })
     }
-    for (const [place, entry] of this.#sent) {
-      const [there, here] = [`at ${place}`, lossFrom(entry)]
+    for (const [key, entry] of this.#sent) {
+      const [there, here] = [`at ${key}`, senderLossKey(entry, entry.event)]
       const loss = losses.get(there) ?? losses.get(here)
       losses.delete(there)
       losses.delete(here)
-      const arrivedAt = this.#arrivals.get(place)
-      const arrivedMs = arrivedAt === undefined ? undefined : arrivedAt + timeline.shift(nodeOf(entry.to))
+      const arrivedAt = this.#arrivals.get(key)
+      const arrivedMs = arrivedAt === undefined ? undefined : arrivedAt + alignment.shift(nodeOf(entry.to))
       add(entry, loss === undefined ? arrivedMs : undefined, loss?.reason)
     }
     for (const loss of losses.values()) add(loss, undefined, loss.reason)
-    return sorted(messages, ({ sentMs }) => sentMs)
+    return messages.sort((one, other) => one.sentMs - other.sentMs)
   }
 
   /** One commit holds the rows of several groups. */
@@ -226,7 +218,7 @@ class Seen {
       .map(group => ({ node, group, fromMs, toMs: fromMs + tookMs, count: 1 }))
   }
 
-  #isAsked(message: Pick<Sent, 'from' | 'to' | 'type'>): boolean {
+  #matches(message: Pick<Sent, 'from' | 'to' | 'type'>): boolean {
     const { kinds, kindOf } = this.#query
     const isWanted = this.#isWanted(groupOf(message.from)) || this.#isWanted(groupOf(message.to))
     return isWanted && kinds.has(kindOf(message))
@@ -236,9 +228,9 @@ class Seen {
     return this.#query.groups?.has(group) ?? true
   }
 
-  *#pairs(): Iterable<Pair> {
-    for (const [place, { node, to, atMs }] of this.#sent) {
-      const arrivedMs = this.#arrivals.get(place)
+  *#delays(): Iterable<Passage> {
+    for (const [key, { node, to, atMs }] of this.#sent) {
+      const arrivedMs = this.#arrivals.get(key)
       if (arrivedMs !== undefined) yield { from: node, to: nodeOf(to), tookMs: arrivedMs - atMs }
     }
   }
@@ -246,8 +238,8 @@ class Seen {
 
 const oneInOf = (all: readonly unknown[], most: number) => Math.max(1, Math.ceil(all.length / most))
 
-/** At most `most` usual messages, and as many special ones, from the whole time. */
-function thinned(messages: readonly CloseupMessage[], most: number): readonly CloseupMessage[] {
+/** Samples evenly: at most `most` ordinary messages, and as many losses and election messages. */
+function sampled(messages: readonly CloseupMessage[], most: number): readonly CloseupMessage[] {
   const isSpecial = ({ kind, lost }: CloseupMessage) => lost !== undefined || kind === 'elections'
   const every = { usual: oneInOf(messages, most), special: oneInOf(messages.filter(isSpecial), most) }
   const seen = { usual: 0, special: 0 }
@@ -257,30 +249,20 @@ function thinned(messages: readonly CloseupMessage[], most: number): readonly Cl
   })
 }
 
-/** A request at an edge has no address. Its answer goes to this one. */
+/** An external request has no sender. Its response goes to this address. */
 function senderOf({ node, from }: Sent | Lost): string {
   return from || `${node}/kernel/asker`
 }
 
-/** A loss that the receiver noted names the position of the message, and one that the sender noted its event. */
-function lossOf(loss: Lost): string {
-  return loss.cause < 0 ? `at ${loss.node} ${loss.cause}` : lossFrom({ ...loss, event: loss.cause })
+/** A receiver records a loss by the message's position, and a sender by the sending event. */
+function lossKey(loss: Lost): string {
+  return loss.cause < 0 ? `at ${loss.node} ${loss.cause}` : senderLossKey(loss, loss.cause)
 }
 /** An event may send several messages of a type to the same actor. */
-function lossFrom({
-  process,
-  event,
-  to,
-  type,
-  subject,
-}: Pick<Sent, 'process' | 'event' | 'to' | 'type' | 'subject'>): string {
+function senderLossKey({ process, to, type, subject }: Sent | Lost, event: number): string {
   return `from ${process} ${event} ${to} ${type} ${JSON.stringify(subject)}`
 }
 
 function isMember(actor: string): boolean {
   return !isAsker(actor) && actorTypeOf(actor) !== ''
-}
-
-function sorted<Entry>(entries: readonly Entry[], by: (entry: Entry) => number): Entry[] {
-  return entries.toSorted((one, other) => by(one) - by(other))
 }

@@ -1,56 +1,55 @@
-/** When nodes did not work. */
-import type { TapeNote } from './notes.ts'
+/** Derives the periods in which nodes were down. */
+import { type Open, subjectNode, type TapeNote } from './notes.ts'
 
-/** `killed`: by a fault. `died`: by itself. `paused`: its process stood still. `starting`: it runs, and does not work yet. */
+/** `killed`: by an injected fault. `died`: crashed. `paused`: suspended or stalled. `starting`: not ready yet. */
 export type DownKind = 'killed' | 'paused' | 'stopped' | 'died' | 'starting'
 
 export interface Down {
   readonly node: string
   readonly kind: DownKind
   readonly fromMs: number
-  /** Absent while it lasts. */
+  /** Absent while the node is down. */
   readonly toMs?: number
 }
-type OpenDown = { -readonly [Name in keyof Down]: Down[Name] }
 
 export const killedByFault = 'killed by a fault'
 
-/** `notes`: with the implied ones, in the order of time. */
+/** `notes`: the result of `withImplied`. */
 export function downsOf(notes: readonly TapeNote[]): Down[] {
-  const all: OpenDown[] = []
-  const current = new Map<string, OpenDown>()
+  const all: Open<Down>[] = []
+  const current = new Map<string, Open<Down>>()
   const end = (node: string, atMs: number) => {
-    const down = current.get(node)
-    if (down !== undefined) down.toMs = atMs
+    const downtime = current.get(node)
+    if (downtime !== undefined) downtime.toMs = atMs
     current.delete(node)
   }
-  const begin = (node: string, kind: DownKind, fromMs: number) => {
+  const start = (node: string, kind: DownKind, fromMs: number) => {
     const known = current.get(node)
     if (known?.kind === kind) return
-    // A node says that it stops, and then its launcher says why it ended.
+    // A node logs its shutdown first, and its launcher then logs the cause.
     if (known?.kind === 'stopped' && kind !== 'starting') {
       known.kind = kind
       return
     }
     end(node, fromMs)
-    const down: OpenDown = { node, kind, fromMs }
-    all.push(down)
-    current.set(node, down)
+    const downtime: Open<Down> = { node, kind, fromMs }
+    all.push(downtime)
+    current.set(node, downtime)
   }
   for (const note of notes) {
-    const { node, actor, name, atMs, attributes } = note
-    const who = node === '' ? actor : node
+    const { name, atMs, attributes } = note
+    const subject = subjectNode(note)
     const kind = downKindOf(note)
-    if (kind !== undefined) begin(who, kind, atMs)
-    else if (name === 'takes part' || name === 'ready' || name === 'resumed') end(who, atMs)
+    if (kind !== undefined) start(subject, kind, atMs)
+    else if (name === 'takes part' || name === 'ready' || name === 'resumed') end(subject, atMs)
     else if (name === 'stood still') {
-      all.push({ node: who, kind: 'paused', fromMs: atMs, toMs: atMs + Number(attributes.ms) })
+      all.push({ node: subject, kind: 'paused', fromMs: atMs, toMs: atMs + Number(attributes.ms) })
     }
   }
   return all
 }
 
-/** `stopped`: the node was asked to end, which is no failure. Undefined: it is not about an end or a start. */
+/** Undefined if the note starts no downtime. `stopped` is a requested shutdown, not a failure. */
 export function downKindOf({
   name,
   attributes: { why, how },

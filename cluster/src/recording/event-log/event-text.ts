@@ -1,7 +1,8 @@
-/** Notes in the words of the cluster's story. recording/NOTES.md lists their names and attributes. */
+/** The text of each event. ../NOTES.md lists the names and attributes of the notes. */
 import type { Json } from '@synod/runtime/protocol'
+import { inSeconds } from '../../text/format.ts'
 import { faultWords } from './fault-text.ts'
-import type { TapeNote } from './notes.ts'
+import { subjectNode, type TapeNote } from './notes.ts'
 import { termLabel } from './term-label.ts'
 
 export interface Words {
@@ -9,32 +10,33 @@ export interface Words {
   readonly why?: string
 }
 type Attributes = Readonly<Record<string, Json>>
+/** `subject`: the node or actor that the note is about. */
+type Template = (attributes: Attributes, subject: string) => { text: string; why?: Json | undefined }
 
-/** `who`: the node that the note is about. */
-const known: Readonly<Record<string, (about: Attributes, who: string) => Words>> = {
-  leads: ({ group, ballot, ...begin }, who) => ({
-    text: `${who} leads ${group}, ${termLabel(String(ballot))}`,
-    ...because(whyLeads(begin)),
+const templates: Readonly<Record<string, Template>> = {
+  leads: ({ group, ballot, ...election }, node) => ({
+    text: `${node} leads ${group}, ${termLabel(String(ballot))}`,
+    why: electionCause(election),
   }),
-  'lost the lead': ({ group, ...end }, who) => ({
-    text: `${who} stepped down as leader of ${group}`,
-    ...because(whyLost(end)),
+  'lost the lead': ({ group, ...end }, node) => ({
+    text: `${node} stepped down as leader of ${group}`,
+    why: stepDownCause(end),
   }),
-  'hands over': ({ group, to, slow }, who) => ({
-    text: `${who} is transferring leadership of ${group} to ${to}`,
-    ...because(slow && `its ${slow} is slow`),
+  'hands over': ({ group, to, slow }, node) => ({
+    text: `${node} is transferring leadership of ${group} to ${to}`,
+    why: slow && `its ${slow} is slow`,
   }),
-  'link up': ({ peer }, who) => ({ text: `${who} and ${peer} reconnected` }),
-  'link down': ({ peer, why }, who) => ({ text: `${who} and ${peer} disconnected`, ...because(why) }),
-  'takes part': ({ memory }, who) =>
+  'link up': ({ peer }, node) => ({ text: `${node} and ${peer} reconnected` }),
+  'link down': ({ peer, why }, node) => ({ text: `${node} and ${peer} disconnected`, why }),
+  'takes part': ({ memory }, node) =>
     memory === 'lost'
-      ? { text: `${who} lost its durable state`, why: 'it rejoins as a new member' }
-      : { text: `${who} is an active member` },
-  'acceptor has lost its memory': ({ group }, who) => ({
-    text: `${who} does not vote in ${group}`,
+      ? { text: `${node} lost its durable state`, why: 'it rejoins as a new member' }
+      : { text: `${node} is an active member` },
+  'acceptor has lost its memory': ({ group }, node) => ({
+    text: `${node} does not vote in ${group}`,
     why: 'it lost its durable state and is recovering from its peers',
   }),
-  'acceptor has recovered': ({ group }, who) => ({ text: `${who} votes in ${group} again` }),
+  'acceptor has recovered': ({ group }, node) => ({ text: `${node} votes in ${group} again` }),
   'other members': ({ group, members }) => ({
     text: `${group} was reconfigured to ${String(members).split(' ').sort().join(', ')}`,
   }),
@@ -42,106 +44,105 @@ const known: Readonly<Record<string, (about: Attributes, who: string) => Words>>
   'shard moves': ({ shard, group }) => ({ text: `Shard ${shard} started moving to group ${group}` }),
   'shard stays': ({ shard, group, why }) => ({
     text: `Shard ${shard} was not moved to group ${group}`,
-    ...because(why),
+    why,
   }),
   'group ends': ({ group }) => ({ text: `Group ${group} was removed`, why: 'it has no shards left' }),
-  'needs a snapshot': ({ group, from }, who) => ({
-    text: `${who} is fetching a snapshot of ${group} from ${from}`,
+  'needs a snapshot': ({ group, from }, node) => ({
+    text: `${node} is fetching a snapshot of ${group} from ${from}`,
   }),
-  'cannot write a snapshot': ({ group, from }, who) => ({
-    text: `${who} cannot write the snapshot of ${group} from ${from}`,
+  'cannot write a snapshot': ({ group, from }, node) => ({
+    text: `${node} cannot write the snapshot of ${group} from ${from}`,
     why: 'a value in the snapshot cannot be stored',
   }),
-  'state file corrupt': ({ group, file, problem }, who) => ({
-    text: `${who} is rebuilding ${group}, because ${file} is corrupt or missing`,
-    ...because(problem),
+  'state file corrupt': ({ group, file, problem }, node) => ({
+    text: `${node} is rebuilding ${group}, because ${file} is corrupt or missing`,
+    why: problem,
   }),
-  'rebuild stalled': ({ group }, who) => ({
-    text: `${who} cannot rebuild ${group}`,
+  'rebuild stalled': ({ group }, node) => ({
+    text: `${node} cannot rebuild ${group}`,
     why: 'no reachable member has its state',
   }),
-  'state rebuilt': ({ group, slot }, who) => ({ text: `${who} rebuilt ${group}, up to slot ${slot}` }),
-  'restarts from its rows': ({ group, reason }, who) => ({
-    text: `${who} reloaded the stored state of ${group}`,
-    ...because(reason),
+  'state rebuilt': ({ group, slot }, node) => ({ text: `${node} rebuilt ${group}, up to slot ${slot}` }),
+  'restarts from its rows': ({ group, reason }, node) => ({
+    text: `${node} reloaded the stored state of ${group}`,
+    why: reason,
   }),
-  'cannot write a value': ({ group, key, problem }, who) => ({
-    text: `${who} cannot write ${key} of ${group}: its log grows until the value is deleted or replaced`,
-    ...because(problem),
+  'cannot write a value': ({ group, key, problem }, node) => ({
+    text: `${node} cannot write ${key} of ${group}: its log grows until the value is deleted or replaced`,
+    why: problem,
   }),
-  'command failed': ({ command, failed }, who) => ({
-    text: `${who} failed to apply a command (${command})`,
-    ...because(failed),
+  'command failed': ({ command, failed }, node) => ({
+    text: `${node} failed to apply a command (${command})`,
+    why: failed,
   }),
-  'installed a snapshot': ({ group, slot }, who) => ({
-    text: `${who} installed a snapshot of ${group}, up to slot ${slot}`,
+  'installed a snapshot': ({ group, slot }, node) => ({
+    text: `${node} installed a snapshot of ${group}, up to slot ${slot}`,
   }),
-  starts: ({ pid }, who) => ({ text: `${who} started as process ${pid}` }),
-  ready: ({ tookMs }, who) => ({
-    text: `${who} is ready${typeof tookMs === 'number' ? `, ${time(tookMs)} after starting` : ''}`,
+  starts: ({ pid }, node) => ({ text: `${node} started as process ${pid}` }),
+  ready: ({ tookMs }, node) => ({
+    text: `${node} is ready${typeof tookMs === 'number' ? `, ${time(tookMs)} after starting` : ''}`,
   }),
   confirmed: ({ release }) => ({
     text: `The upgrade to ${release} is finalized: rollback is no longer possible`,
   }),
-  stops: ({ why }, who) => ({ text: `${who} is shutting down`, ...because(why) }),
-  fails: ({ why }, who) => ({ text: `${who} failed`, ...because(why) }),
-  'stood still': ({ ms }, who) => ({
-    text: `${who} stalled for ${time(ms)}`,
+  stops: ({ why }, node) => ({ text: `${node} is shutting down`, why }),
+  fails: ({ why }, node) => ({ text: `${node} failed`, why }),
+  'stood still': ({ ms }, node) => ({
+    text: `${node} stalled for ${time(ms)}`,
     why: 'the process was suspended, or its host was overloaded',
   }),
-  vanished: (_, who) => ({
-    text: `${who} exited unexpectedly`,
+  vanished: (_, node) => ({
+    text: `${node} exited unexpectedly`,
     why: 'the process was killed, or its host went down',
   }),
-  ended: ({ why }, who) =>
-    why === 'stopped' ? { text: `${who} was stopped` } : { text: `${who} exited`, ...because(why) },
-  paused: ({ why }, who) => ({
-    text: `${who} is paused`,
-    ...because(why === 'by a fault' ? 'injected fault' : why),
+  ended: ({ why }, node) =>
+    why === 'stopped' ? { text: `${node} was stopped` } : { text: `${node} exited`, why },
+  paused: ({ why }, node) => ({
+    text: `${node} is paused`,
+    why: why === 'by a fault' ? 'injected fault' : why,
   }),
-  resumed: (_, who) => ({ text: `${who} resumed` }),
-  waits: ({ why }, who) => ({ text: `${who} is waiting to start`, ...because(why) }),
-  refused: ({ why }, who) => ({ text: `${who} cannot start`, ...because(why) }),
-  'more notes': ({ count }, who) => ({
-    text: `${who} exceeded the rate limit of its event log (events dropped: ${count})`,
+  resumed: (_, node) => ({ text: `${node} resumed` }),
+  waits: ({ why }, node) => ({ text: `${node} is waiting to start`, why }),
+  refused: ({ why }, node) => ({ text: `${node} cannot start`, why }),
+  'more notes': ({ count }, node) => ({
+    text: `${node} exceeded the rate limit of its event log (events dropped: ${count})`,
   }),
   fault: order => ({ text: faultWords(order, false), why: 'injected fault' }),
   'fault over': order => ({ text: faultWords(order, true) }),
-  failed: ({ error }, who) => ({ text: `${who} failed and is restarting`, ...because(error) }),
-  groupRestarted: ({ error }, who) => ({
-    text: `${who} exceeded its restart limit: its group restarts on this node`,
-    ...because(error),
+  failed: ({ error }, actor) => ({ text: `${actor} failed and is restarting`, why: error }),
+  groupRestarted: ({ error }, actor) => ({
+    text: `${actor} exceeded its restart limit: its group restarts on this node`,
+    why: error,
   }),
-  groupStopped: ({ error }, who) => ({
-    text: `${who} exceeded its restart limit: its group is stopped on this node`,
-    ...because(error),
+  groupStopped: ({ error }, actor) => ({
+    text: `${actor} exceeded its restart limit: its group is stopped on this node`,
+    why: error,
   }),
-  nodeEnds: ({ error }, who) => ({
-    text: `${who} exceeded its restart limit: the node exits`,
-    ...because(error),
+  nodeEnds: ({ error }, actor) => ({
+    text: `${actor} exceeded its restart limit: the node exits`,
+    why: error,
   }),
 }
 
-/** Notes about a whole node, or about its part in a group. All others are about one actor. */
-const ofActors: ReadonlySet<string> = new Set(['failed', 'groupRestarted', 'groupStopped', 'nodeEnds'])
+/** These notes are about an actor, and all others about a node. */
+const actorEvents: ReadonlySet<string> = new Set(['failed', 'groupRestarted', 'groupStopped', 'nodeEnds'])
 
-type Told = Pick<TapeNote, 'node' | 'actor' | 'name' | 'attributes'>
+type Note = Pick<TapeNote, 'node' | 'actor' | 'name' | 'attributes'>
 
-export function wordsOf({ node, actor, name, attributes }: Told): Words {
-  const words = known[name]
-  if (words !== undefined) return words(attributes, ofActors.has(name) ? actor : node === '' ? actor : node)
-  const { why, ...others } = attributes
+export function wordsOf(note: Note): Words {
+  const subject = actorEvents.has(note.name) ? note.actor : subjectNode(note)
+  const { text, why = '' } = templates[note.name]?.(note.attributes, subject) ?? genericText(note)
+  return why === '' ? { text } : { text, why: String(why) }
+}
+
+function genericText({ actor, name, attributes: { why, ...others } }: Note): ReturnType<Template> {
   const details = Object.entries(others).map(
     ([key, value]) => `${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
   )
-  return { text: [`${actor}: ${name}`, ...details].join('  '), ...because(why) }
+  return { text: [`${actor}: ${name}`, ...details].join('  '), why }
 }
 
-function because(why: Json | undefined): { readonly why?: string } {
-  return why === undefined || why === '' ? {} : { why: String(why) }
-}
-
-function whyLeads({ why, from, silentMs }: Attributes): string {
+function electionCause({ why, from, silentMs }: Attributes): string {
   switch (why) {
     case 'silence':
       return `${from} did not respond for ${time(silentMs)}`
@@ -162,14 +163,10 @@ function whyLeads({ why, from, silentMs }: Attributes): string {
   }
 }
 
-function whyLost({ why, by, ballot, silentMs }: Attributes): string {
+function stepDownCause({ why, by, ballot, silentMs }: Attributes): string {
   if (why === 'no majority') return `no majority responded for ${time(silentMs)}`
   if (why === 'preempted') return `preempted by ${by} with ${termLabel(String(ballot))}`
   return String(why ?? '')
 }
 
-/** `0.34 s`, `2.6 s`, `140 s` */
-function time(ms: Json | undefined): string {
-  const seconds = Number(ms ?? 0) / 1_000
-  return `${seconds < 1 ? seconds.toFixed(2) : seconds < 100 ? seconds.toFixed(1) : Math.round(seconds)} s`
-}
+const time = (ms: Json | undefined): string => inSeconds(Number(ms ?? 0))

@@ -5,7 +5,7 @@ import type { TapeNote } from './notes.ts'
 type Line = readonly [atMs: number, node: string, name: string, attributes?: object, actor?: string]
 
 /** The launcher's notes have no node, and name it as their actor. */
-function told(...lines: Line[]): string[] {
+function reported(...lines: Line[]): string[] {
   const notes = lines.map(([atMs, node, name, attributes = {}, actor = node]) => {
     return { node, process: `of ${node}`, atMs, actor, name, attributes } as TapeNote
   })
@@ -14,15 +14,15 @@ function told(...lines: Line[]): string[] {
 
 const silence = { group: 'orders.0', ballot: '3.n3.1-a', why: 'silence', from: 'n1', silentMs: 2_600 }
 
-test('[EV1] a lead says why it began', () => {
-  expect(told([0, 'n3', 'leads', silence])).toEqual([
+test('[EV1] an election names its cause', () => {
+  expect(reported([0, 'n3', 'leads', silence])).toEqual([
     'n3 leads orders.0, ballot 3: n1 did not respond for 2.6 s',
   ])
 })
 
-test('[EV2] a killed node explains its links and its lead', () => {
+test('[EV2] a killed node explains its links and the election', () => {
   expect(
-    told(
+    reported(
       [0, '', 'ended', { why: 'killed by a fault' }, 'n1'],
       [1, 'n2', 'link down', { peer: 'n1', link: 5, why: 'the peer closed' }],
       [2, 'n3', 'link down', { peer: 'n1', link: 6, why: 'the peer closed' }],
@@ -38,16 +38,16 @@ test('[EV2] a killed node explains its links and its lead', () => {
   ])
 })
 
-test('[EV1] a lead after a silence says so if the node was paused, and names its end if it had ended', () => {
+test('[EV1] an election after a silence says so if the node was paused, and names its end if it had ended', () => {
   const lead: Line = [900, 'n3', 'leads', silence]
-  expect(told([0, '', 'paused', {}, 'n1'], lead)[1]).toContain(': n1 did not respond for 2.6 s')
-  expect(told([0, '', 'ended', {}, 'n1'], lead)[1]).toContain(': n1 had exited')
+  expect(reported([0, '', 'paused', {}, 'n1'], lead)[1]).toContain(': n1 did not respond for 2.6 s')
+  expect(reported([0, '', 'ended', {}, 'n1'], lead)[1]).toContain(': n1 had exited')
 })
 
-test('[EV1] a link that breaks by itself is told once, with its return', () => {
+test('[EV1] a link that breaks by itself is reported once, with its return', () => {
   const down = { link: 5, why: 'silent for 5000 ms' }
   expect(
-    told(
+    reported(
       [0, 'n2', 'link down', { peer: 'n1', ...down }],
       [3, 'n1', 'link down', { peer: 'n2', ...down }],
       [900, 'n1', 'link up', { peer: 'n2', link: 6 }],
@@ -59,7 +59,7 @@ test('[EV1] a link that breaks by itself is told once, with its return', () => {
 test('[EV1, EV2] a partition is one fault, although each node gets its rules', () => {
   const order = { id: 'partition-1', kind: 'partition', sides: [['n1'], ['n2', 'n3']], oneWay: false }
   expect(
-    told(
+    reported(
       [0, '', 'fault', order, 'fault'],
       [4, 'n1', 'fault', { id: 'partition-1/n1-n2', action: 'cut', from: 'n1', to: 'n2' }],
       [5_100, 'n1', 'link down', { peer: 'n2', link: 5, why: 'silent for 5000 ms' }],
@@ -76,7 +76,7 @@ test('a cut in one direction says who does not hear whom', () => {
   const order = { id: 'partition-1', kind: 'partition', sides: [['n1'], ['n2']], oneWay: true }
   const wider = { ...order, sides: [['n1'], ['n2', 'n3']] }
   expect(
-    told(
+    reported(
       [0, '', 'fault', order, 'fault'],
       [5, '', 'fault over', order, 'fault'],
       [9, '', 'fault', wider, 'fault'],
@@ -109,12 +109,11 @@ test.each([
     'n1 will crash before it commits the next vote: injected fault',
     'n1 crashed at vote',
   ],
-])('%j is told in words, like its end', (order, begin, end) => {
+])('%j is described, like its end', (order, begin, end) => {
   const attributes = { id: 'f', ...order }
-  expect(told([0, '', 'fault', attributes, 'fault'], [5, '', 'fault over', attributes, 'fault'])).toEqual([
-    begin,
-    end,
-  ])
+  expect(reported([0, '', 'fault', attributes, 'fault'], [5, '', 'fault over', attributes, 'fault'])).toEqual(
+    [begin, end],
+  )
 })
 
 test('[EV3] a process that vanished is missed when the next one begins, and one that said goodbye is not', () => {
@@ -142,7 +141,11 @@ test('[EV3] a process that vanished is missed when the next one begins, and one 
 test('what a node does in all its groups is one event', () => {
   const lost = 'acceptor has lost its memory'
   expect(
-    told([0, 'n1', lost, { group: 'a' }], [1, 'n1', lost, { group: 'b' }], [2, 'n2', lost, { group: 'a' }]),
+    reported(
+      [0, 'n1', lost, { group: 'a' }],
+      [1, 'n1', lost, { group: 'b' }],
+      [2, 'n2', lost, { group: 'a' }],
+    ),
   ).toMatchObject(
     [/^n1 does not vote in a, b:/, /^n2 does not vote in a:/].map(text => expect.stringMatching(text)),
   )
@@ -150,7 +153,7 @@ test('what a node does in all its groups is one event', () => {
 
 test('[EV2] nodes that end with their launcher explain their links', () => {
   expect(
-    told(
+    reported(
       [0, 'n1', 'stops', { why: 'the launcher is gone' }],
       [2, 'n2', 'link down', { peer: 'n1', link: 5, why: 'this node stops' }],
       [3, 'n2', 'stops', { why: 'the launcher is gone' }],
@@ -160,7 +163,7 @@ test('[EV2] nodes that end with their launcher explain their links', () => {
 
 test('[EV2] a partition explains nothing once it is over', () => {
   const order = { id: 'partition-1', kind: 'partition', sides: [['n1'], ['n2']] }
-  const lines = told(
+  const lines = reported(
     [0, '', 'fault', order, 'fault'],
     [9_000, '', 'fault over', order, 'fault'],
     [60_000, 'n1', 'link down', { peer: 'n2', link: 5, why: 'code 1006' }],
@@ -171,33 +174,33 @@ test('[EV2] a partition explains nothing once it is over', () => {
 test('[EV1] a node that stood still says so, unless a fault had paused it', () => {
   const line: Line = [20_000, 'n1', 'second', { node: { ms: 12_000 } }]
   const silent: Line = [13_100, 'n2', 'link down', { peer: 'n1', link: 5, why: 'silent for 5000 ms' }]
-  expect(told(silent, line)).toEqual([
+  expect(reported(silent, line)).toEqual([
     'n1 stalled for 12.0 s: the process was suspended, or its host was overloaded',
   ])
-  expect(told([8_100, '', 'paused', { why: 'by a fault' }, 'n1'], silent, line)).toEqual([
+  expect(reported([8_100, '', 'paused', { why: 'by a fault' }, 'n1'], silent, line)).toEqual([
     'n1 is paused: injected fault',
   ])
 })
 
 test('a fault with a duration ends by itself', () => {
   const order = { id: 'drop-1', kind: 'drop', to: 'n1', durationMs: 2_000, probability: 1 }
-  expect(told([0, '', 'fault', order, 'fault'], [1_000, 'n1', 'second'])).toHaveLength(1)
-  expect(told([0, '', 'fault', order, 'fault'], [3_000, 'n1', 'second'])).toEqual([
+  expect(reported([0, '', 'fault', order, 'fault'], [1_000, 'n1', 'second'])).toHaveLength(1)
+  expect(reported([0, '', 'fault', order, 'fault'], [3_000, 'n1', 'second'])).toEqual([
     'messages to n1 are dropped for 2 s: injected fault',
     'messages to n1 are no longer dropped',
   ])
 })
 
 test('a note that nobody knows is shown as it is', () => {
-  expect(told([0, 'n1', 'greets', { whom: 'ann', times: 2 }, 'n1/counter/a'])).toEqual([
+  expect(reported([0, 'n1', 'greets', { whom: 'ann', times: 2 }, 'n1/counter/a'])).toEqual([
     'n1/counter/a: greets  whom=ann  times=2',
   ])
 })
 
-test('[EV2] nodes that start together and wait for a moment are no news', () => {
+test('[EV2] nodes that start together and wait for a moment are not reported', () => {
   const alone = 'a new cluster begins when all its nodes are there'
   const wait: Line = [900, 'n1', 'waits', { why: alone }]
-  expect(told([800, 'n1', 'waits', { why: 'no majority' }], wait)).toEqual([
+  expect(reported([800, 'n1', 'waits', { why: 'no majority' }], wait)).toEqual([
     `n1 is waiting to start: ${alone}`,
   ])
   const greeted: Line = [
@@ -207,6 +210,6 @@ test('[EV2] nodes that start together and wait for a moment are no news', () => 
     { peer: 'n2', link: 5, why: 'the peer closed: askAgain: n2 has settled' },
   ]
   const again: Line = [960, 'n1', 'link up', { peer: 'n2', link: 6 }]
-  expect(told(wait, greeted, again, [1_500, '', 'ready', {}, 'n1'])).toEqual(['n1 is ready'])
-  expect(told(wait, [30_000, '', 'ready', {}, 'n1'])).toHaveLength(2)
+  expect(reported(wait, greeted, again, [1_500, '', 'ready', {}, 'n1'])).toEqual(['n1 is ready'])
+  expect(reported(wait, [30_000, '', 'ready', {}, 'n1'])).toHaveLength(2)
 })

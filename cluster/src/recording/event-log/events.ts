@@ -1,50 +1,38 @@
-/**
- * The story of the cluster: each event once, although several nodes noted it, and nothing that another event explains.
- * A link that breaks because its node ended is no news.
- */
+/** [EV1, EV2] The events of a cluster, without duplicates and without the effects of other events. */
 import type { Json } from '@synod/runtime/protocol'
 import { wordsOf } from './event-text.ts'
 import { withImplied } from './implied.ts'
-import type { TapeNote } from './notes.ts'
+import { subjectNode, type TapeNote } from './notes.ts'
 
 export interface ClusterEvent extends TapeNote {
-  /** The node that it is about; empty if it is about several. */
+  /** The node that the event is about; empty if it is about several. */
   readonly of: string
   readonly text: string
   readonly why?: string
 }
 
-/** A link is given up this long after its node fell silent. */
-const aftermathMs = 8_000
-/** Notes of the same moment from different files may be out of order by this much. */
-const sameMs = 500
+/** A link closes within this time after its peer stops responding. */
+const linkTimeoutMs = 8_000
+/** Simultaneous notes from different files may be out of order by this much. */
+const maxSkewMs = 500
 
-/** A node with much data may read its log for so long before it takes part. */
-const startMs = 120_000
+/** A node with much data may replay its log for this long. */
+const maxStartupMs = 120_000
 
-/** All nodes of a cluster start at once, and wait for each other for a moment. */
+/** Nodes that start together wait briefly for each other. */
 const briefWaitMs = 5_000
 
-/** By the launcher, and by the node itself. */
-const ends: ReadonlySet<string> = new Set([
-  'ended',
-  'paused',
-  'refused',
-  'stops',
-  'fails',
-  'vanished',
-  'stood still',
-])
-const gone: ReadonlySet<string> = new Set(['ended', 'stops', 'fails', 'vanished'])
-/** A node does these in all its groups at once. */
-const inGroups: ReadonlySet<string> = new Set([
+const exits: ReadonlySet<string> = new Set(['ended', 'stops', 'fails', 'vanished'])
+const interruptions: ReadonlySet<string> = new Set([...exits, 'paused', 'refused', 'stood still'])
+/** A node logs these for all its groups at once. */
+const perGroup: ReadonlySet<string> = new Set([
   'acceptor has lost its memory',
   'acceptor has recovered',
   'needs a snapshot',
   'installed a snapshot',
 ])
-/** Notes that another one tells better: who leads now says whose lead ended, unless the old leader was slow. */
-const silent: ReadonlySet<string> = new Set([
+/** Not reported. The new leader's event covers a leadership transfer, unless the old leader was slow. */
+const hidden: ReadonlySet<string> = new Set([
   'hands over',
   'clocks',
   'second',
@@ -53,32 +41,27 @@ const silent: ReadonlySet<string> = new Set([
   'no quorum',
 ])
 
-/** `noted` in the order of time. */
-export function clusterEvents(noted: readonly TapeNote[]): ClusterEvent[] {
-  const notes = withImplied(noted)
-  const story = new Story(notes)
-  const told = notes.map(note => story.tell(note)).filter(note => note !== undefined)
-  return joined(told).map(note => ({
+/** `logged` must be sorted by time. */
+export function clusterEvents(logged: readonly TapeNote[]): ClusterEvent[] {
+  const notes = withImplied(logged)
+  const filter = new EventFilter(notes)
+  const reported = notes.map(note => filter.report(note)).filter(note => note !== undefined)
+  return mergeGroups(reported).map(note => ({
     ...note,
-    of: note.actor === 'fault' ? '' : who(note),
+    of: note.actor === 'fault' ? '' : subjectNode(note),
     ...wordsOf(note),
   }))
 }
 
-/** The node that a note is about. */
-function who({ node, actor }: TapeNote): string {
-  return node === '' ? actor : node
-}
-
-/** Equal notes about several groups become one. */
-function joined(notes: readonly TapeNote[]): TapeNote[] {
+/** Merges notes that differ only in their group. */
+function mergeGroups(notes: readonly TapeNote[]): TapeNote[] {
   const last = new Map<string, number>()
   const all: TapeNote[] = []
   for (const note of notes) {
     const key = `${note.node} ${note.name}`
-    const at = inGroups.has(note.name) ? last.get(key) : undefined
+    const at = perGroup.has(note.name) ? last.get(key) : undefined
     const before = at === undefined ? undefined : all[at]
-    if (at !== undefined && before !== undefined && note.atMs - before.atMs < sameMs) {
+    if (at !== undefined && before !== undefined && note.atMs - before.atMs < maxSkewMs) {
       const group = `${before.attributes.group}, ${note.attributes.group}`
       all[at] = { ...before, attributes: { ...before.attributes, group } }
     } else last.set(key, all.push(note) - 1)
@@ -86,36 +69,34 @@ function joined(notes: readonly TapeNote[]): TapeNote[] {
   return all
 }
 
-class Story {
-  readonly #lives: readonly TapeNote[]
-  /** Notes that say how far a start is. */
-  readonly #starts: readonly TapeNote[]
+class EventFilter {
+  readonly #lifecycle: readonly TapeNote[]
+  readonly #startupProgress: readonly TapeNote[]
   readonly #links = new Set<string>()
-  /** The faults that a launcher ordered. */
-  readonly #orders: ReadonlySet<string>
-  /** Partitions by id, with the time from which they explain nothing. */
-  readonly #cuts = new Map<string, { readonly sides: readonly Json[]; readonly untilMs: number }>()
+  readonly #launcherFaults: ReadonlySet<string>
+  /** By fault ID. A partition explains disconnections until `untilMs`. */
+  readonly #partitions = new Map<string, { readonly sides: readonly Json[]; readonly untilMs: number }>()
   #launcher = ''
-  readonly #broken = new Set<string>()
+  readonly #brokenLinks = new Set<string>()
   readonly #started = new Map<string, number>()
 
   constructor(notes: readonly TapeNote[]) {
-    this.#lives = notes.filter(({ name }) => ends.has(name) || name === 'starts')
-    this.#starts = notes.filter(({ name }) => name === 'waits' || name === 'ready')
+    this.#lifecycle = notes.filter(({ name }) => interruptions.has(name) || name === 'starts')
+    this.#startupProgress = notes.filter(({ name }) => name === 'waits' || name === 'ready')
     const orders = notes.filter(({ node, name }) => node === '' && name === 'fault')
-    this.#orders = new Set(orders.map(({ attributes }) => String(attributes.id)))
+    this.#launcherFaults = new Set(orders.map(({ attributes }) => String(attributes.id)))
   }
 
-  /** Undefined: it is no news. */
-  tell(note: TapeNote): TapeNote | undefined {
-    if (silent.has(note.name) && note.attributes.slow === undefined) return undefined
-    this.#follow(note)
+  /** Returns undefined if the note is redundant. */
+  report(note: TapeNote): TapeNote | undefined {
+    if (hidden.has(note.name) && note.attributes.slow === undefined) return undefined
+    this.#trackPartitions(note)
     switch (note.name) {
       case 'link up':
       case 'link down':
         return this.#link(note)
       case 'leads':
-        return this.#lead(note)
+        return this.#election(note)
       case 'lost the lead':
         return note.attributes.why === 'preempted' || this.#isStopping(note) ? undefined : note
       case 'takes part':
@@ -127,7 +108,8 @@ class Story {
       case 'fault over':
         return this.#fault(note)
       case 'starts':
-        return this.#start(note)
+        this.#started.set(note.actor, note.atMs)
+        return undefined
       case 'waits':
         return this.#isBrief(note) ? undefined : note
       case 'ready':
@@ -144,80 +126,83 @@ class Story {
     if (this.#links.has(key)) return undefined
     this.#links.add(key)
     const isNewLink = String(attributes.why).includes('askAgain')
-    const isKnown = isNewLink || pair.some(one => this.#changed(one, atMs)) || this.#isCut(pair, atMs)
-    if (name === 'link up') return this.#broken.delete(pair.join()) ? note : undefined
-    if (isKnown) return undefined
-    this.#broken.add(pair.join())
+    const isExplained =
+      isNewLink || pair.some(one => this.#wasInterrupted(one, atMs)) || this.#isPartitioned(pair, atMs)
+    if (name === 'link up') return this.#brokenLinks.delete(pair.join()) ? note : undefined
+    if (isExplained) return undefined
+    this.#brokenLinks.add(pair.join())
     return note
   }
 
-  #lead(note: TapeNote): TapeNote {
+  #election(note: TapeNote): TapeNote {
     const { why, from } = note.attributes
     const isGone = why === 'link closed' || why === 'silence'
-    const hasEnded = isGone && this.#changed(String(from), note.atMs, gone)
+    const hasEnded = isGone && this.#wasInterrupted(String(from), note.atMs, exits)
     return hasEnded ? { ...note, attributes: { ...note.attributes, why: 'ended' } } : note
   }
 
-  /** Whether a node's process ended or paused shortly before. */
-  #changed(node: string, atMs: number, how = ends): boolean {
-    return this.#lives.some(life => {
-      const agoMs = atMs - life.atMs
-      return who(life) === node && how.has(life.name) && agoMs < aftermathMs && agoMs > -sameMs
+  /** Whether the node exited or paused shortly before `atMs`. */
+  #wasInterrupted(node: string, atMs: number, how = interruptions): boolean {
+    return this.#lifecycle.some(event => {
+      const agoMs = atMs - event.atMs
+      return subjectNode(event) === node && how.has(event.name) && agoMs < linkTimeoutMs && agoMs > -maxSkewMs
     })
   }
 
-  /** Whether a launcher tells of this start, or end. */
+  /** Whether a launcher logged this start. */
   #isStarted({ node, atMs }: TapeNote): boolean {
-    return this.#lives.some(life => {
-      return life.actor === node && life.name === 'starts' && life.atMs < atMs && atMs - life.atMs < startMs
+    return this.#lifecycle.some(event => {
+      return (
+        event.actor === node &&
+        event.name === 'starts' &&
+        event.atMs < atMs &&
+        atMs - event.atMs < maxStartupMs
+      )
     })
   }
 
   #isStopping({ process, atMs }: TapeNote): boolean {
-    return this.#lives.some(life => life.process === process && life.name === 'stops' && life.atMs <= atMs)
+    return this.#lifecycle.some(
+      event => event.process === process && event.name === 'stops' && event.atMs <= atMs,
+    )
   }
 
   #isEnded({ node, atMs }: TapeNote): boolean {
-    return this.#lives.some(life => {
-      const laterMs = life.atMs - atMs
-      return life.actor === node && life.name === 'ended' && laterMs > -sameMs && laterMs < aftermathMs
+    return this.#lifecycle.some(event => {
+      const laterMs = event.atMs - atMs
+      return event.actor === node && event.name === 'ended' && laterMs > -maxSkewMs && laterMs < linkTimeoutMs
     })
   }
 
   #isBrief(wait: TapeNote): boolean {
-    return this.#starts.some(one => {
+    return this.#startupProgress.some(one => {
       const laterMs = one.atMs - wait.atMs
-      return one !== wait && who(one) === who(wait) && laterMs >= 0 && laterMs < briefWaitMs
+      return one !== wait && subjectNode(one) === subjectNode(wait) && laterMs >= 0 && laterMs < briefWaitMs
     })
   }
 
-  #isCut(pair: readonly string[], atMs: number): boolean {
-    return [...this.#cuts.values()].some(({ sides, untilMs }) => {
+  #isPartitioned(pair: readonly string[], atMs: number): boolean {
+    return [...this.#partitions.values()].some(({ sides, untilMs }) => {
       return (
         atMs < untilMs && pair.every(node => sides.some(side => Array.isArray(side) && side.includes(node)))
       )
     })
   }
 
-  /** Faults end with the launcher that ordered them. */
-  #follow({ node, process, name, atMs, attributes: { id, sides } }: TapeNote): void {
+  /** Faults end with the launcher that injected them. */
+  #trackPartitions({ node, process, name, atMs, attributes: { id, sides } }: TapeNote): void {
     if (node !== '') return
-    if (process !== this.#launcher) this.#cuts.clear()
+    if (process !== this.#launcher) this.#partitions.clear()
     this.#launcher = process
     if (!Array.isArray(sides)) return
-    const untilMs = name === 'fault' ? Number.POSITIVE_INFINITY : atMs + aftermathMs
-    this.#cuts.set(String(id), { sides, untilMs })
+    const untilMs = name === 'fault' ? Number.POSITIVE_INFINITY : atMs + linkTimeoutMs
+    this.#partitions.set(String(id), { sides, untilMs })
   }
 
-  /** The launcher orders a fault, and nodes carry out its parts: `partition-1/n1-n2`. */
+  /** Omits the nodes' parts (`partition-1/n1-n2`) of a fault that the launcher logged. */
   #fault(note: TapeNote): TapeNote | undefined {
     const [order = ''] = String(note.attributes.id).split('/')
-    return note.node === '' || !this.#orders.has(order) ? note : undefined
-  }
-
-  #start(note: TapeNote): undefined {
-    this.#started.set(note.actor, note.atMs)
-    return undefined
+    return note.node === '' || !this.#launcherFaults.has(order) ? note : undefined
   }
 
   #ready(note: TapeNote): TapeNote {

@@ -1,34 +1,33 @@
-/** Deliberate faults in plain words, from the orders that the launcher notes. */
+/** The text for the start or end of an injected fault, from the request that the launcher logged. */
 import type { Json } from '@synod/runtime/protocol'
 
-type Order = Readonly<Record<string, Json>>
+type FaultRequest = Readonly<Record<string, Json>>
 
-const done: Readonly<Record<string, string>> = {
+const actions: Readonly<Record<string, string>> = {
   drop: 'dropped',
   delay: 'delayed',
   duplicate: 'duplicated',
   reorder: 'reordered',
 }
 
-/** `isOver`: the fault has ended. */
-export function faultWords(order: Order, isOver: boolean): string {
-  const lasting = typeof order.durationMs === 'number' && !isOver ? ` for ${order.durationMs / 1_000} s` : ''
-  if (Array.isArray(order.sides)) return partition(order.sides, order.oneWay === true, isOver) + lasting
-  if (order.kind === 'slow-disk') return slowDisk(order, isOver) + lasting
-  if (order.kind === 'crash') return crash(order, isOver)
-  const action = done[String(order.kind ?? order.action)]
-  // A rule that a node got from somebody else.
+export function faultWords(fault: FaultRequest, isOver: boolean): string {
+  const lasting = typeof fault.durationMs === 'number' && !isOver ? ` for ${fault.durationMs / 1_000} s` : ''
+  if (Array.isArray(fault.sides)) return partition(fault.sides, fault.oneWay === true, isOver) + lasting
+  if (fault.kind === 'slow-disk') return slowDisk(fault, isOver) + lasting
+  if (fault.kind === 'crash') return crash(fault, isOver)
+  const action = actions[String(fault.kind ?? fault.action)]
+  // A rule that did not come from the launcher.
   if (action === undefined)
-    return `${isOver ? 'cleared: ' : ''}${order.text ?? order.id ?? 'a fault'}${lasting}`
+    return `${isOver ? 'cleared: ' : ''}${fault.text ?? fault.id ?? 'a fault'}${lasting}`
   const ends = [
-    typeof order.from === 'string' ? ` from ${order.from}` : '',
-    typeof order.to === 'string' ? ` to ${order.to}` : '',
+    typeof fault.from === 'string' ? ` from ${fault.from}` : '',
+    typeof fault.to === 'string' ? ` to ${fault.to}` : '',
   ].join('')
-  const type = typeof order.messageType === 'string' ? `${order.messageType} messages` : 'messages'
-  const share = typeof order.probability === 'number' ? Math.round(order.probability * 100) : 100
-  const which = `${share < 100 ? `${share}% of ` : ''}${type}${ends}`
+  const type = typeof fault.messageType === 'string' ? `${fault.messageType} messages` : 'messages'
+  const percent = typeof fault.probability === 'number' ? Math.round(fault.probability * 100) : 100
+  const which = `${percent < 100 ? `${percent}% of ` : ''}${type}${ends}`
   if (isOver) return `${which} are no longer ${action}`
-  const by = order.kind === 'delay' ? ` by ${between(order)} ms` : ''
+  const by = fault.kind === 'delay' ? ` by ${delayRange(fault)} ms` : ''
   return `${which} are ${action}${by}${lasting}`
 }
 
@@ -41,24 +40,24 @@ function partition(sides: readonly Json[], oneWay: boolean, isOver: boolean): st
   return `${others.join(' and ')} ${isOver ? 'can' : 'cannot'} receive from ${first}${again}`
 }
 
-function slowDisk(order: Order, isOver: boolean): string {
-  if (isOver) return `the disk of ${order.node} is no longer slow`
-  return `each disk commit on ${order.node} takes ${between(order)} ms longer`
+function slowDisk(fault: FaultRequest, isOver: boolean): string {
+  if (isOver) return `the disk of ${fault.node} is no longer slow`
+  return `each disk commit on ${fault.node} takes ${delayRange(fault)} ms longer`
 }
 
-function between({ delayMs, jitterMs = 0 }: Order): string {
+function delayRange({ delayMs, jitterMs = 0 }: FaultRequest): string {
   return Number(jitterMs) > 0 ? `${delayMs} to ${Number(delayMs) + Number(jitterMs)}` : String(delayMs)
 }
 
-const steps: Readonly<Record<string, string>> = {
+const crashPoints: Readonly<Record<string, string>> = {
   before: 'before it handles',
   handled: 'before it commits',
   committed: 'after it commits',
 }
 
-function crash({ node, messageType, count, when, group, happened }: Order, isOver: boolean): string {
+function crash({ node, messageType, count, when, group, happened }: FaultRequest, isOver: boolean): string {
   if (isOver) return `${node} ${happened === true ? 'crashed' : 'will no longer crash'} at ${messageType}`
   const which = Number(count) > 1 ? `${messageType} number ${count}` : `the next ${messageType}`
   const where = typeof group === 'string' ? ` of ${group}` : ''
-  return `${node} will crash ${steps[String(when)]} ${which}${where}`
+  return `${node} will crash ${crashPoints[String(when)]} ${which}${where}`
 }

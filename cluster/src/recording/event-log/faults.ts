@@ -1,7 +1,7 @@
-/** Deliberate faults with their begin and end, and the nodes that they cut off. */
+/** Derives the periods of injected faults, and of the isolation that partitions cause. */
 import type { Json } from '@synod/runtime/protocol'
 import { killedByFault } from './downtime.ts'
-import type { TapeNote } from './notes.ts'
+import type { Open, TapeNote } from './notes.ts'
 
 export interface Fault {
   /** As in `cluster fault list`. */
@@ -9,48 +9,48 @@ export interface Fault {
   readonly fromMs: number
   /** Absent while it is active. */
   readonly toMs?: number
+  /** The fault request. */
   readonly order: TapeNote['attributes']
 }
-type OpenFault = { -readonly [Name in keyof Fault]: Fault[Name] }
 
-/** `notes`: with the implied ones, in the order of time. */
+/** `notes`: the result of `withImplied`. */
 export function faultsOf(notes: readonly TapeNote[]): Fault[] {
-  const faults = new Faults()
-  for (const note of notes) faults.take(note)
+  const faults = new FaultTracker()
+  for (const note of notes) faults.add(note)
   return faults.all
 }
 
-class Faults {
-  readonly all: OpenFault[] = []
-  readonly #active = new Map<string, OpenFault>()
+class FaultTracker {
+  readonly all: Open<Fault>[] = []
+  readonly #active = new Map<string, Open<Fault>>()
   #launcher: TapeNote | undefined
 
-  take(note: TapeNote): void {
+  add(note: TapeNote): void {
     const { node, process, actor, name, atMs, attributes } = note
     if (node === '') {
       if (this.#launcher !== undefined && this.#launcher.process !== process) this.#endAll()
       this.#launcher = note
     }
-    if (name === 'fault') this.#order(note)
+    if (name === 'fault') this.#inject(note)
     else if (name === 'fault over') this.#end(idOf(note), atMs)
-    else if (name === 'paused') this.#begin(`process ${actor}`, `pause ${actor}`, note)
+    else if (name === 'paused') this.#start(`process ${actor}`, `pause ${actor}`, note)
     else if (name === 'ended' && attributes.why === killedByFault) {
       this.#end(`process ${actor}`, atMs)
-      this.#begin(`process ${actor}`, `kill ${actor}`, note)
+      this.#start(`process ${actor}`, `kill ${actor}`, note)
     } else if (name === 'starts' || name === 'resumed') this.#end(`process ${actor}`, atMs)
   }
 
-  /** The launcher orders a fault, and nodes note their parts of it. Without a launcher, the first part counts. */
-  #order(note: TapeNote): void {
+  /** The launcher logs a fault, and each node logs its part. Without a launcher, the first part stands for it. */
+  #inject(note: TapeNote): void {
     const id = idOf(note)
     const text = String(note.attributes.text ?? id)
     const known = this.#active.get(id)
-    if (known === undefined) this.#begin(id, text, note)
+    if (known === undefined) this.#start(id, text, note)
     else if (note.node === '') Object.assign(known, { text, order: note.attributes })
   }
 
-  #begin(id: string, text: string, { atMs, attributes }: TapeNote): void {
-    const fault: OpenFault = { text, fromMs: atMs, order: attributes }
+  #start(id: string, text: string, { atMs, attributes }: TapeNote): void {
+    const fault: Open<Fault> = { text, fromMs: atMs, order: attributes }
     this.all.push(fault)
     this.#active.set(id, fault)
   }
@@ -61,7 +61,7 @@ class Faults {
     this.#active.delete(id)
   }
 
-  /** Faults end with the launcher that ordered them. */
+  /** Faults end with the launcher that injected them. */
   #endAll(): void {
     for (const id of [...this.#active.keys()]) this.#end(id, this.#launcher?.atMs ?? 0)
   }
@@ -75,35 +75,35 @@ function idOf({ attributes }: TapeNote): string {
 export interface Cut {
   readonly node: string
   readonly fromMs: number
-  /** Absent while it lasts. */
+  /** Absent while the node is isolated. */
   readonly toMs?: number
 }
 
-/** The times when partitions left a node without a majority that it hears. */
+/** The periods in which partitions kept a node from receiving from a majority. */
 export function cutsOf(faults: readonly Fault[], nodes: readonly string[]): Cut[] {
   const partitions = faults.filter(({ order }) => Array.isArray(order.sides))
-  const moments = partitions.flatMap(({ fromMs, toMs }) => (toMs === undefined ? [fromMs] : [fromMs, toMs]))
-  const steps = [...new Set(moments)].sort((one, other) => one - other)
+  const times = partitions.flatMap(({ fromMs, toMs }) => (toMs === undefined ? [fromMs] : [fromMs, toMs]))
+  const steps = [...new Set(times)].sort((one, other) => one - other)
   return nodes.flatMap(node => {
-    const cuts: { -readonly [Name in keyof Cut]: Cut[Name] }[] = []
-    let isCut = false
+    const isolations: Open<Cut>[] = []
+    let isIsolated = false
     for (const atMs of steps) {
       const active = partitions.filter(({ fromMs, toMs = Number.POSITIVE_INFINITY }) => {
         return fromMs <= atMs && atMs < toMs
       })
-      const missed = new Set(active.flatMap(({ order }) => missedBy(node, order)))
-      const last = cuts.at(-1)
-      const wasCut = isCut
-      isCut = 2 * (nodes.length - missed.size) <= nodes.length
-      if (isCut && !wasCut) cuts.push({ node, fromMs: atMs })
-      else if (!isCut && wasCut && last !== undefined) last.toMs = atMs
+      const blocked = new Set(active.flatMap(({ order }) => blockedSenders(node, order)))
+      const last = isolations.at(-1)
+      const wasIsolated = isIsolated
+      isIsolated = 2 * (nodes.length - blocked.size) <= nodes.length
+      if (isIsolated && !wasIsolated) isolations.push({ node, fromMs: atMs })
+      else if (!isIsolated && wasIsolated && last !== undefined) last.toMs = atMs
     }
-    return cuts
+    return isolations
   })
 }
 
-/** The nodes that a partition keeps from being heard by `node`. One way only: the first side is not heard. */
-function missedBy(node: string, { sides, oneWay }: Fault['order']): Json[] {
+/** The nodes from which `node` cannot receive. A one-way partition blocks only the messages of its first side. */
+function blockedSenders(node: string, { sides, oneWay }: Fault['order']): Json[] {
   const all = (sides as readonly (readonly Json[])[]).map(side => [...side])
   const own = all.findIndex(side => side.includes(node))
   if (own < 0 || (oneWay === true && own === 0)) return []

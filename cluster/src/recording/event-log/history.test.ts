@@ -100,7 +100,7 @@ test('leads of nodes that are asked to stop do not die, also if the others stop 
   expect(events.map(({ text }) => text).slice(2, -1)).toEqual(['n1 was stopped', 'n2 was stopped'])
 })
 
-test('a node is down until it takes part again, and why is told', () => {
+test('a node is down until it takes part again, with the cause', () => {
   const { downs } = readPast([
     tape('', 'launcher', [
       [1_000, 'ended', { why: 'killed by a fault' }, 'n1'],
@@ -151,7 +151,7 @@ test('a node stays cut off while its partition lasts', () => {
   expect(cuts).toStrictEqual([{ node: 'n3', fromMs: 1_000 }])
 })
 
-test('a reader that follows the tapes in parts knows the same as one that reads them at once', () => {
+test('a reader that follows the event logs in parts knows the same as one that reads them at once', () => {
   const parts = [
     tape('n1', 'a', [[1_000, 'leads', lead('1.n1.1-a')]]),
     tape('n1', 'a', [

@@ -1,7 +1,4 @@
-/**
- * From the notes of all nodes and the launcher to what a picture of hours needs: who led which group, who was down,
- * which faults were active, and the events.
- */
+/** Builds the history of a cluster from the event logs of its nodes and its launcher. */
 import { type Down, downsOf } from './downtime.ts'
 import { type ClusterEvent, clusterEvents } from './events.ts'
 import { type Cut, cutsOf, type Fault, faultsOf } from './faults.ts'
@@ -9,7 +6,7 @@ import { withImplied } from './implied.ts'
 import { type Lead, leadsOf } from './leadership.ts'
 import type { TapeNote } from './notes.ts'
 
-/** Each list in the order of begins. */
+/** Each list is sorted by start time. */
 export interface Past {
   readonly leads: readonly Lead[]
   readonly downs: readonly Down[]
@@ -19,7 +16,6 @@ export interface Past {
   readonly members: readonly MembersChange[]
 }
 
-/** A group went on under other members. */
 export interface MembersChange {
   readonly group: string
   readonly atMs: number
@@ -27,22 +23,22 @@ export interface MembersChange {
   readonly members: readonly string[]
 }
 
-/** `noted`: in the order of time, as `tapeNotes` and `TapeMemory` have them. */
-export function pastOf(noted: readonly TapeNote[]): Past {
-  const notes = withImplied(noted)
-  const nodes = [...new Set(noted.map(({ node }) => node))].filter(node => node !== '')
+/** `logged` must be sorted by time, as `eventLogNotes` and `EventLogCache` return it. */
+export function pastOf(logged: readonly TapeNote[]): Past {
+  const notes = withImplied(logged)
+  const nodes = [...new Set(logged.map(({ node }) => node))].filter(node => node !== '')
   const faults = faultsOf(notes)
   return {
     leads: leadsOf(notes),
     downs: downsOf(notes),
     cuts: cutsOf(faults, nodes),
     faults,
-    events: clusterEvents(noted),
-    members: noted.filter(({ name }) => name === 'other members').map(membersChange),
+    events: clusterEvents(logged),
+    members: logged.filter(({ name }) => name === 'other members').map(reconfigurationOf),
   }
 }
 
-function membersChange({ atMs, attributes: { group, former, members } }: TapeNote): MembersChange {
+function reconfigurationOf({ atMs, attributes: { group, former, members } }: TapeNote): MembersChange {
   const names = (text: unknown) => (typeof text === 'string' ? text.split(' ') : [])
   return { group: String(group), atMs, former: names(former), members: names(members) }
 }

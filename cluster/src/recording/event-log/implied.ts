@@ -1,34 +1,33 @@
-/** Events that nobody could note, but that follow: processes that vanished or stood still, and faults that ran out. */
+/** Infers the events that no process could log: sudden exits, stalls, and the expiry of faults. */
 import type { TapeNote } from './notes.ts'
 
-/** The last words of a process. */
-const farewells: ReadonlySet<string> = new Set(['stops', 'fails'])
-/** A launcher may note an end this much before the last line of the node. */
+const exitNotes: ReadonlySet<string> = new Set(['stops', 'fails'])
+/** A launcher may log an exit this long before the node's last note. */
 const slackMs = 2_000
-/** A busy machine often delays a line by a second. */
-const leastStillMs = 3_000
+/** A busy machine often delays a sample by a second. */
+const minStallMs = 3_000
 
-/** `noted` in the order of time, as is the result. */
-export function withImplied(noted: readonly TapeNote[]): TapeNote[] {
-  const notes = noted.map((note, at) => {
+/** `logged` and the result are sorted by time. */
+export function withImplied(logged: readonly TapeNote[]): TapeNote[] {
+  const notes = logged.map((note, at) => {
     return note.node === '' && note.name === 'ended'
-      ? { ...note, atMs: endOf(note, noted.slice(0, at)) }
+      ? { ...note, atMs: exitTime(note, logged.slice(0, at)) }
       : note
   })
-  return [...notes, ...vanished(notes), ...stoodStill(notes), ...ranOut(notes)].sort(
+  return [...notes, ...unloggedExits(notes), ...stalls(notes), ...expiredFaults(notes)].sort(
     (one, other) => one.atMs - other.atMs,
   )
 }
 
 /**
- * A busy launcher may note an end when others have already acted upon it. Then it had happened when they saw its
- * connections close. Silence is no evidence: a process runs on after its last heartbeat.
+ * A busy launcher may log an exit after the peers have reacted, so the time at which they saw the connections close
+ * takes precedence. Missed heartbeats are no evidence: a process keeps running after its last one.
  */
-function endOf({ actor, atMs }: TapeNote, before: readonly TapeNote[]): number {
+function exitTime({ actor, atMs }: TapeNote, before: readonly TapeNote[]): number {
   const near = before.slice(before.findLastIndex(note => note.atMs < atMs - slackMs) + 1)
   if (near.some(({ node, name, actor: of }) => node === '' && name === 'paused' && of === actor)) return atMs
-  const lastWordMs = Math.max(...near.filter(({ node }) => node === actor).map(note => note.atMs))
-  return Math.max(lastWordMs, Math.min(atMs, ...near.flatMap(note => noticedMs(note, actor))))
+  const lastNoteMs = Math.max(...near.filter(({ node }) => node === actor).map(note => note.atMs))
+  return Math.max(lastNoteMs, Math.min(atMs, ...near.flatMap(note => noticedMs(note, actor))))
 }
 
 function noticedMs({ name, atMs, attributes }: TapeNote, ended: string): readonly number[] {
@@ -36,9 +35,9 @@ function noticedMs({ name, atMs, attributes }: TapeNote, ended: string): readonl
   return name === 'link down' && peer === ended && String(why).startsWith('the peer closed') ? [atMs] : []
 }
 
-function vanished(notes: readonly TapeNote[]): TapeNote[] {
+function unloggedExits(notes: readonly TapeNote[]): TapeNote[] {
   const last = new Map<string, TapeNote>()
-  const parted = new Set<string>()
+  const exited = new Set<string>()
   const found: TapeNote[] = []
   const ends = notes.filter(({ node, name }) => node === '' && name === 'ended')
   for (const note of notes) {
@@ -46,33 +45,33 @@ function vanished(notes: readonly TapeNote[]): TapeNote[] {
     if (node === '') continue
     const before = last.get(node)
     last.set(node, note)
-    if (farewells.has(name)) parted.add(process)
-    if (before === undefined || before.process === process || parted.has(before.process)) continue
-    const isNoted = ends.some(end => {
+    if (exitNotes.has(name)) exited.add(process)
+    if (before === undefined || before.process === process || exited.has(before.process)) continue
+    const isLogged = ends.some(end => {
       return end.actor === node && end.atMs > before.atMs - slackMs && end.atMs < atMs
     })
-    if (!isNoted)
+    if (!isLogged)
       found.push({ ...before, id: `${before.id}/end`, actor: node, name: 'vanished', attributes: {} })
   }
   return found
 }
 
-/** A node writes a line each second, unless something keeps it from working. */
-function stoodStill(notes: readonly TapeNote[]): TapeNote[] {
+/** A node logs a sample every second unless it is stalled. */
+function stalls(notes: readonly TapeNote[]): TapeNote[] {
   const pauses = notes.filter(({ node, name }) => node === '' && name === 'paused')
   return notes.flatMap(note => {
     const ms = note.name === 'second' ? Number((note.attributes.node as { ms?: number } | undefined)?.ms) : 0
-    if (!(ms > leastStillMs)) return []
+    if (!(ms > minStallMs)) return []
     const atMs = note.atMs - ms
-    const isNoted = pauses.some(({ actor, atMs: pausedAt }) => {
+    const isLogged = pauses.some(({ actor, atMs: pausedAt }) => {
       return actor === note.node && pausedAt > atMs - slackMs && pausedAt < note.atMs
     })
-    const still = { id: `${note.id}/still`, actor: note.node, name: 'stood still', attributes: { ms } }
-    return isNoted ? [] : [{ ...note, ...still, atMs }]
+    const stall = { id: `${note.id}/still`, actor: note.node, name: 'stood still', attributes: { ms } }
+    return isLogged ? [] : [{ ...note, ...stall, atMs }]
   })
 }
 
-function ranOut(notes: readonly TapeNote[]): TapeNote[] {
+function expiredFaults(notes: readonly TapeNote[]): TapeNote[] {
   const nowMs = notes.at(-1)?.atMs ?? 0
   const over = notes.filter(({ name }) => name === 'fault over')
   return notes.flatMap(note => {

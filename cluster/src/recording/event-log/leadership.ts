@@ -1,37 +1,36 @@
-/** Who led which group, and how each lead ended. */
+/** Derives which node led each group, and how its leadership ended. */
 import { downKindOf } from './downtime.ts'
-import type { TapeNote } from './notes.ts'
+import type { Open, TapeNote } from './notes.ts'
 
-/** `moved`: another node leads now. `stopped`, `died`: its node ended. `no majority`: it gave up. */
+/** `moved`: another node took over. `stopped`, `died`: the leader exited. `no majority`: it stepped down. */
 export type LeadEnd = 'moved' | 'stopped' | 'died' | 'no majority'
 
 export interface Lead {
   readonly group: string
   readonly node: string
-  /** Absent if the lead began before the tape. */
+  /** Absent if the election precedes the event log. */
   readonly ballot?: string
   readonly fromMs: number
-  /** Absent while it lasts, like `end`. */
+  /** Absent for the current leader, like `end`. */
   readonly toMs?: number
   readonly end?: LeadEnd
 }
-type OpenLead = { -readonly [Name in keyof Lead]: Lead[Name] }
 
-/** `notes`: with the implied ones, in the order of time. */
+/** `notes`: the result of `withImplied`. */
 export function leadsOf(notes: readonly TapeNote[]): Lead[] {
-  const leads = new Leads()
-  for (const note of notes) leads.take(note)
-  return leads.all
+  const tracker = new LeadershipTracker()
+  for (const note of notes) tracker.add(note)
+  return tracker.all
 }
 
-class Leads {
-  readonly all: OpenLead[] = []
-  readonly #current = new Map<string, OpenLead>()
+class LeadershipTracker {
+  readonly all: Open<Lead>[] = []
+  readonly #current = new Map<string, Open<Lead>>()
   readonly #processes = new Map<string, string>()
-  /** Processes that said that they stop. */
+  /** Processes that have logged their shutdown. */
   readonly #stopping = new Set<string>()
 
-  take(note: TapeNote): void {
+  add(note: TapeNote): void {
     const { node, process, actor, name, atMs, attributes } = note
     const group = String(attributes.group)
     if (name === 'vanished' || (node === '' && name === 'ended')) {
@@ -44,46 +43,42 @@ class Leads {
     }
     if (node !== '') this.#processes.set(node, process)
     if (name === 'stops') this.#stopping.add(process)
-    if (name === 'leads') this.#begin({ group, node, ballot: String(attributes.ballot), fromMs: atMs })
+    if (name === 'leads') this.#start({ group, node, ballot: String(attributes.ballot), fromMs: atMs })
     else if (name === 'lost the lead' && this.#current.get(group)?.node === node) {
-      const isStopping = this.#stopping.has(process)
-      this.#end(
-        group,
-        atMs,
-        attributes.why === 'preempted' ? 'moved' : isStopping ? 'stopped' : 'no majority',
-      )
+      const stepDown = this.#stopping.has(process) ? 'stopped' : 'no majority'
+      this.#end(group, atMs, attributes.why === 'preempted' ? 'moved' : stepDown)
     } else if (name === 'second' && !this.#stopping.has(process)) {
       for (const led of ledIn(attributes)) {
-        if (!this.#current.has(led)) this.#begin({ group: led, node, fromMs: atMs })
+        if (!this.#current.has(led)) this.#start({ group: led, node, fromMs: atMs })
       }
     }
   }
 
-  #begin(lead: OpenLead): void {
-    const before = this.#current.get(lead.group)
-    // Saved recordings also have what the node itself noted of the same lead.
-    if (before !== undefined && before.node === lead.node && before.ballot === lead.ballot) return
-    this.#end(lead.group, lead.fromMs, 'moved')
-    this.all.push(lead)
-    this.#current.set(lead.group, lead)
+  #start(term: Open<Lead>): void {
+    const before = this.#current.get(term.group)
+    // A saved recording also contains the node's own note of the same election.
+    if (before !== undefined && before.node === term.node && before.ballot === term.ballot) return
+    this.#end(term.group, term.fromMs, 'moved')
+    this.all.push(term)
+    this.#current.set(term.group, term)
   }
 
   #end(group: string, atMs: number, end: LeadEnd): void {
-    const lead = this.#current.get(group)
-    if (lead === undefined) return
+    const term = this.#current.get(group)
+    if (term === undefined) return
     this.#current.delete(group)
-    lead.toMs = atMs
-    lead.end = end
+    term.toMs = atMs
+    term.end = end
   }
 
   #endAll(node: string, atMs: number, end: LeadEnd): void {
-    for (const lead of [...this.#current.values()]) {
-      if (lead.node === node) this.#end(lead.group, atMs, end)
+    for (const term of [...this.#current.values()]) {
+      if (term.node === node) this.#end(term.group, atMs, end)
     }
   }
 }
 
-/** The groups that the node leads, as its line says: for leads that began before the tape. */
+/** The groups that a node leads according to a sample. This reveals leaders elected before the event log starts. */
 export function ledIn({ groups }: TapeNote['attributes']): string[] {
   return Object.entries((groups ?? {}) as Record<string, { leads?: number }>).flatMap(([group, { leads }]) =>
     leads === 1 ? [group] : [],

@@ -1,18 +1,18 @@
-/** The figures of one node for each second of the last day, in a fixed amount of memory. */
+/** A ring buffer with one day of a node's per-second statistics. */
 import type { TapeNote } from './notes.ts'
 
-const figureNames = ['requests', 'checkouts', 'refused', 'p99Ms', 'waitMs', 'inDoubt'] as const
-export type FigureName = (typeof figureNames)[number]
-/** `requests`, `checkouts` and `refused` in this second; `p99Ms` of checkouts, 0 without any. */
-type SecondFigures = Readonly<Record<FigureName, number>>
+const statNames = ['requests', 'checkouts', 'refused', 'p99Ms', 'waitMs', 'inDoubt'] as const
+export type FigureName = (typeof statNames)[number]
+/** Counts are per second. `p99Ms` is the checkout latency, or 0 without checkouts. */
+type Stats = Readonly<Record<FigureName, number>>
 
-const keptSeconds = 86_400
+const retainedSeconds = 86_400
 const secondMs = 1_000
 
 export class Seconds {
-  readonly #figures = new Float32Array(keptSeconds * figureNames.length)
-  /** Which second each place holds. */
-  readonly #seconds = new Uint32Array(keptSeconds)
+  readonly #stats = new Float32Array(retainedSeconds * statNames.length)
+  /** The second that each row holds. */
+  readonly #seconds = new Uint32Array(retainedSeconds)
   #last = 0
 
   /** The newest second. */
@@ -20,32 +20,32 @@ export class Seconds {
     return this.#last
   }
 
-  /** `atMs`: when the line was written, at the end of its second. */
-  add(atMs: number, figures: SecondFigures): void {
+  /** `atMs`: when the sample was written, at the end of its second. */
+  add(atMs: number, stats: Stats): void {
     const second = Math.floor(atMs / secondMs)
-    // Lines are some milliseconds more than a second apart, so now and then they leave one out.
-    if (second === this.#last + 2) this.#write(second - 1, figures)
-    this.#write(second, figures)
+    // Samples are slightly more than a second apart, so they occasionally skip one.
+    if (second === this.#last + 2) this.#write(second - 1, stats)
+    this.#write(second, stats)
     this.#last = second
   }
 
-  /** Undefined in a gap: the node was down, paused or not heard. */
+  /** Undefined in a gap: the node was down, paused or unreachable. */
   at(second: number, name: FigureName): number | undefined {
-    const place = second % keptSeconds
-    return this.#seconds[place] === second
-      ? this.#figures[place * figureNames.length + figureNames.indexOf(name)]
+    const row = second % retainedSeconds
+    return this.#seconds[row] === second
+      ? this.#stats[row * statNames.length + statNames.indexOf(name)]
       : undefined
   }
 
-  #write(second: number, figures: SecondFigures): void {
-    const place = second % keptSeconds
-    // A second line of the same second tells what did not fit into the first one.
-    const isMore = this.#seconds[place] === second
-    this.#seconds[place] = second
-    for (const [index, name] of figureNames.entries()) {
-      const at = place * figureNames.length + index
-      const known = isMore ? (this.#figures[at] ?? 0) : 0
-      this.#figures[at] = Math.max(known, figures[name])
+  #write(second: number, stats: Stats): void {
+    const row = second % retainedSeconds
+    // A further note for the same second holds what did not fit into the first.
+    const isContinuation = this.#seconds[row] === second
+    this.#seconds[row] = second
+    for (const [index, name] of statNames.entries()) {
+      const at = row * statNames.length + index
+      const known = isContinuation ? (this.#stats[at] ?? 0) : 0
+      this.#stats[at] = Math.max(known, stats[name])
     }
   }
 }
@@ -59,8 +59,8 @@ interface Requests {
   readonly p99Ms?: number
 }
 
-/** From the sections of a line (recording/NOTES.md). */
-export function figuresIn({ requests, node, groups }: TapeNote['attributes']): SecondFigures {
+/** Reads the sections of a sample (../NOTES.md). */
+export function figuresIn({ requests, node, groups }: TapeNote['attributes']): Stats {
   const routes = (requests ?? {}) as Readonly<Record<string, Requests>>
   const kinds = Object.values(routes)
   const checkout = routes['POST /orders/checkout']

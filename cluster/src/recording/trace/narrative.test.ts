@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { assemble, Recording, rootsOf } from '../index.ts'
 import { putsInOneSlot } from '../recording.fixture.ts'
 
-test('a trace tells its story in sentences', () => {
+test('a trace has a narrative', () => {
   const recording = new Recording(putsInOneSlot(1).entries)
   const [trace] = rootsOf(recording).map(root => assemble(recording, root))
   expect(trace?.lines.map(({ atMs, text }) => `${(atMs - trace.startMs).toFixed(1)} ${text}`)).toEqual([

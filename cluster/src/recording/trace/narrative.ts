@@ -1,4 +1,4 @@
-/** The story of a request in sentences, each at its moment. */
+/** The narrative of a request trace: one sentence for each step, with its timestamp. */
 
 import { timeOf } from '../causes.ts'
 import type { Choice } from '../choices.ts'
@@ -15,47 +15,49 @@ export interface Line {
   readonly text: string
 }
 
-interface Told {
+interface NarrativeInput {
   readonly spans: readonly Span[]
   readonly choices: readonly Choice[]
   readonly phases: readonly Phase[]
   readonly path: readonly Segment[]
-  /** When the client got its answer. Absent while the request runs. */
+  /** When the client received the response. Absent while the request runs. */
   readonly answeredMs?: number
-  /** Who began to lead, and who ended, in the meantime. */
+  /** The result of `leadershipLines`. */
   readonly changes?: readonly Line[]
 }
 
-/** In the order of time. */
-export function tell({ spans, choices, phases, path, answeredMs, changes = [] }: Told): readonly Line[] {
+/** Sorted by time. */
+export function tell({
+  spans,
+  choices,
+  phases,
+  path,
+  answeredMs,
+  changes = [],
+}: NarrativeInput): readonly Line[] {
   const [root, ...others] = spans
   if (root === undefined) return []
   const coordinates = (group: string) =>
     phases.some(phase => phase.group === group && phase.role === 'coordinates')
-  const isShared = phases.some(({ role }) => role === 'takes part')
+  const isDistributed = phases.some(({ role }) => role === 'takes part')
   const lines = [
     { atMs: root.startMs, text: `${root.node} receives the request.` },
-    ...others.flatMap(span => calls(span, spans)),
-    ...choices.flatMap(choice => (coordinates(choice.group) ? decided(choice, isShared) : voted(choice))),
-    ...choices.flatMap(recovered),
+    ...others.flatMap(span => callLines(span, spans)),
+    ...choices.flatMap(choice =>
+      coordinates(choice.group) ? decisionLines(choice, isDistributed) : voteLines(choice),
+    ),
+    ...choices.flatMap(recoveryLines),
     ...changes,
-    ...path.flatMap(waited),
-    ...(answeredMs === undefined
-      ? []
-      : [
-          {
-            atMs: answeredMs,
-            text: `The client receives the response${root.error === undefined ? '' : `: ${root.error} (cause: ${root.attributes['synod.cause']})`}.`,
-          },
-        ]),
+    ...path.flatMap(waitLines),
+    ...(answeredMs === undefined ? [] : [responseLine(root, answeredMs)]),
   ]
-  const told = new Set<string>()
+  const seen = new Set<string>()
   return lines
     .sort((one, other) => one.atMs - other.atMs)
-    .filter(({ text }) => !told.has(text) && told.add(text))
+    .filter(({ text }) => !seen.has(text) && seen.add(text))
 }
 
-/** The new leaders of the request's groups, and the nodes that ended. */
+/** The elections in the request's groups, and the node exits, while it ran. */
 export function leadersIn(recording: Recording, { events, beganMs, endedMs }: Story): readonly Line[] {
   const groups = new Set(events.map(({ actor }) => groupOf(actor)))
   return recording.notes.flatMap(note => {
@@ -70,7 +72,12 @@ export function leadersIn(recording: Recording, { events, beganMs, endedMs }: St
   })
 }
 
-function calls(
+function responseLine({ error, attributes }: Span, atMs: number): Line {
+  const failure = error === undefined ? '' : `: ${error} (cause: ${attributes['synod.cause']})`
+  return { atMs, text: `The client receives the response${failure}.` }
+}
+
+function callLines(
   { kind, name, node, startMs, spanId, error, attributes }: Span,
   spans: readonly Span[],
 ): readonly Line[] {
@@ -87,11 +94,11 @@ function calls(
   if (!name.startsWith('submit')) return []
   const again = name.includes('again') ? ' again, with the same id,' : ''
   const where = by === undefined ? '' : by === node && isLeader ? ', which it leads' : ` on ${by}`
-  const refused = response === 'notLeader' && by !== undefined ? ', which is not the leader' : ''
-  return line(`submits the changes${again} to ${attributes['synod.group']}${where}${refused}`)
+  const rejected = response === 'notLeader' && by !== undefined ? ', which is not the leader' : ''
+  return line(`submits the changes${again} to ${attributes['synod.group']}${where}${rejected}`)
 }
 
-function voted({ group, step, chosenMs, appliedMs }: Choice): readonly Line[] {
+function voteLines({ group, step, chosenMs, appliedMs }: Choice): readonly Line[] {
   switch (step) {
     case 'prepared':
       return [{ atMs: chosenMs, text: `A majority stored the prepare record: ${group} votes yes.` }]
@@ -106,14 +113,14 @@ function voted({ group, step, chosenMs, appliedMs }: Choice): readonly Line[] {
   }
 }
 
-function decided(choice: Choice, isShared: boolean): readonly Line[] {
+function decisionLines(choice: Choice, isDistributed: boolean): readonly Line[] {
   const { group, slot, node, step, beganMs, chosenMs, appliedMs } = choice
   switch (step) {
     case 'committed':
       return [
         {
           atMs: beganMs,
-          text: `${node} proposes ${isShared ? 'the commit decision' : 'the changes'} in slot ${slot} of ${group}${choice.isStartUnknown ? ' (exact time unknown)' : ''}.`,
+          text: `${node} proposes ${isDistributed ? 'the commit decision' : 'the changes'} in slot ${slot} of ${group}${choice.isStartUnknown ? ' (exact time unknown)' : ''}.`,
         },
         { atMs: chosenMs, text: 'Committed. A majority stored it, so it is durable.' },
       ]
@@ -126,17 +133,13 @@ function decided(choice: Choice, isShared: boolean): readonly Line[] {
   }
 }
 
-function waited({ wait, node, fromMs }: Segment): readonly Line[] {
+function waitLines({ wait, node, fromMs }: Segment): readonly Line[] {
   if (wait === undefined) return []
-  return [
-    {
-      atMs: fromMs,
-      text: `${node} waits for ${wait.why}${wait.because === undefined ? '' : `: ${wait.because}`}.`,
-    },
-  ]
+  const cause = wait.because === undefined ? '' : `: ${wait.because}`
+  return [{ atMs: fromMs, text: `${node} waits for ${wait.why}${cause}.` }]
 }
 
-function recovered({ recovery, slot, group, appliedMs }: Choice): readonly Line[] {
+function recoveryLines({ recovery, slot, group, appliedMs }: Choice): readonly Line[] {
   if (recovery === undefined) return []
   return [{ atMs: appliedMs, text: `${recovery.node} recovers slot ${slot} of ${group} from the log.` }]
 }

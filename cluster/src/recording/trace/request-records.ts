@@ -1,14 +1,14 @@
 /**
- * Everything in a recording that belongs to one request. The calls and transactions of a request are found by following
- * its sessions and services, which work for one caller at a time. Everything else names one of these, or a slot that
- * holds one: causes alone would lead into the requests that share a batch.
+ * [TR2] Selects the records of one request. Its calls and transactions are found through its sessions and services,
+ * which serve one caller at a time. All other records name one of these, or a slot that holds one. Following causes
+ * alone would lead to other requests in the same batch.
  */
 import type { Handled, Replied, Requested } from '@synod/runtime/host'
 import { groupOf, isAccept, isRequester, keysOf, transactionKey } from '../names.ts'
 import type { Keyed, Life, Recording } from '../recording.ts'
 import { recoveredSlots } from '../recovered-slots.ts'
 
-/** A request at an edge. Its record is written when it ends; before that, its first event stands for it. */
+/** An external request. It is recorded when it ends; until then, its first event represents it. */
 export type Root = Requested | Handled
 
 /** A slot of a group's log that holds a transaction of the request. */
@@ -16,11 +16,11 @@ export interface Slot {
   readonly group: string
   readonly slot: number
   readonly transaction: string
-  /** What became of the transaction there: `prepared`, `committed`. */
+  /** The transaction's state after this slot: `prepared`, `committed`. */
   readonly step: string
   /** The event in which the leader's replica applied it. */
   readonly applied: Handled
-  /** What the members' logs did about the slot, in the order of time. */
+  /** The consensus events for the slot, sorted by time. */
   readonly steps: readonly Handled[]
   /** A new leader found it in the log. */
   readonly isRecovered: boolean
@@ -31,18 +31,18 @@ export interface Story {
   readonly transactions: readonly string[]
   readonly beganMs: number
   readonly endedMs: number
-  /** False while it runs, or if the end of the recording is missing. */
+  /** False while the request runs, or if its end is not recorded. */
   readonly isAnswered: boolean
-  /** The events that are about this request, in the order of time. */
+  /** Sorted by time. */
   readonly events: readonly Handled[]
   /** All entries that name a call or transaction of the request. */
   readonly entries: readonly Keyed[]
   readonly slots: readonly Slot[]
-  /** The entries that were left out because the request has too many. */
+  /** The number of entries omitted because of `maxEntries`. */
   readonly left: number
 }
 
-const mostEntries = 20_000
+const maxEntries = 20_000
 
 export function storyOf(recording: Recording, root: Root): Story {
   const { keys, entries, left } = follow(recording, root)
@@ -78,10 +78,10 @@ export function storyOf(recording: Recording, root: Root): Story {
   return {
     root,
     transactions: [...transactions],
-    ...span(recording, root, entries),
+    ...timeRange(recording, root, entries),
     events,
     entries,
-    slots: onceEach(found),
+    slots: firstApplications(found),
     left,
   }
 }
@@ -102,8 +102,8 @@ function ofChosenValue(
   return steps.filter(({ subject: { term } }) => term === undefined || ours.includes(term))
 }
 
-/** A leader that starts again applies its last slots again. The first time counts. */
-function onceEach(slots: readonly Slot[]): readonly Slot[] {
+/** A restarted leader applies its last slots again. */
+function firstApplications(slots: readonly Slot[]): readonly Slot[] {
   const first = new Map<string, Slot>()
   for (const one of slots) {
     const key = `${one.group} ${one.slot} ${one.transaction}`
@@ -132,29 +132,29 @@ function follow(recording: Recording, root: Root) {
       waiting.push(key)
     }
   }
-  const life = recording.life(root)
+  const run = recording.life(root)
   if (root.kind === 'handled') adopt(root)
   const request = root.kind === 'request' ? root.event : root.cause
-  for (const entry of askedBy(life, request)) adopt(entry)
+  for (const entry of callsOf(run, request)) adopt(entry)
   let left = 0
   for (let key = waiting.pop(); key !== undefined; key = waiting.pop()) {
     for (const entry of recording.keyed.get(key) ?? []) {
       if (entries.has(entry) || isOfAnother(recording, entry, root)) continue
-      if (entries.size >= mostEntries) {
+      if (entries.size >= maxEntries) {
         left++
         continue
       }
       entries.add(entry)
       if (entry.kind !== 'handled' || !isRequester(entry.actor)) continue
-      for (const next of askedBy(recording.life(entry), entry.event)) adopt(next)
+      for (const next of callsOf(recording.life(entry), entry.event)) adopt(next)
     }
   }
   return { keys, entries: [...entries], left }
 }
 
 /**
- * Whether an entry belongs to another request with the same id, because the caller asked again. Sessions and services
- * do nothing for a request that has its answer.
+ * Whether an entry belongs to another request with the same ID, because the caller retried. Sessions and services do no
+ * work for a request after its response.
  */
 function isOfAnother(recording: Recording, entry: Keyed, root: Root): boolean {
   // A message of an earlier request may arrive late.
@@ -162,24 +162,24 @@ function isOfAnother(recording: Recording, entry: Keyed, root: Root): boolean {
   const atMs = recording.at(began) - recording.at(root)
   const { errorMs } = recording.timeline
   if (atMs < -errorMs) return true
-  return root.kind === 'request' && atMs > root.tookMs + errorMs && placesOf(entry).some(isRequester)
+  return root.kind === 'request' && atMs > root.tookMs + errorMs && addressesOf(entry).some(isRequester)
 }
 
-function placesOf(entry: Keyed): readonly string[] {
+function addressesOf(entry: Keyed): readonly string[] {
   if (entry.kind === 'replied') return [entry.actor]
   return [entry.from, entry.kind === 'handled' ? entry.actor : entry.to]
 }
 
-/** The calls that an event of a session or a service made, or a request at the edge. */
-function askedBy(life: Life, event: number): readonly Keyed[] {
-  return life.asked.get(event) ?? []
+/** The calls made by an external request, or by an event of a session or service. */
+function callsOf(run: Life, event: number): readonly Keyed[] {
+  return run.asked.get(event) ?? []
 }
 
-/** From the request's arrival to its answer; without one, to the last sign of it. */
-function span(recording: Recording, root: Root, entries: readonly Keyed[]) {
+/** From the request's arrival to its response, or else to its last record. */
+function timeRange(recording: Recording, root: Root, entries: readonly Keyed[]) {
   const beganMs = recording.at(root)
   if (root.kind === 'request') return { beganMs, endedMs: beganMs + root.tookMs, isAnswered: true }
-  const replied = answerTo(root, entries)
+  const replied = responseTo(root, entries)
   if (replied !== undefined) {
     const by = recording.life(replied).events.get(replied.event)
     const tookMs = by === undefined ? 0 : by.tookMs
@@ -189,21 +189,19 @@ function span(recording: Recording, root: Root, entries: readonly Keyed[]) {
   return { beganMs, endedMs: last, isAnswered: false }
 }
 
-function answerTo(root: Handled, entries: readonly Keyed[]): Replied | undefined {
+function responseTo(root: Handled, entries: readonly Keyed[]): Replied | undefined {
   const [key] = keysOf(root.subject)
-  return entries.find(entry => entry.kind === 'replied' && keysOf(entry.subject)[0] === key) as
-    | Replied
-    | undefined
+  return entries.filter(entry => entry.kind === 'replied').find(({ subject }) => keysOf(subject)[0] === key)
 }
 
 /** The requests of a recording: those that ended, and the first events of those whose end is not recorded. */
 export function rootsOf(recording: Recording): readonly Root[] {
   const roots: Root[] = [...recording.requests]
   const known = new Set(recording.requests.map(({ process, event }) => `${process} ${event}`))
-  for (const life of recording.lives) {
-    for (const event of life.events.values()) {
-      if (!isFromOutside(life, event)) continue
-      const request = `${life.process} ${event.cause || event.event}`
+  for (const run of recording.lives) {
+    for (const event of run.events.values()) {
+      if (!isExternalRequest(run, event)) continue
+      const request = `${run.process} ${event.cause || event.event}`
       if (!known.has(request)) roots.push(event)
       known.add(request)
     }
@@ -211,8 +209,8 @@ export function rootsOf(recording: Recording): readonly Root[] {
   return roots.sort((one, other) => recording.at(one) - recording.at(other))
 }
 
-/** Questions that administrators ask go to replicas, and have no cause. */
-function isFromOutside({ node, events }: Life, { from, cause, subject, actor }: Handled): boolean {
+/** Excludes administrative requests, which go to replicas and have no cause. */
+function isExternalRequest({ node, events }: Life, { from, cause, subject, actor }: Handled): boolean {
   if (from !== '' || subject.call?.asker !== node) return false
   return cause === 0 ? isRequester(actor) : cause > 0 && !events.has(cause)
 }

@@ -1,6 +1,5 @@
 /**
- * Questions that were asked again because no answer came. Only the first one counts for the critical path: whoever got it
- * works on it, and later ones join.
+ * Finds requests that were resent for lack of a response. Retries join the first, so only it is on the critical path.
  */
 import type { Handled } from '@synod/runtime/host'
 import { refusals } from '../calls.ts'
@@ -9,38 +8,38 @@ import { groupOf, isRequester } from '../names.ts'
 import type { Recording } from '../recording.ts'
 import type { Slot, Story } from './request-records.ts'
 
-const questions: ReadonlySet<string> = new Set(['submit', 'prepare', 'readKeys', 'scanKeys', 'lookup'])
-/** Members of a group recognise these, and answer them together. */
-const joining: ReadonlySet<string> = new Set(['submit', 'prepare'])
+const requestTypes: ReadonlySet<string> = new Set(['submit', 'prepare', 'readKeys', 'scanKeys', 'lookup'])
+/** A replica recognises retries of these, and responds to them together. */
+const joinableTypes: ReadonlySet<string> = new Set(['submit', 'prepare'])
 
 export class Repeats {
   readonly #recording: Recording
   readonly #own: ReadonlySet<Handled>
   readonly #slots: readonly Slot[]
-  /** The same question to the same group, in the order of time. */
+  /** The attempts of each request to a group, sorted by time. */
   readonly #series = new Map<string, Message[]>()
   readonly #joined = new Set<Handled>()
 
-  constructor(recording: Recording, story: Story, messages: readonly Message[]) {
+  constructor(recording: Recording, records: Story, messages: readonly Message[]) {
     this.#recording = recording
-    this.#own = new Set(story.events)
-    this.#slots = story.slots
+    this.#own = new Set(records.events)
+    this.#slots = records.slots
     for (const message of messages) {
-      if (!questions.has(message.type) || isRequester(message.to)) continue
+      if (!requestTypes.has(message.type) || isRequester(message.to)) continue
       const key = keyOf(message)
       const series = this.#series.get(key)
       if (series === undefined) this.#series.set(key, [message])
       else series.push(message)
     }
-    this.#findJoined(story, messages)
+    this.#findJoined(records, messages)
   }
 
-  /** The event only repeats what its actor works on already. */
+  /** Whether the event is a retry of a request that its actor is already processing. */
   isJoined(event: Handled): boolean {
     return this.#joined.has(event)
   }
 
-  /** If the event handles a question that was asked again: the first time that it was asked. */
+  /** The original request, if the event handles a retry. */
   firstOf(event: Handled): Message | undefined {
     const series = this.#series.get(keyOf({ ...event, to: event.actor })) ?? []
     const sinceMs = this.#lastSlotMs(event)
@@ -54,7 +53,7 @@ export class Repeats {
     return first
   }
 
-  /** With each slot, a group begins another attempt. */
+  /** Each applied slot starts a new attempt of the group. */
   #lastSlotMs({ from, node, atMs }: Handled): number {
     const nowMs = this.#recording.at({ node, atMs })
     const last = this.#slots.findLast(
@@ -65,21 +64,21 @@ export class Repeats {
 
   #findJoined({ events, slots }: Story, messages: readonly Message[]): void {
     const applied = new Set(slots.map(slot => slot.applied))
-    const refused = messages.filter(({ type }) => refusals.has(type)).reverse()
+    const rejections = messages.filter(({ type }) => refusals.has(type)).reverse()
     /** By actor. */
     const working = new Map<string, Set<string>>()
     for (const event of events) {
       const atMs = this.#recording.at(event)
-      for (let next = refused.at(-1); next !== undefined && next.sentMs < atMs; next = refused.at(-1)) {
+      for (let next = rejections.at(-1); next !== undefined && next.sentMs < atMs; next = rejections.at(-1)) {
         working.delete(next.from)
-        refused.pop()
+        rejections.pop()
       }
       if (applied.has(event)) working.delete(event.actor)
-      if (!joining.has(event.type) || isRequester(event.actor)) continue
-      const question = `${event.process} ${event.type}`
+      if (!joinableTypes.has(event.type) || isRequester(event.actor)) continue
+      const request = `${event.process} ${event.type}`
       const known = working.get(event.actor)
-      if (known?.has(question)) this.#joined.add(event)
-      else working.set(event.actor, new Set([...(known ?? []), question]))
+      if (known?.has(request)) this.#joined.add(event)
+      else working.set(event.actor, new Set([...(known ?? []), request]))
     }
   }
 }
