@@ -1,24 +1,21 @@
-/** Gets the tapes of all nodes and the launcher. */
+/** Fetches the event logs of all nodes and the launcher. */
 import type { Block } from '@synod/runtime/recording'
 import { keyOf } from '../recording/event-log/notes.ts'
 import { fetchLauncherTape, fetchRecordings } from './fetch-recordings.ts'
 import type { FoundCluster } from './find-cluster.ts'
 
 export async function fetchTapes(found: FoundCluster, fromMs: number): Promise<Block[]> {
-  const [own, nodes] = await Promise.all([
+  const [launcher, nodes] = await Promise.all([
     fetchLauncherTape(found, fromMs),
     fetchRecordings(found, () => ({ file: 'tape', fromMs })),
   ])
-  // Loaded late, because other commands read no recording.
+  // Loaded on demand, because other commands read no recording.
   const { readBlocks } = await import('@synod/runtime/recording')
-  const tapes = [own, ...nodes.map(({ bytes }) => bytes)]
-  return tapes.flatMap(tape => (tape === undefined ? [] : [...readBlocks(tape)]))
+  const logs = [launcher, ...nodes.map(({ bytes }) => bytes)]
+  return logs.flatMap(log => (log === undefined ? [] : [...readBlocks(log)]))
 }
 
-/**
- * The blocks of earlier looks and of the last one, without those that are too old to explain anything. A node that died
- * cannot be asked again.
- */
+/** Merges the blocks of successive polls, since a dead node cannot be polled again. Drops those that are too old. */
 export function newestBlocks(blocks: readonly Block[], fromMs: number): Block[] {
   const newest = new Map<string, Block>()
   const last = new Map<string, number>()

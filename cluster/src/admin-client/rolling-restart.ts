@@ -1,7 +1,4 @@
-/**
- * Restarts the nodes of a cluster on this machine, one after the other, while the others serve, and then the dashboard.
- * Each starts with the program that is installed now.
- */
+/** A rolling restart of a local cluster's nodes, and then its dashboard, into the release that is installed now. */
 
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -18,9 +15,9 @@ import { askOne } from './ask-nodes.ts'
 import { type FoundCluster, getJson, request } from './find-cluster.ts'
 import { overviewOf } from './observer.ts'
 
-/** A node with much data reads its log first. */
+/** A node with much data must replay its log first. */
 const readyWithinMs = 180_000
-const lookMs = 200
+const pollMs = 200
 
 /** Restarts `found.nodes`, except read replicas that are down. Throws `Failure` as soon as a process does not come back. */
 export async function restartInTurn(
@@ -71,7 +68,7 @@ export async function restartDashboard(found: FoundCluster, data: string): Promi
   })
 }
 
-/** Its leads are elsewhere meanwhile. */
+/** Transfers the node's leaderships away for the restart, and back afterwards. */
 export async function restartNode(found: FoundCluster, data: string, id: string): Promise<void> {
   const overview = await untilFine(found, `before the restart of ${id}`)
   if (isDownReadReplica(overview, id)) {
@@ -82,13 +79,13 @@ export async function restartNode(found: FoundCluster, data: string, id: string)
   const { groups } = overview
   await requireUsableCertificate(found, id)
   const led = Object.entries(groups).flatMap(([group, { leader }]) => (leader === id ? [group] : []))
-  for (const group of led) await handOver(found, group, heir(groups, group, id))
+  for (const group of led) await transferLeadership(found, group, successor(groups, group, id))
   await restartProcess(data, id)
   await untilFine(found, `after the restart of ${id}`, id, join(data, id))
   // [ND21] The status reports a lagging replica only after two seconds.
   const readyz = `${found.nodes.find(node => node.id === id)?.url}/readyz`
   await until(`${id} has caught up`, async () => (await request(readyz, { token: found.token })).ok)
-  for (const group of led) await handOver(found, group, id)
+  for (const group of led) await transferLeadership(found, group, id)
 }
 
 /** A running node keeps its previous certificate if the files are invalid, but it cannot start with them. */
@@ -120,8 +117,8 @@ function entry(data: string, id: string): RunningNodeEntry {
 
 const isNew = (now: ProcessId, old: ProcessId) => now.pid !== 0 && now.pid !== old.pid && isAlive(now)
 
-/** The other member that lacks least. */
-function heir(groups: Overview['groups'], group: string, leader: string): string {
+/** The follower with the least lag. */
+function successor(groups: Overview['groups'], group: string, leader: string): string {
   const { members = [], behind = {} } = groups[group] ?? {}
   const [first] = members
     .filter(member => member !== leader)
@@ -130,11 +127,8 @@ function heir(groups: Overview['groups'], group: string, leader: string): string
   return first
 }
 
-/**
- * Without it, requests would wait until the others notice that the leader is gone. A member that has just started may lack
- * recent slots, and is asked again.
- */
-function handOver({ nodes, token }: FoundCluster, group: string, to: string): Promise<void> {
+/** Spares requests the wait for failure detection. Retries, because a restarted member may lack recent slots. */
+function transferLeadership({ nodes, token }: FoundCluster, group: string, to: string): Promise<void> {
   const url = `${nodes.find(({ id }) => id === to)?.url}/admin/leads`
   const order: LeadOrder = { group, node: to }
   return until(`${to} leads ${group}`, async () => {
@@ -172,15 +166,15 @@ function withoutReadReplicas(overview: Judged, except: string | undefined): Judg
 }
 
 /** [LV11] The timeout restarts while a node converts the data in `folder`. */
-async function until(what: string, isSo: () => boolean | Promise<boolean>, folder?: string): Promise<void> {
+async function until(what: string, isMet: () => boolean | Promise<boolean>, folder?: string): Promise<void> {
   let deadline = performance.now() + readyWithinMs
-  while (!(await isSo())) {
+  while (!(await isMet())) {
     if (folder !== undefined && isConverting(folder)) deadline = performance.now() + readyWithinMs
     if (performance.now() > deadline) {
       throw new Failure(
         `timed out after ${readyWithinMs / 1_000} s waiting until ${what}; check the cluster status`,
       )
     }
-    await pause(lookMs)
+    await pause(pollMs)
   }
 }
