@@ -1,19 +1,19 @@
-/** What a bench must not leave behind if it is interrupted or crashes: processes and folders. */
+/** Cleans up the processes and folders of a benchmark, even if it is interrupted or crashes. */
 import type { ChildProcess } from 'node:child_process'
 import { constants } from 'node:os'
 import { newFolder, removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
 
-/** In the order in which the things were made. */
-const removals = new Set<() => void>()
+/** In order of registration. */
+const cleanups = new Set<() => void>()
 
-/** From now on, all that is still there is removed when this process ends, also by a signal. */
+/** Runs the remaining cleanups when this process exits, also on a signal. */
 export function removeLeftoversAtExit(): void {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.on(signal, () => process.exit(128 + constants.signals[signal]))
   process.once('exit', () => {
-    for (const remove of [...removals].reverse()) {
+    for (const cleanup of [...cleanups].reverse()) {
       try {
-        remove()
+        cleanup()
       } catch (error) {
         process.stderr.write(`something was left behind: ${error}\n`)
       }
@@ -21,19 +21,19 @@ export function removeLeftoversAtExit(): void {
   })
 }
 
-/** `remove` must be synchronous. Call the returned function once the thing is gone. */
-export function atExit(remove: () => void): () => void {
-  removals.add(remove)
-  return () => removals.delete(remove)
+/** `cleanup` must be synchronous. The returned function unregisters it. */
+export function atExit(cleanup: () => void): () => void {
+  cleanups.add(cleanup)
+  return () => cleanups.delete(cleanup)
 }
 
-/** The same child, which now does not outlive the bench. */
+/** Kills the child at exit. */
 export function owned<Child extends ChildProcess>(child: Child): Child {
-  const forget = atExit(() => child.kill('SIGKILL'))
-  return child.once('exit', forget)
+  const unregister = atExit(() => child.kill('SIGKILL'))
+  return child.once('exit', unregister)
 }
 
-/** A new folder on a real disk, which does not outlive the bench. */
+/** Creates a folder on a real disk, and removes it at exit. */
 export function scratchFolder(name: string): string {
   const folder = newFolder(name)
   atExit(() => removeFolder(folder))

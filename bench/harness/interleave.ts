@@ -1,11 +1,11 @@
-/** The cost of something that can be switched on and off: the same load on the same cluster, with and without it in turns. */
+/** Measures the overhead of a feature by interleaving runs of the same load with and without it. */
 import type { Figure, Measured } from '../figures/figure.ts'
 import { meanOf } from '../put.ts'
 
 const rounds = 20
-/** For each side, in turns. */
-const warmUp = { seconds: 4, turnSeconds: 2 }
-/** No more than this part of a rate may be lost. */
+/** For each side. */
+const warmUp = { seconds: 4, runSeconds: 2 }
+/** The minimum target for the throughput ratio. */
 const floor = { ratio: 0.95 }
 
 export interface Load {
@@ -18,41 +18,42 @@ export interface Turns {
   readonly load: Load
   /** For each side. */
   readonly seconds: number
-  /** What the other side is called. */
+  /** The name of the baseline. */
   readonly off: string
   /** For each side, if it has its own processes. */
   readonly warmUpSeconds?: number
+  /** Turns the feature on or off. */
   turn(on: boolean): Promise<void>
 }
 
-/** How long the load runs in all. */
+/** The total duration of the load. */
 export function secondsOf({ seconds }: Pick<Turns, 'seconds'>): number {
   return 2 * (warmUp.seconds + seconds)
 }
 
-export async function inTurns(given: Turns): Promise<Figure> {
-  const { what, load, seconds, off, turn, warmUpSeconds = warmUp.seconds } = given
-  const turns: Record<'on' | 'off', Measured[]> = { on: [], off: [] }
+export async function inTurns(options: Turns): Promise<Figure> {
+  const { what, load, seconds, off, turn, warmUpSeconds = warmUp.seconds } = options
+  const runs: Record<'on' | 'off', Measured[]> = { on: [], off: [] }
   try {
-    for (let step = 0; step < (2 * warmUpSeconds) / warmUp.turnSeconds; step++) {
+    for (let step = 0; step < (2 * warmUpSeconds) / warmUp.runSeconds; step++) {
       await turn(step % 2 === 1)
-      await load.run(warmUp.turnSeconds)
+      await load.run(warmUp.runSeconds)
     }
     for (let round = 0; round < rounds; round++) {
-      // The order changes, so that neither side always profits from being second.
+      // The order alternates, so that neither side always benefits from running second.
       for (const side of round % 2 === 0 ? (['on', 'off'] as const) : (['off', 'on'] as const)) {
         await turn(side === 'on')
-        turns[side].push(await load.run(seconds / rounds))
+        runs[side].push(await load.run(seconds / rounds))
       }
     }
   } finally {
     await load.stop()
   }
-  const cpuRatio = medianRatio(turns.on, turns.off)
-  return { what, ours: meanOf(turns.on), peer: { name: off, ...meanOf(turns.off) }, floor, cpuRatio }
+  const cpuRatio = medianRatio(runs.on, runs.off)
+  return { what, ours: meanOf(runs.on), peer: { name: off, ...meanOf(runs.off) }, floor, cpuRatio }
 }
 
-/** Each round compares two neighbouring turns, and the median leaves out those that other programs disturbed. */
+/** Each round compares two adjacent runs. The median excludes rounds that other programs disturbed. */
 function medianRatio(ours: readonly Measured[], theirs: readonly Measured[]): number | undefined {
   const ratios = ours.flatMap(({ serverCpuUs }, round) => {
     const other = theirs[round]?.serverCpuUs

@@ -1,7 +1,7 @@
-/** The memory of processes once it no longer changes. */
+/** Measures the resident memory of processes once it is stable. */
 import { readFileSync } from 'node:fs'
 
-/** The bytes in memory (`VmRSS`), or their peak (`VmHWM`). Undefined if the process is gone, and on systems other than Linux. */
+/** The current (`VmRSS`) or peak (`VmHWM`) size. Undefined if the process has exited, or the system is not Linux. */
 export function residentBytes(pid: number, field: 'VmRSS' | 'VmHWM' = 'VmRSS'): number | undefined {
   try {
     const line = new RegExp(`^${field}:\\s+(\\d+) kB$`, 'm').exec(
@@ -13,25 +13,25 @@ export function residentBytes(pid: number, field: 'VmRSS' | 'VmHWM' = 'VmRSS'): 
   }
 }
 
-/** Whether the last `many` values differ by at most one percent. */
-export function isSettled(totals: readonly number[], many: number): boolean {
-  if (totals.length < many) return false
-  const last = totals.slice(-many)
+/** Whether the last `count` values differ by at most 1%. */
+export function isSettled(totals: readonly number[], count: number): boolean {
+  if (totals.length < count) return false
+  const last = totals.slice(-count)
   return Math.max(...last) - Math.min(...last) <= 0.01 * Math.max(...last)
 }
 
-/** Twenty seconds of looks, one per second, without a change: a node may return memory that late. */
-const looks = 21
-const everyMs = 1_000
+/** Covers 20 s, because a node may release memory that late. */
+const stableSamples = 21
+const intervalMs = 1_000
 
-export async function settledResident(pids: readonly number[], withinMs: number): Promise<number[]> {
-  const until = performance.now() + withinMs
+export async function settledResident(pids: readonly number[], timeoutMs: number): Promise<number[]> {
+  const deadline = performance.now() + timeoutMs
   const totals: number[] = []
   for (;;) {
     const now = pids.flatMap(pid => residentBytes(pid) ?? [])
     if (now.length < pids.length) throw new Error('the memory of a process cannot be read here')
     totals.push(now.reduce((sum, bytes) => sum + bytes, 0))
-    if (isSettled(totals, looks) || performance.now() > until) return now
-    await new Promise(resolve => setTimeout(resolve, everyMs))
+    if (isSettled(totals, stableSamples) || performance.now() > deadline) return now
+    await new Promise(resolve => setTimeout(resolve, intervalMs))
   }
 }

@@ -30,32 +30,32 @@ test('[FU1, FU2, FU4] nodes accept as much quorum data as they can load again to
   const key = (number: number) => `${running.url(number)}/kv/memory/${number}`
   const put = (number: number) => fetch(key(number), { method: 'PUT', body })
   await running.startAll(heap)
-  let taken = 0
-  let answer = await put(taken)
-  for (; answer.status === 200; answer = await put(taken)) taken++
-  expect(await answer.json()).toMatchObject({
+  let accepted = 0
+  let response = await put(accepted)
+  for (; response.status === 200; response = await put(accepted)) accepted++
+  expect(await response.json()).toMatchObject({
     type: 'urn:synod:problem:insufficient-storage',
     status: 507,
     detail: expect.stringMatching(/of 80 MB of its heap.* NODE_OPTIONS=--max-old-space-size=160$/),
   })
-  expect(taken).toBeGreaterThan(10)
+  expect(accepted).toBeGreaterThan(10)
 
   await running.stopAll('SIGKILL')
   await running.startAll(heap)
-  for (let number = 0; number < taken; number++) {
+  for (let number = 0; number < accepted; number++) {
     // With a full heap, garbage collection can delay a vote beyond its timeout.
     await until('all nodes respond', async () => {
-      answer = await fetch(key(number))
-      return answer.status !== 503
+      response = await fetch(key(number))
+      return response.status !== 503
     })
-    expect(await answer.json()).toMatchObject({ value })
+    expect(await response.json()).toMatchObject({ value })
   }
   const client = connect(running.ids.map(id => running.url(id)))
   const more = () => client.put('memory', 'more', value)
-  const isForRoom = (error: unknown) =>
+  const isCapacityError = (error: unknown) =>
     error instanceof DefiniteError && error.message.startsWith('insufficientStorage')
-  await until('a write is refused', () => more().then(() => false, isForRoom))
-  for (let number = 0; number < taken; number += 2) await client.delete('memory', String(number))
+  await until('a write is refused', () => more().then(() => false, isCapacityError))
+  for (let number = 0; number < accepted; number += 2) await client.delete('memory', String(number))
   await until('there is room again', () => more().then(() => true))
   client.close()
 })

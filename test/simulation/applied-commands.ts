@@ -1,24 +1,23 @@
 /**
- * Watches the commands that every member of a replicated group applies. It wraps the state machine, so it is
- * independent of the protocol. It checks agreement (two members never apply different commands at one index), equal
- * clocks and results, and validity (every applied command was requested). Violations are found at the moment when they
- * happen.
+ * Checks the commands that the members of a group apply: agreement (the same command, time and result at each index)
+ * and validity (every command was proposed). It wraps the state machine, so it is independent of the protocol, and
+ * finds a violation as soon as it occurs.
  */
 import type { StateMachine } from '@synod/actors'
 import { assert, StorageError } from '@synod/runtime/protocol'
 
-interface Seen {
+interface Applied {
   readonly command: string
   readonly timeMs: number
   readonly result: string
   readonly by: string
 }
-/** A command that was applied in a turn that is not committed yet. A crash before the commit takes it back. */
+/** A command applied in an uncommitted turn. A crash before the commit discards it. */
 interface Staged {
-  readonly life: number
+  readonly run: number
   readonly index: number
   readonly name: string
-  readonly seen: Seen
+  readonly applied: Applied
 }
 
 export class Witness<Command, Result, State, Message> {
@@ -26,7 +25,7 @@ export class Witness<Command, Result, State, Message> {
   readonly #nameOf: (command: Command) => string
   readonly #proposed = new Set<string>()
   readonly #staged = new Map<string, Staged[]>()
-  readonly #applied: (Seen | undefined)[] = []
+  readonly #applied: (Applied | undefined)[] = []
   readonly #names = new Set<string>()
 
   constructor(machine: StateMachine<Command, Result, State, Message>, nameOf: (command: Command) => string) {
@@ -48,8 +47,8 @@ export class Witness<Command, Result, State, Message> {
     this.#proposed.add(this.#nameOf(command))
   }
 
-  /** The state machine of one member. `life` distinguishes the lives of its node. */
-  on(node: string, life: () => number): StateMachine<Command, Result, State, Message> {
+  /** The state machine of one member. `run` changes with each restart of its node. */
+  on(node: string, run: () => number): StateMachine<Command, Result, State, Message> {
     const machine = this.#machine
     return {
       ...machine,
@@ -64,46 +63,46 @@ export class Witness<Command, Result, State, Message> {
           if (!(error instanceof StorageError)) result = String(error)
           throw error
         } finally {
-          if (result !== undefined) this.#stage(node, life(), context.index, command, context.timeMs, result)
+          if (result !== undefined) this.#stage(node, run(), context.index, command, context.timeMs, result)
         }
       },
     }
   }
 
   /** Call this after every committed turn of a node. Throws the violations that `apply` itself could not throw. */
-  check(node: string, life: number): void {
+  check(node: string, run: number): void {
     const staged = this.#staged.get(node)
     if (staged === undefined || staged.length === 0) return
     this.#staged.set(node, [])
-    for (const one of staged) if (one.life === life) this.#see(one)
+    for (const one of staged) if (one.run === run) this.#record(one)
   }
 
-  #stage(by: string, life: number, index: number, command: Command, timeMs: number, result: string): void {
+  #stage(by: string, run: number, index: number, command: Command, timeMs: number, result: string): void {
     let staged = this.#staged.get(by)
     if (staged === undefined) {
       staged = []
       this.#staged.set(by, staged)
     }
-    const seen: Seen = { command: JSON.stringify(command), timeMs, result, by }
-    staged.push({ life, index, name: this.#nameOf(command), seen })
+    const applied: Applied = { command: JSON.stringify(command), timeMs, result, by }
+    staged.push({ run, index, name: this.#nameOf(command), applied })
   }
 
-  #see({ index, name, seen }: Staged): void {
-    assert(this.#proposed.has(name), `validity: ${seen.by} applies ${name}, which nobody proposed`)
+  #record({ index, name, applied }: Staged): void {
+    assert(this.#proposed.has(name), `validity: ${applied.by} applies ${name}, which nobody proposed`)
     const before = this.#applied[index]
     if (before === undefined) {
-      this.#applied[index] = seen
+      this.#applied[index] = applied
       this.#names.add(name)
       return
     }
     const { command, timeMs, result } = before
     assert(
-      command === seen.command && timeMs === seen.timeMs && result === seen.result,
-      `agreement: at ${index} ${before.by} applied ${show(before)}, and ${seen.by} ${show(seen)}`,
+      command === applied.command && timeMs === applied.timeMs && result === applied.result,
+      `agreement: at ${index} ${before.by} applied ${show(before)}, and ${applied.by} ${show(applied)}`,
     )
   }
 }
 
-function show({ command, timeMs, result }: Seen): string {
+function show({ command, timeMs, result }: Applied): string {
   return `${command} at ${timeMs} with ${result}`
 }

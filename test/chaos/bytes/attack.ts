@@ -25,7 +25,7 @@ export interface Door {
 const answerWithinMs = 60_000
 
 export async function attack(
-  door: Door,
+  endpoint: Door,
   recorded: readonly Uint8Array[],
   frames: number,
   random: Random,
@@ -36,24 +36,24 @@ export async function attack(
   while (drawn < frames || left.length > 0) {
     const round = new Round(left.length)
     const target = await within(
-      door.open(number => round.onAnswer(number)),
+      endpoint.open(number => round.onAnswer(number)),
       'a link',
     )
     for (;;) {
-      while (left.length < door.burst && drawn < frames) {
+      while (left.length < endpoint.burst && drawn < frames) {
         left.push(mutate(random, recorded))
         drawn++
       }
       if (left.length === 0) break
       round.begin(left.length)
-      target.send(...left.flatMap(({ bytes }, at) => [bytes, door.question(at)]))
+      target.send(...left.flatMap(({ bytes }, at) => [bytes, endpoint.question(at)]))
       const closed = await within(Promise.race([round.done, target.closed]), 'an answer or a close code')
       const survived = round.answered
       for (const { damage } of left.slice(0, survived + (closed === undefined ? 0 : 1))) tally.frame(damage)
       tally.survived += survived
       left = left.slice(survived + (closed === undefined ? 0 : 1))
       if (closed === undefined) continue
-      tally.closed(closed, door.documented)
+      tally.closed(closed, endpoint.documented)
       break
     }
     target.destroy()

@@ -1,7 +1,4 @@
-/**
- * The client socket. The recorded frames are those of the client library. The question is a request that is refused at
- * once.
- */
+/** The client socket as a fuzzing endpoint. Frames come from the client library; the probe is an invalid request. */
 import { createHash } from 'node:crypto'
 import { createServer } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
@@ -15,7 +12,7 @@ export const documentedClient: ReadonlyMap<number, string> = new Map(
   Object.entries({ ...closeCodes, ...webSocketCodes }).map(([name, code]) => [code, name]),
 )
 
-/** Numbers from here on appear in no damaged request by chance. */
+/** No corrupt request contains such a high number by chance. */
 const firstNumber = 2 ** 52
 
 export function clientDoor(url: string): Door {
@@ -39,7 +36,7 @@ export function clientDoor(url: string): Door {
   }
 }
 
-/** Frames as the client library writes them, recorded by a server that never answers. */
+/** Frames of the client library, recorded by a server that never responds. */
 export async function recordClient(): Promise<Uint8Array[]> {
   const recorded: Uint8Array[] = []
   const sockets: Socket[] = []

@@ -1,10 +1,10 @@
 /**
- * Acts as a member of the cluster that is down, with the cluster's secret. So the damage reaches the decoders behind
+ * Acts as a member of the cluster that is down, with the cluster's secret. So corrupt frames reach the decoders behind
  * the handshake, and not the handshake itself. The recorded frames are those that the other members send to this
  * member, turned around.
  *
  * Nodes trust that a member follows its protocol (ARCHITECTURE.md, "Assumptions"): a well-formed but false message is
- * not damage but a lie. So the recorded envelopes are addressed to an actor that does not exist, where their content
+ * a Byzantine fault. So the recorded envelopes are addressed to an actor that does not exist, where their content
  * has no effect.
  */
 import type { Address, NodeId } from '@synod/runtime/protocol'
@@ -30,7 +30,7 @@ export interface Member {
   readonly node: NodeId
 }
 
-/** The highest possible life, so that no damaged claim makes later frames look older. */
+/** The highest possible incarnation, so that no corrupt claim makes later frames look older. */
 const claim: Claim = { incarnation: '999999999999999-z', turn: 1 }
 
 export function partyOf({ cluster, secret, node }: Member): Party {
@@ -44,12 +44,12 @@ export function partyOf({ cluster, secret, node }: Member): Party {
   }
 }
 
-/** Opens a link as `member` to the node at `url`. `hear` gets the frames that the node sends. */
+/** Opens a link as `member` to the node at `url`. `onFrame` receives the frames that the node sends. */
 export async function join(
   url: string,
   peer: NodeId,
   member: Member,
-  hear: (bytes: Buffer) => void,
+  onFrame: (bytes: Buffer) => void,
 ): Promise<Target> {
   const handshake = new Handshake(partyOf(member), true, name => (name === peer ? peer : undefined))
   let welcomed: () => void = () => undefined
@@ -57,7 +57,7 @@ export async function join(
     welcomed = resolve
   })
   const onMessage = ({ isText, bytes }: Message) => {
-    if (!isText) return hear(bytes)
+    if (!isText) return onFrame(bytes)
     const step = handshake.receive(bytes.toString())
     if (step.say !== undefined) socket.sendText(step.say)
     if (step.met !== undefined) welcomed()
@@ -86,7 +86,7 @@ export function meshDoor(url: string, peer: NodeId, member: Member): Door {
   }
 }
 
-/** No damaged heartbeat contains stamps from here on. */
+/** No corrupt heartbeat contains such a high timestamp. */
 const firstStamp = 2 ** 52
 
 /** Records frames of envelopes until there are `count`. `provoke` makes the node send messages. */
@@ -101,7 +101,7 @@ export async function recordMesh(
   const link = await join(url, peer, member, bytes => {
     const frame = decodeFrame(bytes, peer, member.node)
     if (frame.kind !== 'envelopes' || frame.envelopes.length === 0) return
-    const turned = frame.envelopes.map(({ message, request, isReply, trace }) => ({
+    const reversed = frame.envelopes.map(({ message, request, isReply, trace }) => ({
       to: `${peer}/nobody/${recorded.length}` as Address,
       from: `${member.node}/stranger/x` as Address,
       message,
@@ -109,7 +109,7 @@ export async function recordMesh(
       ...(request === undefined ? {} : { request: { node: isReply ? peer : member.node, id: request.id } }),
       ...(isReply === true ? { isReply } : {}),
     }))
-    recorded.push(encodeEnvelopes(claim, turned))
+    recorded.push(encodeEnvelopes(claim, reversed))
   })
   while (recorded.length < count) {
     await provoke()

@@ -1,7 +1,4 @@
-/**
- * Connections that must not be accepted: a wrong secret, cluster, version or name; damaged greetings; bytes without
- * WebSocket frames; a thousand silent ones.
- */
+/** Unauthorized connections: a wrong secret, cluster, version or name; corrupt handshakes or frames; idle sockets. */
 import type { NodeId } from '@synod/runtime/protocol'
 import type { Random } from '@synod/runtime/simulation'
 import { webSocketCodes } from '../../../cluster/src/node/socket/socket-codes.ts'
@@ -12,13 +9,10 @@ import { documentedMesh, type Member, partyOf } from './mesh-socket.ts'
 import { mutateBytes } from './mutate.ts'
 import { type Closed, framed, RawSocket } from './raw-socket.ts'
 
-/**
- * Sends one message after the upgrade, and returns how the connection ended. `answer` computes the second message,
- * once.
- */
-async function say(url: string, first: string, answer?: (text: string) => string): Promise<Closed> {
+/** Sends `first` after the upgrade, and returns how the connection closed. `respond` computes the second message. */
+async function attempt(url: string, first: string, respond?: (text: string) => string): Promise<Closed> {
   const socket: RawSocket = await RawSocket.open(url, '/mesh', ({ bytes }) => {
-    if (answer !== undefined) socket.sendText(answer(bytes.toString()))
+    if (respond !== undefined) socket.sendText(respond(bytes.toString()))
   })
   socket.sendText(first)
   return within(socket.closed, 'the end of a stranger')
@@ -37,27 +31,26 @@ export async function wrongHellos(
     })
   const prover = new Handshake(partyOf({ ...member, secret: 'guessed' }), true, () => peer)
   return {
-    badVersion: (await say(url, hello({}, { version: wireVersion + 1 }))).code,
-    wrongCluster: (await say(url, hello({ cluster: 'another' }))).code,
-    unknownNode: (await say(url, hello({ node: 'n77' as NodeId }))).code,
-    badSecret: (await say(url, prover.hello(), challenge => prover.receive(challenge).say ?? '')).code,
+    badVersion: (await attempt(url, hello({}, { version: wireVersion + 1 }))).code,
+    wrongCluster: (await attempt(url, hello({ cluster: 'another' }))).code,
+    unknownNode: (await attempt(url, hello({ node: 'n77' as NodeId }))).code,
+    badSecret: (await attempt(url, prover.hello(), challenge => prover.receive(challenge).say ?? '')).code,
   }
 }
 
 /**
- * Sends damaged hellos and proofs, none of which may be accepted. Returns the names of the codes, and unexpected
- * endings.
+ * Sends corrupt hellos and proofs, which must be rejected. Returns the close codes; `strange` has undocumented ones.
  */
 export async function damagedWords(url: string, peer: NodeId, member: Member, count: number, random: Random) {
   const closed = new Map<string, number>()
   const strange: string[] = []
   for (let at = 0; at < count; at++) {
     const handshake = new Handshake(partyOf(member), true, () => peer)
-    const damage = (text: string) =>
+    const corrupt = (text: string) =>
       Buffer.from(mutateBytes(random, [Buffer.from(text)]).bytes).toString('latin1')
     const late = random.chance(0.5)
-    const first = late ? handshake.hello() : damage(handshake.hello())
-    const end = await say(url, first, text => damage(late ? proofOf(handshake, text) : text))
+    const first = late ? handshake.hello() : corrupt(handshake.hello())
+    const end = await attempt(url, first, text => corrupt(late ? proofOf(handshake, text) : text))
     const name = documentedMesh.get(end.code ?? 0)
     if (name === undefined) strange.push(`${end.code} ${end.reason}`)
     else closed.set(name, (closed.get(name) ?? 0) + 1)
@@ -69,9 +62,7 @@ function proofOf(handshake: Handshake, challenge: string): string {
   return handshake.receive(challenge).say ?? ''
 }
 
-/**
- * Damages the layer below the messages: lengths, opcodes, masks, UTF-8. This must never end more than one connection.
- */
+/** Corrupts the framing: lengths, opcodes, masks, UTF-8. This must never close more than one connection. */
 export async function damagedWebSocket(url: string, path: string, count: number, random: Random) {
   const frames = [
     framed(1, Buffer.from('{"type":"hello"}')),

@@ -1,6 +1,6 @@
 /**
- * Every server that Synod opens, with its real gate. What stands behind the gate answers 200 to each request, and accepts
- * each upgrade. Runs in any version of Node.
+ * Every server that Synod opens, with its real access control. The handlers behind it respond 200 to each request, and
+ * accept each upgrade. Runs in any version of Node.
  */
 import { createHash } from 'node:crypto'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
@@ -25,7 +25,7 @@ const settings = { ...given, tokens: new TokenVerifier() }
 settings.tokens.replace(table)
 settings.tokens.isConfirmed = true
 
-/** HAProxy checks the answer (RFC 6455 §4.2.2). */
+/** HAProxy checks the response (RFC 6455 §4.2.2). */
 function accept({ headers }: IncomingMessage, socket: Duplex): void {
   const key = `${headers['sec-websocket-key']}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`
   const lines = ['HTTP/1.1 101 Switching Protocols', 'Connection: Upgrade', 'Upgrade: websocket']
@@ -34,11 +34,11 @@ function accept({ headers }: IncomingMessage, socket: Duplex): void {
 }
 
 function node(isClosed: boolean, requireToken = false) {
-  const door = createNodeServer('n1', { ...settings, isClosed, requireToken })
-  door.upgrades.add(meshPath).add('/client')
-  door.server.on('upgrade', accept)
-  door.serve(() => new Response('behind the gate'))
-  return door
+  const http = createNodeServer('n1', { ...settings, isClosed, requireToken })
+  http.upgrades.add(meshPath).add('/client')
+  http.server.on('upgrade', accept)
+  http.serve(() => new Response('behind the gate'))
+  return http
 }
 
 /** A service with routes of its own, and a node below `/_synod`. */

@@ -1,6 +1,5 @@
 /**
- * [CC8] After the faults, clients of two leaders with different wall clocks want the same two keys, again and again.
- * Each side must get its share.
+ * [CC8] Fairness: after the faults, two leaders with different wall clocks contend for two keys. Neither may starve.
  */
 import { address, assert, type NodeId } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
