@@ -69,7 +69,7 @@ export function levelOfFile(format: number): number | undefined {
   return levels.find(({ file }) => file === format)?.level
 }
 
-/** Throws a `RangeError` if this release does not know the level. */
+/** Throws a `RangeError` if this release does not know the version. */
 export function fileOfLevel(version: number): number {
   const found = levels.find(one => one.level === version)
   if (found === undefined) throw new RangeError(`this release does not support cluster version ${version}`)

@@ -1,13 +1,12 @@
 /**
- * Objects whose field names are not written: the static table of the encoding, like the header table of HPACK (RFC
- * 7541, appendix A). The listed shapes cover most data that nodes store and send. All other objects are written with
- * their names.
+ * The codec's static table of object shapes, like that of HPACK (RFC 7541, appendix A). Objects of these shapes, which cover
+ * most data, are encoded without their field names.
  *
- * The table is part of the wire format and of every file. A change needs a new level (cluster-version.ts), and may only
- * append. Beyond 32 shapes, each would take two bytes and need a mechanism of the library that trusts its input.
+ * The table is part of the wire format and of every file. A change needs a new cluster version, and may only append. Beyond
+ * 32 shapes, each would take two bytes and need a mechanism of the library that trusts its input.
  *
- * A shape that only messages use may be replaced with a new `wireVersion`. The old shape must stay readable
- * (`replaced`), because a client may have stored a value of that shape.
+ * A shape that only messages use may be replaced with a new `wireVersion`. The old shape must stay readable (`replaced`),
+ * because a client may have stored a value of that shape.
  */
 export const shapes: readonly string[] = [
   // rows and operations

@@ -1,19 +1,19 @@
 /**
- * Whether a value certainly takes more than `bytes` bytes once encoded. Nothing is encoded, and at most `bytes` parts
- * are looked at. A text counts one byte per character, though a character takes up to three.
+ * Compares a lower bound of the encoded size, without encoding, and visits at most `bytes` parts. A character counts as one
+ * byte, although it takes up to three.
  */
 export function isLongerThan(bytes: number, value: unknown): boolean {
   const parts = [value]
-  let left = bytes
-  while (parts.length > 0 && left >= 0) {
+  let remaining = bytes
+  while (parts.length > 0 && remaining >= 0) {
     const part = parts.pop()
-    if (typeof part === 'string') left -= part.length
-    else if (ArrayBuffer.isView(part)) left -= part.byteLength
+    if (typeof part === 'string') remaining -= part.length
+    else if (ArrayBuffer.isView(part)) remaining -= part.byteLength
     else {
-      left--
+      remaining--
       if (typeof part === 'object' && part !== null)
         for (const field of Object.values(part)) parts.push(field)
     }
   }
-  return left < 0
+  return remaining < 0
 }

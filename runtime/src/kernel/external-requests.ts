@@ -1,4 +1,4 @@
-/** Messages from outside the actors; requests and their answers. */
+/** External messages and requests, which come from the host or from another node, and their responses. */
 import { assert, type Request } from '../actor.ts'
 import { type Address, address, type NodeId } from '../address.ts'
 import { bury, type Core } from './core.ts'
@@ -51,7 +51,7 @@ export function ask(
   if (reason !== undefined) refuse(core, to, request, message, reason)
 }
 
-/** Tells the asker that its request will never be handled. */
+/** Notifies the caller that its request will never be handled. */
 export function refuse(
   core: Core,
   to: Address,
@@ -80,14 +80,14 @@ export function answer(
   else core.delivery.answer(from, request, result, trace)
 }
 
-/** The message was not sent: its asker need not wait for an answer (KN36). */
+/** [KN36] The caller need not wait for a response. */
 export function unsent(core: Core, envelope: Envelope, reason: DeadLetterReason): void {
   const { from, request, isReply, trace } = envelope
   bury(core, envelope, reason)
   if (request === undefined) return
   if (isReply !== true) core.requests.complete(request.id, { outcome: 'refused', reason })
   else if (reason === 'cannot be sent') {
-    // The request was handled, and a refusal would say that nothing happened.
+    // The request was handled, and a rejection would imply that it had no effect.
     core.delivery.answer(from, request, { outcome: 'timeout', reason }, trace)
   }
 }

@@ -1,4 +1,4 @@
-/** The life of an actor: it starts from its rows, may fail and restart, and is stopped in the end. */
+/** An actor's lifecycle: it starts from its rows, may fail and restart, and finally stops. */
 import { assert, type Placement, Restart } from '../actor.ts'
 import { type ActorId, type Address, actorId, actorOf } from '../address.ts'
 import { StateCorrupt } from '../state-files/state-files.ts'
@@ -19,10 +19,7 @@ export function create(core: Core, placement: Placement): Cell {
   return cell
 }
 
-/**
- * A message came for an actor that does not exist here. The host may create the actor, which then starts in the next
- * turn.
- */
+/** On a message for an unknown actor, the host may create it. It then starts in the next turn. */
 export function activate(core: Core, to: Address, first: unknown): Cell | undefined {
   const found = known(core, actorOf(to), first)
   if (found === undefined) return undefined
@@ -34,8 +31,8 @@ export function activate(core: Core, to: Address, first: unknown): Cell | undefi
 /** The actor that the host would start under this id; undefined if the host does not know it. */
 export function known(core: Core, id: ActorId, first?: unknown): Placement | undefined {
   const found = core.ports.activate?.(id, first)
-  const isIt = found === undefined || actorId(found.type.type, found.name) === id
-  assert(isIt, `an actor activated for ${id} must have that id`)
+  const matchesId = found === undefined || actorId(found.type.type, found.name) === id
+  assert(matchesId, `an actor activated for ${id} must have that id`)
   return found
 }
 
@@ -65,9 +62,7 @@ export function start(core: Core, cell: Cell): void {
   core.delivery.resume(cell)
 }
 
-/**
- * An actor failed too often, and the node is useless without it, or without the groups that stopped before (KN35).
- */
+/** [KN35] An actor failed too often, and the node cannot work without it, or without the groups that stopped earlier. */
 export class NodeGivenUp extends Error {
   override readonly name = 'NodeGivenUp'
 }
@@ -78,7 +73,7 @@ export function failed(core: Core, cell: Cell, thrown: unknown): void {
   if (thrown instanceof DescriptorsExhausted) {
     if (core.stateErrors.get(cell) instanceof DescriptorsExhausted) core.stateErrors.delete(cell)
     if (cell.status === 'stopped') return
-    rest(core, cell)
+    suspend(core, cell)
     core.supervisor.afterShortage(cell, core.now.monotonicMs)
     noteRestart(core, cell, thrown.message)
     return
@@ -88,15 +83,15 @@ export function failed(core: Core, cell: Cell, thrown: unknown): void {
   // An unreadable store is the node's failure, not the actor's.
   if (thrown instanceof StorageError && !isRepairable) throw thrown
   const error = thrown instanceof Error ? thrown : new Error(String(thrown))
-  rest(core, cell)
+  suspend(core, cell)
   if (error instanceof Restart || isRepairable) {
     core.supervisor.soon(cell)
     noteRestart(core, cell, error.message)
     return
   }
-  const verdict = core.supervisor.failed(cell, error, core.now.monotonicMs)
+  const decision = core.supervisor.failed(cell, error, core.now.monotonicMs)
   core.ports.observer?.failed?.(cell.address, error, cell.restarts)
-  if (verdict === 'escalate') escalate(core, cell, error)
+  if (decision === 'escalate') escalate(core, cell, error)
 }
 
 function noteRestart(core: Core, cell: Cell, reason: string): void {
@@ -120,7 +115,7 @@ function escalate(core: Core, cell: Cell, error: Error): void {
   for (const member of core.cells.values()) {
     if (member.group !== cell.group || member.status === 'stopped') continue
     if (step === 'groupRestarted') {
-      rest(core, member)
+      suspend(core, member)
       core.supervisor.withGroup(member, monotonicMs)
     } else {
       if (member !== cell) member.lastError = new Error(`stopped with ${cell.id}`, { cause: error })
@@ -129,15 +124,15 @@ function escalate(core: Core, cell: Cell, error: Error): void {
   }
 }
 
-/** Takes an actor down until it is started again: its messages wait, its timers are gone. */
-function rest(core: Core, cell: Cell): void {
+/** Until its restart, the actor's messages wait. Its timers are cancelled. */
+function suspend(core: Core, cell: Cell): void {
   cell.status = 'backingOff'
   cell.state = undefined
   detachFiles(core, cell)
   core.timers.clear(cell)
 }
 
-/** Stops an actor for good. Its state is gone and its rows stay; its waiting messages become dead letters. */
+/** Stops an actor permanently. Its rows remain, and its queued messages become dead letters. */
 export function stop(core: Core, cell: Cell): void {
   cell.status = 'stopped'
   cell.state = undefined

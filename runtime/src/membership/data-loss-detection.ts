@@ -1,16 +1,15 @@
 /**
- * The amnesia rule (SPEC.md, AM1–AM9, AM15, AM20, AM21). May this node continue under its stored identity, or did it lose
- * something that it had acknowledged? A pure function, shared by the production node and the simulator.
+ * Data loss detection (AM1–AM9, AM15, AM20, AM21): decides whether a node keeps its stored identity, or has lost state that
+ * it had acknowledged. Pure, and shared by the production node and the simulator.
  *
- * An incarnation is `<counter>-<random>`. Peers remember the highest incarnation and durable turn that they saw of a
- * node. A node that returns with less has lost memory and gets the next counter. The random part distinguishes two
- * lives that reached the same counter without knowing of each other.
+ * An incarnation is `<counter>-<random>`. A node that returns with less progress than its peers observed gets the next
+ * counter. The random part distinguishes incarnations that reached the same counter independently.
  */
 import { assert } from '../actor.ts'
 import type { NodeId } from '../address.ts'
 import type { Identity, Sighting } from '../storage/storage.ts'
 
-/** Takes the place of the incarnation in a hello when the store has no identity yet. */
+/** Sent in a hello while the store has no identity. */
 export const noIncarnation = ''
 
 export interface StandingInput {
@@ -20,23 +19,23 @@ export interface StandingInput {
   readonly own: Identity | undefined
   /** The stored durable turn. */
   readonly ownTurn: number
-  /** The file in which the store notes that it has lost turns (AM22). */
+  /** [AM22] The marker file of a store that has lost turns. */
   readonly hole?: string | undefined
-  /** The members whose answers count. */
+  /** The members whose responses count. */
   readonly counted: readonly NodeId[]
-  /** Those of them that have their memory: a new node has none, nor has a node that others saw further ahead. */
+  /** Those of them with intact state: neither new, nor behind what others observed. */
   readonly remembering: readonly NodeId[]
-  /** All sightings of this node in any answer, whether the answer counts or not. */
+  /** The sightings of this node in all responses, including those that do not count. */
   readonly seen: readonly Sighting[]
-  /** All members that are asked, this node included. */
+  /** All queried members, including this node. */
   readonly members: readonly NodeId[]
-  /** The lists of which a majority each must answer, this node included. Default: all members. */
+  /** A majority of each list must respond, including this node. Default: all members. */
   readonly lists?: readonly (readonly NodeId[])[] | undefined
-  /** Who shares data with whom: the members of each group. Default: all with all. */
+  /** The members of each group. Default: one group of all members. */
   readonly groups?: readonly (readonly NodeId[])[] | undefined
-  /** A new cluster may begin without the members that are missing, if a majority is there (AM20). */
+  /** [AM20] A majority may bootstrap the cluster without the missing members. */
   readonly begin?: boolean | undefined
-  /** The node has settled before, and its actors run: it cannot wait for others (AM10). */
+  /** [AM10] The node's actors already run, so it cannot wait. */
   readonly runs?: boolean | undefined
   /** Uniform in [0, 1). */
   random(): number
@@ -44,20 +43,17 @@ export interface StandingInput {
 
 /** What a node that has not settled waits for. */
 export interface Wait {
-  /**
-   * `answers`: a majority, to learn what this node did before. `begin`: all members, because nobody remembers a
-   * cluster yet. `recover`: members with their memory, because this node has lost its own.
-   */
+  /** `answers`: for a majority's responses. `begin`: for all members, to bootstrap. `recover`: for intact members. */
   readonly to: 'answers' | 'begin' | 'recover'
-  /** How many more members it takes; to recover, in the group that lacks most. */
+  /** The number of further members needed; for `recover`, in the group that lacks most. */
   readonly missing: number
-  /** The members that have not answered. */
+  /** The members that have not responded. */
   readonly absent: readonly NodeId[]
-  /** To recover: the members that have answered, but have lost their memory, too. */
+  /** For `recover`: the members that have responded, but have also lost their durable state. */
   readonly forgetful: readonly NodeId[]
-  /** The file in which the store of this node notes that it has lost turns. */
+  /** The marker file of a store that has lost turns. */
   readonly hole?: string
-  /** The explanation, if it is the host that makes the node wait. */
+  /** Set if the host makes the node wait. */
   readonly reason?: string
 }
 
@@ -65,9 +61,7 @@ export type Standing =
   | { readonly settled: false; readonly wait: Wait }
   | {
       readonly settled: true
-      /**
-       * `first`: a new node. `kept`: the stored identity continues. `lost`: a new incarnation after a loss of memory.
-       */
+      /** `first`: a new node. `kept`: the stored identity continues. `lost`: a new incarnation after data loss. */
       readonly how: 'first' | 'kept' | 'lost'
       /** Must be made durable before anything else happens (unless `kept`). */
       readonly identity: Identity
@@ -78,15 +72,15 @@ export function settle(input: StandingInput): Standing {
   assert(members.includes(node), 'a node must be one of the members it asks')
   const others = members.filter(member => member !== node)
   const absent = others.filter(member => !counted.includes(member))
-  const answers = Math.max(
+  const missingResponses = Math.max(
     ...lists.map(
       list => majority(list.length) - list.filter(one => one === node || counted.includes(one)).length,
     ),
   )
-  if (answers > 0) return waitTo('answers', answers, absent)
+  if (missingResponses > 0) return waitTo('answers', missingResponses, absent)
   const knowsLoss = own !== undefined && hole !== undefined
   if (knowsLoss || seen.some(sighting => provesLoss(own, ownTurn, sighting))) {
-    return cannotRecover(input) ?? { settled: true, how: 'lost', identity: nextIdentity(input) }
+    return recoveryWait(input) ?? { settled: true, how: 'lost', identity: nextIdentity(input) }
   }
   if (own !== undefined) return { settled: true, how: 'kept', identity: own }
   const isNew = absent.length > 0 && !others.some(member => remembering.includes(member))
@@ -94,8 +88,8 @@ export function settle(input: StandingInput): Standing {
   return { settled: true, how: 'first', identity: newIdentity(input, 1, false) }
 }
 
-/** Undefined if each group of this node has enough other members with their memory, or if it cannot wait (AM21). */
-function cannotRecover({
+/** [AM21] Undefined if each of the node's groups has enough intact members, or if the node cannot wait. */
+function recoveryWait({
   node,
   members,
   counted,
@@ -108,7 +102,7 @@ function cannotRecover({
   const others = (group: readonly NodeId[]) => group.filter(member => member !== node)
   const lacks = (group: readonly NodeId[]) =>
     group.length - majority(group.length) + 1 - others(group).filter(one => remembering.includes(one)).length
-  // A group of one is lost for good. It must not keep the others away, if there are any.
+  // A group of one is permanently lost, and must not block the recovery of other groups.
   const isShared = (group: readonly NodeId[]) => group.length > 1 || members.length === 1
   const own = (groups ?? [members]).filter(group => isShared(group) && group.includes(node))
   const lacking = own.filter(group => lacks(group) > 0)
@@ -133,7 +127,7 @@ function waitTo(
   return { settled: false, wait: { to, missing, absent, forgetful, ...(hole !== undefined && { hole }) } }
 }
 
-/** Whether a peer's sighting of a node proves that the node has forgotten something. */
+/** Whether a peer has observed progress that the node no longer has. */
 export function provesLoss(
   own: Pick<Identity, 'incarnation'> | undefined,
   ownTurn: number,
@@ -146,24 +140,19 @@ export function provesLoss(
   return seen.incarnation !== own.incarnation || seen.turn > ownTurn
 }
 
-/**
- * The same for a node that has already settled and gets a peer's first answer (AM10). Hearsay does not count, because
- * it may tell of the very life that is judged (AM15).
- */
+/** [AM10, AM15] For a peer's first response after the node has settled. Hearsay may describe the running process. */
 export function provesLossLater(own: Identity | undefined, ownTurn: number, seen: Sighting): boolean {
   return seen.hearsay !== true && provesLoss(own, ownTurn, seen)
 }
 
-/** Whether a message of `incarnation` may be handled: only if no later life has been seen. */
+/** A message is handled only if no later incarnation of its sender has been observed. */
 export function admits(highest: Sighting | undefined, incarnation: string): boolean {
   if (incarnation === noIncarnation) return false
   if (highest === undefined || highest.incarnation === incarnation) return true
   return counterOf(incarnation) > counterOf(highest.incarnation)
 }
 
-/**
- * The sighting to remember after a peer claimed `incarnation` and `turn`. Returns the same object if nothing is new.
- */
+/** The sighting after a peer's claim. Returns `highest` if nothing is new. */
 export function observe(
   highest: Sighting | undefined,
   incarnation: string,
@@ -171,13 +160,13 @@ export function observe(
 ): Sighting | undefined {
   if (!admits(highest, incarnation)) return highest
   if (highest?.incarnation === incarnation) {
-    // The peer's own word replaces hearsay of the same turn.
+    // A direct claim replaces hearsay of the same turn.
     if (highest.turn > turn || (highest.turn === turn && highest.hearsay !== true)) return highest
   }
   return { incarnation, turn }
 }
 
-/** The sighting that proves more; of two rival lives, the first. */
+/** The sighting with more progress; of two incarnations with the same counter, the first. */
 export function later(one: Sighting | undefined, other: Sighting | undefined): Sighting | undefined {
   if (one === undefined || other === undefined) return one ?? other
   if (one.incarnation === other.incarnation) return other.turn > one.turn ? other : one
@@ -188,14 +177,14 @@ export function majority(members: number): number {
   return Math.floor(members / 2) + 1
 }
 
-const form = /^([1-9][0-9]{0,14})-([a-z0-9]{1,32})$/
+const incarnationPattern = /^([1-9][0-9]{0,14})-([a-z0-9]{1,32})$/
 
 export function isIncarnation(text: string): boolean {
-  return form.test(text)
+  return incarnationPattern.test(text)
 }
 
 export function counterOf(incarnation: string): number {
-  const counter = form.exec(incarnation)?.[1]
+  const counter = incarnationPattern.exec(incarnation)?.[1]
   assert(
     counter !== undefined,
     `an incarnation must be <counter>-<random>, not ${JSON.stringify(incarnation)}`,

@@ -1,22 +1,21 @@
 /**
- * Suspicion as a number (Hayashibara, Défago, Yared, Katayama: The φ accrual failure detector, SRDS 2004). Judging by
- * a peer's past heartbeats, how unlikely is it that the next one is merely late? (SPEC.md, PH1–PH4.)
+ * [PH1–PH4] The φ accrual failure detector (Hayashibara, Défago, Yared, Katayama, SRDS 2004): φ measures how unlikely it is
+ * that a peer's next heartbeat is merely late.
  *
- * Differs from the paper in three points. The tail of the normal distribution is approximated by a logistic curve.
- * The deviation has a lower limit. Any sign of life ends the wait, not only a heartbeat, because heartbeats queue
- * behind data under load.
+ * Unlike in the paper, a logistic curve approximates the tail of the normal distribution, the deviation has a minimum, and
+ * any traffic ends the wait, because heartbeats queue behind data under load.
  */
 export interface PhiOptions {
   /** The expected interval until enough heartbeats have arrived. */
   readonly intervalMs: number
-  /** The lower limit of the deviation: one late heartbeat of a very regular peer is no crime. */
+  /** Keeps one late heartbeat of a very regular peer from causing suspicion. */
   readonly minDeviationMs: number
   /** How many arrivals the estimate is based on. */
   readonly window: number
 }
 
 /** The upper end of the approximation: a chance of 1 in 10^40. */
-const ceiling = 40
+const maxPhi = 40
 
 export class PhiAccrual {
   readonly #options: PhiOptions
@@ -25,7 +24,7 @@ export class PhiAccrual {
   #sum = 0
   #squares = 0
   #lastHeartbeatAt: number | undefined
-  #lastSignAt: number | undefined
+  #lastActivityAt: number | undefined
 
   constructor(options: PhiOptions) {
     this.#options = options
@@ -34,23 +33,23 @@ export class PhiAccrual {
   heartbeat(nowMs: number): void {
     if (this.#lastHeartbeatAt !== undefined) this.#record(nowMs - this.#lastHeartbeatAt)
     this.#lastHeartbeatAt = nowMs
-    this.#lastSignAt = nowMs
+    this.#lastActivityAt = nowMs
   }
 
-  /** A heartbeat that queued behind data. Its interval says nothing about the next silence. */
+  /** A heartbeat that queued behind data. Its interval is not a valid sample. */
   delayedHeartbeat(nowMs: number): void {
     this.#lastHeartbeatAt = nowMs
-    this.#lastSignAt = nowMs
+    this.#lastActivityAt = nowMs
   }
 
   signOfLife(nowMs: number): void {
-    if (this.#lastSignAt !== undefined) this.#lastSignAt = nowMs
+    if (this.#lastActivityAt !== undefined) this.#lastActivityAt = nowMs
   }
 
-  /** 0: nothing unusual. 8: a living peer takes this long once in a hundred million waits. At most 40. */
+  /** 0: normal. 8: a live peer takes this long once in 10^8 waits. */
   phi(nowMs: number): number {
-    if (this.#lastSignAt === undefined) return 0
-    return phiOf(nowMs - this.#lastSignAt, this.#mean(), this.#deviation())
+    if (this.#lastActivityAt === undefined) return 0
+    return phiOf(nowMs - this.#lastActivityAt, this.#mean(), this.#deviation())
   }
 
   #record(interval: number): void {
@@ -75,7 +74,7 @@ export class PhiAccrual {
 function phiOf(elapsedMs: number, meanMs: number, deviationMs: number): number {
   const y = (elapsedMs - meanMs) / deviationMs
   const odds = Math.exp(-y * (1.5976 + 0.070566 * y * y))
-  if (odds === 0) return ceiling
+  if (odds === 0) return maxPhi
   const later = odds === Number.POSITIVE_INFINITY ? 1 : odds / (1 + odds)
-  return Math.min(ceiling, Math.max(0, -Math.log10(later)))
+  return Math.min(maxPhi, Math.max(0, -Math.log10(later)))
 }

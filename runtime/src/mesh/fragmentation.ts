@@ -1,28 +1,27 @@
-/**
- * Sends a message that exceeds the largest frame in pieces (SPEC.md, MS18). The socket gets one piece at a time, so
- * that heartbeats and other messages go between them.
- */
+/** [MS18] Fragments oversized messages. One fragment is written at a time, so heartbeats and other messages interleave. */
 import { FrameError } from './frame-error.ts'
 
 export interface Piece {
-  /** The position of the piece in its message, and the length of the whole message. */
+  /** The fragment's offset, and the length of the whole message. */
   readonly at: number
   readonly of: number
   readonly bytes: Uint8Array
 }
 
+/** Must call `written` asynchronously. */
+type WriteFragment = (fragment: Piece, written: (error?: Error | null) => void) => void
+
 export class LeavingPieces {
-  readonly #pieceBytes: number
-  readonly #write: (piece: Piece, written: (error?: Error | null) => void) => void
+  readonly #fragmentBytes: number
+  readonly #write: WriteFragment
   #messages: Uint8Array[] = []
-  /** How many bytes of the first message have left. */
-  #at = 0
-  /** How many bytes have not left yet. */
+  /** The bytes of the first message that have been written. */
+  #offset = 0
+  /** The bytes still queued. */
   bytes = 0
 
-  /** `write` must call `written` later, not from within. */
-  constructor(pieceBytes: number, write: (piece: Piece, written: (error?: Error | null) => void) => void) {
-    this.#pieceBytes = pieceBytes
+  constructor(fragmentBytes: number, write: WriteFragment) {
+    this.#fragmentBytes = fragmentBytes
     this.#write = write
   }
 
@@ -35,49 +34,48 @@ export class LeavingPieces {
   #next(): void {
     const message = this.#messages[0]
     if (message === undefined) return
-    const at = this.#at
-    const bytes = message.subarray(at, at + this.#pieceBytes)
+    const at = this.#offset
+    const bytes = message.subarray(at, at + this.#fragmentBytes)
     this.#write({ at, of: message.length, bytes }, error => this.#written(bytes.length, error))
   }
 
   #written(length: number, error: Error | null | undefined): void {
     if (error) {
-      // The link is broken, so nothing that waits for it will leave.
+      // The link is broken, so no queued message can be sent.
       this.#messages = []
       this.bytes = 0
       return
     }
     this.bytes -= length
-    this.#at += length
-    if (this.#at === this.#messages[0]?.length) {
+    this.#offset += length
+    if (this.#offset === this.#messages[0]?.length) {
       this.#messages.shift()
-      this.#at = 0
+      this.#offset = 0
     }
     this.#next()
   }
 }
 
-/** Joins the pieces that come from a peer. */
 export class ArrivingPieces {
-  readonly #mostBytes: number
+  readonly #maxBytes: number
   #message: Uint8Array | undefined
   #length = 0
 
-  constructor(mostBytes: number) {
-    this.#mostBytes = mostBytes
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
   }
 
   get isIncomplete(): boolean {
     return this.#message !== undefined
   }
 
-  /** Returns the whole message with its last piece. Throws `FrameError`. */
+  /** Returns the whole message with its last fragment. Throws `FrameError`. */
   add({ at, of, bytes }: Piece): Uint8Array | undefined {
-    if (of > this.#mostBytes) {
-      throw new FrameError(`a message of ${of} bytes; at most ${this.#mostBytes} are allowed`)
+    if (of > this.#maxBytes) {
+      throw new FrameError(`a message of ${of} bytes; at most ${this.#maxBytes} are allowed`)
     }
     if (at === 0) {
-      // Memory pages are only taken up once something is written to them.
+      // Pages use no memory until they are written.
       this.#message = Buffer.allocUnsafeSlow(of)
       this.#length = 0
     }

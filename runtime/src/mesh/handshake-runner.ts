@@ -1,66 +1,59 @@
-/**
- * Plays the handshake over a fresh WebSocket, within a deadline. No other message is read before the handshake is
- * complete.
- */
+/** Runs the handshake on a new WebSocket, within a deadline. */
 import type { RawData, WebSocket } from 'ws'
 import { closeCodes, Refusal, reasonText } from './close-codes.ts'
 import type { Handshake, Met } from './handshake.ts'
 
-/** The longest message of a handshake. */
-const maxWords = 16_384
+const maxMessageBytes = 16_384
 
-/** A peer that does not answer our closing must not keep the socket open. */
-const closingMs = 1_000
+/** A peer that ignores the close frame must not keep the socket open. */
+const closeTimeoutMs = 1_000
 
-/**
- * Calls `met` at most once, before any further message of the socket is read. If the handshake fails, the socket
- * closes. Returns a function that breaks the handshake off.
- */
+/** Calls `onDone` at most once, before any other message is read. A failure closes the socket. Returns an abort function. */
 export function greet(
   socket: WebSocket,
   handshake: Handshake,
   deadlineMs: number,
-  met: (met: Met) => void,
+  onDone: (met: Met) => void,
 ): (refusal: Refusal) => void {
   const deadline = setTimeout(() => {
-    breakOff(new Refusal('tooSlow', `no handshake within ${deadlineMs} ms: is that port a node of the mesh?`))
+    abort(new Refusal('tooSlow', `no handshake within ${deadlineMs} ms: is that port a node of the mesh?`))
   }, deadlineMs)
   const stop = () => {
     clearTimeout(deadline)
-    socket.off('message', hear)
+    socket.off('message', onMessage)
     socket.off('close', stop)
   }
-  const breakOff = (refusal: Refusal) => {
+  const abort = (refusal: Refusal) => {
     stop()
-    refuse(socket, refusal)
+    closeWith(socket, refusal)
   }
-  const hear = (data: RawData, isBinary: boolean) => {
+  const onMessage = (data: RawData, isBinary: boolean) => {
     try {
       const step = handshake.receive(textOf(data, isBinary))
       if (step.say !== undefined) socket.send(step.say)
       if (step.met === undefined) return
       stop()
-      met(step.met)
+      onDone(step.met)
     } catch (error) {
       if (!(error instanceof Refusal)) throw error
-      breakOff(error)
+      abort(error)
     }
   }
-  socket.on('message', hear)
+  socket.on('message', onMessage)
   socket.on('close', stop)
-  return breakOff
+  return abort
 }
 
-function refuse(socket: WebSocket, refusal: Refusal): void {
+function closeWith(socket: WebSocket, refusal: Refusal): void {
   socket.close(closeCodes[refusal.why], reasonText(refusal.message))
-  const giveUp = setTimeout(() => socket.terminate(), closingMs)
-  socket.once('close', () => clearTimeout(giveUp))
+  const timeout = setTimeout(() => socket.terminate(), closeTimeoutMs)
+  socket.once('close', () => clearTimeout(timeout))
 }
 
 function textOf(data: RawData, isBinary: boolean): string {
   if (isBinary || !Buffer.isBuffer(data))
     throw new Refusal('notAFrame', 'expected a text frame for the handshake')
-  if (data.length > maxWords)
-    throw new Refusal('notAFrame', `a handshake message can have at most ${maxWords} bytes`)
+  if (data.length > maxMessageBytes)
+    throw new Refusal('notAFrame', `a handshake message can have at most ${maxMessageBytes} bytes`)
   return data.toString('utf8')
 }

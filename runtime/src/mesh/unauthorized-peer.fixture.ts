@@ -1,11 +1,11 @@
-/** A raw socket that acts as a peer towards a mesh, as far as the test wants. */
+/** A raw socket to a test's mesh, which performs only the handshake steps that the test calls. */
 import { onTestFinished } from 'vitest'
 import { WebSocket } from 'ws'
 import { nodeId } from '../address.ts'
 import { Handshake } from './handshake.ts'
 import { n1, type TestMesh } from './mesh.fixture.ts'
 
-/** Connected, and silent so far. It is cut off when the test ends. */
+/** Connects without sending anything. The socket is terminated when the test ends. */
 export async function strangerTo(mesh: TestMesh, node = n1) {
   const socket = new WebSocket(`ws://127.0.0.1:${mesh.port}/mesh`, { perMessageDeflate: false })
   const closed = new Promise<{ code: number; reason: string }>(resolve =>

@@ -1,7 +1,4 @@
-/**
- * The amnesia rule on a production node (membership/SPEC.md). It holds this node's claim, its sightings of peers and
- * the peers' sightings of it, and decides when these prove that the node has forgotten something.
- */
+/** Data loss detection on a production node (../membership/SPEC.md): exchanges progress with peers, and stores the result. */
 import { type NodeId, nodeId } from '../address.ts'
 import {
   noIncarnation,
@@ -21,12 +18,12 @@ export class MemoryCheck {
   readonly sightings: Sightings
   readonly #options: NodeOptions
   readonly #storage: Storage
-  /** The latest that this node knows or has heard of. */
-  #asked: WitnessLists
+  /** The latest known, locally or from a peer. */
+  #lists: WitnessLists
   /** The durable turn that this process found on its disk. */
   #bootTurn: number
   readonly #witnesses: Witnesses
-  /** The number of the latest link to each peer. As long as a link lasts, the same process is at its end. */
+  /** The number of the latest link to each peer. A link identifies one process of the peer. */
   readonly #links = new Map<NodeId, number>()
   #identity: Identity | undefined
   #settled = false
@@ -37,7 +34,7 @@ export class MemoryCheck {
   constructor(options: NodeOptions, storage: Storage) {
     this.#options = options
     this.#storage = storage
-    this.#asked = { epoch: 0, lists: [options.members.map(member => nodeId(member.id))] }
+    this.#lists = { epoch: 0, lists: [options.members.map(member => nodeId(member.id))] }
     this.#bootTurn = storage.turn()
     this.#identity = storage.identity()
     this.sightings = new Sightings(storage.sightings())
@@ -64,43 +61,38 @@ export class MemoryCheck {
     return this.#wait
   }
 
-  /** The testimony that this node gives a peer that opens a link. */
+  /** Sent to a peer in the handshake. */
   testimony(): Testimony {
-    const asked = this.#latestAsked()
+    const asked = this.#latestLists()
     return { settled: this.#settled, sightings: this.sightings.copy(), ...(asked.epoch > 0 && { asked }) }
   }
 
   /**
    * Records a peer's testimony. Returns true if the node must settle, for the first time or again (AM10).
    *
-   * Until the node has settled, this process says nothing new about itself, so every testimony is about earlier
-   * lives. Afterwards, frames go to a peer only after it has answered, so its first answer is about earlier lives,
-   * too. Later answers may repeat this process's own claims (AM12). Each sighting is compared with the disk as it was
-   * when this life began.
+   * This process claims no progress before it has settled, nor to a peer that has not responded. Until then, testimony
+   * describes earlier processes, and is compared with the disk at startup. Later, it may echo this process's claims (AM12).
    */
   witnessed({ peer, claim, testimony }: Met, nowMs: number): boolean {
     if (this.#settled && this.#witnesses.has(peer)) return false
     this.#links.set(peer, (this.#links.get(peer) ?? 0) + 1)
-    this.#witnesses.heard(peer, this.#life(peer, claim), testimony, nowMs)
+    this.#witnesses.heard(peer, this.#processOf(peer, claim), testimony, nowMs)
     if (testimony.asked !== undefined) this.#learn(testimony.asked)
     if (!this.#settled) return true
     const seenOfUs = testimony.sightings.get(this.#options.node)
     return seenOfUs !== undefined && provesLossLater(this.#identity, this.#bootTurn, seenOfUs)
   }
 
-  /**
-   * A peer answered a ping that was sent at `askedMs`. Returns false if the peer is no longer in the same life and
-   * must be asked for its sightings again (AM13).
-   */
+  /** [AM13] A peer responded to a ping sent at `askedMs`. False if its process or incarnation has changed: query it again. */
   confirmed(peer: NodeId, claim: Claim, askedMs: number): boolean {
-    return this.#settled || this.#witnesses.confirmed(peer, this.#life(peer, claim), askedMs)
+    return this.#settled || this.#witnesses.confirmed(peer, this.#processOf(peer, claim), askedMs)
   }
 
   /** Tries to settle. If it succeeds, the identity is durable. */
   settle(): Standing {
     const { cluster, node, groups, begin } = this.#options
-    const lists = this.#latestAsked().lists.map(list => [...new Set([...list, node])])
-    const standing =
+    const lists = this.#latestLists().lists.map(list => [...new Set([...list, node])])
+    const result =
       this.#initialize() ??
       settle({
         cluster,
@@ -118,17 +110,17 @@ export class MemoryCheck {
         runs: this.#settled,
         random: Math.random,
       })
-    this.#wait = standing.settled ? undefined : standing.wait
-    if (!standing.settled) return standing
-    if (standing.how !== 'kept') {
-      this.#storage.setIdentity(standing.identity, this.sightings.learn(this.#witnesses.told))
+    this.#wait = result.settled ? undefined : result.wait
+    if (!result.settled) return result
+    if (result.how !== 'kept') {
+      this.#storage.setIdentity(result.identity, this.sightings.learn(this.#witnesses.told))
     }
-    this.#identity = standing.identity
+    this.#identity = result.identity
     this.#settled = true
-    return standing
+    return result
   }
 
-  /** Lets the host fill an empty store, which then counts as found on the disk. Returns a standing if it must wait. */
+  /** Lets the host fill an empty store, which then counts as found on the disk. Returns a result if the node must wait. */
   #initialize(): Standing | undefined {
     if (this.#identity !== undefined) return undefined
     const reason = this.#options.initialize?.({
@@ -148,17 +140,17 @@ export class MemoryCheck {
     return undefined
   }
 
-  #latestAsked(): WitnessLists {
+  #latestLists(): WitnessLists {
     const known = this.#options.asked?.()
     if (known !== undefined) this.#learn(known)
-    return this.#asked
+    return this.#lists
   }
 
   #learn(asked: WitnessLists): void {
-    if (asked.epoch > this.#asked.epoch) this.#asked = asked
+    if (asked.epoch > this.#lists.epoch) this.#lists = asked
   }
 
-  #life(peer: NodeId, { incarnation, turn }: Claim): Life {
+  #processOf(peer: NodeId, { incarnation, turn }: Claim): Life {
     return {
       id: `${this.#links.get(peer)} ${incarnation}`,
       disk: incarnation === noIncarnation ? undefined : { incarnation, turn },
@@ -167,9 +159,9 @@ export class MemoryCheck {
 
   /** The sightings for the commit that begins now (AM8). None before the node has settled (AM16). */
   takeSightings(hasRows: boolean): ReadonlyMap<NodeId, Sighting> | undefined {
-    const news = this.#settled ? this.sightings.takeNews() : undefined
-    if (news !== undefined && !hasRows)
+    const unsaved = this.#settled ? this.sightings.takeNews() : undefined
+    if (unsaved !== undefined && !hasRows)
       this.#unclaimed = { turn: this.#storage.turn() + 1, claimed: this.claim().turn }
-    return news
+    return unsaved
   }
 }

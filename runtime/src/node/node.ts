@@ -38,9 +38,9 @@ export class ProductionNode implements RunningNode {
   writtenLevel = oldestLevel
   readonly #options: NodeOptions
   readonly #storage: Storage
-  readonly #memory: MemoryCheck
+  readonly #dataLoss: MemoryCheck
   readonly #mesh: Mesh
-  readonly #inbox: Inbox
+  readonly #faultFilter: Inbox
   readonly #loop: TurnLoop
   readonly #disk: DiskWatch
   #flushes: NodeJS.Timeout | undefined
@@ -54,13 +54,13 @@ export class ProductionNode implements RunningNode {
     for (const rule of options.faults ?? []) this.faults?.add(rule)
     const { disk } = this.faults ?? {}
     this.#storage = disk === undefined ? storage : new SlowedStorage(storage, disk, monotonicMs)
-    this.#memory = new MemoryCheck(options, this.#storage)
+    this.#dataLoss = new MemoryCheck(options, this.#storage)
     this.whenReady = new Promise(resolve => {
       this.#becameReady = resolve
     })
     this.#loop = new TurnLoop(monotonicMs, error => this.#suspendOrDie(error))
     this.#disk = new DiskWatch(storage, options.log, error => this.#die(error))
-    this.#inbox = this.#makeInbox()
+    this.#faultFilter = this.#makeFaultFilter()
     this.#mesh = this.#makeMesh()
   }
 
@@ -73,7 +73,7 @@ export class ProductionNode implements RunningNode {
         this.#orDie(() => {
           this.kernel?.commitSightings()
           // The host's reason to wait can expire without any message.
-          if (this.#memory.wait?.reason !== undefined) this.#settle()
+          if (this.#dataLoss.wait?.reason !== undefined) this.#settle()
         }),
       this.#options.limits?.sightingsMs ?? defaultSightingsMs,
     )
@@ -81,7 +81,7 @@ export class ProductionNode implements RunningNode {
   }
 
   get identity(): Identity | undefined {
-    return this.#memory.identity
+    return this.#dataLoss.identity
   }
 
   ready(): boolean {
@@ -89,7 +89,7 @@ export class ProductionNode implements RunningNode {
   }
 
   waitsFor(): Wait | undefined {
-    return this.#memory.wait
+    return this.#dataLoss.wait
   }
 
   turn(): number {
@@ -161,8 +161,8 @@ export class ProductionNode implements RunningNode {
 
   /** Settles with the answers so far, and starts the actors once enough have come (AM1). */
   #settle(): void {
-    const before = this.#memory.wait
-    const standing = this.#memory.settle()
+    const before = this.#dataLoss.wait
+    const standing = this.#dataLoss.settle()
     if (!standing.settled) {
       if (!isDeepStrictEqual(before, standing.wait)) this.#options.observer?.waits?.(standing.wait)
       return
@@ -181,7 +181,7 @@ export class ProductionNode implements RunningNode {
     const { port } = this.#options
     port?.close()
     this.#loop.stop()
-    this.#inbox.clear()
+    this.#faultFilter.clear()
     this.kernel?.abandon()
     this.#storage.awaitCommit?.()
     const kernel = new Kernel(this.#kernelPorts(identity))
@@ -216,7 +216,7 @@ export class ProductionNode implements RunningNode {
       level: () => this.writtenLevel,
       transmit: (peer, envelopes) => this.#mesh.transmit(peer, envelopes),
       linkTimeoutMs: peer => this.#mesh.timeoutMs(peer),
-      sightings: (hasRows = true) => this.#memory.takeSightings(hasRows),
+      sightings: (hasRows = true) => this.#dataLoss.takeSightings(hasRows),
       wake: this.#loop.wake,
       ...(observer && { observer }),
       recorder,
@@ -227,7 +227,7 @@ export class ProductionNode implements RunningNode {
     }
   }
 
-  #makeInbox(): Inbox {
+  #makeFaultFilter(): Inbox {
     return new Inbox({
       node: this.node,
       faults: this.faults?.messages,
@@ -247,12 +247,12 @@ export class ProductionNode implements RunningNode {
       peers: members
         .filter(member => member.id !== this.node)
         .map(member => ({ ...member, id: nodeId(member.id) })),
-      claim: () => this.#memory.claim(),
-      testimony: () => this.#memory.testimony(),
-      claimed: (peer, { incarnation, turn }) => this.#memory.sightings.claimed(peer, incarnation, turn),
+      claim: () => this.#dataLoss.claim(),
+      testimony: () => this.#dataLoss.testimony(),
+      claimed: (peer, { incarnation, turn }) => this.#dataLoss.sightings.claimed(peer, incarnation, turn),
       witnessed: met => this.#orDie(() => this.#witnessed(met)),
       confirmed: (peer, claim, askedMs) => this.#confirmed(peer, claim, askedMs),
-      deliver: (peer, envelopes) => this.#inbox.deliver(peer, envelopes),
+      deliver: (peer, envelopes) => this.#faultFilter.deliver(peer, envelopes),
       lost: (envelopes, why) => this.#lost(envelopes, why),
       reachable: (peer, reachable) => this.kernel?.peer(peer, reachable),
       agreement,
@@ -270,16 +270,16 @@ export class ProductionNode implements RunningNode {
   }
 
   #witnessed(met: Met): void {
-    if (this.#ended || !this.#memory.witnessed(met, monotonicMs())) return
+    if (this.#ended || !this.#dataLoss.witnessed(met, monotonicMs())) return
     this.#settle()
     // For witnesses that have not settled either, it matters whether they are still there now (AM13).
-    if (!this.#memory.settled) this.#mesh.ping()
+    if (!this.#dataLoss.settled) this.#mesh.ping()
   }
 
   #confirmed(peer: NodeId, claim: Claim, askedMs: number): boolean {
     this.#options.observer?.roundTrip?.(peer, monotonicMs() - askedMs)
-    if (this.#ended || this.#memory.settled) return true
-    if (!this.#memory.confirmed(peer, claim, askedMs)) return false
+    if (this.#ended || this.#dataLoss.settled) return true
+    if (!this.#dataLoss.confirmed(peer, claim, askedMs)) return false
     this.#orDie(() => this.#settle())
     return true
   }
@@ -327,7 +327,7 @@ export class ProductionNode implements RunningNode {
     this.#discardKernel()
     this.#disk.retryLater(error, () =>
       this.#orSuspend(() => {
-        const { identity, settled } = this.#memory
+        const { identity, settled } = this.#dataLoss
         if (this.kernel !== undefined || !settled || identity === undefined) return
         this.#storage.awaitCommit?.()
         error.repeatCommit?.()
@@ -349,7 +349,7 @@ export class ProductionNode implements RunningNode {
 
   #discardKernel(): void {
     this.#loop.stop()
-    this.#inbox.clear()
+    this.#faultFilter.clear()
     const { kernel } = this
     this.kernel = undefined
     kernel?.abandon()

@@ -1,4 +1,4 @@
-/** Writes a block again with other names, for recordings that leave the house. */
+/** Anonymizes a block, for recordings that are shared with third parties. */
 
 import { writeRequest } from './edge-request.ts'
 import { BlockWriter } from './format/block-writer.ts'
@@ -16,7 +16,7 @@ export interface NewNames {
 }
 
 export function renamed(bytes: Uint8Array, names: NewNames): Uint8Array {
-  // The words of a block must begin at a multiple of 8.
+  // The copy is aligned to 8 bytes, as a block requires.
   const source = Uint8Array.from(bytes)
   const reader = new BlockReader(source)
   const block = new RawBlock(source)
@@ -34,7 +34,7 @@ export function renamed(bytes: Uint8Array, names: NewNames): Uint8Array {
   return new Uint8Array(target.words.buffer, 0, target.at * 4)
 }
 
-/** New names may be longer, and texts are written again. */
+/** Twice the size, because replacement names may be longer, and strings are written again. */
 function emptyCopy(source: Uint8Array, { about, sequence }: BlockReader, beganMs: number): BlockWriter {
   const wallMs = new DataView(source.buffer).getFloat64(header.wallMs * 4, true)
   const copy = new BlockWriter({

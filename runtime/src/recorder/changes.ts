@@ -1,5 +1,5 @@
 /**
- * What the last transactions changed. Their values are only referred to here, which costs next to nothing. The keeper
+ * What the last transactions changed. Their values are only referred to here, which costs next to nothing. The archiver
  * writes down those that belong to the stories that it keeps.
  */
 import type { Json } from '../actor.ts'

@@ -1,25 +1,22 @@
-/**
- * When a node starts again, the detail still ends with the last moment of its previous life. It is copied before it is
- * lost, because nobody could ask for it when the process died (RC11).
- */
+/** [RC11] At startup, archives the last records of the previous process, which could not do so when it crashed. */
 import { BlockWriter } from './format/block-writer.ts'
 import { header } from './format/layout.ts'
 import { RawBlock } from './format/raw-block.ts'
 import { BlockReader } from './format/reader.ts'
 import type { RingFile } from './ring-file.ts'
 
-const lastMs = 1_000
+const tailMs = 1_000
 
-/** Returns whether a block was added to `kept`. A damaged recording must not keep the node from its start. */
-export function keepLastMoment(detail: RingFile, kept: RingFile): boolean {
+/** Returns whether a block was added. A corrupt recording must not prevent the start. */
+export function keepLastMoment(detail: RingFile, archive: RingFile): boolean {
   try {
-    return copyLastMoment(detail, kept)
+    return copyTail(detail, archive)
   } catch {
     return false
   }
 }
 
-function copyLastMoment(detail: RingFile, kept: RingFile): boolean {
+function copyTail(detail: RingFile, archive: RingFile): boolean {
   const bytes = detail.read(detail.next - 1)
   if (bytes === undefined) return false
   const block = new RawBlock(bytes)
@@ -31,14 +28,14 @@ function copyLastMoment(detail: RingFile, kept: RingFile): boolean {
   const { about } = new BlockReader(bytes)
   const wallMs = new DataView(bytes.buffer, bytes.byteOffset).getFloat64(header.wallMs * 4, true)
   const target = new BlockWriter({
-    words: kept.blockBytes / 4,
-    first: kept.next,
+    words: archive.blockBytes / 4,
+    first: archive.next,
     clock: { monotonicMs: () => block.beganMs, wallMs: () => wallMs },
-    sink: kept,
+    sink: archive,
     about: () => about,
   })
-  block.each(endMs - lastMs, always, record => {
-    if (target.sequence === kept.next) block.copy(record, target)
+  block.each(endMs - tailMs, always, record => {
+    if (target.sequence === archive.next) block.copy(record, target)
   })
   target.flush()
   return true

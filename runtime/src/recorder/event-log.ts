@@ -1,7 +1,4 @@
-/**
- * The coarse tape (SPEC.md, RC20): few notes, which last for hours and across restarts. Each note is written at
- * once.
- */
+/** [RC20] The event log: infrequent notes, written at once, and retained for hours and across restarts. */
 import type { Json } from '../actor.ts'
 import { monotonicMs, wallMs } from '../node/clock.ts'
 import { excerpt, type Position } from './excerpt.ts'
@@ -13,7 +10,7 @@ import { RingFile } from './ring-file.ts'
 export const tapeFile = 'tape.rec'
 
 const blockBytes = 64 << 10
-/** 8 MB for a node. The launcher notes little, but begins a block with each start. */
+/** 8 MB for a node. The launcher logs little, but uses a new block at each start. */
 const blocks = { node: 128, launcher: 32 } as const
 export type TapeKind = keyof typeof blocks
 
@@ -32,7 +29,7 @@ export class Tape {
     })
   }
 
-  /** The number of the current block. The first note of a block cannot lean on earlier ones. */
+  /** The number of the current block. Its first note cannot refer to earlier ones. */
   get block(): number {
     return this.#block.sequence
   }
@@ -53,7 +50,7 @@ export class Tape {
   }
 }
 
-/** The same from the file of a process that may be gone. */
+/** Reads the file of a process that may have exited. */
 export function* readTape(
   path: string,
   kind: TapeKind,

@@ -60,7 +60,7 @@ export class Recordings {
   readonly #links: () => readonly LinkStatus[]
   readonly #work: NodeJS.Timeout
   #clocksAt = 0
-  /** Of the keeper, as far as the retention knows. */
+  /** Of the archiver, as far as the retention knows. */
   #spentMs = 0
 
   constructor({ node, folder, subjects, links, tellOthers, recordValues = true }: RecordingOptions) {

@@ -4,7 +4,7 @@
  */
 import type { EdgeRequest } from './edge-request.ts'
 
-/** Others are kept at the begin of each period, so that the keeper reads little of the detail for them. */
+/** Others are kept at the begin of each period, so that the archiver reads little of the detail for them. */
 const periodMs = 2_000
 /** For each period. The others are counted over all nodes. */
 const keptPerPeriod = { asked: 400, failed: 400, others: 20, othersInTrouble: 160 }

@@ -1,6 +1,6 @@
 /**
- * Copies what matters out of the detail, before newer records replace it: the story of each request that must be kept,
- * on all nodes, and everything around a fault (SPEC.md, RC9–RC12). It works in the background, block by block.
+ * [RC9–RC12] Archives records before the detail ring overwrites them: the traces of retained requests, on all nodes, and
+ * everything around a fault. It copies them to the recording `kept` in the background, block by block.
  */
 import { setImmediate as nextRound } from 'node:timers/promises'
 import type { Changes } from './changes.ts'
@@ -26,7 +26,7 @@ type NumberLists = readonly (readonly [owner: string, numbers: readonly number[]
 export interface KeeperPorts {
   readonly detail: RingFile
   readonly kept: BlockWriter
-  /** What transactions changed, and where it is written for the stories. */
+  /** The values that transactions changed, and their archive. */
   readonly changes: Changes
   readonly values: BlockWriter
   /** The first block of the detail that this process wrote. */
@@ -35,43 +35,40 @@ export interface KeeperPorts {
   tellOthers(message: KeepMessage): void
 }
 
-/** The requests, or parts of requests, to keep from a span of time. */
-interface Wanted {
+/** The requests, or parts of requests, to archive from some time spans. */
+interface Batch {
   readonly selection: Selection
   readonly spans: TimeSpan[]
 }
 
-/**
- * Work after the answer, such as telling the participants, belongs to the story. It takes longer where requests take
- * longer.
- */
-const afterAnswer = { leastMs: 200, mostMs: 1_000, factor: 10 }
-/** Around a fault, a death or a change of the lead. */
+/** A trace includes the work after the response, such as notifying participants, which scales with the request's latency. */
+const afterResponse = { leastMs: 200, mostMs: 1_000, factor: 10 }
+/** Around a fault, a crash or a leadership change. */
 const around = { beforeMs: 1_000, afterMs: 3_000 }
-/** Clocks differ. */
+/** For clock skew. */
 const marginMs = 20
-const inTime = { leastMs: 0, mostMs: 0 }
-/** The most words that one fault may take of the kept file: 4 MB. */
-const mostAround = 1 << 20
-/** How many requests of this node and messages of others may wait. */
-const mostWaiting = 2_000
-/** Beyond this, the node is too busy to keep stories. Those for comparison go first. */
-const mostRounds = { asked: 20, failed: 20, other: 10 }
-const mostArrivals = 64
+const noDelay = { leastMs: 0, mostMs: 0 }
+/** 4 MB of the archive. */
+const maxWordsPerFault = 1 << 20
+/** Local requests and peers' messages in the open batch. */
+const maxWaiting = 2_000
+/** Beyond this backlog, traces are dropped, starting with the samples for comparison. */
+const maxBatches = { asked: 20, failed: 20, other: 10 }
+const maxArrivals = 64
 /** 4 MB. */
-const mostBlocks = 4
+const maxCachedBlocks = 4
 
 export class Keeper {
-  /** Stories that were dropped, because too many waited or the detail could not be read. */
+  /** Traces lost to the backlog or to a read error. */
   dropped = 0
-  /** How long reading and copying has taken since the begin. */
+  /** The total time spent reading and copying. */
   spentMs = 0
   readonly #ports: KeeperPorts
-  /** Collects stories until the next round of work. */
-  #open: Wanted | undefined
+  /** Collects traces until the next call of `work`. */
+  #open: Batch | undefined
   #waiting = 0
-  /** Waits until the last story of each is old enough. */
-  #closed: Wanted[] = []
+  /** Each batch waits until its last time span has ended. */
+  #closed: Batch[] = []
   readonly #blocks = new Map<number, RawBlock>()
   #coveredMs = Number.NEGATIVE_INFINITY
   #isBusy = false
@@ -80,23 +77,20 @@ export class Keeper {
     this.#ports = ports
   }
 
-  /** Keeps the story of a request of this node that has ended. */
+  /** Archives the trace of a completed local request. */
   keep(kind: RetentionReason, event: number, beganMs: number, endedMs: number): void {
-    // Times in records are cut to microseconds, so that the request may seem to begin earlier.
+    // Recorded times are truncated to microseconds, so the request may appear to start earlier.
     const afterMs = Math.min(
-      Math.max((endedMs - beganMs) * afterAnswer.factor, afterAnswer.leastMs),
-      afterAnswer.mostMs,
+      Math.max((endedMs - beganMs) * afterResponse.factor, afterResponse.leastMs),
+      afterResponse.mostMs,
     )
-    this.#want(kind, [{ fromMs: beganMs - 1, toMs: endedMs + afterMs }])?.events.add(event)
+    this.#enqueue(kind, [{ fromMs: beganMs - 1, toMs: endedMs + afterMs }])?.events.add(event)
   }
 
-  /**
-   * Another node asks to keep its part of some requests. The message took between `leastMs` and `mostMs` until it was
-   * read.
-   */
-  asked({ spans, transactions, calls, slots }: KeepMessage, { leastMs, mostMs } = inTime): void {
+  /** Archives the local part of a peer's requests. `leastMs` and `mostMs` bound the delay of its message. */
+  asked({ spans, transactions, calls, slots }: KeepMessage, { leastMs, mostMs } = noDelay): void {
     const nowMs = this.#ports.monotonicMs()
-    const selection = this.#want(
+    const selection = this.#enqueue(
       'asked',
       spans.map(({ fromAgoMs, toAgoMs }) => ({
         fromMs: nowMs - mostMs - fromAgoMs - marginMs,
@@ -104,12 +98,12 @@ export class Keeper {
       })),
     )
     if (selection === undefined) return
-    take(selection.transactions, transactions)
-    take(selection.calls, calls)
-    take(selection.slots, slots)
+    addAll(selection.transactions, transactions)
+    addAll(selection.calls, calls)
+    addAll(selection.slots, slots)
   }
 
-  /** Keeps everything around this moment. */
+  /** Archives all records around `atMs`. */
   keepAround(atMs: number): void {
     const fromMs = Math.max(atMs - around.beforeMs, this.#coveredMs)
     const toMs = atMs + around.afterMs
@@ -120,7 +114,7 @@ export class Keeper {
     this.#closed.push({ selection, spans: [{ fromMs, toMs }] })
   }
 
-  /** Does all work that is due. Called about once a second, so that the stories of a second share its cost. */
+  /** Called about once per second, so that the traces of that second share one scan. */
   async work(): Promise<void> {
     if (this.#open !== undefined) this.#closed.push(this.#open)
     this.#open = undefined
@@ -129,19 +123,19 @@ export class Keeper {
     this.#isBusy = true
     try {
       const nowMs = this.#ports.monotonicMs()
-      const isDue = ({ spans }: Wanted) => spans.every(span => span.toMs <= nowMs)
+      const isDue = ({ spans }: Batch) => spans.every(span => span.toMs <= nowMs)
       const due = this.#closed.filter(isDue)
-      this.#closed = this.#closed.filter(wanted => !due.includes(wanted))
-      for (const wanted of due) {
-        if (!wanted.selection.all) await this.#find(wanted)
-        await this.#copy(wanted)
-        this.#copyChanges(wanted)
+      this.#closed = this.#closed.filter(batch => !due.includes(batch))
+      for (const batch of due) {
+        if (!batch.selection.all) await this.#find(batch)
+        await this.#copy(batch)
+        this.#copyChanges(batch)
         this.#blocks.clear()
       }
       this.#ports.kept.flush()
       this.#ports.values.flush()
     } catch {
-      // The detail cannot be read. That costs stories, and must not end the node.
+      // An unreadable detail ring loses traces, but must not stop the node.
       this.dropped++
     } finally {
       this.#blocks.clear()
@@ -149,9 +143,9 @@ export class Keeper {
     }
   }
 
-  /** The selection that a story joins, or undefined if too many wait. */
-  #want(kind: RetentionReason, spans: readonly TimeSpan[]): Selection | undefined {
-    if (this.#waiting >= mostWaiting || this.#closed.length >= mostRounds[kind]) {
+  /** The selection that a trace joins, or undefined if the backlog is full. */
+  #enqueue(kind: RetentionReason, spans: readonly TimeSpan[]): Selection | undefined {
+    if (this.#waiting >= maxWaiting || this.#closed.length >= maxBatches[kind]) {
       this.dropped++
       return undefined
     }
@@ -161,10 +155,10 @@ export class Keeper {
     return this.#open.selection
   }
 
-  /** Finds the calls, transactions and slots of the requests, and tells them to the other nodes. */
-  async #find(wanted: Wanted): Promise<void> {
-    const { selection } = wanted
-    await this.#each(wanted, (block, record) => {
+  /** Finds the calls, transactions and slots of the requests, and sends them to the other nodes. */
+  async #find(batch: Batch): Promise<void> {
+    const { selection } = batch
+    await this.#each(batch, (block, record) => {
       if (selection.events.size > 0) selection.follow(block, record)
       selection.findShared(block, record)
     })
@@ -173,38 +167,38 @@ export class Keeper {
     const nowMs = this.#ports.monotonicMs()
     this.#ports.tellOthers({
       type: 'keep',
-      spans: wanted.spans.map(({ fromMs, toMs }) => ({ fromAgoMs: nowMs - fromMs, toAgoMs: nowMs - toMs })),
+      spans: batch.spans.map(({ fromMs, toMs }) => ({ fromAgoMs: nowMs - fromMs, toAgoMs: nowMs - toMs })),
       transactions: listed(news.transactions),
       calls: listed(news.calls),
       slots: listed(news.slots),
     })
   }
 
-  async #copy(wanted: Wanted): Promise<void> {
-    const copier = new Copier(wanted.selection, this.#ports.kept)
-    await this.#each(wanted, (block, record) => copier.see(block, record))
+  async #copy(batch: Batch): Promise<void> {
+    const copier = new Copier(batch.selection, this.#ports.kept)
+    await this.#each(batch, (block, record) => copier.see(block, record))
   }
 
-  #copyChanges({ selection, spans }: Wanted): void {
+  #copyChanges({ selection, spans }: Batch): void {
     const { changes, values } = this.#ports
     const fromMs = Math.min(...spans.map(span => span.fromMs))
     if (selection.transactions.size > 0) changes.copy(selection.transactions, fromMs, values)
   }
 
-  /** Two passes follow each other, so the last blocks stay in memory for the second. */
+  /** Caches some blocks for the second pass. */
   #read(sequence: number): RawBlock | undefined {
     const known = this.#blocks.get(sequence)
     if (known !== undefined) return known
     const bytes = this.#ports.detail.read(sequence)
     if (bytes === undefined) return undefined
     const block = new RawBlock(bytes)
-    if (this.#blocks.size < mostBlocks) this.#blocks.set(sequence, block)
+    if (this.#blocks.size < maxCachedBlocks) this.#blocks.set(sequence, block)
     return block
   }
 
-  /** Visits the records of the wanted time, and lets the node work after each block. */
+  /** Visits the records in the batch's spans, and yields to the event loop after each block. */
   async #each(
-    { selection, spans }: Wanted,
+    { selection, spans }: Batch,
     visit: (block: RawBlock, record: RawRecord) => void,
   ): Promise<void> {
     const { detail, first } = this.#ports
@@ -225,10 +219,10 @@ export class Keeper {
 /** Copies the selected records, the commits that made them durable, and the arrivals of their messages. */
 class Copier {
   readonly #selection: Selection
-  readonly #kept: BlockWriter
-  /** The last arrivals of frames, which are copied with the first message that they brought. */
+  readonly #archive: BlockWriter
+  /** Recent frame arrivals. Each is copied with its first selected message. */
   readonly #arrivals: RawRecord[] = []
-  /** Events about our transactions. The events that they cause on this node show when they went on. */
+  /** Events of the selected transactions. The local events that they cause show when a transaction resumed. */
   readonly #own = new NumberSet()
   #block: RawBlock | undefined
   #wroteMs: number | undefined
@@ -236,7 +230,7 @@ class Copier {
 
   constructor(selection: Selection, kept: BlockWriter) {
     this.#selection = selection
-    this.#kept = kept
+    this.#archive = kept
   }
 
   see(block: RawBlock, record: RawRecord): void {
@@ -244,20 +238,20 @@ class Copier {
     this.#block = block
     if (record.kind === kinds.received && !this.#selection.all) {
       this.#arrivals.push({ ...record })
-      if (this.#arrivals.length > mostArrivals) this.#arrivals.shift()
+      if (this.#arrivals.length > maxArrivals) this.#arrivals.shift()
       return
     }
     const isCommit = record.kind === kinds.committed
     const isWanted = (isCommit && this.#wroteMs !== undefined) || this.#isOurs(block, record)
     // A commit that began earlier has only delayed the one with these rows.
     if (isCommit && block.timeOf(record) >= (this.#wroteMs ?? 0)) this.#wroteMs = undefined
-    if (!isWanted || (this.#selection.all && this.#words > mostAround)) return
+    if (!isWanted || (this.#selection.all && this.#words > maxWordsPerFault)) return
     if (record.kind === kinds.handled && (record.flags & flags.wrote) !== 0)
       this.#wroteMs = block.timeOf(record)
     this.#words += record.end - record.at
     if (record.kind === kinds.handled) this.#copyArrival(block, block.cause(record))
-    const isStory = record.kind === kinds.request && !this.#selection.all
-    block.copy(record, this.#kept, isStory ? flags.kept : 0)
+    const isTrace = record.kind === kinds.request && !this.#selection.all
+    block.copy(record, this.#archive, isTrace ? flags.kept : 0)
   }
 
   #isOurs(block: RawBlock, record: RawRecord): boolean {
@@ -275,7 +269,7 @@ class Copier {
       return index < block.word(at + 4)
     })
     const [arrival] = found < 0 ? [] : this.#arrivals.splice(found, 1)
-    if (arrival !== undefined) block.copy(arrival, this.#kept)
+    if (arrival !== undefined) block.copy(arrival, this.#archive)
   }
 }
 
@@ -283,6 +277,6 @@ function listed(numbers: Numbers): NumberLists {
   return [...numbers].map(([owner, set]) => [owner, [...set]])
 }
 
-function take(numbers: Numbers, lists: NumberLists): void {
+function addAll(numbers: Numbers, lists: NumberLists): void {
   for (const [owner, list] of lists) for (const number of list) add(numbers, owner, number)
 }

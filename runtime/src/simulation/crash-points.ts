@@ -1,20 +1,17 @@
-/** The ways in which a simulated node ends: at a point of a turn, by its disk, or between two turns. */
+/** The crash points of a simulated node, and the other causes of its exit. */
 import { NodeGivenUp } from '../kernel/lifecycle.ts'
 import { DamagedRow } from '../storage/corruption.ts'
 import { CommitFailed } from '../storage/memory.ts'
 import { SimulatedIoError } from './state-disk.ts'
 
-/**
- * Points of a turn that writes: nothing is durable yet; everything is durable but nothing sent; some of its messages
- * are sent. Messages that rest on no row of the turn leave before all three.
- */
+/** In a turn that writes. Messages that depend on none of its rows are sent before all three points. */
 export const crashPoints = ['beforeCommit', 'afterCommit', 'whileReleasing'] as const
 export type CrashPoint = (typeof crashPoints)[number]
 
-/** How the next turn with writes ends the node. */
+/** How the node crashes in its next turn with writes. */
 export type PlannedEnd = CrashPoint | 'failedCommit'
 
-const moments: Readonly<Record<CrashPoint, string>> = {
+const descriptions: Readonly<Record<CrashPoint, string>> = {
   beforeCommit: 'before its commit',
   afterCommit: 'after its commit',
   whileReleasing: 'while its messages left',
@@ -26,12 +23,12 @@ export class SimulatedCrash extends Error {
   readonly at: CrashPoint
 
   constructor(at: CrashPoint) {
-    super(`killed by a fault ${moments[at]}`)
+    super(`killed by a fault ${descriptions[at]}`)
     this.at = at
   }
 }
 
-/** The name to count the end under, or undefined for an error that no fault explains. */
+/** The name of the cause's counter, or undefined for an error that no fault explains. */
 export function endNamed(error: unknown, diskFull: boolean): string | undefined {
   if (error instanceof SimulatedCrash) return `crash ${error.at}`
   if (error instanceof DamagedRow) return 'damage found'

@@ -1,14 +1,11 @@
-/** The errors of a store that reads something else than it wrote. */
+/** The error for a corrupt row. `DamagedRow` is its released name. */
 
 import { dirname } from 'node:path'
 import type { ActorId } from '../address.ts'
 import { corruptionRemedy } from '../remedies.ts'
 import { StorageError } from './storage.ts'
 
-/**
- * A row whose checksum does not match its bytes. In the table of rows, writing the row again repairs it. In the
- * journal, which holds what a `turn` wrote, the damage refuses the whole file.
- */
+/** A row that fails its checksum. In the table, rewriting it repairs it. In the journal (`turn`), the file is rejected. */
 export class DamagedRow extends StorageError {
   override readonly name: string = 'DamagedRow'
   readonly file: string

@@ -1,4 +1,4 @@
-/** A sighting as it is stored and sent: in few bytes, with hearsay marked. */
+/** The compact form in which a peer's progress is stored and sent. */
 import type { Sighting } from './storage.ts'
 
 export type SightingFields = readonly [incarnation: string, turn: number, hearsay?: true]

@@ -13,7 +13,7 @@ export interface KeptStore {
   readonly journal: Journal
   /** Runs statements that write, each in its own transaction. */
   write(doing: string, work: () => void): void
-  /** Moves one part of the journal into the table. */
+  /** Merges one part of the journal into the table. */
   moveJournal(isSmall: boolean): void
 }
 

@@ -1,4 +1,4 @@
-/** The last text of one field of records, and its number in the current block. Most records repeat it. */
+/** Caches the last string of one record field, with its number in the current block. Most records repeat it. */
 import type { BlockWriter } from './block-writer.ts'
 
 export class LastText {
@@ -11,7 +11,7 @@ export class LastText {
     this.#block = block
   }
 
-  /** The number of a text in the block, or 0 for none. */
+  /** The string's number in the block; 0 for the empty string. */
   of(text: string): number {
     if (text === this.#text && this.#sequence === this.#block.sequence) return this.#number
     this.#text = text

@@ -1,29 +1,29 @@
-/** Prints a path through worlds: a line per step, followed by its effects. */
+/** Formats a counterexample of the model checker: one line per step, followed by its effects. */
 import { decode } from '../../codec.ts'
 import type { Step } from './model.ts'
 import type { Move } from './moves.ts'
 
-type Tell = (message: unknown) => string
+type Formatter = (message: unknown) => string
 
-/** `tell` puts a message in the words of its protocol. */
-export function story<Ghost>(way: readonly Move<Ghost>[], tell: Tell = messageText): string[] {
-  return way.flatMap((move, at) => [
-    `${String(at + 1).padStart(3)}  ${stepText(move.step, tell)}`,
-    ...cameOf(move, tell),
+/** `format` prints a message in the notation of its protocol. */
+export function story<Ghost>(path: readonly Move<Ghost>[], format: Formatter = messageText): string[] {
+  return path.flatMap((move, at) => [
+    `${String(at + 1).padStart(3)}  ${stepText(move.step, format)}`,
+    ...effectLines(move, format),
   ])
 }
 
-function stepText(step: Step, tell: Tell): string {
+function stepText(step: Step, format: Formatter): string {
   switch (step.kind) {
     case 'deliver': {
       const { flight, node, stays, end } = step
       const copy = stays ? ' (a copy stays in flight)' : ''
-      return `${node} gets ${tell(flight.message)} from ${flight.from}${copy}${death[end]}`
+      return `${node} gets ${format(flight.message)} from ${flight.from}${copy}${endTexts[end]}`
     }
     case 'lose':
-      return `lost: ${tell(step.flight.message)} from ${step.flight.from} to ${step.flight.to}`
+      return `lost: ${format(step.flight.message)} from ${step.flight.from} to ${step.flight.to}`
     case 'timer':
-      return `${step.node}: timer ${step.name} of ${step.actor} fires${death[step.end]}`
+      return `${step.node}: timer ${step.name} of ${step.actor} fires${endTexts[step.end]}`
     case 'commit':
       return `the commit of ${step.node} ends`
     case 'crash':
@@ -33,17 +33,17 @@ function stepText(step: Step, tell: Tell): string {
   }
 }
 
-const death = {
+const endTexts = {
   whole: '',
   running: ', and its commit keeps running',
   beforeCommit: ', and dies before the commit; starts again',
   afterCommit: ', and dies after the commit, before anything that waited for it leaves; starts again',
 }
 
-function cameOf<Ghost>({ outcome }: Move<Ghost>, tell: Tell): string[] {
+function effectLines<Ghost>({ outcome }: Move<Ghost>, format: Formatter): string[] {
   const sent = new Map<string, string[]>()
   for (const { to, message } of outcome?.sent ?? []) {
-    const text = tell(message)
+    const text = format(message)
     sent.set(text, [...(sent.get(text) ?? []), to])
   }
   return [...sent].map(([text, to]) => `       sends ${text} to ${to.join(', ')}`)

@@ -1,7 +1,4 @@
-/**
- * Moves some turns from the journal into the table of rows. All their rows are moved together and sorted, so that a
- * page of the table is found, changed and written once for many rows.
- */
+/** Merges journal turns into the table of rows, in key order, so that each page is read and written once for many rows. */
 import type { KeyRange } from '../../actor.ts'
 import type { ActorId, NodeId } from '../../address.ts'
 import type { Sighting } from '../storage.ts'
@@ -9,7 +6,6 @@ import type { ActorWrites } from '../turn-writes.ts'
 import type { TurnEntry } from './entry.ts'
 import type { PendingRows } from './pending-rows.ts'
 
-/** The destination of the rows. */
 export interface RowWriter {
   eraseRange(actor: ActorId, range: KeyRange): void
   erase(actor: ActorId, key: string): void
@@ -17,7 +13,7 @@ export interface RowWriter {
   see(node: NodeId, sighting: Sighting): void
 }
 
-/** One row to move. Without a value, it is erased. */
+/** Erased unless `put` is set. */
 export interface Move {
   readonly turn: number
   readonly actor: ActorId
@@ -30,13 +26,12 @@ export class Moving {
   /** The last of the turns. */
   readonly last: number
   readonly #pending: PendingRows
-  /** In reverse order: the next row to move is the last. */
-  readonly #left: Move[] = []
+  /** In reverse key order. */
+  readonly #remaining: Move[] = []
 
   /**
-   * `turns`: in order, up to `last`. Turns with nothing left to move are omitted. Ranges are erased at once. This is
-   * safe: rows that a turn put into the range before erasing it are no longer pending, and rows put there afterwards
-   * are moved later.
+   * `turns`: in order, up to `last`, without those that have nothing pending. Erasing ranges at once is safe: earlier rows
+   * in the range are no longer pending, and later ones are merged afterwards.
    */
   constructor(
     last: number,
@@ -47,19 +42,19 @@ export class Moving {
     this.#pending = pending
     this.last = last
     for (const [turn, entry] of turns) this.#take(turn, entry, rows)
-    this.#left.sort((a, b) => compare(b.actor, a.actor) || compare(b.key, a.key))
+    this.#remaining.sort((a, b) => compare(b.actor, a.actor) || compare(b.key, a.key))
   }
 
   get isDone(): boolean {
-    return this.#left.length === 0
+    return this.#remaining.length === 0
   }
 
-  /** Moves at most `most` rows. A row that a later turn has written again stays in the journal. */
-  some(rows: RowWriter, most: number): void {
-    for (let left = most; left > 0; left--) {
-      const move = this.#left.pop()
-      if (move === undefined) return
-      const { turn, actor, key, put, value } = move
+  /** A row that a later turn has overwritten stays in the journal. */
+  some(rows: RowWriter, maxRows: number): void {
+    for (let left = maxRows; left > 0; left--) {
+      const row = this.#remaining.pop()
+      if (row === undefined) return
+      const { turn, actor, key, put, value } = row
       if (!this.#pending.take(turn, actor, key)) continue
       if (put) rows.put(actor, key, value)
       else rows.erase(actor, key)
@@ -74,8 +69,8 @@ export class Moving {
     }
   }
 
-  #add(move: Move): void {
-    if (this.#pending.of(move.actor)?.latest.get(move.key) === move.turn) this.#left.push(move)
+  #add(row: Move): void {
+    if (this.#pending.of(row.actor)?.latest.get(row.key) === row.turn) this.#remaining.push(row)
   }
 }
 

@@ -1,14 +1,10 @@
 /**
- * Finds bit rot at every open. SQLite checks only its own structure, and a row's checksum reveals nothing about a row
- * that a damaged key hides. So an open walks through everything once:
- * 1. The structure, by SQLite's own check. Damage to it can hide any row, so the file is refused.
- * 2. Every row against its checksum. A mismatch means damage to the row's value or to its name, and nobody can tell
- *    which. While there is one, its actor is never told that a row is absent. A row that is found is correct, but an
- *    absence could be caused by the damage, so it is an error. Otherwise a promise could be forgotten.
- * 3. The names. One bit distinguishes a text from a blob with the same bytes. If a name is no longer a text, or is
- *    out of order, a search misses this row and others, so the file is refused.
- * 4. All rows against the digest of the table. If each row is intact but not all are from the same time, the file is
- *    refused.
+ * SQLite checks only its own structure, and a checksum cannot reveal a row that a corrupt key hides. So each open checks:
+ * 1. The structure, with SQLite's own check. Corruption there can hide any row, so the file is rejected.
+ * 2. Each row's checksum. A mismatch may be in the value or the name. Rows that are found are still correct, but a lookup
+ *    of that actor that finds nothing throws. Otherwise an acceptor could lose a promise.
+ * 3. The names. One bit turns a text into a blob. Such a name, or one out of order, hides rows, so the file is rejected.
+ * 4. The table's digest. If the rows are intact but from different times, the file is rejected.
  */
 
 import { dirname } from 'node:path'
@@ -38,18 +34,18 @@ export class Damage {
   /** Whether a write by one of these actors could have repaired something. */
   isOf(actors: Iterable<ActorId>): boolean {
     if (this.isNone) return false
-    const damaged = new Set(this.#rows.map(row => row.actor))
-    return [...actors].some(actor => damaged.has(actor))
+    const corrupt = new Set(this.#rows.map(row => row.actor))
+    return [...actors].some(actor => corrupt.has(actor))
   }
 
   throwIfAny(): void {
     if (!this.isNone) throw this.#rows[0]
   }
 
-  /** Called before an actor is told that a row is absent. */
+  /** Called before a row is reported as absent. */
   throwIfHiding(actor: ActorId): void {
     for (const row of this.#rows) {
-      // If an actor has no other row, its name itself may be damaged: then the row may belong to any actor.
+      // If an actor has no other row, its name may be corrupt, and the row may belong to any actor.
       if (row.actor === actor || !this.#intactActors.has(row.actor)) throw row
     }
   }
@@ -75,7 +71,7 @@ export function findDamagedRows(database: Database.Database, file: string): Rows
   const all = database.prepare<[], [string, string, Uint8Array, number]>(
     `SELECT actor, key, ${storedValue}, crc FROM rows`,
   )
-  const damaged: DamagedRow[] = []
+  const corrupt: DamagedRow[] = []
   const intact = new Set<string>()
   const stored = new TableDigest()
   const computed = new TableDigest()
@@ -86,12 +82,12 @@ export function findDamagedRows(database: Database.Database, file: string): Rows
     computed.add(found)
     order.next(actor, key, found === crc)
     if (found === crc) intact.add(actor)
-    else damaged.push(new DamagedRow(file, actor as ActorId, originalKey(key)))
+    else corrupt.push(new DamagedRow(file, actor as ActorId, originalKey(key)))
   }
-  return { damage: new Damage(damaged, intact), stored: stored.sum, computed: computed.sum }
+  return { damage: new Damage(corrupt, intact), stored: stored.sum, computed: computed.sum }
 }
 
-/** Checks that the rows of a walk are where a search would look for them. */
+/** Checks that scanned rows are where a lookup would search for them. */
 class RowOrder {
   readonly #file: string
   #actor = ''
@@ -101,10 +97,7 @@ class RowOrder {
     this.#file = file
   }
 
-  /**
-   * Throws if this row does not follow the previous one. The key of a damaged row proves nothing, but can only hide
-   * rows of its own actor.
-   */
+  /** Throws if the row is out of order. A corrupt row's key is not compared: it can hide only rows of its own actor. */
   next(actor: string, key: string, intact: boolean): void {
     if (typeof actor !== 'string' || typeof key !== 'string') throw this.#misplaced(actor, key)
     if (actor !== this.#actor) {
@@ -126,8 +119,8 @@ class RowOrder {
 }
 
 /**
- * Throws if `digest` was not made from these rows. A damaged row alone does not count: either its checksum or its
- * content is unchanged, so one of the two sums matches. (Several rows with different damage match neither.)
+ * Throws if `digest` is not that of these rows. One corrupt row passes: its checksum or its content is unchanged, so one sum
+ * matches. Several rows with different corruption match neither.
  */
 export function refuseMixture({ stored, computed }: RowsFound, digest: number, file: string): void {
   if (stored === digest || computed === digest) return

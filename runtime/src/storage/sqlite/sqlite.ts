@@ -86,7 +86,7 @@ export class SqliteStorage implements Storage {
   readonly #guard: Guard
   readonly #statements: Statements
   #table: Table
-  readonly #keeper: SpaceKeeper
+  readonly #spaceManager: SpaceKeeper
   /** A file that has reached its size limit gains nothing from free space. */
   #hasSizeLimit: boolean
   readonly #inTransaction: Database.Transaction<(work: () => void) => void>
@@ -135,7 +135,7 @@ export class SqliteStorage implements Storage {
       this.#turn = this.#journal.lastTurn ?? this.#meta.turn()
       this.#sightings = new Map([...this.#meta.sightings(), ...this.#journal.sightings()])
       this.#table = this.#openTable(digest)
-      this.#keeper = new SpaceKeeper({
+      this.#spaceManager = new SpaceKeeper({
         file: resolve(file),
         database,
         journal: this.#journal,
@@ -320,7 +320,7 @@ export class SqliteStorage implements Storage {
   }
 
   maintainSpace(stateBytes: number = this.stateSpace().usedBytes): void {
-    if (!this.#guard.hasFailed) unlessDiskFull(() => this.#keeper.tick(stateBytes))
+    if (!this.#guard.hasFailed) unlessDiskFull(() => this.#spaceManager.tick(stateBytes))
   }
 
   /** Of `node.db`. */
@@ -438,7 +438,7 @@ export class SqliteStorage implements Storage {
         this.#table = this.#openTable(digest)
         this.#table.damage = damage
         this.#journal.reload(this.#meta.turn())
-        if (!this.#keeper.makeRoom(attempt))
+        if (!this.#spaceManager.makeRoom(attempt))
           throw new DiskFull(`${this.file}: the disk is full; free some space (while ${doing})`, { cause })
       }
     }

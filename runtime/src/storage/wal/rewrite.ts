@@ -1,9 +1,7 @@
 /**
- * The write-ahead log of a process that did not end properly. After a failed fsync, the system shows pages that never
- * reached the disk, and takes them for written. Turns that follow such a hole would be acknowledged, and lost with the
- * next power failure, because SQLite reads the log only up to the first wrong checksum. Nobody can know what the last
- * process died of, so no log is continued: its turns go into a new file, which is on the disk before the store writes
- * anything.
+ * Rewrites the write-ahead log after an unclean exit. After a failed fsync, the page cache treats pages as written that
+ * never reached the disk. Turns after such a hole would be acknowledged, and lost at the next power failure, because SQLite
+ * stops at the first wrong checksum. The cause of an exit is unknown, so the log is always rewritten before the first write.
  */
 import {
   closeSync,
@@ -23,10 +21,9 @@ import { dirname } from 'node:path'
 import { syncFolders } from '../sync-folders.ts'
 import { Frames, frameHeaderBytes, headerBytes, readHeader } from './format.ts'
 
-/** How much is copied at once. */
 const chunkBytes = 1 << 20
 
-/** Exists while the store lacks turns that were lost from its log, and the node has not taken a new identity since. */
+/** A marker file: the log has lost turns, and the node has no new incarnation yet. */
 export const holeOf = (file: string): string => `${file}.hole`
 
 export function recordHole(file: string): void {
@@ -36,8 +33,8 @@ export function recordHole(file: string): void {
 }
 
 /**
- * Replaces the log by a copy of its whole transactions, and returns false if there are none. `file` is the store, locked
- * by this process. An SQLite connection still has the old log, so it must be closed.
+ * Replaces the log with a copy of its complete transactions; false if there are none. This process must have locked the
+ * store `file`. An open SQLite connection keeps the old log, and must be closed.
  */
 export function renewLog(file: string): boolean {
   const log = `${file}-wal`
@@ -90,7 +87,7 @@ function copyPrefix(from: number, to: number, bytes: number): void {
   fsyncSync(to)
 }
 
-/** Whether the log has damage that neither a crash nor a copy of a running node leaves. */
+/** Whether the log has corruption that neither a crash nor a copy of a running node explains. */
 export function isDamagedLog(path: string): boolean {
   const log = openSync(path, 'r')
   try {
@@ -115,13 +112,13 @@ function scan(log: number): { readonly committedBytes: number; readonly hasHole:
 }
 
 /**
- * Whether turns that were acknowledged begin at a damaged frame. One commit from there on may be the end of the last
- * transaction, which a power failure cut short. But a second one was only begun when the first was on the disk.
+ * Whether acknowledged turns follow a corrupt frame. One commit may belong to a transaction that a power failure tore, but a
+ * second one starts only after the first is durable.
  */
-function isContinued(log: number, damaged: number, frames: Frames): boolean {
+function isContinued(log: number, corruptOffset: number, frames: Frames): boolean {
   const header = Buffer.alloc(frameHeaderBytes)
   let commits = 0
-  let at = damaged
+  let at = corruptOffset
   while (commits < 2 && readSync(log, header, 0, frameHeaderBytes, at) === frameHeaderBytes) {
     if (frames.isCommit(header)) commits += 1
     at += frames.bytes
