@@ -1,4 +1,4 @@
-/** Integers without bound, in a form that JSON can hold: a number while that is exact, and decimal digits beyond. */
+/** An unbounded integer in JSON: a number if it is a safe integer, and otherwise a decimal string. */
 export type Exact = number | string
 
 export function plus(a: Exact, b: Exact): Exact {

@@ -1,6 +1,6 @@
 /**
- * For the node that hosts a replica: reads its live state between events. So a member that is behind answers, too, and a
- * long look can be taken in steps.
+ * Lets a host inspect its actors' state between events, which also works on a lagging member, and in steps. Unless noted
+ * otherwise, `state` is that of a group's replica actor.
  */
 
 import { type ActorId, actorOf, type NodeId } from '@synod/runtime/protocol'
@@ -26,27 +26,21 @@ import { replications } from './replications.ts'
 import type { SessionState } from './sessions/state.ts'
 import type { ShardMap } from './sharding/shard-map.ts'
 
-/** What a replica holds now, for a host that needs the values themselves. */
 export interface ReplicaData {
   readonly store: ReadonlyStore
-  /** Another object once the replica has got all its values anew: from a snapshot, or at a start. */
+  /** Its identity changes when all values are replaced: by a snapshot, or at a start. */
   readonly contents: object
   /** The position of the last applied command. */
   readonly index: number
-  /**
-   * The clock of the group minus this node's monotonic clock. Undefined before the group's first command, and after a
-   * start until another member has told the time.
-   */
+  /** Group clock minus local monotonic clock. Unknown before the first command, and until a peer reports it after a start. */
   readonly aheadMs: number | undefined
-  /** The same at most, by any member's clock. */
+  /** The upper bound of `aheadMs` over all members' clocks. */
   readonly mostAheadMs: number
-  /** Whether this member leads. */
   readonly leads: boolean
   /** Its state file was corrupt, and the store is empty or far behind until the rebuild ends. */
   readonly isRebuilding?: boolean
 }
 
-/** `state`: of the actor `replicaType` of a group. */
 export function replicaData(state: unknown): ReplicaData {
   const { host, clock, side, rebuild } = state as ReplicaState
   return {
@@ -60,13 +54,13 @@ export function replicaData(state: unknown): ReplicaData {
   }
 }
 
-/** `state`: of the actor `replicaType` of a group. The first of its indexes that is not ready. */
+/** The first index that is not ready. */
 export function pendingIndex(state: unknown): Pick<IndexReader, 'name' | 'progress'> | undefined {
   if (state === undefined) return undefined
   return indexesOf(new StoreReader((state as ReplicaState).host.store)).find(({ isReady }) => !isReady)
 }
 
-/** `state`: of the actor `replicaType` of a group. Undefined unless it is replacing a lost state file. */
+/** Undefined unless the replica is replacing a lost state file. */
 export function pendingRebuild(
   state: unknown,
 ): { readonly path: string; readonly hasPeers: boolean; readonly isStalled: boolean } | undefined {
@@ -75,7 +69,7 @@ export function pendingRebuild(
   return rebuild && { path: rebuild.path, hasPeers: place.others.length > 0, isStalled: isStalled(rebuild) }
 }
 
-/** A replica's statement about the leader of its group. */
+/** A group's leader, according to one replica. */
 export interface Leadership {
   readonly leader: NodeId
   /** A Paxos ballot or a VR view, which both start with their number. */
@@ -84,10 +78,7 @@ export interface Leadership {
   readonly succession: number
 }
 
-/**
- * `state`: of the actor `replicaType` of a group. Undefined unless it is a voter that knows a leader. A member names itself
- * only once it serves requests.
- */
+/** Undefined unless the replica is a voter that knows a leader. It names itself only once it serves requests. */
 export function replicaLeadership(state: unknown): Leadership | undefined {
   if (state === undefined) return undefined
   const { place, leader, term, side } = state as ReplicaState
@@ -101,10 +92,7 @@ export interface ReplicaNow extends GroupStatus {
   readonly digests: Readonly<Record<number, number>>
 }
 
-/**
- * `state`: of the actor `replicaType` of a group. With `actors`, `chosen` includes the slots that its log has yet to
- * fetch, which the replica does not know about.
- */
+/** With `actors`, `chosen` includes the slots that the log has yet to fetch, which the replica does not know about. */
 export function replicaNow(state: unknown, actors?: { state(id: ActorId): unknown }): ReplicaNow {
   const replica = state as ReplicaState
   const { place, host } = replica
@@ -114,7 +102,7 @@ export function replicaNow(state: unknown, actors?: { state(id: ActorId): unknow
   return { ...statusOf(replica), chosen, lag: chosen - host.applied, digests: landmarksOf(replica) }
 }
 
-/** `state`: of the actor `replicaType` of a group. Undefined unless it runs as a read replica. */
+/** Undefined unless it runs as a read replica. */
 export function trackedVoters(state: unknown): readonly NodeId[] | undefined {
   return (state as ReplicaState | undefined)?.upstream?.voters
 }
@@ -129,14 +117,14 @@ export function quorumReplicaNow(state: unknown): QuorumReplicaNow {
   return nowOf(state as QuorumReplicaState)
 }
 
-/** The first keys that it holds, and their versions. Deleted ones are left out. */
-export function quorumVersions(state: unknown, most: number): Readonly<Record<string, number>> {
+/** The versions of a quorum replica's first keys, without tombstones. */
+export function quorumVersions(state: unknown, maxKeys: number): Readonly<Record<string, number>> {
   const replica = state as QuorumReplicaState
   const found: [string, number][] = []
   for (const key of keysBetween(replica.keys, '')) {
     const held = heldOf(replica, key)
     if (held !== undefined && held.value !== null) found.push([key, held.counter])
-    if (found.length >= most) break
+    if (found.length >= maxKeys) break
   }
   return Object.fromEntries(found)
 }

@@ -1,36 +1,29 @@
 /**
- * How long each group takes to answer, as its callers have measured: the retransmission timer of RFC 6298 (Jacobson
- * 1988). Asking again before an answer can have arrived adds work to a group that already has too much, and delays its
- * answers even more. Under five times its peak load, a cluster once spent most of its time on such repetitions.
+ * A retransmission timer for each group (RFC 6298, Jacobson 1988). A premature retry adds work to an overloaded group, and
+ * delays its responses further.
  */
 
-interface Times {
-  /** The mean time of an answer and its deviation, in milliseconds. Undefined until the first answer. */
+interface Estimate {
+  /** The smoothed response time. Undefined until the first response. */
   readonly answers: { readonly meanMs: number; readonly deviationMs: number } | undefined
-  /** The longest wait without an answer since the last answer; 0 if there was none. */
+  /** The longest timeout since the last response, or 0. */
   readonly silentMs: number
 }
 /** By group. */
-export type AnswerTimes = Map<string, Times>
+export type AnswerTimes = Map<string, Estimate>
 
 export interface Patience {
-  /**
-   * The wait before the first repetition if answers are fast, or if nothing is known yet. It doubles with each
-   * repetition.
-   */
+  /** The minimum delay of the first retry. It doubles with each retry, up to `mostMs`. */
   readonly firstMs: number
   readonly mostMs: number
 }
 
-/**
- * No wait is longer than this because answers are slow. When all answers are slow, a single message may still be lost.
- */
-const longestMs = 3_000
+/** Even when all responses are slow, a lost message must be retransmitted soon. */
+const maxEstimateMs = 3_000
 
 /**
- * `ms`: the time since the request was first sent; `sends`: how often it has been sent. If it was sent more than once,
- * nobody can tell which sending was answered (Karn's algorithm). Measured from the first one, each lost message would
- * lengthen the next wait, which would lengthen the one after it.
+ * `ms`: since the first send. Retransmitted requests are ignored (Karn's algorithm): their response matches no particular
+ * send, so each lost message would lengthen the next timeout.
  */
 export function noteAnswer(times: AnswerTimes, group: string, ms: number, sends: number): void {
   if (sends !== 1) return
@@ -44,29 +37,26 @@ export function noteAnswer(times: AnswerTimes, group: string, ms: number, sends:
   times.set(group, { answers: { meanMs, deviationMs }, silentMs: 0 })
 }
 
-/**
- * No answer arrived within `ms`. Assume that answers take longer than that, until a request that was sent only once is
- * answered.
- */
+/** Responses are assumed to take longer than `ms` until the next valid sample. */
 export function noteSilence(times: AnswerTimes, group: string, ms: number): void {
   const known = times.get(group)
   if (ms > (known?.silentMs ?? 0)) times.set(group, { answers: known?.answers, silentMs: ms })
 }
 
-/** Nearly all answers arrive within this time; 0 if nothing is known yet. */
+/** Nearly all responses arrive within this time; 0 without samples. */
 export function usualMs(times: AnswerTimes, group: string): number {
   const answers = times.get(group)?.answers
-  return answers === undefined ? 0 : Math.min(answers.meanMs + 4 * answers.deviationMs, longestMs)
+  return answers === undefined ? 0 : Math.min(answers.meanMs + 4 * answers.deviationMs, maxEstimateMs)
 }
 
-/** How long to wait for an answer after sending a request for the `sends`-th time, counted from 1. */
-export function patienceMs(times: AnswerTimes, group: string, sends: number, patience: Patience): number {
+/** The timeout after a request's `sends`-th send, counted from 1. */
+export function patienceMs(times: AnswerTimes, group: string, sends: number, backoff: Patience): number {
   const { silentMs = 0 } = times.get(group) ?? {}
   const expected = Math.max(usualMs(times, group), 2 * silentMs)
-  return Math.max(plainMs(sends, patience), Math.min(expected, longestMs))
+  return Math.max(plainMs(sends, backoff), Math.min(expected, maxEstimateMs))
 }
 
-/** The same for a member that is not known to lead: if it does not, it refuses at once (EX17). */
+/** [EX17] The timeout for a member that is not known to lead, because a follower rejects at once. */
 export function plainMs(sends: number, { firstMs, mostMs }: Patience): number {
   return Math.min(firstMs * 2 ** Math.min(sends - 1, 10), mostMs)
 }

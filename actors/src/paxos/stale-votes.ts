@@ -1,11 +1,11 @@
-/** Votes from earlier lives do not count (PX22): their voter has lost its memory since, and may know less now. */
+/** [PX22] A vote of an earlier incarnation is stale: the voter has since lost its durable state. */
 import type { NodeId } from '@synod/runtime/protocol'
 import { type Lives, mergeLives } from '../replicated/incarnations.ts'
 import type { ProposerState } from './proposer-state.ts'
 
-/** Removes votes from earlier lives when another voter reports the newer ones. */
-export function noteLives(state: ProposerState, told: Lives | undefined): void {
-  const lives = mergeLives(state.lives, told)
+/** `reported`: the incarnation numbers that another voter knows. */
+export function noteLives(state: ProposerState, reported: Lives | undefined): void {
+  const lives = mergeLives(state.lives, reported)
   if (lives === state.lives) return
   state.lives = lives
   const { phase } = state

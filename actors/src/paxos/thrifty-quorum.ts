@@ -1,61 +1,58 @@
-/**
- * A busy leader is thrifty (rule PX32). The members that its last majority did not need are spares. They get
- * many small slots together, and write them with one commit.
- */
+/** [PX32] Thrifty quorums. The members outside a busy leader's last quorum, its spares, get many small slots per commit. */
 import type { NodeId, Outbox } from '@synod/runtime/protocol'
 import type { AcceptorMessage } from './messages.ts'
 import type { Leading, ProposerState } from './proposer-state.ts'
 
 export const sparesTimer = 'spares'
 
-/** After each heartbeat, so many questions of a type go to all members at once. They show which are fastest. */
-const raced = 8
-const mostUnsent = 32
+/** Of each request type. Broadcasts show which members are fastest. */
+const broadcastsPerHeartbeat = 8
+const maxUnsent = 32
 
-type Question = Extract<AcceptorMessage, { type: 'accept' | 'confirm' }>
+type QuorumRequest = Extract<AcceptorMessage, { type: 'accept' | 'confirm' }>
 
-/** Call it when the slot or the read round is open. */
-export function askMajority(state: ProposerState, phase: Leading, question: Question, out: Outbox): void {
+/** The slot or read round must already be open. */
+export function askMajority(state: ProposerState, phase: Leading, request: QuorumRequest, out: Outbox): void {
   const { members, tuning } = state.place
   const { spares, unsent } = phase
-  for (const member of members) if (!spares.includes(member)) out.send(member.acceptor, question)
-  const count = ++phase.sinceBeat[question.type]
+  for (const member of members) if (!spares.includes(member)) out.send(member.acceptor, request)
+  const count = ++phase.sinceBeat[request.type]
   if (spares.length === 0) return
-  // The answer to a round confirms the earlier ones, too.
-  if (question.type === 'confirm' && unsent.at(-1)?.type === 'confirm') unsent.pop()
-  unsent.push(question)
-  const isLarge = question.type === 'accept' && question.value.length >= tuning.voteFirstBytes
-  if (count <= raced || isLarge || unsent.length === mostUnsent) sendToSpares(phase, out)
-  else if (openQuestions(phase) === 1) out.setTimer(sparesTimer, tuning.spareMs)
+  // The response to a round also confirms the earlier ones.
+  if (request.type === 'confirm' && unsent.at(-1)?.type === 'confirm') unsent.pop()
+  unsent.push(request)
+  const isLarge = request.type === 'accept' && request.value.length >= tuning.voteFirstBytes
+  if (count <= broadcastsPerHeartbeat || isLarge || unsent.length === maxUnsent) sendToSpares(phase, out)
+  else if (openRequests(phase) === 1) out.setTimer(sparesTimer, tuning.spareMs)
 }
 
 export function sendToSpares({ spares, unsent }: Leading, out: Outbox): void {
-  for (const { acceptor } of spares) for (const question of unsent) out.send(acceptor, question)
+  for (const { acceptor } of spares) for (const request of unsent) out.send(acceptor, request)
   unsent.length = 0
 }
 
-/** These members have just made a majority. */
+/** The members that have responded have just formed a quorum. */
 export function noteMajority(
   { place }: ProposerState,
   phase: Leading,
-  hasAnswered: (node: NodeId) => boolean,
+  hasResponded: (node: NodeId) => boolean,
   out: Outbox,
 ): void {
   if (place.tuning.spareMs === 0) return
-  if (place.others.every(member => hasAnswered(member.node) !== phase.spares.includes(member))) return
+  if (place.others.every(member => hasResponded(member.node) !== phase.spares.includes(member))) return
   sendToSpares(phase, out)
-  phase.spares = place.others.filter(({ node }) => !hasAnswered(node))
+  phase.spares = place.others.filter(({ node }) => !hasResponded(node))
 }
 
-/** A question is closed. The wait for the next answer begins. */
+/** Restarts the timer after a request has completed. */
 export function awaitMajority({ place }: ProposerState, phase: Leading, out: Outbox): void {
-  if (phase.unsent.length > 0 && openQuestions(phase) > 0) out.setTimer(sparesTimer, place.tuning.spareMs)
+  if (phase.unsent.length > 0 && openRequests(phase) > 0) out.setTimer(sparesTimer, place.tuning.spareMs)
 }
 
 export function onSparesTimer(phase: Leading, out: Outbox): void {
-  if (openQuestions(phase) > 0) sendToSpares(phase, out)
+  if (openRequests(phase) > 0) sendToSpares(phase, out)
 }
 
-function openQuestions({ commanders, reads }: Leading): number {
+function openRequests({ commanders, reads }: Leading): number {
   return commanders.size + reads.length
 }

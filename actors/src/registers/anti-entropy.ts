@@ -1,6 +1,6 @@
 /**
- * Replicas compare themselves in passes, so that each gets what it missed (RG6). A pass asks another member for its
- * digests, and then for the entries in leaves that differ. Only the asker changes.
+ * [RG6] Anti-entropy. A pass requests another member's digests, and then pulls the entries of the leaves that differ. Only
+ * the requester changes.
  */
 import { type Address, linkTimeoutMs, type NodeId, nodeOf, type Outbox } from '@synod/runtime/protocol'
 import { mergeLives } from '../replicated/incarnations.ts'
@@ -13,29 +13,28 @@ import { type Entry, everybody, isNewer, type Stamp, stampOf } from './stamp.ts'
 
 type Of<Type extends Exchange['type']> = Extract<Exchange, { type: Type }>
 
-/** How many groups are looked into at once, how many leaves, and how often a question is sent. */
-const exchangeLimits = { groups: 16, leaves: 32, sends: 4 }
-/** A replica that has lost its memory asks again this often. */
-const recoverMs = 100
+/** For each request. */
+const passLimits = { groups: 16, leaves: 32, sends: 4 }
+const recoveryIntervalMs = 100
 /** While a pass that has received this much continues, the others wait. They would receive the same entries. */
 const exclusiveBytes = 16 << 10
 
-/** Asks again where an answer is missing, and begins the next passes. */
+/** Retransmits pending requests, and starts the next passes. */
 export function exchange(state: ReplicaState, nowMs: number, out: Outbox): void {
   for (const [node, pass] of state.passes) {
     // [MS50]
     if (pass.sends > 0 && nowMs - pass.sentAt < linkTimeoutMs(out, node)) continue
-    if (pass.sends >= exchangeLimits.sends) state.passes.delete(node)
-    else ask(state, node, pass, nowMs, out)
+    if (pass.sends >= passLimits.sends) state.passes.delete(node)
+    else sendRequest(state, node, pass, nowMs, out)
   }
   beginPasses(state, nowMs, out)
   out.setTimer(
     'exchange',
-    state.isRecovering ? recoverMs : state.tuning.exchangeMs * (0.75 + out.random() / 2),
+    state.isRecovering ? recoveryIntervalMs : state.tuning.exchangeMs * (0.75 + out.random() / 2),
   )
 }
 
-/** With all others, or with one. A pass that is already running goes on. */
+/** Running passes continue. */
 export function beginPasses(state: ReplicaState, nowMs: number, out: Outbox, only?: NodeId): void {
   for (const { node } of state.others) {
     if (state.passes.has(node) || (only !== undefined && node !== only)) continue
@@ -50,11 +49,11 @@ export function beginPasses(state: ReplicaState, nowMs: number, out: Outbox, onl
       leaves: [],
     }
     state.passes.set(node, pass)
-    askNext(state, node, pass, {}, nowMs, out)
+    nextRequest(state, node, pass, {}, nowMs, out)
   }
 }
 
-function askNext(
+function nextRequest(
   state: ReplicaState,
   node: NodeId,
   pass: Pass,
@@ -65,10 +64,10 @@ function askNext(
   pass.asking = asking
   pass.tag = state.nextTag++
   pass.sends = 0
-  ask(state, node, pass, nowMs, out)
+  sendRequest(state, node, pass, nowMs, out)
 }
 
-function ask(state: ReplicaState, node: NodeId, pass: Pass, nowMs: number, out: Outbox): void {
+function sendRequest(state: ReplicaState, node: NodeId, pass: Pass, nowMs: number, out: Outbox): void {
   const { tag, asking } = pass
   const to = state.others.find(other => other.node === node)
   if (to === undefined) return
@@ -77,11 +76,11 @@ function ask(state: ReplicaState, node: NodeId, pass: Pass, nowMs: number, out: 
   pass.sends += 1
   pass.sentAt = nowMs
   const { life, forgotten } = state
-  const question: Exchange =
+  const request: Exchange =
     asking.leaves === undefined
       ? { type: 'askDigests', tag, life, ...(asking.groups && { groups: asking.groups }) }
       : { type: 'pull', tag, leaves: asking.leaves, known: knownIn(state, asking.leaves), forgotten }
-  out.send(to.replica, question)
+  out.send(to.replica, request)
 }
 
 function knownIn(state: ReplicaState, leaves: readonly number[]): Entry[] {
@@ -90,55 +89,55 @@ function knownIn(state: ReplicaState, leaves: readonly number[]): Entry[] {
   )
 }
 
-/** The asker's new life is durable before the answer leaves. From then on, our votes report it (RG8). */
+/** [RG8] The requester's new incarnation is durable before the response leaves, and later votes report it. */
 export function sendDigests(
   state: ReplicaState,
   from: Address,
-  question: Of<'askDigests'>,
+  request: Of<'askDigests'>,
   out: Outbox,
 ): void {
   if (state.isRecovering) return
-  const { tag, life, groups } = question
+  const { tag, life, groups } = request
   if (life > (state.lives[nodeOf(from)] ?? 1)) {
     state.lives = mergeLives(state.lives, { [nodeOf(from)]: life })
     out.save('lives', state.lives)
   }
   const { closed, forgotten } = state
   const digests = digestsOf(state.digest, groups)
-  const answer: Exchange = { type: 'digests', tag, digests, closed, forgotten, ...voteOf(state) }
-  out.send(from, answer)
+  const response: Exchange = { type: 'digests', tag, digests, closed, forgotten, ...voteOf(state) }
+  out.send(from, response)
 }
 
 export function onDigests(
   state: ReplicaState,
   node: NodeId,
-  answer: Of<'digests'>,
+  response: Of<'digests'>,
   nowMs: number,
   out: Outbox,
 ): void {
   const pass = state.passes.get(node)
-  if (pass === undefined || answer.tag !== pass.tag) return
+  if (pass === undefined || response.tag !== pass.tag) return
   const { groups } = pass.asking
-  const places = differing(digestsOf(state.digest, groups), answer.digests)
+  const positions = differing(digestsOf(state.digest, groups), response.digests)
   if (groups === undefined) {
-    pass.groups.push(...places)
-    pass.told = answer
-    // [RG9] This comparison does not include a late write that comes now, so it must not be taken.
-    if (state.isRecovering) state.closed = Math.max(state.closed, answer.closed)
-  } else for (const place of places) pass.leaves.push(leafAt(groups, place))
-  goOn(state, node, pass, nowMs, out)
+    pass.groups.push(...positions)
+    pass.told = response
+    // [RG9] This pass would miss a late write, so the replica must reject it.
+    if (state.isRecovering) state.closed = Math.max(state.closed, response.closed)
+  } else for (const position of positions) pass.leaves.push(leafAt(groups, position))
+  continuePass(state, node, pass, nowMs, out)
 }
 
-/** The leaf at a place in the digests of several groups. */
-function leafAt(groups: readonly number[], place: number): number {
-  return (groups[Math.floor(place / leavesOfGroup)] ?? 0) * leavesOfGroup + (place % leavesOfGroup)
+/** `position`: in the concatenated digests of `groups`. */
+function leafAt(groups: readonly number[], position: number): number {
+  return (groups[Math.floor(position / leavesOfGroup)] ?? 0) * leavesOfGroup + (position % leavesOfGroup)
 }
 
-/** Sends what is newer here than what the asker knows. */
-export function sendEntries(state: ReplicaState, from: Address, question: Of<'pull'>, out: Outbox): void {
+/** Sends the entries that are newer than the requester's. */
+export function sendEntries(state: ReplicaState, from: Address, request: Of<'pull'>, out: Outbox): void {
   if (state.isRecovering) return
-  const { tag, leaves, forgotten } = question
-  const known = new Map(question.known.map(entry => [entry[0], stampOf(entry)]))
+  const { tag, leaves, forgotten } = request
+  const known = new Map(request.known.map(entry => [entry[0], stampOf(entry)]))
   const missing: Stamp = { counter: forgotten, by: everybody }
   const entries: Entry[] = []
   let bytes = 0
@@ -150,36 +149,36 @@ export function sendEntries(state: ReplicaState, from: Address, question: Of<'pu
     entries.push(entry)
     bytes += sizeOfEntry({ key, value: entry[1] })
   }
-  const answer: Exchange = { type: 'pulled', tag, entries, more: bytes >= limits.pageBytes }
-  out.send(from, answer, tag)
+  const response: Exchange = { type: 'pulled', tag, entries, more: bytes >= limits.pageBytes }
+  out.send(from, response, tag)
 }
 
 export function onPulled(
   state: ReplicaState,
   node: NodeId,
-  answer: Of<'pulled'>,
+  response: Of<'pulled'>,
   nowMs: number,
   out: Outbox,
 ): void {
   const pass = state.passes.get(node)
-  if (pass === undefined || answer.tag !== pass.tag) return
-  for (const entry of answer.entries) {
+  if (pass === undefined || response.tag !== pass.tag) return
+  for (const entry of response.entries) {
     keep(state, entry, out)
     pass.bytes += sizeOfEntry({ key: entry[0], value: entry[1] })
   }
-  if (answer.more) pass.leaves.push(...(pass.asking.leaves ?? []))
-  goOn(state, node, pass, nowMs, out)
+  if (response.more) pass.leaves.push(...(pass.asking.leaves ?? []))
+  continuePass(state, node, pass, nowMs, out)
 }
 
-function goOn(state: ReplicaState, node: NodeId, pass: Pass, nowMs: number, out: Outbox): void {
+function continuePass(state: ReplicaState, node: NodeId, pass: Pass, nowMs: number, out: Outbox): void {
   if (pass.leaves.length > 0) {
-    askNext(state, node, pass, { leaves: pass.leaves.splice(0, exchangeLimits.leaves) }, nowMs, out)
+    nextRequest(state, node, pass, { leaves: pass.leaves.splice(0, passLimits.leaves) }, nowMs, out)
   } else if (pass.groups.length > 0) {
-    askNext(state, node, pass, { groups: pass.groups.splice(0, exchangeLimits.groups) }, nowMs, out)
+    nextRequest(state, node, pass, { groups: pass.groups.splice(0, passLimits.groups) }, nowMs, out)
   } else endPass(state, node, pass, nowMs, out)
 }
 
-/** Now this replica has everything that the other one had when the pass began. */
+/** This replica now has everything that the peer had when the pass started. */
 function endPass(state: ReplicaState, node: NodeId, pass: Pass, nowMs: number, out: Outbox): void {
   state.passes.delete(node)
   const { closed = 0, forgotten = 0, lives } = pass.told ?? {}
@@ -192,9 +191,8 @@ function endPass(state: ReplicaState, node: NodeId, pass: Pass, nowMs: number, o
 }
 
 /**
- * [RG7] Others with this many votes must have answered. A write has `write` votes, some perhaps from this replica before
- * its loss. So the votes of the others without it are at most `all - write`, and one more includes a replica that has
- * it. Weak registers promise less.
+ * [RG7] The replicas that lack a write have at most `all - write` votes, even if this one voted for it before its data loss.
+ * So peers with one more vote include a replica that has it. Weak quorums guarantee less.
  */
 function recover(state: ReplicaState, out: Outbox): void {
   const { config, members, others, caughtUp } = state
@@ -210,7 +208,7 @@ function recover(state: ReplicaState, out: Outbox): void {
   out.note('replica has recovered', { set: config.set })
 }
 
-/** The first member asked for this, to forget deleted keys (RG9). */
+/** [RG9] Completes the `catchUp` step of tombstone collection. */
 export function tellCaughtUp(state: ReplicaState, out: Outbox): void {
   const { catchingUp, others, caughtUp, members } = state
   const [first] = members
@@ -221,8 +219,8 @@ export function tellCaughtUp(state: ReplicaState, out: Outbox): void {
 }
 
 /**
- * How old an answer may be: everything that any replica held that long ago is included. Undefined if the replica has
- * not heard of all others since its start, and for strict registers, whose answers are never old.
+ * A response includes everything that any replica held this many milliseconds ago. Undefined until a pass with each peer has
+ * completed, and for strict quorums, which are never stale.
  */
 export function ageOf({ config, others, caughtUp }: ReplicaState, nowMs: number): number | undefined {
   if (isStrict(config) || caughtUp.size < others.length) return undefined

@@ -29,7 +29,7 @@ export type Question =
 /** Replica → coordinator. */
 export type ReplicaAnswer = Vote & { readonly tag: number } & (
     | { readonly type: 'counter'; readonly counter: number }
-    /** In the order of the keys. `ageMs`: see `ageOf`. */
+    /** In the order of the keys. `ageMs`: see `stalenessOf`. */
     | {
         readonly type: 'found'
         readonly entries: readonly Entry[]

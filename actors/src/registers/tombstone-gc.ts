@@ -1,10 +1,10 @@
 /**
- * Deleted keys are kept, because an older value could come back from another replica. They are forgotten when that has
- * become impossible (RG9). The first member leads through three steps, and each needs an answer from every member:
+ * [RG9] A tombstone is collected once no replica can bring back an older value. The first member coordinates three steps,
+ * each with all members:
  *
- * 1. `close`: no write up to the bound changes anything any longer. So the entries up to there are final.
- * 2. `catchUp`: each member gets those entries from all others.
- * 3. `forget`: nobody has an older value of a deleted key. A late message with one is ignored, because of its counter.
+ * 1. `close`: writes up to the bound no longer take effect, so those entries are final.
+ * 2. `catchUp`: each member pulls those entries from all others.
+ * 3. `forget`: no member has an older value of a deleted key. A late message with one is ignored by its counter.
  */
 import type { Address, NodeId, Outbox } from '@synod/runtime/protocol'
 import { mergeLives } from '../replicated/incarnations.ts'
@@ -13,28 +13,24 @@ import type { Forgetting } from './messages.ts'
 import { isTold } from './quorum.ts'
 import { forgetKey, heldOf, type ReplicaState, voteOf } from './replica-state.ts'
 
-/** Deleted keys that are looked at in one turn. */
-const mostErased = 1_000
+const maxTombstonesPerTurn = 1_000
 
-/**
- * Begins a round. One that has not ended by now begins again, because a member may have lost its memory after it had
- * answered the first step.
- */
+/** Starts a round. An unfinished one restarts, because a member may have lost its durable state after the first step. */
 export function onForgetTimer(state: ReplicaState, out: Outbox): void {
   const bound = state.round?.bound ?? state.counterBefore
   state.counterBefore = state.counter
-  // [RG13] Where it matters that writes are complete, these rounds make it known for good.
+  // [RG13] Where completed writes are tracked, these rounds record their completion permanently.
   if ((state.deleted.size > 0 || isTold(state.config)) && bound > state.forgotten) {
     state.round = { bound, step: 'close', answers: new Map() }
   }
-  askStep(state, out)
+  requestStep(state, out)
   out.setTimer('forget', state.tuning.forgetMs)
 }
 
-function askStep({ round, members }: ReplicaState, out: Outbox): void {
+function requestStep({ round, members }: ReplicaState, out: Outbox): void {
   if (round === undefined) return
-  const question: Forgetting = { type: round.step, bound: round.bound }
-  for (const { node, replica } of members) if (!round.answers.has(node)) out.send(replica, question)
+  const request: Forgetting = { type: round.step, bound: round.bound }
+  for (const { node, replica } of members) if (!round.answers.has(node)) out.send(replica, request)
 }
 
 export function onClose(state: ReplicaState, from: Address, bound: number, out: Outbox): void {
@@ -43,8 +39,8 @@ export function onClose(state: ReplicaState, from: Address, bound: number, out: 
     state.closed = bound
     out.save('closed', bound)
   }
-  const answer: Forgetting = { type: 'closed', bound, ...voteOf(state) }
-  out.send(from, answer)
+  const response: Forgetting = { type: 'closed', bound, ...voteOf(state) }
+  out.send(from, response)
 }
 
 export function onCatchUp(state: ReplicaState, bound: number, nowMs: number, out: Outbox): void {
@@ -56,18 +52,18 @@ export function onCatchUp(state: ReplicaState, bound: number, nowMs: number, out
 
 type StepDone = Extract<Forgetting, { type: 'closed' | 'caughtUp' }>
 
-/** An answer from an earlier life does not count: what its member knew is lost (RG8). */
-export function onStepDone(state: ReplicaState, node: NodeId, answer: StepDone, out: Outbox): void {
+/** [RG8] A response of an earlier incarnation does not count, because that state is lost. */
+export function onStepDone(state: ReplicaState, node: NodeId, response: StepDone, out: Outbox): void {
   const { round, members } = state
-  const step = answer.type === 'closed' ? 'close' : 'catchUp'
-  if (round === undefined || answer.bound !== round.bound || step !== round.step) return
-  state.lives = mergeLives(state.lives, answer.lives)
-  round.answers.set(node, answer.life)
+  const step = response.type === 'closed' ? 'close' : 'catchUp'
+  if (round === undefined || response.bound !== round.bound || step !== round.step) return
+  state.lives = mergeLives(state.lives, response.lives)
+  round.answers.set(node, response.life)
   for (const [other, life] of round.answers) if (life < (state.lives[other] ?? 1)) round.answers.delete(other)
   if (round.answers.size < members.length) return
   if (round.step === 'close') {
     state.round = { bound: round.bound, step: 'catchUp', answers: new Map() }
-    askStep(state, out)
+    requestStep(state, out)
     return
   }
   for (const { node: to, replica } of members) {
@@ -86,14 +82,14 @@ export function onForget(state: ReplicaState, bound: number, life: number, out: 
 }
 
 export function eraseSome(state: ReplicaState, out: Outbox): void {
-  let looked = 0
+  let visited = 0
   let erased = 0
   for (const key of state.deleted) {
-    if (++looked > mostErased) break
+    if (++visited > maxTombstonesPerTurn) break
     const held = heldOf(state, key)
     if (held === undefined || held.counter > state.forgotten) continue
     forgetKey(state, key, out)
     erased += 1
   }
-  if (looked > mostErased && erased > 0) out.setTimer('erase', 0)
+  if (visited > maxTombstonesPerTurn && erased > 0) out.setTimer('erase', 0)
 }

@@ -1,9 +1,8 @@
 /**
- * The relay of a node, `<node>/relay/main`. It finds nodes over which messages reach a node whose link is broken, and
- * passes messages on between two others (SPEC.md).
+ * A node's relay, `<node>/relay/main`: finds routes around broken links, and forwards messages for other nodes (SPEC.md).
  *
  * After Alfatafta and others, "Toward a Generic Fault Tolerance Technique for Partial Network Partitioning" (OSDI 2020).
- * There, all nodes exchange what they hear. Here, a node asks the others to pass a question on.
+ * There, all nodes exchange their connectivity. Here, a node sends probes through its peers.
  */
 import {
   type ActorType,
@@ -26,18 +25,16 @@ import {
 
 type ToRelay = Pass | UsesDetours
 
-/** Between relays, inside a `Pass`. */
-export type RelayMessage =
-  /** Do you hear me over this node? */
-  { readonly type: 'detourAsked' } | { readonly type: 'detourFound' }
+/** A probe and its acknowledgement. Between relays, inside a `Pass`. */
+export type RelayMessage = { readonly type: 'detourAsked' } | { readonly type: 'detourFound' }
 
 export interface RelayConfig {
   readonly nodes: readonly NodeId[]
-  /** The actors of this node that use detours. */
+  /** The local actors that subscribe to routes. */
   readonly users: readonly Address[]
 }
 
-interface Detour {
+interface Route {
   readonly between: NodeId
   readonly heardAt: number
 }
@@ -47,15 +44,15 @@ export interface RelayState {
   /** The founding members, and every node that has been reachable since the start. */
   readonly others: NodeId[]
   readonly users: Set<Address>
-  /** Nodes that this one does not hear. */
+  /** Nodes that are not directly reachable. */
   readonly away: Set<NodeId>
-  readonly detours: Map<NodeId, Detour>
+  readonly detours: Map<NodeId, Route>
   isTicking: boolean
 }
 
-/** All in milliseconds. A detour ends when three questions in a row found no way. */
-const askEveryMs = 1_000
-const lastingMs = 3_500
+/** A route expires after three unacknowledged probes. */
+const probeIntervalMs = 1_000
+const routeExpiryMs = 3_500
 
 export const relay: ActorType<RelayState, ToRelay, RelayConfig> = {
   type: relayType,
@@ -73,7 +70,7 @@ export const relay: ActorType<RelayState, ToRelay, RelayConfig> = {
   receive(state, event, out) {
     onEvent(state, event, out)
     const isNeeded = state.away.size + state.detours.size > 0
-    if (isNeeded && !state.isTicking) out.setTimer('ask', askEveryMs)
+    if (isNeeded && !state.isTicking) out.setTimer('ask', probeIntervalMs)
     state.isTicking = isNeeded
   },
 
@@ -113,30 +110,30 @@ function onPeer(state: RelayState, node: NodeId, isReachable: boolean, out: Outb
   if (isReachable) {
     if (!state.others.includes(node)) state.others.push(node)
     state.away.delete(node)
-    if (state.detours.has(node)) askDirectly(node, state, out)
+    if (state.detours.has(node)) probeDirectly(node, state, out)
     return
   }
   state.away.add(node)
   const ended = [...state.detours].flatMap(([to, { between }]) => (between === node ? [to] : []))
   for (const to of ended) state.detours.delete(to)
-  if (ended.length > 0) tellUsers(state, out)
-  for (const to of [node, ...ended]) if (state.away.has(to)) ask(state, to, out)
+  if (ended.length > 0) publishRoutes(state, out)
+  for (const to of [node, ...ended]) if (state.away.has(to)) probe(state, to, out)
 }
 
-/** [DT3] If an answer comes directly, too, the link works in both directions. */
-function askDirectly(node: NodeId, state: RelayState, out: Outbox): void {
-  say(state, node, node, { type: 'detourAsked' }, out)
+/** [DT3] A direct acknowledgement shows that the link works in both directions. */
+function probeDirectly(node: NodeId, state: RelayState, out: Outbox): void {
+  sendVia(state, node, node, { type: 'detourAsked' }, out)
 }
 
-/** [DT1] Asks over every node that is heard. */
-function ask(state: RelayState, node: NodeId, out: Outbox): void {
-  for (const between of state.others) {
-    if (between !== node && !state.away.has(between)) say(state, node, between, { type: 'detourAsked' }, out)
+/** [DT1] Through every reachable node. */
+function probe(state: RelayState, node: NodeId, out: Outbox): void {
+  for (const via of state.others) {
+    if (via !== node && !state.away.has(via)) sendVia(state, node, via, { type: 'detourAsked' }, out)
   }
 }
 
-function say({ node }: RelayState, to: NodeId, between: NodeId, message: RelayMessage, out: Outbox): void {
-  out.send(relayOn(between), { type: 'pass', from: relayOn(node), to: relayOn(to), message } satisfies Pass)
+function sendVia({ node }: RelayState, to: NodeId, via: NodeId, message: RelayMessage, out: Outbox): void {
+  out.send(relayOn(via), { type: 'pass', from: relayOn(node), to: relayOn(to), message } satisfies Pass)
 }
 
 /** [DT2] */
@@ -146,14 +143,14 @@ function onPass(state: RelayState, sender: NodeId, pass: Pass, now: Now, out: Ou
   if (receiver !== state.node) {
     if (nodeOf(from) === sender && !state.away.has(receiver)) out.send(relayOn(receiver), pass, pass.dedupKey)
   } else if (to === relayOn(state.node)) {
-    onWord(state, nodeOf(from), sender, pass.message as RelayMessage, now, out)
+    onProbeMessage(state, nodeOf(from), sender, pass.message as RelayMessage, now, out)
   } else {
     out.send(to, { type: 'passed', from, message: pass.message } satisfies FromRelay)
   }
 }
 
-/** [DT1] A question that arrives shows the way back, too. The node that asks may be one that is heard directly. */
-function onWord(
+/** [DT1] A probe also establishes the reverse route, even if its sender is directly reachable. */
+function onProbeMessage(
   state: RelayState,
   from: NodeId,
   between: NodeId,
@@ -161,34 +158,34 @@ function onWord(
   { monotonicMs }: Now,
   out: Outbox,
 ): void {
-  if (message.type === 'detourAsked') say(state, from, between, { type: 'detourFound' }, out)
+  if (message.type === 'detourAsked') sendVia(state, from, between, { type: 'detourFound' }, out)
   if (between === from) {
-    if (message.type === 'detourFound' && state.detours.delete(from)) tellUsers(state, out)
+    if (message.type === 'detourFound' && state.detours.delete(from)) publishRoutes(state, out)
     return
   }
   const known = state.detours.get(from)
-  const isFresh = known !== undefined && monotonicMs - known.heardAt <= askEveryMs * 1.5
+  const isFresh = known !== undefined && monotonicMs - known.heardAt <= probeIntervalMs * 1.5
   if (isFresh && known.between !== between) return
   state.detours.set(from, { between, heardAt: monotonicMs })
   if (known?.between === between) return
-  tellUsers(state, out)
-  if (!state.away.has(from)) askDirectly(from, state, out)
+  publishRoutes(state, out)
+  if (!state.away.has(from)) probeDirectly(from, state, out)
 }
 
 /** [DT3] */
 function onTick(state: RelayState, { monotonicMs }: Now, out: Outbox): void {
   state.isTicking = false
-  const had = state.detours.size
+  const routeCount = state.detours.size
   for (const [node, { heardAt }] of state.detours) {
-    if (monotonicMs - heardAt > lastingMs) state.detours.delete(node)
+    if (monotonicMs - heardAt > routeExpiryMs) state.detours.delete(node)
   }
-  for (const node of state.away) ask(state, node, out)
-  for (const node of state.detours.keys()) if (!state.away.has(node)) askDirectly(node, state, out)
-  // Told again, because an actor may have started anew.
-  if (had > 0) tellUsers(state, out)
+  for (const node of state.away) probe(state, node, out)
+  for (const node of state.detours.keys()) if (!state.away.has(node)) probeDirectly(node, state, out)
+  // Repeated, because a subscriber may have restarted.
+  if (routeCount > 0) publishRoutes(state, out)
 }
 
-function tellUsers({ users, detours, away }: RelayState, out: Outbox): void {
+function publishRoutes({ users, detours, away }: RelayState, out: Outbox): void {
   const message: FromRelay = {
     type: 'detours',
     over: Object.fromEntries([...detours].map(([node, { between }]) => [node, between])),

@@ -11,7 +11,7 @@ export interface Cut extends CutMark {
   readonly slot: number
 }
 
-/** Asks for a read point on behalf of a cut. Those of state machines are not negative. */
+/** Requests a read point for a cut. The tokens of state machines are not negative. */
 export const cutToken = -1
 
 export function takeCut({ host, clock }: ReplicaState, side: Side, cut: number): void {
@@ -35,7 +35,7 @@ export function onCutAsked(state: ReplicaState, cut: number, request: Request, o
   )
 }
 
-/** [RP10] This side still led after it was asked. */
+/** [RP10] Leadership was confirmed after the requests arrived. */
 export function answerCuts(side: Side, out: Outbox): void {
   const { cut: { cut, slot } = { cut: 0, slot: 0 }, id } = side
   for (const request of side.cutAskers.splice(0)) {

@@ -1,7 +1,7 @@
 /**
- * Other members succeed those of a group: it goes on under them from the next slot, with a new log (SPEC.md, RP11 to
- * RP16). After Lamport, Malkhi, Zhou, "Reconfiguring a State Machine" (SIGACT News 2010): the next configuration is a
- * command of the present one.
+ * Reconfiguration: a group continues from the next slot with other members and a new log (RP11 to RP16). After Lamport,
+ * Malkhi, Zhou, "Reconfiguring a State Machine" (SIGACT News 2010): the next configuration is a command of the current one.
+ * Released fields call a reconfiguration, and its number, `succession`.
  */
 import { type Address, address, type NodeId, nodeOf, type Outbox, type Rows } from '@synod/runtime/protocol'
 import { type GroupConfig, majority, successionOf, successionOfLog } from '../replicated/group.ts'
@@ -18,40 +18,39 @@ import { onNeedSnapshot } from './snapshots/fetching.ts'
 import { discardState } from './snapshots/installing.ts'
 import { askForReplay, type ReplicaState, toLead, toLog, toOtherReplica, upstreamRow } from './state.ts'
 
-/** The last succession of the group. */
 export interface Succession {
   readonly after: FormerLog
-  /** Those who need the former log no longer, and then those who know that it is over. */
+  /** The nodes that no longer need the former log. Once `isOver`, those that have acknowledged that. */
   readonly done: Set<NodeId>
-  /** Nobody needs the former log any more (RP14). */
+  /** [RP14] The former log can be erased. */
   isOver: boolean
-  /** When everybody was last told, by the monotonic clock. */
+  /** The last announcement to all nodes, by the monotonic clock. */
   toldMs: number
 }
 
-/** After so many calls, a replica gives up the rest of the former log, and takes a snapshot. */
-const patience = 20
+/** After this many, a replica stops waiting for the rest of the former log, and fetches a snapshot. */
+const maxAnnouncements = 20
 
-/** A member whose disk was replaced knows only the first members, and may have no other way to hear of the present ones. */
-const tellAgainMs = 60_000
+/** A member with a replaced disk knows only the initial members, and may have no other source for the current ones. */
+const reannounceMs = 60_000
 
-/** Names the members where no state does: a replica has left its group (RP15), or the group has just begun (RP17). */
+/** Stores the configuration if no state does: the replica has left its group (RP15), or the group is new (RP17). */
 export const leftRow = 'left'
 export interface Left {
   readonly group: GroupConfig
   readonly after: FormerLog
 }
 
-/** Holds `otherLogs`. A replica that restarts alone does not hear from an idle log again. */
+/** Stores `otherLogs`. A replica that restarts alone gets no further message from an idle log. */
 const otherLogsRow = 'logs'
 
-/** [RP11] The configuration that a state names, if it is later than the known one. */
+/** [RP11] The configuration in the state, if it is later than the known one. */
 export function latest(machine: StateMachine, { host }: Pick<ReplicaState, 'host'>, known: GroupConfig) {
-  const held = machine.groupIn?.(new StoreReader(host.store), known.group)
-  return held !== undefined && successionOf(held) > successionOf(known) ? held : known
+  const stored = machine.groupIn?.(new StoreReader(host.store), known.group)
+  return stored !== undefined && successionOf(stored) > successionOf(known) ? stored : known
 }
 
-/** Called after each slot. Returns true if the group goes on with another log from here. */
+/** Called after each slot. Returns true if the group continues with a new log. */
 export function succeedWhenDue(state: ReplicaState, machine: StateMachine, out: Outbox): boolean {
   const { place, host, term, leader } = state
   const next = latest(machine, state, place.config)
@@ -65,12 +64,12 @@ export function succeedWhenDue(state: ReplicaState, machine: StateMachine, out: 
     return false
   const staying = next.members.filter(member => place.config.members.includes(member))
   const heir = staying.find(member => member === leader) ?? staying[0]
-  goOn(state, machine, next, { slot: host.applied, term, heir }, out)
+  switchConfig(state, machine, next, { slot: host.applied, term, heir }, out)
   checkpointWhenDue(state, machine, out)
   return true
 }
 
-function goOn(
+function switchConfig(
   state: ReplicaState,
   machine: StateMachine,
   group: GroupConfig,
@@ -88,40 +87,40 @@ function goOn(
   state.place = placeIn(group, place)
   state.lead = undefined
   state.leader = undefined
-  // The new log says whether this member votes in it.
+  // The new log reports whether this member votes in it.
   state.votes = false
   state.chosen = state.host.applied
   // [RP11] These values came from the former log.
   state.pending = undefined
   state.calls = 0
   for (const node of clock.others.keys()) if (!group.members.includes(node)) clock.others.delete(node)
-  // One member tells it for all.
+  // Only the heir emits the note.
   if (after.slot === 0) out.save(leftRow, { group, after } satisfies Left)
   else if (after.heir === place.node)
     out.note('other members', { group: place.group, members: group.members.join(' '), former })
-  beginSuccession(state, after, out)
+  startReconfiguration(state, after, out)
   askAgain(state, out)
 }
 
-/** A crash may have come before the new log began here, or before all others heard of it. */
+/** A crash may have preceded the start of the new log, or its announcement. */
 export function restartSuccession(state: ReplicaState, rows: Rows, out: Outbox): void {
   const { place, flushed, rebuild } = state
   for (const log of (rows.get(otherLogsRow) ?? []) as Address[]) state.otherLogs.add(log)
   if (successionOf(place.config) === 0) return
   const left = rows.get(leftRow) as Left | undefined
-  // [RP21] The row may be of an earlier succession than the state names.
+  // [RP21] The row may predate the configuration in the state.
   const hasLeft =
     !place.isMember && left !== undefined && successionOf(left.group) === successionOf(place.config)
-  beginSuccession(
+  startReconfiguration(
     state,
     hasLeft ? left.after : { slot: rebuild?.slot ?? flushed, term: '0', heir: undefined },
     out,
   )
-  // [RP18] Nobody is left who could say so.
+  // [RP18] No member is left to announce the end.
   if (place.members.length === 0 && state.succession !== undefined) state.succession.isOver = true
 }
 
-function beginSuccession(state: ReplicaState, after: FormerLog, out: Outbox): void {
+function startReconfiguration(state: ReplicaState, after: FormerLog, out: Outbox): void {
   const { since, succession } = state.place.config
   // [RP17] There is no former log to wait for.
   const isOver = since !== undefined && succession === 1
@@ -130,7 +129,7 @@ function beginSuccession(state: ReplicaState, after: FormerLog, out: Outbox): vo
   tellOthers(state, out)
 }
 
-/** [RP12, RP13] The actor that leads begins when the state is here. */
+/** [RP12, RP13] The log's leader actor starts only once the state has arrived. */
 function beginLog(state: ReplicaState, out: Outbox): void {
   const { place, succession, host } = state
   if (succession === undefined) return
@@ -145,7 +144,7 @@ function beginLog(state: ReplicaState, out: Outbox): void {
   toLead(state, { type: 'replicaStarted' }, out)
 }
 
-/** After a snapshot. Its state may name still later members. */
+/** After a snapshot, whose state may contain an even later configuration. */
 export function onInstalled(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   if (succeedWhenDue(state, machine, out)) return
   beginLog(state, out)
@@ -165,34 +164,34 @@ export function onCheckpointed(
   endWhenDone(state, machine, out)
 }
 
-/** [RP16] Again and again, to all who have not answered. Only a replica that has the state tells. */
+/** [RP16] Repeats until each node has acknowledged. Only a replica that has the state announces. */
 export function tellOthers(state: ReplicaState, out: Outbox): void {
   const { succession, place, host } = state
   if (succession === undefined || host.applied < succession.after.slot || host.applied === 0) return
   const { config, node: own, tuning } = place
   for (const node of [...config.members, ...(config.former ?? [])]) {
-    if (node !== own && !succession.done.has(node)) tell(state, succession, node, out)
+    if (node !== own && !succession.done.has(node)) announceTo(state, succession, node, out)
   }
   if (!succession.isOver) out.setTimer('succession', tuning.retryMs)
 }
 
-/** Called now and then. */
+/** Called periodically. */
 export function tellAgain(state: ReplicaState, out: Outbox): void {
   const { succession, clock } = state
   if (succession?.isOver !== true) return
-  if (clock.now.monotonicMs >= succession.toldMs + tellAgainMs) {
+  if (clock.now.monotonicMs >= succession.toldMs + reannounceMs) {
     succession.toldMs = clock.now.monotonicMs
     succession.done.clear()
   }
   tellOthers(state, out)
 }
 
-/** [RP16] Its disk may be a new one. */
+/** [RP16] Its disk may have been replaced. */
 export function onPeerBack(state: ReplicaState, node: NodeId, out: Outbox): void {
   if (state.succession?.done.delete(node)) tellOthers(state, out)
 }
 
-function tell(state: ReplicaState, { after, isOver }: Succession, node: NodeId, out: Outbox): void {
+function announceTo(state: ReplicaState, { after, isOver }: Succession, node: NodeId, out: Outbox): void {
   const isOnDisk = state.flushed >= after.slot
   toOtherReplica(
     state,
@@ -205,10 +204,10 @@ function tell(state: ReplicaState, { after, isOver }: Succession, node: NodeId, 
 /** [RP17] */
 export function onBegins(state: ReplicaState, machine: StateMachine, group: GroupConfig, out: Outbox): void {
   if (successionOf(state.place.config) > 0) return
-  goOn(state, machine, group, { slot: 0, term: '0', heir: group.preferred }, out)
+  switchConfig(state, machine, group, { slot: 0, term: '0', heir: group.preferred }, out)
 }
 
-/** [RP18] Called now and then. */
+/** [RP18] Called periodically. */
 export function askWhetherEnded({ place }: ReplicaState, out: Outbox): void {
   const { group, since } = place.config
   if (since === undefined) return
@@ -219,13 +218,13 @@ export function askWhetherEnded({ place }: ReplicaState, out: Outbox): void {
   } satisfies HasGroupEnded)
 }
 
-/** [RP18] Nobody succeeds the members, and no succession can follow. */
+/** [RP18] The final configuration, which has no members. */
 export function onEnds(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   const { group, protocol, preferred, since } = state.place.config
   if (since === undefined) return
   if (state.lead !== undefined) out.note('lost the lead', { group, why: 'the group has ended' })
-  const nobody = { group, protocol, preferred, members: [], succession: Number.MAX_SAFE_INTEGER }
-  goOn(state, machine, nobody, { slot: 0, term: '0', heir: undefined }, out)
+  const empty = { group, protocol, preferred, members: [], succession: Number.MAX_SAFE_INTEGER }
+  switchConfig(state, machine, empty, { slot: 0, term: '0', heir: undefined }, out)
   end(state, machine, out)
 }
 
@@ -237,38 +236,38 @@ export function onSucceeds(
   out: Outbox,
 ): void {
   const sender = nodeOf(from)
-  const told = successionOf(group)
+  const announced = successionOf(group)
   const before = successionOf(state.place.config)
-  if (told > before) {
+  if (announced > before) {
     const next = placeIn(group, state.place)
-    // [RP13] Its vote counts before the state is here.
+    // [RP13] Its vote counts before the state has arrived.
     if (next.isMember) out.send(next.log, { type: 'begin', group, after })
-    // A member of the former log gets the rest of it there, which is usually one slot, as long as the others have it.
+    // A member of the former log gets the remaining slots, usually one, from that log while its peers retain it.
     state.calls++
-    const isNear = told === before + 1 && state.calls < patience
+    const isNear = announced === before + 1 && state.calls < maxAnnouncements
     // [RP22]
     const mayWait = state.place.isMember && (isNear || !isOnDisk)
     // [RR5] A promoted read replica pulls the rest, which saves a snapshot.
-    const isPulling = state.upstream !== undefined && next.isMember && state.calls < patience
+    const isPulling = state.upstream !== undefined && next.isMember && state.calls < maxAnnouncements
     // [RP24] The missing slots may already be waiting here.
     if (!isPulling && state.pending === undefined && (isOver || !mayWait)) {
-      goOn(state, machine, group, after, out)
+      switchConfig(state, machine, group, after, out)
       if (next.isMember)
         onNeedSnapshot(state, machine, { type: 'log.needSnapshot', node: sender, slot: after.slot }, out)
     }
   }
   const { succession, place, incoming } = state
-  // The one that was asked for a snapshot may have none, and may be the only other one that this replica knows.
+  // The snapshot's source may have none, and may be the only peer that this replica knows.
   incoming?.asked.add(sender)
   const known = successionOf(place.config)
-  if (told < known && succession !== undefined) tell(state, succession, sender, out)
-  if (told !== known) return
+  if (announced < known && succession !== undefined) announceTo(state, succession, sender, out)
+  if (announced !== known) return
   if (isOver) end(state, machine, out)
-  const answer = { isDone: isDone(state), isOver: state.succession?.isOver === true }
-  toOtherReplica(state, sender, { type: 'replica.succeeded', succession: known, ...answer }, out)
+  const progress = { isDone: isDone(state), isOver: state.succession?.isOver === true }
+  toOtherReplica(state, sender, { type: 'replica.succeeded', succession: known, ...progress }, out)
 }
 
-/** [RP14] Whether this replica needs the former log no longer. */
+/** [RP14] Whether this replica no longer needs the former log. */
 function isDone({ place, succession, flushed, host }: ReplicaState): boolean {
   if (!place.isMember) return host.applied === 0
   return succession === undefined || flushed >= succession.after.slot
@@ -321,7 +320,7 @@ function endIfFormer(state: ReplicaState, log: Address, out: Outbox): void {
   out.send(log, { type: 'end' })
 }
 
-/** Another log than the present one speaks. It may be a later one, which has begun here before the state came that far. */
+/** The sender is a former log, or a later one that started before the state reached its configuration. */
 export function onOtherLog(state: ReplicaState, log: Address, out: Outbox): void {
   rememberLog(state, log, out)
   if (state.succession?.isOver) endIfFormer(state, log, out)

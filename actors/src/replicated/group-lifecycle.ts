@@ -1,12 +1,12 @@
-/** Groups that begin and end while the cluster serves (../replica/SPEC.md, RP17 and RP18). */
+/** Creation and removal of groups in a running cluster (../replica/SPEC.md, RP17 and RP18). */
 import type { GroupConfig } from './group.ts'
 
-/** Directory → each member of a new group, until the group has answered. */
+/** Directory → each member of a new group, until the group responds. */
 export interface GroupBegins {
   readonly type: 'replica.begins'
   readonly group: GroupConfig
 }
-/** A replica of such a group → the session of its node, now and then. Answered only if the group has ended. */
+/** A dynamic group's replica → the local session, periodically. The session responds only if the group has ended. */
 export interface HasGroupEnded {
   readonly type: 'hasGroupEnded'
   readonly group: string

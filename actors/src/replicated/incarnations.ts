@@ -1,26 +1,26 @@
 /**
- * The lives of a node: how often it has lost its memory. A vote from an earlier life does not count once another voter
- * knows of a later one, because its voter may know less now. From Michael, Ports, Sharma, Szekeres: Recovering Shared
- * Objects Without Stable Storage (DISC 2017).
+ * A node's incarnation number (`life` and `lives` in messages and rows) increases when it loses its durable state. A vote is
+ * stale once another voter knows of a later incarnation. From Michael, Ports, Sharma, Szekeres: Recovering Shared Objects
+ * Without Stable Storage (DISC 2017).
  */
 import { assert } from '@synod/runtime/protocol'
 
-/** Node → the latest life that is known. A missing node has its first life. */
+/** Node → its latest known incarnation number. A missing node is in its first incarnation. */
 export type Lives = Readonly<Record<string, number>>
 
-/** The life of an incarnation `<counter>-<random>`. */
+/** An incarnation is `<number>-<random>`. */
 export function lifeOf(incarnation: string): number {
-  const life = Number.parseInt(incarnation, 10)
-  // Every vote passes here, so the text is created only when it is needed.
-  if (!(life >= 0)) assert(false, `an incarnation starts with its number: ${JSON.stringify(incarnation)}`)
-  return life
+  const number = Number.parseInt(incarnation, 10)
+  // This runs for every vote, so the message is built only on failure.
+  if (!(number >= 0)) assert(false, `an incarnation starts with its number: ${JSON.stringify(incarnation)}`)
+  return number
 }
 
-/** The later life of each member. Returns the same object if nothing is new. */
-export function mergeLives(known: Lives, told: Lives | undefined): Lives {
+/** The later incarnation of each member. Returns `known` if nothing is new. */
+export function mergeLives(known: Lives, reported: Lives | undefined): Lives {
   let merged = known
-  for (const [node, life] of Object.entries(told ?? {})) {
-    if ((merged[node] ?? -1) < life) merged = { ...merged, [node]: life }
+  for (const [node, number] of Object.entries(reported ?? {})) {
+    if ((merged[node] ?? -1) < number) merged = { ...merged, [node]: number }
   }
   return merged
 }

@@ -1,7 +1,4 @@
-/**
- * The outbox of a leader side, on top of the outbox of the actor that hosts it. Timers get their own name space.
- * Proposals and tokens are collected, and handed to the protocol once per event.
- */
+/** A leader side's outbox wraps its host actor's. It prefixes timer names, and batches each event's proposals and tokens. */
 import {
   type Address,
   type Json,
@@ -28,16 +25,13 @@ export class LeaderBox implements LeaderOutbox<unknown> {
   readonly timeMs: number
   readonly #out: Outbox
   readonly #timers: Set<string>
-  readonly #detours: Detours | undefined
+  readonly #routes: Detours | undefined
   readonly #cut: number | undefined
 
-  /**
-   * `timers`: the names of the armed timers. The host keeps them, so that it can cancel them all. `cut`: marks each
-   * message.
-   */
-  constructor(out: Outbox, timeMs: number, timers: Set<string>, detours?: Detours, cut?: number) {
+  /** `timers`: the armed timers, which the host keeps so that it can cancel them. `cut`: marks each message. */
+  constructor(out: Outbox, timeMs: number, timers: Set<string>, routes?: Detours, cut?: number) {
     this.#out = out
-    this.#detours = detours
+    this.#routes = routes
     this.#cut = cut
     this.timeMs = timeMs
     this.#timers = timers
@@ -56,13 +50,13 @@ export class LeaderBox implements LeaderOutbox<unknown> {
   }
 
   linkTimeoutMs(node: NodeId): number {
-    return linkTimeoutMs(this.#out, this.#detours?.over.get(node) ?? node)
+    return linkTimeoutMs(this.#out, this.#routes?.over.get(node) ?? node)
   }
 
   send(to: Address, message: unknown, dedupKey?: string | number): void {
     const sent = marked(message, this.#cut)
-    if (this.#detours === undefined) this.#out.send(to, sent, dedupKey)
-    else sendOver(this.#detours, this.#out, to, sent, dedupKey)
+    if (this.#routes === undefined) this.#out.send(to, sent, dedupKey)
+    else sendOver(this.#routes, this.#out, to, sent, dedupKey)
   }
 
   reply(request: Request, result: unknown): void {

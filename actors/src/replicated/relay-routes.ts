@@ -1,7 +1,4 @@
-/**
- * Detours of one node (../relay/SPEC.md), as its actors use them. Messages to a node whose link is broken go over
- * another node. The receiver gets them as if they had come from their sender directly.
- */
+/** How actors send and receive through relay routes (../relay/SPEC.md). Messages call a route a `detour`. */
 import { type Address, address, type Event, type NodeId, nodeOf, type Outbox } from '@synod/runtime/protocol'
 import type { MessageKind } from './log.ts'
 
@@ -11,7 +8,7 @@ export function relayOn(node: NodeId): Address {
   return address(node, relayType, 'main')
 }
 
-/** To the relay of the node between, and from there to the relay of the receiver's node. */
+/** To the relay of the intermediate node, and from there to the relay of the receiver's node. */
 export interface Pass {
   readonly type: 'pass'
   readonly from: Address
@@ -21,15 +18,15 @@ export interface Pass {
   readonly dedupKey?: string
 }
 
-/** To the relay of an actor's own node, from one that began while the node ran. */
+/** To the local relay, from an actor that was started after its node. */
 export interface UsesDetours {
   readonly type: 'usesDetours'
 }
 
-/** From the relay of an actor's own node. */
+/** From the local relay. */
 export type FromRelay =
   | { readonly type: 'passed'; readonly from: Address; readonly message: unknown }
-  /** `over`: node → the node between. `away`: nodes that are not heard and have no detour. */
+  /** `over`: destination → intermediate node. `away`: unreachable nodes without a route. */
   | {
       readonly type: 'detours'
       readonly over: Readonly<Record<string, NodeId>>
@@ -45,10 +42,9 @@ export const fromRelayMessages: Record<FromRelay['type'], MessageKind> = {
   detours: { reach: 'local', about: 'heartbeat' },
 }
 
-/** What an actor knows of detours. */
 export interface Detours {
   readonly self: Address
-  /** Node → the node between. Empty as long as all links work. */
+  /** Destination → intermediate node. Empty while all links work. */
   readonly over: Map<NodeId, NodeId>
 }
 
@@ -59,8 +55,8 @@ export function sendOver(
   message: unknown,
   dedupKey?: string | number,
 ): void {
-  const between = over.size === 0 ? undefined : over.get(nodeOf(to))
-  if (between === undefined) {
+  const via = over.size === 0 ? undefined : over.get(nodeOf(to))
+  if (via === undefined) {
     out.send(to, message, dedupKey)
     return
   }
@@ -71,12 +67,12 @@ export function sendOver(
     message,
     ...(dedupKey !== undefined && { dedupKey: `${self} ${to} ${dedupKey}` }),
   }
-  out.send(relayOn(between), pass, pass.dedupKey)
+  out.send(relayOn(via), pass, pass.dedupKey)
 }
 
 /**
- * The events that an event stands for: a message that was passed on arrives from its sender, and a node counts as
- * reachable as long as there is a detour. Undefined, almost always: it stands for itself.
+ * Translates an event: a relayed message arrives from its original sender, and a node is reachable while it has a route.
+ * Undefined if the event needs no translation.
  */
 export function arriving<Message>(
   { over }: Detours,
@@ -90,7 +86,7 @@ export function arriving<Message>(
   }
   const before = [...over.keys()]
   over.clear()
-  for (const [node, between] of Object.entries(message.over)) over.set(node as NodeId, between)
+  for (const [node, via] of Object.entries(message.over)) over.set(node as NodeId, via)
   const found = [...over.keys()].filter(node => !before.includes(node))
   const lost = message.away.filter(node => before.includes(node) && !over.has(node))
   return [

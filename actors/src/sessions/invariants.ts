@@ -30,7 +30,7 @@ function asksOf(call: SessionCall): readonly number[] {
   }
 }
 
-const shown = 50
+const maxDescribedCalls = 50
 
 export function describe(state: SessionState): Json {
   const kinds = { transact: 0, lookup: 0, read: 0, scan: 0, bulk: 0 }
@@ -44,7 +44,7 @@ export function describe(state: SessionState): Json {
     away: [...state.down].sort(),
     asks: kinds,
     calls: calls.length,
-    oldest: calls.slice(0, shown).map(call => ({
+    oldest: calls.slice(0, maxDescribedCalls).map(call => ({
       call: call.number,
       kind: call.work.kind,
       group: call.group,
@@ -52,12 +52,12 @@ export function describe(state: SessionState): Json {
       target: call.target ?? null,
       sends: call.sends,
       beganAt: call.beganAt,
-      ...(call.work.kind === 'submit' ? submitted(call.work) : {}),
+      ...(call.work.kind === 'submit' ? describeSubmit(call.work) : {}),
     })),
   }
 }
 
-function submitted({ tx, unsettled, operations, shares }: SubmitWork) {
+function describeSubmit({ tx, unsettled, operations, shares }: SubmitWork) {
   return {
     tx,
     unsettled: unsettled.length,

@@ -1,4 +1,4 @@
-/** Groups that begin and end while the cluster serves, as the map shows them (SPEC.md, SH15 and SH16). */
+/** [SH15, SH16] Dynamic groups in the shard map: those that are created and removed while the cluster runs. */
 import type { NodeId } from '@synod/runtime/protocol'
 import { plus } from '../big-integer.ts'
 import type { GroupConfig } from '../replicated/group.ts'
@@ -12,10 +12,7 @@ export function familyOf(group: string): string {
 
 const numberOf = (group: string) => Number(group.slice(group.lastIndexOf('.') + 1))
 
-/**
- * One more group like `model`, for a change of this map. Its first member is the preferred one. `born`: member → its
- * present incarnation.
- */
+/** A new group like `model`, for the map's next epoch. It prefers its first member. `born`: member → current incarnation. */
 export function laterGroup(
   { epoch, groups, ended }: ShardMap,
   model: GroupConfig,
@@ -29,21 +26,23 @@ export function laterGroup(
   return { group, protocol, members, preferred: members[0], succession: 1, since: epoch + 1, born }
 }
 
-/** The groups that began later, have no shards, and are to get none. */
+/** The dynamic groups that have no shards, and are not the target of a move. */
 export function needlessGroups(map: ShardMap): readonly string[] {
   const parts = allShards(map).flatMap(({ group, source }) => [group, source?.group])
   const needed = new Set([...parts, ...(map.moves ?? []).map(({ group }) => group)])
-  const later = Object.values(map.groups).filter(({ since }) => since !== undefined)
-  return later.map(({ group }) => group).filter(group => !needed.has(group) && map.phases?.[group] !== 'ends')
+  const dynamic = Object.values(map.groups).filter(({ since }) => since !== undefined)
+  return dynamic
+    .map(({ group }) => group)
+    .filter(group => !needed.has(group) && map.phases?.[group] !== 'ends')
 }
 
-/** The same map if the group is needed. One that has not begun has nothing to hand over. */
+/** Returns `map` if the group is in use. A group that has not started has nothing to hand over. */
 export function withEnding(map: ShardMap, group: string): ShardMap {
   if (!needlessGroups(map).includes(group)) return map
   return map.phases?.[group] === 'begins' ? withoutGroup(map, group, {}) : withPhase(map, group, 'ends')
 }
 
-/** The group has answered. The same map if that ends no phase. */
+/** The group has responded. Returns `map` if that ends no phase. */
 export function afterPhase(map: ShardMap, group: string, tallies: Tallies | undefined): ShardMap {
   const phase = map.phases?.[group]
   if (phase === 'begins') return withPhase(map, group, undefined)
@@ -66,8 +65,8 @@ function withoutGroup(map: ShardMap, group: string, tallies: Tallies): ShardMap 
 export function sumOfTallies(one: Tallies, other: Tallies): Tallies {
   const sum = { ...one }
   for (const [name, tally] of Object.entries(other)) {
-    const { in: came = 0, out: went = 0 } = one[name] ?? {}
-    sum[name] = { in: plus(came, tally.in), out: plus(went, tally.out) }
+    const { in: inflow = 0, out: outflow = 0 } = one[name] ?? {}
+    sum[name] = { in: plus(inflow, tally.in), out: plus(outflow, tally.out) }
   }
   return sum
 }

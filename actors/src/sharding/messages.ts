@@ -23,7 +23,7 @@ export interface MapAnswer {
 }
 /**
  * A request to the directory to change the map, if it still has this epoch. `groups`: each goes on under other members
- * (`successorOf`), or begins (`laterGroup`). `nodes`: null for one that the map forgets. Answered by `Changed`, or with `NotLeader`; after that,
+ * (`successorOf`), or begins (`dynamicGroup`). `nodes`: null for one that the map forgets. Answered by `Changed`, or with `NotLeader`; after that,
  * the change may still happen.
  */
 export interface Change {

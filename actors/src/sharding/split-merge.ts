@@ -1,11 +1,8 @@
-/** Shards are split and merged (SPEC.md, SH14). Only their bounds in the map change: no row moves. */
+/** [SH14] Splits and merges shards. Only their bounds in the map change: no row moves. */
 import { joined } from './moves.ts'
 import type { MapKeyspace } from './shard-map.ts'
 
-/**
- * The shard that has this position ends before it, and a new one in the same group has the rest. The same keyspace if a
- * shard begins there, or if that shard moves.
- */
+/** A new shard in the same group gets the range from `at`. Returns `keyspace` if `at` is a bound, or in a moving shard. */
 export function splitAt(name: string, keyspace: MapKeyspace, at: number): MapKeyspace {
   const { shards } = keyspace
   const whole = shards.find(({ from, to }) => from < at && at < to)
@@ -19,10 +16,7 @@ export function splitAt(name: string, keyspace: MapKeyspace, at: number): MapKey
   return { ...keyspace, shards: shards.flatMap(one => (one === whole ? halves : [one])) }
 }
 
-/**
- * The shard that begins at this position becomes a part of the one before it. The same keyspace unless both rest in one
- * group.
- */
+/** Merges the shard that starts at `at` into its predecessor. Returns `keyspace` unless both are stationary in one group. */
 export function mergeAt(keyspace: MapKeyspace, at: number): MapKeyspace {
   const { shards } = keyspace
   const [lower, upper] = [shards.find(({ to }) => to === at), shards.find(({ from }) => from === at)]

@@ -1,4 +1,4 @@
-/** For the host of a replica: the values that the replica's commands change, in order. */
+/** Reports to a replica's host the values that each command changes, in order. */
 import type { Json } from '@synod/runtime/protocol'
 import type { ReadonlyStore, StateMachine } from '../replicated/state-machine.ts'
 import type { IndexDefinition } from '../replicated/store/indexes.ts'
@@ -17,15 +17,14 @@ export interface ValueChange {
 
 /** `history`: the digest of all that was chosen before the command's slot (`ApplyContext.history`). */
 export interface ChangeListener {
-  /** A command is applied, and has changed these values. They are final, but this replica may be behind others. */
+  /** A command has changed these values. They are final, but this replica may lag. */
   changed(changes: readonly ValueChange[], history?: number): void
-  /** The replica has installed a snapshot, or has just started: it did not apply the commands before this one now. */
+  /** The commands before `index` were not reported: the replica has installed a snapshot, or has just started. */
   skipped(index: number, history?: number): void
   /** The indexes that the replica maintains, in place of those of its machine. */
   indexes?(): readonly IndexDefinition[]
 }
 
-/** The same machine, which tells a listener what each command changes. */
 export function telling(machine: StateMachine, listener: ChangeListener): StateMachine {
   let last = Number.NaN
   return {
@@ -35,7 +34,7 @@ export function telling(machine: StateMachine, listener: ChangeListener): StateM
       const { index, history } = context
       if (index !== last + 1) listener.skipped(index, history)
       last = index
-      /** Whether it is new. */
+      /** Item → whether it is new. */
       const items = new Map<string, boolean>()
       const result = machine.apply(store, command, {
         ...context,
@@ -58,7 +57,6 @@ export function telling(machine: StateMachine, listener: ChangeListener): StateM
   }
 }
 
-/** A value that a replica holds, and its version. */
 export function valueAt(
   store: ReadonlyStore,
   { keyspace, key }: Pick<ValueChange, 'keyspace' | 'key'>,
@@ -66,7 +64,7 @@ export function valueAt(
   return table.values(store).get(`${keyspace}/${key}`)
 }
 
-/** The values of a keyspace that a replica holds, in the order of their keys. */
+/** In key order. */
 export function* valuesIn(
   store: ReadonlyStore,
   keyspace: string,
@@ -81,7 +79,7 @@ export function* valuesIn(
   }
 }
 
-/** How many values a replica holds, of all keyspaces. */
+/** Over all keyspaces. */
 export function valueCount(store: ReadonlyStore): number {
   return table.values(store).size
 }

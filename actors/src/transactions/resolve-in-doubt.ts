@@ -1,6 +1,6 @@
 /**
- * Finishes the transactions of a consistent cut, as the groups would do after a crash of all nodes: a share that is
- * prepared is committed if its coordinator's part owes it, and aborted otherwise.
+ * Resolves the in-doubt transactions of a consistent cut, as after a crash of all nodes: a prepared share commits if its
+ * coordinator's copy has the commit decision, and aborts otherwise.
  */
 import { finished as atOnce, type Walk } from '../replicated/store/walk.ts'
 import type { ShardMap } from '../sharding/shard-map.ts'
@@ -8,7 +8,7 @@ import type { FinishShares, Forget } from './commands.ts'
 import { addTallies, endMove, type ShardCopy, type ShardPlaces } from './migration/regroup.ts'
 import { table } from './rows.ts'
 
-/** `copies`: by group. A shard that moves arrives, too, and one of them takes the tallies that the map has (TX38). */
+/** `copies`: by group. Also completes a running shard move, and gives the map's tallies to one group (TX38). */
 export function settle(copies: ReadonlyMap<string, ShardCopy>, map: ShardMap): ShardPlaces {
   return atOnce(settleInSteps(copies, map))
 }
@@ -17,8 +17,8 @@ export function* settleInSteps(copies: ReadonlyMap<string, ShardCopy>, map: Shar
   for (const { group, store } of copies.values()) {
     for (const [tx, { attempt, coordinator, prepared }] of [...table.prepared(store).scan()]) {
       const home = copies.get(coordinator)
-      const owed = home && table.unfinished(home.store).get(tx)
-      const commits = owed?.attempt === attempt && owed.owing[group] === prepared
+      const decision = home && table.unfinished(home.store).get(tx)
+      const commits = decision?.attempt === attempt && decision.owing[group] === prepared
       copies.get(group)?.apply({
         type: 'finish',
         coordinator,
@@ -27,7 +27,7 @@ export function* settleInSteps(copies: ReadonlyMap<string, ShardCopy>, map: Shar
       } satisfies FinishShares)
     }
   }
-  // What is still owed was finished before.
+  // All participants of the remaining decisions have finished.
   for (const copy of copies.values()) {
     const finished = [...table.unfinished(copy.store).scan()].flatMap(([tx, { attempt, owing }]) =>
       Object.keys(owing).map(group => ({ tx, attempt, group })),

@@ -1,6 +1,6 @@
 /**
- * A copy that follows. The first machine answers at once, and sends a copy of the account to the second. If that hears
- * nothing any more, it takes over with what it has.
+ * Asynchronous replication. The primary responds at once, and sends the new balance to the backup. After a timeout, the
+ * backup takes over with the state that it has.
  */
 import type { ActorType } from '@synod/runtime/protocol'
 import { type Account, begin, patienceMs, type Setting, type Take } from './account.ts'

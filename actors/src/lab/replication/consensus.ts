@@ -1,41 +1,41 @@
 /**
- * A third machine. One of the three leads, and pays only when another one has the change, too. Whoever takes over asks
- * another one first: that promises to ignore the leader before, and says what it has. Any two of three have one in
- * common, so nothing that was paid is forgotten. A change that only the old leader has is rolled back, and run again.
+ * Consensus among three machines. The leader pays only after a majority has stored the change. A candidate first needs
+ * another machine's state, and its promise to ignore the previous leader. Any two majorities intersect, so no payment is
+ * lost. A change that only the old leader has is rolled back and retried.
  */
 import type { ActorType, Address, Outbox } from '@synod/runtime/protocol'
 import { isFirst, opening, patienceMs, type Setting, type Take } from './account.ts'
 
-/** Who got how much. That of the later term counts, and within a term the longer one. */
-interface Book {
+/** The amount paid to each customer. The later term wins, and within a term the longer ledger. */
+interface Ledger {
   readonly term: number
   readonly paid: Readonly<Record<string, number>>
 }
 type Message =
   | Take
   | { readonly type: 'promise?'; readonly term: number }
-  | { readonly type: 'promise'; readonly term: number; readonly book: Book }
-  | { readonly type: 'change' | 'accepted'; readonly book: Book }
+  | { readonly type: 'promise'; readonly term: number; readonly book: Ledger }
+  | { readonly type: 'change' | 'accepted'; readonly book: Ledger }
 
 interface Member extends Setting {
   readonly place: number
   promised: number
-  book: Book
+  book: Ledger
   leads: boolean
-  /** Whether another machine has the book, too. */
+  /** Whether a majority has stored the ledger. */
   isSafe: boolean
-  /** Customers without an answer. */
+  /** Withdrawals without a response. */
   waiting: Take[]
 }
 
-const left = ({ paid }: Book) => Object.values(paid).reduce((rest, amount) => rest - amount, opening)
-const length = ({ paid }: Book) => Object.keys(paid).length
-const kept = { held: 'blocked by a promise' }
+const balanceOf = ({ paid }: Ledger) => Object.values(paid).reduce((rest, amount) => rest - amount, opening)
+const length = ({ paid }: Ledger) => Object.keys(paid).length
+const blocked = { held: 'blocked by a promise' }
 
 export const thirdMachine: ActorType<Member, Message, Setting> = {
   type: 'third-machine',
   start({ config, self }, rows, out) {
-    const book = (rows.get('book') as Book | undefined) ?? { term: 0, paid: {} }
+    const book = (rows.get('book') as Ledger | undefined) ?? { term: 0, paid: {} }
     const leads = isFirst(self) && length(book) === 0
     if (!leads) out.setTimer('silence', patienceMs)
     const place = [self, ...config.others].sort().indexOf(self)
@@ -43,7 +43,7 @@ export const thirdMachine: ActorType<Member, Message, Setting> = {
     return { ...config, place, promised, book, leads, isSafe: leads, waiting: [] }
   },
   describe: ({ book, leads, isSafe, waiting }) => ({
-    step: left(book),
+    step: balanceOf(book),
     serves: leads && isSafe,
     waiting: waiting.length,
   }),
@@ -59,11 +59,11 @@ export const thirdMachine: ActorType<Member, Message, Setting> = {
     switch (message.type) {
       case 'take':
         member.waiting.push({ customer: from, ...message })
-        if (member.leads) return answer(member, out)
+        if (member.leads) return respond(member, out)
         out.note('forwards the request to the first machine')
-        return passOn(member, member.others[0], out)
+        return forward(member, member.others[0], out)
       case 'promise?':
-        if (message.term <= member.promised) return out.note('ignores the outdated ballot', kept)
+        if (message.term <= member.promised) return out.note('ignores the outdated ballot', blocked)
         out.note('promises to ignore the previous leader and reports its state')
         promise(member, message.term, out)
         return out.send(from, { type: 'promise', term: message.term, book: member.book })
@@ -76,23 +76,23 @@ export const thirdMachine: ActorType<Member, Message, Setting> = {
         return change(member, (isNewer ? other : own).paid, out)
       }
       case 'change':
-        if (message.book.term < member.promised) return out.note('ignores the outdated proposal', kept)
+        if (message.book.term < member.promised) return out.note('ignores the outdated proposal', blocked)
         out.note('stores the change and acknowledges it')
         promise(member, message.book.term, out)
         member.book = message.book
         out.save('book', member.book)
         out.send(from, { type: 'accepted', book: message.book })
-        return passOn(member, from, out)
+        return forward(member, from, out)
       case 'accepted':
         if (!member.leads || message.book.term !== member.book.term) return
         if (length(message.book) !== length(member.book)) return
         member.isSafe = true
-        return answer(member, out)
+        return respond(member, out)
     }
   },
 }
 
-/** Nobody leads by an older promise. */
+/** A leader steps down when it promises a later term. */
 function promise(member: Member, term: number, out: Outbox): void {
   if (term > member.promised) member.leads = false
   member.promised = term
@@ -100,7 +100,7 @@ function promise(member: Member, term: number, out: Outbox): void {
   out.setTimer('silence', patienceMs)
 }
 
-function change(member: Member, paid: Book['paid'], out: Outbox<Message>): void {
+function change(member: Member, paid: Ledger['paid'], out: Outbox<Message>): void {
   member.book = { term: member.promised, paid }
   member.isSafe = false
   out.save('book', member.book)
@@ -108,14 +108,14 @@ function change(member: Member, paid: Book['paid'], out: Outbox<Message>): void 
   for (const other of member.others) out.send(other, { type: 'change', book: member.book })
 }
 
-/** Only what another machine has, too, is said to a customer. */
-function answer(member: Member, out: Outbox): void {
+/** Customers see only what a majority has stored. */
+function respond(member: Member, out: Outbox): void {
   while (member.isSafe) {
     const [next] = member.waiting
     if (next?.customer === undefined) return
     const { customer, who, amount } = next
     const isPaid = who in member.book.paid
-    if (!isPaid && amount <= left(member.book)) {
+    if (!isPaid && amount <= balanceOf(member.book)) {
       out.note(`records ${who}’s withdrawal of ${amount} and replicates it`)
       change(member, { ...member.book.paid, [who]: amount }, out)
       return
@@ -130,7 +130,7 @@ function answer(member: Member, out: Outbox): void {
   }
 }
 
-function passOn(member: Member, leader: Address | undefined, out: Outbox): void {
+function forward(member: Member, leader: Address | undefined, out: Outbox): void {
   if (leader !== undefined) for (const take of member.waiting) out.send(leader, take)
   member.waiting = []
 }

@@ -1,4 +1,4 @@
-/** Two masters. Each machine answers at once, and tells the other what it has paid. */
+/** Multi-leader replication. Each machine responds at once, and notifies the other of the payment. */
 import type { ActorType } from '@synod/runtime/protocol'
 import { type Account, begin, type Setting, type Take } from './account.ts'
 

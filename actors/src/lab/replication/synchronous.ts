@@ -1,6 +1,6 @@
 /**
- * A copy that is waited for. The first machine pays only when the second has the copy, too. If the second hears nothing
- * any more, it takes over, and no longer accepts copies.
+ * Synchronous replication. The primary pays only after the backup has acknowledged the new balance. After a timeout, the
+ * backup takes over and rejects further copies.
  */
 import type { ActorType } from '@synod/runtime/protocol'
 import { type Account, begin, patienceMs, type Setting, type Take } from './account.ts'
@@ -8,7 +8,7 @@ import { type Account, begin, patienceMs, type Setting, type Take } from './acco
 type Message = Take | { readonly type: 'copy'; readonly balance: number } | { readonly type: 'copied' }
 
 interface Waiting extends Account {
-  /** The first of these is paid as soon as there is a copy. */
+  /** The first withdrawal is paid once the backup has acknowledged it. */
   readonly waiting: Take[]
 }
 

@@ -1,11 +1,11 @@
 /**
- * The newest rows of a table whose names count up, `<owner>:<number>`, like the records of a session's transactions. Most of
- * them are deleted within a second. So they wait in a ring, where they need no name and no entry, and nothing is searched
- * (../SPEC.md, RM15). They move into their table before anything else could notice the difference.
+ * [RM15] A ring buffer for the newest rows with sequential names, `<owner>:<number>`, such as a session's transaction
+ * records. Most are deleted within a second, and in the ring they need no name, entry or lookup. They move into their table
+ * before the difference is observable.
  */
 import type { StoreData, TableData } from './data.ts'
 
-/** Numbers in a ring; a power of two. */
+/** A power of two. */
 export const ringSize = 4_096
 
 export interface Series {
@@ -13,28 +13,28 @@ export interface Series {
   readonly table: TableData
   readonly owner: string
   readonly ring: unknown[]
-  /** The table has no row from the first number on, and the ring has none from the second on. */
+  /** The table has only numbers below `from`, and the ring only numbers below `to`. */
   from: number
   to: number
   /** Whether a row was set since the last checkpoint. */
   isUsed: boolean
 }
 
-/** Whether this row is in the series, if it exists. Otherwise it is in the table. */
+/** Whether the row belongs in the ring, and not in the table. */
 export function covers({ from }: Series, number: number): boolean {
   return number >= from && Number.isSafeInteger(number)
 }
 
-/** Of a number that is covered. */
+/** The ring must cover the number. */
 export function valueAt({ ring, to }: Series, number: number): unknown {
   return number < to ? ring[number & (ringSize - 1)] : undefined
 }
 
-/** Changes the place of a number in the ring, and the counts of the store. Returns the value before. */
+/** Also updates the store's counts. Returns the previous value. */
 export function replaceAt({ data, table, ring }: Series, number: number, value: unknown): unknown {
-  const place = number & (ringSize - 1)
-  const before = ring[place]
-  ring[place] = value
+  const index = number & (ringSize - 1)
+  const before = ring[index]
+  ring[index] = value
   const change = Number(value !== undefined) - Number(before !== undefined)
   table.inSeries += change
   table.size += change
@@ -47,7 +47,7 @@ export function numberedName(owner: string, number: number): string {
   return `${owner}:${number}`
 }
 
-/** The parts of a name. Undefined unless `numberedName` would make this very name of them. */
+/** The exact inverse of `numberedName`. Undefined for any other name. */
 export function partsOfName(name: string): { readonly owner: string; readonly number: number } | undefined {
   const colon = name.lastIndexOf(':')
   const digits = name.slice(colon + 1)

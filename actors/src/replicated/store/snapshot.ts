@@ -1,6 +1,6 @@
 /**
- * The rows of a store at one slot (RM22): a snapshot of its file, under references to the dirty and frozen rows. These
- * hide whether the snapshot includes the running checkpoint.
+ * [RM22] A snapshot of a store at one slot: a snapshot of its file, overlaid with references to the dirty and frozen rows.
+ * The overlay makes it irrelevant whether the file includes the running checkpoint.
  */
 import type { StateSnapshot } from '@synod/runtime/protocol'
 import type { ReadonlyStore } from '../state-machine.ts'
@@ -69,7 +69,7 @@ export function captureRows(data: StoreData): CapturedRows {
     target.size = table.size
     target.names = copyKeys(table.names)
     target.frozenNames = table.frozenNames
-    if (snapshot === undefined) for (const [name, row] of table.rows) keep(target, name, valueIn(row))
+    if (snapshot === undefined) for (const [name, row] of table.rows) overlayRow(target, name, valueIn(row))
     else if (table.size > 0) {
       target.evicted = Number.POSITIVE_INFINITY
       target.hasFileRows = true
@@ -77,11 +77,11 @@ export function captureRows(data: StoreData): CapturedRows {
   }
   for (const { table, name, value } of data.changed.concat(data.frozen?.entries ?? [])) {
     const target = copies.get(table)
-    if (target !== undefined) keep(target, name, value)
+    if (target !== undefined) overlayRow(target, name, value)
   }
   return new CapturedRows(copy, snapshot)
 }
 
-function keep(table: TableData, name: string, value: unknown): void {
+function overlayRow(table: TableData, name: string, value: unknown): void {
   table.rows.set(name, value === undefined ? new Entry(table, name, undefined) : value)
 }

@@ -1,7 +1,6 @@
 /**
- * The room for answers that are kept for retries (EO6). Each record contains its size, and a row of the store has their
- * sum. Answers with a retention of their own count, and so do answers with large values. All others are small, and are
- * removed when their session confirms them.
+ * [EO6] The capacity for results that are stored for retries. Each record has its size, and one row has the sum. Only large
+ * results and those with their own retention count. The others are removed when their session acknowledges them.
  */
 
 import { supports } from '@synod/runtime/protocol'
@@ -29,10 +28,10 @@ const expiredResult: Outcome = {
   detail: 'the transaction committed, but its results are no longer stored',
 }
 
-/** The room that an answer takes; 0 if it does not count. `isKept`: the answer has a retention of its own. */
-export function sizeOfAnswer(outcome: Outcome, isKept: boolean): number {
+/** The capacity that a result uses; 0 if it does not count. */
+export function sizeOfAnswer(outcome: Outcome, isRetained: boolean): number {
   const read = sizeRead(outcome)
-  return !isKept && read < recordBytes ? 0 : recordBytes + read
+  return !isRetained && read < recordBytes ? 0 : recordBytes + read
 }
 
 function sizeRead(outcome: Outcome): number {
@@ -41,19 +40,16 @@ function sizeRead(outcome: Outcome): number {
   return size
 }
 
-/**
- * Answers that their session will soon confirm may use the same amount of room again. So a client that fills the room
- * with answers for a day does not stop the others.
- */
-export function hasRoom(store: ReadonlyStore, outcome: Outcome, isKept: boolean, rules: number): boolean {
-  const left = answerCapacity(rules) - bytesKept(store)
+/** Results without retention may use twice the capacity, so a client that fills it for a day does not block the others. */
+export function hasRoom(store: ReadonlyStore, outcome: Outcome, isRetained: boolean, rules: number): boolean {
+  const freeBytes = answerCapacity(rules) - bytesKept(store)
   // Far from the limit, nothing needs to be measured.
-  if (left > 2 * limits.resultBytes) return true
-  const size = sizeOfAnswer(outcome, isKept)
-  return size === 0 || size <= (isKept ? left : left + answerCapacity(rules))
+  if (freeBytes > 2 * limits.resultBytes) return true
+  const size = sizeOfAnswer(outcome, isRetained)
+  return size === 0 || size <= (isRetained ? freeBytes : freeBytes + answerCapacity(rules))
 }
 
-/** Checked before anything is done, when the size of the answer is not known yet. */
+/** Checked before execution, when the size of the result is unknown. */
 export function isFull(store: ReadonlyStore, rules: number): boolean {
   return bytesKept(store) + recordBytes > answerCapacity(rules)
 }
@@ -99,7 +95,7 @@ export function dropRecord(store: Store, { session, sequence }: TxId, { bytes = 
   keepAnswer(store, -bytes)
 }
 
-/** Records from before there was a limit may be too large to be sent or stored. */
+/** Records that predate the limit may be too large to send or store. */
 export function isOversized({ outcome }: RecordRow): boolean {
   return outcome !== undefined && sizeRead(outcome) > limits.resultBytes
 }

@@ -1,7 +1,6 @@
 /**
- * The ledger of expired ids. It takes eight bytes for each id, so it remembers far more ids than there are records. It
- * is bounded: a full bucket drops its oldest id. So an id cannot execute twice during its retention, nor until about a
- * million later ids have expired in its group. ../SPEC.md tells users about this limit.
+ * Expired IDs (the table `ledger`), at eight bytes each. A full bucket drops its oldest ID. So an ID cannot execute twice
+ * during its retention, nor until about a million later IDs have expired in its group (../SPEC.md).
  */
 import type { ReadonlyStore, Store } from '../../replicated/state-machine.ts'
 import { rowKey, table } from '../rows.ts'
@@ -26,7 +25,7 @@ export function enterLedger(store: Store, name: string): void {
   store.put(rowKey.ledger, ((store.get(rowKey.ledger) as number | undefined) ?? 0) + 1)
 }
 
-/** Takes over the bucket of another group, after the ids that are known here. */
+/** Appends another group's bucket to the local one. */
 export function mergeBucket(store: Store, name: string, hashes: readonly number[]): void {
   const own = table.ledger(store).get(name) ?? []
   const all = [...new Set([...own, ...hashes])]

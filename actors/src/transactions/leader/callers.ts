@@ -1,4 +1,4 @@
-/** The callers that wait for an answer, and how they get it: an actor by message, an outside caller by reply. */
+/** Responds to the callers of a transaction: to an actor by message, and to an external caller by reply. */
 import type { Address, Request } from '@synod/runtime/protocol'
 import type { Submitted } from '../messages.ts'
 import type { Outcome, TxId } from '../operations.ts'
@@ -20,33 +20,30 @@ interface Echoed {
   readonly tag?: number | undefined
 }
 
-/**
- * Repeats the number of the caller's send, so that the caller knows which sends are answered; or the tag of a lookup.
- */
+/** Echoes the caller's send number or lookup tag, so that it can match the response. */
 export function echo({ send, tag }: Echoed): { readonly send?: number; readonly tag?: number } {
   if (send !== undefined) return { send }
   return tag === undefined ? {} : { tag }
 }
 
-/** `closed`: with a definite answer that is not final, the last attempt that the log has closed. */
-export function submitted(turn: Turn, asker: Asker, id: TxId, outcome: Outcome, closed?: number): void {
-  const size = outcome.status === 'committed' ? admitResponse(turn, asker.to, outcome.results) : 'small'
-  // The answer is recorded, so a caller that gets none can ask again.
+/** `closed`: with a definite outcome that is not final, the last attempt that the log has closed. */
+export function submitted(turn: Turn, caller: Asker, id: TxId, outcome: Outcome, closed?: number): void {
+  const size = outcome.status === 'committed' ? admitResponse(turn, caller.to, outcome.results) : 'small'
+  // The outcome is recorded, so the caller can retry.
   if (size === 'rejected') return
-  const { send } = asker
+  const { send } = caller
   const message: Submitted =
     send === undefined
-      ? { type: 'submitted', id, outcome, ...echo(asker) }
+      ? { type: 'submitted', id, outcome, ...echo(caller) }
       : { type: 'submitted', id, outcome, send }
-  const dedupKey = size === 'large' ? JSON.stringify([id, asker.tag]) : undefined
-  answer(turn, asker.to, closed === undefined ? message : { ...message, closed }, dedupKey)
+  const dedupKey = size === 'large' ? JSON.stringify([id, caller.tag]) : undefined
+  answer(turn, caller.to, closed === undefined ? message : { ...message, closed }, dedupKey)
 }
 
 export function askerOf(to: Address | Request, { send, tag }: Echoed): Asker {
   return { to, send, tag }
 }
 
-/** The outcomes for an id that cannot be used, or not again. */
 export function refusedAs(status: 'expired' | 'conflictingRequest'): Outcome {
   if (status === 'conflictingRequest') {
     return { status, detail: 'this id was used for another request' }
@@ -54,10 +51,10 @@ export function refusedAs(status: 'expired' | 'conflictingRequest'): Outcome {
   return { status: 'expired', detail: 'the result for this id is no longer stored; it cannot execute again' }
 }
 
-/** Asking again replaces the caller's entry, so that every caller gets one answer. Each lookup gets its own. */
+/** A retry replaces the caller's entry, so that each caller gets one response. Each lookup gets its own. */
 export function attach(running: Running, { to, send, tag }: Asker): void {
   const key = whoIs(to, tag)
-  const at = running.askers.findIndex(asker => asker.who === key)
+  const at = running.askers.findIndex(caller => caller.who === key)
   const before = running.askers[at]?.send
   const highest = send === undefined ? before : Math.max(send, before ?? 0)
   running.askers[at < 0 ? running.askers.length : at] = { to, send: highest, tag, who: key }
@@ -70,13 +67,13 @@ export function whoIs(to: Address | Request, tag: number | undefined): string {
 
 export function answerAll(turn: Turn, running: Running, outcome: Outcome, closed?: number): void {
   const { id, row } = running.submit
-  const told = outcome.status === 'refused' && row !== undefined ? { ...outcome, row } : outcome
-  for (const asker of running.askers) submitted(turn, asker, id, told, closed)
+  const reported = outcome.status === 'refused' && row !== undefined ? { ...outcome, row } : outcome
+  for (const caller of running.askers) submitted(turn, caller, id, reported, closed)
 }
 
-/** Sends a definite refusal that is not an outcome. The session then plans again, or waits. */
+/** Sends a definite rejection that is not an outcome. The session then plans again, or waits. */
 export function refuseAll(turn: Turn, running: Running, message: object): void {
-  for (const asker of running.askers) {
-    answer(turn, asker.to, { ...message, group: turn.seat.group, tx: running.tx, ...echo(asker) })
+  for (const caller of running.askers) {
+    answer(turn, caller.to, { ...message, group: turn.seat.group, tx: running.tx, ...echo(caller) })
   }
 }

@@ -19,7 +19,7 @@ export function shareEntrant({ prepare }: ShareState): Entrant {
   return { tx, age, operations, holds: true }
 }
 
-type Ballot =
+type VoteResult =
   | Pick<Extract<Vote, { vote: 'yes' }>, 'vote' | 'prepared' | 'results'>
   | Pick<Extract<Vote, { vote: 'no' }>, 'vote' | 'reason' | 'operation' | 'detail'>
   | Pick<Extract<Vote, { vote: 'retry' }>, 'vote' | 'why'>
@@ -28,11 +28,11 @@ function vote(
   { out, seat }: Turn,
   asker: VoteAsker | undefined,
   { tx, attempt }: Attempt,
-  ballot: Ballot,
+  result: VoteResult,
 ): void {
   if (asker === undefined) return
   const { to, nonce } = asker
-  out.send(to, { type: 'vote', tx, attempt, nonce, group: seat.group, ...ballot } satisfies Vote)
+  out.send(to, { type: 'vote', tx, attempt, nonce, group: seat.group, ...result } satisfies Vote)
 }
 
 /** [TX2] A repeated prepare gets the same vote, because the prepared row is the vote. */

@@ -1,16 +1,15 @@
 /**
- * Decides which transaction began first, over groups whose clocks differ (CC8). It is Lamport's clock (Time, Clocks,
- * and the Ordering of Events in a Distributed System, 1978), but it also advances with time, which is fair to
- * transactions that seldom meet.
+ * [CC8] Orders transactions by age across groups whose clocks differ. It is a Lamport clock (Time, Clocks, and the Ordering
+ * of Events in a Distributed System, 1978) that also advances with time, which is fair to transactions that seldom meet.
  */
 import type { Turn } from './state.ts'
 
-/** The age of a transaction that begins now: younger than all that this leader has heard of. */
+/** The timestamp of a new transaction: younger than all that this leader has observed. */
 export function youngest({ state, out }: Turn): number {
   return out.timeMs + state.ageAheadMs
 }
 
-/** Another leader's age clock showed this time. */
+/** `timeMs`: a reading of another leader's priority clock. */
 export function hearAge({ state, out }: Turn, timeMs: number): void {
   const aheadMs = timeMs - out.timeMs
   if (aheadMs > state.ageAheadMs) state.ageAheadMs = aheadMs

@@ -1,6 +1,6 @@
 /**
- * [TX28] Limits the large values that this leader sends to other nodes, both at once and per second. A link also
- * carries the votes and heartbeats of its groups. Hundreds of megabytes ahead of them would cost the leader its lead.
+ * [TX28] Throttles large responses to other nodes with a leaky bucket. A link also carries votes and heartbeats, and
+ * hundreds of megabytes ahead of them would cause a loss of leadership.
  */
 import { type Address, nodeOf, type Request } from '@synod/runtime/protocol'
 import { sizeOfResult } from '../limits.ts'
@@ -9,13 +9,13 @@ import type { OperationResult } from '../operations.ts'
 import type { Turn } from './state.ts'
 
 export const outflow = {
-  /** Answers up to this size are always sent. */
+  /** Responses up to this size are always sent. */
   smallBytes: 16 << 10,
   burstBytes: 8 << 20,
   bytesPerMs: 64 << 10,
 } as const
 
-/** `rejected`: the response would be too much at the moment. `large`: it needs a `dedupKey`. */
+/** `rejected`: the bucket is full. `large`: the response needs a `dedupKey`. */
 export function admitResponse(
   turn: Turn,
   to: Address | Request,
@@ -26,11 +26,11 @@ export function admitResponse(
   let bytes = 0
   for (const result of results) bytes += sizeOfResult(result)
   if (bytes <= outflow.smallBytes) return 'small'
-  const { outflow: left } = state
-  left.bytes = Math.max(0, left.bytes - (state.nowMs - left.atMs) * outflow.bytesPerMs)
-  left.atMs = state.nowMs
-  if (left.bytes >= outflow.burstBytes) return 'rejected'
-  left.bytes += bytes
+  const { outflow: bucket } = state
+  bucket.bytes = Math.max(0, bucket.bytes - (state.nowMs - bucket.atMs) * outflow.bytesPerMs)
+  bucket.atMs = state.nowMs
+  if (bucket.bytes >= outflow.burstBytes) return 'rejected'
+  bucket.bytes += bytes
   return 'large'
 }
 

@@ -20,14 +20,13 @@ export interface ShardCopy {
 }
 
 /**
- * Ranges of keys, each with a group that may have rows of it. A range may be there twice, because the groups of a cut
- * need not have the same epoch. Each key is in one group only.
+ * Key ranges with the groups that may hold them. A cut's epochs can differ, so a range may repeat; each key is in one group.
  */
 export type ShardPlaces = readonly NamedShard[]
 
 /**
- * Ends the move in which a consistent cut found the groups, and forgets what the directory had assigned: a new cluster has
- * a map of its own, whose epochs begin at 1. `map`: for groups that have heard nothing yet.
+ * Completes the move that a consistent cut interrupted, and clears the assignments, because a new cluster's epochs restart
+ * at 1. `map`: for groups without an assignment.
  */
 export function* endMove(copies: ReadonlyMap<string, ShardCopy>, map: ShardMap): Walk<ShardPlaces> {
   const all = [...copies.values()].map(copy => [copy, assignmentOf(copy.store)] as const)
@@ -38,14 +37,14 @@ export function* endMove(copies: ReadonlyMap<string, ShardCopy>, map: ShardMap):
   for (const [copy, { moving } = {}] of all) {
     const to = moving && copies.get(moving.group)
     if (to === undefined || moving?.source.group !== copy.group) continue
-    yield* carry(copy, [receiver(copy, to, [moving])])
+    yield* moveRows(copy, [receiver(copy, to, [moving])])
     places.push(moving)
   }
-  for (const [copy] of all) forgetMap(copy)
+  for (const [copy] of all) clearAssignment(copy)
   return places
 }
 
-/** Brings each key into the group that has it in this map. `copies`: all groups of both. */
+/** Moves each key to its group in `map`. `copies`: all source and target groups. */
 export function regroup(copies: ReadonlyMap<string, ShardCopy>, places: ShardPlaces, map: ShardMap): void {
   finished(regroupInSteps(copies, places, map))
 }
@@ -69,11 +68,11 @@ export function* regroupInSteps(
       const [first, ...others] = leaving.filter(({ group }) => group === copy.group)
       return first === undefined ? [] : [receiver(source, copy, [first, ...others])]
     })
-    if (receivers.length > 0) yield* carry(source, receivers)
+    if (receivers.length > 0) yield* moveRows(source, receivers)
   }
 }
 
-/** [TX38] For those of a group that ends. */
+/** [TX38] Takes over the tallies of a removed group. */
 export function addTallies(copy: ShardCopy, tallies: Tallies): void {
   const sum = Object.entries(sumOfTallies(talliesIn(copy.store), tallies))
   copy.edit(store => {
@@ -81,7 +80,7 @@ export function addTallies(copy: ShardCopy, tallies: Tallies): void {
   })
 }
 
-function forgetMap(copy: ShardCopy): void {
+function clearAssignment(copy: ShardCopy): void {
   copy.edit(store => {
     store.delete(rowKey.assignment)
     store.delete(rowKey.arrival)
@@ -115,7 +114,7 @@ function receiver(
 const maxPortionRows = 1_000
 const maxPortionBytes = 1 << 20
 
-function* carry(source: ShardCopy, receivers: readonly Receiver[]): Walk<void> {
+function* moveRows(source: ShardCopy, receivers: readonly Receiver[]): Walk<void> {
   let [rows, bytes] = [0, 0]
   for (const row of movableRows(source.store, receivers)) {
     const belongsTo = rangeFilter(row)
@@ -129,7 +128,7 @@ function* carry(source: ShardCopy, receivers: readonly Receiver[]): Walk<void> {
   }
   // [TX35] Even without rows, a receiver continues above the position of the source.
   for (const one of receivers) deliver(source, one)
-  for (const copy of [source, ...receivers.map(one => one.copy)]) forgetMap(copy)
+  for (const copy of [source, ...receivers.map(one => one.copy)]) clearAssignment(copy)
 }
 
 function* movableRows(store: ReadonlyStore, receivers: readonly Receiver[]): Iterable<MovedRow> {
@@ -141,7 +140,7 @@ function* movableRows(store: ReadonlyStore, receivers: readonly Receiver[]): Ite
   }
 }
 
-/** [TX36] Sessions, the ledger, and records without a placement go with every range. */
+/** [TX36] Sessions, expired IDs, and records without a placement belong to every range. */
 function rangeFilter([kind, name, row]: MovedRow): (range: NamedShard) => boolean {
   if (kind !== 'v') {
     const at = kind === 'r' ? (row as RecordRow).at : undefined

@@ -1,4 +1,4 @@
-/** Where the bytes of a group lie, in few numbers: for those who split and move shards (../SPEC.md, TX39). */
+/** [TX39] Samples how a group's bytes are distributed, for splitting and moving shards. Messages call the samples `marks`. */
 
 import type { ReadonlyStore } from '../../replicated/state-machine.ts'
 import { indexOf } from '../../replicated/store/index-reader.ts'
@@ -10,10 +10,9 @@ import type { Mark, Measured } from '../messages.ts'
 import { type Stored, table } from '../rows.ts'
 import { mostRowBytes } from './moved-rows.ts'
 
-/** Keeps turns short. */
-const atOnce = { rows: 2_000, bytes: 4 << 20 } as const
-/** Of all values of a group, about. */
-const marksOfGroup = 4_096
+const maxPerTurn = { rows: 2_000, bytes: 4 << 20 } as const
+/** Approximate. */
+const samplesPerGroup = 4_096
 
 /** [TX42] A smaller group is quick to scan, and its writes need not maintain counters. */
 export const minCountedRows = 250_000
@@ -29,7 +28,7 @@ export const sizeIndex: IndexDefinition = {
   fingerprint: '1',
   pure: true,
   tally(item, row) {
-    const [keyspace, at, bytes] = markOf(item, item.length + sizeOf((row as Stored).value, mostRowBytes))
+    const [keyspace, at, bytes] = sampleOf(item, item.length + sizeOf((row as Stored).value, mostRowBytes))
     const bucket = [`${keyspace}/${Math.floor(at / bucketWidth)}`, bytes] as const
     return bytes > mostRowBytes ? [bucket, ['tooLarge', 1]] : [bucket]
   },
@@ -43,7 +42,7 @@ export function needsSizeIndex(store: ReadonlyStore): boolean {
 }
 
 /** Undefined if the counters are missing, or too coarse for this data. */
-function countedMarks(store: ReadonlyStore): Mark[] | undefined {
+function countedSamples(store: ReadonlyStore): Mark[] | undefined {
   const index = indexOf(store, sizeIndex.name)
   if (index?.isReady !== true || index.count('tooLarge') > 0) return undefined
   const marks: Mark[] = []
@@ -59,7 +58,7 @@ function countedMarks(store: ReadonlyStore): Mark[] | undefined {
 
 /** Measures the next values after this item, or the first ones. */
 export function measure(store: ReadonlyStore, after: string | null): Measured {
-  const marks = after === null ? countedMarks(store) : undefined
+  const marks = after === null ? countedSamples(store) : undefined
   if (marks !== undefined) return { type: 'measured', marks, tooLarge: [], last: null }
   const values = table.values(store)
   const rows: (readonly [item: string, bytes: number])[] = []
@@ -69,32 +68,32 @@ export function measure(store: ReadonlyStore, after: string | null): Measured {
     const own = item.length + sizeOf(value, mostRowBytes)
     rows.push([item, own])
     bytes += own
-    if (rows.length < atOnce.rows && bytes < atOnce.bytes) continue
+    if (rows.length < maxPerTurn.rows && bytes < maxPerTurn.bytes) continue
     last = item
     break
   }
-  const step = bytes / Math.ceil((marksOfGroup * rows.length) / values.size)
-  const tooLarge = rows.filter(([, own]) => own > mostRowBytes).map(([item, own]) => markOf(item, own))
+  const step = bytes / Math.ceil((samplesPerGroup * rows.length) / values.size)
+  const tooLarge = rows.filter(([, own]) => own > mostRowBytes).map(([item, own]) => sampleOf(item, own))
   const index = indexOf(store, sizeIndex.name)
   const counting = index?.isReady === false && { values: values.size, progress: index.progress }
-  return { type: 'measured', marks: thinned(rows, step), tooLarge, last, ...(counting && { counting }) }
+  return { type: 'measured', marks: downsample(rows, step), tooLarge, last, ...(counting && { counting }) }
 }
 
-/** A row gets the bytes of those before it, once they are `step`. So a large row always has a mark of its own. */
-function thinned(rows: readonly (readonly [item: string, bytes: number])[], step: number): Mark[] {
+/** Emits a sample whenever `step` bytes have accumulated, so a large row always has its own. */
+function downsample(rows: readonly (readonly [item: string, bytes: number])[], step: number): Mark[] {
   const marks: Mark[] = []
   let sum = 0
   for (const [at, [item, bytes]] of rows.entries()) {
     sum += bytes
     const isFollowed = rows[at + 1]?.[0].startsWith(item.slice(0, item.indexOf('/') + 1)) === true
     if (sum < step && isFollowed) continue
-    marks.push(markOf(item, sum))
+    marks.push(sampleOf(item, sum))
     sum = 0
   }
   return marks
 }
 
-function markOf(item: string, bytes: number): Mark {
+function sampleOf(item: string, bytes: number): Mark {
   const slash = item.indexOf('/')
   return [item.slice(0, slash), placement(item.slice(slash + 1)), bytes]
 }

@@ -1,7 +1,6 @@
 /**
- * Late wound-wait: a transaction makes younger holders give way only after it has waited for a while. Most waits end by
- * themselves; a deadlock does not, and is still there after that time. The wound goes to the victim's coordinator,
- * which decides.
+ * Delayed wound-wait: a transaction wounds younger lock holders only after a delay, because most waits end without help,
+ * while a deadlock persists. The victim's coordinator decides whether to abort.
  */
 import { conflicting } from '../../../concurrency/lock-table.ts'
 import { type Age, isHeadOfLine, isOlder, type Waiter } from '../../../concurrency/waiting.ts'
@@ -29,7 +28,7 @@ function victimsOf(turn: Turn, waiter: Waiter): TxKey[] {
     const age = ageOf(turn, tx)
     return age !== undefined && isOlder(waiter.age, age)
   }
-  const inTheWay = [...conflicting(state.table, waiter.request, waiter.tx)].filter(younger)
+  const blockers = [...conflicting(state.table, waiter.request, waiter.tx)].filter(younger)
   // Any of the pending adds may be the one that frees enough. So wound only one at a time, the youngest first.
   const adders = waiter.escrow
     .flatMap(item => [...(state.table.items.get(item)?.holders ?? [])])
@@ -38,7 +37,7 @@ function victimsOf(turn: Turn, waiter: Waiter): TxKey[] {
     const [a, b] = [ageOf(turn, tx), best === undefined ? undefined : ageOf(turn, best)]
     return a !== undefined && (b === undefined || isOlder(b, a)) ? tx : best
   }, undefined)
-  return youngest === undefined ? inTheWay : [...inTheWay, youngest]
+  return youngest === undefined ? blockers : [...blockers, youngest]
 }
 
 function ageOf({ state }: Turn, tx: TxKey): Age | undefined {
