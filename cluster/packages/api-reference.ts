@@ -25,13 +25,13 @@ export function apiReference(): string {
   const client = exportsOf(resolve(root, 'cluster/src/client/index.ts'))
   // Users write values of these types without importing them.
   const supporting: Declarations = new Map([
-    ['Method', find(`${app}/actors/definition.ts`, 'Method')],
+    ['Method', find(`${app}/model/actors/definition.ts`, 'Method')],
     ...['Step', 'Change', 'Call', 'Compensation', 'Wait', 'DateOf', 'RunInput'].map(
-      name => [name, find(`${app}/sagas/definition.ts`, name)] as const,
+      name => [name, find(`${app}/model/sagas/definition.ts`, name)] as const,
     ),
   ])
   // The exported interface picks its members from this class.
-  const methods = find(`${app}/application.ts`, 'Application').flatMap(members)
+  const methods = find(`${app}/application/application.ts`, 'Application').flatMap(members)
   const parts = [
     `${introduction}${marker}`,
     '## synod',
@@ -51,10 +51,12 @@ function clientSections(client: Declarations, library: Declarations): string[] {
   const shared = names.filter(
     name => library.has(name) && library.get(name)?.[0]?.source === client.get(name)?.[0]?.source,
   )
+  const own = new Map([...client].filter(([name]) => !wire.includes(name) && !shared.includes(name)))
   return [
     `This entry point also exports the error classes ${shared.map(code).join(', ')}, described above, and the types ` +
       `${wire.map(code).join(', ')}, which follow the [HTTP API](http-api.md).`,
-    ...sections(new Map([...client].filter(([name]) => !wire.includes(name) && !shared.includes(name)))),
+    // A name that the library also exports needs its own anchor.
+    ...sections(own, undefined, name => (library.has(name) ? ' (client)' : '')),
   ]
 }
 
@@ -88,11 +90,15 @@ function find(file: string, name: string): Declaration[] {
 }
 
 /** The functions, then the classes and types, each in alphabetical order. */
-function sections(all: Declarations, inherited: (name: string) => string[] = () => []): string[] {
+function sections(
+  all: Declarations,
+  inherited: (name: string) => string[] = () => [],
+  suffix: (name: string) => string = () => '',
+): string[] {
   const names = [...all.keys()].sort()
   const isFunction = (name: string): boolean => /^[a-z]/.test(name)
   return [...names.filter(isFunction), ...names.filter(name => !isFunction(name))].flatMap(name => [
-    `### ${name}${isFunction(name) ? '()' : ''}`,
+    `### ${name}${isFunction(name) ? '()' : ''}${suffix(name)}`,
     ...(all.get(name) ?? []).flatMap(one => [...synopsis(one), description(one), ...members(one)]),
     ...inherited(name),
   ])
