@@ -166,17 +166,14 @@ export const trees: Readonly<Record<string, SourceTree>> = {
         holds: 'node status and readiness',
         imports: ['config', 'recording', 'backup', 'node/metrics', 'node/logging'],
       },
-      'node/gossip': {
-        holds: 'polls the status of peers',
-        imports: ['node/capacity', 'node/cluster-version'],
-      },
+      'node/gossip': { holds: 'polls the reports of peers', imports: [] },
       'node/cluster-version': {
-        holds: 'the cluster version',
-        imports: ['process', 'config', 'node/status'],
+        holds: 'the cluster version and the cluster ID',
+        imports: ['process', 'config', 'node/status', 'node/gossip'],
       },
       'node/capacity': {
         holds: 'memory and disk capacity',
-        imports: ['process', 'node/metrics', 'node/logging', 'node/cluster-version'],
+        imports: ['process', 'node/metrics', 'node/logging', 'node/gossip'],
       },
       'node/backpressure': { holds: 'how much memory clients may use', imports: ['node/metrics'] },
       'node/gateway': {
@@ -201,6 +198,7 @@ export const trees: Readonly<Record<string, SourceTree>> = {
           'config',
           'recording',
           'node/logging',
+          'node/gossip',
           'node/cluster-version',
           'node/capacity',
           'node/gateway',
@@ -352,6 +350,11 @@ const isolatedFolders: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
+/** These export the deprecated actor APIs of the `compat/` beside them, which no other product code may import. */
+const compatEntryPoints = ['runtime/src/index.ts', 'actors/src/index.ts']
+/** The only module through which the replica uses the formats of earlier releases. */
+const replicaCompat = 'actors/src/replica/compat/index.ts'
+
 const table = 'The table is in test/conformance/layers.ts.'
 
 /** All paths that the table names. */
@@ -359,6 +362,8 @@ export function named(): readonly string[] {
   return [
     ...Object.values(packages).flatMap(({ code, except = code }) => [code, except]),
     ...outside,
+    ...compatEntryPoints,
+    replicaCompat,
     ...Object.entries(isolatedFolders).flatMap(([folder, imports]) => [folder, ...imports.filter(isPath)]),
     ...Object.entries(trees).flatMap(([tree, { layers }]) =>
       Object.entries(layers).flatMap(([folder, { imports }]) =>
@@ -382,6 +387,7 @@ export function linterRules(): string {
       const closed = [...forbiddenFor(name), '!**/*.fixture.ts']
       return rule(files, closed, `Of the other packages, ${name} may import ${names}. ${table}`)
     }),
+    compatRule('runtime', '**'),
     ...Object.entries(trees).flatMap(([tree, { closed: own, shared = [], layers }]) => {
       const closed = [...forbiddenFor(tree.split('/')[0] ?? ''), ...own]
       const folders = foldersOf(tree)
@@ -405,11 +411,24 @@ export function linterRules(): string {
         }),
       ]
     }),
+    // The layers already keep the subfolders out of `compat/`.
+    compatRule('actors', '*.ts'),
     ...Object.entries(isolatedFolders).map(([folder, imports]) =>
       folderRule(folder, ['**', '!./**'], imports),
     ),
   ]
   return `{ "overrides": [\n${overrides.map(one => JSON.stringify(one)).join(',\n')}\n] }\n`
+}
+
+/** Closes a package's `compat/` to these files. It replaces their earlier rule, and so repeats its patterns. */
+function compatRule(name: string, files: string) {
+  const tree = `${name}/src`
+  const exempt = [...compatEntryPoints.filter(file => dirname(file) === tree), `${tree}/compat/**`]
+  return rule(
+    [`${tree}/${files}`, ...exempt.map(path => `!${path}`), ...tests],
+    [...forbiddenFor(name), ...(trees[tree]?.closed ?? []), '**/compat/**'],
+    `${tree} may import only the packages below it, and only its entry point may import compat/. ${table}`,
+  )
 }
 
 /** The packages that this one may not import, and the files of those that it may import by name only. */
@@ -437,7 +456,12 @@ const tests = ['!**/*.test.ts', '!**/*.test.tsx', '!**/*.fixture.ts']
 function folderRule(folder: string, closed: readonly string[], imports: readonly string[]) {
   const open = imports.map(path => `!${isPath(path) ? patternFrom(folder, path) : path}`)
   const names = imports.length === 0 ? 'no other folder' : imports.join(', ')
-  return rule([`${folder}/**`, ...tests], [...closed, ...open], `${folder} may import ${names}. ${table}`)
+  const isReplica = /^actors\/src\/replica(?!\/compat)(\/|$)/.test(folder)
+  const compat = isReplica
+    ? ['**/compat/**', `!${relative(folder, replicaCompat).replace(/^(?!\.)/, './')}`]
+    : []
+  const message = `${folder} may import ${names}${isReplica ? '; of compat/, only index.ts' : ''}. ${table}`
+  return rule([`${folder}/**`, ...tests], [...closed, ...open, ...compat], message)
 }
 
 /** Of a folder around it, only the files: the folders beside it have layers of their own. */

@@ -39,7 +39,10 @@ test('[LV4, LV7] nodes whose releases have no level in common refuse each other,
   const members = ['n1', 'n2', 'n3']
   const map = mapOf({ members: members.map(id => ({ id })), keyspaces: usual })
   const at = (level: number) =>
-    agreementOf('n1', members, map, undefined, { told: () => ({ stored: level, written: level }), met() {} })
+    agreementOf('n1', members, map, undefined, {
+      report: () => ({ stored: level, written: level }),
+      onHandshake() {},
+    })
   const told = (levels?: object, level?: number) => {
     const { level: _level, levels: _levels, ...others } = JSON.parse(at(1).terms)
     return JSON.stringify({ ...others, aLaterField: 1, ...(levels && { levels, level }) })
@@ -68,7 +71,10 @@ test('[LV3, LV8] a node learns levels only from an accepted peer, and the ID onl
       members,
       map,
       undefined,
-      { told: () => ({ stored, written }), met: (peer, clusterId) => met.push({ ...peer, clusterId }) },
+      {
+        report: () => ({ stored, written }),
+        onHandshake: (peer, clusterId) => met.push({ ...peer, clusterId }),
+      },
       () => id,
     )
   of('ours', 1, 1).differs(nodeId('n2'), of('theirs', 3, 3).terms)

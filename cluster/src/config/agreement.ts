@@ -62,9 +62,9 @@ interface Levels {
 
 /** [LV3] The cluster level of this node. */
 export interface LevelExchange {
-  told(): Levels
+  report(): Levels
   /** Called for each peer whose terms are accepted. `clusterId` comes only from a founding member. */
-  met(peer: Levels, clusterId?: string): void
+  onHandshake(peer: Levels, clusterId?: string): void
 }
 
 /** Room for the terms that are added while the node runs. */
@@ -85,7 +85,7 @@ export function agreementOf(
   const full = { ...brief, members, keyspaces }
   const told = termsFit(JSON.stringify({ ...full, level: newestLevel, reserve })) ? full : brief
   const present = () => {
-    const own = level?.told()
+    const own = level?.report()
     return { level: own?.stored ?? oldestLevel, written: own?.written ?? oldestLevel, named: named() }
   }
   return {
@@ -102,7 +102,7 @@ export function agreementOf(
       history?.met(peer, terms, Object.hasOwn(terms.levels ?? {}, featureVersions.timelines))
       const clusterId = members.includes(peer) ? terms.named : undefined
       if (terms.level !== undefined && terms.written !== undefined)
-        level?.met({ stored: terms.level, written: terms.written }, clusterId)
+        level?.onHandshake({ stored: terms.level, written: terms.written }, clusterId)
       return undefined
     },
     earlier: () => [...earlier].sort(),

@@ -28,7 +28,7 @@ test('[BU32] an emptied founder does not restore its timeline again before a joi
     map: data.map,
   } as const
   const staged = { begin, groups: [], keys: new Map(), highestVersion: 0 }
-  const level = { adopt: vi.fn(), restored: vi.fn() } as unknown as ClusterLevel
+  const level = { clusterId: { adoptRestored: vi.fn() }, restored: vi.fn() } as unknown as ClusterLevel
   const bootstrap = new Bootstrap(config, { ...data, takeRestore: () => ({ staged }) }, level, vi.fn())
   const storage = openSqlite(folder)
   onTestFinished(() => storage.close())

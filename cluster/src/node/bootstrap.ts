@@ -78,7 +78,7 @@ export class Bootstrap implements History {
     }
     if (id !== undefined) {
       learn(this.#data.folder, { id, ...(timeline && { timeline }) }, ['isNamed'])
-      this.#level.adopt(id)
+      this.#level.clusterId.adoptRestored(id)
     }
     this.#history = { id, timeline }
   }

@@ -23,7 +23,7 @@ export interface HostedNode extends Pick<Served, 'calls' | 'backups' | 'part' | 
   readonly running: RunningNode
   /** The latest that this node knows. */
   readonly map: () => ShardMap
-  readonly noRoom: FullnessWatch['noRoom']
+  readonly noRoom: FullnessWatch['capacityError']
   readonly budget: FullnessWatch['budget']
   /** Resolves when the node takes part. */
   readonly whenReady: Promise<void>
@@ -82,7 +82,7 @@ export async function startHost(
   const joins = config.later?.find(({ id }) => id === config.node)
   // Also one that they know: they may have forgotten it while it was away, or look for it at an earlier address.
   if (joins !== undefined) {
-    const self = { ...joins, clusterId: actors.level.named() }
+    const self = { ...joins, clusterId: actors.level.clusterId.generated() }
     void announce(
       { ...config, tlsAgent },
       self,
@@ -93,11 +93,11 @@ export async function startHost(
     )
   }
   const { calls, backups, part, hasHeardLeader, isReady, stop } = serve(config, actors, door, logs, tokens)
-  const { running, fullness } = actors
-  records.tape.recordResources(
+  const { running, capacity } = actors
+  records.eventLog.recordResources(
     resourceSampler(() => ({
-      dataBytes: running.space().usedBytes + (fullness.told().disk.state?.usedBytes ?? 0),
-      freeBytes: fullness.told().disk.freeBytes,
+      dataBytes: running.space().usedBytes + (capacity.status().disk.state?.usedBytes ?? 0),
+      freeBytes: capacity.status().disk.freeBytes,
     })),
   )
   const map = () => actors.present.now
@@ -106,8 +106,8 @@ export async function startHost(
     map,
     calls,
     part,
-    noRoom: fullness.noRoom,
-    budget: fullness.budget,
+    noRoom: capacity.capacityError,
+    budget: capacity.budget,
     backups,
     whenReady: running.whenReady,
     hasHeardLeader,

@@ -80,8 +80,8 @@ export function serve(
   { log, output }: Logs,
   tokens: TokenService,
 ): Served {
-  const { running, records, map, present, registers, level, fullness, leaders } = actors
-  const { metrics, events, tape } = records
+  const { running, records, map, present, registers, level, capacity, leaders } = actors
+  const { metrics, events, eventLog } = records
   const { recordings } = records.recording
   const { cluster, statusPage, deadlineMs, limits } = config
   /** Without those that have left and are away. */
@@ -104,7 +104,7 @@ export function serve(
     first: config.members.map(({ id }) => nodeId(id)),
     isEverywhere: config.isEverywhere === true,
     isApplication: config.isApplication === true,
-    room: (id: NodeId) => fullness.roomOn(id),
+    room: (id: NodeId) => capacity.freeBytesOn(id),
     surveyor: new Surveyor(running),
   }
   const part = new Part(running.node, ports)
@@ -113,12 +113,12 @@ export function serve(
     map: ports.map,
     nodes: ids,
     replicas: group => wantedReplicas(config, group),
-    isAble: id => level.incarnations().has(id) && (fullness.roomOn(id) ?? 1) > 0,
+    isAble: id => level.incarnations().has(id) && (capacity.freeBytesOn(id) ?? 1) > 0,
     isQuiet: () => isQuiet(ports),
     take: async step => void (await place(step, ports)),
     changeWitnesses: () => changeWitnesses(ports),
     track: mayReceiveGroups => present.trackGroups(mayReceiveGroups),
-    tellLate: () => present.tellLate(level.mapsKept()),
+    tellLate: () => present.tellLate(level.storedMapEpochs()),
     log,
   })
   const mover = new Mover({
@@ -138,10 +138,10 @@ export function serve(
     plan: () => planner.now(),
     isReadReplica: () => present.isReadReplica,
     registers,
-    second: () => tape.latest,
+    second: () => eventLog.latest,
     lastBackup: () => backups.last(),
-    level: () => level.now(),
-    refusal: () => fullness.told().refusal,
+    level: () => level.status(),
+    refusal: () => capacity.status().refusal,
   })
   const admission = new Admission({ ...defaultAdmission, waitMs: limits.waitMs }, () => performance.now())
   leaders.subscribe(() => admission.onLeaderChange())
@@ -149,7 +149,7 @@ export function serve(
   const health = new HealthMonitor(() => [
     ...metrics.monitored(running),
     ...admission.metrics(),
-    ...fullness.metrics(),
+    ...capacity.metrics(),
     ...tlsMetrics(door.tls?.status()),
     ...(application?.metrics() ?? []),
   ])
@@ -159,7 +159,7 @@ export function serve(
     laterOf: id => actors.discovery.laterOf(id),
     log,
   })
-  tape.begin(running, metrics, admission, () => {
+  eventLog.begin(running, metrics, admission, () => {
     const state = now.look()
     // [ND21] Readiness must not depend on how often it is probed.
     readiness.whyNot(state.groups)
@@ -170,7 +170,7 @@ export function serve(
   const edge = new Edge(recordings.recorder, request => recordings.ended(request))
   const dashboard = new DashboardAddress(statusPage, () => performance.now())
   const quorums = registers && new Set(Object.keys(registers))
-  const options = { edge, noRoomFor: fullness.noRoomFor, quorums }
+  const options = { edge, capacityErrorFor: capacity.capacityErrorFor, quorums }
   const node = {
     ...admitting(running, admission, options),
     anchors: anchorsOf(map),
@@ -217,7 +217,7 @@ export function serve(
       mismatch.metric(),
       unlisted.metric(),
       ...memory.metrics(),
-      ...fullness.metrics(),
+      ...capacity.metrics(),
       ...recorderMetrics(recordings),
       ...logMetrics(output),
       ...(application?.metrics() ?? []),
@@ -245,7 +245,7 @@ export function serve(
     logLines: async () => recentLines(await output.tail(), [...secrets, config.token]),
     events,
     residentBytes,
-    fullness: () => fullness.told(),
+    fullness: () => capacity.status(),
     stuck: limit => application?.stuck(limit) ?? { sagas: [], count: 0 },
     sagas: () => application?.sagas,
     log,
@@ -269,7 +269,7 @@ export function serve(
       dashboard,
       attach,
       attachClients,
-      clusterId: () => level.told().identity?.id,
+      clusterId: () => level.report().identity?.id,
     },
     backups: backups.source,
     part,

@@ -30,6 +30,8 @@ import { Bootstrap } from './bootstrap.ts'
 import { oldLimitBytes } from './capacity/heap-limit.ts'
 import { FullnessWatch } from './capacity/monitor.ts'
 import { ClusterLevel } from './cluster-version/cluster-version.ts'
+import { startGossip } from './gossip/gossip.ts'
+import { gossipResponder } from './gossip/responder.ts'
 import type { Log } from './logging/log.ts'
 import { Discovery, discoveryIntervalMs } from './members/discovery.ts'
 import { PresentMap } from './members/map-cache.ts'
@@ -71,7 +73,7 @@ export interface StartedActors {
   readonly registers: ShardMap['registers']
   readonly agreement: NodeAgreement
   readonly level: ClusterLevel
-  readonly fullness: FullnessWatch
+  readonly capacity: FullnessWatch
   readonly leaders: LocalLeaders
   /** Undefined if the cluster was never restored. Known once the node takes part. */
   timeline(): Timeline | undefined
@@ -108,7 +110,7 @@ export async function startActors(
     written: map.written ?? oldestLevel,
     identity: map.id === undefined ? undefined : { id: map.id, ...(map.isNamed && { isNamed: true }) },
     map: () => present.storedEpoch,
-    keep: facts => learn(folder, facts),
+    save: facts => learn(folder, facts),
     finalizesUpgrade: finalizeUpgrade === true,
     remind: () => log('warn', finalizeReminder, {}),
     onFinalized: () => log('info', 'the upgrade is finalized: rollback is no longer possible', {}),
@@ -117,7 +119,7 @@ export async function startActors(
   const onThisMachine = nodesBeside(self, present)
   const groups = () => Object.values(present.now.groups)
   let storage: DiskStorage | undefined
-  const fullness = new FullnessWatch({
+  const capacity = new FullnessWatch({
     node,
     folder,
     onThisMachine,
@@ -127,8 +129,9 @@ export async function startActors(
     isReadReplica: () => present.isReadReplica,
     log,
     events,
-    level,
   })
+  const report = () => ({ ...capacity.report(), level: level.report() })
+  const gossip = { type: gossipResponder, name: 'main', config: report }
   const bootstrap = new Bootstrap(config, data, level, log)
   const agreement = agreementOf(node, first, map, bootstrap, level, () =>
     discovery.clusterId?.isNamed ? discovery.clusterId.id : undefined,
@@ -138,7 +141,7 @@ export async function startActors(
     later: hasLauncher ? undefined : (config.later ?? []).map(({ id }) => id),
     present,
     agreement,
-    clusterId: () => level.told().identity,
+    clusterId: () => level.report().identity,
     recordAddress: member => recordAddress(member, { node: running, map: () => present.now, first, level }),
     onDuplicate: message => void stop().then(() => onFatal(new Failure(message, exitCode.usage)), onFatal),
     log,
@@ -166,7 +169,7 @@ export async function startActors(
       bootstrap.initialize(store) ??
       awaitedPeerWithData(folder, store),
     openStorage: () => {
-      storage = openStore(config, log, { state: { heapBytes: oldLimitBytes(), budget: fullness.budget } })
+      storage = openStore(config, log, { state: { heapBytes: oldLimitBytes(), budget: capacity.budget } })
       return storage
     },
     asked: () => present.asked,
@@ -176,7 +179,7 @@ export async function startActors(
     },
     onExchange: request => discovery.respond(request),
     server,
-    actors: [...actors, ...beside, fullness.placement, recording.placement],
+    actors: [...actors, ...beside, gossip, recording.placement],
     activate: laterActors(hosted),
     observer: watch({ node, events, metrics, log, hopeless, onTurn: () => leaders.onTurn() }),
     recorder: recording.recordings.recorder,
@@ -191,11 +194,11 @@ export async function startActors(
     },
     ...parts,
   }).catch((error: unknown) => {
-    fullness.stop()
+    capacity.stop()
     // The error itself says what to change, for example for a damaged store or one of another node.
     throw error instanceof Error ? new Failure(error.message) : error
   })
-  level.begin(running)
+  level.start(running)
   bootstrap.complete(running).catch(onFatal)
   present.begin(running)
   recording.begin(running)
@@ -203,14 +206,18 @@ export async function startActors(
   void discovery.begin(running)
   const discoveryTimer = setInterval(() => void discovery.tick(), discoveryIntervalMs).unref()
   const endWatch = watchLinks(() => running.links(), log)
-  void running.whenReady.then(() => fullness.begin(running))
+  let stopGossip: (() => void) | undefined
+  void running.whenReady.then(() => {
+    stopGossip = startGossip(running, members, [capacity, level])
+  })
   const stop = async () => {
     endWatch()
     leaders.stop()
     clearInterval(discoveryTimer)
     discovery.stop()
     present.stop()
-    fullness.stop()
+    stopGossip?.()
+    capacity.stop()
     await running.stop()
     // A node that has failed leaves its store open, which locks the folder.
     if (hasFailed) storage?.close()
@@ -226,7 +233,7 @@ export async function startActors(
     registers,
     agreement,
     level,
-    fullness,
+    capacity,
     leaders,
     stop,
   }

@@ -13,9 +13,9 @@ test.for([1, 2, 3])('[BU27] an emptied node guards its backups until it learns l
   const actors = {
     running: { storedLevel: () => stored, identity: { amnesiac: true } },
     level: {
-      told: () => ({ isNew: true }),
+      report: () => ({ isNew: true }),
       incarnations: () => heard,
-      look() {
+      tick() {
         stored = actual
       },
     },

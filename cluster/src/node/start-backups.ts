@@ -53,9 +53,9 @@ export function startBackups(
 ): Backups {
   const { backup, cluster, node, keyspaces, data } = config
   const { running, present, agreement, level, records } = actors
-  const clusterId = (): string | null => level.told().identity?.id ?? null
+  const clusterId = (): string | null => level.report().identity?.id ?? null
   const isUpgraded = recordOrigin(data, actors)
-  const dataDisk = { folder: data, budget: actors.fullness.budget }
+  const dataDisk = { folder: data, budget: actors.capacity.budget }
   const source = new BackupSource({
     dataDisk,
     storedLevel: () => running.storedLevel(),
@@ -84,7 +84,7 @@ export function startBackups(
     readyMs = monotonicMs()
   })
   const owner = (): Owner | undefined => {
-    const isRestored = clusterId() !== null && level.named() === undefined
+    const isRestored = clusterId() !== null && level.clusterId.generated() === undefined
     if (clusterId() === null && !isUpgraded && monotonicMs() - readyMs < clusterIdTimeoutMs) return undefined
     return { cluster, clusterId: clusterId(), timelineId: actors.timeline()?.id, isRestored, isUpgraded }
   }
@@ -115,7 +115,7 @@ export function startBackups(
 function recordOrigin(data: string, { running, level }: StartedActors): boolean {
   const recorded = keptMap(data)?.isUpgraded
   if (recorded !== undefined) return recorded
-  const isUpgraded = !level.told().isNew && !supports(running.storedLevel(), 'timelines')
+  const isUpgraded = !level.report().isNew && !supports(running.storedLevel(), 'timelines')
   learn(data, { isUpgraded })
   return isUpgraded
 }
@@ -128,10 +128,10 @@ export function levelReader({
   let isKnown = false
   return map => {
     isKnown ||=
-      running.storedLevel() > oldestLevel || (!level.told().isNew && running.identity?.amnesiac === false)
+      running.storedLevel() > oldestLevel || (!level.report().isNew && running.identity?.amnesiac === false)
     const members = map.groups[directoryGroup]?.members ?? []
     if (!isKnown && members.filter(id => level.incarnations().has(id)).length > members.length / 2) {
-      level.look()
+      level.tick()
       isKnown = true
     }
     return isKnown ? running.storedLevel() : undefined

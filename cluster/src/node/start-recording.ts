@@ -12,7 +12,7 @@ export interface Records {
   readonly data: OpenData
   readonly metrics: NodeMetrics
   readonly recording: NodeRecording
-  readonly tape: NodeTape
+  readonly eventLog: NodeTape
   readonly events: EventRing
   stop(): void
 }
@@ -24,10 +24,10 @@ export function startRecording({ node, recordValues }: NodeConfig, data: OpenDat
     folder: data.folder,
     recordValues,
   })
-  const tape = new NodeTape(recording.recordings.tape)
+  const eventLog = new NodeTape(recording.recordings.tape)
   const stop = () => {
-    tape.stop()
+    eventLog.stop()
     recording.stop()
   }
-  return { data, metrics, recording, tape, events: new EventRing(tape), stop }
+  return { data, metrics, recording, eventLog, events: new EventRing(eventLog), stop }
 }

@@ -103,7 +103,7 @@ export interface AdminOptions
   readonly stuck: (limit: number) => { readonly sagas: readonly StuckSaga[]; readonly count: number }
   readonly level: Pick<
     ClusterLevel,
-    'now' | 'told' | 'absentFounders' | 'incarnations' | 'mapsKept' | 'confirm' | 'hold'
+    'status' | 'report' | 'absentFounders' | 'incarnations' | 'storedMapEpochs' | 'confirm' | 'hold'
   >
   readonly backups: Pick<BackupSource, 'begin'>
   readonly recordings: RecordingSource
@@ -166,7 +166,7 @@ export function adminApp(options: AdminOptions): Hono {
   app.post('/nodes', c => changeNode(c, options))
   app.put('/keyspaces/:name', c => putKeyspace(c, options))
   app.delete('/keyspaces/:name', c => deleteKeyspace(c, options))
-  app.get('/level', c => json(c, options.level.now()))
+  app.get('/level', c => json(c, options.level.status()))
   app.post('/level', c => changeLevel(c, options.level))
   app.route('/', tokenRoutes(options))
   app.route('/sagas', sagaRoutes(options))

@@ -1,4 +1,4 @@
-/** `POST /admin/level`: ends the way back to the release before, or keeps it open (../cluster-version/SPEC.md). */
+/** `POST /admin/level`: finalizes an upgrade, or keeps the rollback window open (../cluster-version/SPEC.md). */
 import type { Context } from 'hono'
 import { z } from 'zod'
 import { Failure } from '../../process/failure.ts'
@@ -12,7 +12,7 @@ export type LevelOrder = z.output<typeof schema>
 
 export async function changeLevel(
   c: Context,
-  level: Pick<ClusterLevel, 'now' | 'confirm' | 'hold'>,
+  level: Pick<ClusterLevel, 'status' | 'confirm' | 'hold'>,
 ): Promise<Response> {
   const { way } = parse(schema, await jsonBody(c))
   try {
@@ -21,5 +21,5 @@ export async function changeLevel(
     if (error instanceof Failure) return problem(c, 409, 'refused', error.message)
     throw error
   }
-  return c.json(level.now())
+  return c.json(level.status())
 }

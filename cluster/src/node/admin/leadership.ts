@@ -1,4 +1,4 @@
-/** `POST /admin/leads`: a member of a group takes the lead, and keeps it until it fails (PX29). Any node can be asked. */
+/** `POST /admin/leads`, on any node: transfers a group's leadership to a member, until that member fails (PX29). */
 import { setTimeout as pause } from 'node:timers/promises'
 import { frontDoor, type GroupQuery, type GroupStatus, type ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
@@ -14,11 +14,11 @@ const schema = z.strictObject({ group: z.string(), node: z.string() })
 export type LeadOrder = z.output<typeof schema>
 export type Lead = Pick<GroupStatus, 'group' | 'node' | 'ballot'>
 
-/** A member that keeps up leads within some milliseconds. */
-const takenWithinMs = 3_000
-const lookMs = 25
-/** [ND14] Slots that a member which keeps up may not have applied yet (PX31, PX32). */
-const mostBehind = 64
+/** An up-to-date member becomes leader within milliseconds. */
+const transferTimeoutMs = 3_000
+const pollMs = 25
+/** [ND14] Slots that an up-to-date member may not have applied yet (PX31, PX32). */
+const maxLagSlots = 64
 
 interface Options {
   readonly node: Pick<GatewayNode, 'ask'>
@@ -32,21 +32,21 @@ export async function moveLead(c: Context, options: Options): Promise<Response> 
 
 const unavailable = (detail: string) => new BadInput(detail, 503, 'unavailable')
 
-/** Resolves when the node leads. Throws `BadInput` with what keeps it from that. */
-export async function handOver(order: LeadOrder, { node, map, monotonicMs }: Options): Promise<Lead> {
-  const { group } = order
-  const to = memberIn(order, map())
+/** Resolves when the node is the leader. Otherwise throws `HttpProblem` with the cause. */
+export async function handOver(request: LeadOrder, { node, map, monotonicMs }: Options): Promise<Lead> {
+  const { group } = request
+  const to = memberIn(request, map())
   const bounded = withDeadline(node, requestDeadline())
   const ask = async (member: NodeId, query: GroupQuery) => {
-    const answer = await bounded.ask(frontDoor(member, group), query, takenWithinMs)
-    return answer.outcome === 'answered' ? (answer.result as GroupStatus) : undefined
+    const response = await bounded.ask(frontDoor(member, group), query, transferTimeoutMs)
+    return response.outcome === 'answered' ? (response.result as GroupStatus) : undefined
   }
   const statusOf = (member: NodeId) => ask(member, { type: 'group.status' })
-  const until = async (isSo: (status: GroupStatus) => boolean | Promise<boolean>) => {
-    const deadline = monotonicMs() + takenWithinMs
-    for (; monotonicMs() < deadline; await pause(lookMs)) {
+  const until = async (condition: (status: GroupStatus) => boolean | Promise<boolean>) => {
+    const deadline = monotonicMs() + transferTimeoutMs
+    for (; monotonicMs() < deadline; await pause(pollMs)) {
       const status = await statusOf(to)
-      if (status !== undefined && (await isSo(status))) return status
+      if (status !== undefined && (await condition(status))) return status
     }
     return undefined
   }
@@ -55,7 +55,7 @@ export async function handOver(order: LeadOrder, { node, map, monotonicMs }: Opt
   if (leader === null) throw unavailable(`${group} currently has no leader`)
   const caughtUp = await until(async ({ applied }) => {
     const ahead = await statusOf(leader)
-    return ahead !== undefined && ahead.chosen - applied <= mostBehind
+    return ahead !== undefined && ahead.chosen - applied <= maxLagSlots
   })
   if (caughtUp === undefined)
     throw unavailable(

@@ -5,7 +5,7 @@ import { type GroupAudit, type GroupQuery, replicaAuditAt, type Walk } from '@sy
 
 type AuditWalk = Walk<GroupAudit | undefined>
 
-/** How long a step may hold up others. */
+/** How long a step may block the event loop. */
 const stepMs = 2
 const slotTimeoutMs = 2_000
 const pollMs = 10

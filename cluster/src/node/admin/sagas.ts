@@ -17,7 +17,7 @@ import {
   stateFilters,
 } from './saga-messages.ts'
 
-/** Provided by the application in this process. Expected failures are thrown as `BadInput`. */
+/** Provided by the application in this process. Expected failures are thrown as `HttpProblem`. */
 export interface SagaAdmin {
   list(query: SagaQuery): NodeSagas
   status(id: SagaId): Promise<SagaDetails | undefined>

@@ -1,30 +1,27 @@
-/**
- * Lets large bodies and answers of HTTP continue in order of arrival, when there is room for them (gateway/SPEC.md, GW23).
- * A waiting body is not read yet, so the kernel slows its client down.
- */
+/** Queues large HTTP bodies until they fit their budget (GW23). A queued body is unread, so TCP slows its client. */
 import type { Pace, Room } from './byte-budget.ts'
 
 interface Waiting {
   readonly bytes: number
   readonly due: number
-  readonly enter: (hasRoom: boolean) => void
+  readonly enter: (isAdmitted: boolean) => void
 }
 
 export class Gate {
-  readonly #room: Room
-  readonly #pace: Pace
+  readonly #budget: Room
+  readonly #throttle: Pace
   readonly #waitMs: number
   #waiting: Waiting[] = []
   #timer: NodeJS.Timeout | undefined
 
-  /** After `waitMs`, a client is told to try again. */
-  constructor(room: Room, pace: Pace, waitMs: number) {
-    this.#room = room
-    this.#pace = pace
+  /** After `waitMs`, a queued request is rejected. */
+  constructor(budget: Room, throttle: Pace, waitMs: number) {
+    this.#budget = budget
+    this.#throttle = throttle
     this.#waitMs = waitMs
   }
 
-  /** Resolves to false if there was no room in time. Otherwise call `leave` afterwards. */
+  /** Resolves to false on timeout. Otherwise call `leave` afterwards. */
   enter(bytes: number): Promise<boolean> {
     return new Promise(enter => {
       this.#waiting.push({ bytes, due: performance.now() + this.#waitMs, enter })
@@ -33,7 +30,7 @@ export class Gate {
   }
 
   leave(bytes: number): void {
-    this.#room.give(bytes)
+    this.#budget.give(bytes)
   }
 
   readonly #next = (): void => {
@@ -41,10 +38,10 @@ export class Gate {
     const waiting = this.#waiting
     let entered = 0
     for (const { bytes, due, enter } of waiting) {
-      const hasRoom = this.#isFree(bytes)
-      if (!hasRoom && due > now) break
+      const isAdmitted = this.#tryReserve(bytes)
+      if (!isAdmitted && due > now) break
       entered++
-      enter(hasRoom)
+      enter(isAdmitted)
     }
     this.#waiting = waiting.slice(entered)
     clearTimeout(this.#timer)
@@ -52,10 +49,10 @@ export class Gate {
     if (first !== undefined) this.#timer = setTimeout(this.#next, first.due - now)
   }
 
-  #isFree(bytes: number): boolean {
-    if (!this.#pace.take(bytes, this.#next)) return false
-    const isFree = this.#room.take(bytes)
-    if (!isFree) this.#room.whenGiven(this.#next)
-    return isFree
+  #tryReserve(bytes: number): boolean {
+    if (!this.#throttle.take(bytes, this.#next)) return false
+    const isReserved = this.#budget.take(bytes)
+    if (!isReserved) this.#budget.onRelease(this.#next)
+    return isReserved
   }
 }

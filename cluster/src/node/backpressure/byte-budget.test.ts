@@ -22,7 +22,7 @@ test('[GW22] small values, and a value that is alone, always find room', () => {
   expect(room.take(smallBytes + 1)).toBe(false)
   expect(room.take(smallBytes)).toBe(true)
   let again = 0
-  room.whenGiven(() => again++)
+  room.onRelease(() => again++)
   expect(room.isWanted).toBe(true)
   room.give(2 * mebibyte)
   expect(room.isWanted).toBe(false)

@@ -1,6 +1,4 @@
-/**
- * `Room` limits how many bytes are in use at a time, and `Pace` how many are handled in one round of the event loop.
- */
+/** `ByteBudget` limits the bytes in use at a time, and `ByteThrottle` those handled per event loop iteration. */
 
 /** Values up to this size never wait for larger ones. Their number bounds them. */
 export const smallBytes = 16 * 1024
@@ -18,15 +16,12 @@ export class Room {
     return this.#taken
   }
 
-  /** Whether somebody waits for room. */
+  /** Whether a caller is waiting for capacity. */
   get isWanted(): boolean {
     return this.#waiting.size > 0
   }
 
-  /**
-   * Returns false if there is no room. Small values always find room. So does a value that is alone, or it could
-   * never be served.
-   */
+  /** Returns false if the value does not fit. Small values always fit. So does a sole value, or it would starve. */
   take(bytes: number): boolean {
     if (bytes > smallBytes && this.#taken > 0 && this.#taken + bytes > this.bytes) return false
     this.#taken += bytes
@@ -38,29 +33,26 @@ export class Room {
     if (this.#waiting.size === 0) return
     const waiting = [...this.#waiting]
     this.#waiting.clear()
-    // Not at once, because the caller is in the middle of something.
+    // Deferred, to avoid re-entering the caller.
     setImmediate(() => {
       for (const tryAgain of waiting) tryAgain()
     })
   }
 
-  /** Calls `tryAgain` once, after some room was given back. */
-  whenGiven(tryAgain: () => void): void {
+  /** Calls `tryAgain` once, after the next release. */
+  onRelease(tryAgain: () => void): void {
     this.#waiting.add(tryAgain)
   }
 }
 
-/**
- * [GW24] How many bytes of large values one round of the event loop handles. This takes about ten milliseconds, so
- * votes and small requests go in between.
- */
+/** [GW24] Handling this much takes about 10 ms, so that votes and small requests can run in between. */
 const roundBytes = 4 * 1024 * 1024
 
 export class Pace {
   #left = roundBytes
   #waiting: (() => void)[] = []
 
-  /** Returns false if enough was done in this round. Then `tryAgain` is called in the next one. */
+  /** Returns false if this iteration's share is used up, and then calls `tryAgain` in the next one. */
   take(bytes: number, tryAgain: () => void): boolean {
     if (this.#left <= 0) {
       this.#waiting.push(tryAgain)

@@ -7,19 +7,18 @@ import { Pace, Room } from './byte-budget.ts'
 const mebibyte = 1024 * 1024
 
 export class Memory {
-  /** `requests`: for requests with large values. `answers`: for large answers that are still unread. */
+  /** `requests`: for requests with large values. `answers`: for large responses that are still unread. */
   readonly requests: Room
   readonly answers: Room
   readonly pace = new Pace()
-  /** The entrances for HTTP. */
+  /** The queues for HTTP. */
   readonly bodies: Gate
   readonly replies: Gate
 
   /** A value takes several times its size: it is parsed, proposed, written, and sent to the other nodes. */
   constructor(heapBytes: number = getHeapStatistics().heap_size_limit, waitMs = 5_000) {
     const share = Math.max(16 * mebibyte, heapBytes / 32)
-    // As much as may wait for a link (runtime/src/mesh/SPEC.md, MS11), because a value goes over one if another node
-    // leads.
+    // Matches the send buffer of a mesh link (MS11), which a value crosses if another node is the leader.
     this.requests = new Room(Math.min(share, 32 * mebibyte))
     this.answers = new Room(share)
     this.bodies = new Gate(this.requests, this.pace, waitMs)

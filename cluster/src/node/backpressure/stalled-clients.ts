@@ -1,42 +1,39 @@
-/**
- * Finds clients whose bytes stand still in memory (gateway/SPEC.md, GW21): unread answers, and frames that never become
- * complete. One look per second at all clients costs nothing for clients that read and write.
- */
+/** Finds clients with unread responses or incomplete frames (GW21). Periodic checks cost active clients nothing. */
 import type { Room } from './byte-budget.ts'
 
 export const lookMs = 1_000
-/** After how many looks a client is disconnected: in any case, and when others need the room. */
-const patience = { most: 60, least: 5 } as const
+/** Checks before a stalled client is disconnected: `max` in any case, `min` under memory pressure. */
+const stallLimit = { max: 60, min: 5 } as const
 
 /** One direction of a connection. */
 export class Flow {
   bytes = 0
-  /** For how many looks nothing has moved. */
-  still = 0
-  #moves = -1
+  /** Consecutive checks without progress. */
+  stalledChecks = 0
+  #frames = -1
 
-  /** `moves`: how many frames have gone in this direction. */
-  look(bytes: number, moves: number): void {
-    this.still = bytes > 0 && moves === this.#moves ? this.still + 1 : 0
+  /** `frames`: the number of frames transferred in this direction. */
+  check(bytes: number, frames: number): void {
+    this.stalledChecks = bytes > 0 && frames === this.#frames ? this.stalledChecks + 1 : 0
     this.bytes = bytes
-    this.#moves = moves
+    this.#frames = frames
   }
 }
 
-/** The clients to disconnect. When others need the room, this starts with those that have stood still longest. */
+/** The clients to disconnect. Under memory pressure, those that have stalled longest go first. */
 export function stuck<Client>(
   clients: readonly Client[],
   flowOf: (client: Client) => Flow,
-  room: Pick<Room, 'bytes' | 'isWanted'>,
+  budget: Pick<Room, 'bytes' | 'isWanted'>,
 ): Client[] {
   let bytes = 0
   let longest = 0
   for (const client of clients) {
     const flow = flowOf(client)
     bytes += flow.bytes
-    longest = Math.max(longest, flow.still)
+    longest = Math.max(longest, flow.stalledChecks)
   }
-  const isCrowded = room.isWanted || bytes > room.bytes
-  const most = isCrowded ? Math.min(Math.max(longest, patience.least), patience.most) : patience.most
-  return clients.filter(client => flowOf(client).still >= most)
+  const isUnderPressure = budget.isWanted || bytes > budget.bytes
+  const max = isUnderPressure ? Math.min(Math.max(longest, stallLimit.min), stallLimit.max) : stallLimit.max
+  return clients.filter(client => flowOf(client).stalledChecks >= max)
 }

@@ -1,4 +1,4 @@
-/** The approximate size of the values in a request or an answer. The rest is always small. */
+/** The approximate size of the values in a request or a response. The rest is always small. */
 import {
   type Operation,
   type OperationResult,
@@ -8,7 +8,7 @@ import {
   sizeOfResult,
 } from '@synod/actors'
 
-/** Whether the answer contains stored values, which may be of any size. */
+/** Whether the response contains stored values, which may be of any size. */
 export function readsValues(request: SessionRequest): boolean {
   switch (request.type) {
     case 'transact':
@@ -23,11 +23,11 @@ export function readsValues(request: SessionRequest): boolean {
 
 const isRead = ({ op }: Operation) => op === 'get' || op === 'scan'
 
-export function bytesRead(answer: SessionAnswer): number {
-  if (answer.type === 'read' && answer.status === 'ok') return bytesOfResults(answer.values)
-  if (answer.type === 'scanned' && answer.status === 'ok') return sizeOfResult(answer)
-  if (answer.type !== 'transacted' || answer.outcome.status !== 'committed') return 0
-  return bytesOfResults(answer.outcome.results)
+export function bytesRead(response: SessionAnswer): number {
+  if (response.type === 'read' && response.status === 'ok') return bytesOfResults(response.values)
+  if (response.type === 'scanned' && response.status === 'ok') return sizeOfResult(response)
+  if (response.type !== 'transacted' || response.outcome.status !== 'committed') return 0
+  return bytesOfResults(response.outcome.results)
 }
 
 export function bytesOfResults(results: readonly OperationResult[]): number {

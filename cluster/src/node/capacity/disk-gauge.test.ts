@@ -29,7 +29,7 @@ test('a folder that disappears changes nothing', () => {
   const folder = mkdtempSync(join(tmpdir(), 'synod-gauge-'))
   const gauge = new DiskGauge(folder, 1)
   rmdirSync(folder)
-  gauge.look()
+  gauge.sample()
   expect(gauge.use(noData).freeBytes).toBeGreaterThan(0)
 })
 
@@ -47,6 +47,6 @@ test('[FU6] when another program fills the disk, the reserve exceeds the free sp
   const gauge = new DiskGauge(tmpdir(), 1)
   const { freeBytes } = gauge.use(noData)
   vi.spyOn(gauge, 'availableBytes').mockReturnValue(10 * freeBytes)
-  gauge.look()
+  gauge.sample()
   expect(gauge.use(noData).lowBytes).toBe(freeBytes + 128 * mb)
 })

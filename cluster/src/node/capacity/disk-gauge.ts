@@ -4,25 +4,16 @@ import { freeBytesAt } from '@synod/runtime/disk-space'
 import type { StoreSpace } from '@synod/runtime/host'
 import type { WorkPriority } from '@synod/runtime/protocol'
 import { codeOf } from '../../process/failure.ts'
-import type { DiskUse } from './policy.ts'
+import type { DiskUse } from '../gossip/messages.ts'
 
-/**
- * The space that a start needs: it moves the journal into the table of rows, and both may have 32 MB, as may the
- * write-ahead log.
- */
+/** A start moves the journal into the table of rows. Each may have 32 MB, as may the write-ahead log. */
 const startBytes = 64 << 20
 /** A checkpoint first writes every page that it changes to a write-ahead log: at worst one for each row. */
 const maxCheckpointBytes = 128 << 20
-/**
- * The space that a sweep of the data writes before it erases anything, as a multiple of the data; it includes changes
- * in the meantime (actors/src/replica/compat/sweep.ts).
- */
-const sweepTimes = 1.5
-/**
- * Space used within these last looks may be used once more, because rows are written again when they are flushed and
- * moved.
- */
-const looksBack = 10
+/** A sweep (replica/compat/sweep.ts) writes this multiple of the data, with concurrent changes, before it erases any. */
+const sweepFactor = 1.5
+/** Space used within this many samples may be needed again, because flushes and moves rewrite the rows. */
+const windowSamples = 10
 
 export interface StoredData {
   /** `node.db`. */
@@ -52,12 +43,12 @@ export class DiskGauge {
     this.#freeBytes = freeBytesAt(folder)
   }
 
-  look(): void {
+  sample(): void {
     this.#ifFolderExists(() => {
       this.#ballastBytes = this.#nodes * ballastBytes(this.#folder)
     })
     this.#free.push(this.availableBytes('reclaim') + this.#ballastBytes)
-    if (this.#free.length > looksBack) this.#free.shift()
+    if (this.#free.length > windowSamples) this.#free.shift()
   }
 
   /** [FU30] The space that work of this priority may use now. It can be negative. */
@@ -83,7 +74,7 @@ export class DiskGauge {
       lowBytes: this.#normalReserveBytes + Math.min(taken, freeBytes),
       untouchedBytes: withReserve(0),
       // The segments also contain replaced values, which a sweep does not write again.
-      sweepBytes: withReserve(sweepTimes * Math.min(segmentBytes, state.usedBytes) - store.spareBytes),
+      sweepBytes: withReserve(sweepFactor * Math.min(segmentBytes, state.usedBytes) - store.spareBytes),
       state,
     }
   }

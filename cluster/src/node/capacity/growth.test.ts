@@ -47,7 +47,10 @@ test('[FU1] a request without room for its data is refused with 507, and reaches
     return Promise.resolve({ outcome: 'timeout' })
   })
   const app = createGateway({
-    node: { ...node, noRoomFor: request => (leftBy(request) === leaves.rows ? 'n1 is full' : undefined) },
+    node: {
+      ...node,
+      capacityErrorFor: request => (leftBy(request) === leaves.rows ? 'n1 is full' : undefined),
+    },
     cluster: 'test',
     statusPage: undefined,
     shop: true,

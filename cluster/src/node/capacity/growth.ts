@@ -1,29 +1,26 @@
-/** How much data a client's request leaves behind. The more it leaves, the earlier it is refused. */
+/** Classifies requests by the storage growth that they cause. Higher classes are rejected earlier. */
 import type { Operation, OrdersRequest, PaymentRequest, SessionRequest, StockRequest } from '@synod/actors'
 
 export type ClientRequest = SessionRequest | OrdersRequest | StockRequest | PaymentRequest
 
 export const leaves = {
   nothing: 0,
-  /**
-   * Changes numbers or removes rows. Still allowed when there is no room, so that people can delete data to make
-   * some.
-   */
+  /** Changes numbers or removes rows. Allowed at full capacity, so that users can free space. */
   change: 1,
-  /** An answer that is kept for retries: for a day under an `Idempotency-Key`. */
+  /** A result that is stored for retries: for a day under an `Idempotency-Key`. */
   answer: 2,
   rows: 3,
 } as const
 
 export function leftBy(request: ClientRequest): number {
-  const own = leftByItself(request)
+  const own = growthWithoutResult(request)
   return 'retainMs' in request && own < leaves.answer ? leaves.answer : own
 }
 
-function leftByItself(request: ClientRequest): number {
+function growthWithoutResult(request: ClientRequest): number {
   switch (request.type) {
     case 'transact':
-      return Math.max(...request.operations.map(leftByOne))
+      return Math.max(...request.operations.map(growthOfOperation))
     case 'create':
     case 'addItem':
     case 'batchInit':
@@ -41,7 +38,7 @@ function leftByItself(request: ClientRequest): number {
   }
 }
 
-function leftByOne(operation: Operation): number {
+function growthOfOperation(operation: Operation): number {
   switch (operation.op) {
     case 'put':
     case 'append':
@@ -101,7 +98,7 @@ export class DeletionAllowance {
     this.#maxOperations = maxOperations
   }
 
-  /** `refuses`: the lowest value of `leaves` that is rejected. */
+  /** `refuses`: the lowest `storageGrowth` that is rejected. */
   observe(refuses: number): void {
     this.#remaining = refuses === leaves.change ? (this.#remaining ?? this.#maxOperations) : undefined
   }

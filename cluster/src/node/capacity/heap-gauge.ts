@@ -1,7 +1,6 @@
 /**
- * Measures how much of V8's heap is live data. Before a major collection, garbage cannot be distinguished from data,
- * so it measures right after each one. The young generation does not count, because its size is separate from the
- * limit.
+ * Measures the live data in V8's heap right after each major collection, when it contains no garbage. The young
+ * generation does not count, because it has a separate limit.
  */
 import {
   constants,
@@ -10,12 +9,12 @@ import {
   PerformanceObserver,
   performance,
 } from 'node:perf_hooks'
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
+import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { oldLimitBytes } from './heap-limit.ts'
-import type { HeapUse } from './policy.ts'
+import type { HeapUse } from '../gossip/messages.ts'
+import { oldLimitBytes, oldUsedBytes } from './heap-limit.ts'
 
-/** The largest share of time for collections on request. They stop the node, for a second at some gigabytes. */
+/** The maximum share of time for forced collections. They pause the node, for a second at several gigabytes. */
 const collectingShare = 1 / 50
 
 export class HeapGauge {
@@ -23,9 +22,9 @@ export class HeapGauge {
   readonly #observer: PerformanceObserver
   #collect: Collect | undefined
   readonly #readBufferBytes: () => number
-  #usedBytes = oldBytes()
+  #usedBytes = oldUsedBytes()
   #bufferBytes = 0
-  #restUntil = Number.NEGATIVE_INFINITY
+  #nextCollectionMs = Number.NEGATIVE_INFINITY
 
   constructor(readBufferBytes: () => number = () => 0) {
     this.#readBufferBytes = readBufferBytes
@@ -39,18 +38,15 @@ export class HeapGauge {
     return { usedBytes: this.#usedBytes, limitBytes: this.limitBytes, bufferBytes: this.#bufferBytes }
   }
 
-  /**
-   * Measures again. Returns false if the last time was a moment ago. V8 by itself may not collect for hours if little
-   * is written.
-   */
+  /** Forces a collection, which an idle V8 may omit for hours. Returns false if the last one was too recent. */
   collect(): boolean {
-    const begun = performance.now()
-    if (begun < this.#restUntil) return false
+    const startMs = performance.now()
+    if (startMs < this.#nextCollectionMs) return false
     this.#collect ??= collector()
     this.#collect({ type: 'major' })
     const now = performance.now()
     this.#measure()
-    this.#restUntil = now + (now - begun) / collectingShare
+    this.#nextCollectionMs = now + (now - startMs) / collectingShare
     return true
   }
 
@@ -59,7 +55,7 @@ export class HeapGauge {
   }
 
   #measure(): void {
-    this.#usedBytes = oldBytes()
+    this.#usedBytes = oldUsedBytes()
     this.#bufferBytes = this.#readBufferBytes()
   }
 }
@@ -83,12 +79,4 @@ function collector(): Collect {
 function isMajor(entry: PerformanceEntry): boolean {
   const { detail } = entry as PerformanceEntry & { readonly detail: NodeGCPerformanceDetail }
   return detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR
-}
-
-function oldBytes(): number {
-  let bytes = 0
-  for (const { space_name, space_used_size } of getHeapSpaceStatistics()) {
-    if (!space_name.startsWith('new_')) bytes += space_used_size
-  }
-  return bytes
 }

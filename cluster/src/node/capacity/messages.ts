@@ -1,18 +1,13 @@
-/** The messages for people when there is no room: which node lacks what, and the remedy. */
+/** The messages of capacity errors: which node lacks which resource, and the remedy. */
 import type { NodeId } from '@synod/runtime/protocol'
-import {
-  capacityOf,
-  type Fullness,
-  type HeapUse,
-  heapOfRows,
-  isLimitedByRollback,
-  mostShare,
-} from './policy.ts'
+import type { CapacityReport, HeapUse } from '../gossip/messages.ts'
+import { capacityOf, heapOfRows, isLimitedByRollback, mostShare } from './policy.ts'
 
-type Told = readonly [node: NodeId, fullness: Fullness]
+type NodeReport = readonly [node: NodeId, report: CapacityReport]
 
-export function refusal(heard: ReadonlyMap<NodeId, Fullness>): string {
-  const lacking = (what: Fullness['lacks']) => [...heard].filter(([, { lacks }]) => lacks === what).sort()
+export function refusal(reports: ReadonlyMap<NodeId, CapacityReport>): string {
+  const lacking = (what: CapacityReport['lacks']) =>
+    [...reports].filter(([, { lacks }]) => lacks === what).sort()
   return [
     ...rollbackText(lacking('heap').filter(([, { heap }]) => isLimitedByRollback(heap))),
     ...heapText(lacking('heap').filter(([, { heap }]) => !isLimitedByRollback(heap))),
@@ -23,7 +18,7 @@ export function refusal(heard: ReadonlyMap<NodeId, Fullness>): string {
 const finalize =
   'finalize the upgrade, which disables rollback (synod upgrade --confirm, or the option finalizeUpgrade of join)'
 
-function rollbackText(full: readonly Told[]): string[] {
+function rollbackText(full: readonly NodeReport[]): string[] {
   if (full.length === 0) return []
   const usage = full.map(
     ([node, { heap }]) =>
@@ -36,22 +31,22 @@ function rollbackText(full: readonly Told[]): string[] {
   ]
 }
 
-function heapText(full: readonly Told[]): string[] {
+function heapText(full: readonly NodeReport[]): string[] {
   if (full.length === 0) return []
-  const said = full.map(([node, { heap }]) => `${node} uses ${ofLimit(heap)} of its heap`)
-  const least = Math.min(...full.map(([, { heap }]) => heap.limitBytes))
+  const usage = full.map(([node, { heap }]) => `${node} uses ${ofLimit(heap)} of its heap`)
+  const smallest = Math.min(...full.map(([, { heap }]) => heap.limitBytes))
   return [
-    `${said.join(', ')}, and the limit for data is ${Math.round(100 * mostShare)} %`,
-    `Delete data of quorum keyspaces, if any, or restart the nodes with a larger heap: ${withHeap(2 * least)}`,
+    `${usage.join(', ')}, and the limit for data is ${Math.round(100 * mostShare)} %`,
+    `Delete data of quorum keyspaces, if any, or restart the nodes with a larger heap: ${withHeap(2 * smallest)}`,
   ]
 }
 
-function diskText(full: readonly Told[]): string[] {
+function diskText(full: readonly NodeReport[]): string[] {
   if (full.length === 0) return []
-  const said = full.map(([node, { disk }]) => `the disk of ${node} has ${inMb(disk.freeBytes)} MB left`)
+  const usage = full.map(([node, { disk }]) => `the disk of ${node} has ${inMb(disk.freeBytes)} MB left`)
   const low = Math.max(...full.map(([, { disk }]) => disk.lowBytes))
   return [
-    `${said.join(', ')}, and ${inMb(low)} MB are reserved`,
+    `${usage.join(', ')}, and ${inMb(low)} MB are reserved`,
     'Free some space on the disks of the data folders, or delete data',
   ]
 }
@@ -59,12 +54,12 @@ function diskText(full: readonly Told[]): string[] {
 /** The largest size of a row in a batch. */
 const rowBytes = 400
 /** The largest share of the heap in use after a batch. */
-const mostWithBatch = 0.8
+const maxShareWithBatch = 0.8
 
 /** A batch is one request of up to a million rows, so its size is checked beforehand. */
-export function noRoomForBatch(rows: number, { heap, disk }: Fullness): string | undefined {
+export function noRoomForBatch(rows: number, { heap, disk }: CapacityReport): string | undefined {
   const bytes = rows * rowBytes
-  if (rows === 0 || bytes <= capacityOf({ heap, disk }, mostWithBatch)) return undefined
+  if (rows === 0 || bytes <= capacityOf({ heap, disk }, maxShareWithBatch)) return undefined
   const problem = `not enough capacity for ${rows} rows, which need up to ${inMb(bytes)} MB`
   const usedBytes = heapOfRows({ heap, disk })
   if (usedBytes === undefined || bytes > disk.freeBytes - disk.lowBytes) {

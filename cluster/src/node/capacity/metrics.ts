@@ -1,12 +1,12 @@
-/** The metrics about how full a node is, for `/metrics`. */
+/** The metrics for capacity and background activities. */
 import type { ActivityStatus } from '@synod/runtime/protocol'
+import type { CapacityReport } from '../gossip/messages.ts'
 import { counter, gauge, type Metric, type Sample } from '../metrics/metric.ts'
-import type { Fullness } from './policy.ts'
 
 export function fullnessMetrics(
-  { heap, disk }: Fullness,
-  refuses: boolean,
-  refused: number,
+  { heap, disk }: CapacityReport,
+  isRejecting: boolean,
+  rejected: number,
 ): readonly Metric[] {
   const { usedBytes = 0, spareBytes = 0 } = disk.state ?? {}
   return [
@@ -25,8 +25,12 @@ export function fullnessMetrics(
       'Estimated heap usage after a rollback; 0 once the upgrade is finalized',
       heap.rollbackBytes ?? 0,
     ),
-    gauge('synod_full', '1 while requests that would store more data are rejected, else 0', refuses ? 1 : 0),
-    counter('synod_full_refused_total', 'Requests rejected for lack of memory or disk space', refused),
+    gauge(
+      'synod_full',
+      '1 while requests that would store more data are rejected, else 0',
+      isRejecting ? 1 : 0,
+    ),
+    counter('synod_full_refused_total', 'Requests rejected for lack of memory or disk space', rejected),
   ]
 }
 

@@ -1,11 +1,10 @@
-/**
- * Watches how full this node and the others are, and refuses requests that would store more data if there is no room.
- */
+/** Monitors the heap and disk of this node and its peers, and rejects requests for which capacity is lacking. */
 import { directoryGroup, frontDoor, type GroupConfig, type GroupFigures } from '@synod/actors'
 import type { RunningNode, StoreSpace } from '@synod/runtime/host'
-import { address, Budget, type Figures, heapShares, type NodeId } from '@synod/runtime/protocol'
-import type { ClusterLevel } from '../cluster-version/cluster-version.ts'
-import { type Answered, question, teller } from '../gossip/responder.ts'
+import { Budget, type Figures, heapShares, type NodeId } from '@synod/runtime/protocol'
+import type { GossipSubscriber } from '../gossip/gossip.ts'
+import type { CapacityReport, HeapUse } from '../gossip/messages.ts'
+import { gossipAddress } from '../gossip/responder.ts'
 import type { EventRing } from '../logging/event-ring.ts'
 import type { Log } from '../logging/log.ts'
 import type { Metric } from '../metrics/metric.ts'
@@ -18,8 +17,6 @@ import { noRoomForBatch, refusal } from './messages.ts'
 import { activityMetrics, fullnessMetrics } from './metrics.ts'
 import {
   capacityOf,
-  type Fullness,
-  type HeapUse,
   majorityHasDiskSpace,
   refusedByAll,
   refusesNone,
@@ -27,11 +24,11 @@ import {
   verdictOn,
 } from './policy.ts'
 
-const everyMs = 1_000
-/** After this many looks, the other nodes have reported a shortage that began at the same time. */
-const settledLooks = 3
-/** Looks between two collections of a full node in which nothing changes. Each may stop it for a second. */
-const longestPause = 64
+const activityLogMs = 1_000
+/** After this many ticks, the peers have reported a shortage that began at the same time. */
+const settleTicks = 3
+/** Between two forced collections of an idle, full node. Each may pause it for a second. */
+const maxBackoffTicks = 64
 
 export interface WatchedNode {
   readonly node: NodeId
@@ -40,32 +37,22 @@ export interface WatchedNode {
   readonly onThisMachine: number
   readonly stateSpace: () => StoreSpace | undefined
   readonly members: () => readonly NodeId[]
-  /** With their present members. */
   readonly groups: () => readonly Pick<GroupConfig, 'group' | 'members'>[]
   readonly isReadReplica?: () => boolean
   readonly log: Log
   readonly events: EventRing
-  /** What else the nodes tell each other with the same message. */
-  readonly level: Pick<ClusterLevel, 'told' | 'heard' | 'look'>
 }
 
-type Running = Pick<RunningNode, 'request' | 'tell' | 'turn' | 'space' | 'kernel'>
+type Running = Pick<RunningNode, 'tell' | 'turn' | 'space' | 'kernel'>
 
-/** A node's status for people. */
-export interface FullnessStatus extends Fullness {
-  /** The reason why requests that would store more data are refused, or null if they are not. */
+export interface FullnessStatus extends CapacityReport {
+  /** The capacity error, or null if all requests are accepted. */
   readonly refusal: string | null
   /** Missing before 0.4.0. */
   readonly activities?: readonly DescribedActivity[]
 }
 
-export class FullnessWatch {
-  /** To be placed on the node. */
-  readonly placement = {
-    type: teller,
-    name: 'main',
-    config: () => ({ ...this.#own, level: this.#watched.level.told() }),
-  }
+export class FullnessWatch implements GossipSubscriber {
   readonly budget: Budget = new Budget({
     heapBytes: () => heapShares(this.#heap.limitBytes).backgroundBytes,
     diskBytes: priority => this.#disk.availableBytes(priority),
@@ -76,109 +63,103 @@ export class FullnessWatch {
   readonly #activityLog: ActivityLog
   /** It also runs while the node recovers. */
   readonly #activityTimer: NodeJS.Timeout
-  readonly #watched: WatchedNode
+  readonly #ports: WatchedNode
   readonly #heap = new HeapGauge(() => totalOf(this.#figures(), 'cacheBytes', 'dirtyBytes'))
   readonly #disk: DiskGauge
-  readonly #heard = new Map<NodeId, Fullness>()
+  readonly #reports = new Map<NodeId, CapacityReport>()
   readonly #keyedDeletions = new DeletionAllowance()
   #running: Running | undefined
-  #own: Fullness
-  #refuses: number = refusesNone
-  #refusal: string | undefined
-  #refused = 0
-  /** Consecutive looks that found too little disk space for new data. */
-  #lowLooks = 0
+  #own: CapacityReport
+  #rejectedGrowth: number = refusesNone
+  #error: string | undefined
+  #rejectedCount = 0
+  /** Consecutive ticks that found too little disk space for new data. */
+  #lowDiskTicks = 0
   /** The last turn whose live data was measured. Undefined before the first collection. */
-  #countedTurn: number | undefined
-  /** How many looks pass before the same turn is counted again, and how many of them are left. */
-  #pause = 1
-  #looksLeft = 0
-  #timer: NodeJS.Timeout | undefined
+  #measuredTurn: number | undefined
+  /** The ticks before the same turn is measured again, and how many of them are left. */
+  #backoffTicks = 1
+  #ticksLeft = 0
 
   /** The folder must exist. */
-  constructor(watched: WatchedNode) {
-    this.#watched = watched
-    this.#disk = new DiskGauge(watched.folder, watched.onThisMachine)
+  constructor(ports: WatchedNode) {
+    this.#ports = ports
+    this.#disk = new DiskGauge(ports.folder, ports.onThisMachine)
     this.#own = {
       heap: this.#heap.use(),
       disk: this.#disk.use(noData),
       refuses: refusesNone,
       lacks: null,
     }
-    this.#activityLog = new ActivityLog(watched.log)
+    this.#activityLog = new ActivityLog(ports.log)
     this.#activityTimer = setInterval(() => {
       for (const activity of this.budget.activities()) this.#activityLog.observe(activity)
-    }, everyMs).unref()
-  }
-
-  /** Call it once the data is loaded. */
-  begin(running: Running): void {
-    this.#running = running
-    this.#look(running)
-    this.#timer = setInterval(() => this.#look(running), everyMs).unref()
+    }, activityLogMs).unref()
   }
 
   stop(): void {
-    clearInterval(this.#timer)
     clearInterval(this.#activityTimer)
     this.#heap.stop()
   }
 
-  /** The reason why a request that would leave too much behind is refused, or undefined. */
-  readonly noRoomFor = (request: ClientRequest): string | undefined => {
-    if (this.#refuses === refusesNone && request.type !== 'batchInit') return undefined
-    const isRefused =
-      leftBy(request) >= this.#refuses && !isDeletion(request) && !this.#keyedDeletions.admits(request)
-    const why = isRefused ? this.#refusal : noRoomForBatch(rowsOfBatch(request), this.#own)
-    if (why !== undefined) this.#refused += 1
+  /** Why the request is rejected, or undefined if it is accepted. */
+  readonly capacityErrorFor = (request: ClientRequest): string | undefined => {
+    if (this.#rejectedGrowth === refusesNone && request.type !== 'batchInit') return undefined
+    const isRejected =
+      leftBy(request) >= this.#rejectedGrowth && !isDeletion(request) && !this.#keyedDeletions.admits(request)
+    const why = isRejected ? this.#error : noRoomForBatch(rowsOfBatch(request), this.#own)
+    if (why !== undefined) this.#rejectedCount += 1
     return why
   }
 
-  /** The reason why an application may not leave this much behind (`leaves`), or undefined if it may. */
-  readonly noRoom = (left: number): string | undefined => (left >= this.#refuses ? this.#refusal : undefined)
+  /** The same for an application's write with this `storageGrowth`. */
+  readonly capacityError = (growth: number): string | undefined =>
+    growth >= this.#rejectedGrowth ? this.#error : undefined
 
-  /** How many more bytes of rows a node takes. Undefined if it is not heard. */
-  roomOn(node: NodeId): number | undefined {
-    const fullness = this.#heard.get(node)
-    return fullness && (fullness.lacks === 'heap' ? 0 : capacityOf(fullness))
+  /** The bytes of further rows that a node can store. Undefined without a report. */
+  freeBytesOn(node: NodeId): number | undefined {
+    const report = this.#reports.get(node)
+    return report && (report.lacks === 'heap' ? 0 : capacityOf(report))
   }
 
-  told(): FullnessStatus {
+  report(): CapacityReport {
+    return this.#own
+  }
+
+  status(): FullnessStatus {
     return {
       ...this.#own,
-      refusal: this.#refusal ?? null,
+      refusal: this.#error ?? null,
       activities: listedActivities(this.budget.activities()),
     }
   }
 
   metrics(): readonly Metric[] {
     return [
-      ...fullnessMetrics(this.#own, this.#refusal !== undefined, this.#refused),
+      ...fullnessMetrics(this.#own, this.#error !== undefined, this.#rejectedCount),
       ...activityMetrics(this.budget.activities()),
     ]
   }
 
-  #look(running: Running): void {
+  tick(running: Running): void {
+    this.#running = running
     const before = this.#own.refuses
     const figures = this.#figures()
-    this.#disk.look()
+    this.#disk.sample()
     const disk = this.#disk.use({
       store: running.space(),
-      state: this.#watched.stateSpace() ?? noData.state,
+      state: this.#ports.stateSpace() ?? noData.state,
       dirtyBytes: totalOf(figures, 'dirtyBytes'),
       segmentBytes: totalOf(figures, 'segmentBytes'),
     })
     // The last measurement may include garbage, such as deleted data and evicted rows.
-    if (verdictOn(this.#heapUse(figures), disk, before).lacks === 'heap') this.#count(running.turn())
+    if (verdictOn(this.#heapUse(figures), disk, before).lacks === 'heap') this.#collectGarbage(running.turn())
     const heap = this.#heapUse(figures)
     this.#own = { heap, disk, ...verdictOn(heap, disk, before) }
-    this.#heard.set(this.#watched.node, this.#own)
+    this.#reports.set(this.#ports.node, this.#own)
     if (disk.freeBytes < disk.sweepBytes) this.#holdSweeps(running)
-    this.#lowLooks = disk.freeBytes < disk.lowBytes ? this.#lowLooks + 1 : 0
-    if (this.#lowLooks > 0) this.#reportLowDisk(running)
-    this.#watched.level.look()
-    this.#askOthers(running)
-    this.#judge()
+    this.#lowDiskTicks = disk.freeBytes < disk.lowBytes ? this.#lowDiskTicks + 1 : 0
+    if (this.#lowDiskTicks > 0) this.#reportLowDisk(running)
   }
 
   /** [FU9] An earlier release would hold the rows, and all that is resident now. */
@@ -196,18 +177,18 @@ export class FullnessWatch {
     return [...(this.#running?.kernel?.figures().values() ?? [])]
   }
 
-  /** What was deleted may still be held for a while. So the same turn is counted again, ever less often. */
-  #count(turn: number): void {
-    if (turn !== this.#countedTurn) this.#pause = 1
-    else if (--this.#looksLeft > 0) return
+  /** Deleted data may stay referenced for a while, so the same turn is measured again with exponential backoff. */
+  #collectGarbage(turn: number): void {
+    if (turn !== this.#measuredTurn) this.#backoffTicks = 1
+    else if (--this.#ticksLeft > 0) return
     if (!this.#heap.collect()) return
-    this.#countedTurn = turn
-    this.#looksLeft = this.#pause
-    this.#pause = Math.min(2 * this.#pause, longestPause)
+    this.#measuredTurn = turn
+    this.#ticksLeft = this.#backoffTicks
+    this.#backoffTicks = Math.min(2 * this.#backoffTicks, maxBackoffTicks)
   }
 
   #holdSweeps(running: Running): void {
-    const { node, groups, isReadReplica } = this.#watched
+    const { node, groups, isReadReplica } = this.#ports
     for (const { group, members } of groups()) {
       if (members.includes(node) || isReadReplica?.())
         running.tell(frontDoor(node, group), { type: 'replica.noSweep' })
@@ -216,48 +197,45 @@ export class FullnessWatch {
 
   /** [FU31] */
   #reportLowDisk(running: Running): void {
-    const { node, groups, isReadReplica } = this.#watched
+    const { node, groups, isReadReplica } = this.#ports
     for (const { group, members } of groups()) {
       const isVoter = members.includes(node)
       if (!isVoter && !isReadReplica?.()) continue
-      const isNeeded = group === directoryGroup || (isVoter && !majorityHasDiskSpace(members, this.#heard))
-      if (this.#lowLooks > settledLooks || (isNeeded && members.every(member => this.#heard.has(member))))
+      const isNeeded = group === directoryGroup || (isVoter && !majorityHasDiskSpace(members, this.#reports))
+      if (
+        this.#lowDiskTicks > settleTicks ||
+        (isNeeded && members.every(member => this.#reports.has(member)))
+      )
         running.tell(frontDoor(node, group), { type: 'replica.diskLow', isNeeded })
     }
   }
 
-  #askOthers(running: Running): void {
-    const members = this.#watched.members()
-    for (const one of this.#heard.keys()) if (!members.includes(one)) this.#heard.delete(one)
-    for (const member of members) {
-      if (member === this.#watched.node) continue
-      running.request(address(member, teller.type, 'main'), question, everyMs, answer => {
-        if (answer.outcome === 'answered') this.#hear(member, answer.result as Answered)
-        // A node that was full and is now away may be away for that reason.
-        else if (this.#heard.get(member)?.refuses === refusesNone) this.#heard.delete(member)
-      })
-    }
+  onReport(peer: NodeId, report: CapacityReport): void {
+    this.#reports.set(peer, report)
   }
 
-  #hear(member: NodeId, { level, ...fullness }: Answered): void {
-    this.#heard.set(member, fullness)
-    this.#watched.level.heard(member, level)
+  /** Keeps the report of a full node, which may be down for that reason. */
+  onUnreachable(peer: NodeId): void {
+    if (this.#reports.get(peer)?.refuses === refusesNone) this.#reports.delete(peer)
   }
 
-  #judge(): void {
-    const was = this.#refuses
-    this.#refuses = refusedByAll(
-      this.#watched.groups().map(({ members }) => members),
-      this.#heard,
+  /** [FU3] Decides from all reports which requests to reject. */
+  afterPoll(): void {
+    const current = this.#ports.members()
+    for (const id of this.#reports.keys()) if (!current.includes(id)) this.#reports.delete(id)
+    const previous = this.#rejectedGrowth
+    this.#rejectedGrowth = refusedByAll(
+      this.#ports.groups().map(({ members }) => members),
+      this.#reports,
     )
-    this.#keyedDeletions.observe(this.#refuses)
-    this.#refusal = this.#refuses === refusesNone ? undefined : refusal(this.#heard)
-    if (was === this.#refuses) return
-    const { log, events, node } = this.#watched
-    const news = newsOf(this.#refuses)
-    const why = this.#refusal === undefined ? {} : { why: this.#refusal }
-    log('warn', news, why)
-    events.add(Date.now(), address(node, teller.type, 'main'), news, why)
+    this.#keyedDeletions.observe(this.#rejectedGrowth)
+    this.#error = this.#rejectedGrowth === refusesNone ? undefined : refusal(this.#reports)
+    if (previous === this.#rejectedGrowth) return
+    const { log, events, node } = this.#ports
+    const message = transitionText(this.#rejectedGrowth)
+    const why = this.#error === undefined ? {} : { why: this.#error }
+    log('warn', message, why)
+    events.add(Date.now(), gossipAddress(node), message, why)
   }
 }
 
@@ -268,8 +246,8 @@ function totalOf(actors: readonly Figures[], ...names: readonly (keyof GroupFigu
     .reduce((sum, value) => sum + value, 0)
 }
 
-function newsOf(refuses: number): string {
-  switch (refuses) {
+function transitionText(growth: number): string {
+  switch (growth) {
     case refusesNone:
       return 'storage capacity is available again'
     case leaves.rows:

@@ -1,8 +1,9 @@
 import { type NodeId, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
+import type { CapacityReport } from '../gossip/messages.ts'
 import { leaves } from './growth.ts'
 import { noRoomForBatch, refusal } from './messages.ts'
-import { capacityOf, type Fullness, refusedByAll, refusesNone, verdictOn } from './policy.ts'
+import { capacityOf, refusedByAll, refusesNone, verdictOn } from './policy.ts'
 
 const mb = 1 << 20
 const heap = (percent: number) => ({ usedBytes: percent * mb, limitBytes: 100 * mb })
@@ -15,7 +16,7 @@ const disk = (freeMb: number) => ({
 const { rows, answer, change } = leaves
 
 /** The requests that are refused as this node goes through these steps. */
-function refusedAlong(steps: readonly Pick<Fullness, 'heap' | 'disk'>[]): number[] {
+function refusedAlong(steps: readonly Pick<CapacityReport, 'heap' | 'disk'>[]): number[] {
   let before: number = refusesNone
   return steps.map(one => {
     before = verdictOn(one.heap, one.disk, before).refuses
@@ -53,7 +54,7 @@ const ids = ['n1', 'n2', 'n3', 'n4', 'n5'].map(nodeId)
 const [n1, n2, n3, n4, n5] = ids as [NodeId, NodeId, NodeId, NodeId, NodeId]
 
 /** `refuses` of each node that answers. */
-function heard(told: Readonly<Record<string, number>>): Map<NodeId, Fullness> {
+function heard(told: Readonly<Record<string, number>>): Map<NodeId, CapacityReport> {
   const [full, none] = [heap(70), heap(1)]
   return new Map(
     Object.entries(told).map(([node, refuses]) => [
@@ -125,7 +126,7 @@ test('[FU8] full buffers reject nothing, but resident data cannot take their spa
 })
 
 test('[FU5, FU9] the heap limits replicated rows only while rollback is possible', () => {
-  const finalized: Fullness = { heap: heap(20), disk: withState, refuses: refusesNone, lacks: null }
+  const finalized: CapacityReport = { heap: heap(20), disk: withState, refuses: refusesNone, lacks: null }
   const upgrading = (usedMb: number) => ({ ...finalized, heap: { ...heap(20), rollbackBytes: usedMb * mb } })
   expect(refusedAlong([upgrading(59), upgrading(61), upgrading(76), finalized])).toEqual([
     refusesNone,

@@ -2,7 +2,8 @@ import { newestLevel, type RunningNode } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { type ClusterId, ClusterLevel, type LevelPorts } from './cluster-version.ts'
+import type { ClusterId } from '../gossip/messages.ts'
+import { ClusterLevel, type LevelPorts } from './cluster-version.ts'
 
 const ids = ['n1', 'n2', 'n3'].map(nodeId)
 const secondMs = 1_000
@@ -65,7 +66,7 @@ class Nodes {
       onFinalized: () => void this.finalized.push(node),
       nowMs: () => this.nowMs,
     }
-    const keep: LevelPorts['keep'] = facts => {
+    const save: LevelPorts['save'] = facts => {
       if (this.isDiskFull) throw Object.assign(new Error('no space'), { code: 'ENOSPC' })
       if ('held' in facts) this.kept.push(facts.held)
       else if ('written' in facts) this.keptWritten.set(at, facts.written)
@@ -73,8 +74,8 @@ class Nodes {
       else if ('proposedId' in facts) this.proposedIds.set(at, facts.proposedId)
       else this.ids.set(at, facts)
     }
-    const level = new ClusterLevel({ ...ports, keep })
-    level.begin(this.running[at] as Nodes['running'][number])
+    const level = new ClusterLevel({ ...ports, save })
+    level.start(this.running[at] as Nodes['running'][number])
     return level
   }
 
@@ -93,15 +94,15 @@ class Nodes {
         for (const [from, other] of this.levels.entries()) {
           const id = ids[from]
           if (from === at || id === undefined || this.silent.has(from)) continue
-          level.heard(id, this.old.has(from) ? undefined : other.told())
+          level.onReport(id, this.old.has(from) ? {} : { level: other.report() })
         }
-        level.look()
+        level.tick()
       }
     }
   }
 
   report(from: number, to: number): void {
-    this.levels[to]?.heard(nodeId(`n${from + 1}`), this.levels[from]?.told())
+    this.levels[to]?.onReport(nodeId(`n${from + 1}`), { level: this.levels[from]?.report() })
   }
 
   get distinctIds() {
@@ -117,7 +118,7 @@ class Nodes {
 
 const all = (level: number) => ids.map(() => level)
 
-describe('the level of a cluster', () => {
+describe('the cluster version', () => {
   test('[LV6] a new cluster rises as soon as its nodes have met', () => {
     const nodes = new Nodes(true)
     nodes.silent.add(2)
@@ -126,7 +127,7 @@ describe('the level of a cluster', () => {
     nodes.silent.clear()
     nodes.seconds(3)
     expect([nodes.stored, nodes.written, nodes.notes]).toEqual([all(newestLevel), all(newestLevel), []])
-    expect(nodes.levels[0]?.now()).toEqual({ level: newestLevel, since: '0.4.0' })
+    expect(nodes.levels[0]?.status()).toEqual({ level: newestLevel, since: '0.4.0' })
   })
 
   test.each([
@@ -149,11 +150,11 @@ describe('the level of a cluster', () => {
   ])('[LV3] an emptied node adopts %o in the handshake, and keeps it', peer => {
     const nodes = new Nodes(false)
     nodes.restart(0, true, 1)
-    nodes.levels[0]?.met(peer)
-    nodes.levels[0]?.met({ stored: 1, written: 1 })
-    expect(nodes.levels[0]?.told()).toMatchObject(peer)
+    nodes.levels[0]?.onHandshake(peer)
+    nodes.levels[0]?.onHandshake({ stored: 1, written: 1 })
+    expect(nodes.levels[0]?.report()).toMatchObject(peer)
     nodes.restart(0, false)
-    expect(nodes.levels[0]?.told()).toMatchObject(peer)
+    expect(nodes.levels[0]?.report()).toMatchObject(peer)
   })
 
   test('[LV2] a node that fails to store the level reports no finalization', () => {
@@ -197,7 +198,7 @@ describe('the level of a cluster', () => {
 
   test('[LV6] a new cluster writes the newest level although a founder fails after its first report', () => {
     const nodes = new Nodes(true)
-    nodes.levels[0]?.heard(nodeId('n3'), nodes.levels[2]?.told())
+    nodes.levels[0]?.onReport(nodeId('n3'), { level: nodes.levels[2]?.report() })
     nodes.silent.add(2)
     nodes.seconds(3)
     expect(nodes.written).toEqual([newestLevel, newestLevel, 1])
@@ -209,7 +210,7 @@ describe('the level of a cluster', () => {
   test('[LV6] a new single node writes the newest level after its first check', () => {
     const nodes = new Nodes(true)
     nodes.members = ids.slice(0, 1)
-    nodes.levels[0]?.look()
+    nodes.levels[0]?.tick()
     expect(nodes.written[0]).toBe(newestLevel)
   })
 
@@ -226,7 +227,7 @@ describe('the level of a cluster', () => {
       nodes.seconds(5)
     }
     expect(nodes.stored).toEqual(all(level))
-    expect(nodes.levels[0]?.now().next).toMatchObject({ missing: [] })
+    expect(nodes.levels[0]?.status().next).toMatchObject({ missing: [] })
     nodes.levels[0]?.confirm()
     nodes.seconds(3)
     expect([nodes.written, nodes.notes]).toEqual([all(newestLevel), ['confirmed']])
@@ -236,7 +237,7 @@ describe('the level of a cluster', () => {
     const nodes = new Nodes(false)
     nodes.seconds(48, 3_600 * secondMs)
     expect([nodes.stored, nodes.reminders]).toEqual([all(1), 2 * ids.length])
-    expect(nodes.levels[0]?.now().next).toEqual({ release: '0.4.0', missing: [], held: true })
+    expect(nodes.levels[0]?.status().next).toEqual({ release: '0.4.0', missing: [], held: true })
     nodes.levels[2]?.confirm()
     nodes.seconds(3)
     expect([nodes.written, nodes.notes]).toEqual([all(newestLevel), ['confirmed']])
@@ -259,7 +260,7 @@ describe('the level of a cluster', () => {
     nodes.levels[0]?.hold()
     nodes.seconds(2)
     nodes.restart(0, false)
-    expect(nodes.levels.map(level => level.told().held)).toEqual(all(newestLevel))
+    expect(nodes.levels.map(level => level.report().held)).toEqual(all(newestLevel))
   })
 
   test('[LV2] it needs the word of every node', () => {
@@ -267,7 +268,7 @@ describe('the level of a cluster', () => {
     nodes.old.add(1)
     nodes.silent.add(2)
     nodes.seconds(2)
-    const { missing = [] } = nodes.levels[0]?.now().next ?? {}
+    const { missing = [] } = nodes.levels[0]?.status().next ?? {}
     expect(missing).toEqual([
       'n2 runs an earlier release: restart it with 0.4.0 first',
       'n3 is unreachable: start it with 0.4.0 first',
@@ -339,17 +340,18 @@ describe('the level of a cluster', () => {
 
   test('[LV8] a bootstrap yields one ID in any order of reports, handshakes and restarts', () => {
     const node = fc.integer({ min: 0, max: 2 })
-    const action = fc.constantFrom('report', 'report', 'report', 'look', 'look', 'handshake', 'restart')
+    const action = fc.constantFrom('report', 'report', 'report', 'tick', 'tick', 'handshake', 'restart')
     const steps = fc.array(fc.tuple(action, node, node), { minLength: 20, maxLength: 60 })
     fc.assert(
       fc.property(steps, schedule => {
         const nodes = new Nodes(true)
-        for (const level of nodes.levels) level.look()
+        for (const level of nodes.levels) level.tick()
         for (const [step, from, to] of schedule) {
           const peer = nodes.levels[from] as ClusterLevel
-          if (step === 'look') nodes.levels[to]?.look()
+          if (step === 'tick') nodes.levels[to]?.tick()
           else if (step === 'restart') nodes.restart(to, false)
-          else if (step === 'handshake') nodes.levels[to]?.met(peer.told(), peer.named())
+          else if (step === 'handshake')
+            nodes.levels[to]?.onHandshake(peer.report(), peer.clusterId.generated())
           else if (from !== to) nodes.report(from, to)
           if (nodes.written[to] === newestLevel) expect(nodes.ids.has(to)).toBe(true)
         }
@@ -368,10 +370,10 @@ describe('the level of a cluster', () => {
     Object.assign(nodes.running[0] ?? {}, { identity: { amnesiac: true } })
     nodes.report(0, 2)
     nodes.report(1, 2)
-    nodes.levels[2]?.look()
+    nodes.levels[2]?.tick()
     nodes.report(1, 0)
     nodes.report(2, 0)
-    for (const level of nodes.levels) level.look()
+    for (const level of nodes.levels) level.tick()
     nodes.seconds(2)
     expect([nodes.ids.size, nodes.distinctIds]).toEqual([3, 1])
   })
@@ -440,7 +442,7 @@ test('[FU32] on a full disk, a node uses a new level only after it could store i
   nodes.restart(0, false)
   nodes.isDiskFull = true
   nodes.seconds(3)
-  nodes.levels[0]?.met({ stored: newestLevel, written: newestLevel })
+  nodes.levels[0]?.onHandshake({ stored: newestLevel, written: newestLevel })
   expect(nodes.running[0]?.writtenLevel).toBe(1)
   nodes.isDiskFull = false
   nodes.seconds(1)

@@ -1,11 +1,7 @@
 /**
- * Decides which requests may wait (SPEC.md, GW1–GW3, GW42, GW43). By Little's law, a new request waits as long as the number of
- * waiting requests divided by the answers per second. So an overloaded node admits only as many requests as it can
- * answer within `waitMs`, at the best rate of its last seconds. It refuses the others at the door, where a refusal
- * costs almost nothing.
- *
- * A request counts from its arrival to its answer. So the bottleneck does not matter: it may be this node's
- * processor, its disk, or the leader on another node.
+ * Admission control (SPEC.md, GW1–GW3, GW42, GW43). By Little's law, the wait is the queue length divided by the
+ * throughput. So an overloaded node admits only what it can serve within `waitMs` at its best recent rate, and cheaply
+ * rejects the rest. A request counts until its response, so the bottleneck may be the CPU, the disk or a remote leader.
  */
 
 import { Memory } from '../backpressure/memory.ts'
@@ -17,9 +13,9 @@ import type { Edge } from './request-recorder.ts'
 export interface AdmissionLimits {
   /** How long a request may have to wait, in milliseconds. */
   readonly waitMs: number
-  /** This many may wait four times as long: a hundred simultaneous requests are no crowd. */
+  /** This many may wait four times as long: 100 concurrent requests are not an overload. */
   readonly few: number
-  /** This many may wait if they come all at once after calm, because their speed is not known yet. */
+  /** This many may wait in a burst after an idle period, because the throughput is not known yet. */
   readonly crowd: number
 }
 
@@ -29,32 +25,25 @@ export const defaultAdmission: AdmissionLimits = { waitMs: 1_000, few: 128, crow
 interface Ticket {
   readonly enteredAt: number
   done: boolean
-  /**
-   * Later requests were answered long before it: it is blocked by something else, such as a lock or a group without
-   * leader.
-   */
+  /** Later requests finished long ago, so it is blocked by something else, such as a lock or a leaderless group. */
   stuck: boolean
 }
 
 /** How many times longer than `waitMs` a few requests may wait. */
-const patience = 4
-/** May wait even while nothing is answered, so that the node notices when answers resume. */
-const fewest = 16
-/**
- * The part of `waitMs` that is allowed in a flood. The same number is refused either way, and a shorter queue is
- * cheaper: its garbage dies young.
- */
+const smallQueueFactor = 4
+/** May wait even while nothing is answered, so that the node notices when responses resume. */
+const minWaiting = 16
+/** The share of `waitMs` allowed in a flood. As many are rejected either way, and a short queue's garbage dies young. */
 const floodShare = 1 / 4
 /**
- * How far back to look for the fastest second: it shows how long a request takes without queueing. In a flood, the
- * allowed wait never falls below twice that time, or the limit would keep shrinking itself. A flood that lasts longer
- * than this gets all of `waitMs` again.
+ * The window for the fastest second, which shows the latency without queueing. In a flood, the allowed wait is at least
+ * twice that, or the limit would keep shrinking itself. A longer flood gets all of `waitMs` again.
  */
-const quickestOf = 120
+const latencyWindowSeconds = 120
 /** A request that takes longer is late for its client. */
 const lateMs = 1_000
 /** How many seconds to look back, not counting those of an outage. */
-const lookBack = 5
+const windowSeconds = 5
 
 export class Admission {
   readonly #limits: AdmissionLimits
@@ -63,27 +52,27 @@ export class Admission {
   #tickets: Ticket[] = []
   #head = 0
   #waiting = 0
-  #refused = 0
-  #atDoor = 0
+  #rejected = 0
+  #rejectedEarly = 0
   /** Stuck requests that are not done. */
   #stuck = 0
-  /** Answers per second; the current second is last. */
-  readonly #answered = new Array<number>(lookBack + 1).fill(0)
-  readonly #turnedAway = new Array<number>(lookBack + 1).fill(0)
+  /** Responses per second; the current second is last. */
+  readonly #responses = new Array<number>(windowSeconds + 1).fill(0)
+  readonly #rejections = new Array<number>(windowSeconds + 1).fill(0)
   #second: number
   /** Whether a request has succeeded in this second. */
   #hasSucceeded = false
   /** The total time of all requests that were answered in this second. */
   #tookMs = 0
-  /** The mean times of the last seconds, in milliseconds. Seconds without an answer are absent. */
+  /** The mean times of the last seconds, in milliseconds. Seconds without a response are absent. */
   readonly #means: { readonly second: number; readonly ms: number }[] = []
-  #byItselfMs = 0
+  #baseLatencyMs = 0
   /** The latest time at which an answered request had arrived. */
   #servedUpTo = Number.NEGATIVE_INFINITY
-  /** When more than the limit waited last, and when that began after calm. */
-  #crowdedAt = Number.NEGATIVE_INFINITY
-  #crowdedSince = Number.NEGATIVE_INFINITY
-  /** Responses in the second after `#crowdedSince`, which `#answered` splits in two. Expires with those entries. */
+  /** When the queue last exceeded the limit, and when that burst began. */
+  #burstLastMs = Number.NEGATIVE_INFINITY
+  #burstStartMs = Number.NEGATIVE_INFINITY
+  /** Responses in the second after `#burstStartMs`, which `#responses` splits in two. Expires with those entries. */
   #burstResponses = 0
 
   /** `now` returns milliseconds that never go back. */
@@ -97,12 +86,12 @@ export class Admission {
     return this.#waiting
   }
   get refused(): number {
-    return this.#refused
+    return this.#rejected
   }
 
   /** Those of `refused` that no route has seen. */
-  get atDoor(): number {
-    return this.#atDoor
+  get rejectedEarly(): number {
+    return this.#rejectedEarly
   }
 
   /** How many requests have waited for more than a second, and still do. */
@@ -125,16 +114,16 @@ export class Admission {
       counter(
         'synod_admission_refused_total',
         'Client requests rejected by admission control',
-        this.#refused,
+        this.#rejected,
       ),
     ]
   }
 
-  /** Undefined: refused. Otherwise hand the ticket to `leave` afterwards. */
+  /** Undefined: rejected. Otherwise hand the ticket to `leave` afterwards. */
   enter(): Ticket | undefined {
     const now = this.#now()
     if (this.#isFull(now)) {
-      this.#turnAway()
+      this.#countRejection()
       return undefined
     }
     const ticket = { enteredAt: now, done: false, stuck: false }
@@ -143,10 +132,7 @@ export class Admission {
     return ticket
   }
 
-  /**
-   * `answered`: an actor responded in time. `hasSucceeded`: its response shows that there is no outage. Returns how long
-   * the request took, in milliseconds.
-   */
+  /** Returns the latency in ms. `answered`: an actor responded in time. `hasSucceeded`: that rules out an outage. */
   leave(ticket: Ticket, answered: boolean, hasSucceeded: boolean = answered): number {
     const now = this.#now()
     this.#turnTo(now)
@@ -158,7 +144,7 @@ export class Admission {
   /** [GW43] */
   onLeaderChange(): void {
     this.#turnTo(this.#now())
-    if (!this.#isFlood()) this.#crowdedAt = Number.NEGATIVE_INFINITY
+    if (!this.#isFlood()) this.#burstLastMs = Number.NEGATIVE_INFINITY
   }
 
   #settle(ticket: Ticket, answered: boolean, now: number): void {
@@ -170,66 +156,63 @@ export class Admission {
     this.#waiting--
     if (!answered) return
     this.#tookMs += now - ticket.enteredAt
-    this.#answered[lookBack] = (this.#answered[lookBack] ?? 0) + 1
-    if (now - this.#crowdedSince < 1_000) this.#burstResponses++
+    this.#responses[windowSeconds] = (this.#responses[windowSeconds] ?? 0) + 1
+    if (now - this.#burstStartMs < 1_000) this.#burstResponses++
     this.#servedUpTo = Math.max(this.#servedUpTo, ticket.enteredAt)
-    // A crowd that is gone in time shows only its own size, not how many this node can answer.
-    if (this.#waiting < fewest && now - this.#crowdedSince < this.#limits.waitMs)
-      this.#crowdedAt = Number.NEGATIVE_INFINITY
+    // A burst that is served in time shows only its own size, not the node's capacity.
+    if (this.#waiting < minWaiting && now - this.#burstStartMs < this.#limits.waitMs)
+      this.#burstLastMs = Number.NEGATIVE_INFINITY
   }
 
-  /** For an earlier door: says whether `enter` would refuse, and counts the refusal. */
+  /** For a check before routing: returns whether `enter` would reject, and counts the rejection. */
   refuses(): boolean {
     const full = this.#isFull(this.#now())
     if (full) {
-      this.#turnAway()
-      this.#atDoor++
+      this.#countRejection()
+      this.#rejectedEarly++
     }
     return full
   }
 
   /** How many requests may wait now. */
   limit(): number {
-    const inTime = (Math.max(this.#burstResponses, ...this.#answered) * this.#mayWaitMs()) / 1_000
-    return Math.ceil(Math.max(inTime, Math.min(this.#limits.few, patience * inTime), fewest))
+    const inTime = (Math.max(this.#burstResponses, ...this.#responses) * this.#mayWaitMs()) / 1_000
+    return Math.ceil(Math.max(inTime, Math.min(this.#limits.few, smallQueueFactor * inTime), minWaiting))
   }
 
   #mayWaitMs(): number {
     const { waitMs } = this.#limits
-    return this.#isFlood() ? Math.min(waitMs, Math.max(floodShare * waitMs, 2 * this.#byItselfMs)) : waitMs
+    return this.#isFlood() ? Math.min(waitMs, Math.max(floodShare * waitMs, 2 * this.#baseLatencyMs)) : waitMs
   }
 
-  /** Whether more requests are refused than answered. */
+  /** Whether more requests are rejected than answered. */
   #isFlood(): boolean {
-    return sum(this.#turnedAway) > sum(this.#answered)
+    return sum(this.#rejections) > sum(this.#responses)
   }
 
-  #turnAway(): void {
-    this.#refused += 1
-    this.#turnedAway[lookBack] = (this.#turnedAway[lookBack] ?? 0) + 1
+  #countRejection(): void {
+    this.#rejected += 1
+    this.#rejections[windowSeconds] = (this.#rejections[windowSeconds] ?? 0) + 1
   }
 
   #isFull(now: number): boolean {
     this.#turnTo(now)
     this.#forget()
-    if (this.#waiting < Math.min(this.#limits.few, fewest)) return false
+    if (this.#waiting < Math.min(this.#limits.few, minWaiting)) return false
     if (this.#waiting < this.limit()) return false
-    if (now - this.#crowdedAt > lookBack * 1_000) {
-      this.#crowdedSince = now
+    if (now - this.#burstLastMs > windowSeconds * 1_000) {
+      this.#burstStartMs = now
       this.#burstResponses = 0
     }
-    this.#crowdedAt = now
-    return this.#waiting >= this.#grace(now - this.#crowdedSince)
+    this.#burstLastMs = now
+    return this.#waiting >= this.#grace(now - this.#burstStartMs)
   }
 
-  /**
-   * How many may wait while a crowd is young, whatever the limit. The answers of calm seconds show only how few asked,
-   * and those of the first busy one may come from cold code or a stalled disk.
-   */
+  /** The allowance early in a burst: idle seconds show only demand, and the first busy one a cold JIT or stalled disk. */
   #grace(ageMs: number): number {
     const { waitMs, crowd, few } = this.#limits
     if (ageMs < waitMs) return crowd
-    return ageMs < patience * waitMs ? few : 0
+    return ageMs < smallQueueFactor * waitMs ? few : 0
   }
 
   #forget(): void {
@@ -251,7 +234,7 @@ export class Admission {
     const second = Math.floor(now / 1_000)
     if (second === this.#second) return
     this.#noteMean(second)
-    if (now - this.#crowdedSince > lookBack * 1_000) this.#burstResponses = 0
+    if (now - this.#burstStartMs > windowSeconds * 1_000) this.#burstResponses = 0
     // No request has entered or left since the last call, so the later seconds had no success.
     const isWaiting = this.#waiting + this.#stuck > 0
     if (isWaiting && !this.#hasSucceeded) this.#discardSecond()
@@ -261,8 +244,8 @@ export class Admission {
   }
 
   #advance(seconds: number): void {
-    for (let passed = Math.min(seconds, lookBack + 1); passed > 0; passed--) {
-      for (const counts of [this.#answered, this.#turnedAway]) {
+    for (let passed = Math.min(seconds, windowSeconds + 1); passed > 0; passed--) {
+      for (const counts of [this.#responses, this.#rejections]) {
         counts.shift()
         counts.push(0)
       }
@@ -271,18 +254,19 @@ export class Admission {
 
   /** [GW42] Failed responses may still raise the limit, because they too free their places. */
   #discardSecond(): void {
-    this.#answered[lookBack - 1] = Math.max(...this.#answered.slice(lookBack - 1))
-    this.#answered[lookBack] = 0
-    this.#turnedAway[lookBack] = 0
+    this.#responses[windowSeconds - 1] = Math.max(...this.#responses.slice(windowSeconds - 1))
+    this.#responses[windowSeconds] = 0
+    this.#rejections[windowSeconds] = 0
   }
 
   #noteMean(now: number): void {
-    const answered = this.#answered[lookBack] ?? 0
+    const answered = this.#responses[windowSeconds] ?? 0
     if (answered > 0) this.#means.push({ second: this.#second, ms: this.#tookMs / answered })
     this.#tookMs = 0
-    while (this.#means[0] !== undefined && this.#means[0].second < now - quickestOf) this.#means.shift()
-    this.#byItselfMs = this.#means.reduce((least, { ms }) => Math.min(least, ms), Number.POSITIVE_INFINITY)
-    if (this.#means.length === 0) this.#byItselfMs = 0
+    while (this.#means[0] !== undefined && this.#means[0].second < now - latencyWindowSeconds)
+      this.#means.shift()
+    this.#baseLatencyMs = this.#means.reduce((least, { ms }) => Math.min(least, ms), Number.POSITIVE_INFINITY)
+    if (this.#means.length === 0) this.#baseLatencyMs = 0
   }
 }
 
@@ -295,7 +279,7 @@ function sum(numbers: readonly number[]): number {
 interface AdmittingOptions {
   readonly edge: Edge
   readonly quorums?: ReadonlySet<string> | undefined
-  readonly noRoomFor?: NonNullable<GatewayNode['noRoomFor']>
+  readonly capacityErrorFor?: NonNullable<GatewayNode['capacityErrorFor']>
   readonly memory?: Memory
   /** To record how long requests take, by the type of their message. */
   readonly latencies?: Latencies
@@ -305,7 +289,7 @@ interface AdmittingOptions {
 export function admitting(
   node: Omit<GatewayNode, 'memory' | 'edge'>,
   admission: Admission,
-  { edge, quorums, noRoomFor = () => undefined, memory = new Memory(), latencies }: AdmittingOptions,
+  { edge, quorums, capacityErrorFor = () => undefined, memory = new Memory(), latencies }: AdmittingOptions,
 ): GatewayNode {
   return {
     node: node.node,
@@ -313,7 +297,7 @@ export function admitting(
     memory,
     quorums,
     ready: () => node.ready(),
-    noRoomFor,
+    capacityErrorFor,
     ask(to, message, timeoutMs) {
       return new Promise(resolve => this.request(to, message, timeoutMs, resolve))
     },

@@ -16,11 +16,10 @@ type Handle = () => Promise<Response> | Response
 type Reader = ReadableStreamDefaultReader<Uint8Array>
 
 /**
- * Handles a request if its body is not too large. The Content-Length header shows the size without touching the body.
- * A request that Node read from a connection without a length and a transfer coding has no body (RFC 9112 §6.3).
- * Looking at a `Request`'s body would build a stream, which costs more than the rest of the edge.
+ * Handles a request unless its body is too large. Prefers the headers, because accessing the body builds a stream,
+ * which costs more than the rest of the gateway. No length and no transfer coding mean no body (RFC 9112 §6.3).
  */
-export function boundBody(c: Context, gate: Gate, handle: Handle): Promise<Response> | Response {
+export function boundBody(c: Context, queue: Gate, handle: Handle): Promise<Response> | Response {
   if (c.req.method === 'GET') return handle()
   const { headers } = c.req.raw
   const length = headers.get('content-length')
@@ -28,19 +27,19 @@ export function boundBody(c: Context, gate: Gate, handle: Handle): Promise<Respo
     const bytes = Number(length)
     if (bytes <= smallBytes) return handle()
     if (bytes > maxBodyBytes) return tooLarge(c, c.req.raw.body?.getReader())
-    return withRoom(c, gate, bytes, handle, () => noRoom(c, c.req.raw.body?.getReader()))
+    return withRoom(c, queue, bytes, handle, () => overloaded(c, c.req.raw.body?.getReader()))
   }
   const fromNode = (c.env as { incoming?: unknown } | undefined)?.incoming !== undefined
   return fromNode && length === null && !headers.has('transfer-encoding')
     ? handle()
-    : boundUnsized(c, gate, handle)
+    : boundUnsized(c, queue, handle)
 }
 
 /** Reads the body here, up to the limit, and hands it to the handler. */
-async function boundUnsized(c: Context, gate: Gate, handle: Handle): Promise<Response> {
+async function boundUnsized(c: Context, queue: Gate, handle: Handle): Promise<Response> {
   const reader = c.req.raw.body?.getReader()
   if (reader === undefined) return handle()
-  const body = new Collected()
+  const body = new BodyBuffer()
   const answer = () => {
     // Node's own `Request` cannot copy the adapter's lightweight one.
     const { url, method, headers, signal } = c.req.raw
@@ -49,20 +48,17 @@ async function boundUnsized(c: Context, gate: Gate, handle: Handle): Promise<Res
   }
   if (await body.collect(reader, smallBytes)) return answer()
   const finish = async () => ((await body.collect(reader, maxBodyBytes)) ? answer() : tooLarge(c, reader))
-  return withRoom(c, gate, maxBodyBytes, finish, () => noRoom(c, reader))
+  return withRoom(c, queue, maxBodyBytes, finish, () => overloaded(c, reader))
 }
 
-/**
- * Collects the body in one piece of memory. A chunk may be a single byte, and one object per chunk would take a
- * hundred times as much.
- */
-class Collected {
+/** One contiguous buffer: a chunk may be a single byte, and an object per chunk would take 100 times as much. */
+class BodyBuffer {
   #body = new Uint8Array(smallBytes)
   #length = 0
 
-  /** Continues reading. Returns false if there are more than `most` bytes. */
-  async collect(reader: Reader, most: number): Promise<boolean> {
-    while (this.#length <= most) {
+  /** Continues reading. Returns false if there are more than `maxBytes`. */
+  async collect(reader: Reader, maxBytes: number): Promise<boolean> {
+    while (this.#length <= maxBytes) {
       const { done, value } = await reader.read()
       if (done) return true
       this.#add(value)
@@ -90,7 +86,7 @@ function tooLarge(c: Context, rest: Reader | undefined): Promise<Response> {
   return beforeRest(problem(c, 413, 'too-large', `a body may have at most ${maxBodyBytes} bytes`), rest)
 }
 
-function noRoom(c: Context, rest: Reader | undefined): Promise<Response> {
+function overloaded(c: Context, rest: Reader | undefined): Promise<Response> {
   const detail = 'too many large requests are queued at this node: send fewer at once'
   return beforeRest(failure(c, 'overloaded', detail), rest)
 }
@@ -99,9 +95,8 @@ function noRoom(c: Context, rest: Reader | undefined): Promise<Response> {
 type Body = ConstructorParameters<typeof Response>[0]
 
 /**
- * Sends the whole answer at once, but ends it only after the rest of the body was read. Closing a connection over
- * unread bytes resets it, and the answer is lost (RFC 9112 §9.6), because many clients read nothing before they have
- * sent everything.
+ * Sends the response at once, but ends it only after the rest of the body was read. Closing with unread bytes resets
+ * the connection, and a client that is still sending would lose the response (RFC 9112 §9.6).
  */
 async function beforeRest(answer: Response, rest: Reader | undefined): Promise<Response> {
   if (rest === undefined) return answer
@@ -119,7 +114,7 @@ async function beforeRest(answer: Response, rest: Reader | undefined): Promise<R
 }
 
 export async function jsonBody(c: Context): Promise<unknown> {
-  refuseEncoded(c.req.header('content-encoding'))
+  rejectEncoded(c.req.header('content-encoding'))
   const text = decoded(await c.req.arrayBuffer())
   if (text === '') throw new BadInput('the body is empty: send a JSON value')
   const value = parsed(text)
@@ -141,7 +136,7 @@ function decoded(body: ArrayBuffer): string {
 }
 
 /** The size limit applies to the bytes we read; a compressed body could expand past it. */
-function refuseEncoded(encoding: string | undefined): void {
+function rejectEncoded(encoding: string | undefined): void {
   if (encoding === undefined || encoding.toLowerCase() === 'identity') return
   const detail = `Content-Encoding ${JSON.stringify(encoding.slice(0, 40))}: send the body uncompressed`
   throw new BadInput(detail, 415, 'unsupported-encoding')

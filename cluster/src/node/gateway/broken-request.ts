@@ -1,4 +1,4 @@
-/** Explains a request that broke off or arrived damaged, from the error that Node reports. */
+/** Explains a truncated or malformed request, from the error that Node reports. */
 import type { ProblemType } from './problem.ts'
 
 export interface Broken {

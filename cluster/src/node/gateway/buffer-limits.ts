@@ -1,7 +1,4 @@
-/**
- * Large bodies and answers over HTTP keep their room until the answer has left or the client is gone (SPEC.md, GW23).
- * Clients that read nothing are disconnected. Small bodies and answers skip all this.
- */
+/** Reserves buffer space for large HTTP bodies until the response is sent or the client is gone (SPEC.md, GW23). */
 import type { ServerResponse } from 'node:http'
 import type { Context } from 'hono'
 import type { Gate } from '../backpressure/body-queue.ts'
@@ -9,33 +6,38 @@ import { smallBytes } from '../backpressure/byte-budget.ts'
 import type { GatewayNode } from './node.ts'
 import { failure } from './outcome.ts'
 
-/** How long a client may read nothing of its waiting answer. Node notices each part that the kernel takes. */
+/** A client that reads nothing for this long is disconnected. Each write that the kernel accepts restarts the time. */
 export const unreadMs = 10_000
 
-type Answer = Response | Promise<Response>
+type HandlerResult = Response | Promise<Response>
 
-/** `refuse` gives the answer if there was no room in time. */
+/** `reject` responds if the space does not become available in time. */
 export async function withRoom(
   c: Context,
-  gate: Gate,
+  queue: Gate,
   bytes: number,
-  answer: () => Answer,
-  refuse: () => Answer,
+  respond: () => HandlerResult,
+  reject: () => HandlerResult,
 ): Promise<Response> {
   const { outgoing } = (c.env ?? {}) as { readonly outgoing?: ServerResponse }
-  if (outgoing === undefined) return answer()
-  if (!(await gate.enter(bytes))) return refuse()
-  if (outgoing.destroyed) gate.leave(bytes)
-  else outgoing.once('close', () => gate.leave(bytes))
-  const response = await answer()
-  // Shorter than for other answers (GW17), because others may wait for the room.
+  if (outgoing === undefined) return respond()
+  if (!(await queue.enter(bytes))) return reject()
+  if (outgoing.destroyed) queue.leave(bytes)
+  else outgoing.once('close', () => queue.leave(bytes))
+  const response = await respond()
+  // Shorter than for other responses (GW17), because other requests may wait for the space.
   outgoing.socket?.setTimeout(unreadMs)
   return response
 }
 
-/** Answers a read that has `bytes` bytes. If there is no room, the client can read again. */
-export function readResponse(c: Context, node: GatewayNode, bytes: number, answer: () => Response): Answer {
-  if (bytes <= smallBytes) return answer()
+/** Responds to a read of `bytes` bytes. Without buffer space, the client must retry. */
+export function readResponse(
+  c: Context,
+  node: GatewayNode,
+  bytes: number,
+  respond: () => Response,
+): HandlerResult {
+  if (bytes <= smallBytes) return respond()
   const detail = 'too many large responses are buffered at this node: request fewer at once'
-  return withRoom(c, node.memory.replies, bytes, answer, () => failure(c, 'overloaded', detail))
+  return withRoom(c, node.memory.replies, bytes, respond, () => failure(c, 'overloaded', detail))
 }

@@ -1,8 +1,6 @@
-/**
- * Where the dashboard of this cluster is, so that errors can name the page of their trace (../../client/SPEC.md, CL15).
- */
+/** The dashboard's address, so that errors can link to their trace (../../client/SPEC.md, CL15). */
 
-/** A dashboard asks every two seconds. */
+/** A dashboard polls every two seconds. */
 const forgetMs = 10_000
 
 export class DashboardAddress {
@@ -17,7 +15,7 @@ export class DashboardAddress {
     this.#nowMs = nowMs
   }
 
-  /** A dashboard that was started by itself says where it is when it reads the recording. */
+  /** A standalone dashboard reports its address when it reads the recording. */
   tell(url: string): void {
     this.#told = url
     this.#toldMs = this.#nowMs()

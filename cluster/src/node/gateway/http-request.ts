@@ -1,4 +1,4 @@
-/** Requests over HTTP in the recording: each begins with its handler, and ends with the answer. */
+/** Requests over HTTP in the recording: each begins with its handler, and ends with the response. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Context } from 'hono'
 import { type Principal, principalOf } from './principal.ts'
@@ -14,20 +14,20 @@ interface Connection {
   readonly outgoing?: ServerResponse
 }
 
-/** The status that nginx, too, logs for a client that did not wait for its answer. */
+/** The status that nginx, too, logs for a client that did not wait for its response. */
 const clientLeft = 499
 
 type Answer = Promise<Response> | Response
 
-/** `route`: its method and pattern. `failed` gives the answer if `handle` throws. */
+/** `route`: its method and pattern. `failed` gives the response if `handle` throws. */
 export async function recorded(
   c: Context,
-  edge: Edge,
+  recorder: Edge,
   route: string,
   handle: (c: Context) => Answer,
   failed: (error: unknown, c: Context) => Response,
 ): Promise<Response> {
-  const request = edge.begin(
+  const request = recorder.begin(
     route,
     clientOf(header(c, 'user-agent')),
     header(c, 'traceparent'),
@@ -37,14 +37,14 @@ export async function recorded(
   c.set(name, request)
   const response = await answered(c, handle, failed)
   const { outgoing } = (c.env ?? {}) as Connection
-  conclude(edge, request, response.status, outgoing)
+  conclude(recorder, request, response.status, outgoing)
   if (request.isRecorded && outgoing?.headersSent === false) tell(outgoing, request)
   return response
 }
 
 /** The request ends with this status. */
 export function conclude(
-  edge: Edge,
+  recorder: Edge,
   request: OpenRequest,
   status: number,
   outgoing: ServerResponse | undefined,
@@ -54,7 +54,7 @@ export function conclude(
     request.status = clientLeft
     request.outcome = 'gone'
   }
-  edge.end(request)
+  recorder.end(request)
 }
 
 async function answered(

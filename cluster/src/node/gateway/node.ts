@@ -14,16 +14,13 @@ import type { Edge, OpenRequest } from './request-recorder.ts'
 export interface GatewayNode {
   readonly node: NodeId
   ask(to: Address, message: unknown, timeoutMs: number): Promise<Answer>
-  /**
-   * The same without a promise, for places with thousands of requests per second. `done` is called once, perhaps at
-   * once.
-   */
-  request(to: Address, message: unknown, timeoutMs: number, done: (answer: Answer) => void): void
-  /** Whether the node has settled its standing and runs its actors. */
+  /** Like `ask` without a promise, for hot paths. `done` is called once, perhaps synchronously. */
+  request(to: Address, message: unknown, timeoutMs: number, done: (response: Answer) => void): void
+  /** Whether the node has passed its data loss check and runs its actors. */
   ready(): boolean
-  /** The reason why a request that stores more data is refused (capacity/SPEC.md), or undefined if it is not. */
-  noRoomFor?(request: ClientRequest): string | undefined
-  /** The keyspaces that are kept by quorums. A coordinator answers for them, a session for all others. */
+  /** Why a request is rejected for lack of capacity (capacity/SPEC.md), or undefined if it is not. */
+  capacityErrorFor?(request: ClientRequest): string | undefined
+  /** The quorum keyspaces. A coordinator serves them, and a session serves all others. */
   readonly quorums?: ReadonlySet<string> | undefined
   /** The memory that the node has for its clients. */
   readonly memory: Memory
@@ -38,7 +35,7 @@ export interface TransactingNode extends GatewayNode {
   readonly anchors: string
   /** Whether a retry may reach a node of 0.1.0, which takes quotes for a part of the key (GW31). */
   readonly mayRunFirstRelease?: () => boolean
-  /** Undefined while the node does not know the cluster level. */
+  /** Undefined while the node does not know the cluster version. */
   readonly hasReachedLevel?: (level: number) => boolean | undefined
   /** The built-in operator tokens that the node accepts: two during a secret rotation. */
   readonly operatorTokens?: readonly string[]
@@ -46,7 +43,7 @@ export interface TransactingNode extends GatewayNode {
   readonly idempotencyRetentionMs?: number | undefined
 }
 
-/** An actor's answer, or the reason for its absence. All statuses except `unknown` are definite. */
+/** An actor's response, or the reason for its absence. All statuses except `unknown` are definite. */
 export type ServiceReply<Result> =
   | { readonly status: 'answered'; readonly result: Result }
   | {
@@ -56,13 +53,12 @@ export type ServiceReply<Result> =
 
 const sessionType = session.type
 
-/** Waits a little longer than the actors' own deadline, so that their answer can still say how the request ended. */
+/** Waits a little longer than the actors' own deadline, so that their response can still say how the request ended. */
 const graceMs = 1_000
 
 /**
- * `open`: the request of the client, if it is recorded. `done` is called once, perhaps at once, and must not throw.
- *
- * [TK3] Every data request passes here. Throws `BadInput` if its token lacks a permission.
+ * [TK3] Every data request passes here. Throws `HttpProblem` if its token lacks a permission. `open`: the client's
+ * request, if it is recorded. `done` is called once, perhaps synchronously, and must not throw.
  */
 export function requestOfActor<Result>(
   node: GatewayNode,
@@ -74,19 +70,19 @@ export function requestOfActor<Result>(
   const scope = scopeOf(open?.principal)
   const missing = scope && missingPermission(scope, type, request)
   if (missing !== undefined) throw new BadInput(missing, 403, 'forbidden')
-  const refused = refusalOf(node, request as unknown as ClientRequest)
-  if (refused !== undefined) {
-    done(refused)
+  const rejection = rejectionOf(node, request as unknown as ClientRequest)
+  if (rejection !== undefined) {
+    done(rejection)
     return
   }
-  const answered = (answer: Answer) =>
+  const onResponse = (response: Answer) =>
     done(
-      answer.outcome === 'answered'
-        ? { status: 'answered', result: answer.result as Result }
-        : notAnswered(node, request, answer),
+      response.outcome === 'answered'
+        ? { status: 'answered', result: response.result as Result }
+        : failedReply(node, request, response),
     )
   const to = address(node.node, type, 'main')
-  node.edge.asking(open, () => node.request(to, request, request.deadlineMs + graceMs, answered))
+  node.edge.asking(open, () => node.request(to, request, request.deadlineMs + graceMs, onResponse))
 }
 
 /** The same with a promise. A request that finds the node overloaded is not recorded. */
@@ -101,7 +97,7 @@ export function askActor<Result>(
   )
 }
 
-/** Notes in `open` that a request is not recorded if it was refused before any work was done for it. */
+/** Excludes a request from the recording if admission control rejected it. */
 export function heard<Reply extends { readonly status: string }>(
   open: OpenRequest | undefined,
   reply: Reply,
@@ -110,27 +106,27 @@ export function heard<Reply extends { readonly status: string }>(
   return reply
 }
 
-type NotAnswered = Exclude<ServiceReply<never>, { status: 'answered' }>
+type FailedReply = Exclude<ServiceReply<never>, { status: 'answered' }>
 
 /** Decided before any work is done for the request. */
-function refusalOf(node: GatewayNode, request: ClientRequest): NotAnswered | undefined {
+function rejectionOf(node: GatewayNode, request: ClientRequest): FailedReply | undefined {
   if (!node.ready()) {
     return { status: 'unavailable', detail: `node ${node.node} is still joining its cluster` }
   }
-  const detail = node.noRoomFor?.(request)
+  const detail = node.capacityErrorFor?.(request)
   return detail === undefined ? undefined : { status: 'insufficientStorage', detail }
 }
 
-function notAnswered(
+function failedReply(
   { node }: GatewayNode,
   { deadlineMs }: { readonly deadlineMs: number },
-  answer: Exclude<Answer, { outcome: 'answered' }>,
-): NotAnswered {
-  if (answer.outcome === 'timeout')
+  response: Exclude<Answer, { outcome: 'answered' }>,
+): FailedReply {
+  if (response.outcome === 'timeout')
     return { status: 'unknown', detail: `no response within ${deadlineMs} ms` }
-  return answer.reason === 'overloaded'
+  return response.reason === 'overloaded'
     ? { status: 'overloaded', detail: `node ${node} has too many requests waiting` }
-    : { status: 'unavailable', detail: `node ${node} cannot accept requests now (${answer.reason})` }
+    : { status: 'unavailable', detail: `node ${node} cannot accept requests now (${response.reason})` }
 }
 
 export function askSession(
@@ -138,10 +134,10 @@ export function askSession(
   request: SessionRequest,
   open: OpenRequest | undefined,
 ): Promise<ServiceReply<SessionAnswer>> {
-  return askActor<SessionAnswer>(node, answererOf(node, request), request, open)
+  return askActor<SessionAnswer>(node, actorTypeFor(node, request), request, open)
 }
 
-function answererOf({ quorums }: GatewayNode, request: SessionRequest): string {
+function actorTypeFor({ quorums }: GatewayNode, request: SessionRequest): string {
   if (quorums === undefined || request.type === 'routes') return sessionType
   const [first] = 'keys' in request ? request.keys : 'operations' in request ? request.operations : [request]
   return first !== undefined && quorums.has(first.keyspace) ? coordinatorType : sessionType
@@ -154,5 +150,5 @@ export function requestOfSession(
   open: OpenRequest,
   done: (reply: ServiceReply<SessionAnswer>) => void,
 ): void {
-  requestOfActor(node, answererOf(node, request), request, open, done)
+  requestOfActor(node, actorTypeFor(node, request), request, open, done)
 }

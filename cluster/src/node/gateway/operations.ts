@@ -139,10 +139,7 @@ export function parseTransaction(input: unknown): readonly Operation[] {
   return operations
 }
 
-/**
- * Throws `BadInput` if raw operations would write to the shop's keyspaces. Its books must balance, so only its
- * services write there. Reading is allowed.
- */
+/** Throws `HttpProblem` for raw writes to the shop's keyspaces: only its services keep its totals consistent. */
 export function refuseShopWrites(operations: readonly { op: string; keyspace: string }[]): void {
   const write = operations.find(
     ({ op, keyspace }) => shopKeyspaces.includes(keyspace) && op !== 'get' && op !== 'scan' && op !== 'check',

@@ -1,4 +1,4 @@
-/** Converts a transaction's outcome to an HTTP answer. */
+/** Converts a transaction's outcome to an HTTP response. */
 import type { Outcome } from '@synod/actors'
 import type { Context } from 'hono'
 import { requestOf } from './http-request.ts'
@@ -9,9 +9,7 @@ import type { OpenRequest } from './request-recorder.ts'
 /** How many seconds a client should wait before it tries again. */
 const retryAfter = { 'Retry-After': '1' }
 
-/**
- * The groups forget an answer once its asker has it, or after some time, and cannot say which of the two happened.
- */
+/** A group drops a result once the caller has it, or after a timeout, and cannot distinguish the two. */
 const tooOld =
   'the result is no longer stored: the transaction may have committed, and will not run again (an Idempotency-Key is retained for 24 hours by default)'
 
@@ -28,7 +26,7 @@ export function failureOf({
   return committed ? 'resultExpired' : status
 }
 
-/** The answer to any definite or indefinite failure, except a refusal for a reason in the request itself. */
+/** The response to any definite or indefinite failure, except a rejection for a reason in the request itself. */
 export function failure(c: Context, status: Failure, detail: string, transaction?: string): Response {
   return responseOf(c, failureAnswer(requestOf(c), status, detail, transaction))
 }
@@ -60,7 +58,7 @@ export function failureAnswer(
   }
 }
 
-/** The answer to a failed request without a transaction. A read cannot leave anything indefinite behind. */
+/** The response to a failed request without a transaction. A read cannot leave anything indefinite behind. */
 export function readFailure(
   c: Context,
   asked: Exclude<ServiceReply<never>, { status: 'answered' }>,

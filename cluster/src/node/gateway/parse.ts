@@ -1,10 +1,10 @@
-/** Checks input against its schema. A refusal is one sentence that names the place and the valid values. */
+/** Validates input against its schema. An error is one sentence that names the field and its valid values. */
 import { placeAt } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import { nearest, suggestion } from '../../config/suggestions.ts'
 import { BadInput } from './problem.ts'
 
-/** Throws a `BadInput` that names the place: `operations[2].amount: must be an integer …`. */
+/** Throws a `HttpProblem` that names the place: `operations[2].amount: must be an integer …`. */
 export function parse<Output>(schema: z.ZodType<Output>, input: unknown): Output {
   const parsed = schema.safeParse(input, { error: sentence })
   if (parsed.success) return parsed.data

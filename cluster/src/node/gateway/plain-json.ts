@@ -1,4 +1,4 @@
-/** Checks that a JSON text would come back unchanged, and refuses it otherwise (SPEC.md, GW5, GW7). */
+/** Checks that a JSON text would come back unchanged, and rejects it otherwise (SPEC.md, GW5, GW7). */
 import { flawOf, flawText } from '@synod/runtime/protocol'
 
 /** Numbers with fewer digits always come back unchanged. A body without such a run of digits is not parsed twice. */
@@ -10,10 +10,7 @@ const parseWithSource = JSON.parse as (
   reviver: (name: string, value: unknown, context: { readonly source?: string }) => unknown,
 ) => unknown
 
-/**
- * Given the value and the name of a JSON text, returns the reason why the text cannot be kept unchanged, or
- * undefined.
- */
+/** Why a JSON text cannot be stored unchanged, or undefined if it can. */
 export function unfitText(name: string, text: string, value: unknown): string | undefined {
   const flaw = flawOf(value, 'json')
   if (flaw !== undefined) return flawText(name, flaw)
@@ -22,10 +19,7 @@ export function unfitText(name: string, text: string, value: unknown): string | 
   return `${name} contains ${changed.slice(0, 40)}, which would be read back as ${Number(changed)}: send it as a string`
 }
 
-/**
- * The first whole number in a JSON text that a double would return with different digits. The text must not be deeper
- * than `deepest`.
- */
+/** The first integer whose digits a double would change. The text must not be nested deeper than `deepest`. */
 export function changedInteger(text: string): string | undefined {
   if (!manyDigits.test(text)) return undefined
   let found: string | undefined

@@ -1,4 +1,4 @@
-/** Problem details (RFC 9457): every error at the HTTP edge says what happened and what to do. */
+/** Problem details (RFC 9457): every HTTP error names its cause and remedy. */
 import type { Context } from 'hono'
 import type { ContentfulStatusCode } from 'hono/utils/http-status'
 import { requestOf } from './http-request.ts'
@@ -68,7 +68,7 @@ export function problemText(
   })
 }
 
-/** An answer that any server can send. */
+/** A response that any server can send. */
 export interface ServerAnswer {
   readonly status: ContentfulStatusCode
   readonly headers: Readonly<Record<string, string>>
@@ -104,7 +104,7 @@ export function responseOf(c: Context, { status, headers, body }: ServerAnswer):
   return c.body(body, status, headers)
 }
 
-/** The answer after a bug, which the log explains. */
+/** The response after a bug, which the log explains. */
 export function internalError(open: OpenRequest | undefined): ServerAnswer {
   return problemAnswer(
     open,
@@ -114,7 +114,7 @@ export function internalError(open: OpenRequest | undefined): ServerAnswer {
   )
 }
 
-/** Bad input that is found deep inside a handler. The edge turns it into a problem. */
+/** Thrown anywhere in a handler to respond with a problem document. Its `name` is released, and stays. */
 export class BadInput extends Error {
   override readonly name = 'BadInput'
   readonly status: ContentfulStatusCode

@@ -1,7 +1,4 @@
-/**
- * The edge of a node, as its recording sees it (SPEC.md, GW27–GW29): each request gets a number, which is the cause of
- * everything that it asks for, and a trace.
- */
+/** Records requests (SPEC.md, GW27–GW29). Each gets a trace, and an event number as the cause of all its work. */
 import { randomInt } from 'node:crypto'
 import { type EdgeRequest, hexOf, type Recorder } from '@synod/runtime/host'
 import type { Principal } from './principal.ts'
@@ -9,7 +6,7 @@ import { parseTraceparent, TraceIds } from './trace-context.ts'
 
 /** A request that has not ended yet. Its handler fills in the fields as it learns them. */
 export type OpenRequest = { -readonly [Field in keyof EdgeRequest]: EdgeRequest[Field] } & {
-  /** False for a request that is refused before any work was done for it. */
+  /** False for a request that is rejected before any work was done for it. */
   isRecorded: boolean
   /** Undefined for an anonymous caller. */
   readonly principal?: Principal | undefined
@@ -80,9 +77,9 @@ export function failedWith(request: OpenRequest | undefined, outcome: string): s
   return hexOf(request.trace)
 }
 
-const mostClientCharacters = 40
+const maxClientLength = 40
 
 /** The first product of a User-Agent: `curl` for `curl/8.5.0`. */
 export function clientOf(userAgent: string | undefined): string {
-  return /^[\w.+-]+/.exec(userAgent ?? '')?.[0].slice(0, mostClientCharacters) ?? ''
+  return /^[\w.+-]+/.exec(userAgent ?? '')?.[0].slice(0, maxClientLength) ?? ''
 }

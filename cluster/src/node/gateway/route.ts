@@ -1,6 +1,4 @@
-/**
- * A route as data: the app registers it, the OpenAPI document describes it, and other methods on its path get 405.
- */
+/** A route as data: the app registers it, OpenAPI describes it, and other methods on its path get 405. */
 import type { Context } from 'hono'
 
 export const methods = ['GET', 'POST', 'PUT', 'DELETE'] as const
@@ -22,11 +20,11 @@ export interface Route {
   /** Status → its meaning. The body of 200 is described by `result`. */
   readonly answers: Readonly<Record<number, string>>
   readonly result: object
-  /** The 200 answer is text instead of JSON. */
+  /** The 200 response is text instead of JSON. */
   readonly text?: true
-  /** The 200 answer is a page for clients that prefer one. */
+  /** The 200 response is a page for clients that prefer one. */
   readonly page?: true
-  /** Load balancers also call it with OPTIONS, and judge by the status. */
+  /** Load balancers also call it with OPTIONS, and read only the status. */
   readonly probe?: true
   handle(c: Context): Promise<Response> | Response
 }

@@ -35,7 +35,7 @@ function wordAt(text: string, at: number): number {
   return Number.parseInt(text.slice(at, at + 8), 16) | 0
 }
 
-/** Filled in for each answer. A text that is joined from parts would be copied once more when it is sent. */
+/** Filled in for each response. A text that is joined from parts would be copied once more when it is sent. */
 const written = Buffer.alloc(version00Length, '0').fill('-', 2, 3).fill('-', 35, 36).fill('-', 52, 53)
 
 export function traceparentOf(trace: readonly number[], span: readonly number[], isSampled: boolean): string {

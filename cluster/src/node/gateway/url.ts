@@ -1,10 +1,7 @@
 /** Checks a URL before its route reads it. A search for two characters is enough for common URLs. */
 import { BadInput } from './problem.ts'
 
-/**
- * Throws `BadInput` for parts that would be misread or ignored (SPEC.md, GW7, GW10). `query` lists the known
- * parameters. If it is undefined, no parameter is read, so none is refused.
- */
+/** [GW7, GW10] Throws `HttpProblem` for parts that would be misread or ignored. Without `query`, any parameter passes. */
 export function refuseStrange(url: string, query: readonly string[] | undefined): void {
   const begin = url.indexOf('?')
   const read = query === undefined && begin >= 0 ? url.slice(0, begin) : url

@@ -1,15 +1,10 @@
-/** Tells other nodes, on request, how full this one is, and its level. It is independent of the protocols and saves nothing. */
-import type { ActorType } from '@synod/runtime/protocol'
-import type { Fullness } from '../capacity/policy.ts'
-import type { OwnLevel } from '../cluster-version/cluster-version.ts'
+/** Responds to a peer's poll with this node's report. It is independent of the protocols, and stores nothing. */
+import { type ActorType, type Address, address, type NodeId } from '@synod/runtime/protocol'
+import type { GossipReport, gossipPoll } from './messages.ts'
 
-export const question = { type: 'fullness' } as const
+type ReadReport = () => GossipReport
 
-/** The first releases do not tell their level. */
-export type Answered = Fullness & { readonly level?: OwnLevel }
-type Read = () => Answered
-
-export const teller: ActorType<Read, typeof question, Read> = {
+export const gossipResponder: ActorType<ReadReport, typeof gossipPoll, ReadReport> = {
   type: 'fullness',
   start: ({ config }) => config,
   receive(read, event, out) {
@@ -17,3 +12,5 @@ export const teller: ActorType<Read, typeof question, Read> = {
   },
   describe: read => ({ lacks: read().lacks }),
 }
+
+export const gossipAddress = (node: NodeId): Address => address(node, gossipResponder.type, 'main')

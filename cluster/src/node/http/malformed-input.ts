@@ -1,7 +1,4 @@
-/**
- * Handles input that is not HTTP, or that broke off: answers in HTTP after the earlier answers, and ends the
- * connection.
- */
+/** Rejects malformed or truncated HTTP input after the pending responses, and closes the connection. */
 import { type IncomingMessage, STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
@@ -12,7 +9,7 @@ import { answeringAt } from './pipelining.ts'
 /** How long the client has to read the reason. */
 const lingerMs = 1_000
 
-const ending = new WeakSet<Duplex>()
+const closing = new WeakSet<Duplex>()
 
 /** The handler for `clientError`. */
 export function answerGarbage(error: NodeJS.ErrnoException, socket: Duplex): void {
@@ -20,19 +17,19 @@ export function answerGarbage(error: NodeJS.ErrnoException, socket: Duplex): voi
     socket.destroy()
     return
   }
-  // Input after garbage is garbage, too.
-  if (ending.has(socket)) return
-  ending.add(socket)
-  const request = arrivingAt(socket)
-  const isCut = request?.complete === false
-  if (isCut) cutOff(request, error)
-  endAfterAnswers(socket, isCut ? '' : textOf(brokenRequest(error) ?? notHttp))
+  // Only the first error of a connection gets a response.
+  if (closing.has(socket)) return
+  closing.add(socket)
+  const request = currentRequest(socket)
+  const isTruncated = request?.complete === false
+  if (isTruncated) abortBody(request, error)
+  endAfterResponses(socket, isTruncated ? '' : textOf(brokenRequest(error) ?? notHttp))
 }
 
 /** The handler for `connect`, after which Node no longer manages the connection. */
 export function refuseTunnel(_request: IncomingMessage, socket: Duplex): void {
   socket.on('error', () => socket.destroy())
-  endAfterAnswers(
+  endAfterResponses(
     socket,
     textOf({ ...notHttp, detail: 'this server is not a proxy: CONNECT is not supported' }),
   )
@@ -41,50 +38,48 @@ export function refuseTunnel(_request: IncomingMessage, socket: Duplex): void {
 /** The connection limit is reached, and all connections are busy. */
 export function refuseConnection(socket: Duplex): void {
   const detail = 'this node has reached its connection limit: try again later, or use another node'
-  endAfterAnswers(socket, textOf({ status: 503, type: 'overloaded', detail }, 'Retry-After: 1\r\n'))
+  endAfterResponses(socket, textOf({ status: 503, type: 'overloaded', detail }, 'Retry-After: 1\r\n'))
 }
 
 export function refusePlaintext(socket: Duplex): void {
   const detail =
     'TLS is required on this port, but the request was plaintext: use https://, or on a node, set tls.mode to prefer or require'
-  endAfterAnswers(socket, textOf({ ...notHttp, detail }))
+  endAfterResponses(socket, textOf({ ...notHttp, detail }))
 }
 
-/**
- * The request that the parser is reading, or read last. Node keeps it on the connection, but does not document it.
- */
-function arrivingAt(socket: Duplex): IncomingMessage | undefined {
+/** The request that the parser is reading, or read last. Uses an undocumented property of Node. */
+function currentRequest(socket: Duplex): IncomingMessage | undefined {
   const { parser } = socket as Duplex & {
     readonly parser?: { readonly incoming?: IncomingMessage | null } | null
   }
   return parser?.incoming ?? undefined
 }
 
-/** The code that reads the request's body gets the error, learns that no more will come, and answers. */
-function cutOff(request: IncomingMessage, error: Error): void {
-  // Otherwise the connection would end with the request, and the answer would be lost.
+/** Passes the error to the handler that reads the body, so that it stops waiting and responds. */
+function abortBody(request: IncomingMessage, error: Error): void {
+  // Otherwise the connection would end with the request, and the response would be lost.
   const gone = Object.create(request.socket, { destroyed: { value: true } }) as Socket
   Object.assign(request, { socket: gone }).destroy(error)
 }
 
-/** Waits for earlier answers, so that the client cannot take the answer to garbage for one of them. */
-function endAfterAnswers(socket: Duplex, lastWord: string): void {
-  const answering = answeringAt(socket)
-  if (answering !== undefined) {
-    answering.once('finish', () => endAfterAnswers(socket, lastWord))
+/** Waits for pending responses, so that the client cannot mistake the error for one of them. */
+function endAfterResponses(socket: Duplex, finalText: string): void {
+  const pending = answeringAt(socket)
+  if (pending !== undefined) {
+    pending.once('finish', () => endAfterResponses(socket, finalText))
     return
   }
-  if (socket.writable) socket.end(lastWord)
+  if (socket.writable) socket.end(finalText)
   setTimeout(() => socket.destroy(), lingerMs).unref()
 }
 
 function textOf(
   { status, type, detail }: Omit<Broken, 'status'> & { readonly status: number },
-  more = '',
+  extraHeaders = '',
 ): string {
   const body = problemText(status, type, detail)
   return (
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nContent-Type: application/problem+json\r\n` +
-    `Content-Length: ${Buffer.byteLength(body)}\r\n${more}Connection: close\r\n\r\n${body}`
+    `Content-Length: ${Buffer.byteLength(body)}\r\n${extraHeaders}Connection: close\r\n\r\n${body}`
   )
 }

@@ -1,24 +1,20 @@
 /**
- * Serves pipelined requests, which a client sends before it has the earlier answers (RFC 9112 §9.3.2), one after the
- * other. A checkout must see the item that was added just before it. Reads could run side by side. But then a few
- * bytes each would ask for any number of large answers, all of which would wait in memory for the first.
+ * Serves pipelined requests (RFC 9112 §9.3.2) sequentially: a checkout must see the item that was added before it.
+ * Concurrent reads would let a few bytes request any number of large responses, all buffered behind the first.
  */
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 
-/**
- * For one connection: when this many requests wait, nothing more is read, so the client waits. Requests that arrived
- * together with the last of them still count.
- */
-const mostWaiting = 64
+/** Reading pauses when this many requests wait on a connection. Those that have already arrived are still queued. */
+const maxWaiting = 64
 
-/** `refuse` gets requests that broke off while they waited. */
+/** `reject` gets requests that were aborted while they waited. */
 export function inTurn(
   serve: (request: IncomingMessage, response: ServerResponse) => void,
-  refuse: (error: Error, response: ServerResponse) => void,
+  reject: (error: Error, response: ServerResponse) => void,
 ): RequestListener {
-  const lines = new WeakMap<Socket, Line>()
+  const pipelines = new WeakMap<Socket, Pipeline>()
   return (request, response) => {
     // Node gives a response its socket once all earlier ones are sent.
     if (response.socket !== null) {
@@ -26,46 +22,46 @@ export function inTurn(
       return
     }
     const { socket } = request
-    const line = lines.get(socket) ?? new Line(socket)
-    lines.set(socket, line)
-    line.enter()
+    const pipeline = pipelines.get(socket) ?? new Pipeline(socket)
+    pipelines.set(socket, pipeline)
+    pipeline.enter()
     response.once('socket', () => {
-      line.leave()
+      pipeline.leave()
       // One step later, because Node is still about to set the socket.
       process.nextTick(() => {
         if (request.errored === null) serve(request, response)
-        else refuse(request.errored, response)
+        else reject(request.errored, response)
       })
     })
   }
 }
 
-/** The first answer that a connection still has to send. Node keeps it there, but does not document it. */
+/** The first response that a connection has yet to send. Uses an undocumented property of Node. */
 export function answeringAt(socket: Duplex): ServerResponse | undefined {
   return (socket as Duplex & { readonly _httpMessage?: ServerResponse | null })._httpMessage ?? undefined
 }
 
-class Line {
+class Pipeline {
   readonly #socket: Socket
   #waiting = 0
 
   constructor(socket: Socket) {
     this.#socket = socket
     // Node resumes reading whenever it has read or answered a request.
-    socket.on('resume', () => this.#hold())
+    socket.on('resume', () => this.#pauseIfFull())
   }
 
   enter(): void {
     this.#waiting += 1
-    this.#hold()
+    this.#pauseIfFull()
   }
 
   leave(): void {
     this.#waiting -= 1
-    if (this.#waiting === mostWaiting - 1) this.#socket.resume()
+    if (this.#waiting === maxWaiting - 1) this.#socket.resume()
   }
 
-  #hold(): void {
-    if (this.#waiting >= mostWaiting) this.#socket.pause()
+  #pauseIfFull(): void {
+    if (this.#waiting >= maxWaiting) this.#socket.pause()
   }
 }

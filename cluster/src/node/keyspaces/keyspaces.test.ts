@@ -25,9 +25,9 @@ class Cluster {
       map: () => this.map,
       level: {
         absentFounders: () => [],
-        told: () => ({ release: '', knows: 2, stored: 2, written: 2, held: 0, isNew: false }),
+        report: () => ({ release: '', knows: 2, stored: 2, written: 2, held: 0, isNew: false }),
         incarnations: () => new Map(),
-        mapsKept: () => new Map(nodes.map(id => [id, this.map.epoch])),
+        storedMapEpochs: () => new Map(nodes.map(id => [id, this.map.epoch])),
       },
       anchors,
       isEverywhere: false,
@@ -93,9 +93,9 @@ describe('a keyspace begins', () => {
     const cluster = new Cluster(shop, 'orders')
     const { level } = cluster.ports
     let looks = 0
-    const mapsKept = () =>
+    const storedMapEpochs = () =>
       new Map(nodes.map((id, at) => [id, at === 1 && looks++ < 3 ? 1 : cluster.map.epoch]))
-    await beginKeyspace('carts', {}, { ...cluster.ports, level: { ...level, mapsKept } })
+    await beginKeyspace('carts', {}, { ...cluster.ports, level: { ...level, storedMapEpochs } })
     expect(looks).toBe(4)
   })
 
@@ -127,9 +127,9 @@ describe('a keyspace begins', () => {
     const told = { release: '', knows: 2, stored: 1, written: 1, held: 0, isNew: false }
     const level = {
       absentFounders: () => [],
-      told: () => told,
+      report: () => told,
       incarnations: () => new Map(),
-      mapsKept: () => new Map(),
+      storedMapEpochs: () => new Map(),
     }
     await expect(new Cluster(shop, 'orders', { level }).begin('carts')).rejects.toThrow('upgrade --confirm')
     told.stored = 2

@@ -47,7 +47,7 @@ export async function deleteKeyspace(c: Context, ports: KeyspacesPorts): Promise
   return c.json(end, end.isGone ? 200 : 202)
 }
 
-/** Resolves when all nodes know it. Throws `BadInput` with what is wrong. */
+/** Resolves when all nodes know it. Throws `HttpProblem` with what is wrong. */
 export async function beginKeyspace(
   name: string,
   { groups }: KeyspaceOrder,
@@ -71,7 +71,7 @@ export async function beginKeyspace(
   return { keyspace: name, shards: shardsOf(map, name)?.length ?? 0, groups: ownerOf(map, name) }
 }
 
-/** Resolves when all nodes know that it is gone. Throws `BadInput` with what keeps it. */
+/** Resolves when all nodes know that it is gone. Throws `HttpProblem` with what keeps it. */
 export async function endKeyspace(
   name: string,
   withData: boolean,

@@ -26,7 +26,7 @@ const unavailable = (detail: string) => new BadInput(detail, 503, 'unavailable')
 export async function whenKept({ epoch }: ShardMap, { level }: RowsPorts): Promise<void> {
   const untilMs = performance.now() + patienceMs
   for (;;) {
-    const late = [...level.mapsKept()].find(([, kept]) => kept < epoch)
+    const late = [...level.storedMapEpochs()].find(([, kept]) => kept < epoch)
     if (late === undefined) return
     if (performance.now() > untilMs) throw unavailable(`${late[0]} has not received the change yet`)
     await pause(lookMs)

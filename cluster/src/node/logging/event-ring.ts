@@ -20,10 +20,10 @@ export class EventRing {
   readonly #capacity: number
   #last = 0
 
-  readonly #tape: NoteTaker | undefined
+  readonly #eventLog: NoteTaker | undefined
 
-  constructor(tape?: NoteTaker, capacity = 2048) {
-    this.#tape = tape
+  constructor(eventLog?: NoteTaker, capacity = 2048) {
+    this.#eventLog = eventLog
     this.#capacity = capacity
   }
 
@@ -31,7 +31,7 @@ export class EventRing {
     this.#last += 1
     const event = { sequence: this.#last, wallMs, actor, name, attributes }
     this.#slots[(this.#last - 1) % this.#capacity] = event
-    this.#tape?.note(actor, name, attributes)
+    this.#eventLog?.note(actor, name, attributes)
   }
 
   /**

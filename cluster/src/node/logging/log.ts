@@ -1,6 +1,4 @@
-/**
- * Structured logs: JSON lines on standard output or in a file. No secrets get here, because callers log named fields.
- */
+/** Structured logs: JSON lines on standard output or in a file. Callers log named fields, and so no secrets. */
 import pino from 'pino'
 import { counter, type Metric } from '../metrics/metric.ts'
 import type { LogOutput } from './log-output.ts'

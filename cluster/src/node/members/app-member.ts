@@ -1,4 +1,4 @@
-/** The part that a process of an application takes in its cluster: from its start on, until it leaves for good. */
+/** The cluster membership of an application's process, from its start until it is decommissioned. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { directoryGroup } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
@@ -9,14 +9,14 @@ import { type NodesPorts, orderNode } from './nodes.ts'
 import { isQuiet } from './place.ts'
 import { areWitnessesSettled } from './witnesses.ts'
 
-const againMs = 200
+const retryMs = 200
 
 export class Part {
   readonly #id: NodeId
   readonly #ports: NodesPorts
-  /** Resolves when this process takes part, also if it had left for good before. */
-  #returned: Promise<void> = Promise.resolve()
-  #isOver = false
+  /** Resolves when this process is a member, even if it was decommissioned before. */
+  #rejoined: Promise<void> = Promise.resolve()
+  #isStopped = false
 
   constructor(id: NodeId, ports: NodesPorts) {
     this.#id = id
@@ -25,33 +25,33 @@ export class Part {
 
   /** [ME7] Once the node is ready. */
   begin(): void {
-    this.#returned = this.#return()
+    this.#rejoined = this.#rejoin()
   }
 
   stop(): void {
-    this.#isOver = true
+    this.#isStopped = true
   }
 
-  async #return(): Promise<void> {
+  async #rejoin(): Promise<void> {
     const { node, map: known } = this.#ports
-    while (!this.#isOver) {
+    while (!this.#isStopped) {
       const { source, map } = await currentMap(node, known())
       if (source === 'directory') {
         if (map.nodes?.[this.#id]?.leaves !== true) return
-        if (await this.#order(false)) return
+        if (await this.#setLeaving(false)) return
       }
-      await pause(againMs)
+      await pause(retryMs)
     }
   }
 
-  /** [ME7] Waits for a leader of the directory. Throws `BadInput` if too few would be left. */
+  /** [ME7] Waits for a leader of the directory. Throws `HttpProblem` if too few members would remain. */
   async leave(): Promise<void> {
-    await this.#returned
-    while (!this.#isOver && !(await this.#order(true))) await pause(againMs)
+    await this.#rejoined
+    while (!this.#isStopped && !(await this.#setLeaving(true))) await pause(retryMs)
   }
 
   /** Returns false if the directory has no leader now. */
-  async #order(leaves: boolean): Promise<boolean> {
+  async #setLeaving(leaves: boolean): Promise<boolean> {
     try {
       await orderNode({ node: this.#id, leaves }, this.#ports)
       return true
@@ -61,12 +61,12 @@ export class Part {
     }
   }
 
-  /** Resolves when the others have all that this process had. */
+  /** Resolves when all replicas of this process have moved to other members. */
   async given(): Promise<void> {
     const hasGroup = () =>
       Object.values(this.#ports.map().groups).some(({ members }) => members.includes(this.#id))
-    const isOver = async () => areWitnessesSettled(this.#ports) && (await isQuiet(this.#ports))
-    while (hasGroup() || !(await isOver())) await pause(againMs)
+    const isSettled = async () => areWitnessesSettled(this.#ports) && (await isQuiet(this.#ports))
+    while (hasGroup() || !(await isSettled())) await pause(retryMs)
   }
 
   /** The reason why this process cannot serve its application. Undefined in other clusters. */

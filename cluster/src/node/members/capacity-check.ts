@@ -1,18 +1,19 @@
-/** [ME10] Whether the others have the capacity for the groups of a node that is to leave. */
+/** [ME10] Checks that the remaining nodes have the capacity for the groups of a node to be decommissioned. */
 import type { ShardMap } from '@synod/actors'
-import { address, type NodeId } from '@synod/runtime/protocol'
+import type { NodeId } from '@synod/runtime/protocol'
 import { listed } from '../../text/format.ts'
 import { inMb } from '../capacity/messages.ts'
-import { type Fullness, heapOfRows, mostShare } from '../capacity/policy.ts'
-import { question, teller } from '../gossip/responder.ts'
+import { heapOfRows, mostShare } from '../capacity/policy.ts'
+import { type CapacityReport, gossipPoll } from '../gossip/messages.ts'
+import { gossipAddress } from '../gossip/responder.ts'
 import type { Asking } from './directory.ts'
 
-const askMs = 1_000
+const timeoutMs = 1_000
 
-interface Known {
+interface ClusterView {
   readonly node: Asking
   readonly map: ShardMap
-  /** Those that take part. */
+  /** The current members. */
   readonly ids: readonly NodeId[]
 }
 
@@ -23,7 +24,10 @@ interface Usage {
 }
 
 /** Undefined if the groups fit, or if no node that could take them responds. */
-export async function whyNoRoom(leaving: NodeId, { node, map, ids }: Known): Promise<string | undefined> {
+export async function whyNoRoom(
+  leaving: NodeId,
+  { node, map, ids }: ClusterView,
+): Promise<string | undefined> {
   const reports = await reportsOf(node, ids)
   const heaps = reports.map(({ id, heap, disk }): Usage => {
     const usedBytes = heapOfRows({ heap, disk }) ?? 0
@@ -55,32 +59,32 @@ function shortage(
   remedy: string,
 ): string | undefined {
   const all = Object.values(map.groups).map(({ members }) => members)
-  const given = all.filter(members => members.includes(leaving))
-  const takers = usages.filter(
+  const moving = all.filter(members => members.includes(leaving))
+  const targets = usages.filter(
     ({ id }) =>
       map.nodes?.[id]?.leaves !== true &&
       !map.nodes?.[id]?.readReplica &&
-      given.some(members => !members.includes(id)),
+      moving.some(members => !members.includes(id)),
   )
   const share = ({ id, usedBytes }: Usage) => usedBytes / all.filter(members => members.includes(id)).length
-  const sizes = given.map(members => Math.min(...usages.filter(({ id }) => members.includes(id)).map(share)))
+  const sizes = moving.map(members => Math.min(...usages.filter(({ id }) => members.includes(id)).map(share)))
   const needed = sum(sizes.filter(Number.isFinite))
-  const room = sum(takers.map(({ freeBytes }) => Math.max(0, freeBytes)))
-  if (takers.length === 0 || needed <= room) return undefined
-  const who = `${listed(takers.map(({ id }) => id))} ${takers.length === 1 ? 'lacks' : 'lack'}`
-  return `the groups of ${leaving} need about ${inMb(needed)} MB, and ${who} ${Math.max(1, inMb(needed - room))} MB of ${resource} for them: add another node first, or ${remedy}`
+  const available = sum(targets.map(({ freeBytes }) => Math.max(0, freeBytes)))
+  if (targets.length === 0 || needed <= available) return undefined
+  const who = `${listed(targets.map(({ id }) => id))} ${targets.length === 1 ? 'lacks' : 'lack'}`
+  return `the groups of ${leaving} need about ${inMb(needed)} MB, and ${who} ${Math.max(1, inMb(needed - available))} MB of ${resource} for them: add another node first, or ${remedy}`
 }
 
-/** Of the nodes that respond. */
+/** Omits nodes that do not respond. */
 async function reportsOf(
   node: Asking,
   ids: readonly NodeId[],
-): Promise<(Fullness & { readonly id: NodeId })[]> {
-  const asked = ids.map(async id => {
-    const answer = await node.ask(address(id, teller.type, 'main'), question, askMs)
-    return answer.outcome === 'answered' ? [{ id, ...(answer.result as Fullness) }] : []
+): Promise<(CapacityReport & { readonly id: NodeId })[]> {
+  const requests = ids.map(async id => {
+    const response = await node.ask(gossipAddress(id), gossipPoll, timeoutMs)
+    return response.outcome === 'answered' ? [{ id, ...(response.result as CapacityReport) }] : []
   })
-  return (await Promise.all(asked)).flat()
+  return (await Promise.all(requests)).flat()
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((one, other) => one + other, 0)

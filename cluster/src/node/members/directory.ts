@@ -85,7 +85,7 @@ const pollMs = 50
 
 /**
  * Changes the map as `change` says, which gets the present one, and returns undefined once nothing is left to change.
- * Another change may come first, so it may be called again. Throws `BadInput`: 503 if nothing was sent, and 504 if a
+ * Another change may come first, so it may be called again. Throws `HttpProblem`: 503 if nothing was sent, and 504 if a
  * change was sent but not confirmed (ME11).
  */
 export async function changeMap(

@@ -8,7 +8,7 @@ import type { Agreement, ExchangeMessage, RunningNode } from '@synod/runtime/hos
 import { z } from 'zod'
 import type { Member } from '../../config/config.ts'
 import { urlOfMember } from '../../config/endpoint.ts'
-import type { ClusterId } from '../cluster-version/cluster-version.ts'
+import type { ClusterId } from '../gossip/messages.ts'
 import type { Log } from '../logging/log.ts'
 import type { PresentMap } from './map-cache.ts'
 import { addressSchema } from './nodes.ts'

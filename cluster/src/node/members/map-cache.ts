@@ -1,6 +1,6 @@
 /**
- * The latest shard map that this node knows. Its session hears of each change; a node that was away asks the directory.
- * A file keeps it, because the members in the configuration may all have been replaced since.
+ * Caches the latest shard map. The node's session receives each change, and a restarted node queries the directory. The
+ * map is also stored, because all members in the configuration may have been replaced.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import {
@@ -26,9 +26,9 @@ import { askLeader } from './directory.ts'
 type Running = Pick<RunningNode, 'node' | 'kernel' | 'ask' | 'tell' | 'whenReady' | 'meet'>
 type MapMember = Member & { readonly hasLeft?: true }
 
-const againMs = 1_000
+const retryMs = 1_000
 
-/** Those that take part by this map. It need not name the `first` ones. */
+/** The current members. The map need not list the initial ones, `first`. */
 export function nodesIn(map: ShardMap, first: readonly NodeId[]): readonly NodeId[] {
   const all = new Set([...first, ...Object.keys(map.nodes ?? {}).map(nodeId)])
   return [...all].filter(id => !hasLeft(map, id))
@@ -46,39 +46,38 @@ export function hasMembershipChanged({ nodes }: Pick<ShardMap, 'nodes'>): boolea
 
 export class PresentMap {
   readonly #config: Pick<NodeConfig, 'node' | 'members' | 'later' | 'readReplica'>
-  readonly #keep: (map: ShardMap) => void
+  readonly #save: (map: ShardMap) => void
   readonly #log: Log
   #map: ShardMap
-  /** Of the map on the disk. */
   #storedEpoch: number
   /** Set while the disk is too full for the map. */
   #retryAtMs: number | undefined
-  /** Of the directory's first answer to this process. */
+  /** The epoch in the directory's first response to this process. */
   #confirmedEpoch = Number.POSITIVE_INFINITY
   #hasLeft = false
   /** Final, because a voter never becomes a read replica. */
   #tracksNothing = false
   #node: Running | undefined
-  #isOver = false
+  #isStopped = false
 
-  /** `keep` writes a newer map to the disk. */
+  /** `save` writes a newer map to the disk. */
   constructor(
     config: Pick<NodeConfig, 'node' | 'members' | 'later' | 'readReplica'>,
     known: ShardMap,
-    keep: (map: ShardMap) => void,
+    save: (map: ShardMap) => void,
     log: Log,
   ) {
     this.#config = config
     this.#map = known
     this.#storedEpoch = known.epoch
-    this.#keep = keep
+    this.#save = save
     this.#log = log
   }
 
   begin(node: Running): void {
     this.#node = node
-    this.#tellOwn()
-    // A node may have moved while no other could hear of it. Then the configuration knows better than the map.
+    this.#warnIfDecommissioned()
+    // If a node changed its address while the others were down, the configuration is newer than the map.
     node.meet(this.configured())
     node.meet(this.nodes())
     const initial = this.#map
@@ -89,22 +88,22 @@ export class PresentMap {
   }
 
   stop(): void {
-    this.#isOver = true
+    this.#isStopped = true
   }
 
-  /** [ME5] The directory may have moved to any node since this one last heard of it, or have no leader yet. */
+  /** [ME5] The directory may have moved to any node meanwhile, or have no leader yet. */
   async #catchUp(node: Running): Promise<void> {
-    while (!this.#isOver) {
+    while (!this.#isStopped) {
       const directory = this.now.groups[directoryGroup]
       if (directory === undefined) return
       const others = this.nodes().flatMap(({ id, hasLeft }) => (hasLeft ? [] : nodeId(id)))
       const members = [...new Set([...directory.members, ...others])]
-      const answer = await askLeader<MapAnswer>(node, { ...directory, members }, { type: 'getMap' })
-      if (answer !== undefined) {
-        this.#confirmedEpoch = answer.map.epoch
-        return node.tell(address(node.node, 'session', 'main'), { type: 'map', map: answer.map })
+      const response = await askLeader<MapAnswer>(node, { ...directory, members }, { type: 'getMap' })
+      if (response !== undefined) {
+        this.#confirmedEpoch = response.map.epoch
+        return node.tell(address(node.node, 'session', 'main'), { type: 'map', map: response.map })
       }
-      await pause(againMs, undefined, { ref: false })
+      await pause(retryMs, undefined, { ref: false })
     }
   }
 
@@ -132,14 +131,14 @@ export class PresentMap {
   #store(): void {
     if (performance.now() < (this.#retryAtMs ?? 0)) return
     try {
-      this.#keep(this.#map)
+      this.#save(this.#map)
       this.#storedEpoch = this.#map.epoch
       this.#retryAtMs = undefined
     } catch (error) {
       if (!isOutOfSpace(error)) throw error
       if (this.#retryAtMs === undefined)
         this.#log('warn', 'the disk is full: map.json is written once there is space', {})
-      this.#retryAtMs = performance.now() + againMs
+      this.#retryAtMs = performance.now() + retryMs
     }
   }
 
@@ -168,7 +167,7 @@ export class PresentMap {
       running.tell(frontDoor(node, group), { type: 'replica.track', voters })
   }
 
-  /** [ME12] Takes over the map of another node of this cluster, if it is later. */
+  /** [ME12] Adopts a peer's map if it is newer. */
   adopt(map: ShardMap): void {
     this.#advance(map)
     this.#updateSession()
@@ -185,23 +184,23 @@ export class PresentMap {
     const nodes = this.nodes()
     const forgotten = before.filter(({ id }) => !nodes.some(node => node.id === id))
     this.#node?.meet([...nodes, ...forgotten.map(node => ({ ...node, hasLeft: true }))])
-    this.#tellOwn()
+    this.#warnIfDecommissioned()
   }
 
-  /** [ME5] `kept`: node → the epoch of the map that it knows. */
-  tellLate(kept: ReadonlyMap<NodeId, number>): void {
+  /** [ME5] Sends the map to the nodes whose epoch is older. */
+  tellLate(epochs: ReadonlyMap<NodeId, number>): void {
     const map = this.now
-    for (const [node, epoch] of kept)
+    for (const [node, epoch] of epochs)
       if (epoch < map.epoch) this.#node?.tell(address(node, 'session', 'main'), { type: 'map', map })
   }
 
-  /** [ME6] Undefined as long as these are the nodes with which the cluster began. */
+  /** [ME6] The witness lists. Undefined while the witnesses are the initial members. */
   get asked(): WitnessLists | undefined {
     const { epoch, witnesses: lists } = this.now
     return lists && { epoch, lists }
   }
 
-  /** All that the map has not forgotten (ME8), with their latest addresses. */
+  /** All nodes that the map still lists (ME8), with their latest addresses. */
   nodes(): readonly MapMember[] {
     const all = new Map(this.configured().map(member => [member.id, member]))
     for (const [id, { at }] of Object.entries(this.#map.nodes ?? {}))
@@ -211,14 +210,14 @@ export class PresentMap {
     )
   }
 
-  /** Those that take part: neither those that have left, nor those that the configuration names before they join. */
+  /** The current members: excludes nodes that have left, and configured nodes that have yet to join. */
   ids(): readonly NodeId[] {
     const { node: own, members } = this.#config
     return nodesIn(this.#map, [...members.map(({ id }) => nodeId(id)), nodeId(own)])
   }
 
-  /** Somebody may start it again after a month, and wonder why it does nothing. */
-  #tellOwn(): void {
+  /** Explains to an operator why a decommissioned node is idle. */
+  #warnIfDecommissioned(): void {
     const { node } = this.#config
     const before = this.#hasLeft
     this.#hasLeft = hasLeft(this.#map, nodeId(node))
@@ -229,7 +228,7 @@ export class PresentMap {
     }
   }
 
-  /** A configuration may still name nodes that have left long ago. Before any has joined, it is all that is known. */
+  /** Omits configured nodes that have left. Before any node has joined, the configuration is the only source. */
   configured(): readonly Member[] {
     const { node, members, later = [] } = this.#config
     const { nodes } = this.#map

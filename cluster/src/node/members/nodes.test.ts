@@ -2,7 +2,7 @@ import { type DirectoryMessage, initialMap, type ShardMap } from '@synod/actors'
 import { type NodeId, nodeId } from '@synod/runtime/protocol'
 import { Hono } from 'hono'
 import { expect, test } from 'vitest'
-import { question } from '../gossip/responder.ts'
+import { gossipPoll } from '../gossip/messages.ts'
 import { hasMembershipChanged, PresentMap } from './map-cache.ts'
 import { changeNode, type NodeOrder, type NodesPorts, orderNode, recordAddress } from './nodes.ts'
 
@@ -33,7 +33,7 @@ class Cluster {
     return {
       node: {
         ask: async (to, message) => {
-          if (message !== question) return { outcome: 'answered', result: this.#answer(message as never) }
+          if (message !== gossipPoll) return { outcome: 'answered', result: this.#answer(message as never) }
           const used = this.heaps[to.slice(0, to.indexOf('/'))]
           if (used === undefined) return { outcome: 'refused', reason: 'unreachable' }
           const usedBytes = used * 2 ** 20
@@ -51,9 +51,9 @@ class Cluster {
       isEverywhere: false,
       level: {
         absentFounders: () => [],
-        told: () => ({ written: 2, identity: { id: 'ours', isNamed: true } }) as never,
+        report: () => ({ written: 2, identity: { id: 'ours', isNamed: true } }) as never,
         incarnations: () => new Map(),
-        mapsKept: () => new Map(),
+        storedMapEpochs: () => new Map(),
       },
     }
   }
@@ -168,7 +168,7 @@ test('[ME13] the new address of a founding member needs level 3, and does not st
   const moved = { ...member('n2'), port: 9 }
   expect(await recordAddress(moved, ports)).toBe(false)
   expect(cluster.map.nodes).toBeUndefined()
-  const level = { ...ports.level, told: () => ({ written: 3 }) as never }
+  const level = { ...ports.level, report: () => ({ written: 3 }) as never }
   expect(await recordAddress(moved, { ...ports, level })).toBe(true)
   expect(cluster.map.nodes).toMatchObject({ n2: { at: { port: 9 }, isFounder: true } })
   expect(hasMembershipChanged(cluster.map)).toBe(false)
@@ -182,9 +182,9 @@ test('[ME16, ME18] a read replica joins from level 3 on, and its configuration d
   const reachable = new Map<NodeId, string>()
   const level = {
     absentFounders: () => [],
-    told: () => ({ written: 3 }) as never,
+    report: () => ({ written: 3 }) as never,
     incarnations: () => reachable,
-    mapsKept: () => new Map(),
+    storedMapEpochs: () => new Map(),
   }
   const order = (request: NodeOrder, isApplication = false) =>
     orderNode(request, { ...cluster.ports(), level, isApplication })

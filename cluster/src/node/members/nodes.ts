@@ -58,12 +58,12 @@ function whyStranger({ node, of }: NodeOrder, { cluster, level }: Receiver): str
   if (of === undefined) return undefined
   if (of.cluster !== cluster)
     return `${node} is set up for the cluster ${of.cluster}, and this is ${cluster}: correct the name, or the addresses`
-  const { identity } = level.told()
+  const { identity } = level.report()
   if (of.id === undefined || identity?.isNamed !== true || of.id === identity.id) return undefined
   return `${node} has the data of another cluster with this name and secret: correct the addresses, or start it with an empty folder`
 }
 
-/** Throws `BadInput` if it is refused, or has to wait. */
+/** Throws `HttpProblem` if it is refused, or has to wait. */
 export async function orderNode(
   { node: id, of, readReplica, promote, ...order }: NodeOrder,
   { node: unbounded, map: kept, first, level, isEverywhere, isApplication = false }: MembersPorts,
@@ -112,7 +112,7 @@ export async function recordAddress(
 ): Promise<boolean> {
   const id = name as NodeId
   const isFounder = first.includes(id)
-  if (isFounder && !supports(level.told().written, 'founderAddresses')) return false
+  if (isFounder && !supports(level.report().written, 'founderAddresses')) return false
   try {
     await changeMap(node, map(), ({ nodes }) => {
       const entry = nodes?.[id]

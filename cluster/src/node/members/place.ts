@@ -39,7 +39,7 @@ export interface MembersPorts {
   readonly node: Asking
   /** The latest map that this node knows. */
   readonly map: () => ShardMap
-  readonly level: LevelView & Pick<ClusterLevel, 'incarnations' | 'mapsKept'>
+  readonly level: LevelView & Pick<ClusterLevel, 'incarnations' | 'storedMapEpochs'>
   /** The nodes with which the cluster began. */
   readonly first: readonly NodeId[]
   /** Whether each node is to have all groups, as the processes of an application do. */
@@ -51,7 +51,7 @@ export async function placeGroup(c: Context, ports: MembersPorts): Promise<Respo
   return c.json(await place(parse(schema, await jsonBody(c)), ports))
 }
 
-/** Resolves when the group is led under its new members. Throws `BadInput` with what is wrong, or missing. */
+/** Resolves when the group is led under its new members. Throws `HttpProblem` with what is wrong, or missing. */
 export async function place(order: PlaceOrder, ports: MembersPorts): Promise<PlacedGroup> {
   const deadlineMs = requestDeadline()
   const node = withDeadline(ports.node, deadlineMs)
@@ -75,8 +75,8 @@ export async function place(order: PlaceOrder, ports: MembersPorts): Promise<Pla
 }
 
 /** Nodes of the first level do not know groups that change their members. */
-export function mayChange(level: Pick<ClusterLevel, 'told'>): boolean {
-  return supports(level.told().written, 'reconfiguration')
+export function mayChange(level: Pick<ClusterLevel, 'report'>): boolean {
+  return supports(level.report().written, 'reconfiguration')
 }
 
 export function whenOnLevel(level: LevelView, feature: Feature = 'reconfiguration'): Promise<void> {

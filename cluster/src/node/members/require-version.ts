@@ -1,10 +1,10 @@
-/** Guards requests that need a cluster level. */
+/** Guards requests that need a cluster version. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Feature, supports } from '@synod/runtime/protocol'
 import type { ClusterLevel } from '../cluster-version/cluster-version.ts'
 import { BadInput } from '../gateway/problem.ts'
 
-export type LevelView = Pick<ClusterLevel, 'told' | 'absentFounders'>
+export type LevelView = Pick<ClusterLevel, 'report' | 'absentFounders'>
 
 export interface LevelRequirement {
   readonly feature: Feature
@@ -16,13 +16,13 @@ export interface LevelRequirement {
 
 const pollMs = 25
 
-/** [LV6] Waits while a new or just finalized cluster raises its level. Throws `BadInput` if it does not get there. */
+/** [LV6] Waits while a new or just finalized cluster raises its version. Throws `HttpProblem` if it stays too low. */
 export async function requireLevel(
   cluster: LevelView,
   { feature, deadlineMs, notFinalized }: LevelRequirement,
 ): Promise<void> {
   for (;;) {
-    const { isNew, stored, written } = cluster.told()
+    const { isNew, stored, written } = cluster.report()
     if (supports(written, feature)) return
     const isFinalized = supports(stored, feature)
     if ((isNew || isFinalized) && performance.now() < deadlineMs)

@@ -9,7 +9,7 @@ interface RoleRequest {
   readonly promote: true | undefined
 }
 
-/** The node's entry with the requested role. Throws `BadInput` if the request is rejected. */
+/** The node's entry with the requested role. Throws `HttpProblem` if the request is rejected. */
 export function withRole(
   map: ShardMap,
   id: NodeId,

@@ -56,9 +56,9 @@ export function nextWitnesses(
   return [...now, ...next].every(has) ? [next] : undefined
 }
 
-/** Takes the next step if there is one. Throws `BadInput` if the directory has no leader. */
+/** Takes the next step if there is one. Throws `HttpProblem` if the directory has no leader. */
 export async function changeWitnesses({ node, map, first, level }: MembersPorts): Promise<void> {
-  const next = (of: ShardMap) => nextWitnesses(of, first, level.mapsKept())
+  const next = (of: ShardMap) => nextWitnesses(of, first, level.storedMapEpochs())
   if (map().nodes === undefined || next(map()) === undefined) return
   await changeMap(node, map(), of => {
     const witnesses = next(of)
@@ -68,7 +68,7 @@ export async function changeWitnesses({ node, map, first, level }: MembersPorts)
 
 /** Whether the change of the lists is over, or waits for a node that does not answer. */
 export function areWitnessesSettled({ map, first, level }: Omit<MembersPorts, 'node'>): boolean {
-  const kept = level.mapsKept()
+  const kept = level.storedMapEpochs()
   const { witnesses = [] } = map()
   if (map().nodes === undefined) return true
   if (nextWitnesses(map(), first, kept) !== undefined) return false

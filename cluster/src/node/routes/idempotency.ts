@@ -137,7 +137,7 @@ export async function admitRetries<Result>(
     case 'unknown':
       return { status: 'unavailable', detail: `${outcome.detail}, so this request was not started` }
     default:
-      return ask({ ...node, noRoomFor: () => undefined })
+      return ask({ ...node, capacityErrorFor: () => undefined })
   }
 }
 

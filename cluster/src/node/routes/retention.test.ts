@@ -37,8 +37,8 @@ describe.each([
     [{ status: 'unavailable', detail: '' }, 507, 1],
     [{ status: 'unknown', detail: '' }, 503, 1],
   ])('[GW37] a full node admits only recorded keys: %o', async (recorded, status, count) => {
-    const noRoomFor = ({ type }: { type: string }) => (type === 'lookup' ? undefined : 'full')
-    const { problem, requests } = await retry({ noRoomFor }, recorded)
+    const capacityErrorFor = ({ type }: { type: string }) => (type === 'lookup' ? undefined : 'full')
+    const { problem, requests } = await retry({ capacityErrorFor }, recorded)
     expect([problem.status, requests.length]).toEqual([status, count])
     expect(requests[0]).toMatchObject({ type: 'lookup', id: { sequence } })
   })

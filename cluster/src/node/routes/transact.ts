@@ -17,7 +17,7 @@ export interface Transacted {
   readonly id: string
 }
 
-/** Throws `BadInput` if an `Idempotency-Key` leaves no room for the operation that it adds. */
+/** Throws `HttpProblem` if an `Idempotency-Key` leaves no room for the operation that it adds. */
 export async function transact(
   c: Context,
   node: TransactingNode,

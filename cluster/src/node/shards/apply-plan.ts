@@ -1,4 +1,4 @@
-/** What a shift of the balancer makes of the map, and how people are told of it. Pure. */
+/** Converts a rebalancing step to a change of the shard map, and describes it. Pure. */
 import {
   allShards,
   type Change,
@@ -12,9 +12,9 @@ import { listed } from '../../text/format.ts'
 import type { Shift } from './plan.ts'
 
 /** [BL4] A keyspace with more shards than this has its neighbours merged. */
-const manyShards = 32
+const mergeThreshold = 32
 
-/** Makes shards of the parts, and lets them go to the group. */
+/** Splits the parts off as shards, and moves them to the group. */
 export function movesOf(
   map: ShardMap,
   parts: readonly NamedShard[],
@@ -22,26 +22,26 @@ export function movesOf(
 ): Pick<Change, 'keyspaces' | 'moves'> {
   const keyspaces: Record<string, MapKeyspace> = {}
   for (const { keyspace: name, from, to } of parts) {
-    const keyspace = keyspaces[name] ?? tidied(map.keyspaces[name] as MapKeyspace)
+    const keyspace = keyspaces[name] ?? withMergedShards(map.keyspaces[name] as MapKeyspace)
     keyspaces[name] = splitAt(name, splitAt(name, keyspace, from), to)
   }
-  const going = allShards({ keyspaces }).filter(shard =>
+  const moving = allShards({ keyspaces }).filter(shard =>
     parts.some(({ keyspace, from, to }) => keyspace === shard.keyspace && from < shard.to && shard.from < to),
   )
-  return { keyspaces, moves: [...new Set(going.map(({ shard }) => shard))].map(shard => ({ shard, group })) }
+  return { keyspaces, moves: [...new Set(moving.map(({ shard }) => shard))].map(shard => ({ shard, group })) }
 }
 
-function tidied(keyspace: MapKeyspace): MapKeyspace {
+function withMergedShards(keyspace: MapKeyspace): MapKeyspace {
   const { shards } = keyspace
-  return shards.length > manyShards
+  return shards.length > mergeThreshold
     ? shards.reduce((all, { from }) => mergeAt(all, from), keyspace)
     : keyspace
 }
 
 /** `shard kv.1 moves to a new group on n4, n5 and n1` */
-export function shiftText(map: ShardMap, shift: Shift): string {
-  if (shift.type === 'lead') return `${shift.node} leads ${shift.group}`
-  const { parts, to } = shift
+export function shiftText(map: ShardMap, step: Shift): string {
+  if (step.type === 'lead') return `${step.node} leads ${step.group}`
+  const { parts, to } = step
   const isWhole = (part: NamedShard) =>
     allShards(map).some(
       ({ shard, from, to: end }) => shard === part.shard && from === part.from && end === part.to,

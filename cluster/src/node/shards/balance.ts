@@ -51,7 +51,7 @@ export async function tellBalance(c: Context, ports: ShardsPorts): Promise<Respo
   const survey = await ports.surveyor.survey(map, c.req.query('fresh') === 'true' ? 'fresh' : 'known')
   const judgement = judge(survey, ports)
   const groups = dataGroups(map)
-  const nodes = Array.from(judgement.burdens, ([node, burden]): NodeBalance => {
+  const nodes = Array.from(judgement.loads, ([node, burden]): NodeBalance => {
     const own = groups.filter(({ members }) => members.includes(node)).map(({ group }) => group)
     return {
       node,
@@ -64,7 +64,7 @@ export async function tellBalance(c: Context, ports: ShardsPorts): Promise<Respo
     mode: map.balance ?? 'on',
     nodes,
     shards: allShards(map).map(shard => ({ ...shard, ...rounded(burdenOf([shard], survey)) })),
-    next: judgement.shift === undefined ? null : shiftText(map, judgement.shift),
+    next: judgement.step === undefined ? null : shiftText(map, judgement.step),
     says: verdictOn(judgement, map),
     hot: hotKeys(survey),
   } satisfies Balance)
@@ -98,7 +98,7 @@ export function judge(survey: Survey, ports: ShardsPorts): Judgement {
     least: least[map.balance === 'now' ? 'now' : 'on'],
   })
   const isFixed = ports.isApplication || nodes.length < fewestNodes || map.moves !== undefined
-  return isFixed ? { ...judgement, shift: undefined } : judgement
+  return isFixed ? { ...judgement, step: undefined } : judgement
 }
 
 /** Then all nodes have the same bytes. */
@@ -106,14 +106,14 @@ export function allHaveAll(map: ShardMap, nodes: number): boolean {
   return dataGroups(map).every(({ members }) => members.length >= nodes)
 }
 
-function verdictOn({ burdens, unequal, shift }: Judgement, map: ShardMap): string {
+function verdictOn({ loads, unequal, step }: Judgement, map: ShardMap): string {
   const [move] = map.moves ?? []
   if (move !== undefined) return `Shard ${move.shard} is moving to group ${move.group}.`
   if (unequal.length === 0)
-    return shift ? 'There are more groups than the nodes need.' : 'The nodes are balanced.'
+    return step ? 'There are more groups than the nodes need.' : 'The nodes are balanced.'
   const differ = `The nodes differ in ${listed(unequal)}`
-  if (shift !== undefined) return `${differ}.`
-  return `${differ}, and no move helps${allHaveAll(map, burdens.size) ? ': every node hosts every group' : ''}.`
+  if (step !== undefined) return `${differ}.`
+  return `${differ}, and no move helps${allHaveAll(map, loads.size) ? ': every node hosts every group' : ''}.`
 }
 
 function hotKeys({ map, heat }: Survey): string[] {

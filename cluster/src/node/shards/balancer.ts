@@ -1,4 +1,4 @@
-/** Decides when nodes have been unequal for long enough, and then takes one shift after the other (SPEC.md, BL5). */
+/** Decides when nodes have been unequal for long enough, and then takes one step after the other (SPEC.md, BL5). */
 import type { GroupConfig, ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { changeMap } from '../members/directory.ts'
@@ -53,8 +53,8 @@ export class Balancer {
       : isFirst
         ? 'fresh'
         : 'known'
-    const { shift } = judge(await this.#ports.surveyor.survey(map, sizes), this.#ports)
-    if (shift === undefined || this.#shifts >= balancing.mostShifts) {
+    const { step: next } = judge(await this.#ports.surveyor.survey(map, sizes), this.#ports)
+    if (next === undefined || this.#shifts >= balancing.mostShifts) {
       this.forget()
       if (isAsked) await setMode('on', this.#ports, 'now')
       return
@@ -62,8 +62,8 @@ export class Balancer {
     this.#sinceMs ??= nowMs
     if (!isAsked && nowMs - this.#sinceMs < balancing.patienceMs) return
     this.#shifts++
-    this.#ports.note('balances', { step: shiftText(map, shift) })
-    await this.#take(map, shift)
+    this.#ports.note('balances', { step: shiftText(map, next) })
+    await this.#take(map, next)
     this.#lookAtMs = performance.now() + balancing.settleMs
   }
 
@@ -79,12 +79,12 @@ export class Balancer {
     return !hasPlan() && stayingNodes(map, this.#ports).every(node => level.incarnations().has(node))
   }
 
-  async #take(map: ShardMap, shift: Shift): Promise<void> {
-    if (shift.type === 'lead') {
-      await this.#ports.lead(shift.group, shift.node)
+  async #take(map: ShardMap, next: Shift): Promise<void> {
+    if (next.type === 'lead') {
+      await this.#ports.lead(next.group, next.node)
       return
     }
-    const { parts, to } = shift
+    const { parts, to } = next
     const like = parts[0]?.group ?? ''
     const target =
       typeof to === 'string' ? (map.groups[to] as GroupConfig) : newGroup(map, like, to, this.#ports)

@@ -99,7 +99,7 @@ function changeFor(
   const { group, members } = target
   const parts = partsNamed(map, shard).filter(part => part.group !== group)
   const obstacle = obstacleTo(members, parts, { ...sizes, map }, room)
-  if (obstacle?.lacksRoom) throw new BadInput(obstacle.why, 507, 'insufficient-storage')
+  if (obstacle?.lacksCapacity) throw new BadInput(obstacle.why, 507, 'insufficient-storage')
   if (obstacle !== undefined) throw refused(obstacle.why)
   const moves = new Map((map.moves ?? []).map(move => [move.shard, move])).set(shard, { shard, group })
   return { moves: [...moves.values()], ...(!(group in map.groups) && { groups: { [group]: target } }) }

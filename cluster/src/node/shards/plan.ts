@@ -1,7 +1,6 @@
 /**
- * Chooses what the balancer does next (SPEC.md, BL2 to BL4). A pure function: whoever leads the directory takes one shift,
- * measures, and asks again. After Adya and others, "Slicer" (OSDI 2016): the move that helps most, and no more splits than
- * it needs.
+ * Plans the next rebalancing step (SPEC.md, BL2 to BL4). Pure: the directory's leader applies it, measures, and plans
+ * again. After Adya et al., "Slicer" (OSDI 2016): the most useful move, with no more splits than it needs.
  */
 import { allShards, familyOf, type GroupConfig, type NamedShard, takesShards } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
@@ -24,51 +23,54 @@ export type Shift =
   | { readonly type: 'lead'; readonly group: string; readonly node: NodeId }
   | {
       readonly type: 'move'
-      /** Of one group, and one range in all its keyspaces. Each may be a part of its shard. */
+      /** One range of one group, in all its keyspaces. Each may be a part of a shard. */
       readonly parts: readonly NamedShard[]
-      /** A group, or the members of a new one, of whom the first leads. */
+      /** A group, or the members of a new one with the leader first. */
       readonly to: string | readonly NodeId[]
     }
 
 export interface Judgement {
-  readonly burdens: Burdens
-  /** In what the nodes differ too much. */
+  readonly loads: Burdens
+  /** The kinds of load that are imbalanced. */
   readonly unequal: readonly Kind[]
-  readonly shift: Shift | undefined
+  readonly step: Shift | undefined
 }
 
 export interface Situation extends Pick<ShardsPorts, 'room'> {
   readonly survey: Survey
-  /** Those that stay. */
+  /** Without those being decommissioned. */
   readonly nodes: readonly NodeId[]
-  /** Nodes that all have less than this are equal enough. */
+  /** The cluster counts as balanced while all nodes are below this load. */
   readonly least: Burden
 }
 
-/** Half of what is won by making two nodes equal that differ by a third. */
-const leastGain = 1 / 36
-/** What a shift must win, in times of one that is simpler. */
+/** Half of the gain from equalizing two nodes that differ by a third. */
+const minGain = 1 / 36
+/** The gain that a step needs, relative to a plain move. */
 const price = { lead: 0.5, split: 1.2, newGroup: 1.2 } as const
 
 interface Candidate {
-  readonly shift: Shift
+  readonly step: Shift
   readonly gain: number
   readonly price: number
 }
-type Scene = Situation & { readonly burdens: Burdens; readonly scale: Scale }
+type PlanContext = Situation & { readonly loads: Burdens; readonly scale: Scale }
 
-export function nextShift(situation: Situation): Judgement {
-  const { survey, nodes, least } = situation
-  const burdens = burdensOf(nodes, survey)
-  const scene = { ...situation, burdens, scale: new Scale(burdens, least) }
-  const unequal = scene.scale.unequal(burdens)
+export function nextShift(input: Situation): Judgement {
+  const { survey, nodes, least } = input
+  const loads = burdensOf(nodes, survey)
+  const context = { ...input, loads, scale: new Scale(loads, least) }
+  const unequal = context.scale.unequal(loads)
   const groups = Object.values(survey.map.groups).filter(({ group }) => takesShards(survey.map, group))
   const surplus = groups.filter(group => isSurplus(group, groups, nodes))
-  const takers = groups.filter(group => !surplus.includes(group))
-  const shift = best(surplus.flatMap(group => moves(group, takers, scene, 'whole shards')))
-  if (shift !== undefined || unequal.length === 0) return { burdens, unequal, shift }
-  const all = takers.flatMap(group => [...leads(group, scene), ...moves(group, takers, scene)])
-  return { burdens, unequal, shift: best(all.filter(({ gain }) => gain >= leastGain)) }
+  const receivers = groups.filter(group => !surplus.includes(group))
+  const step = best(surplus.flatMap(group => moves(group, receivers, context, 'whole shards')))
+  if (step !== undefined || unequal.length === 0) return { loads, unequal, step }
+  const all = receivers.flatMap(group => [
+    ...leaderTransfers(group, context),
+    ...moves(group, receivers, context),
+  ])
+  return { loads, unequal, step: best(all.filter(({ gain }) => gain >= minGain)) }
 }
 
 function best(candidates: readonly Candidate[]): Shift | undefined {
@@ -77,70 +79,73 @@ function best(candidates: readonly Candidate[]): Shift | undefined {
     ?.shift
 }
 
-const kinOf = ({ group }: GroupConfig, groups: readonly GroupConfig[]) =>
+const siblingsOf = ({ group }: GroupConfig, groups: readonly GroupConfig[]) =>
   groups.filter(other => familyOf(other.group) === familyOf(group))
 
 /** [BL3] If each node has a replica anyway, more groups only make smaller batches. */
-const groupsWorthIt = ({ members }: GroupConfig, nodes: readonly NodeId[]) =>
+const maxUsefulGroups = ({ members }: GroupConfig, nodes: readonly NodeId[]) =>
   nodes.length > members.length ? nodes.length : 1
 
 function isSurplus(group: GroupConfig, groups: readonly GroupConfig[], nodes: readonly NodeId[]): boolean {
-  return group.since !== undefined && kinOf(group, groups).indexOf(group) >= groupsWorthIt(group, nodes)
+  return (
+    group.since !== undefined && siblingsOf(group, groups).indexOf(group) >= maxUsefulGroups(group, nodes)
+  )
 }
 
-function leads(config: GroupConfig, { survey, burdens, scale }: Scene): Candidate[] {
+function leaderTransfers(config: GroupConfig, { survey, loads, scale }: PlanContext): Candidate[] {
   const { group, members } = config
   const own = allShards(survey.map).filter(shard => shard.group === group)
-  const burden = burdenOf(own, survey)
-  const without = added(burdens, holdersOf(config, survey), burden, -1)
+  const load = burdenOf(own, survey)
+  const without = added(loads, holdersOf(config, survey), load, -1)
   return members.map(node => {
-    const gain = scale.cost(burdens) - scale.cost(added(without, { members, leader: node }, burden))
-    return { shift: { type: 'lead', group, node }, gain, price: price.lead }
+    const gain = scale.cost(loads) - scale.cost(added(without, { members, leader: node }, load))
+    return { step: { type: 'lead', group, node }, gain, price: price.lead }
   })
 }
 
 function moves(
   source: GroupConfig,
   groups: readonly GroupConfig[],
-  scene: Scene,
+  context: PlanContext,
   only?: 'whole shards',
 ): Candidate[] {
-  const { survey, nodes, burdens, scale, room } = scene
+  const { survey, nodes, loads, scale, room } = context
   const { map } = survey
   const all = allShards(map)
   const own = all.filter(({ group }) => group === source.group)
-  const kin = kinOf(source, groups)
-  const mayBegin = !only && kin.length < groupsWorthIt(source, nodes) && groups.length < mostGroups - 1
+  const siblings = siblingsOf(source, groups)
+  const mayCreateGroup =
+    !only && siblings.length < maxUsefulGroups(source, nodes) && groups.length < mostGroups - 1
   // Both ends of a range may split a shard of each keyspace.
   const maySplit = !only && all.length + 2 * Object.keys(map.keyspaces).length <= mostShards
-  const ranges = own.flatMap(shard => [shard, ...(maySplit ? partsOf(shard, scene) : [])])
+  const ranges = own.flatMap(shard => [shard, ...(maySplit ? partsOf(shard, context) : [])])
   return ranges.flatMap(range => {
     const parts = within(own, range)
-    const burden = burdenOf(parts, survey)
-    const without = added(burdens, holdersOf(source, survey), burden, -1)
-    const freest = [...without]
+    const load = burdenOf(parts, survey)
+    const without = added(loads, holdersOf(source, survey), load, -1)
+    const leastLoaded = [...without]
       .sort(([, one], [, other]) => scale.weight(one) - scale.weight(other))
       .slice(0, source.members.length)
       .sort(([, one], [, other]) => one.work - other.work)
       .map(([node]) => node)
     const targets = [
-      ...kin
+      ...siblings
         .filter(group => group !== source)
         .map(group => ({ ...holdersOf(group, survey), to: group.group })),
-      ...(mayBegin ? [{ members: freest, leader: freest[0], to: freest }] : []),
+      ...(mayCreateGroup ? [{ members: leastLoaded, leader: leastLoaded[0], to: leastLoaded }] : []),
     ]
     return targets
       .filter(({ members }) => obstacleTo(members, parts, survey, room) === undefined)
       .map(({ to, ...holders }) => ({
-        shift: { type: 'move', parts, to },
-        gain: scale.cost(burdens) - scale.cost(added(without, holders, burden)),
+        step: { type: 'move', parts, to },
+        gain: scale.cost(loads) - scale.cost(added(without, holders, load)),
         price: (own.includes(range) ? 1 : price.split) * (typeof to === 'string' ? 1 : price.newGroup),
       }))
   })
 }
 
-/** Below and above the quarters of its work and of its bytes. */
-function partsOf(shard: NamedShard, { survey, scale }: Scene): NamedShard[] {
+/** The ranges below and above each quartile of the shard's work and bytes. */
+function partsOf(shard: NamedShard, { survey, scale }: PlanContext): NamedShard[] {
   const cuts = scale.kinds.flatMap(kind => {
     const amounts = kind === 'work' ? survey.heat : survey.bytes
     return [1, 2, 3].flatMap(quarters => amounts.cut(shard, (amounts.sum(shard) * quarters) / 4) ?? [])

@@ -26,13 +26,13 @@ export const mostShards = 512
 
 export const refused = (detail: string): BadInput => new BadInput(detail, 409, 'refused')
 
-/** Throws `BadInput` if the shards of this cluster stay as they are. */
+/** Throws `HttpProblem` if the shards of this cluster stay as they are. */
 export async function refuseFixed({ level, isApplication }: ShardsPorts): Promise<void> {
   if (isApplication) throw refused('the shards of an application cannot be changed')
   await whenOnLevel(level)
 }
 
-/** Throws `BadInput` if there is no such shard, or if it is about to end. */
+/** Throws `HttpProblem` if there is no such shard, or if it is about to end. */
 export function partsNamed(map: ShardMap, name: string): readonly [NamedShard, ...NamedShard[]] {
   const [first, ...others] = partsOf(map, name)
   if (first === undefined) {
@@ -48,7 +48,7 @@ export function stayingNodes({ nodes }: ShardMap, { ids }: Pick<ShardsPorts, 'id
   return ids().filter(id => nodes?.[id]?.leaves !== true && !nodes?.[id]?.readReplica)
 }
 
-/** For a change of this map. Throws `BadInput` if a member does not answer. */
+/** For a change of this map. Throws `HttpProblem` if a member does not answer. */
 export function newGroup(
   map: ShardMap,
   like: string,

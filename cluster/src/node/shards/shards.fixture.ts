@@ -63,9 +63,9 @@ export class FakeCluster {
       ids: () => this.nodes,
       level: {
         absentFounders: () => [],
-        told: () => ({ written: this.written }) as never,
+        report: () => ({ written: this.written }) as never,
         incarnations: () => new Map(this.nodes.filter(id => !this.away.includes(id)).map(id => [id, '1-a'])),
-        mapsKept: () => new Map(),
+        storedMapEpochs: () => new Map(),
       },
       room: () => this.room,
       surveyor: new Surveyor(node as MoverPorts['node']),

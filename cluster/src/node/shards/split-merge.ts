@@ -1,4 +1,4 @@
-/** `POST /admin/split` and `/admin/merge`: shards get other bounds, and no row moves (SPEC.md, MV3). Any node can be asked. */
+/** `POST /admin/split` and `/admin/merge`, on any node: change shard boundaries without moving rows (SPEC.md, MV3). */
 import {
   allShards,
   type GroupConfig,
@@ -31,20 +31,20 @@ export interface NewBounds {
 }
 
 export async function splitShard(c: Context, ports: ShardsPorts): Promise<Response> {
-  const order = parse(splitSchema, await jsonBody(c))
+  const request = parse(splitSchema, await jsonBody(c))
   await refuseFixed(ports)
   const { map } = await currentMap(ports.node, ports.map())
-  const whole = resting(map, order.shard)
+  const whole = stationaryShard(map, request.shard)
   const at =
-    order.at === undefined ? await middleOf(map, whole, ports, c.req.raw.signal) : placement(order.at)
+    request.at === undefined ? await middleOf(map, whole, ports, c.req.raw.signal) : placement(request.at)
   if (at <= whole.from || at >= whole.to) {
     const range = `${position(whole.from)} and ${position(whole.to)}`
     throw refused(`shard ${whole.shard} cannot be split at ${position(at)}: choose a key between ${range}`)
   }
   return c.json(
-    await rebound(map, whole, ports, (now, keyspace) => {
+    await changeBoundaries(map, whole, ports, (now, keyspace) => {
       if (keyspace.shards.some(({ from }) => from === at)) return keyspace
-      resting(now, order.shard)
+      stationaryShard(now, request.shard)
       if (allShards(now).length < mostShards) return splitAt(whole.keyspace, keyspace, at)
       throw refused(`a cluster can have at most ${mostShards} shards: merge some first`)
     }),
@@ -52,21 +52,21 @@ export async function splitShard(c: Context, ports: ShardsPorts): Promise<Respon
 }
 
 export async function mergeShards(c: Context, ports: ShardsPorts): Promise<Response> {
-  const order = parse(mergeSchema, await jsonBody(c))
+  const request = parse(mergeSchema, await jsonBody(c))
   await refuseFixed(ports)
   const { map } = await currentMap(ports.node, ports.map())
-  const [lower, upper] = neighbours(map, order)
+  const [lower, upper] = neighbours(map, request)
   return c.json(
-    await rebound(map, { ...lower, to: upper.to }, ports, (now, keyspace) => {
+    await changeBoundaries(map, { ...lower, to: upper.to }, ports, (now, keyspace) => {
       if (keyspace.shards.every(({ from }) => from !== upper.from)) return keyspace
-      neighbours(now, order)
+      neighbours(now, request)
       return mergeAt(keyspace, upper.from)
     }),
   )
 }
 
 /** Returns the shards within the range afterwards. */
-async function rebound(
+async function changeBoundaries(
   known: ShardMap,
   { keyspace: name, from, to }: NamedShard,
   { node }: ShardsPorts,
@@ -80,7 +80,7 @@ async function rebound(
   return { shards: keyspaces[name]?.shards.filter(one => one.from >= from && one.to <= to) ?? [] }
 }
 
-function resting(map: ShardMap, name: string): NamedShard {
+function stationaryShard(map: ShardMap, name: string): NamedShard {
   const [shard] = partsNamed(map, name)
   const keyspace = map.keyspaces[shard.keyspace] as MapKeyspace
   if (rests(keyspace, name) && !map.moves?.some(move => move.shard === name)) return shard
@@ -89,8 +89,8 @@ function resting(map: ShardMap, name: string): NamedShard {
   )
 }
 
-function neighbours(map: ShardMap, order: MergeOrder): readonly [lower: NamedShard, upper: NamedShard] {
-  const [one, other] = [resting(map, order.shard), resting(map, order.with)]
+function neighbours(map: ShardMap, request: MergeOrder): readonly [lower: NamedShard, upper: NamedShard] {
+  const [one, other] = [stationaryShard(map, request.shard), stationaryShard(map, request.with)]
   const [lower, upper] = one.from < other.from ? [one, other] : [other, one]
   if (lower.keyspace !== upper.keyspace || lower.to !== upper.from)
     throw refused(
@@ -101,7 +101,7 @@ function neighbours(map: ShardMap, order: MergeOrder): readonly [lower: NamedSha
   return [lower, upper]
 }
 
-/** Where its keys are, which matters if they choose their places. */
+/** The median by bytes, because keys with explicit positions may be unevenly spread. */
 async function middleOf(
   { groups }: ShardMap,
   shard: NamedShard,

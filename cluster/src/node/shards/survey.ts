@@ -1,4 +1,4 @@
-/** Asks the leaders of groups where their bytes lie, and where their changes go. Throws `BadInput` if one has no leader. */
+/** Asks the leaders of groups where their bytes lie, and where their changes go. Throws `HttpProblem` if one has no leader. */
 import {
   type AskHeat,
   dataGroups,

@@ -28,7 +28,7 @@ const controlBytes = 6
 /** A client that does not answer our closing must not keep the socket open. */
 const closingMs = 1_000
 
-/** Responds to a request whose type starts with `app.`. Rejects with `BadInput` if it is invalid. */
+/** Responds to a request whose type starts with `app.`. Rejects with `HttpProblem` if it is invalid. */
 export type ApplicationHandler = (request: unknown, principal: Principal | undefined) => Promise<object>
 
 export interface SocketNode extends GatewayNode {
@@ -80,7 +80,7 @@ export class ClientSocket {
     this.#reads = new ReadQueue({
       room: door.node.memory.answers,
       ask: (read, deadlineMs) => this.#askRead(read, deadlineMs),
-      overdue: read => this.#answer(read.number, noRoom(read), read.open),
+      overdue: read => this.#answer(read.number, bufferFull(read), read.open),
       buffered: () => socket.bufferedAmount,
       hasSlowStart: door.node.application !== undefined,
     })
@@ -124,8 +124,8 @@ export class ClientSocket {
 
   /** Called every second. */
   look(): void {
-    this.unread.look(this.#socket.bufferedAmount, this.#frames.left)
-    this.arriving.look(this.#connection.bytesRead - this.#bytesRead, this.#framesRead)
+    this.unread.check(this.#socket.bufferedAmount, this.#frames.left)
+    this.arriving.check(this.#connection.bytesRead - this.#bytesRead, this.#framesRead)
     this.#frames.sendLarge()
     this.#reads.next()
   }
@@ -318,7 +318,7 @@ const responseBufferFull: SocketFailure = {
   detail: 'the response buffer is full: request fewer large values at once',
 }
 
-function noRoom({ request, wasAnswered }: Read): SocketFailure {
+function bufferFull({ request, wasAnswered }: Read): SocketFailure {
   // The transaction was answered before, so it has happened.
   return wasAnswered && request.type === 'transact'
     ? { ...responseBufferFull, status: 'unknown' }

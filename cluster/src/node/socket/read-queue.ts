@@ -159,7 +159,7 @@ export class ReadQueue {
   #take(bytes: number): boolean {
     const { room } = this.#ports
     if (!room.take(bytes)) {
-      room.whenGiven(this.next)
+      room.onRelease(this.next)
       return false
     }
     this.#held += bytes

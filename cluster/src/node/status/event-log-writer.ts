@@ -1,4 +1,4 @@
-/** Writes the tape of a node: its notes as they come, and a line for each second. */
+/** Writes a node's event log: its notes, and a record of statistics for each second. */
 import type { RunningNode, Tape } from '@synod/runtime/host'
 import type { Json } from '@synod/runtime/protocol'
 import type { NoteTaker } from '../logging/event-ring.ts'
@@ -6,46 +6,45 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts'
 import type { ResourceUsage } from './resources.ts'
 import { type Clients, type Second, Seconds, waitsOf } from './second-stats.ts'
 
-const everyMs = 1_000
-/** A line that covers more time says so. */
+const intervalMs = 1_000
+/** A record that covers more time includes its duration. */
 const lateMs = 1_500
-/** A node that is idle says in which state it is, this often. */
-const wholeEvery = 10
-/** A flood of notes must not push hours off the tape. */
-const mostNotes = 50
-/** Of JSON: a longer note would be cut. */
-const mostLength = 1_800
+/** An idle node still writes a complete record after this many intervals. */
+const completeEvery = 10
+/** Per second, so that a flood of notes cannot evict hours of the event log. */
+const maxNotes = 50
+/** In characters of JSON. A longer note would be truncated. */
+const maxNoteLength = 1_800
 
 type Attributes = Readonly<Record<string, Json>>
 
 export class NodeTape implements NoteTaker {
-  readonly #tape: Pick<Tape, 'note' | 'block'>
+  readonly #eventLog: Pick<Tape, 'note' | 'block'>
   #timer: NodeJS.Timeout | undefined
   #notes = 0
   #count = 0
   #block = -1
-  #isAsking = false
+  #isQuerying = false
   #atMs = 0
   #sampleResources: (() => ResourceUsage) | undefined
-  /** The figures of the last second, also without work. */
+  /** The statistics of the last second, even if the node was idle. */
   latest: Second = {}
 
-  constructor(tape: Pick<Tape, 'note' | 'block'>) {
-    this.#tape = tape
+  constructor(eventLog: Pick<Tape, 'note' | 'block'>) {
+    this.#eventLog = eventLog
   }
 
   note(actor: string, name: string, attributes: Attributes): void {
-    if (++this.#notes <= mostNotes) this.#tape.note(actor, name, attributes)
+    if (++this.#notes <= maxNotes) this.#eventLog.note(actor, name, attributes)
   }
 
-  /** `then` is called each second. */
-  begin(node: RunningNode, metrics: NodeMetrics, clients: Clients, then: () => void): void {
-    const seconds = new Seconds(node, metrics, clients)
+  begin(node: RunningNode, metrics: NodeMetrics, clients: Clients, onSecond: () => void): void {
+    const sampler = new Seconds(node, metrics, clients)
     this.#atMs = performance.now()
     this.#timer = setInterval(() => {
-      this.#second(node, seconds)
-      then()
-    }, everyMs).unref()
+      this.#recordSecond(node, sampler)
+      onSecond()
+    }, intervalMs).unref()
   }
 
   /** Adds a sample to every complete record. */
@@ -57,36 +56,36 @@ export class NodeTape implements NoteTaker {
     clearInterval(this.#timer)
   }
 
-  #second(node: RunningNode, seconds: Seconds): void {
-    if (this.#notes > mostNotes) this.#tape.note('', 'more notes', { count: this.#notes - mostNotes })
+  #recordSecond(node: RunningNode, sampler: Seconds): void {
+    if (this.#notes > maxNotes) this.#eventLog.note('', 'more notes', { count: this.#notes - maxNotes })
     this.#notes = 0
     const tookMs = Math.round(performance.now() - this.#atMs)
     this.#atMs += tookMs
-    const isWhole = this.#count++ % wholeEvery === 0 || this.#tape.block !== this.#block
-    const second = seconds.take(isWhole)
-    this.latest = tookMs < lateMs ? second : { ...second, node: { ...second.node, ms: tookMs } }
-    const usage = isWhole ? this.#sampleResources?.() : undefined
+    const isComplete = this.#count++ % completeEvery === 0 || this.#eventLog.block !== this.#block
+    const stats = sampler.take(isComplete)
+    this.latest = tookMs < lateMs ? stats : { ...stats, node: { ...stats.node, ms: tookMs } }
+    const usage = isComplete ? this.#sampleResources?.() : undefined
     this.#write({ ...this.latest, ...(usage && { process: usage }) })
-    this.#block = this.#tape.block
-    const waiting = Object.entries(second.groups ?? {}).filter(([, group]) => hasWaiting(group))
+    this.#block = this.#eventLog.block
+    const waiting = Object.entries(stats.groups ?? {}).filter(([, group]) => hasWaiting(group))
     if (waiting.length > 0)
-      void this.#askWaits(
+      void this.#recordWaits(
         node,
         waiting.map(([group]) => group),
       )
   }
 
-  async #askWaits(node: RunningNode, groups: readonly string[]): Promise<void> {
-    if (this.#isAsking) return
-    this.#isAsking = true
+  async #recordWaits(node: RunningNode, groups: readonly string[]): Promise<void> {
+    if (this.#isQuerying) return
+    this.#isQuerying = true
     this.#write(await waitsOf(node, groups), true)
-    this.#isAsking = false
+    this.#isQuerying = false
   }
 
-  #write(second: Second, isMore = false): void {
-    const [first = {}, ...others] = pieces(second)
-    if (!isMore || Object.keys(first).length > 0) this.#tape.note('', isMore ? 'more' : 'second', first)
-    for (const piece of others) this.#tape.note('', 'more', piece)
+  #write(stats: Second, isMore = false): void {
+    const [first = {}, ...others] = pieces(stats)
+    if (!isMore || Object.keys(first).length > 0) this.#eventLog.note('', isMore ? 'more' : 'second', first)
+    for (const piece of others) this.#eventLog.note('', 'more', piece)
   }
 }
 
@@ -98,14 +97,14 @@ function hasWaiting(group: Json): boolean {
 /** Under load, some transactions are always prepared and about to be decided. */
 const shortDoubtMs = 500
 
-/** Parts that are short enough for one note. */
-export function pieces(second: Second): Second[] {
+/** Splits the statistics into parts that each fit one note. */
+export function pieces(stats: Second): Second[] {
   const found: Record<string, Record<string, Json>>[] = []
-  let length = mostLength
-  for (const [section, entries] of Object.entries(second)) {
+  let length = maxNoteLength
+  for (const [section, entries] of Object.entries(stats)) {
     for (const [name, value] of Object.entries(entries)) {
       const own = JSON.stringify([section, name, value]).length
-      if (length + own > mostLength) {
+      if (length + own > maxNoteLength) {
         found.push({})
         length = 0
       }

@@ -1,4 +1,4 @@
-/** Logs the reason why a link does not come up, so that nobody has to guess, for example, that a secret is wrong. */
+/** Logs why a link cannot be established, for example because of a wrong secret. */
 import type { LinkStatus } from '@synod/runtime/host'
 import type { Log } from '../logging/log.ts'
 

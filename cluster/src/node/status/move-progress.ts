@@ -1,4 +1,4 @@
-/** How far the shards are that move, as the map shows it. */
+/** The progress of the current shard move, according to the map. */
 import { type Move, partsOf, type ShardMap } from '@synod/actors'
 
 export interface MoveNow extends Move {
@@ -6,7 +6,7 @@ export interface MoveNow extends Move {
   readonly done: number
   /** How many moves follow. */
   readonly more: number
-  /** Its group has yet to begin. */
+  /** The target group has not started yet. */
   readonly waits?: true
 }
 

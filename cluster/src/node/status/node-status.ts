@@ -1,4 +1,4 @@
-/** The state of a node in this moment, as it tells it: `GET /admin/now`. Times ago need no common clock. */
+/** A node's status report: `GET /admin/now`. Times are relative, so they need no common clock. */
 import type { ReplicaNow } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import type { BackupStatus } from '../../backup/scheduled/scheduler.ts'
@@ -13,15 +13,15 @@ export interface NodeNow {
   readonly cluster: string
   readonly node: string
   readonly release?: string
-  /** Absent in the first releases. */
+  /** The cluster version. Absent in the first releases. */
   readonly level?: LevelNow
-  /** The last good backup in its folder. Absent if it makes none by itself. */
+  /** The last good backup in its folder. Absent without scheduled backups. */
   readonly backup?: BackupStatus
-  /** Why it refuses requests that would store more, and what to do. */
+  /** The capacity error, with its remedy. */
   readonly full?: string
-  /** Whether it takes part in all its groups. */
+  /** Whether it participates in all its groups. */
   readonly ready: boolean
-  /** The reason why not, with what to do, and whether it is because the node lost its data. */
+  /** Why it is not ready, with the remedy. */
   readonly waits?: { readonly why: string; readonly hasLostData: boolean }
   readonly faultsAllowed: boolean
   /** Absent without TLS settings. */
@@ -29,12 +29,12 @@ export interface NodeNow {
   readonly nodes: readonly KnownNode[]
   /** The nodes that replicate all groups without a vote. Absent if there are none. */
   readonly readReplicas?: readonly string[]
-  /** What is left of the plan (members/SPEC.md). Only the node that leads the directory tells it. */
+  /** The remaining reconfigurations (members/SPEC.md). Only the directory's leader reports them. */
   readonly plan?: PlanNow
   readonly move?: MoveNow
-  /** All groups of the cluster, in the order of their creation, but those that begin or end at the moment. */
+  /** All groups in order of creation, except those being created or removed. */
   readonly groups: readonly GroupNow[]
-  /** The replica sets of keyspaces without a log. Absent if there are none. */
+  /** The replica sets of quorum keyspaces. Absent if there are none. */
   readonly replicaSets?: readonly ReplicaSetNow[]
   /** By peer. */
   readonly links: Readonly<Record<string, LinkNow>>
@@ -44,7 +44,7 @@ export interface NodeNow {
   readonly unlisted?: UnlistedNow | undefined
   /** For how long a delay has been above `slowAboveMs`. */
   readonly slowForMs?: number
-  /** The figures of the last second, by section (recording/NOTES.md). */
+  /** The statistics of the last second, by section (recording/NOTES.md). */
   readonly second: Readonly<Record<string, Readonly<Record<string, Json>>>>
 }
 
@@ -67,33 +67,33 @@ export interface UnlistedNow {
 export interface KnownNode {
   readonly id: string
   readonly url: string
-  /** It gives its groups to the others, or has done so. */
+  /** The node is being decommissioned, or has been. */
   readonly leaves?: true
 }
 
 export interface PlanNow {
   /** The next group that changes its members, if that is possible now. */
   readonly next?: { readonly group: string; readonly members: readonly string[] }
-  /** How many such changes are left, with the next one. 0: each group is in its place, or nobody can take it. */
+  /** The remaining changes, including the next one. 0 if every group is placed, or no node can host it. */
   readonly left: number
   /** Why the last attempt failed. */
   readonly problem?: string
 }
 
-/** How far the cluster has taken over what its releases know (cluster-version/SPEC.md). */
+/** The cluster version and the state of an upgrade (cluster-version/SPEC.md). */
 export interface LevelNow {
   readonly level: number
-  /** The first release that knows the level. Earlier ones can no longer take part. */
+  /** The first release that supports the version. Earlier ones can no longer join. */
   readonly since: string
-  /** Present while the nodes may go back to an earlier release. */
+  /** Present during the rollback window. */
   readonly next?: {
-    /** The release that closes the way back. */
+    /** The release to be finalized. */
     readonly release: string
     /** What must be done first, a sentence for each node. */
     readonly missing: readonly string[]
-    /** When the way back closes by itself, if nothing is missing. */
+    /** The time until automatic finalization, if nothing is missing. */
     readonly inMs?: number
-    /** It does not close by itself. */
+    /** Finalization is not automatic. */
     readonly held?: true
   }
 }
@@ -103,7 +103,7 @@ export interface GroupNow {
   readonly members: readonly string[]
   /** This node is a read replica of the group, and `member` describes its copy. */
   readonly isReadReplica?: true
-  /** Absent if the node has no member that runs. */
+  /** Absent if the node has no running replica. */
   readonly member?: MemberNow
 }
 
@@ -113,7 +113,7 @@ type Status = Pick<
 >
 
 export interface MemberNow extends Status {
-  /** For how long it has known no leader that it hears. */
+  /** For how long it has had no reachable leader. */
   readonly leaderlessForMs?: number
   /** For how long it has lacked a slot that it knew to be chosen. On a read replica: its lag (RR7). */
   readonly behindForMs?: number
@@ -122,14 +122,14 @@ export interface MemberNow extends Status {
 }
 
 export interface LinkNow {
-  /** Absent before the first answer to a heartbeat. */
+  /** Absent before the first response to a heartbeat. */
   readonly rttMs?: number
   /** For how long the peer has not been heard. */
   readonly silentForMs?: number
 }
 
 export interface ReplicaSetView {
-  /** They go on after the places of the groups. */
+  /** The position in the list, numbered after the groups. */
   readonly place: number
   /** By node. */
   readonly members: Readonly<Record<string, ReplicaView>>
@@ -140,15 +140,15 @@ export interface ReplicaSetView {
   readonly eventual?: true
 }
 
-/** Only `votes` is known of a replica that says nothing. */
+/** Only `votes` is known of an unreachable replica. */
 export interface ReplicaView {
   readonly votes: number
   readonly keys?: number
-  /** Deleted keys that it has yet to forget. */
+  /** Tombstones that await garbage collection. */
   readonly deleted?: number
   /** The highest one of all its keys. */
   readonly version?: number
-  /** It has lost its memory. Until it has asked the others, it answers no reads. */
+  /** It has lost its durable state, and serves no reads until it has recovered from its peers. */
   readonly recovering?: true
 }
 

@@ -11,7 +11,7 @@ export interface WatchOptions {
   readonly events: EventRing
   readonly metrics: Pick<NodeMetrics, 'kernel' | 'roundTrips'>
   readonly log: Log
-  /** Told why the node cannot take part, although all others are there. */
+  /** Called with the reason if the node cannot become ready although all peers are reachable. */
   readonly hopeless?: ((why: string) => void) | undefined
   readonly onTurn?: () => void
 }

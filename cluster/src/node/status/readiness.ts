@@ -1,4 +1,4 @@
-/** Whether this node can serve, and if not, why, with the way out. For `/readyz`, the log and `cluster status`. */
+/** Whether this node can serve, and otherwise the cause and remedy. For `/readyz`, the log and `synod status`. */
 
 import {
   familyOf,
@@ -17,7 +17,7 @@ import { CatchUp } from './catch-up.ts'
 import type { GroupNow } from './node-status.ts'
 
 export interface Waits {
-  /** With what to do about it. */
+  /** Includes the remedy. */
   readonly why: string
   /** Whether it is because the node lost its data. */
   readonly hasLostData: boolean
@@ -97,8 +97,8 @@ export class Readiness {
   }
 
   /**
-   * [ND15] After a loss of its memory, a member votes in a log only once it has recovered (PX20, PX30). Until then its
-   * group tolerates one failure fewer than it seems.
+   * [ND15] After losing its durable state, a member votes only once it has recovered (PX20, PX30). Until then, its
+   * group tolerates one failure fewer.
    */
   #recovery(): Waits | undefined {
     const { node, kernel, identity } = this.#node
@@ -134,7 +134,7 @@ function some(missing: number, absent: readonly NodeId[]): string {
   return missing < absent.length ? `${inWords(missing)} of ${listed(absent)}` : listed(absent)
 }
 
-/** What a node waits for before it takes part, and what to do. */
+/** What a node waits for before it is ready, and the remedy. */
 export function waitText(node: NodeId, { to, missing, absent, forgetful, hole, reason }: Wait): string {
   if (reason !== undefined) return reason
   switch (to) {

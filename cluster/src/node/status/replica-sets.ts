@@ -1,4 +1,4 @@
-/** The replica sets of keyspaces without a log, as a node tells them. */
+/** The status of the replica sets of quorum keyspaces. */
 import { isStrict, quorumReplicaNow, quorumReplicaType, type ShardMap } from '@synod/actors'
 import type { Kernel } from '@synod/runtime/host'
 import { actorId } from '@synod/runtime/protocol'
@@ -14,7 +14,7 @@ export function replicaSetsNow(
     .flatMap(({ set, votes, read, write }): ReplicaSetNow[] => {
       const state = kernel?.state(actorId(quorumReplicaType, set))
       const replica = state === undefined ? undefined : quorumReplicaNow(state)
-      // Nobody needs to see it before its story is played.
+      // Hidden until its fault scenario has run.
       if (set === lessonSet && (replica?.keys ?? 0) === 0) return []
       const weak = isStrict({ votes, read, write }) ? {} : { eventual: true as const }
       return [{ set, votes, read, write, ...weak, ...(replica && { replica: replicaOf(replica) }) }]

@@ -1,6 +1,6 @@
 /**
- * Tells the state of this node in this moment from its memory, so that asking four times a second costs next to
- * nothing, and a node that is behind answers, too. Looks once a second by itself, to know since when something is so.
+ * Reports the node's status from memory, so that frequent polls are cheap and a lagging node still responds. The node
+ * also calls it every second, to track how long each condition has held.
  */
 import { type GroupFigures, readReplicasIn, replicaNow, replicaType, type ShardMap } from '@synod/actors'
 import type { LinkStatus, RunningNode } from '@synod/runtime/host'
@@ -23,37 +23,47 @@ export interface NodeNowSources extends Pick<NodeNow, 'cluster'> {
   readonly registers?: ShardMap['registers'] | undefined
   readonly lastBackup: () => BackupStatus | undefined
   readonly level: () => LevelNow
-  /** Why requests that would store more are refused. */
+  /** The capacity error. */
   readonly refusal: () => string | null
-  /** The last figures. */
+  /** The latest statistics. */
   readonly second: () => Second
 }
 
 export class Now {
   readonly #node: RunningNode
   readonly #readiness: Pick<Readiness, 'waits'>
-  readonly #told: NodeNowSources
+  readonly #sources: NodeNowSources
   readonly #since = new Map<string, number>()
   /** Group → the slot that its member here has yet to apply. */
-  readonly #lacking = new Map<string, number>()
+  readonly #awaitedSlots = new Map<string, number>()
 
-  constructor(node: RunningNode, readiness: Pick<Readiness, 'waits'>, told: NodeNowSources) {
+  constructor(node: RunningNode, readiness: Pick<Readiness, 'waits'>, sources: NodeNowSources) {
     this.#node = node
     this.#readiness = readiness
-    this.#told = told
+    this.#sources = sources
   }
 
   look(): NodeNow {
-    const { cluster, nodes, map, plan: planned, registers, second, lastBackup, level, refusal } = this.#told
+    const {
+      cluster,
+      nodes,
+      map,
+      plan: planned,
+      registers,
+      second,
+      lastBackup,
+      level,
+      refusal,
+    } = this.#sources
     const backup = lastBackup()
     const plan = planned()
     const full = refusal()
     const links = new Map(this.#node.links().map(link => [String(link.peer), link]))
-    const figuresNow = second()
-    const slowForMs = this.#forMs('slow', longDelays(figuresNow.node).length > 0)
+    const stats = second()
+    const slowForMs = this.#forMs('slow', longDelays(stats.node).length > 0)
     const figures = this.#node.kernel?.figures()
     const { groups: all, phases } = map()
-    const isReadReplica = this.#told.isReadReplica?.() === true
+    const isReadReplica = this.#sources.isReadReplica?.() === true
     const readReplicas = readReplicasIn(map())
     const move = moveNow(map())
     const groups = Object.values(all)
@@ -84,7 +94,7 @@ export class Now {
       ...(replicaSets.length > 0 && { replicaSets }),
       links: Object.fromEntries([...links].map(([peer, link]) => [peer, this.#link(link)])),
       ...(slowForMs === undefined ? {} : { slowForMs }),
-      second: figuresNow,
+      second: stats,
     }
   }
 
@@ -125,11 +135,11 @@ export class Now {
 
   /** A member under load always lacks the newest slots. It is behind if it still lacks one of some time ago. */
   #behindForMs(group: string, chosen: number, applied: number): number | undefined {
-    const lacking = this.#lacking.get(group)
-    if (lacking === undefined || applied >= lacking) {
+    const awaitedSlot = this.#awaitedSlots.get(group)
+    if (awaitedSlot === undefined || applied >= awaitedSlot) {
       this.#since.delete(`slot ${group}`)
-      if (applied < chosen) this.#lacking.set(group, chosen)
-      else this.#lacking.delete(group)
+      if (applied < chosen) this.#awaitedSlots.set(group, chosen)
+      else this.#awaitedSlots.delete(group)
     }
     return this.#forMs(`slot ${group}`, applied < chosen)
   }
@@ -142,15 +152,15 @@ export class Now {
     }
   }
 
-  /** For how long something has been so. */
-  #forMs(what: string, isSo: boolean): number | undefined {
-    if (!isSo) {
-      this.#since.delete(what)
+  /** For how long a condition has held. */
+  #forMs(condition: string, holds: boolean): number | undefined {
+    if (!holds) {
+      this.#since.delete(condition)
       return undefined
     }
     const nowMs = performance.now()
-    const sinceMs = this.#since.get(what) ?? nowMs
-    this.#since.set(what, sinceMs)
+    const sinceMs = this.#since.get(condition) ?? nowMs
+    this.#since.set(condition, sinceMs)
     return Math.round(nowMs - sinceMs)
   }
 }

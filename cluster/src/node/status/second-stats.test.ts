@@ -14,7 +14,7 @@ interface State {
   clock?: { offsetMs: number; errorMs: number }
 }
 
-const clients = { atDoor: 0, late: () => 0 }
+const clients = { rejectedEarly: 0, late: () => 0 }
 
 function nodeWith(state: State, answers: Readonly<Record<string, unknown>> = {}) {
   const none = { received: 0, sentBytes: 0, receivedBytes: 0, reachable: true }
@@ -59,14 +59,14 @@ test('a second tells what was done since the last one; an idle one tells nothing
 })
 
 test('requests that no route counts are told, too: refused at the door, or still waiting', () => {
-  const waiting = { atDoor: 5, late: () => 0 }
+  const waiting = { rejectedEarly: 5, late: () => 0 }
   const seconds = new Seconds(
     nodeWith({ handled: 0, figures: {}, sent: 0 }),
     new NodeMetrics(new EventEmitter()),
     waiting,
   )
   seconds.take(true)
-  Object.assign(waiting, { atDoor: 17, late: () => 3 })
+  Object.assign(waiting, { rejectedEarly: 17, late: () => 3 })
   expect(seconds.take(false).node).toMatchObject({ overloaded: 12, late: 3 })
   Object.assign(waiting, { late: () => 0 })
   expect(seconds.take(false)).toEqual({})

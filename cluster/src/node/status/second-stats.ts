@@ -1,4 +1,4 @@
-/** The figures of a node in the second that has just passed, for its tape (recording/NOTES.md). */
+/** Samples a node's per-second statistics, for its event log (recording/NOTES.md). */
 import { frontDoor, replicaType, type TransactionsStatus } from '@synod/actors'
 import type { RunningNode } from '@synod/runtime/host'
 import { actorId, type Delays, type Figures, isSlow, type Json } from '@synod/runtime/protocol'
@@ -6,28 +6,25 @@ import type { Durations } from '../metrics/histogram.ts'
 import type { NodeMetrics } from '../metrics/node-metrics.ts'
 
 type Entries = Readonly<Record<string, Json>>
-/** What the lines of a tape say of a second. Sections that say nothing are left out. */
+/** By section. Empty sections are omitted. */
 export type Second = Readonly<Record<string, Entries>>
 
-/** Counters that only grow, unless what they count begins again. */
+/** Monotonic counters that may be reset. */
 class Counters {
   readonly #last = new Map<string, number>()
 
-  /**
-   * How much a counter has grown since the last call. `first`: its value before the first call. By default nothing counts
-   * then, because it may have counted for hours.
-   */
-  lately(name: string, count: number, first = count): number {
+  /** The increase since the last call. The first call returns 0 by default, because the counter may be hours old. */
+  delta(name: string, count: number, first = count): number {
     const before = this.#last.get(name) ?? first
     this.#last.set(name, count)
     return count < before ? count : count - before
   }
 }
 
-/** What the routes cannot count, as the node's admission knows it. */
+/** The counts of admission control, for requests that the routes cannot count. */
 export interface Clients {
-  /** How many requests were refused before a route saw them. */
-  readonly atDoor: number
+  /** How many requests were rejected before a route saw them. */
+  readonly rejectedEarly: number
   /** How many have waited for more than a second, and still do. */
   late(): number
 }
@@ -46,26 +43,26 @@ export class Seconds {
     this.#clients = clients
   }
 
-  /** Since the last call. `whole`: also what is as it was. */
-  take(whole: boolean): Second {
+  /** The statistics since the last call. `isComplete`: includes unchanged values. */
+  take(isComplete: boolean): Second {
     const requests = Object.fromEntries(
       Array.from(this.#metrics.requestsLately())
-        .filter(([kind]) => !ofObservers.test(kind))
+        .filter(([kind]) => !operatorRoutes.test(kind))
         .map(([kind, counts, took]) => [kind, { ...counts, ...times(took) }]),
     )
     const commits = this.#metrics.kernel.commitsLately()
     const waitMs = rounded(this.#waitMs())
     const delays = this.#delays(commits.longestMs)
     const { groups, changes } = this.#takeGroups()
-    const links = this.#takeLinks(whole)
+    const links = this.#takeLinks(isComplete)
     const busy = this.#busy()
-    const overloaded = this.#counters.lately('overloaded', this.#clients.atDoor)
+    const overloaded = this.#counters.delta('overloaded', this.#clients.rejectedEarly)
     const late = this.#clients.late()
     const isBusy = Object.keys(requests).length > 0 || commits.count > 0 || overloaded + late > 0
     const waits = Object.values(groups).some(({ waiting, inDoubt }) => (waiting ?? inDoubt) !== undefined)
-    if (!isBusy && !waits && !isSlow(delays, 1) && !whole) return {}
+    if (!isBusy && !waits && !isSlow(delays, 1) && !isComplete) return {}
     return {
-      ...filled('requests', requests),
+      ...section('requests', requests),
       node: {
         commits: { count: commits.count, ...times(commits) },
         busy,
@@ -74,10 +71,10 @@ export class Seconds {
         ...(overloaded > 0 && { overloaded }),
         ...(late > 0 && { late }),
       },
-      ...filled('groups', groups),
-      ...filled('links', links),
-      ...filled('changes', changes),
-      ...filled('faults', this.#faults()),
+      ...section('groups', groups),
+      ...section('links', links),
+      ...section('changes', changes),
+      ...section('faults', this.#faults()),
     }
   }
 
@@ -119,34 +116,34 @@ export class Seconds {
     for (const [id, figures] of this.#node.kernel?.figures() ?? []) {
       if (!id.startsWith(prefix)) continue
       const group = id.slice(prefix.length)
-      const count = this.#counters.lately(`handled ${group}`, handled.get(group) ?? 0)
-      groups[group] = groupOf(figures, count, this.#counters.lately(`slots ${group}`, figures.chosen ?? 0))
+      const count = this.#counters.delta(`handled ${group}`, handled.get(group) ?? 0)
+      groups[group] = groupOf(figures, count, this.#counters.delta(`slots ${group}`, figures.chosen ?? 0))
       for (const [name, value] of Object.entries(figures)) {
         // A shard is counted from its first change under this leader.
-        const lately = name.startsWith(changesOf) ? this.#counters.lately(name, value, 0) : 0
-        if (lately > 0) changes[name.slice(changesOf.length)] = lately
+        const delta = name.startsWith(changesOf) ? this.#counters.delta(name, value, 0) : 0
+        if (delta > 0) changes[name.slice(changesOf.length)] = delta
       }
     }
     return { groups, changes }
   }
 
-  /** `whole`: also how far the peer's clock is ahead. */
-  #takeLinks(whole: boolean): Record<string, Json> {
+  /** `isComplete`: includes each peer's clock offset. */
+  #takeLinks(isComplete: boolean): Record<string, Json> {
     const groups = this.#node.kernel?.sentByGroups()
     const links = this.#node.links().map(link => {
       const { peer, reachable, clock } = link
-      const lately = (name: 'sent' | 'received' | 'sentBytes' | 'receivedBytes') =>
-        this.#counters.lately(`${name} ${peer}`, link[name])
+      const delta = (name: 'sent' | 'received' | 'sentBytes' | 'receivedBytes') =>
+        this.#counters.delta(`${name} ${peer}`, link[name])
       return [
         peer,
         {
-          sent: lately('sent'),
-          received: lately('received'),
-          sentBytes: lately('sentBytes'),
-          receivedBytes: lately('receivedBytes'),
-          ...filled('groups', this.#takeSent(peer, groups?.get(peer))),
+          sent: delta('sent'),
+          received: delta('received'),
+          sentBytes: delta('sentBytes'),
+          receivedBytes: delta('receivedBytes'),
+          ...section('groups', this.#takeSent(peer, groups?.get(peer))),
           ...(reachable ? {} : { down: true }),
-          ...(whole && clock !== undefined && { offsetMs: Math.round(clock.offsetMs * 10) / 10 }),
+          ...(isComplete && clock !== undefined && { offsetMs: Math.round(clock.offsetMs * 10) / 10 }),
         },
       ] as const
     })
@@ -159,7 +156,7 @@ export class Seconds {
     groups: ReadonlyMap<string, { readonly count: number }> = new Map(),
   ): Record<string, number> {
     const sent = Array.from(groups, ([group, { count }]) => {
-      return [group, this.#counters.lately(`sent ${group} ${peer}`, count)] as const
+      return [group, this.#counters.delta(`sent ${group} ${peer}`, count)] as const
     })
     return Object.fromEntries(sent.filter(([, count]) => count > 0))
   }
@@ -170,37 +167,37 @@ export class Seconds {
   }
 }
 
-/** In the state of the groups that this node leads: who waits for whom, and what is promised. */
+/** The lock waits, escrow reservations and in-doubt transactions of groups that this node leads. */
 export async function waitsOf(node: RunningNode, groups: readonly string[]): Promise<Second> {
   const waits: Record<string, Json> = {}
   const promised: Record<string, Json> = {}
   const inDoubt: Record<string, Json> = {}
   for (const group of groups) {
-    const answer = await node.ask(frontDoor(node.node, group), { type: 'transactions' }, answerWithinMs)
-    const status = answer.outcome === 'answered' ? (answer.result as TransactionsStatus) : undefined
+    const response = await node.ask(frontDoor(node.node, group), { type: 'transactions' }, queryTimeoutMs)
+    const status = response.outcome === 'answered' ? (response.result as TransactionsStatus) : undefined
     if (status?.type !== 'transactions') continue
     for (const { tx, items, holders, waitedMs } of status.waiting.slice(0, waitsPerGroup)) {
       waits[tx] = {
         group,
-        items: items.slice(0, mostItems).map(briefly),
+        items: items.slice(0, maxItems).map(truncated),
         holders,
         waitedMs: Math.round(waitedMs),
       }
     }
-    for (const { item, down, up, count } of status.promised) promised[briefly(item)] = { down, up, count }
+    for (const { item, down, up, count } of status.promised) promised[truncated(item)] = { down, up, count }
     for (const { tx, coordinator } of status.inDoubt.slice(0, waitsPerGroup))
       inDoubt[tx] = { group, coordinator }
   }
-  return { ...filled('waits', waits), ...filled('promised', promised), ...filled('inDoubt', inDoubt) }
+  return { ...section('waits', waits), ...section('promised', promised), ...section('inDoubt', inDoubt) }
 }
 
-/** Neither looking at a node nor an operator's order is work of the cluster. What is refused to them, no client misses. */
-const ofObservers = /^(\w+ \/admin|GET \/(metrics|healthz|readyz|openapi\.json|$))/
+/** Monitoring and admin requests are not client load, and their failures affect no client. */
+const operatorRoutes = /^(\w+ \/admin|GET \/(metrics|healthz|readyz|openapi\.json|$))/
 const longCommitMs = 1_000
 const changesOf = 'changes '
-const answerWithinMs = 800
+const queryTimeoutMs = 800
 const waitsPerGroup = 20
-const mostItems = 4
+const maxItems = 4
 
 type GroupSecond = Readonly<
   Partial<
@@ -208,7 +205,7 @@ type GroupSecond = Readonly<
   >
 >
 
-/** Without zeros, as most groups rest most of the time. */
+/** Omits zeros, because most groups are usually idle. */
 function groupOf(figures: Figures, handled: number, slots: number): GroupSecond {
   const { leads = 0, waiting = 0, longestWaitMs = 0, inDoubt = 0, longestDoubtMs = 0 } = figures
   const all = {
@@ -224,9 +221,9 @@ function groupOf(figures: Figures, handled: number, slots: number): GroupSecond 
 }
 
 /** A key may have a kilobyte. */
-const briefly = (item: string) => item.slice(0, 100)
+const truncated = (item: string) => item.slice(0, 100)
 
-function filled(name: string, entries: Entries): Second {
+function section(name: string, entries: Entries): Second {
   return Object.keys(entries).length === 0 ? {} : { [name]: entries }
 }
 

@@ -79,7 +79,7 @@ export async function listTokens(ports: TokenPorts): Promise<TokenList> {
   return { tokens: table.tokens.map(infoOf), isCurrent: stored !== undefined, pendingNodes }
 }
 
-/** Throws `BadInput`. */
+/** Throws `HttpProblem`. */
 export async function createToken(
   name: string,
   body: unknown,
@@ -136,7 +136,7 @@ export async function createToken(
   return { ...infoOf(record), ...propagation, ...(hash === undefined && { token }) }
 }
 
-/** Throws `BadInput`. */
+/** Throws `HttpProblem`. */
 export function revokeToken(name: string, ports: TokenPorts): Promise<Propagation> {
   let target: TokenRecord | undefined
   return changeTokens(ports, performance.now() + changeTimeoutMs, tokens => {

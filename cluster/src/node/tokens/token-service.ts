@@ -24,7 +24,7 @@ interface DataFolder {
 interface StartedNode {
   readonly running: Pick<RunningNode, 'node' | 'ask' | 'ready' | 'links'>
   readonly present: Pick<PresentMap, 'now' | 'nodes'>
-  readonly level: Pick<ClusterLevel, 'told'>
+  readonly level: Pick<ClusterLevel, 'report'>
   timeline(): Timeline
 }
 
@@ -111,7 +111,7 @@ export class TokenService {
 
   local(): NodeTokens {
     const { isConfirmed, table } = this.#verifier
-    return { clusterId: this.#node?.level.told().identity?.id, isConfirmed, table }
+    return { clusterId: this.#node?.level.report().identity?.id, isConfirmed, table }
   }
 
   /** Resolves to the nodes that have not acknowledged this committed table. */

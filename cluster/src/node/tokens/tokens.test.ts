@@ -48,7 +48,7 @@ function cluster() {
       verifier,
       level: {
         absentFounders: () => [],
-        told: () => ({ stored: network.level, written: network.level }) as never,
+        report: () => ({ stored: network.level, written: network.level }) as never,
       },
       tokens: { local: () => verifier as never, publish: (table: TokenTable) => sync.publish(table) },
       async ticks(count: number) {

@@ -1,4 +1,4 @@
-/** Refuses to let other machines in without an access token. */
+/** Rejects listening on a non-loopback address without an access token. */
 import { isLoopback } from '../../../config/endpoint.ts'
 import { exitCode, Failure } from '../../../process/failure.ts'
 

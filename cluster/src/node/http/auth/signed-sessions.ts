@@ -1,14 +1,13 @@
 /**
- * Passes for browsers, which cannot send a bearer token: a link that somebody opens, and the cookie
- * that the browser gets for it. They are signed with the admin token, so no server keeps them, and a new secret of the
- * cluster ends them all.
+ * Signed sessions for browsers, which cannot send a bearer token: a login link, and the cookie that it sets. They are
+ * signed with the admin token, so no server stores them, and a new cluster secret revokes them all.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto'
 
 export const roles = ['viewer', 'operator'] as const
 /** `viewer`: sees everything and changes nothing. */
 export type Role = (typeof roles)[number]
-/** A link is no cookie: whoever reads a link later, in a chat or a log, must not get in. */
+/** A link is not valid as a cookie: one that is found later, in a chat or a log, must not grant access. */
 type Use = 'link' | 'cookie'
 
 export const lifeMs: Readonly<Record<Use, number>> = { link: 600_000, cookie: 7 * 86_400_000 }
@@ -18,16 +17,20 @@ export function passFor(adminToken: string, use: Use, role: Role, nowMs: number)
   return `${text}.${signature(adminToken, use, text)}`
 }
 
-/** The link that lets a browser in to the dashboard at `url`. */
+/** The login link for the dashboard at `url`. */
 export function linkTo(url: string, adminToken: string, role: Role): string {
   return `${url}/enter?pass=${passFor(adminToken, 'link', role, Date.now())}`
 }
 
-/** Undefined if the pass is forged, expired, or for another use or cluster. */
-export function roleOf(adminToken: string, use: Use, pass: string, nowMs: number): Role | undefined {
-  const [, text = '', name, untilMs, shown = ''] = /^((\w{1,10})\.(\d{1,15}))\.([\w-]{43})$/.exec(pass) ?? []
-  const isOurs = timingSafeEqual(Buffer.from(shown.padEnd(43)), Buffer.from(signature(adminToken, use, text)))
-  return isOurs && nowMs < Number(untilMs) ? roles.find(role => role === name) : undefined
+/** Undefined if the session is forged, expired, or for another use or cluster. */
+export function roleOf(adminToken: string, use: Use, session: string, nowMs: number): Role | undefined {
+  const [, text = '', name, untilMs, presented = ''] =
+    /^((\w{1,10})\.(\d{1,15}))\.([\w-]{43})$/.exec(session) ?? []
+  const isAuthentic = timingSafeEqual(
+    Buffer.from(presented.padEnd(43)),
+    Buffer.from(signature(adminToken, use, text)),
+  )
+  return isAuthentic && nowMs < Number(untilMs) ? roles.find(role => role === name) : undefined
 }
 
 /** Browsers send the cookies of a host to all its ports, where other clusters may listen. */

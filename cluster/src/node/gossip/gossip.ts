@@ -1,0 +1,39 @@
+/** Polls every peer once a second, and passes the reports to subscribers (README.md). */
+import type { RunningNode } from '@synod/runtime/host'
+import type { NodeId } from '@synod/runtime/protocol'
+import { type GossipReport, gossipPoll } from './messages.ts'
+import { gossipAddress } from './responder.ts'
+
+const intervalMs = 1_000
+
+export interface GossipSubscriber {
+  /** Starts each round. */
+  tick(running: RunningNode): void
+  onReport(peer: NodeId, report: GossipReport): void
+  onUnreachable?(peer: NodeId): void
+  /** The round's polls are sent. Those that failed immediately have been reported. */
+  afterPoll?(): void
+}
+
+/** Runs the first round immediately. Subscribers are called in order. Returns a function that stops the polling. */
+export function startGossip(
+  running: RunningNode,
+  members: () => readonly NodeId[],
+  subscribers: readonly GossipSubscriber[],
+): () => void {
+  const poll = (peer: NodeId) =>
+    running.request(gossipAddress(peer), gossipPoll, intervalMs, response => {
+      for (const subscriber of subscribers) {
+        if (response.outcome === 'answered') subscriber.onReport(peer, response.result as GossipReport)
+        else subscriber.onUnreachable?.(peer)
+      }
+    })
+  const round = () => {
+    for (const subscriber of subscribers) subscriber.tick(running)
+    for (const member of members()) if (member !== running.node) poll(member)
+    for (const subscriber of subscribers) subscriber.afterPoll?.()
+  }
+  round()
+  const timer = setInterval(round, intervalMs).unref()
+  return () => clearInterval(timer)
+}

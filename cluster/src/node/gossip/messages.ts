@@ -1,0 +1,60 @@
+/** The gossip poll and its response. Their names and the order of their fields are a released wire format. */
+import type { StoreSpace } from '@synod/runtime/host'
+
+export const gossipPoll = { type: 'fullness' } as const
+
+/** The first releases send no `level`. */
+export type GossipReport = CapacityReport & { readonly level?: VersionReport }
+
+export interface CapacityReport {
+  readonly heap: HeapUse
+  readonly disk: DiskUse
+  /** The lowest `storageGrowth` that the node rejects. */
+  readonly refuses: number
+  readonly lacks: 'heap' | 'disk' | null
+}
+
+/** The live data in the heap, and the heap's limit. */
+export interface HeapUse {
+  readonly usedBytes: number
+  readonly limitBytes: number
+  /** The part of `usedBytes` that is cached and dirty rows. Missing before 0.3.0. */
+  readonly bufferBytes?: number
+  /** The heap that the earlier release would need for the data. Present until an upgrade is finalized. */
+  readonly rollbackBytes?: number
+}
+
+export interface DiskUse {
+  /** Free space on the data folder's file system. */
+  readonly freeBytes: number
+  /** With less free space than this, no rows are accepted. */
+  readonly lowBytes: number
+  /** With less free space than this, only deletions are accepted. */
+  readonly untouchedBytes: number
+  /** With less free space than this, no sweep rewrites the data, because it needs space before it frees any. */
+  readonly sweepBytes: number
+  /** The size of the state files. Missing before 0.3.0, where the state is in the heap. */
+  readonly state?: StoreSpace
+}
+
+export interface VersionReport {
+  readonly release: string
+  /** The newest cluster version that the release supports. */
+  readonly knows: number
+  readonly stored: number
+  readonly written: number
+  /** The highest version to which nodes of 0.2.0 must not raise the cluster automatically; 0 if there is none. */
+  readonly held: number
+  /** The node started without data, and has run no other release. */
+  readonly isNew: boolean
+  readonly identity?: ClusterId
+  /** [LV8] Reported by the first member during bootstrap. */
+  readonly proposedId?: string
+  /** Changes when the node loses its durable state. */
+  readonly incarnation?: string
+  /** The epoch of the stored shard map. */
+  readonly map?: number
+}
+
+/** `isNamed`: the running cluster generated the ID; it did not come from a restore. */
+export type ClusterId = { readonly id: string; readonly isNamed?: true }
