@@ -49,16 +49,15 @@ export async function catalogOf(path: string, timeline?: string): Promise<Catalo
   return { ranges: rangesOf(entries), errors: entries.flatMap(errorOf), warnings: entries.flatMap(warningOf) }
 }
 
-/** Only the ranges, without a report of damage. Throws `Failure` if there is no backup file. */
+/** Only the ranges, without a report of corruption. Throws `Failure` if there is no backup file. */
 export async function rangesIn(path: string): Promise<readonly Range[]> {
   return rangesOf(await entriesIn(path, true))
 }
 
 /**
- * The last restore point that is not later than `atMs`, or the last of all. `timeline` is the name or ID prefix of a
- * timeline, or the name of a cluster. Throws `Failure` if there is no such point, if several timelines have one, or if
- * damage may hide a later one. With `checksFrames`, the caller checks the base backup while it reads it, so that is
- * checked here only if another file could replace it.
+ * The last restore point up to `atMs`, or the last of all. `timeline` is a timeline's name or ID prefix, or a cluster
+ * name. Throws `Failure` if no timeline or several have such a point, or if corruption may hide a later one. With
+ * `checksFrames`, the caller checks the base backup, so it is checked here only if another file could replace it.
  */
 export async function momentIn(
   path: string,
@@ -110,7 +109,7 @@ function select(path: string, entries: readonly Entry[], atMs?: number, timeline
   const isNamed = ({ file, fromMs }: Range) => atMs !== undefined && atMs < fromMs && stampOf(file) === atMs
   const candidates = covering.length > 0 ? covering : ranges.filter(isNamed)
   if (candidates.length === 0) throw reject(`has no restore point at ${momentText(atMs ?? 0)}. It has:`)
-  // A timeline is no less a candidate because its file is damaged.
+  // A timeline remains a candidate even if its file is corrupt.
   const rivals = entries.flatMap(entry =>
     entry.begin && covers(entry.begin.madeMs, lastSeenMs(entry)) ? [historyOf(entry.begin)] : [],
   )

@@ -22,7 +22,7 @@ export interface Backup extends Copies {
 }
 
 /**
- * The state at the restore point that `momentIn` selects from a file or folder, or at the last one in a pipe. `-` is
+ * The state at the point that `findRestorePoint` selects from a file or folder, or at the last one in a pipe. `-` is
  * standard input. Throws `Failure` if the backup is missing, corrupt or ambiguous.
  */
 export async function readBackup(

@@ -1,4 +1,4 @@
-/** The groups of a backup, with all transactions finished (SPEC.md, BU2). */
+/** Loads the state of each group from a backup, with all transactions resolved (SPEC.md, BU2). */
 import { createHash } from 'node:crypto'
 import {
   type CopyDisk,
@@ -23,9 +23,9 @@ export interface Copies {
   readonly indexesOf?: IndexesOf | undefined
   /** By group. */
   readonly groups: ReadonlyMap<string, GroupCopy>
-  /** Other than in the map, if shards have moved since it was read. */
+  /** Differs from the map if shards have moved since it was read. */
   readonly places: ShardPlaces
-  /** The keys on quorums, by keyspace. */
+  /** The keys of each quorum keyspace. */
   readonly keys: ReadonlyMap<string, Keys>
 }
 
@@ -33,10 +33,10 @@ export interface Copies {
 export type IndexesOf = (group: string, machine: StateMachine) => StateMachine['indexes']
 
 export interface LoadOptions {
-  /** [BU45] For a restore. Without it, the copies have no indexes. */
+  /** [BU45] For a restore. Without it, the states have no indexes. */
   readonly indexesOf?: IndexesOf | undefined
   readonly onProgress?: ((progress: ActivityProgress) => void) | undefined
-  /** Holds the rows, so the copies can be read until it is closed. Without it, they must fit in memory. */
+  /** Holds the rows, so the states can be read until it is closed. Without it, they must fit in memory. */
   readonly scratch?: Scratch
   /** Can reject the backup before any row is loaded. */
   readonly onBegin?: (begin: Begin) => void
@@ -60,7 +60,7 @@ export async function copiesIn(
   }
 }
 
-/** Like `copiesIn`, but leaves transactions and moves unfinished. */
+/** Like `loadGroupStates`, but leaves transactions and moves unfinished. */
 export async function replay(
   frames: AsyncIterable<BackupFrame>,
   { scratch, onBegin, indexesOf, onProgress }: LoadOptions = {},
@@ -71,7 +71,7 @@ export async function replay(
   const logs: LogPart[] = []
   const withBlocks = new Set<string>()
   let done = 0
-  let moment: Moment | undefined
+  let point: Moment | undefined
   let begin: Begin | undefined
   for await (const frame of frames) {
     if (frame.type === 'group' && isGuardGroup(frame.group)) continue
@@ -107,7 +107,7 @@ export async function replay(
       later.clear()
     } else if (frame.type === 'log') logs.push(frame)
     else if (frame.type === 'moment') {
-      moment = frame
+      point = frame
       for (const part of logs.splice(0)) {
         advance(groups, part, frame)
         await scratch?.pause()
@@ -115,8 +115,8 @@ export async function replay(
     }
   }
   if (begin === undefined) throw new Failure('the backup contains no shard map')
-  if (moment !== undefined) checkReached(groups, moment)
-  return { begin: moment === undefined ? begin : momentOf(begin, moment), groups, keys, indexesOf }
+  if (point !== undefined) checkReached(groups, point)
+  return { begin: point === undefined ? begin : headerAt(begin, point), groups, keys, indexesOf }
 }
 
 function dataBytes(frame: BackupFrame): number {
@@ -141,27 +141,28 @@ function checked(group: string, load: () => void): void {
   }
 }
 
-/** [BU9] Applies what the group lacks, up to the moment. */
-function advance(groups: Copies['groups'], part: LogPart, moment: Moment): void {
+/** [BU9] Applies the log entries that the group lacks, up to the restore point. */
+function advance(groups: Copies['groups'], part: LogPart, point: Moment): void {
   const copy = groups.get(part.group)
-  const [to = 0] = moment.cuts[part.group] ?? []
+  const [to = 0] = point.cuts[part.group] ?? []
   const { slot } = copy?.position ?? { slot: to }
   if (slot >= to) return
-  if (part.slot > slot + 1) throw lacking(part.group)
+  if (part.slot > slot + 1) throw missingLog(part.group)
   const own = unpacked(part).slice(slot + 1 - part.slot, to + 1 - part.slot)
   for (const value of own) copy?.next(value)
 }
 
 function checkReached(groups: Copies['groups'], { cuts }: Moment): void {
   for (const { group, position } of groups.values()) {
-    if (position.slot !== cuts[group]?.[0]) throw lacking(group)
+    if (position.slot !== cuts[group]?.[0]) throw missingLog(group)
   }
 }
 
-const lacking = (group: string) => new Failure(`the file lacks a part of ${group} before this restore point`)
+const missingLog = (group: string) =>
+  new Failure(`the file lacks a part of ${group} before this restore point`)
 
 /** [BU12] */
-function momentOf(begin: Begin, { atMs, cuts }: Moment): Begin {
+function headerAt(begin: Begin, { atMs, cuts }: Moment): Begin {
   const id = createHash('sha256')
     .update(`${begin.id} ${JSON.stringify(cuts)}`)
     .digest('hex')

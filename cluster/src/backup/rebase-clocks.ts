@@ -1,24 +1,24 @@
-/** Changes the values that a copy of a group takes from another one, whose clock shows another time. */
+/** Rebases the timestamps in rows that a restore moves between groups, whose clocks differ. */
 import type { GroupCopy } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 
-/** A value as it is in a group whose clock shows so much more than that of its former one. */
-export type Carried = (value: Json, laterMs: number) => Json
+/** Converts a value for a group whose clock is `offsetMs` ahead of its former group's. */
+export type Carried = (value: Json, offsetMs: number) => Json
 
-/** What is needed of the command by which a group takes rows. */
+/** The relevant fields of the command by which a group adopts rows. */
 interface Adopt {
   readonly type: string
   readonly timeMs: number
   readonly rows: readonly (readonly [kind: string, name: string, row: { readonly value: Json }])[]
 }
 
-export function carrying(copy: GroupCopy, carried: Carried) {
-  const later = ({ rows, timeMs }: Adopt) => {
-    const laterMs = copy.position.timeMs - timeMs
+export function carrying(copy: GroupCopy, rebase: Carried) {
+  const rebasedRows = ({ rows, timeMs }: Adopt) => {
+    const offsetMs = copy.position.timeMs - timeMs
     return rows.map(([kind, name, row]) => [
       kind,
       name,
-      kind === 'v' ? { ...row, value: carried(row.value, laterMs) } : row,
+      kind === 'v' ? { ...row, value: rebase(row.value, offsetMs) } : row,
     ])
   }
   return {
@@ -30,7 +30,7 @@ export function carrying(copy: GroupCopy, carried: Carried) {
       return copy.position
     },
     apply: (command: Adopt) =>
-      copy.apply(command.type === 'adopt' ? { ...command, rows: later(command) } : command),
+      copy.apply(command.type === 'adopt' ? { ...command, rows: rebasedRows(command) } : command),
     edit: copy.edit.bind(copy),
   }
 }

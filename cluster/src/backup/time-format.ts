@@ -1,4 +1,4 @@
-/** Times as people type and read them. */
+/** Parses and formats the times of restore points. */
 
 const extended = /^(?:(\d{4}-\d\d-\d\d)[T ])?(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(.*)$/
 /** As in the names of scheduled backups: `20261224T100130Z`. */
@@ -16,7 +16,7 @@ export function parseMoment(text: string, nowMs: number): number | undefined {
   return instants?.length === 1 ? instants[0] : undefined
 }
 
-/** What a text that `parseMoment` rejects must be instead. */
+/** Describes the expected form of a text that `parseTimestamp` rejects. */
 export function expectedTime(text: string, nowMs: number): string {
   const instants = instantsOf(text, nowMs)
   if (instants === undefined) return momentForm
@@ -51,7 +51,7 @@ function offsetMs(ms: number): number {
   return -new Date(ms).getTimezoneOffset() * 60_000
 }
 
-/** Local time with its zone, as `parseMoment` takes it: `2026-12-24 10:01:00 +01:00`. */
+/** Local time with its zone, as `parseTimestamp` accepts it: `2026-12-24 10:01:00 +01:00`. */
 export function momentText(ms: number): string {
   const minutes = -new Date(ms).getTimezoneOffset()
   const local = new Date(ms + minutes * 60_000).toISOString()
@@ -59,7 +59,7 @@ export function momentText(ms: number): string {
   return `${local.slice(0, 10)} ${local.slice(11, ms % 1_000 === 0 ? 19 : 23)} ${minutes < 0 ? '-' : '+'}${hours}:${rest}`
 }
 
-/** [BU9] The times of moments are whole seconds, so that they can be typed. */
+/** [BU9] Restore points are at whole seconds, so that their times can be typed. */
 export function nextSecond(ms: number): number {
   return Math.ceil(ms / 1_000) * 1_000
 }

@@ -1,35 +1,32 @@
-/**
- * Commits without a claim are faster, but they defeat the claims of others. So this remembers how this process changes its
- * keys, and says when it should claim them first (SPEC.md, CL13).
- */
+/** Decides when to claim keys (SPEC.md, CL13). Commits without a claim are faster, but defeat other clients' claims. */
 import type { Operation } from '@synod/actors'
 import { placeOf } from './optimistic-retry.ts'
 
-/** How long a key is changed without a claim, and the pause after which this time begins again. */
-const ahead = { mostMs: 50, pauseMs: 50 }
-/** Then all are forgotten. A key that is changed without pause is soon known again. */
-const mostKeys = 10_000
+/** How long a key may be changed without a claim, and the pause that restarts this period. */
+const unclaimed = { maxMs: 50, pauseMs: 50 }
+/** At this size the table is cleared. A key that changes continuously is soon tracked again. */
+const maxKeys = 10_000
 
-/** Of the changes of one key. */
+/** The policy for one key. */
 export class Pace {
   #sinceMs = Number.NEGATIVE_INFINITY
   #lastMs = Number.NEGATIVE_INFINITY
 
-  /** Notes a change, and returns whether it must claim the key. `isContended`: others are known to change it, too. */
+  /** Records a change, and returns whether it must claim the key. `isContended`: other clients change it too. */
   mustClaim(nowMs: number, isContended = false): boolean {
-    const isAhead = nowMs - this.#lastMs <= ahead.pauseMs && !isContended
-    if (!isAhead) this.#sinceMs = nowMs
+    const isContinuous = nowMs - this.#lastMs <= unclaimed.pauseMs && !isContended
+    if (!isContinuous) this.#sinceMs = nowMs
     this.#lastMs = nowMs
-    return isContended || nowMs - this.#sinceMs > ahead.mostMs
+    return isContended || nowMs - this.#sinceMs > unclaimed.maxMs
   }
 
-  /** A change with a claim is over. Until then all others must claim, too: one that did not would defeat it. */
+  /** Ends a claimed change. Until then, all other changes must claim too, or they would defeat it. */
   hadTurn(nowMs: number): void {
     this.#sinceMs = nowMs
   }
 }
 
-/** Of all keys that transactions read and change. */
+/** The policy for all keys that transactions read and change. */
 export class Paces {
   readonly #nowMs: () => number
   readonly #keys = new Map<string, Pace>()
@@ -44,10 +41,10 @@ export class Paces {
     for (const operation of operations) {
       if (operation.op !== 'put' && operation.op !== 'delete') continue
       if (operation.version === undefined) continue
-      const place = placeOf(operation)
+      const id = placeOf(operation)
       // Otherwise a short saga would claim its own new journal, which costs a read and a separate commit.
-      if (operation.version === 0 && !this.#keys.has(place)) continue
-      must = this.#paceOf(place).mustClaim(nowMs) || must
+      if (operation.version === 0 && !this.#keys.has(id)) continue
+      must = this.#policyOf(id).mustClaim(nowMs) || must
     }
     return must
   }
@@ -57,12 +54,12 @@ export class Paces {
     for (const operation of operations) this.#keys.get(placeOf(operation))?.hadTurn(nowMs)
   }
 
-  #paceOf(place: string): Pace {
-    const known = this.#keys.get(place)
+  #policyOf(id: string): Pace {
+    const known = this.#keys.get(id)
     if (known !== undefined) return known
-    if (this.#keys.size >= mostKeys) this.#keys.clear()
-    const pace = new Pace()
-    this.#keys.set(place, pace)
-    return pace
+    if (this.#keys.size >= maxKeys) this.#keys.clear()
+    const policy = new Pace()
+    this.#keys.set(id, policy)
+    return policy
   }
 }

@@ -1,10 +1,7 @@
-/**
- * The types of values that compile: everything that JSON can express, in the caller's own types. At run time,
- * `validation.ts` checks more.
- */
+/** Checks at compile time that JSON can represent a caller's type. `validation.ts` checks more at run time. */
 import type { Json } from '@synod/runtime/protocol'
 
-type Odd =
+type NonJson =
   | ((...args: never) => unknown)
   | bigint
   | symbol
@@ -16,7 +13,7 @@ type Odd =
 
 type Plain<T> = T extends Json | undefined
   ? T
-  : T extends Odd
+  : T extends NonJson
     ? never
     : { readonly [Name in keyof T]: Plain<T[Name]> }
 

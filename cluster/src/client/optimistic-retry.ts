@@ -1,7 +1,7 @@
 /**
- * The attempts of an optimistic transaction. It reads, computes, and commits with a check of every version. If somebody
- * else was faster, the next attempt claims the contended keys first (SPEC.md, CL11). So it waits for its turn instead of
- * meeting the others again. An attempt that changes nothing needs no turn: the next one gets all values of one moment.
+ * Retries an optimistic transaction, which reads, computes, and commits with a check of every version. After a
+ * conflict, the next attempt first claims the contended keys (SPEC.md, CL11), so it queues instead of conflicting
+ * again. A read-only transaction needs no claim: its next attempt reads a snapshot.
  */
 import type { Operation, OperationResult } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
@@ -26,21 +26,21 @@ export interface Found {
   readonly version: number
 }
 
-/** What was read before the code runs, by `placeOf`. */
+/** The rows that were read before the transaction's code runs, by `qualifiedKey`. */
 export type Ahead = ReadonlyMap<string, Found>
 
 export interface Committer {
-  /** `hasClaims`: others wait for the end of this attempt. */
+  /** `hasClaims`: other transactions wait for this attempt. */
   commit(operations: readonly Operation[], hasClaims: boolean): Promise<readonly OperationResult[]>
-  /** Says when to let others have a turn, although there was no conflict. */
+  /** Decides when to claim keys without a conflict, for fairness. */
   readonly paces?: Pick<Paces, 'mustClaim' | 'hadTurn'> | undefined
-  /** Reads the keys once nobody else is about to change them. Throws `Unavailable` at the deadline. */
+  /** Reads the keys once no other transaction has claimed them. Throws `Unavailable` at the deadline. */
   claim(keys: readonly OnKey[]): Promise<readonly Found[]>
   /** Further keys to claim after this operation has failed. */
   readonly contendedWith?: (failed: Operation) => readonly OnKey[]
   /** [CL20] Whether the keys may lie in several groups. */
   readonly spansGroups?: (keys: readonly OnKey[]) => boolean
-  /** Lets others have the keys. */
+  /** Releases the claims. */
   giveUp(keys: readonly OnKey[]): void
   /** A conflict has aborted an attempt. */
   readonly onConflict?: (() => void) | undefined
@@ -48,13 +48,13 @@ export interface Committer {
   leftMs(): number
 }
 
-const nothing: Ahead = new Map()
+const noRows: Ahead = new Map()
 /** [CL11] A longer attempt may have waited for a failover, which says nothing about the next one. */
 const maxReserveMs = 250
 
 /** `contended`: keys to claim from the first attempt on. */
 export async function untilCommitted<Result>(
-  attempt: (ahead: Ahead) => Promise<Attempt<Result>>,
+  attempt: (prefetched: Ahead) => Promise<Attempt<Result>>,
   committer: Committer,
   contended: readonly OnKey[] = [],
 ): Promise<Result> {
@@ -66,18 +66,18 @@ export async function untilCommitted<Result>(
     if (claimed.size > 0) committer.giveUp([...claimed.values()])
   }
   claim(contended)
-  let snapshot = nothing
+  let snapshot = noRows
   let [conflicts, last]: [number, Operation | undefined] = [0, undefined]
   /** How long the last attempt took. */
   let tookMs = 0
   try {
     for (;;) {
       const keys = [...claimed.values()]
-      const ahead = keys.length > 0 ? await byPlace(keys, committer.claim(keys)) : snapshot
+      const prefetched = keys.length > 0 ? await byKey(keys, committer.claim(keys)) : snapshot
       const leftMs = committer.leftMs()
-      // If it were cut short, nobody would know why, or whether its commit has succeeded.
-      if (last !== undefined && leftMs <= tookMs) throw tooMany(conflicts, last)
-      const { result, operations } = await attempt(ahead)
+      // An attempt that the deadline interrupts would hide the cause, and leave its outcome unknown.
+      if (last !== undefined && leftMs <= tookMs) throw tooManyConflicts(conflicts, last)
+      const { result, operations } = await attempt(prefetched)
       if (operations.every(operation => isSeenIn(snapshot, operation))) return result
       if (claimed.size === 0 && committer.paces?.mustClaim(operations) === true) {
         claim(contendedIn(operations))
@@ -97,7 +97,7 @@ export async function untilCommitted<Result>(
       if (operations.every(isCheck)) {
         giveUp()
         claimed.clear()
-        snapshot = await readAtOnce(operations, committer)
+        snapshot = await readSnapshot(operations, committer)
         continue
       }
       const next = [
@@ -113,25 +113,25 @@ export async function untilCommitted<Result>(
   }
 }
 
-/** Reads the keys as they are at one moment, whichever groups keep them. */
-function readAtOnce(operations: readonly Operation[], { commit }: Committer): Promise<Ahead> {
+/** Reads a consistent snapshot of the keys, across groups. */
+function readSnapshot(operations: readonly Operation[], { commit }: Committer): Promise<Ahead> {
   const gets = operations.map(({ keyspace, key }) => ({ op: 'get' as const, keyspace, key }))
-  return byPlace(gets, reading(commit(gets, false)) as Promise<readonly Found[]>)
+  return byKey(gets, readOnly(commit(gets, false)) as Promise<readonly Found[]>)
 }
 
-async function byPlace(keys: readonly OnKey[], found: Promise<readonly Found[]>): Promise<Ahead> {
+async function byKey(keys: readonly OnKey[], found: Promise<readonly Found[]>): Promise<Ahead> {
   try {
     const values = await found
     return new Map(keys.map((key, at) => [placeOf(key), values[at] as Found]))
   } catch (error) {
     // The values are too large to be read together. The body reads them one by one.
-    if (isRejection(error)) return nothing
+    if (isRejection(error)) return noRows
     throw error
   }
 }
 
-/** Whatever happens to a transaction that only reads, nothing has changed. */
-async function reading<Result>(commit: Promise<Result>): Promise<Result> {
+/** The failure of a read-only transaction is always definite. */
+async function readOnly<Result>(commit: Promise<Result>): Promise<Result> {
   try {
     return await commit
   } catch (error) {
@@ -139,10 +139,7 @@ async function reading<Result>(commit: Promise<Result>): Promise<Result> {
   }
 }
 
-/**
- * Whether others have changed a key of one operation. An add fails if its number is nearer to a bound than it was. Other
- * refusals may concern all operations together.
- */
+/** Whether a concurrent change failed one operation's check or bound. Other rejections may concern all operations. */
 export function isConflict(error: unknown): error is Refused {
   return error instanceof Refused && (error.reason === 'checkFailed' || error.reason === 'outOfBounds')
 }
@@ -158,7 +155,7 @@ async function conflictOf(
   commit: Promise<unknown>,
 ): Promise<number | undefined> {
   try {
-    await (operations.every(isCheck) ? reading(commit) : commit)
+    await (operations.every(isCheck) ? readOnly(commit) : commit)
     return undefined
   } catch (error) {
     if (isConflict(error)) return error.operation
@@ -190,7 +187,7 @@ function isSeenIn(snapshot: Ahead, operation: Operation): boolean {
   return isCheck(operation) && snapshot.get(placeOf(operation))?.version === versionIn(operation)
 }
 
-function tooMany(conflicts: number, { keyspace, key }: OnKey): Unavailable {
+function tooManyConflicts(conflicts: number, { keyspace, key }: OnKey): Unavailable {
   return new Unavailable(
     `transaction aborted after ${conflicts} conflicts (last key: ${keyspace}/${key}); no changes were applied`,
   )

@@ -1,36 +1,36 @@
-/** Interprets a node's answers for the caller: results, or an error that says whether the call took effect. */
+/** Converts a node's response to results, or to an error that says whether the call took effect. */
 import type { OperationResult, ReadAnswer, ScanAnswer, TransactAnswer } from '@synod/actors'
 import type { SocketFailure } from '../node/socket/socket-frame.ts'
 import type { NoAnswer } from './connection.ts'
 import { DefiniteError, IndefiniteError, Refused, Unavailable } from './errors.ts'
 import { type Traced, withTrace } from './trace-hint.ts'
 
-/** The answer of an error says where to see how the call went. */
+/** An error response identifies its trace. */
 export type CallAnswer = (Omit<TransactAnswer, 'id'> | ReadAnswer | ScanAnswer | SocketFailure | NoAnswer) &
   Traced
 
-/** The answer for which a brief one stands (`briefAnswers`). */
+/** Expands an abbreviated response (`briefAnswers`). */
 export function committed(results: readonly OperationResult[]): CallAnswer {
   return { type: 'transacted', outcome: { status: 'committed', results } }
 }
 
-export function results(answer: CallAnswer): readonly OperationResult[] {
-  const { trace } = answer
-  if (answer.type === 'transacted') {
-    const { outcome } = answer
+export function results(response: CallAnswer): readonly OperationResult[] {
+  const { trace } = response
+  if (response.type === 'transacted') {
+    const { outcome } = response
     if (outcome.status === 'committed') return outcome.results
     if (outcome.status === 'refused') {
       throw new Refused(outcome.reason, outcome.operation, outcome.detail, trace)
     }
-    throw failed(outcome.status, outcome.detail, answer)
+    throw failed(outcome.status, outcome.detail, response)
   }
-  if (answer.type === 'noAnswer') {
-    throw answer.sent
-      ? new IndefiniteError(`no node responded in time${because(answer)}; the outcome is unknown`)
-      : unreached(answer)
+  if (response.type === 'noAnswer') {
+    throw response.sent
+      ? new IndefiniteError(`no node responded in time${causeText(response)}; the outcome is unknown`)
+      : notSent(response)
   }
-  if (answer.type === 'failed') throw failed(answer.status, answer.detail, answer)
-  throw new Error(`unexpected response to a transaction: ${answer.type}`)
+  if (response.type === 'failed') throw failed(response.status, response.detail, response)
+  throw new Error(`unexpected response to a transaction: ${response.type}`)
 }
 
 function failed(status: string, detail: string, traced: Traced): Error {
@@ -40,7 +40,7 @@ function failed(status: string, detail: string, traced: Traced): Error {
     case 'overloaded':
       return new Unavailable(withTrace(`${status}: ${detail}`, traced), trace)
     case 'unknown':
-    // The transaction may have committed, but its answer is no longer kept.
+    // The transaction may have committed, but its result is no longer stored.
     case 'expired':
       return new IndefiniteError(withTrace(detail, traced), trace)
     default:
@@ -48,35 +48,37 @@ function failed(status: string, detail: string, traced: Traced): Error {
   }
 }
 
-export function readError(answer: CallAnswer): Error {
-  if (answer.type === 'noAnswer') {
-    return answer.sent ? new Unavailable(`no node responded in time${because(answer)}`) : unreached(answer)
+export function readError(response: CallAnswer): Error {
+  if (response.type === 'noAnswer') {
+    return response.sent
+      ? new Unavailable(`no node responded in time${causeText(response)}`)
+      : notSent(response)
   }
-  if (answer.type === 'transacted' || answer.status === 'ok')
-    return new Error(`unexpected response to a read: ${answer.type}`)
+  if (response.type === 'transacted' || response.status === 'ok')
+    return new Error(`unexpected response to a read: ${response.type}`)
   // The client has validated the value, so the node does not know the field.
-  if (answer.status === 'invalid' && answer.detail.includes('maxAgeMs'))
+  if (response.status === 'invalid' && response.detail.includes('maxAgeMs'))
     return new DefiniteError(
       'follower reads need release 0.3.0: upgrade this node, or omit maxAgeMs',
-      answer.trace,
+      response.trace,
     )
-  return answer.status === 'invalid' || answer.status === 'refused'
-    ? new DefiniteError(answer.detail, answer.trace)
-    : new Unavailable(withTrace(answer.detail, answer), answer.trace)
+  return response.status === 'invalid' || response.status === 'refused'
+    ? new DefiniteError(response.detail, response.trace)
+    : new Unavailable(withTrace(response.detail, response), response.trace)
 }
 
-function unreached(answer: NoAnswer): Unavailable {
-  if (answer.behindOthers === true) {
+function notSent(response: NoAnswer): Unavailable {
+  if (response.behindOthers === true) {
     return new Unavailable(
       'not sent in time, because earlier calls are still pending: make fewer concurrent calls',
     )
   }
   return new Unavailable(
-    `no node could be reached in time${because(answer)}; if the membership has changed, connect to the current nodes`,
+    `no node could be reached in time${causeText(response)}; if the membership has changed, connect to the current nodes`,
   )
 }
 
 /** `trouble` describes one attempt. Another attempt may have applied the changes. */
-function because({ trouble }: NoAnswer): string {
+function causeText({ trouble }: NoAnswer): string {
   return trouble === undefined ? '' : ` (${trouble.replace('; no changes were applied', '')})`
 }

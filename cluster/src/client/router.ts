@@ -1,7 +1,6 @@
 /**
- * Decides which node to ask. Any node can answer any request, but only the leader of a key's group can do so without
- * passing it on. So a client keeps a connection to every node, the shard map and the known leaders. All of this is a
- * hint: outdated or missing data costs a hop, never an answer.
+ * Routes each request to the leader of its key's group; any other node would have to forward it. The router keeps a
+ * connection to every node, the shard map and the known leaders. These are hints: stale data only costs a hop.
  */
 import { hasLeft, locate, type NodeAddress, type RoutesAnswer, type ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
@@ -13,19 +12,19 @@ import type { OnKey } from './optimistic-retry.ts'
 import { releaseOf, requestOf, toBeFilledIn } from './request.ts'
 
 /** How often the routes are polled. Changes of leader do not wait for this, except on nodes of release 0.3.0. */
-const freshMs = 1_000
+const pollIntervalMs = 1_000
 const askMs = 2_000
 
-/** A node whose address this client has learnt. */
-interface Joined {
+/** A node whose address came from the shard map. */
+interface JoinedNode {
   readonly url: string
   readonly connection: Connection
 }
 
 export class Routes {
-  /** Those of the URLs, and then of nodes that have joined since. */
+  /** To the configured URLs, and then to nodes that have joined since. */
   readonly #connections: Connection[]
-  readonly #joined = new Map<string, Joined>()
+  readonly #joined = new Map<string, JoinedNode>()
   readonly #dial: (url: string) => Connection
   readonly #isSecure: boolean
   readonly #home: number
@@ -34,14 +33,14 @@ export class Routes {
     nowMs: () => performance.now(),
     nodeCount: () => this.#connections.length,
   })
-  #askAt = 0
+  #nextPollMs = 0
 
   constructor(urls: readonly string[], startAt: number, token?: string, ca?: string[]) {
     this.#dial = url =>
       new Connection(
         url,
         token,
-        it => this.#changed(it),
+        it => this.#onConnectionChange(it),
         ca,
         (report, it) => this.#follow(this.#leaders.onReport(it, report)),
       )
@@ -50,18 +49,16 @@ export class Routes {
     this.#home = startAt % urls.length
   }
 
-  /**
-   * The home connection or, while it is down, the next one that is open. For requests that belong to no single place.
-   */
+  /** For requests without a group: the home connection or, while it is down, the next open one. */
   get anywhere(): Connection {
     return this.#firstOpen(() => true) ?? (this.#connections[this.#home] as Connection)
   }
 
   /** The replication group of a key. Undefined without a shard map, and in a quorum keyspace. */
   groupOf(keyspace: string, key: string): string | undefined {
-    // If a key is not a string, the node's answer explains the error.
+    // If a key is not a string, the node's response explains the error.
     if (this.#connections.length === 1 || typeof key !== 'string') return undefined
-    this.#askWhenDue()
+    this.#pollWhenDue()
     return this.#map === undefined ? undefined : locate(this.#map, keyspace, key)?.group
   }
 
@@ -130,9 +127,9 @@ export class Routes {
   }
 
   /** If a connection is down while another is open, its requests move there. */
-  #changed(changed: Connection): void {
+  #onConnectionChange(changed: Connection): void {
     if (!changed.isOpen) this.#leaders.onDisconnect(changed)
-    else if (this.#connections.length > 1) this.#ask(changed)
+    else if (this.#connections.length > 1) this.#poll(changed)
     const to = this.anywhere
     if (!to.isOpen) return
     for (const connection of this.#connections) if (!connection.isOpen) connection.passOn(to)
@@ -142,34 +139,34 @@ export class Routes {
     for (const connection of this.#connections) connection.close()
   }
 
-  #askWhenDue(): void {
+  #pollWhenDue(): void {
     const now = performance.now()
-    if (now < this.#askAt) return
-    this.#askAt = now + freshMs
-    for (const connection of this.#connections) if (connection.isOpen) this.#ask(connection)
+    if (now < this.#nextPollMs) return
+    this.#nextPollMs = now + pollIntervalMs
+    for (const connection of this.#connections) if (connection.isOpen) this.#poll(connection)
   }
 
-  #ask(connection: Connection): void {
+  #poll(connection: Connection): void {
     connection.call(
       requestOf({ type: 'routes', deadlineMs: toBeFilledIn }),
       performance.now() + askMs,
-      answer => {
-        const routes = answer as RoutesAnswer | { readonly type: 'failed' | 'noAnswer' }
-        if (routes.type === 'routes') this.#learn(connection, routes)
+      response => {
+        const routes = response as RoutesAnswer | { readonly type: 'failed' | 'noAnswer' }
+        if (routes.type === 'routes') this.#onRoutes(connection, routes)
       },
     )
   }
 
-  #learn(connection: Connection, routes: RoutesAnswer): void {
+  #onRoutes(connection: Connection, routes: RoutesAnswer): void {
     connection.arrivedAt(routes.node)
     if (this.#map === undefined || routes.map.epoch >= this.#map.epoch) {
       this.#map = routes.map
       const { nodes = {} } = routes.map
       for (const [node, { at }] of Object.entries(nodes)) {
-        if (at && !hasLeft(routes.map, node as NodeId)) this.#meet(node, at)
+        if (at && !hasLeft(routes.map, node as NodeId)) this.#addNode(node, at)
       }
       for (const node of this.#joined.keys()) {
-        if (!Object.hasOwn(nodes, node) || hasLeft(routes.map, node as NodeId)) this.#part(node)
+        if (!Object.hasOwn(nodes, node) || hasLeft(routes.map, node as NodeId)) this.#removeNode(node)
       }
     }
     // The new map may have retired this connection.
@@ -177,7 +174,7 @@ export class Routes {
   }
 
   /** [CL16] */
-  #meet(node: string, at: NodeAddress): void {
+  #addNode(node: string, at: NodeAddress): void {
     const known = this.#joined.get(node)
     const url = urlOfMember(this.#isSecure ? { ...at, isSecure: true } : at)
     const isConnected = this.#connections.some(one => one !== known?.connection && one.node === node)
@@ -191,7 +188,7 @@ export class Routes {
     }
   }
 
-  #part(node: string): void {
+  #removeNode(node: string): void {
     const known = this.#joined.get(node)
     const at = known === undefined ? -1 : this.#connections.indexOf(known.connection)
     if (known === undefined || at < 0) return

@@ -1,7 +1,4 @@
-/**
- * Finds the part of a request that cannot be stored, and names it in the caller's words. Only used when the encoded
- * bytes or a node's answer are suspicious.
- */
+/** Names the invalid part of a request in the caller's terms. Runs only if its encoding or response is suspicious. */
 import { flawOf, flawText, type Json, withoutUndefined } from '@synod/runtime/protocol'
 import { socketLimits } from '../node/socket/socket-codes.ts'
 import { DefiniteError } from './errors.ts'
@@ -23,19 +20,19 @@ export function flawIn(fields: Fields, names: readonly string[] | undefined): st
     const { keyspace, value, equals } = (operation as Values) ?? {}
     const field = equals === undefined ? 'value' : 'equals'
     const levels = keyspace === 'app' ? socketLimits.rowLevels : undefined
-    const flaw =
+    const problem =
       value === undefined && equals === undefined ? undefined : flawOf(equals ?? value, 'json', levels)
-    if (flaw !== undefined) return flawText(names?.[index] ?? `operations[${index}].${field}`, flaw)
+    if (problem !== undefined) return flawText(names?.[index] ?? `operations[${index}].${field}`, problem)
   }
   // Keys, names and numbers. The node's own error says more about them.
-  const flaw = flawOf(fields, 'data')
-  return flaw === undefined ? undefined : flawText('', flaw)
+  const problem = flawOf(fields, 'data')
+  return problem === undefined ? undefined : flawText('', problem)
 }
 
-/** A node's error names a place in the request, but the caller may have passed only a value. */
-export function inOwnWords(answer: CallAnswer, { fields, names }: Request): CallAnswer {
-  if (answer.type !== 'failed' || answer.status !== 'invalid') return answer
-  return { ...answer, detail: flawIn(fields, names) ?? renamed(answer.detail, names) }
+/** A node's error names a path in the request, but the caller may have passed only a value. */
+export function inOwnWords(response: CallAnswer, { fields, names }: Request): CallAnswer {
+  if (response.type !== 'failed' || response.status !== 'invalid') return response
+  return { ...response, detail: flawIn(fields, names) ?? renamed(response.detail, names) }
 }
 
 /** `operations[0].value: must …` becomes `value: must …` for a caller that passed no operations. */
@@ -46,12 +43,9 @@ function renamed(detail: string, names: readonly string[] | undefined): string {
   )
 }
 
-/**
- * Copies a value, so that later changes by its owner do not matter. Throws a `DefiniteError` if the value cannot be
- * stored.
- */
+/** Copies a value, to isolate it from later changes. Throws `DefiniteError` if it cannot be stored. */
 export function copyOf(value: Json): Json {
-  const flaw = flawOf(value, 'json')
-  if (flaw !== undefined) throw new DefiniteError(`invalid: ${flawText('value', flaw)}`)
+  const problem = flawOf(value, 'json')
+  if (problem !== undefined) throw new DefiniteError(`invalid: ${flawText('value', problem)}`)
   return withoutUndefined(value) as Json
 }

@@ -2,17 +2,17 @@
 import { quorums, replications } from '@synod/actors'
 
 export interface PromiseRow {
-  /** For a replication, in the form of a configuration. */
+  /** The subject. A replication protocol is written as in a configuration. */
   readonly about: string
   readonly promise: string
   readonly status: 'built'
 }
 
-const registersPromise =
+const quorumGuarantee =
   'single keys, linearizable if read and write quorums overlap; leaderless, so no failover pause'
-const eventualPromise = 'with smaller quorums, reads may be stale, and report a staleness bound'
+const eventualGuarantee = 'with smaller quorums, reads may be stale, and report a staleness bound'
 
-const always = {
+const commonGuarantees = {
   transactions: 'atomic across all keys, and strictly serializable: equivalent to running one at a time',
   waiting: 'deadlock-free: the oldest transaction has priority; bounded adds do not block each other',
   keys: 'spread evenly over the groups; keys with the same prefix are stored together',
@@ -21,11 +21,11 @@ const always = {
 export function promises(): PromiseRow[] {
   const logs = Object.values(replications).map(({ name, promise }) => [choice(name), promise] as const)
   const registers = [
-    [choice(quorums), registersPromise],
-    [`${choice(quorums)}, eventual: true`, eventualPromise],
+    [choice(quorums), quorumGuarantee],
+    [`${choice(quorums)}, eventual: true`, eventualGuarantee],
   ] as const
   const built = [...logs, ...registers]
-  return [...built, ...Object.entries(always)].map(([about, promise]) => ({
+  return [...built, ...Object.entries(commonGuarantees)].map(([about, promise]) => ({
     about,
     promise,
     status: 'built',

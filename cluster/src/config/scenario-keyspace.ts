@@ -1,6 +1,6 @@
 /**
- * The keyspace `lesson`, which the story "Three sell two" writes: one replica set without a log. A cluster with faults
- * and a shop always has it. It is in no configuration, shard map or data folder, so folders of any age have it, too.
+ * The quorum keyspace `lesson`, which a fault scenario writes. Every cluster with fault injection and a shop has it. It
+ * is in no configuration, shard map or data folder, so folders of any age have it too.
  */
 import { hasShop, initialMap, quorums, type ShardMap } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
@@ -10,7 +10,7 @@ export const lesson = 'lesson'
 export const lessonSet = `${lesson}.0`
 const replicas = 3
 
-/** The replica sets that a node serves. A keyspace of the same name that belongs to a user stays as it is. */
+/** The replica sets that a node serves. A user's keyspace of the same name takes precedence. */
 export function servedRegisters(
   map: ShardMap,
   { faults, members }: Pick<NodeConfig, 'faults' | 'members'>,

@@ -1,11 +1,7 @@
 /**
- * Keeps the shard map that a node's data was created with. A configuration with a different map is refused, because
- * groups would get other members, or keys other places, than their rows have. Members change through the directory,
- * and the first map stays the one to compare.
- *
- * Settings that a configuration leaves out are not taken from here, although the start of a whole cluster takes them
- * from its folder. A node that lost its folder has nothing to take them from, and must get the same map as the
- * others.
+ * `map.json`: the shard map that a node's data was created with. A configuration with another map is rejected, because
+ * its members or key placement would not match the rows. Membership changes do not alter this initial map. Unlike the
+ * launcher, a node takes no omitted settings from its folder: it must get the same map after losing it.
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,25 +13,25 @@ import { clusterLine } from './command.ts'
 import type { RestoredTimeline } from './history.ts'
 import { changedSettings, type KeyspaceSettings, written } from './keyspaces.ts'
 
-/** Returns the map with what was learned. Throws `Failure` if the data was created with a different map. */
+/** Stores the map in a new folder, or adds the stored facts to it. Throws `Failure` if the stored map differs. */
 export function keepMap(data: string, map: ShardMap): ShardMap & Learned {
   const path = join(data, 'map.json')
-  const kept = keptMap(data)
-  if (kept === undefined) {
+  const stored = keptMap(data)
+  if (stored === undefined) {
     writeDurably(path, `${JSON.stringify(map)}\n`)
     return map
   }
-  const difference = differenceOf(kept, map)
+  const difference = differenceOf(stored, map)
   if (difference !== undefined)
     throw new Failure(`the data in ${data} was created ${difference}`, exitCode.usage)
-  const { id, isNamed, held, written: level, present } = kept
+  const { id, isNamed, held, written: version, present } = stored
   return {
     ...map,
     ...(present && { present }),
     ...(id !== undefined && { id }),
     ...(isNamed && { isNamed }),
     ...(held !== undefined && { held }),
-    ...(level !== undefined && { written: level }),
+    ...(version !== undefined && { written: version }),
   }
 }
 
@@ -58,13 +54,13 @@ export function forgetMap(data: string): void {
   rmSync(join(data, 'map.json'), { force: true })
 }
 
-const sameOrOther = 'use the same configuration, or another data folder'
+const remedy = 'use the same configuration, or another data folder'
 
 /** How the data was created, and which settings fit it. */
-function differenceOf(kept: ShardMap, asked: ShardMap): string | undefined {
-  const [nodes, wanted] = [nodesOf(kept).join(', '), nodesOf(asked).join(', ')]
-  if (nodes !== wanted) return `with groups on ${nodes}, not on ${wanted}; ${sameOrOther}`
-  return keyspaceDifference(kept, asked) ?? placeDifference(kept, asked)
+function differenceOf(stored: ShardMap, configured: ShardMap): string | undefined {
+  const [nodes, wanted] = [nodesOf(stored).join(', '), nodesOf(configured).join(', ')]
+  if (nodes !== wanted) return `with groups on ${nodes}, not on ${wanted}; ${remedy}`
+  return keyspaceDifference(stored, configured) ?? placementDifference(stored, configured)
 }
 
 export function nodesOf({ groups }: ShardMap): string[] {
@@ -72,14 +68,14 @@ export function nodesOf({ groups }: ShardMap): string[] {
 }
 
 /** Names the difference in the terms of a configuration. */
-function keyspaceDifference(kept: ShardMap, asked: ShardMap): string | undefined {
-  const strange = keyspacesOf(asked).find(name => !keyspacesOf(kept).includes(name))
-  if (strange !== undefined) {
-    const later = clusterLine('keyspace', 'add', strange)
-    return `without keyspace ${strange}; leave it out (${later} adds it later), or use another data folder`
+function keyspaceDifference(stored: ShardMap, configured: ShardMap): string | undefined {
+  const unknownKeyspace = keyspacesOf(configured).find(name => !keyspacesOf(stored).includes(name))
+  if (unknownKeyspace !== undefined) {
+    const later = clusterLine('keyspace', 'add', unknownKeyspace)
+    return `without keyspace ${unknownKeyspace}; leave it out (${later} adds it later), or use another data folder`
   }
-  const changed = keyspacesOf(kept)
-    .map(name => [name, changedSettings(settingsOf(kept, name), settingsOf(asked, name))] as const)
+  const changed = keyspacesOf(stored)
+    .map(name => [name, changedSettings(settingsOf(stored, name), settingsOf(configured, name))] as const)
     .filter(([, settings]) => Object.keys(settings).length > 0)
   if (changed.length === 0) return undefined
   const settings = written(Object.fromEntries(changed))
@@ -113,51 +109,49 @@ export function settingsOf(map: ShardMap, name: string): Partial<KeyspaceSetting
 
 function quorumSettingsOf({ votes, read, write }: ReplicaSet, groups: number): Partial<KeyspaceSettings> {
   const weights = Object.fromEntries(Object.entries(votes).filter(([, own]) => own !== 1))
-  const said = Object.keys(weights).length > 0 && { weights }
-  return { groups, replicas: Object.keys(votes).length, replication: quorums, read, write, ...said }
+  const weighted = Object.keys(weights).length > 0 && { weights }
+  return { groups, replicas: Object.keys(votes).length, replication: quorums, read, write, ...weighted }
 }
 
-/**
- * Differences that remain with equal settings: other nodes, another order of keyspaces, or shards that were moved.
- */
-function placeDifference(kept: ShardMap, asked: ShardMap): string | undefined {
-  const [made, wanted] = [placesOf(kept), placesOf(asked)]
+/** Differences that remain with equal settings: other nodes, another order of keyspaces, or moved shards. */
+function placementDifference(stored: ShardMap, configured: ShardMap): string | undefined {
+  const [made, wanted] = [placesOf(stored), placesOf(configured)]
   for (const place of new Set([...made.keys(), ...wanted.keys()])) {
     const [was, would] = [made.get(place), wanted.get(place)]
-    if (was !== would) return `with ${place} ${was ?? 'nowhere'}, not ${would ?? 'nowhere'}; ${sameOrOther}`
+    if (was !== would) return `with ${place} ${was ?? 'nowhere'}, not ${would ?? 'nowhere'}; ${remedy}`
   }
   return undefined
 }
 
-/** Facts about the cluster that the node learns later. `held`, `written`: see ../node/cluster-version. */
+/** Facts that the node stores later. `held` and `written` are cluster versions (../node/gossip/messages.ts). */
 export interface Learned {
   /** Whether a release before 0.3.0 created this folder (BU20). */
   readonly isUpgraded?: boolean
   readonly id?: string
-  /** The id came to a running cluster (LV8), and not with the backup with which it began. */
+  /** The running cluster generated the ID (LV8); it did not come from a restore. */
   readonly isNamed?: true
-  /** Present if the cluster was restored. Only `keptMap` returns it. */
+  /** Present if the cluster was restored. Only `readLayout` returns it. */
   readonly timeline?: RestoredTimeline
-  /** The node started empty, and was not yet known to take part. Only `keptMap` returns it. */
+  /** The node started empty, and was not yet known to be ready. Only `readLayout` returns it. */
   readonly mayBeEmpty?: true
-  /** The cluster is new, and its nodes have not all met yet (LV6). Only `keptMap` returns it. */
+  /** The cluster is new, and its nodes have not all met yet (LV6). Only `readLayout` returns it. */
   readonly isBootstrapping?: boolean
-  /** The cluster ID that this node proposed during bootstrap (LV8). Only `keptMap` returns it. */
+  /** The cluster ID that this node proposed during bootstrap (LV8). Only `readLayout` returns it. */
   readonly proposedId?: string
-  /** The unresolved mismatch between replicas (VF13). Only `keptMap` returns it. */
+  /** The unresolved mismatch between replicas (VF13). Only `readLayout` returns it. */
   readonly mismatch?: { readonly id: string; readonly detail: string; readonly sinceMs: number }
   readonly held?: number
   readonly written?: number
-  /** The latest map, once the cluster has another than its first one. */
+  /** The latest map, if it differs from the initial one. */
   readonly present?: ShardMap
 }
 
-/** Adds to what `keepMap` has kept, and removes the `obsolete` facts. */
+/** Durably adds facts to the stored layout, and removes the `obsolete` ones. */
 export function learn(data: string, facts: Learned, obsolete: readonly (keyof Learned)[] = []): void {
   const path = join(data, 'map.json')
-  const kept = JSON.parse(withSpareDescriptors(() => readFileSync(path, 'utf8')))
-  for (const name of obsolete) delete kept[name]
-  writeDurably(path, `${JSON.stringify({ ...kept, ...facts })}\n`)
+  const stored = JSON.parse(withSpareDescriptors(() => readFileSync(path, 'utf8')))
+  for (const name of obsolete) delete stored[name]
+  writeDurably(path, `${JSON.stringify({ ...stored, ...facts })}\n`)
 }
 
 /** The placement of each group and shard. The handshake digest hashes these texts, so they must not change. */

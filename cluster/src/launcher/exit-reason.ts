@@ -1,24 +1,24 @@
-/** Finds the reason why a node's process ended, where only the system or the end of the log knows it. */
+/** Finds the exit reason of a node's process, where only the operating system or the log's tail has it. */
 import { closeSync, fstatSync, openSync, readFileSync, readSync } from 'node:fs'
 
-const shownBytes = 16_384
+const tailBytes = 16_384
 
-/** `how`: the signal, or the exit code in words. `killsBefore`: `memoryKills()` when the process started. */
-export function endCause(how: string, logFile: string, killsBefore: number): string {
-  if (how === 'SIGKILL' && memoryKills() > killsBefore) {
+/** `status`: the signal, or the exit code as text. `killsBefore`: `memoryKills()` when the process started. */
+export function endCause(status: string, logFile: string, killsBefore: number): string {
+  if (status === 'SIGKILL' && memoryKills() > killsBefore) {
     return 'out of memory: the system killed it'
   }
-  const aborted = how === 'SIGABRT' || how === 'exit code 134'
-  if (aborted && endOf(logFile).includes('heap out of memory')) return 'out of memory: its heap was full'
-  return how === 'SIGKILL' ? 'killed by SIGKILL, from outside the cluster' : how
+  const aborted = status === 'SIGABRT' || status === 'exit code 134'
+  if (aborted && readTail(logFile).includes('heap out of memory')) return 'out of memory: its heap was full'
+  return status === 'SIGKILL' ? 'killed by SIGKILL, from outside the cluster' : status
 }
 
-/** How many processes the system has killed for lack of memory. 0 where it does not tell. */
+/** The number of out-of-memory kills on this machine, or 0 if it is unavailable. */
 export function memoryKills(): number {
-  return Number(/^oom_kill (\d+)$/m.exec(readIfThere('/proc/vmstat'))?.[1] ?? 0)
+  return Number(/^oom_kill (\d+)$/m.exec(readOrEmpty('/proc/vmstat'))?.[1] ?? 0)
 }
 
-function readIfThere(path: string): string {
+function readOrEmpty(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch {
@@ -26,7 +26,7 @@ function readIfThere(path: string): string {
   }
 }
 
-function endOf(path: string): string {
+function readTail(path: string): string {
   let file: number
   try {
     file = openSync(path, 'r')
@@ -34,8 +34,8 @@ function endOf(path: string): string {
     return ''
   }
   try {
-    const bytes = Buffer.alloc(shownBytes)
-    const length = readSync(file, bytes, 0, shownBytes, Math.max(0, fstatSync(file).size - shownBytes))
+    const bytes = Buffer.alloc(tailBytes)
+    const length = readSync(file, bytes, 0, tailBytes, Math.max(0, fstatSync(file).size - tailBytes))
     return bytes.toString('utf8', 0, length)
   } finally {
     closeSync(file)

@@ -1,4 +1,4 @@
-/** Folders for the data of benches, and free ports. */
+/** Temporary data folders and free ports, for benchmarks. */
 import { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -6,7 +6,7 @@ import { join } from 'node:path'
 
 const tmpfsMagic = 0x01021994
 
-/** Creates a new folder on a real disk. In memory an fsync costs nothing, and the figures would mean nothing. */
+/** Creates a folder on a real disk: on tmpfs, an fsync is free, which would distort the results. */
 export function newFolder(name: string): string {
   const inMemory = statfsSync(tmpdir()).type === tmpfsMagic
   const parent = inMemory ? join(process.cwd(), '.synod') : tmpdir()
@@ -18,14 +18,14 @@ export function removeFolder(folder: string): void {
   rmSync(folder, { recursive: true, force: true })
 }
 
-/** The first of `many` consecutive free ports. */
-export async function freePorts(many: number, min = 21_000, max = 31_000): Promise<number> {
+/** The first of `count` consecutive free ports. */
+export async function freePorts(count: number, min = 21_000, max = 31_000): Promise<number> {
   for (let attempt = 0; attempt < 50; attempt++) {
-    const first = min + Math.floor(Math.random() * (max - min - many + 2))
-    const free = await Promise.all(Array.from({ length: many }, (_, at) => isFree(first + at)))
+    const first = min + Math.floor(Math.random() * (max - min - count + 2))
+    const free = await Promise.all(Array.from({ length: count }, (_, at) => isFree(first + at)))
     if (free.every(Boolean)) return first
   }
-  throw new Error(`found no ${many} consecutive free ports between ${min} and ${max}`)
+  throw new Error(`found no ${count} consecutive free ports between ${min} and ${max}`)
 }
 
 function isFree(port: number): Promise<boolean> {

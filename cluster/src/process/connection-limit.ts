@@ -1,24 +1,23 @@
-/** The connection limit of a node (gateway/SPEC.md, GW25). Half of them may be client sockets. */
+/** The connection limit of a node (../node/gateway/SPEC.md, GW25). Half of the connections may be client sockets. */
 
 /** Each connection takes some ten kilobytes of memory. */
-const mostByMemory = 16_384
+const maxByMemory = 16_384
 /** File descriptors kept for the node's data and its links to other nodes. */
-const reserved = 256
+const reservedFiles = 256
 
-let known: number | undefined
+let cachedLimit: number | undefined
 
 export function mostConnections(): number {
-  known ??= byFiles(openFiles())
-  return known
+  cachedLimit ??= byFiles(openFileLimit())
+  return cachedLimit
 }
 
 export function byFiles(files: number): number {
-  return Math.min(mostByMemory, Math.floor(Math.max(files - reserved, files / 2)))
+  return Math.min(maxByMemory, Math.floor(Math.max(files - reservedFiles, files / 2)))
 }
 
-/** How many files this process may have open. */
-function openFiles(): number {
-  // Leaves out the names of connected machines, because Node would look them up.
+function openFileLimit(): number {
+  // Excludes the host names of peers, which Node would resolve.
   const excludeNetwork: unknown = Reflect.get(process.report, 'excludeNetwork')
   const report = Object.assign(process.report, { excludeNetwork: true }).getReport()
   Object.assign(process.report, { excludeNetwork })
