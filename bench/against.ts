@@ -9,7 +9,7 @@ import { checkOut } from '../test/releases/released.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'
 import { atExit } from './harness/cleanup.ts'
 import { checkouts, puts, repeatedCheckouts } from './harness/cluster-loads.ts'
-import { inTurns, type Load } from './harness/interleave.ts'
+import { interleave, type Load } from './harness/interleave.ts'
 import type { BenchOptions } from './harness/options.ts'
 import { type SynodCluster, startSynod } from './harness/synod-cluster.ts'
 import { warmUpSeconds } from './put.ts'
@@ -74,7 +74,7 @@ async function beside({ what, seconds, commit, released, loadOn }: Comparison): 
     const turn = async (on: boolean) => {
       current = on ? ours : theirs
     }
-    return await inTurns({ what, seconds, warmUpSeconds, off: commit, load, turn })
+    return await interleave({ what, seconds, warmUpSeconds, off: commit, load, turn })
   } finally {
     for (const cluster of clusters) await cluster.stop()
   }

@@ -10,7 +10,7 @@ import { cpuSeconds } from './figures/cpu.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'
 import type { Value } from './figures/value.ts'
 import { checkouts } from './harness/cluster-loads.ts'
-import { inTurns, secondsOf } from './harness/interleave.ts'
+import { interleave, secondsOf } from './harness/interleave.ts'
 import type { BenchOptions } from './harness/options.ts'
 import { type SynodCluster, startSynod } from './harness/synod-cluster.ts'
 
@@ -42,7 +42,7 @@ export async function benchDashboard({ seconds, progress }: BenchOptions): Promi
     const running = readRunning(cluster.data)
     const beside = [running?.dashboardProcess?.pid, running?.launcher.pid].filter(pid => pid !== undefined)
     const load = checkouts(cluster, secondsOf({ seconds }), beside)
-    const figure = await inTurns({ what: 'checkout, 64 users', load, seconds, off, turn })
+    const figure = await interleave({ what: 'checkout, 64 users', load, seconds, off, turn })
     return {
       bench: 'dashboard',
       title: `a cluster that ${openPages} pages watch, beside one that nobody watches`,

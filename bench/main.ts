@@ -13,7 +13,7 @@ import { benchFailover } from './failover.ts'
 import { type BenchReport, misses, printReport } from './figures/figure.ts'
 import { thisMachine } from './figures/machine.ts'
 import { benchGrow } from './grow.ts'
-import { removeLeftoversAtExit } from './harness/cleanup.ts'
+import { installCleanup } from './harness/cleanup.ts'
 import type { BenchOptions } from './harness/options.ts'
 import { benchPut, warmUpSeconds } from './put.ts'
 import { benchReady } from './ready.ts'
@@ -90,7 +90,7 @@ function listOption(flags: string, description: string, names: readonly string[]
 }
 
 async function bench(name: string, flags: Flags): Promise<void> {
-  removeLeftoversAtExit()
+  installCleanup()
   const machine = thisMachine()
   const progress = (what: string) => {
     if (process.stderr.isTTY) process.stderr.write(`${what} …\n`)

@@ -5,7 +5,7 @@
 import { answerOf, findCluster, request } from '../cluster/src/admin-client/find-cluster.ts'
 import type { BenchReport, Figure } from './figures/figure.ts'
 import { checkouts, puts } from './harness/cluster-loads.ts'
-import { inTurns, secondsOf } from './harness/interleave.ts'
+import { interleave, secondsOf } from './harness/interleave.ts'
 import type { BenchOptions } from './harness/options.ts'
 import { type SynodCluster, startSynod } from './harness/synod-cluster.ts'
 import { recordedTells } from './tell.ts'
@@ -23,11 +23,11 @@ export async function benchRecorder({ seconds, progress, callers }: BenchOptions
   try {
     for (const count of callers ?? [512]) {
       progress(`recorder: puts of ${count} callers`)
-      figures.push(await inTurns({ ...turns, what: `put, ${count} callers`, load: puts(cluster, count) }))
+      figures.push(await interleave({ ...turns, what: `put, ${count} callers`, load: puts(cluster, count) }))
     }
     progress('recorder: checkouts')
     figures.push(
-      await inTurns({ ...turns, what: 'checkout, 64 users', load: checkouts(cluster, secondsOf(turns)) }),
+      await interleave({ ...turns, what: 'checkout, 64 users', load: checkouts(cluster, secondsOf(turns)) }),
     )
   } finally {
     await cluster.stop()

@@ -1,5 +1,5 @@
 /** The simulator: how many events one core runs per second, beside a scheduler whose events do nothing. */
-import { frontDoor, type GroupConfig, groupActors, type StateMachine } from '@synod/actors'
+import { type GroupConfig, groupActors, replicaAddress, type StateMachine } from '@synod/actors'
 import { type ActorType, type Address, address, nodeId } from '@synod/runtime/protocol'
 import { Simulation } from '@synod/runtime/simulation'
 import type { BenchReport } from './figures/figure.ts'
@@ -132,5 +132,5 @@ function paxosGroup(): Play {
 
 function ask(sim: Simulation, client: number): void {
   const message: Add = { type: 'add', key: `k${client}` }
-  sim.ask('n1', frontDoor(nodeId('n1'), 'g'), message, 100, () => sim.after(1, () => ask(sim, client)))
+  sim.ask('n1', replicaAddress(nodeId('n1'), 'g'), message, 100, () => sim.after(1, () => ask(sim, client)))
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { exact, plus } from './big-integer.ts'
+import { plus, toBigInteger } from './big-integer.ts'
 
 const most = Number.MAX_SAFE_INTEGER
 
@@ -15,9 +15,9 @@ test('every sum is exact', () => {
   const whole = fc.bigInt({ min: -(2n ** 70n), max: 2n ** 70n })
   fc.assert(
     fc.property(fc.array(whole), numbers => {
-      const sum = numbers.map(exact).reduce(plus, 0)
+      const sum = numbers.map(toBigInteger).reduce(plus, 0)
       expect(BigInt(sum)).toBe(numbers.reduce((a, b) => a + b, 0n))
-      expect(sum).toBe(exact(BigInt(sum)))
+      expect(sum).toBe(toBigInteger(BigInt(sum)))
     }),
   )
 })

@@ -1,4 +1,10 @@
-export { type Exact, exact, plus } from './big-integer.ts'
+export {
+  type BigInteger,
+  type BigInteger as Exact,
+  plus,
+  toBigInteger,
+  toBigInteger as exact,
+} from './big-integer.ts'
 export { type ActorToSpawn, learner, paxosGroupActors } from './compat/deprecated.ts'
 export {
   type Asker,
@@ -39,11 +45,12 @@ export {
   hasShop,
   laterActors,
   machineOf,
+  machinesWithListener,
+  machinesWithListener as tellingMachines,
   type NodeActorsConfig,
   nodeActors,
   shardOf,
   type Tuning,
-  tellingMachines,
 } from './placement.ts'
 export { coordinatorType, isStrict, replicaType as quorumReplicaType } from './registers/quorum.ts'
 export { counterFloorRow, type QuorumReplicaNow, restoredRow } from './registers/replica-state.ts'
@@ -55,6 +62,7 @@ export { replica } from './replica/replica.ts'
 export { fileKeptAtStart } from './replica/start.ts'
 export { type CheckpointMeta, pointerRow, type StatePointer } from './replica/state-pointer.ts'
 export * from './replicated/group.ts'
+export { replicaAddress as frontDoor } from './replicated/group.ts'
 export type * from './replicated/log.ts'
 export { defaultTuning as defaultLogTuning } from './replicated/log-tuning.ts'
 export { decodeBatch } from './replicated/machine-host.ts'
@@ -86,7 +94,13 @@ export {
   type SessionLimits,
 } from './sessions/state.ts'
 export { type DirectoryMachine, directoryMachine } from './sharding/directory.ts'
-export { familyOf, laterGroup, needlessGroups } from './sharding/dynamic-groups.ts'
+export {
+  dynamicGroup,
+  dynamicGroup as laterGroup,
+  familyOf,
+  unusedGroups,
+  unusedGroups as needlessGroups,
+} from './sharding/dynamic-groups.ts'
 export {
   assignments,
   fewestGroups,
@@ -99,7 +113,7 @@ export * from './sharding/messages.ts'
 export { allShards, movingShard, type NamedShard, nextPart, partsOf } from './sharding/moves.ts'
 export { trackingChanges } from './sharding/read-replicas.ts'
 export * from './sharding/shard-map.ts'
-export { mergeAt, rests, splitAt } from './sharding/split-merge.ts'
+export { isStationary, isStationary as rests, mergeAt, splitAt } from './sharding/split-merge.ts'
 export { successorOf } from './sharding/successor.ts'
 export * from './sharding/token-table.ts'
 export { shopKeyspaces } from './shop/keyspaces.ts'
@@ -110,11 +124,12 @@ export { orders, payment, stock } from './shop/shop.ts'
 export type { Audit } from './transactions/audit.ts'
 export {
   type ChangeListener,
-  telling,
   type ValueChange,
   valueAt,
   valueCount,
   valuesIn,
+  withChangeListener,
+  withChangeListener as telling,
 } from './transactions/change-listener.ts'
 export type { TransactionsStatus } from './transactions/leader/status.ts'
 export { limits as transactionLimits, sizeOf, sizeOfResult } from './transactions/limits.ts'
@@ -123,5 +138,10 @@ export { shardMachine } from './transactions/machine.ts'
 export type * from './transactions/messages.ts'
 export { addTallies, regroup, regroupInSteps, type ShardPlaces } from './transactions/migration/regroup.ts'
 export type * from './transactions/operations.ts'
-export { settle, settleInSteps } from './transactions/resolve-in-doubt.ts'
+export {
+  resolveInDoubt,
+  resolveInDoubt as settle,
+  resolveInDoubtInSteps,
+  resolveInDoubtInSteps as settleInSteps,
+} from './transactions/resolve-in-doubt.ts'
 export { talliesIn } from './transactions/rows.ts'

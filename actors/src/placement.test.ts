@@ -1,7 +1,7 @@
 import { type Address, address, nodeId } from '@synod/runtime/protocol'
 import { Simulation } from '@synod/runtime/simulation'
 import { describe, expect, it } from 'vitest'
-import { anchorsOf, nodeActors, tellingMachines } from './placement.ts'
+import { anchorsOf, machinesWithListener, nodeActors } from './placement.ts'
 import type { Asking, ServiceAnswer } from './services/messages.ts'
 import type { SessionAnswer, SessionRequest } from './sessions/messages.ts'
 import { initialMap } from './sharding/initial-map.ts'
@@ -155,7 +155,7 @@ describe('the actors of a node', () => {
 })
 
 it('[AP30] the directory, whose commands are counted apart, tells no changes', () => {
-  const machineOf = tellingMachines(map, { changed() {}, skipped() {} })
+  const machineOf = machinesWithListener(map, { changed() {}, skipped() {} })
   const silent = Object.values(map.groups).filter(group => machineOf(group) === undefined)
   expect(silent.map(({ group }) => group)).toEqual(['directory'])
 })

@@ -8,7 +8,7 @@ import { coordinator } from './registers/coordinator.ts'
 import { quorumReplica } from './registers/quorum-replica.ts'
 import { relay } from './relay/relay.ts'
 import type { ReplicaTuning } from './replica/config.ts'
-import { frontDoor, type GroupConfig } from './replicated/group.ts'
+import { type GroupConfig, replicaAddress } from './replicated/group.ts'
 import type { LogConfig } from './replicated/log.ts'
 import type { StateMachine } from './replicated/state-machine.ts'
 import { groupActors, laterActor, type Replications } from './replications.ts'
@@ -23,7 +23,7 @@ import { ordersKeyspace, shopKeyspaces } from './shop/keyspaces.ts'
 import { measures } from './shop/measures.ts'
 import { plans } from './shop/plans.ts'
 import { orders, payment, stock } from './shop/shop.ts'
-import { type ChangeListener, telling } from './transactions/change-listener.ts'
+import { type ChangeListener, withChangeListener } from './transactions/change-listener.ts'
 import { type ShardMachine, type ShardOptions, shardMachine } from './transactions/machine.ts'
 
 /** Settings for the log of a group and for its replicas. */
@@ -75,7 +75,10 @@ function likeFirst({ groups }: ShardMap, group: string): GroupConfig | undefined
 
 function relayFor({ node, map }: NodeActorsConfig, hosted: readonly GroupConfig[]): Placement {
   const nodes = [...new Set(Object.values(map.groups).flatMap(({ members }) => members))]
-  const users = [address(node, session.type, 'main'), ...hosted.map(({ group }) => frontDoor(node, group))]
+  const users = [
+    address(node, session.type, 'main'),
+    ...hosted.map(({ group }) => replicaAddress(node, group)),
+  ]
   return { type: relay, name: 'main', config: { nodes, users } }
 }
 
@@ -137,9 +140,10 @@ export function machineOf(
 }
 
 /** Tells a listener what groups with data change. The directory has no values, and counts its commands apart. */
-export function tellingMachines(
+export function machinesWithListener(
   map: ShardMap,
   listener: ChangeListener,
 ): (group: GroupConfig) => StateMachine | undefined {
-  return group => (group.group === directoryGroup ? undefined : telling(machineOf(map, group), listener))
+  return group =>
+    group.group === directoryGroup ? undefined : withChangeListener(machineOf(map, group), listener)
 }

@@ -1,11 +1,17 @@
 import { expect, test } from 'vitest'
-import { type AnswerTimes, noteAnswer, noteSilence, patienceMs } from './retransmission-timer.ts'
+import {
+  type ResponseTimes,
+  recordResponse,
+  recordTimeout,
+  retransmissionMs,
+} from './retransmission-timer.ts'
 
 const patience = { firstMs: 100, mostMs: 1_000 }
-const waits = (times: AnswerTimes) => [1, 2, 3, 4, 5, 6].map(sends => patienceMs(times, 'a', sends, patience))
+const waits = (times: ResponseTimes) =>
+  [1, 2, 3, 4, 5, 6].map(sends => retransmissionMs(times, 'a', sends, patience))
 const after = (answers: readonly number[]) => {
-  const times: AnswerTimes = new Map()
-  for (const ms of answers) noteAnswer(times, 'a', ms, 1)
+  const times: ResponseTimes = new Map()
+  for (const ms of answers) recordResponse(times, 'a', ms, 1)
   return times
 }
 
@@ -39,30 +45,30 @@ test('slow answers are forgotten when answers are fast again', () => {
 
 test('each group has its own times', () => {
   const times = after([900, 900, 900])
-  expect(patienceMs(times, 'b', 1, patience)).toBe(100)
+  expect(retransmissionMs(times, 'b', 1, patience)).toBe(100)
 })
 
 test('silence counts as a slow answer: the next request waits longer', () => {
   const times = after(Array(100).fill(20))
-  noteSilence(times, 'a', 5)
+  recordTimeout(times, 'a', 5)
   expect(waits(times)[0]).toBe(100)
-  for (const ms of [100, 200, 400, 800]) noteSilence(times, 'a', ms)
+  for (const ms of [100, 200, 400, 800]) recordTimeout(times, 'a', ms)
   expect(waits(times)[0]).toBeGreaterThan(800)
 })
 
 test('lost messages do not lengthen the wait after the next loss', () => {
-  const times: AnswerTimes = new Map()
+  const times: ResponseTimes = new Map()
   const first: number[] = []
   // Of every five exchanges one message is lost, and sometimes the repetition too; answers take 5 ms.
   for (let exchange = 0; exchange < 500; exchange++) {
     const lost = exchange % 5 === 0 ? (exchange % 25 === 0 ? 2 : 1) : 0
-    first.push(patienceMs(times, 'a', 1, patience))
+    first.push(retransmissionMs(times, 'a', 1, patience))
     let ms = 0
     for (let sends = 1; sends <= lost; sends++) {
-      ms += patienceMs(times, 'a', sends, patience)
-      noteSilence(times, 'a', ms)
+      ms += retransmissionMs(times, 'a', sends, patience)
+      recordTimeout(times, 'a', ms)
     }
-    noteAnswer(times, 'a', ms + 5, lost + 1)
+    recordResponse(times, 'a', ms + 5, lost + 1)
   }
   expect(first.filter(ms => ms > 1_000)).toEqual([])
   expect(first.filter(ms => ms === 100).length).toBeGreaterThan(350)
@@ -70,9 +76,9 @@ test('lost messages do not lengthen the wait after the next loss', () => {
 
 test('the first answer to a request sent once ends a long silence', () => {
   const times = after(Array(100).fill(5))
-  noteSilence(times, 'a', 60_000)
-  noteAnswer(times, 'a', 60_100, 9)
+  recordTimeout(times, 'a', 60_000)
+  recordResponse(times, 'a', 60_100, 9)
   expect(waits(times)[0]).toBe(3_000)
-  noteAnswer(times, 'a', 5, 1)
+  recordResponse(times, 'a', 5, 1)
   expect(waits(times)[0]).toBe(100)
 })

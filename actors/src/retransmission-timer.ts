@@ -10,9 +10,9 @@ interface Estimate {
   readonly silentMs: number
 }
 /** By group. */
-export type AnswerTimes = Map<string, Estimate>
+export type ResponseTimes = Map<string, Estimate>
 
-export interface Patience {
+export interface Backoff {
   /** The minimum delay of the first retry. It doubles with each retry, up to `mostMs`. */
   readonly firstMs: number
   readonly mostMs: number
@@ -25,7 +25,7 @@ const maxEstimateMs = 3_000
  * `ms`: since the first send. Retransmitted requests are ignored (Karn's algorithm): their response matches no particular
  * send, so each lost message would lengthen the next timeout.
  */
-export function noteAnswer(times: AnswerTimes, group: string, ms: number, sends: number): void {
+export function recordResponse(times: ResponseTimes, group: string, ms: number, sends: number): void {
   if (sends !== 1) return
   const known = times.get(group)?.answers
   if (known === undefined) {
@@ -38,25 +38,30 @@ export function noteAnswer(times: AnswerTimes, group: string, ms: number, sends:
 }
 
 /** Responses are assumed to take longer than `ms` until the next valid sample. */
-export function noteSilence(times: AnswerTimes, group: string, ms: number): void {
+export function recordTimeout(times: ResponseTimes, group: string, ms: number): void {
   const known = times.get(group)
   if (ms > (known?.silentMs ?? 0)) times.set(group, { answers: known?.answers, silentMs: ms })
 }
 
 /** Nearly all responses arrive within this time; 0 without samples. */
-export function usualMs(times: AnswerTimes, group: string): number {
+export function expectedResponseMs(times: ResponseTimes, group: string): number {
   const answers = times.get(group)?.answers
   return answers === undefined ? 0 : Math.min(answers.meanMs + 4 * answers.deviationMs, maxEstimateMs)
 }
 
 /** The timeout after a request's `sends`-th send, counted from 1. */
-export function patienceMs(times: AnswerTimes, group: string, sends: number, backoff: Patience): number {
+export function retransmissionMs(
+  times: ResponseTimes,
+  group: string,
+  sends: number,
+  backoff: Backoff,
+): number {
   const { silentMs = 0 } = times.get(group) ?? {}
-  const expected = Math.max(usualMs(times, group), 2 * silentMs)
-  return Math.max(plainMs(sends, backoff), Math.min(expected, maxEstimateMs))
+  const expected = Math.max(expectedResponseMs(times, group), 2 * silentMs)
+  return Math.max(retryBackoffMs(sends, backoff), Math.min(expected, maxEstimateMs))
 }
 
 /** [EX17] The timeout for a member that is not known to lead, because a follower rejects at once. */
-export function plainMs(sends: number, { firstMs, mostMs }: Patience): number {
+export function retryBackoffMs(sends: number, { firstMs, mostMs }: Backoff): number {
   return Math.min(firstMs * 2 ** Math.min(sends - 1, 10), mostMs)
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { failoverValues } from '../failover.ts'
-import { isSettled } from '../harness/stable-memory.ts'
+import { isStable } from '../harness/stable-memory.ts'
 import { readyValues } from '../ready.ts'
 import { sizeValues } from '../size/shop.ts'
 import { type BenchReport, misses } from './figure.ts'
@@ -52,9 +52,9 @@ test('kills are reported by median, p99 and worst time, beside those of the peer
 })
 
 test('memory has settled when it has not changed for a while', () => {
-  expect(isSettled([100, 100], 3)).toBe(false)
-  expect(isSettled([50, 100, 100.5, 100], 3)).toBe(true)
-  expect(isSettled([100, 100, 102], 3)).toBe(false)
+  expect(isStable([100, 100], 3)).toBe(false)
+  expect(isStable([50, 100, 100.5, 100], 3)).toBe(true)
+  expect(isStable([100, 100, 102], 3)).toBe(false)
 })
 
 test('sizes and starts are compared with their goals, sizes only at the default number of rows', () => {

@@ -7,7 +7,7 @@ import { newFolder, removeFolder } from '../../cluster/src/launcher/temp-resourc
 const cleanups = new Set<() => void>()
 
 /** Runs the remaining cleanups when this process exits, also on a signal. */
-export function removeLeftoversAtExit(): void {
+export function installCleanup(): void {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.on(signal, () => process.exit(128 + constants.signals[signal]))
   process.once('exit', () => {

@@ -13,7 +13,7 @@ export interface Load {
   stop(): Promise<void>
 }
 
-export interface Turns {
+export interface Interleaving {
   readonly what: string
   readonly load: Load
   /** For each side. */
@@ -27,11 +27,11 @@ export interface Turns {
 }
 
 /** The total duration of the load. */
-export function secondsOf({ seconds }: Pick<Turns, 'seconds'>): number {
+export function secondsOf({ seconds }: Pick<Interleaving, 'seconds'>): number {
   return 2 * (warmUp.seconds + seconds)
 }
 
-export async function inTurns(options: Turns): Promise<Figure> {
+export async function interleave(options: Interleaving): Promise<Figure> {
   const { what, load, seconds, off, turn, warmUpSeconds = warmUp.seconds } = options
   const runs: Record<'on' | 'off', Measured[]> = { on: [], off: [] }
   try {

@@ -14,7 +14,7 @@ export function residentBytes(pid: number, field: 'VmRSS' | 'VmHWM' = 'VmRSS'): 
 }
 
 /** Whether the last `count` values differ by at most 1%. */
-export function isSettled(totals: readonly number[], count: number): boolean {
+export function isStable(totals: readonly number[], count: number): boolean {
   if (totals.length < count) return false
   const last = totals.slice(-count)
   return Math.max(...last) - Math.min(...last) <= 0.01 * Math.max(...last)
@@ -24,14 +24,14 @@ export function isSettled(totals: readonly number[], count: number): boolean {
 const stableSamples = 21
 const intervalMs = 1_000
 
-export async function settledResident(pids: readonly number[], timeoutMs: number): Promise<number[]> {
+export async function stableResidentBytes(pids: readonly number[], timeoutMs: number): Promise<number[]> {
   const deadline = performance.now() + timeoutMs
   const totals: number[] = []
   for (;;) {
     const now = pids.flatMap(pid => residentBytes(pid) ?? [])
     if (now.length < pids.length) throw new Error('the memory of a process cannot be read here')
     totals.push(now.reduce((sum, bytes) => sum + bytes, 0))
-    if (isSettled(totals, stableSamples) || performance.now() > deadline) return now
+    if (isStable(totals, stableSamples) || performance.now() > deadline) return now
     await new Promise(resolve => setTimeout(resolve, intervalMs))
   }
 }

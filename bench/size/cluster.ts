@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { GroupStatus } from '@synod/actors'
 import { removeFolder } from '../../cluster/src/launcher/temp-resources.ts'
-import type { FullnessStatus } from '../../cluster/src/node/capacity/monitor.ts'
+import type { CapacityStatus } from '../../cluster/src/node/capacity/monitor.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
-import type { NodeNow } from '../../cluster/src/node/status/node-status.ts'
+import type { NodeStatusReport } from '../../cluster/src/node/status/node-status.ts'
 import type { SlowLink } from '../../test/processes/slow-link.fixture.ts'
 import type { Measured } from '../figures/figure.ts'
 import { type ChildHandle, keepScript, run } from '../harness/children.ts'
@@ -197,14 +197,14 @@ export class SizeCluster {
 
   /** Whether a member is ready, and its replicas hold all actors. */
   async hasAllRows(name: string): Promise<boolean> {
-    const { ready, groups } = await this.#admin<NodeNow>(name, 'now')
+    const { ready, groups } = await this.#admin<NodeStatusReport>(name, 'now')
     return ready && groups.reduce((sum, { member }) => sum + (member?.keys ?? 0), 0) >= this.options.actors
   }
 
   /** The used pages of a member's state files. The node samples them periodically. */
   dataBytes(name: string): Promise<number> {
     return waitFor(`the data size of ${name}`, 60_000, async () => {
-      const { fullness } = await this.#admin<{ fullness: FullnessStatus }>(name, 'status')
+      const { fullness } = await this.#admin<{ fullness: CapacityStatus }>(name, 'status')
       return fullness.disk.state?.usedBytes || undefined
     })
   }

@@ -5,7 +5,7 @@ import type { BenchReport } from '../figures/figure.ts'
 import type { Value } from '../figures/value.ts'
 import { type Filled, fillShop } from '../harness/fill-shop.ts'
 import type { BenchOptions } from '../harness/options.ts'
-import { residentBytes, settledResident } from '../harness/stable-memory.ts'
+import { residentBytes, stableResidentBytes } from '../harness/stable-memory.ts'
 import { startSynod } from '../harness/synod-cluster.ts'
 
 export const defaultRows = 100_000
@@ -31,7 +31,7 @@ export async function benchShopSize({ progress, rows = defaultRows }: BenchOptio
     progress(`size: ${3 * rows} rows`)
     const filled = await fillShop(cluster.nodes[0]?.url ?? '', rows)
     progress('size: waiting until memory has settled')
-    const full = await settledResident(pids, settleWithinMs)
+    const full = await stableResidentBytes(pids, settleWithinMs)
     const sizes = cluster.nodes.map(({ id }, at) => ({
       id,
       empty: (empty[at] ?? 0) / megabyte,

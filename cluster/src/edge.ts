@@ -1,7 +1,8 @@
 /** `@synod/cluster/edge`, for the dashboard's server: the nodes' HTTP and access rules, and requests to the cluster. */
+
+export { errorMessage } from '@synod/runtime/errors'
 export { type BlockReader, type RecordingEntry, type Requested, readBlocks } from '@synod/runtime/host'
 export { restrictFolder, restrictToOwner } from '@synod/runtime/private-files'
-export { errorMessage } from '@synod/runtime/protocol'
 export { sendRequest } from './admin-client/find-cluster.ts'
 export { actorIn } from './app/model/actors/keys.ts'
 export { isRow, type Row } from './app/model/actors/row.ts'
@@ -20,13 +21,21 @@ export { auditActions, auditFile, onBehalfOf } from './node/admin/audit-log.ts'
 export { describedTypes as messageTypes, type MessageType, subjectOf } from './node/admin/message-type.ts'
 export { findRequests } from './node/admin/recorded-requests.ts'
 export { sendRecording } from './node/admin/recording.ts'
-export { endFailedStart, fail } from './node/exit.ts'
+export { exitAfterFailedStart, exitAfterFailedStart as endFailedStart, fail } from './node/exit.ts'
 export { jsonBody } from './node/gateway/body.ts'
 export { parse } from './node/gateway/parse.ts'
-export { BadInput, problem } from './node/gateway/problem.ts'
+export { HttpProblem, HttpProblem as BadInput, problem } from './node/gateway/problem.ts'
 export { Access, type AccessSettings, adminToken, type Caller } from './node/http/auth/access.ts'
 export { RemoteTokens } from './node/http/auth/remote-tokens.ts'
-export { cookieName, lifeMs, passFor, type Role, roleOf } from './node/http/auth/signed-sessions.ts'
+export {
+  cookieName,
+  type Role,
+  roleOf,
+  sessionLifetimeMs,
+  sessionLifetimeMs as lifeMs,
+  signSession,
+  signSession as passFor,
+} from './node/http/auth/signed-sessions.ts'
 export { adminsOnly, denyTraces, type Tokens } from './node/http/compat/deprecated.ts'
 export { type Door, door, type GuardedApplication, guardedServer } from './node/http/guarded-server.ts'
 export { listen } from './node/http/listen.ts'
@@ -38,7 +47,7 @@ export { type LogLine, readLogTail, recentLines } from './node/logging/recent-li
 export { counter, gauge, type Metric, prometheus } from './node/metrics/metric.ts'
 export { tlsMetrics } from './node/metrics/tls-metrics.ts'
 export type { ResourceUsage } from './node/status/resources.ts'
-export { Proof } from './overview/check-scheduler.ts'
+export { CheckScheduler, CheckScheduler as Proof } from './overview/check-scheduler.ts'
 export { ClusterObserver } from './overview/observe.ts'
 export { writeDurably } from './process/durable-file.ts'
 export { parent } from './process/parent.ts'

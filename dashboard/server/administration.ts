@@ -1,6 +1,6 @@
 /** The pages, the views that they show, and the requests that only a launcher can answer. */
 import type { IncomingMessage } from 'node:http'
-import { type Access, auditActions, BadInput, callerOf, type Log, problem } from '@synod/cluster/edge'
+import { type Access, auditActions, callerOf, HttpProblem, type Log, problem } from '@synod/cluster/edge'
 import { Hono } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
 import { compress } from 'hono/compress'
@@ -66,7 +66,7 @@ export function administration(sources: Sources, pages: Pages, access: Access, a
     return problem(c, 404, 'no-such-route', `no route for ${c.req.method} ${c.req.path}; ${why}`)
   })
   app.onError((error, c) =>
-    error instanceof BadInput
+    error instanceof HttpProblem
       ? problem(c, error.status, error.type, error.message)
       : problem(c, 503, 'unavailable', error.message),
   )

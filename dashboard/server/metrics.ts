@@ -1,6 +1,6 @@
 /** `GET /metrics` at the base port: traces and the consistency check. docs/reference/metrics.md lists them. */
 import { counter, gauge, type Metric, prometheus } from '@synod/cluster/edge'
-import { checks, type ProofView } from '@synod/cluster/overview'
+import { type ChecksView, checks } from '@synod/cluster/overview'
 import { Hono } from 'hono'
 import type { Collector, SpanExport } from './collector/index.ts'
 import type { TraceFigures, TraceStore } from './traces/index.ts'
@@ -14,7 +14,7 @@ export interface Collecting {
 export function metricsRoute(
   store: Pick<TraceStore, 'figures'>,
   collecting: () => Collecting | undefined,
-  lastCheck: () => Promise<ProofView | undefined> = () => Promise.resolve(undefined),
+  lastCheck: () => Promise<ChecksView | undefined> = () => Promise.resolve(undefined),
   tlsMetrics: () => readonly Metric[] = () => [],
 ): Hono {
   return new Hono().get('/metrics', async c =>
@@ -29,7 +29,7 @@ export function metricsRoute(
 }
 
 /** [OV30] */
-function checkMetric(proof: ProofView | undefined): Metric {
+function checkMetric(proof: ChecksView | undefined): Metric {
   const samples = checks.map(check => ({
     labels: { check },
     value: Number(proof?.checks[check] === 'violated'),

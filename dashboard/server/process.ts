@@ -9,8 +9,8 @@ import {
   baseUrl,
   type DashboardSettings,
   decodeText,
-  endFailedStart,
   errorMessage,
+  exitAfterFailedStart,
   fail,
   leaveToken,
   listen,
@@ -49,7 +49,7 @@ export async function runDashboard(file: string): Promise<void> {
   try {
     await start(JSON.parse(readFileSync(file, 'utf8')) as DashboardSettings)
   } catch (error) {
-    endFailedStart(error)
+    exitAfterFailedStart(error)
   }
 }
 

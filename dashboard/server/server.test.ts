@@ -1,7 +1,7 @@
 /** The base port in front of a launcher that answers as the test defines. */
 import { createServer, type IncomingMessage, request, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { Access, type ClusterView, type NodeStatus, passFor } from '@synod/cluster/edge'
+import { Access, type ClusterView, type NodeStatus, signSession } from '@synod/cluster/edge'
 import { Hono } from 'hono'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { administration } from './administration.ts'
@@ -225,7 +225,7 @@ describe('[DB7] a browser on another machine', () => {
   })
 
   test('enters by a link, and sees the cluster but changes nothing', async () => {
-    const pass = passFor(tokens.admin, 'link', 'viewer', Date.now())
+    const pass = signSession(tokens.admin, 'link', 'viewer', Date.now())
     const { port } = dashboard.address() as AddressInfo
     const entered = await fetch(`http://127.0.0.1:${port}/enter?pass=${pass}`, { headers: isAway })
     const cookie = entered.headers.get('set-cookie')?.split(';')[0] ?? ''

@@ -1,9 +1,9 @@
 /** All that views are read from, and that actions change. */
 import { Load } from './actions/load.ts'
-import { Stories } from './actions/scenarios.ts'
+import { ScenarioRunner } from './actions/scenarios.ts'
 import { Actors } from './actors/actors.ts'
 import type { Cluster } from './cluster/cluster.ts'
-import { Tapes } from './history/event-logs.ts'
+import { EventLogs } from './history/event-logs.ts'
 import { IncidentMonitor } from './incidents/monitor.ts'
 import { NodeMonitor } from './nodes/monitor.ts'
 import { Requests } from './requests/requests.ts'
@@ -14,7 +14,7 @@ export function sourcesOf(
   known: Pick<Sources, 'store' | 'jaeger'> = {},
   incidentFile?: string,
 ): Sources {
-  const eventLogs = new Tapes(cluster)
+  const eventLogs = new EventLogs(cluster)
   return {
     ...known,
     cluster,
@@ -24,6 +24,6 @@ export function sourcesOf(
     actors: new Actors(cluster),
     requests: new Requests(cluster),
     load: new Load(cluster),
-    scenarios: new Stories(cluster),
+    scenarios: new ScenarioRunner(cluster),
   }
 }

@@ -3,7 +3,7 @@
  * which permits a rolling upgrade and a rollback (cluster/src/node/cluster-version/SPEC.md). Released fields call the
  * version `level`, and log entries call it `rules`.
  */
-export interface Level {
+export interface ClusterVersionInfo {
   /** The cluster version. */
   readonly level: number
   /** The format of `node.db`. */
@@ -12,14 +12,14 @@ export interface Level {
   readonly release: string
 }
 
-export const levels: readonly Level[] = [
+export const clusterVersions: readonly ClusterVersionInfo[] = [
   { level: 1, file: 7, release: '0.1.0' },
   { level: 2, file: 8, release: '0.2.0' },
   { level: 3, file: 9, release: '0.3.0' },
   { level: 4, file: 10, release: '0.4.0' },
 ]
-export const oldestLevel: number = 1
-export const newestLevel: number = levels.length
+export const oldestClusterVersion: number = 1
+export const newestClusterVersion: number = clusterVersions.length
 
 /** The first cluster version of each feature. Below it, a node of an earlier release would misread the feature's data. */
 export const featureVersions = {
@@ -65,13 +65,13 @@ export function supports(version: number, feature: Feature): boolean {
 }
 
 /** Undefined if this release does not know the format. */
-export function levelOfFile(format: number): number | undefined {
-  return levels.find(({ file }) => file === format)?.level
+export function versionOfFileFormat(format: number): number | undefined {
+  return clusterVersions.find(({ file }) => file === format)?.level
 }
 
 /** Throws a `RangeError` if this release does not know the version. */
-export function fileOfLevel(version: number): number {
-  const found = levels.find(one => one.level === version)
+export function fileFormatOfVersion(version: number): number {
+  const found = clusterVersions.find(one => one.level === version)
   if (found === undefined) throw new RangeError(`this release does not support cluster version ${version}`)
   return found.file
 }

@@ -2,7 +2,7 @@
  * Compares a lower bound of the encoded size, without encoding, and visits at most `bytes` parts. A character counts as one
  * byte, although it takes up to three.
  */
-export function isLongerThan(bytes: number, value: unknown): boolean {
+export function exceedsEncodedSize(bytes: number, value: unknown): boolean {
   const parts = [value]
   let remaining = bytes
   while (parts.length > 0 && remaining >= 0) {

@@ -1,6 +1,15 @@
 /** The parts that run nodes: for the cluster package and tests, not for protocols or applications. */
 
-export { type Level, levels, newestLevel, oldestLevel } from './cluster-version.ts'
+export {
+  type ClusterVersionInfo,
+  type ClusterVersionInfo as Level,
+  clusterVersions,
+  clusterVersions as levels,
+  newestClusterVersion,
+  newestClusterVersion as newestLevel,
+  oldestClusterVersion,
+  oldestClusterVersion as oldestLevel,
+} from './cluster-version.ts'
 export type { CrashRule, CrashStep } from './faults/crash-steps.ts'
 export { type NodeFaultRule, NodeFaults } from './faults/node-faults.ts'
 export {
@@ -17,9 +26,14 @@ export { Kernel, type KernelStats } from './kernel/kernel.ts'
 export type * from './kernel/ports.ts'
 export type { ActorSummary, ActorView } from './kernel/view.ts'
 export * from './membership/data-loss-detection.ts'
+export {
+  type DataLossInput as StandingInput,
+  type DataLossResult as Standing,
+  detectDataLoss as settle,
+} from './membership/data-loss-detection.ts'
 export type { WitnessLists } from './membership/witnesses.ts'
 export { type CloseName, closeCodes } from './mesh/close-codes.ts'
-export { type Agreement, termsFit } from './mesh/config-check.ts'
+export { type ConfigCheck, type ConfigCheck as Agreement, termsFit } from './mesh/config-check.ts'
 export type { ExchangeMessage } from './mesh/exchange.ts'
 export type { LinkStatus, Log, LogLevel, MeshLimits } from './mesh/options.ts'
 export type { ClockOffset } from './mesh/peer-clock.ts'
@@ -29,7 +43,7 @@ export { TurnLoop } from './node/loop.ts'
 export type { MemberAddress, NodeObserver, NodeOptions, RunningNode } from './node/options.ts'
 export { startNode } from './node/start-node.ts'
 export { type EdgeRequest, hexOf, writeHex } from './recorder/edge-request.ts'
-export { Tape, tapeFile } from './recorder/event-log.ts'
+export { EventLog, EventLog as Tape, eventLogFile as tapeFile } from './recorder/event-log.ts'
 export type { Position } from './recorder/excerpt.ts'
 export { BlockReader, RecordingError, readBlocks } from './recorder/format/reader.ts'
 export type * from './recorder/format/records.ts'

@@ -10,12 +10,18 @@ export {
   /** @deprecated The earlier name of `ChurnMap`. */
   ChurnMap as SlabMap,
 } from './churn-map.ts'
-export { type Feature, featureVersions, newestLevel, supports } from './cluster-version.ts'
+export {
+  type Feature,
+  featureVersions,
+  newestClusterVersion,
+  newestClusterVersion as newestLevel,
+  supports,
+} from './cluster-version.ts'
 export { decode, decodeReceived, encode, encodeKept, hasDoubtfulText } from './codec.ts'
 export * from './delays.ts'
 export { disposable, disposableCopy, freeBuffer } from './disposable.ts'
 export { milliseconds } from './duration.ts'
-export { isLongerThan } from './encoded-size.ts'
+export { exceedsEncodedSize, exceedsEncodedSize as isLongerThan } from './encoded-size.ts'
 export { errorMessage, isErrorOfClass, rangeError, SynodError, usageError, withCode } from './errors.ts'
 export { forwardingOutbox } from './forwarding-outbox.ts'
 export { deepFreeze } from './kernel/freeze.ts'

@@ -1,5 +1,5 @@
 /** The Paxos exports of release 0.1.0, called as its programs call them. */
-import { acceptor, frontDoor, learner, paxosGroupActors, proposer } from '@synod/actors'
+import { acceptor, learner, paxosGroupActors, proposer, replicaAddress } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
 import { Simulation } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
@@ -20,7 +20,7 @@ test.each([
   /** A new leader rejects requests until it has applied the log. */
   function ask(request: Ask) {
     for (let attempt = 0; attempt < 100; attempt++) {
-      const reply = answerTo(sim, frontDoor(leaderOf(sim, 'g') ?? nodeId('n1'), 'g'), request) as Reply
+      const reply = answerTo(sim, replicaAddress(leaderOf(sim, 'g') ?? nodeId('n1'), 'g'), request) as Reply
       if (reply.status !== 'notLeader') return reply
       sim.run(sim.now + 10)
     }

@@ -1,5 +1,5 @@
 /** If the replica of a Paxos member keeps failing, the whole member is stopped, and the others go on without it. */
-import { frontDoor, groupActors } from '@synod/actors'
+import { groupActors, replicaAddress } from '@synod/actors'
 import { type AnyActorType, address, type NodeId, nodeId } from '@synod/runtime/protocol'
 import { Simulation } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
@@ -47,7 +47,7 @@ function scene() {
 test('[KN34] a leader whose replica keeps failing no longer leads or votes, and another member takes the lead', () => {
   const { sim, steps, breakLearner } = scene()
   breakLearner()
-  const door = frontDoor(nodeId('n1'), 'g')
+  const door = replicaAddress(nodeId('n1'), 'g')
   // The proposer's heartbeats do not reach the replica, but requests of clients do.
   while (!steps.some(step => step.endsWith('groupStopped'))) {
     answerTo(sim, door, { type: 'read', key: 'a' } satisfies Ask)
@@ -64,14 +64,14 @@ test('[KN34] a leader whose replica keeps failing no longer leads or votes, and 
   expect(written(sim, leader, { type: 'run', command })).toBe(true)
   // Another member is gone as well. The stopped member would complete the majority, but it does not take part.
   sim.crash(leader === 'n2' ? 'n3' : 'n2')
-  const read = answerTo(sim, frontDoor(leader, 'g'), { type: 'read', key: 'a' } satisfies Ask)
+  const read = answerTo(sim, replicaAddress(leader, 'g'), { type: 'read', key: 'a' } satisfies Ask)
   expect(read).not.toMatchObject({ status: 'done' })
 })
 
 /** A leader accepts commands once it has applied a slot of its own. */
 function written(sim: Simulation, leader: NodeId, ask: Ask): boolean {
   for (let tries = 0; tries < 100; tries++) {
-    const reply = answerTo(sim, frontDoor(leader, 'g'), ask) as Reply | undefined
+    const reply = answerTo(sim, replicaAddress(leader, 'g'), ask) as Reply | undefined
     if (reply?.status === 'done') return true
     sim.run(sim.now + 10)
   }

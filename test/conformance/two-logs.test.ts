@@ -1,5 +1,5 @@
 /** The replication that a configuration names is the one that runs: here two logs in one cluster. */
-import { frontDoor, nodeActors, type SessionRequest } from '@synod/actors'
+import { nodeActors, replicaAddress, type SessionRequest } from '@synod/actors'
 import { address, nodeId } from '@synod/runtime/protocol'
 import { Simulation } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
@@ -42,5 +42,5 @@ test('[SH8] groups have the log that the configuration names, and a transaction 
   const actor = (type: string, group: string) => sim.state(address(nodeId('n1'), type, group))
   expect(actor('vr-log', 'books.0')).toBeDefined()
   expect(actor('acceptor', 'books.0')).toBeUndefined()
-  expect(sim.state(frontDoor(nodeId('n1'), 'books.0'))).toBeDefined()
+  expect(sim.state(replicaAddress(nodeId('n1'), 'books.0'))).toBeDefined()
 })

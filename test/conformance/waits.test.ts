@@ -2,19 +2,19 @@
 import {
   type Change,
   directoryGroup,
-  frontDoor,
   type GroupConfig,
   initialMap,
   laterActors,
   movingShard,
   nodeActors,
+  replicaAddress,
   type SessionRequest,
   type ShardMap,
   session,
   sessionMap,
   successorOf,
 } from '@synod/actors'
-import { newestLevel } from '@synod/runtime/host'
+import { newestClusterVersion } from '@synod/runtime/host'
 import { address, type NodeId, nodeId } from '@synod/runtime/protocol'
 import { Simulation } from '@synod/runtime/simulation'
 import { expect, test } from 'vitest'
@@ -72,7 +72,7 @@ function restartInTurn(cluster: Cluster): void {
     cluster.stopping = node
     for (const group of groups.filter(one => leaderOf(sim, one) === node)) {
       const heir = nodes.find(one => one !== node)
-      sim.ask(node, frontDoor(node, group), { type: 'group.handOver', to: heir }, 1_000, () => {})
+      sim.ask(node, replicaAddress(node, group), { type: 'group.handOver', to: heir }, 1_000, () => {})
       sim.run(() => ![undefined, node].includes(leaderOf(sim, group)))
     }
     // Requests that it took before it refused any.
@@ -91,8 +91,14 @@ const mapIn = (sim: Simulation): ShardMap =>
 function order(sim: Simulation, change: Omit<Change, 'type' | 'epoch'>): void {
   const { epoch } = mapIn(sim)
   const leader = leaderOf(sim, directoryGroup) as NodeId
-  for (const node of sim.nodes) sim.setLevel(node, newestLevel)
-  sim.ask(leader, frontDoor(leader, directoryGroup), { type: 'change', epoch, ...change }, 1_000, () => {})
+  for (const node of sim.nodes) sim.setLevel(node, newestClusterVersion)
+  sim.ask(
+    leader,
+    replicaAddress(leader, directoryGroup),
+    { type: 'change', epoch, ...change },
+    1_000,
+    () => {},
+  )
   sim.run(() => mapIn(sim).epoch > epoch && movingShard(mapIn(sim)) === undefined)
   sim.run(sim.now + 500)
 }

@@ -29,9 +29,9 @@ const timeouts: Readonly<Record<string, readonly string[]>> = {
   'cluster/src/app/connect/member-pool.ts': ['handshakeTimeoutMs'],
   'cluster/src/app/connect/remote-node.ts': ['firstAttemptMs'],
   'cluster/src/app/groups/remote/client.ts': ['travelMs'],
-  'cluster/src/app/groups/remote/protocol.ts': ['mostWaitMs'],
+  'cluster/src/app/groups/remote/protocol.ts': ['maxQueryWaitMs'],
   'cluster/src/app/groups/remote/responder.ts': ['replyTimeoutMs'],
-  'cluster/src/app/groups/remote/server.ts': ['maxPortionMs'],
+  'cluster/src/app/groups/remote/server.ts': ['maxChunkMs'],
   'cluster/src/client/router.ts': ['askMs'],
   'cluster/src/node/tokens/routes.ts': ['changeTimeoutMs'],
   // Failure detection. An election or a new connection would drop claims and repeat requests.
@@ -59,7 +59,7 @@ export const raisedTimeouts: readonly Patch[] = [
   // Retransmission by sessions. A starting cluster reconnects, and so loses messages.
   {
     file: 'actors/src/sessions/calls.ts',
-    pattern: String.raw`plainMs\(call\.silent, patience\)`,
+    pattern: String.raw`retryBackoffMs\(call\.silent, patience\)`,
     replacement: `(globalThis.${startedFlag} ? ${raisedMs} : $&)`,
   },
   // The acknowledgement of a new token
@@ -71,5 +71,9 @@ export const raisedTimeouts: readonly Patch[] = [
   // A member must accept the raised timeouts of its clients.
   { file: 'cluster/src/app/join/client-service.ts', pattern: '60_000', replacement: String(deadlineMs) },
   // A worker finds a new leader only when its poll ends.
-  { file: 'cluster/src/app/groups/work-offers.ts', pattern: 'mostWaitMs(?=, resolve)', replacement: '1_000' },
+  {
+    file: 'cluster/src/app/groups/work-offers.ts',
+    pattern: 'maxQueryWaitMs(?=, resolve)',
+    replacement: '1_000',
+  },
 ]

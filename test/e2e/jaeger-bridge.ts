@@ -2,8 +2,8 @@
 import { createServer, type Server } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { clean } from '../../dashboard/server/traces/clean.ts'
-import { type LegacySpan, legacyTrace } from '../../dashboard/server/traces/jaeger/trace-v1.ts'
-import { portionsOf } from '../../dashboard/server/traces/otlp/batch-decoder.ts'
+import { type SpanV1, traceV1 } from '../../dashboard/server/traces/jaeger/trace-v1.ts'
+import { batchesOf } from '../../dashboard/server/traces/otlp/batch-decoder.ts'
 import { protobufFormat } from '../../dashboard/server/traces/otlp/protobuf.ts'
 import type { Tag } from '../../dashboard/server/traces/tags.ts'
 
@@ -22,9 +22,9 @@ export function otlpBridge(collectorUrl: string): Server {
 }
 
 async function forward(request: Buffer, collectorUrl: string): Promise<void> {
-  const { traces } = clean(portionsOf(request, protobufFormat).flatMap(read => read()))
+  const { traces } = clean(batchesOf(request, protobufFormat).flatMap(read => read()))
   for (const [traceId, parts] of traces) {
-    const { spans, processes } = legacyTrace(traceId, parts)
+    const { spans, processes } = traceV1(traceId, parts)
     for (const [processId, { serviceName, tags }] of Object.entries(processes)) {
       const batch = struct({
         1: struct({ 1: text(serviceName), 2: list(tags.map(encodeTag)) }),
@@ -40,7 +40,7 @@ async function forward(request: Buffer, collectorUrl: string): Promise<void> {
   }
 }
 
-function encodeSpan(span: LegacySpan): Value {
+function encodeSpan(span: SpanV1): Value {
   const references = span.references.map(({ refType, traceID, spanID }) =>
     struct({
       1: i32(refType === 'CHILD_OF' ? 0 : 1),

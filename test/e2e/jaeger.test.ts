@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { expect, type Page } from '@playwright/test'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
-import type { LegacyTrace } from '../../dashboard/server/traces/jaeger/trace-v1.ts'
+import type { TraceV1 } from '../../dashboard/server/traces/jaeger/trace-v1.ts'
 import { ensureServer } from '../server-package.ts'
 import { checkout, coordinatorCrash, exportedTrace, test, withServer } from './jaeger.ts'
 
@@ -11,7 +11,7 @@ const route = 'POST /orders/checkout'
 const rows = (page: Page) => page.locator('.span-name')
 
 /** Leaves the root span's details open. */
-async function expectCleanTrace(page: Page, { spans, warnings }: LegacyTrace) {
+async function expectCleanTrace(page: Page, { spans, warnings }: TraceV1) {
   expect(warnings).toBeNull()
   expect(spans.flatMap(span => span.warnings?.map(text => `${span.operationName}: ${text}`) ?? [])).toEqual(
     [],

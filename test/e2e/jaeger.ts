@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { expect } from '@playwright/test'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
-import type { LegacyTrace } from '../../dashboard/server/traces/jaeger/trace-v1.ts'
+import type { TraceV1 } from '../../dashboard/server/traces/jaeger/trace-v1.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { ensureCondaServer, type ServerProgram } from '../server-package.ts'
 import { test as base, type Cluster } from './cluster.ts'
@@ -114,13 +114,13 @@ export const coordinatorCrash = {
 }
 
 /** Waits until Jaeger has the same spans as Synod's own store, and returns Jaeger's trace. */
-export async function exportedTrace(cluster: Cluster, jaeger: Jaeger, traceId: string): Promise<LegacyTrace> {
-  const read = async (get: (url: string) => Promise<Response>, origin: string): Promise<LegacyTrace> => {
+export async function exportedTrace(cluster: Cluster, jaeger: Jaeger, traceId: string): Promise<TraceV1> {
+  const read = async (get: (url: string) => Promise<Response>, origin: string): Promise<TraceV1> => {
     const response = await get(`${origin}/api/traces/${traceId}`)
     expect(response.status).toBe(200)
-    return ((await response.json()) as { data: [LegacyTrace] }).data[0]
+    return ((await response.json()) as { data: [TraceV1] }).data[0]
   }
-  const outline = ({ spans }: LegacyTrace): string[] =>
+  const outline = ({ spans }: TraceV1): string[] =>
     spans
       .map(span =>
         [

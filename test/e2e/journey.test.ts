@@ -2,7 +2,7 @@
 import { expect, type Page } from '@playwright/test'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
 import type { PastView } from '../../dashboard/server/history/past.view.ts'
-import { heardIn, pointsOf } from '../../dashboard/web/timeline/figures.ts'
+import { coverageOf, pointsOf } from '../../dashboard/web/timeline/figures.ts'
 import { test } from './cluster.ts'
 
 const heading = (page: Page, name: string | RegExp) =>
@@ -156,7 +156,7 @@ test('[DB1, DB8] the dashboard dies: the open page recovers, and knows what happ
   expect(await starts.allTextContents()).toEqual(expect.arrayContaining(known))
   const heard = async () => {
     const past = (await (await page.request.get('/api/views/past')).json()) as PastView
-    return heardIn(pointsOf(past, { node: 'n2' }), past.stepMs, past.nowMs, past.nowMs)
+    return coverageOf(pointsOf(past, { node: 'n2' }), past.stepMs, past.nowMs, past.nowMs)
   }
   await expect.poll(heard).toMatchObject({ span: { fromMs: expect.any(Number) }, gaps: [] })
 

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from '@playwright/test'
-import { adminToken, lifeMs, passFor } from '../../cluster/src/edge.ts'
+import { adminToken, sessionLifetimeMs, signSession } from '../../cluster/src/edge.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 
 const main = join(import.meta.dirname, '..', '..', 'cluster', 'src', 'cli', 'main.ts')
@@ -40,7 +40,7 @@ test('[DB6] a wrong link and an expired one lead to a page with the command that
   page,
 }) => {
   const token = adminToken(readFileSync(join(folder, 'secret'), 'utf8'))
-  const expired = passFor(token, 'link', 'viewer', Date.now() - lifeMs.link)
+  const expired = signSession(token, 'link', 'viewer', Date.now() - sessionLifetimeMs.link)
   const { origin } = new URL(await newLink())
   for (const pass of ['wrong', expired]) {
     expect((await page.goto(`${origin}/enter?pass=${pass}`))?.status()).toBe(401)

@@ -6,7 +6,7 @@ import { startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
 import { clusterProgram } from '../../cluster/src/config/command.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { adminToken } from '../../cluster/src/node/http/auth/access.ts'
-import { linkTo } from '../../cluster/src/node/http/auth/signed-sessions.ts'
+import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
 import { localMembers, Nodes } from '../processes/nodes.fixture.ts'
 import { checkOut } from '../releases/released.ts'
 import { checkAppearance } from './appearance.ts'
@@ -19,7 +19,7 @@ test('[NP3] a viewer sees the node of an application, and no secret in its log',
   await withDashboard(orders, async dashboard => {
     orders.service.error = `rejected ${readFileSync(orders.secretFile, 'utf8')} and ${orders.token}`
     await orders.park('7')
-    await page.goto(linkTo(dashboard, orders.token, 'viewer'))
+    await page.goto(loginLink(dashboard, orders.token, 'viewer'))
     await page.getByRole('button', { name: 'Node n1, ready' }).click()
     await page.getByRole('menuitem', { name: 'Show node details' }).click()
     await expect(page.getByRole('region', { name: 'Recent log lines' })).toContainText(
@@ -49,7 +49,7 @@ test('[NP4] a node of the previous release, a dead node, and a dead dashboard', 
     nodes.start('n1')
     await nodes.ready('n1')
     await withDashboard({ url: nodes.url('n1'), secretFile }, async (dashboard, stop) => {
-      await page.goto(linkTo(dashboard, adminToken(readFileSync(secretFile, 'utf8').trim()), 'operator'))
+      await page.goto(loginLink(dashboard, adminToken(readFileSync(secretFile, 'utf8').trim()), 'operator'))
       await page.goto(`${dashboard}/nodes/n3`)
       await expect(summary).toContainText(/Version0\.2\.0Uptime\d.*CPU–.*Memory\d/)
       await expect(page.getByRole('figure', { name: 'Event loop utilization' })).toContainText('% at')

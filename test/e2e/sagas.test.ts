@@ -2,7 +2,7 @@
 import AxeBuilder from '@axe-core/playwright'
 import { test as base, expect } from '@playwright/test'
 import { Invoice, startOrders } from '../../cluster/src/app/join/admin.fixture.ts'
-import { linkTo } from '../../cluster/src/node/http/auth/signed-sessions.ts'
+import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
 import { withDashboard } from './standalone.ts'
 
 const test = base.extend<{ orders: Awaited<ReturnType<typeof startOrders>> & { dashboard: string } }>({
@@ -35,7 +35,7 @@ test('[DB15] a viewer sees parked sagas, and an operator skips, retries and canc
     return details
   }
   const enter = async (role: 'viewer' | 'operator') => {
-    await page.goto(linkTo(orders.dashboard, orders.token, role))
+    await page.goto(loginLink(orders.dashboard, orders.token, role))
     await expect(page.getByText('2 sagas are parked')).toBeVisible()
     await page.getByRole('link', { name: 'Show sagas' }).click()
   }

@@ -1,6 +1,6 @@
 /** The leader's disk is slowed from the dashboard, under load. */
 import { expect } from '@playwright/test'
-import type { CloseupView } from '../../dashboard/server/history/time-slice.view.ts'
+import type { TimeSliceView } from '../../dashboard/server/history/time-slice.view.ts'
 import { checkAppearance } from './appearance.ts'
 import { test } from './cluster.ts'
 
@@ -53,7 +53,7 @@ test('[OV34, DB16] a stalled commit is named, and appears in the timeline once i
   const [fromMs, toMs] = [stalledAtMs - 3_000, stalledAtMs - 2_900]
   const overlapping = async (): Promise<string[]> => {
     const response = await page.request.get(`/api/views/closeup?from=${fromMs}&to=${toMs}`)
-    const { fsyncs } = (await response.json()) as CloseupView
+    const { fsyncs } = (await response.json()) as TimeSliceView
     return fsyncs.filter(fsync => fsync.fromMs < fromMs && fsync.toMs > toMs).map(({ node }) => node)
   }
   await expect.poll(overlapping).toContain('n3')

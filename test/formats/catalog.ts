@@ -28,10 +28,10 @@ import type { connect } from '../../cluster/src/app/connect/connect.ts'
 import type {
   ClientRequest,
   MemberResponse,
-  WorkAnswer,
+  WorkResponse,
 } from '../../cluster/src/app/groups/remote/client-protocol.ts'
-import type { Answers, NotReady } from '../../cluster/src/app/groups/remote/protocol.ts'
-import type { Asked } from '../../cluster/src/app/groups/remote/server.ts'
+import type { NotReady, QueryResponses } from '../../cluster/src/app/groups/remote/protocol.ts'
+import type { ServerRequest } from '../../cluster/src/app/groups/remote/server.ts'
 import type { join } from '../../cluster/src/app/join/join.ts'
 import type { Row } from '../../cluster/src/app/model/actors/row.ts'
 import type { EntryRow, Marker } from '../../cluster/src/app/model/collections/format.ts'
@@ -48,7 +48,7 @@ import type { BackupFrame } from '../../cluster/src/backup/format.ts'
 import type { salvaged } from '../../cluster/src/backup/salvage/salvage.ts'
 import type { agreementOf } from '../../cluster/src/config/agreement.ts'
 import type { clusterSchema, nodeSchema } from '../../cluster/src/config/schema.ts'
-import type { Learned } from '../../cluster/src/config/stored-layout.ts'
+import type { StoredFacts } from '../../cluster/src/config/stored-layout.ts'
 import type { FolderLayout } from '../../cluster/src/launcher/data/data-folder.ts'
 import type { Launcher } from '../../cluster/src/launcher/launcher.ts'
 import type { RunningCluster } from '../../cluster/src/launcher/running.ts'
@@ -88,7 +88,7 @@ export interface SharedTypes {
   assignment: Assignment
   ballot: Ballot
   'group config': GroupConfig
-  'library question': Asked
+  'library question': ServerRequest
   'library row': Row
   operation: Operation
   'operation result': OperationResult
@@ -112,13 +112,13 @@ export interface DeclaredTypes {
     | LeaderReport
   'file cluster.json': RunningCluster
   'file layout.json': FolderLayout
-  'file map.json': ShardMap | Learned
+  'file map.json': ShardMap | StoredFacts
   'file node.yaml': z.input<typeof nodeSchema>
   'file settings.json': z.input<typeof clusterSchema>
   'group query result': { audit: GroupAudit; cut: CutAnswer; log: GroupLog; status: GroupStatus }
   'launcher fault rule': FaultRequest
   'launcher message': ToLauncher
-  'library answer': Answers | { work: WorkAnswer } | NotReady
+  'library answer': QueryResponses | { work: WorkResponse } | NotReady
   'library collection entry': EntryRow
   'library collection marker': Marker
   'library erasure marker': ErasureRow

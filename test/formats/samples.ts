@@ -23,6 +23,7 @@ import { path as libraryPath } from '../../cluster/src/app/join/join-options.ts'
 import { counter } from '../../cluster/src/app/model/actors/counter.ts'
 import { actor } from '../../cluster/src/app/model/actors/definition.ts'
 import { keyspace } from '../../cluster/src/app/model/actors/keys.ts'
+import { rowsOf } from '../../cluster/src/app/model/actors/stored-actor.ts'
 import { entryKey, entryPrefix, markerKey } from '../../cluster/src/app/model/collections/format.ts'
 import { erasureKey } from '../../cluster/src/app/model/erasure/marker-format.ts'
 import { tombstoneWrites } from '../../cluster/src/app/model/erasure/tombstones.ts'
@@ -33,7 +34,6 @@ import { isJournalState, timerNames } from '../../cluster/src/app/model/sagas/jo
 import { cursorOf } from '../../cluster/src/app/replica/cursor.ts'
 import { storedName } from '../../cluster/src/app/replica/index-definitions.ts'
 import { sortable } from '../../cluster/src/app/replica/timer-index.ts'
-import { rowsOf } from '../../cluster/src/app/store/store.ts'
 import { encodeFrame, guardGroups, signature, type Timeline } from '../../cluster/src/backup/format.ts'
 import { firstIncarnation } from '../../cluster/src/backup/timeline.ts'
 import { digestOf as mapDigest } from '../../cluster/src/config/agreement.ts'
@@ -49,7 +49,7 @@ import {
   leaderReports,
 } from '../../cluster/src/node/socket/socket-codes.ts'
 import { actorId, address, nodeId } from '../../runtime/src/address.ts'
-import { levels } from '../../runtime/src/cluster-version.ts'
+import { clusterVersions } from '../../runtime/src/cluster-version.ts'
 import { replaced, shapes } from '../../runtime/src/codec-shapes.ts'
 import { closeCodes } from '../../runtime/src/mesh/close-codes.ts'
 import { exchangeQuery } from '../../runtime/src/mesh/exchange.ts'
@@ -99,7 +99,7 @@ function constants(): Record<string, unknown> {
     'client socket': { path: clientPath, protocol: briefAnswers },
     'client socket leader reports': leaderReports,
     'client socket close codes': clientCloseCodes,
-    'cluster versions and file formats': levels.map(({ level, file }) => `${level}/${file}`),
+    'cluster versions and file formats': clusterVersions.map(({ level, file }) => `${level}/${file}`),
     'codec shapes of earlier releases': Object.values(replaced),
     'group of the directory': directoryGroup,
     'index counter of failures': failedRows,

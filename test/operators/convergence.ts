@@ -1,13 +1,13 @@
 /** Compares what a cluster reports about itself with the model. */
 import assert from 'node:assert/strict'
 import type { ShardMap } from '@synod/actors'
-import type { Verdict } from '../../cluster/src/overview/overview.ts'
+import type { HealthStatus } from '../../cluster/src/overview/overview.ts'
 import { until } from '../processes/cluster.fixture.ts'
 import type { Deployment } from './deployment.ts'
 import { allNodes, type Model, replicas, vrKeyspace } from './model.ts'
 
 interface Status {
-  readonly verdict: Verdict
+  readonly verdict: HealthStatus
   readonly progress: string | null
   readonly nodes: readonly { readonly id: string; readonly url: string; readonly state: string }[]
   readonly groups: { readonly total: number; readonly led: number }

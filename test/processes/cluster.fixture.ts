@@ -5,9 +5,9 @@ import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { newestLevel } from '@synod/runtime/host'
+import { newestClusterVersion } from '@synod/runtime/host'
 import { request } from '../../cluster/src/admin-client/find-cluster.ts'
-import { keptMap } from '../../cluster/src/config/stored-layout.ts'
+import { readLayout } from '../../cluster/src/config/stored-layout.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
 import { commandOf } from '../../cluster/src/process/port-holder.ts'
@@ -279,6 +279,6 @@ export async function until(
 /** In its first seconds, a new cluster also writes its state to `node.db`, and restores a lost state file from there (LG2). */
 export function untilNewestLevel(folders: readonly string[]): Promise<void> {
   return until('all nodes write the newest level', () =>
-    folders.every(folder => keptMap(folder)?.written === newestLevel),
+    folders.every(folder => readLayout(folder)?.written === newestClusterVersion),
   )
 }

@@ -9,13 +9,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { ensureServer } from '../server-package.ts'
 import { root, until } from './cluster.fixture.ts'
-import { FrontDoor } from './nginx.fixture.ts'
+import { LoadBalancer } from './nginx.fixture.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-delivery-'))
 const running = new Map<string, ChildProcess>()
 const names = ['n1', 'n2', 'n3']
 let base = 0
-let door: FrontDoor
+let door: LoadBalancer
 const url = (at: number) => `http://127.0.0.1:${base + at}`
 
 beforeAll(async () => {
@@ -33,7 +33,7 @@ beforeAll(async () => {
   writeFileSync(join(synod, 'index.js'), `export * from ${JSON.stringify(api)}\n`)
   launch('payments', ['payments.ts'])
   for (const name of names) launch(name, ['server.ts', name])
-  door = new FrontDoor(await ensureServer('nginx'), base, 'cluster/examples/delivery/nginx.conf')
+  door = new LoadBalancer(await ensureServer('nginx'), base, 'cluster/examples/delivery/nginx.conf')
   await door.ready()
   await until('all take part', async () => (await Promise.all([1, 2, 3].map(isReady))).every(Boolean))
 })

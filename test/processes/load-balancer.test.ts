@@ -3,14 +3,14 @@ import { createServer, type Server } from 'node:http'
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { ensureServer, type ServerProgram } from '../server-package.ts'
-import { FrontDoor } from './nginx.fixture.ts'
+import { LoadBalancer } from './nginx.fixture.ts'
 
 /** `break`: reads the whole request, and closes the connection without a response. */
 type Behaviour = 'answer' | 'break' | 'away'
 
 let nginx: ServerProgram
 let base = 0
-let balancer: FrontDoor | undefined
+let balancer: LoadBalancer | undefined
 let nodes: Server[] = []
 let requests: string[] = []
 beforeAll(async () => {
@@ -31,7 +31,7 @@ afterEach(async () => {
 async function behind(...behaviours: readonly Behaviour[]): Promise<void> {
   for (const [at, behaviour] of behaviours.entries())
     if (behaviour !== 'away') nodes.push(await listening(at + 1, behaviour))
-  balancer = new FrontDoor(nginx, base)
+  balancer = new LoadBalancer(nginx, base)
   await balancer.ready()
   requests = []
 }

@@ -8,7 +8,7 @@ import { until } from './cluster.fixture.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 
-export class FrontDoor {
+export class LoadBalancer {
   readonly url: string
   readonly #folder: string
   readonly #child: ReturnType<typeof spawn>

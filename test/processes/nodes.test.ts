@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process'
 import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { newestLevel } from '@synod/runtime/protocol'
+import { newestClusterVersion } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { keptMap } from '../../cluster/src/config/stored-layout.ts'
+import { readLayout } from '../../cluster/src/config/stored-layout.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { nodeFlags } from '../../cluster/src/process/node-flags.ts'
 import { cli, until } from './cluster.fixture.ts'
@@ -94,14 +94,16 @@ describe('nodes without a launcher', () => {
   })
 
   test('[LV3] an emptied node has the cluster level before its actors start', async () => {
-    const writtenLevel = (id: string) => keptMap(nodes.data(id))?.written
+    const writtenLevel = (id: string) => readLayout(nodes.data(id))?.written
     await nodes.startAll()
-    await expect.poll(() => nodes.ids.map(writtenLevel)).toEqual([newestLevel, newestLevel, newestLevel])
+    await expect
+      .poll(() => nodes.ids.map(writtenLevel))
+      .toEqual([newestClusterVersion, newestClusterVersion, newestClusterVersion])
     expect((await fetch(`${url('n1')}/kv/kv/a`, { method: 'PUT', body: '1' })).status).toBe(200)
     for (const id of ['n2', 'n3']) await nodes.stop(id)
     rmSync(nodes.data('n3'), { recursive: true })
     const waiting = nodes.start('n3')
-    await expect.poll(() => writtenLevel('n3')).toBe(newestLevel)
+    await expect.poll(() => writtenLevel('n3')).toBe(newestClusterVersion)
     expect(waiting.said()).not.toContain('new incarnation')
     await nodes.stop('n3', 'SIGKILL')
     for (const id of ['n2', 'n3']) nodes.start(id)
@@ -121,19 +123,19 @@ describe('nodes without a launcher', () => {
   })
 
   test('[LV8] a proposed cluster ID survives a crash only in a folder with data', async () => {
-    const proposedId = () => keptMap(nodes.data('n1'))?.proposedId
+    const proposedId = () => readLayout(nodes.data('n1'))?.proposedId
     nodes.start('n1')
     await expect.poll(proposedId).toBeDefined()
     const unused = proposedId()
     await nodes.stop('n1', 'SIGKILL')
     for (const id of ['n1', 'n2']) nodes.start(id, {}, ['--begin'])
     await nodes.ready('n1')
-    await expect.poll(() => keptMap(nodes.data('n1'))?.isBootstrapping).toBe(true)
+    await expect.poll(() => readLayout(nodes.data('n1'))?.isBootstrapping).toBe(true)
     const reported = proposedId()
     expect([unused, undefined]).not.toContain(reported)
     await nodes.stop('n1', 'SIGKILL')
     for (const id of ['n1', 'n3']) nodes.start(id)
-    for (const id of nodes.ids) await expect.poll(() => keptMap(nodes.data(id))?.id).toBe(reported)
+    for (const id of nodes.ids) await expect.poll(() => readLayout(nodes.data(id))?.id).toBe(reported)
   })
 
   test('a node with another secret is not accepted', async () => {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { keptMap } from '../../cluster/src/config/stored-layout.ts'
+import { readLayout } from '../../cluster/src/config/stored-layout.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { main, root, until } from './cluster.fixture.ts'
@@ -254,7 +254,7 @@ test('[AP116] one process with data grows to three, which then tolerate its fail
     "members: { n1: 'host:port' }, and add the others with later: { n2: 'host:port', n3: 'host:port' }",
   )
   await follow('tutorial/three-processes')
-  const groups = () => Object.values(keptMap(join(folder, 'data/first-n2'))?.present?.groups ?? {})
+  const groups = () => Object.values(readLayout(join(folder, 'data/first-n2'))?.present?.groups ?? {})
   await expect.poll(() => Math.min(...groups().map(({ members }) => members.length))).toBe(3)
   await stop('n1', 'SIGKILL')
   await expect.poll(() => get('n2', '/')).toBe('200\n')

@@ -1,7 +1,7 @@
 /** The past as pages show it: from far, and from close. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { PastView } from '../../dashboard/server/history/past.view.ts'
-import type { CloseupView } from '../../dashboard/server/history/time-slice.view.ts'
+import type { TimeSliceView } from '../../dashboard/server/history/time-slice.view.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 
@@ -41,7 +41,7 @@ test('[DB8] a killed leader ends its leads, is down until it is back, and its su
 
   const votesAsked = async () => {
     const path = `closeup?from=${from}&to=${to}&kinds=elections&groups=orders.0`
-    const { messages } = await view<CloseupView>(path)
+    const { messages } = await view<TimeSliceView>(path)
     return messages.filter(
       ({ type, from: sender }) => type === 'preVote' && sender.startsWith(`${next()?.node}/`),
     )

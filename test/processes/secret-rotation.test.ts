@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
 import { adminToken, viewerToken } from '../../cluster/src/node/http/auth/access.ts'
-import { linkTo } from '../../cluster/src/node/http/auth/signed-sessions.ts'
+import { loginLink } from '../../cluster/src/node/http/auth/signed-sessions.ts'
 import { cli, main, RealCluster, until } from './cluster.fixture.ts'
 import { CountedLoad, send } from './counted-load.fixture.ts'
 import { localMembers, Nodes } from './nodes.fixture.ts'
@@ -84,7 +84,7 @@ test('[ND41] rotate-secret resumes after interruptions, and then the old secret 
   const { data } = cluster
   const old = secretIn(join(data, 'secret'))
   const base = `http://127.0.0.1:${cluster.port}`
-  const link = linkTo(base, adminToken(old), 'operator')
+  const link = loginLink(base, adminToken(old), 'operator')
   const urls = () => [
     ...[0, 1, 2].map(node => `${cluster.url(node)}/admin/status`),
     ...[base, readRunning(data)?.launcherUrl].map(url => `${url}/api/cluster`),

@@ -1,9 +1,9 @@
 /** All stories on a real cluster, each in its short form. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readRunning } from '../../cluster/src/launcher/running.ts'
-import { stories } from '../../cluster/src/scenarios/catalog.ts'
-import type { StoryLine } from '../../cluster/src/scenarios/line.ts'
-import type { StoriesView } from '../../dashboard/server/actions/scenarios.ts'
+import { scenarios } from '../../cluster/src/scenarios/catalog.ts'
+import type { ScenarioLine } from '../../cluster/src/scenarios/line.ts'
+import type { ScenariosView } from '../../dashboard/server/actions/scenarios.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { processesWith, RealCluster, until } from './cluster.fixture.ts'
 
@@ -13,10 +13,10 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.destroy())
 
-test.each(stories)('[FS2, FS3, FS6] $title', async ({ name, seconds }) => {
+test.each(scenarios)('[FS2, FS3, FS6] $title', async ({ name, seconds }) => {
   const short = seconds === undefined ? [] : ['--seconds', '1']
   const { code, stdout, stderr } = await cluster.cli('story', name, '--json', ...short)
-  const lines = stdout.split('\n').flatMap(line => (line === '' ? [] : [JSON.parse(line) as StoryLine]))
+  const lines = stdout.split('\n').flatMap(line => (line === '' ? [] : [JSON.parse(line) as ScenarioLine]))
   const seen = lines.filter(({ state }) => state !== 'running').map(line => `${line.expected}: ${line.seen}`)
   expect({ code, stderr, result: lines.at(-1)?.result }, seen.join('\n')).toEqual({
     ...{ code: 0, stderr: '', result: 'as expected' },
@@ -24,10 +24,10 @@ test.each(stories)('[FS2, FS3, FS6] $title', async ({ name, seconds }) => {
   expect((await cluster.cli('fault', 'list')).stdout).toBe('no injected faults\n')
 })
 
-async function ask(method: string, path: string): Promise<StoriesView> {
+async function ask(method: string, path: string): Promise<ScenariosView> {
   const body = method === 'POST' ? JSON.stringify({ seconds: 600 }) : null
   const answer = await asOwner(`${cluster.dashboard}${path}`, { method, body })
-  return (await answer.json()) as StoriesView
+  return (await answer.json()) as ScenariosView
 }
 const look = () => ask('GET', '/api/views/stories')
 

@@ -1,7 +1,7 @@
 /** The stories of transactions, as their page gets them from a real cluster. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { OrderOutcome } from '../../cluster/src/workloads/order-something.ts'
-import type { Story } from '../../dashboard/shared/request-trace/request-trace.ts'
+import type { RequestTrace } from '../../dashboard/shared/request-trace/request-trace.ts'
 import { asOwner } from '../as-owner.fixture.ts'
 import { RealCluster, until } from './cluster.fixture.ts'
 
@@ -20,14 +20,14 @@ async function order(body: object = {}): Promise<OrderOutcome> {
 }
 
 /** Waits until all nodes have kept their parts. */
-async function storyOf({ trace, atMs }: OrderOutcome): Promise<Story> {
-  let story: Story | undefined
+async function storyOf({ trace, atMs }: OrderOutcome): Promise<RequestTrace> {
+  let story: RequestTrace | undefined
   await until('the story is complete', async () => {
     const answer = await asOwner(`${cluster.dashboard}/api/views/story?id=${trace}&near=${atMs}`)
-    story = answer.ok ? ((await answer.json()) as Story) : undefined
+    story = answer.ok ? ((await answer.json()) as RequestTrace) : undefined
     return story?.isComplete === true
   })
-  return story as Story
+  return story as RequestTrace
 }
 
 test('a checkout tells who took part, and what it changed', async () => {

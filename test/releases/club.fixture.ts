@@ -1,7 +1,7 @@
 /** Checks that the data of club-data.ts is present, and that its sagas and schedules continue. */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { newestLevel } from '@synod/runtime/host'
+import { newestClusterVersion } from '@synod/runtime/host'
 import { expect, onTestFinished } from 'vitest'
 import { asOwner } from '../as-owner.fixture.ts'
 import { cli } from '../processes/cluster.fixture.ts'
@@ -138,7 +138,7 @@ export async function finalize(app: Offices): Promise<void> {
   await expect
     .poll(() => cli('upgrade', '--confirm', '--url', `${app.url(0)}/_synod`))
     .toMatchObject({ code: 0 })
-  await expectClusterVersion(app, newestLevel)
+  await expectClusterVersion(app, newestClusterVersion)
 }
 
 export async function expectClusterVersion(app: Offices, level: number): Promise<void> {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { bytesToImport, replicaType } from '@synod/actors'
 import { openSqlite } from '@synod/runtime/host'
 import { expect, onTestFinished, test } from 'vitest'
-import { keptMap } from '../../cluster/src/config/stored-layout.ts'
+import { readLayout } from '../../cluster/src/config/stored-layout.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
 import { convertData } from '../../cluster/src/node/convert-data.ts'
 import { isConverting } from '../../cluster/src/process/conversion-marker.ts'
@@ -25,7 +25,7 @@ function inspect(folder: string): { turn: number; pendingBytes: number } {
 
 test('[LV10, LV11] a conversion checks the free space, yields, and commits no turn', async () => {
   const folder = join((await opened('d7cd9f5c-cluster.tar.br')).data, 'n1')
-  const data = { folder, isNew: false, map: keptMap(folder) as never }
+  const data = { folder, isNew: false, map: readLayout(folder) as never }
   const log = () => undefined
   const before = inspect(folder)
   await expect(convertData(data, log, { freeBytes: () => before.pendingBytes })).rejects.toThrow(

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { levels, newestLevel } from '@synod/runtime/host'
+import { clusterVersions, newestClusterVersion } from '@synod/runtime/host'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { release } from '../../cluster/src/config/release.ts'
 import { freeBasePort } from '../../cluster/src/launcher/ports.fixture.ts'
@@ -18,7 +18,7 @@ import { checkOut, releases } from './released.ts'
 
 /** Stays the released one. */
 const old = 'n3'
-const newest = levels.find(({ level }) => level === newestLevel)
+const newest = clusterVersions.find(({ level }) => level === newestClusterVersion)
 const replaced = new Set<string>()
 let source: string
 let nodes: Nodes
@@ -179,7 +179,9 @@ function testFinalization(releaseName: string): void {
     await runs('n2', 'today')
     const reported = () =>
       Promise.all(nodes.ids.map(id => nodes.admin(new URL('/admin/level', nodes.url(id)))))
-    await expect.poll(reported).toEqual(nodes.ids.map(() => ({ level: newestLevel, since: newest?.release })))
+    await expect
+      .poll(reported)
+      .toEqual(nodes.ids.map(() => ({ level: newestClusterVersion, since: newest?.release })))
     await goesOn(load)
     await load.end()
     await nodes.verified()

@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileS
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { newestLevel } from '@synod/runtime/host'
+import { newestClusterVersion } from '@synod/runtime/host'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { parseYaml } from '../../cluster/src/config/parse.ts'
 import { clusterSchema, nodeSchema } from '../../cluster/src/config/schema.ts'
@@ -132,7 +132,10 @@ export function testPrograms(commit: ReleasedCommit, replaced: readonly string[]
     for (const line of asking) {
       const output = typed(here(line, order.order_id))
       // [LV5] A release can take a backup of a later cluster level, but must not interpret it.
-      if ((line === 'verify shop.synod' || line.startsWith('export ')) && clusterVersion < newestLevel)
+      if (
+        (line === 'verify shop.synod' || line.startsWith('export ')) &&
+        clusterVersion < newestClusterVersion
+      )
         await expect(output).rejects.toThrow('needs Synod 0.4.0')
       // An overloaded machine makes the cluster degraded.
       else if (line === 'status --check')

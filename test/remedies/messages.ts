@@ -5,10 +5,10 @@ import { parseAst } from 'vitest/node'
 
 const root = join(import.meta.dirname, '..', '..')
 const sources = [
-  'runtime/src/{storage,state}/*.ts',
+  'runtime/src/{storage,state-files}/**/*.ts',
   'actors/src/replica/{rebuild,repair,start}.ts',
-  'cluster/src/node/{open-data,orphaned-state,state/readiness}.ts',
-  'cluster/src/backup/{restore,scratch,salvage,stopped-node}.ts',
+  'cluster/src/node/{open-data,orphaned-state,status/readiness}.ts',
+  'cluster/src/backup/{restore,scratch,salvage/salvage,salvage/stopped-node}.ts',
   'cluster/src/launcher/data/restore.ts',
 ]
 const notProduct = /\.(test|fixture|contract)\.ts$|\/memory[\w-]*\.ts$/

@@ -20,7 +20,7 @@ interface Staged {
   readonly applied: Applied
 }
 
-export class Witness<Command, Result, State, Message> {
+export class AppliedCommands<Command, Result, State, Message> {
   readonly #machine: StateMachine<Command, Result, State, Message>
   readonly #nameOf: (command: Command) => string
   readonly #proposed = new Set<string>()

@@ -2,7 +2,7 @@
  * The leader of a group and its voting members, as in the answer to `group.status`, whatever the log. The status is
  * read here without a message, so that looking does not change the history.
  */
-import { frontDoor, type GroupStatus } from '@synod/actors'
+import { type GroupStatus, replicaAddress } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import { statusOf } from '../../actors/src/replica/queries.ts'
@@ -10,7 +10,7 @@ import type { ReplicaState } from '../../actors/src/replica/state.ts'
 
 /** Undefined while the node is down. */
 export function statusOn(sim: Simulation, node: NodeId, group: string): GroupStatus | undefined {
-  const state = sim.state(frontDoor(node, group)) as ReplicaState | undefined
+  const state = sim.state(replicaAddress(node, group)) as ReplicaState | undefined
   return state === undefined ? undefined : statusOf(state)
 }
 

@@ -2,11 +2,11 @@
 import {
   type Changed,
   directoryGroup,
-  frontDoor,
   type GroupConfig,
   type MapAnswer,
   movingShard,
   type NotLeader,
+  replicaAddress,
   type ShardMap,
 } from '@synod/actors'
 import type { Random } from '@synod/runtime/simulation'
@@ -82,7 +82,7 @@ export class MapChanger {
   #ask<Result extends { readonly type: string }>(message: unknown, then: (answer: Result) => void): void {
     const { sim } = this.#run
     const node = this.#random.pick(sim.nodes)
-    sim.ask(node, frontDoor(node, directoryGroup), message, 500, answer => {
+    sim.ask(node, replicaAddress(node, directoryGroup), message, 500, answer => {
       const result = answer.outcome === 'answered' ? (answer.result as Result | NotLeader) : undefined
       if (result !== undefined && result.type !== 'notLeader') then(result as Result)
       else sim.after(this.#random.between(1, 50), () => this.#ask(message, then))

@@ -3,13 +3,13 @@ import {
   allShards,
   type Change,
   dataGroups,
-  laterGroup,
+  dynamicGroup,
   mergeAt,
-  needlessGroups,
   type ShardMap,
   splitAt,
+  unusedGroups,
 } from '@synod/actors'
-import { newestLevel } from '@synod/runtime/host'
+import { newestClusterVersion } from '@synod/runtime/host'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
 import { votes } from './group-status.ts'
@@ -20,7 +20,7 @@ const mostLaterGroups = 3
 
 /** A shard moves, whole or in part; or is split, or merged; or a group begins or ends. Earlier levels know none of it. */
 export function someReshaping(sim: Simulation, map: ShardMap, random: Random): Order | undefined {
-  if (sim.nodes.some(node => sim.levelOf(node) < newestLevel)) return undefined
+  if (sim.nodes.some(node => sim.levelOf(node) < newestClusterVersion)) return undefined
   const all = dataGroups(map)
   const later = all.filter(({ since }) => since !== undefined)
   const shards = allShards(map)
@@ -33,7 +33,7 @@ export function someReshaping(sim: Simulation, map: ShardMap, random: Random): O
   } = random.pick(guests.length > 0 && random.chance(0.5) ? guests : shards)
   const keyspace = map.keyspaces[name]
   const at = random.integer(from, to - 1)
-  const needless = needlessGroups(map)
+  const needless = unusedGroups(map)
   if (keyspace === undefined) return undefined
   // [TX41] The source of a queued move uses a placement index.
   const [queued] = map.moves ?? []
@@ -64,7 +64,7 @@ function oneMoreGroup(sim: Simulation, map: ShardMap, random: Random): Order | u
   const chosen = born.slice(0, model.members.length)
   const [first, ...others] = chosen.map(([node]) => node)
   if (first === undefined || chosen.length < model.members.length) return undefined
-  const group = laterGroup(map, model, [first, ...others], Object.fromEntries(chosen))
+  const group = dynamicGroup(map, model, [first, ...others], Object.fromEntries(chosen))
   return { groups: { [group.group]: group } }
 }
 

@@ -1,5 +1,5 @@
 /** Passes an outbox on, and keeps the sent messages of some types during one event. */
-import { newestLevel } from '@synod/runtime/host'
+import { newestClusterVersion } from '@synod/runtime/host'
 import {
   type Address,
   linkTimeoutMs,
@@ -27,7 +27,7 @@ export class Overheard implements Outbox {
   }
 
   get level(): number {
-    return this.#real.level ?? newestLevel
+    return this.#real.level ?? newestClusterVersion
   }
 
   get delays(): Outbox['delays'] {

@@ -13,7 +13,7 @@
  * the search is deep enough. It is 2 for wrong usage.
  */
 import { parseArgs } from 'node:util'
-import { type SearchModel, type SearchReport, search, story } from '@synod/runtime/simulation'
+import { formatCounterexample, type SearchModel, type SearchReport, search } from '@synod/runtime/simulation'
 import { type ModelEntry, models } from './search/models.ts'
 
 class Usage extends Error {}
@@ -100,7 +100,7 @@ function show(model: SearchModel<unknown>, report: SearchReport<unknown>, second
     return
   }
   console.log(`\nBROKEN ${broken.rule}: ${broken.error.message}\n  in ${broken.way.length} steps:`)
-  for (const line of story(broken.way, model.tell)) console.log(line)
+  for (const line of formatCounterexample(broken.way, model.tell)) console.log(line)
 }
 
 function main(): void {

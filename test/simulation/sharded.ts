@@ -3,11 +3,11 @@
  */
 import {
   directoryGroup,
-  frontDoor,
   initialMap,
   laterActors,
   type NodeActorsConfig,
   nodeActors,
+  replicaAddress,
   type ShardMap,
   type Tuning,
 } from '@synod/actors'
@@ -92,7 +92,7 @@ function withLogs(map: ShardMap, logs: Readonly<Record<string, string>> = {}): S
 /** After the faults, no transaction may be left, and all replicas must hold the same state. */
 export function settles({ sim, map }: Pick<Sharded, 'sim' | 'map'>): void {
   for (const { group, members } of Object.values(map.groups)) {
-    const doors = members.map(node => frontDoor(node, group))
+    const doors = members.map(node => replicaAddress(node, group))
     nothingIsLeft(sim, group, doors)
     replicasBecomeEqual(sim, doors)
   }

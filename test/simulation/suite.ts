@@ -2,7 +2,7 @@
  * A simulation suite is a function of a seed. The seed determines the cluster, the workload and the faults. A run that
  * breaks a promise throws; a run that returns has kept them all.
  */
-import { newestLevel, oldestLevel } from '@synod/runtime/host'
+import { newestClusterVersion, oldestClusterVersion } from '@synod/runtime/host'
 import { type NodeId, nodeId } from '@synod/runtime/protocol'
 import {
   drawMix,
@@ -108,8 +108,8 @@ export class Run {
     const random = seededRandom(this.seed).fork('levels')
     if (random.chance(0.3)) return
     for (const node of nodes) {
-      sim.setLevel(node, oldestLevel)
-      sim.after(random.integer(0, 8_000), () => sim.setLevel(node, newestLevel))
+      sim.setLevel(node, oldestClusterVersion)
+      sim.after(random.integer(0, 8_000), () => sim.setLevel(node, newestClusterVersion))
     }
   }
 

@@ -4,7 +4,7 @@
  * Stable Storage (DISC 2017); the nonce from Viewstamped Replication Revisited §4.3.
  */
 import { type Address, linkTimeoutMs, nodeOf, type Outbox } from '@synod/runtime/protocol'
-import { lifeOf, mergeLives } from '../replicated/incarnations.ts'
+import { incarnationNumber, mergeIncarnations } from '../replicated/incarnations.ts'
 import { lookFor } from './acceptor-log.ts'
 import {
   type AcceptorState,
@@ -64,7 +64,7 @@ function ask(state: AcceptorState, nonce: string, to: Address, from: number, out
 /** The new life of the sender is durable before the answer leaves. From then on, our votes report it (PX22). */
 export function onRecover(state: AcceptorState, from: Address, message: Of<'recover'>, out: Outbox): void {
   if (!state.votes) return
-  const lives = mergeLives(state.lives, { [nodeOf(from)]: lifeOf(message.incarnation) })
+  const lives = mergeIncarnations(state.lives, { [nodeOf(from)]: incarnationNumber(message.incarnation) })
   if (lives !== state.lives) {
     state.lives = lives
     out.save('lives', lives)
@@ -131,7 +131,7 @@ function finishRecovery(state: AcceptorState, out: Outbox): void {
   // Include incomplete answers, because the values reported so far are in the union.
   for (const answer of recovery.answers.values()) {
     raisePromise(state, answer.promise, out)
-    state.lives = mergeLives(state.lives, answer.lives)
+    state.lives = mergeIncarnations(state.lives, answer.lives)
   }
   adoptUnion(state, recovery.union, out)
   out.save('lives', state.lives)

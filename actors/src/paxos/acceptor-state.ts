@@ -4,7 +4,7 @@
  */
 import { assert, ChurnMap, type NodeId, type Outbox, type Rows, type Start } from '@synod/runtime/protocol'
 import type { Abstention } from '../replicated/abstention.ts'
-import type { Lives } from '../replicated/incarnations.ts'
+import type { Incarnations } from '../replicated/incarnations.ts'
 import type { FromLog } from '../replicated/log.ts'
 import type { Backpressure } from '../replicated/log-backpressure.ts'
 import { type Eviction, evict, evictedRow, removeEntries, residentLimit } from '../replicated/log-eviction.ts'
@@ -29,7 +29,7 @@ export interface AcceptorState extends Abstention, Backpressure {
   /** Slots up to here are chosen, applied and flushed by the replica beside us, and erased. */
   base: number
   /** The latest lives of members that lost their memory and recovered with our help (rule PX22). */
-  lives: Lives
+  lives: Incarnations
   /** False after a loss of memory, until the acceptor has recovered. Until then it does not vote (amnesia rule). */
   votes: boolean
   /** The group has gone on with another log. This one is silent. */
@@ -90,7 +90,7 @@ export interface PromiseProgress {
   /** The slots after this one can be fetched, although the response omits them (rule PX41). */
   logBase: number
   promise: Ballot
-  lives: Lives
+  lives: Incarnations
 }
 
 export function startAcceptor(start: Start<PaxosConfig>, rows: Rows): AcceptorState {
@@ -104,7 +104,7 @@ export function startAcceptor(start: Start<PaxosConfig>, rows: Rows): AcceptorSt
     promise: promise === undefined ? noBallot : { round: promise[0], by: promise[1] },
     log: new ChurnMap(),
     base,
-    lives: (rows.get('lives') as Lives | undefined) ?? {},
+    lives: (rows.get('lives') as Incarnations | undefined) ?? {},
     votes: remembers(start, place) || rows.get('recovered') === start.incarnation,
     hasEnded: hasEnded(rows),
     vouched,

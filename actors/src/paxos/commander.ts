@@ -4,7 +4,7 @@
  */
 import { type Address, type Now, nodeOf, type Outbox } from '@synod/runtime/protocol'
 import { nextValue } from '../replicated/batching.ts'
-import { lifeOf } from '../replicated/incarnations.ts'
+import { incarnationNumber } from '../replicated/incarnations.ts'
 import { rulesFor } from '../replicated/machine-host.ts'
 import { sameBallot } from './ballot.ts'
 import type { ProposerMessage } from './messages.ts'
@@ -16,8 +16,8 @@ import {
   toReplica,
 } from './proposer-state.ts'
 import { startReadRound } from './reads.ts'
-import { isOver, noteLives } from './stale-votes.ts'
-import { askMajority, awaitMajority, noteMajority } from './thrifty-quorum.ts'
+import { discardStaleVotes, isStaleVote } from './stale-votes.ts'
+import { awaitQuorum, recordQuorum, sendToQuorum } from './thrifty-quorum.ts'
 
 type Of<Type extends ProposerMessage['type']> = Extract<ProposerMessage, { type: Type }>
 
@@ -75,7 +75,7 @@ export function fillWindow(state: ProposerState, phase: Leading, now: Now, out: 
     phase.bytesInFlight += value.length
     phase.commanders.set(slot, newCommander(value, phase.ticks))
     const accept = { type: 'accept', ballot: phase.ballot, slot, value, chosen: phase.chosen } as const
-    askMajority(state, phase, accept, out)
+    sendToQuorum(state, phase, accept, out)
   }
 }
 
@@ -121,15 +121,15 @@ export function onAccepted(
 ): void {
   const { phase } = state
   if (phase.name !== 'leading' || !sameBallot(message.ballot, phase.ballot)) return
-  if (message.lives !== undefined) noteLives(state, message.lives)
+  if (message.lives !== undefined) discardStaleVotes(state, message.lives)
   const commander = phase.commanders.get(message.slot)
   const node = nodeOf(from)
-  const life = lifeOf(message.incarnation)
-  if (commander === undefined || isOver(state, node, life)) return
+  const life = incarnationNumber(message.incarnation)
+  if (commander === undefined || isStaleVote(state, node, life)) return
   commander.votes.set(node, life)
   if (commander.isChosen || commander.votes.size < state.place.majority) return
   commander.isChosen = true
-  noteMajority(state, phase, voter => commander.votes.has(voter), out)
+  recordQuorum(state, phase, voter => commander.votes.has(voter), out)
   if (message.slot === phase.chosen + 1) advance(state, phase, now, out)
 }
 
@@ -141,7 +141,7 @@ function advance(state: ProposerState, phase: Leading, now: Now, out: Outbox): v
     phase.bytesInFlight -= commander.value.length
   }
   toOwnAcceptor(state, { type: 'chosen', ballot: phase.ballot, chosen: phase.chosen }, out)
-  awaitMajority(state, phase, out)
+  awaitQuorum(state, phase, out)
   if (phase.isCollecting && phase.commanders.size === 0) {
     phase.isCollecting = false
     out.cancelTimer(collectTimer)

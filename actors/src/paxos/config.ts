@@ -1,6 +1,6 @@
 /** The configuration of a group's Paxos actors, and the actors that they talk to. */
 import { type Address, address, type NodeId, type Start } from '@synod/runtime/protocol'
-import { frontDoor, type GroupConfig, logName, majority } from '../replicated/group.ts'
+import { type GroupConfig, logName, majority, replicaAddress } from '../replicated/group.ts'
 import type { FormerLog } from '../replicated/log.ts'
 import { type LogTuning, resolveTuning } from '../replicated/log-tuning.ts'
 
@@ -66,6 +66,6 @@ export function memberOf(node: NodeId, group: Pick<GroupConfig, 'group' | 'succe
     node,
     acceptor: address(node, 'acceptor', log),
     proposer: address(node, 'proposer', log),
-    replica: frontDoor(node, group.group),
+    replica: replicaAddress(node, group.group),
   }
 }

@@ -7,7 +7,7 @@ import { address, decode, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { listMachine } from '../replica/list-machine.fixture.ts'
 import { replica } from '../replica/replica.ts'
-import { frontDoor } from '../replicated/group.ts'
+import { replicaAddress } from '../replicated/group.ts'
 import type { Batch } from '../replicated/machine-host.ts'
 import type { PlacedRow } from '../replicated/store/snapshot.ts'
 import { acceptor } from './acceptor.ts'
@@ -41,11 +41,11 @@ class Story {
   }
 
   append(node: string, id: string): void {
-    this.network.send(frontDoor(nodeId(node), 'g'), { type: 'append', id, client } as { type: string })
+    this.network.send(replicaAddress(nodeId(node), 'g'), { type: 'append', id, client } as { type: string })
   }
 
   read(node: string, id: string): void {
-    this.network.send(frontDoor(nodeId(node), 'g'), { type: 'read', id, client } as { type: string })
+    this.network.send(replicaAddress(nodeId(node), 'g'), { type: 'read', id, client } as { type: string })
   }
 
   run(ms: number): void {

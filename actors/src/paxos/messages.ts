@@ -5,7 +5,7 @@
  */
 import type { Delays, NodeId } from '@synod/runtime/protocol'
 import type { Abstain } from '../replicated/abstention.ts'
-import type { Lives } from '../replicated/incarnations.ts'
+import type { Incarnations } from '../replicated/incarnations.ts'
 import type { ToLead, ToLog } from '../replicated/log.ts'
 import type { Ballot, Pvalue } from './ballot.ts'
 
@@ -13,7 +13,7 @@ import type { Ballot, Pvalue } from './ballot.ts'
 export interface Vote {
   readonly incarnation: string
   /** Missing if no member has ever lost its memory. */
-  readonly lives?: Lives
+  readonly lives?: Incarnations
 }
 
 export type AcceptorMessage =
@@ -72,7 +72,7 @@ export type AcceptorMessage =
       /** Set if `base` includes chosen slots that the sender still has. Earlier releases take a snapshot instead. */
       readonly logBase?: number
       readonly pvalues: readonly Pvalue[]
-      readonly lives: Lives
+      readonly lives: Incarnations
     }
 
 export type ProposerMessage =

@@ -6,7 +6,7 @@ import { type Address, address, nodeId } from '@synod/runtime/protocol'
 import { describe, expect, test } from 'vitest'
 import { itemsOf, type ListAnswer, listMachine } from '../replica/list-machine.fixture.ts'
 import type { ReplicaState } from '../replica/state.ts'
-import { frontDoor } from '../replicated/group.ts'
+import { replicaAddress } from '../replicated/group.ts'
 import { StoreReader } from '../replicated/store/store.ts'
 import { Network } from './network.fixture.ts'
 
@@ -59,7 +59,7 @@ class History {
   #send(id: string, kind: 'append' | 'read', poison: boolean): void {
     const nodes = [...this.network.nodes.keys()]
     const to = nodes[Math.floor(this.network.random.next() * nodes.length)] ?? nodeId('n1')
-    this.network.send(frontDoor(to, 'g'), { type: kind, id, client, ...(poison && { poison }) } as {
+    this.network.send(replicaAddress(to, 'g'), { type: kind, id, client, ...(poison && { poison }) } as {
       type: string
     })
   }

@@ -5,7 +5,7 @@
 import type { Delays } from '@synod/runtime/protocol'
 import { type NodeId, type Outbox, type Rows, type Start, unreachable } from '@synod/runtime/protocol'
 import type { Abstention } from '../replicated/abstention.ts'
-import type { Lives } from '../replicated/incarnations.ts'
+import type { Incarnations } from '../replicated/incarnations.ts'
 import type { FromLog, Term } from '../replicated/log.ts'
 import { hasEnded } from '../replicated/log-lifecycle.ts'
 import { type Ballot, noBallot, type Pvalue, printBallot, roundIn } from './ballot.ts'
@@ -36,7 +36,7 @@ export interface ProposerState extends Abstention {
   /** The link to the leader broke while the leader was heard, so it is no silence that ended the lead. */
   lostLink: boolean
   /** Votes from older lives than these do not count (rule PX22). */
-  lives: Lives
+  lives: Incarnations
   /** Numbers our campaigns, to distinguish late answers from current ones. */
   campaign: number
   /** The reason for the last campaign. */

@@ -3,7 +3,7 @@ import { type Address, assert, nodeOf, type Outbox } from '@synod/runtime/protoc
 import { sameBallot } from './ballot.ts'
 import type { ProposerMessage } from './messages.ts'
 import { type Leading, type ProposerState, toReplica } from './proposer-state.ts'
-import { askMajority, awaitMajority, noteMajority } from './thrifty-quorum.ts'
+import { awaitQuorum, recordQuorum, sendToQuorum } from './thrifty-quorum.ts'
 
 type Of<Type extends ProposerMessage['type']> = Extract<ProposerMessage, { type: Type }>
 
@@ -13,7 +13,7 @@ export function startReadRound(state: ProposerState, phase: Leading, out: Outbox
   const round = ++phase.confirmRound
   phase.reads.push({ round, side: phase.side, tokens: phase.tokens, chosen: phase.chosen })
   phase.tokens = []
-  askMajority(state, phase, { type: 'confirm', ballot: phase.ballot, round }, out)
+  sendToQuorum(state, phase, { type: 'confirm', ballot: phase.ballot, round }, out)
 }
 
 /** An acceptor had promised nothing above our ballot when it received this round. */
@@ -39,9 +39,9 @@ export function onConfirmed(
   }
   // [PX32] Votes say more, because they wait for the disks.
   if (phase.sinceBeat.accept === 0) {
-    noteMajority(state, phase, member => (phase.heard.get(member)?.round ?? 0) >= confirmed, out)
+    recordQuorum(state, phase, member => (phase.heard.get(member)?.round ?? 0) >= confirmed, out)
   }
-  awaitMajority(state, phase, out)
+  awaitQuorum(state, phase, out)
 }
 
 /** The highest round that a majority has answered, counting answers to later rounds. */

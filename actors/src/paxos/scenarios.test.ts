@@ -2,7 +2,7 @@
 import { address, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { itemsOf, type ListAnswer, listMachine } from '../replica/list-machine.fixture.ts'
-import { frontDoor } from '../replicated/group.ts'
+import { replicaAddress } from '../replicated/group.ts'
 import { StoreReader } from '../replicated/store/store.ts'
 import { Network, type NetworkOptions } from './network.fixture.ts'
 
@@ -21,7 +21,7 @@ class Scene {
   }
 
   ask(node: string, type: 'append' | 'read', id: string): void {
-    this.network.send(frontDoor(nodeId(node), 'g'), { type, id, client } as { type: string })
+    this.network.send(replicaAddress(nodeId(node), 'g'), { type, id, client } as { type: string })
   }
 
   answer(id: string): ListAnswer | undefined {

@@ -11,7 +11,7 @@ import {
   nodeOf,
   type Outbox,
 } from '@synod/runtime/protocol'
-import { lifeOf } from '../replicated/incarnations.ts'
+import { incarnationNumber } from '../replicated/incarnations.ts'
 import { encodeBatch, rulesFor } from '../replicated/machine-host.ts'
 import { electionDiskMs } from '../replicated/slow-leader.ts'
 import { compareBallots, maxBallot, type Pvalue, sameBallot } from './ballot.ts'
@@ -20,7 +20,7 @@ import { beginLeading } from './leading.ts'
 import type { ProposerMessage } from './messages.ts'
 import type { CatchingUp, ProposerState, Scouting } from './proposer-state.ts'
 import { toAcceptors, toOwnAcceptor } from './proposer-state.ts'
-import { isOver, noteLives } from './stale-votes.ts'
+import { discardStaleVotes, isStaleVote } from './stale-votes.ts'
 
 type Of<Type extends ProposerMessage['type']> = Extract<ProposerMessage, { type: Type }>
 
@@ -72,12 +72,12 @@ export function onPromise(
 ): void {
   const { phase } = state
   if (phase.name !== 'scouting' || !sameBallot(message.ballot, phase.ballot)) return
-  noteLives(state, message.lives)
+  discardStaleVotes(state, message.lives)
   const node = nodeOf(from)
-  const life = lifeOf(message.incarnation)
+  const life = incarnationNumber(message.incarnation)
   const before = phase.promises.get(node)
   const expected = before === undefined ? phase.from : before.next
-  if (message.from !== expected || isOver(state, node, life)) return
+  if (message.from !== expected || isStaleVote(state, node, life)) return
   phase.promises.set(node, { next: message.next, base: Math.max(before?.base ?? 0, message.base), life })
   for (const pvalue of message.pvalues) keepHigher(phase.pvalues, pvalue)
   if (message.next !== undefined) {
@@ -99,7 +99,7 @@ function adoptWithMajority(state: ProposerState, phase: Scouting, now: Now, out:
   let base = 0
   let node: NodeId | undefined
   for (const [promiser, promised] of phase.promises) {
-    if (promised.next !== undefined || isOver(state, promiser, promised.life)) continue
+    if (promised.next !== undefined || isStaleVote(state, promiser, promised.life)) continue
     complete++
     if (promised.base > base) [base, node] = [promised.base, promiser]
   }

@@ -12,7 +12,12 @@ const maxUnsent = 32
 type QuorumRequest = Extract<AcceptorMessage, { type: 'accept' | 'confirm' }>
 
 /** The slot or read round must already be open. */
-export function askMajority(state: ProposerState, phase: Leading, request: QuorumRequest, out: Outbox): void {
+export function sendToQuorum(
+  state: ProposerState,
+  phase: Leading,
+  request: QuorumRequest,
+  out: Outbox,
+): void {
   const { members, tuning } = state.place
   const { spares, unsent } = phase
   for (const member of members) if (!spares.includes(member)) out.send(member.acceptor, request)
@@ -32,7 +37,7 @@ export function sendToSpares({ spares, unsent }: Leading, out: Outbox): void {
 }
 
 /** The members that have responded have just formed a quorum. */
-export function noteMajority(
+export function recordQuorum(
   { place }: ProposerState,
   phase: Leading,
   hasResponded: (node: NodeId) => boolean,
@@ -45,7 +50,7 @@ export function noteMajority(
 }
 
 /** Restarts the timer after a request has completed. */
-export function awaitMajority({ place }: ProposerState, phase: Leading, out: Outbox): void {
+export function awaitQuorum({ place }: ProposerState, phase: Leading, out: Outbox): void {
   if (phase.unsent.length > 0 && openRequests(phase) > 0) out.setTimer(sparesTimer, place.tuning.spareMs)
 }
 

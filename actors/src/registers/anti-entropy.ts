@@ -3,7 +3,7 @@
  * the requester changes.
  */
 import { type Address, linkTimeoutMs, type NodeId, nodeOf, type Outbox } from '@synod/runtime/protocol'
-import { mergeLives } from '../replicated/incarnations.ts'
+import { mergeIncarnations } from '../replicated/incarnations.ts'
 import { limits, sizeOfEntry } from '../transactions/limits.ts'
 import { differing, digestsOf, leavesOfGroup } from './digest.ts'
 import type { Exchange } from './messages.ts'
@@ -20,7 +20,7 @@ const recoveryIntervalMs = 100
 const exclusiveBytes = 16 << 10
 
 /** Retransmits pending requests, and starts the next passes. */
-export function exchange(state: ReplicaState, nowMs: number, out: Outbox): void {
+export function runAntiEntropy(state: ReplicaState, nowMs: number, out: Outbox): void {
   for (const [node, pass] of state.passes) {
     // [MS50]
     if (pass.sends > 0 && nowMs - pass.sentAt < linkTimeoutMs(out, node)) continue
@@ -99,7 +99,7 @@ export function sendDigests(
   if (state.isRecovering) return
   const { tag, life, groups } = request
   if (life > (state.lives[nodeOf(from)] ?? 1)) {
-    state.lives = mergeLives(state.lives, { [nodeOf(from)]: life })
+    state.lives = mergeIncarnations(state.lives, { [nodeOf(from)]: life })
     out.save('lives', state.lives)
   }
   const { closed, forgotten } = state
@@ -183,11 +183,11 @@ function endPass(state: ReplicaState, node: NodeId, pass: Pass, nowMs: number, o
   state.passes.delete(node)
   const { closed = 0, forgotten = 0, lives } = pass.told ?? {}
   state.caughtUp.set(node, { at: pass.beganAt, closed, forgotten })
-  state.lives = mergeLives(state.lives, lives)
+  state.lives = mergeIncarnations(state.lives, lives)
   if (state.isRecovering) recover(state, out)
   const { catchingUp } = state
   if (catchingUp !== undefined && pass.beganAt < catchingUp.since) beginPasses(state, nowMs, out, node)
-  tellCaughtUp(state, out)
+  reportCaughtUp(state, out)
 }
 
 /**
@@ -209,7 +209,7 @@ function recover(state: ReplicaState, out: Outbox): void {
 }
 
 /** [RG9] Completes the `catchUp` step of tombstone collection. */
-export function tellCaughtUp(state: ReplicaState, out: Outbox): void {
+export function reportCaughtUp(state: ReplicaState, out: Outbox): void {
   const { catchingUp, others, caughtUp, members } = state
   const [first] = members
   if (catchingUp === undefined || first === undefined || state.isRecovering) return
@@ -222,7 +222,7 @@ export function tellCaughtUp(state: ReplicaState, out: Outbox): void {
  * A response includes everything that any replica held this many milliseconds ago. Undefined until a pass with each peer has
  * completed, and for strict quorums, which are never stale.
  */
-export function ageOf({ config, others, caughtUp }: ReplicaState, nowMs: number): number | undefined {
+export function stalenessOf({ config, others, caughtUp }: ReplicaState, nowMs: number): number | undefined {
   if (isStrict(config) || caughtUp.size < others.length) return undefined
   return Math.ceil(nowMs - Math.min(nowMs, ...[...caughtUp.values()].map(({ at }) => at)))
 }

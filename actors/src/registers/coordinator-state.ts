@@ -3,8 +3,8 @@
  * replicas of a set, which serves many asks.
  */
 import type { Json, NodeId, Outbox } from '@synod/runtime/protocol'
-import type { Lives } from '../replicated/incarnations.ts'
-import type { Asker } from '../sessions/caller.ts'
+import type { Incarnations } from '../replicated/incarnations.ts'
+import type { Caller } from '../sessions/caller.ts'
 import type { ReplicaSet } from '../sharding/shard-map.ts'
 import type { TxId } from '../transactions/operations.ts'
 import type { ReplicaAnswer } from './messages.ts'
@@ -13,7 +13,7 @@ import type { Entry } from './stamp.ts'
 
 interface AskBase {
   readonly number: number
-  readonly asker: Asker
+  readonly asker: Caller
   readonly deadlineAt: number
 }
 export interface ReadAsk extends AskBase {
@@ -99,7 +99,7 @@ export interface ReplicaSetQueue {
   readonly writes: Write[]
   /** Rounds that have not reached their quorum. */
   open: number
-  lives: Lives
+  lives: Incarnations
   /**
    * The counters of the writes that may be called complete begin with `from`. `last`: the last one that was used.
    * `told`: the last one that the replicas know to be complete.

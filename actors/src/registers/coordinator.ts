@@ -13,8 +13,8 @@ import {
   type Start,
   unreachable,
 } from '@synod/runtime/protocol'
-import { firstNumber } from '../request-numbers.ts'
-import { type Asker, answer } from '../sessions/caller.ts'
+import { firstRequestNumber } from '../request-numbers.ts'
+import { type Caller, respond } from '../sessions/caller.ts'
 import type { SessionRequest } from '../sessions/messages.ts'
 import type { ShardMap } from '../sharding/shard-map.ts'
 import { giveUp, hasNews, tellAgain, tellCompleted } from './completed.ts'
@@ -91,7 +91,7 @@ function start(
     asks: new ChurnMap(),
     rounds: new ChurnMap(),
     down: new Set(),
-    nextNumber: firstNumber(out.random()),
+    nextNumber: firstRequestNumber(out.random()),
     isTicking: false,
     isFlushing: false,
   }
@@ -134,7 +134,7 @@ function isRequest(message: CoordinatorMessage): message is SessionRequest {
   return !Object.hasOwn(answers, message.type)
 }
 
-function onRequest(context: CoordinatorContext, asker: Asker, request: SessionRequest) {
+function onRequest(context: CoordinatorContext, asker: Caller, request: SessionRequest) {
   const { state } = context
   if (state.asks.size >= roundLimits.asks) {
     return refuse(
@@ -183,14 +183,14 @@ function onRequest(context: CoordinatorContext, asker: Asker, request: SessionRe
 
 function onTransact(
   context: CoordinatorContext,
-  asker: Asker,
+  asker: Caller,
   request: Extract<SessionRequest, { type: 'transact' }>,
 ) {
   const { state } = context
   const { operations, deadlineMs } = request
   const id = request.id ?? { session: state.writer, sequence: state.nextNumber }
   const refused = refusalOf(state, operations) ?? notAlone(operations)
-  if (refused !== undefined) return answer(asker, transacted(id, refused), context.out)
+  if (refused !== undefined) return respond(asker, transacted(id, refused), context.out)
   const [first] = operations
   if (first?.op === 'get') return beginRead(context, asker, [first], { id, deadlineMs })
   beginWrites(context, asker, operations, { id, deadlineMs })
@@ -199,7 +199,7 @@ function onTransact(
 /** Nothing has happened. */
 function refuse(
   { state, out }: CoordinatorContext,
-  asker: Asker,
+  asker: Caller,
   request: SessionRequest,
   status: 'overloaded' | 'refused',
   detail: string,
@@ -210,11 +210,11 @@ function refuse(
       status === 'refused'
         ? ({ status, reason: 'unsupported', operation: 0, detail } as const)
         : { status, detail }
-    answer(asker, transacted(id, outcome), out)
+    respond(asker, transacted(id, outcome), out)
     return
   }
   const types = { read: 'read', scan: 'scanned', bulk: 'bulkDone', routes: 'routes' } as const
-  answer(asker, { type: types[request.type], status, detail }, out)
+  respond(asker, { type: types[request.type], status, detail }, out)
 }
 
 function onAnswer(context: CoordinatorContext, from: Address, message: ReplicaAnswer) {

@@ -1,12 +1,12 @@
 /** The messages of quorum replicas. The names of a read's and a write's phases are those of Attiya, Bar-Noy, Dolev. */
-import type { Lives } from '../replicated/incarnations.ts'
+import type { Incarnations } from '../replicated/incarnations.ts'
 import type { Entry } from './stamp.ts'
 
 /** Every answer names the life of its replica, and later lives of other members that it knows of (RG8). */
 export interface Vote {
   readonly life: number
   /** Missing if no member has ever lost its memory. */
-  readonly lives?: Lives
+  readonly lives?: Incarnations
 }
 
 /** A coordinator asks all replicas of a set. Each answer repeats the `tag`. */

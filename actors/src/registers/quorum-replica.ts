@@ -11,17 +11,17 @@ import {
   type Start,
   unreachable,
 } from '@synod/runtime/protocol'
-import { type Lives, lifeOf } from '../replicated/incarnations.ts'
+import { type Incarnations, incarnationNumber } from '../replicated/incarnations.ts'
 import { keysBetween, sortedKeys } from '../replicated/store/sorted-keys.ts'
 import { limits, sizeOfEntry } from '../transactions/limits.ts'
 import {
-  ageOf,
   beginPasses,
-  exchange,
   onDigests,
   onPulled,
+  runAntiEntropy,
   sendDigests,
   sendEntries,
+  stalenessOf,
 } from './anti-entropy.ts'
 import { isComplete, onCompleted } from './completed.ts'
 import { emptyDigest } from './digest.ts'
@@ -41,7 +41,14 @@ import {
   voteOf,
 } from './replica-state.ts'
 import { type Entry, isNewer, stampOf } from './stamp.ts'
-import { eraseSome, onCatchUp, onClose, onForget, onForgetTimer, onStepDone } from './tombstone-gc.ts'
+import {
+  eraseTombstones,
+  onCatchUp,
+  onClose,
+  onForget,
+  onStepDone,
+  onTombstoneTimer,
+} from './tombstone-gc.ts'
 
 export const quorumReplica: ActorType<ReplicaState, ReplicaMessage, ReplicaConfig> = {
   type: replicaType,
@@ -51,9 +58,9 @@ export const quorumReplica: ActorType<ReplicaState, ReplicaMessage, ReplicaConfi
     if (event.kind === 'message') return onMessage(state, event.from, event.message, nowMs, out)
     if (event.kind === 'peer' && event.reachable) return beginPasses(state, nowMs, out, event.node)
     if (event.kind !== 'timer') return
-    if (event.name === 'exchange') return exchange(state, nowMs, out)
-    if (event.name === 'erase') return eraseSome(state, out)
-    onForgetTimer(state, out)
+    if (event.name === 'exchange') return runAntiEntropy(state, nowMs, out)
+    if (event.name === 'erase') return eraseTombstones(state, out)
+    onTombstoneTimer(state, out)
   },
   describe: nowOf,
   observesPeers: true,
@@ -67,13 +74,13 @@ function start({ config, node, incarnation, amnesiac }: Start<ReplicaConfig>, ro
     members,
     others: members.filter(member => member.node !== node),
     incarnation,
-    life: lifeOf(incarnation),
+    life: incarnationNumber(incarnation),
     leaves: [],
     keys: sortedKeys(),
     digest: emptyDigest(),
     counter: 0,
     deleted: new Set(),
-    lives: (rows.get('lives') as Lives | undefined) ?? {},
+    lives: (rows.get('lives') as Incarnations | undefined) ?? {},
     closed: (rows.get('closed') as number | undefined) ?? 0,
     forgotten: (rows.get('forgotten') as number | undefined) ?? 0,
     completed: new Map(),
@@ -151,7 +158,7 @@ function answerTo(
     case 'askCounter':
       return { type: 'counter', tag, counter: Math.max(state.counter, state.closed), ...voteOf(state) }
     case 'query': {
-      const ageMs = ageOf(state, nowMs)
+      const ageMs = stalenessOf(state, nowMs)
       const entries = question.keys.map(key => entryOf(state, key))
       const known = { ...(ageMs !== undefined && { ageMs }), ...incompleteOf(state, entries) }
       return { type: 'found', tag, entries, ...known, ...voteOf(state) }

@@ -1,5 +1,5 @@
 /** Reads ask a quorum, and take the newest answer. If too few have it, they write it back first (RG2). */
-import { type Asker, answer } from '../sessions/caller.ts'
+import { type Caller, respond } from '../sessions/caller.ts'
 import type { ReadAnswer } from '../sessions/messages.ts'
 import { placement } from '../sharding/shard-map.ts'
 import { limits, mebibytes, sizeOf } from '../transactions/limits.ts'
@@ -26,7 +26,7 @@ type WritingBack = Extract<RoundWork, { kind: 'writeBack' }>
 /** All keys must lie here. `id`: set if the read came as a transaction of one `get`. */
 export function beginRead(
   { state, nowMs }: CoordinatorContext,
-  asker: Asker,
+  asker: Caller,
   keys: readonly { readonly keyspace: string; readonly key: string }[],
   {
     id,
@@ -175,7 +175,7 @@ function end(
   result: ReadAnswer,
 ) {
   state.asks.delete(number)
-  answer(asker, id === undefined ? result : transacted(id, outcomeOf(result)), out)
+  respond(asker, id === undefined ? result : transacted(id, outcomeOf(result)), out)
 }
 
 function outcomeOf(result: ReadAnswer): Outcome {

@@ -1,6 +1,6 @@
 /** The state of a quorum replica: its entries, and the knowledge that lets it vote. */
 import type { Json, NodeId, Outbox } from '@synod/runtime/protocol'
-import type { Lives } from '../replicated/incarnations.ts'
+import type { Incarnations } from '../replicated/incarnations.ts'
 import { insertKey, removeKey, type SortedKeys } from '../replicated/store/sorted-keys.ts'
 import type { ReplicaSet } from '../sharding/shard-map.ts'
 import { type Digest, leafOf, toggle } from './digest.ts'
@@ -38,7 +38,7 @@ export interface Pass {
   /** Groups and leaves that differ, and are still to be asked for. */
   readonly groups: number[]
   readonly leaves: number[]
-  told?: { readonly closed: number; readonly forgotten: number; readonly lives?: Lives }
+  told?: { readonly closed: number; readonly forgotten: number; readonly lives?: Incarnations }
 }
 
 /** What the last complete pass with another member said. `at`: when it began. */
@@ -71,7 +71,7 @@ export interface ReplicaState {
   counter: number
   /** Deleted keys that are not forgotten yet, about in the order of their deletion. */
   readonly deleted: Set<string>
-  lives: Lives
+  lives: Incarnations
   /** No write up to this counter changes anything any longer. */
   closed: number
   /** Keys that were deleted up to this counter are gone. */

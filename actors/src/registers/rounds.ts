@@ -1,6 +1,6 @@
 /** Rounds: a question to all replicas of a set, repeated until enough votes have answered (RG2). */
 import { type Address, linkTimeoutMs, nodeOf, unreachable } from '@synod/runtime/protocol'
-import { mergeLives } from '../replicated/incarnations.ts'
+import { mergeIncarnations } from '../replicated/incarnations.ts'
 import type {
   CoordinatorContext,
   CoordinatorState,
@@ -69,7 +69,7 @@ export function completedBy(
   const round = state.rounds.get(answer.tag)
   if (round === undefined) return undefined
   const { place, answers } = round
-  place.lives = mergeLives(place.lives, answer.lives)
+  place.lives = mergeIncarnations(place.lives, answer.lives)
   answers.set(nodeOf(from), answer)
   // [RG8] A replica that has lost its memory since is asked again.
   for (const [node, { life }] of answers) if (life < (place.lives[node] ?? 1)) answers.delete(node)

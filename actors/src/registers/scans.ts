@@ -1,5 +1,5 @@
 /** Scans join the keys that a quorum of each replica set has (RG10). */
-import { type Asker, answer } from '../sessions/caller.ts'
+import { type Caller, respond } from '../sessions/caller.ts'
 import type { ScanAnswer, SessionRequest } from '../sessions/messages.ts'
 import type {
   CoordinatorContext,
@@ -18,7 +18,7 @@ type Scan = Extract<SessionRequest, { type: 'scan' }>
 
 export function beginScan(
   context: CoordinatorContext,
-  asker: Asker,
+  asker: Caller,
   places: readonly ReplicaSetQueue[],
   request: Scan,
 ): void {
@@ -28,7 +28,7 @@ export function beginScan(
   // [FR9]
   if (statesAge && !places.every(({ config }) => isStrict(config))) {
     const detail = `${request.keyspace} is an eventual keyspace, whose scans have no known age: omit maxAgeMs`
-    answer(asker, { type: 'scanned', status: 'refused', detail }, context.out)
+    respond(asker, { type: 'scanned', status: 'refused', detail }, context.out)
     return
   }
   const number = state.nextNumber++
@@ -66,7 +66,7 @@ export function onRangeFound(context: CoordinatorContext, { place, answers }: Ro
   }
   if (![...ask.parts.values()].every(({ isDone, entries }) => isDone || entries.length >= ask.limit)) return
   state.asks.delete(ask.number)
-  answer(ask.asker, joined(ask), out)
+  respond(ask.asker, joined(ask), out)
 }
 
 /** The newest entry of each key, without deleted ones. */
@@ -103,5 +103,5 @@ export function onScanDeadline({ state, out }: CoordinatorContext, ask: ScanAsk)
   const detail = troubleOf(state, ask.number)
   state.asks.delete(ask.number)
   const result: ScanAnswer = { type: 'scanned', status: 'unavailable', detail }
-  answer(ask.asker, result, out)
+  respond(ask.asker, result, out)
 }

@@ -7,8 +7,8 @@
  * 3. `forget`: no member has an older value of a deleted key. A late message with one is ignored by its counter.
  */
 import type { Address, NodeId, Outbox } from '@synod/runtime/protocol'
-import { mergeLives } from '../replicated/incarnations.ts'
-import { beginPasses, tellCaughtUp } from './anti-entropy.ts'
+import { mergeIncarnations } from '../replicated/incarnations.ts'
+import { beginPasses, reportCaughtUp } from './anti-entropy.ts'
 import type { Forgetting } from './messages.ts'
 import { isTold } from './quorum.ts'
 import { forgetKey, heldOf, type ReplicaState, voteOf } from './replica-state.ts'
@@ -16,7 +16,7 @@ import { forgetKey, heldOf, type ReplicaState, voteOf } from './replica-state.ts
 const maxTombstonesPerTurn = 1_000
 
 /** Starts a round. An unfinished one restarts, because a member may have lost its durable state after the first step. */
-export function onForgetTimer(state: ReplicaState, out: Outbox): void {
+export function onTombstoneTimer(state: ReplicaState, out: Outbox): void {
   const bound = state.round?.bound ?? state.counterBefore
   state.counterBefore = state.counter
   // [RG13] Where completed writes are tracked, these rounds record their completion permanently.
@@ -47,7 +47,7 @@ export function onCatchUp(state: ReplicaState, bound: number, nowMs: number, out
   if (state.isRecovering || state.closed < bound) return
   state.catchingUp = { bound, since: nowMs }
   beginPasses(state, nowMs, out)
-  tellCaughtUp(state, out)
+  reportCaughtUp(state, out)
 }
 
 type StepDone = Extract<Forgetting, { type: 'closed' | 'caughtUp' }>
@@ -57,7 +57,7 @@ export function onStepDone(state: ReplicaState, node: NodeId, response: StepDone
   const { round, members } = state
   const step = response.type === 'closed' ? 'close' : 'catchUp'
   if (round === undefined || response.bound !== round.bound || step !== round.step) return
-  state.lives = mergeLives(state.lives, response.lives)
+  state.lives = mergeIncarnations(state.lives, response.lives)
   round.answers.set(node, response.life)
   for (const [other, life] of round.answers) if (life < (state.lives[other] ?? 1)) round.answers.delete(other)
   if (round.answers.size < members.length) return
@@ -78,10 +78,10 @@ export function onForget(state: ReplicaState, bound: number, life: number, out: 
   state.forgotten = bound
   out.save('forgotten', bound)
   for (const [by, { to }] of state.completed) if (to <= bound) state.completed.delete(by)
-  eraseSome(state, out)
+  eraseTombstones(state, out)
 }
 
-export function eraseSome(state: ReplicaState, out: Outbox): void {
+export function eraseTombstones(state: ReplicaState, out: Outbox): void {
   let visited = 0
   let erased = 0
   for (const key of state.deleted) {

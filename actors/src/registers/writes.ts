@@ -1,5 +1,5 @@
 /** Writes take two phases: the highest counter of a quorum, and then values with higher ones for all replicas (RG3). */
-import { type Asker, answer } from '../sessions/caller.ts'
+import { type Caller, respond } from '../sessions/caller.ts'
 import type { BulkAnswer, TransactAnswer } from '../sessions/messages.ts'
 import { placement } from '../sharding/shard-map.ts'
 import type { Operation, Outcome, TxId } from '../transactions/operations.ts'
@@ -15,7 +15,7 @@ type Writing = Extract<RoundWork, { kind: 'write' }>
 /** `operations` are puts and deletes that can be done. `id`: missing for a bulk. */
 export function beginWrites(
   { state, nowMs }: CoordinatorContext,
-  asker: Asker,
+  asker: Caller,
   operations: readonly Operation[],
   { id, deadlineMs }: { readonly id?: TxId; readonly deadlineMs: number },
 ): void {
@@ -75,7 +75,7 @@ export function onWritten(
     if (ask.missing > 0) continue
     state.asks.delete(ask.number)
     const outcome: Outcome = { status: 'committed', results: [{ version: ask.version }] }
-    answer(ask.asker, ask.id === undefined ? bulkDone('ok', 'done') : transacted(ask.id, outcome), out)
+    respond(ask.asker, ask.id === undefined ? bulkDone('ok', 'done') : transacted(ask.id, outcome), out)
   }
 }
 
@@ -84,7 +84,11 @@ export function onWriteDeadline({ state, out }: CoordinatorContext, ask: WriteAs
   const detail = troubleOf(state, ask.number)
   state.asks.delete(ask.number)
   const outcome: Outcome = { status: ask.isSent ? 'unknown' : 'unavailable', detail }
-  answer(ask.asker, ask.id === undefined ? bulkDone('unavailable', detail) : transacted(ask.id, outcome), out)
+  respond(
+    ask.asker,
+    ask.id === undefined ? bulkDone('unavailable', detail) : transacted(ask.id, outcome),
+    out,
+  )
 }
 
 export function transacted(id: TxId, outcome: Outcome): TransactAnswer {

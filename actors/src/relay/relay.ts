@@ -18,12 +18,12 @@ import {
 import {
   type FromRelay,
   type Pass,
+  type RouteSubscription,
   relayOn,
   relayType,
-  type UsesDetours,
 } from '../replicated/relay-routes.ts'
 
-type ToRelay = Pass | UsesDetours
+type ToRelay = Pass | RouteSubscription
 
 /** A probe and its acknowledgement. Between relays, inside a `Pass`. */
 export type RelayMessage = { readonly type: 'detourAsked' } | { readonly type: 'detourFound' }

@@ -15,7 +15,7 @@ import { answerReads, startSideWhenCurrent, tellApplied, withSide } from './lead
 import type { Of } from './messages.ts'
 import { pullNext } from './read-replica.ts'
 import { appendToFeed, servePulls } from './read-replica-feed.ts'
-import { succeedWhenDue } from './reconfiguration.ts'
+import { reconfigureWhenDue } from './reconfiguration.ts'
 import { askForReplay, type ReplicaState } from './state.ts'
 
 /** Chosen values that wait to be applied, contiguous from the next slot. */
@@ -82,7 +82,7 @@ export function applyPending(state: ReplicaState, machine: StateMachine, out: Ou
     perform(state, machine, value, out)
     count++
     pending.bytes -= value.length
-    if (succeedWhenDue(state, machine, out)) {
+    if (reconfigureWhenDue(state, machine, out)) {
       servePulls(state, out)
       return
     }

@@ -3,7 +3,7 @@
 import { hashing } from '../replicated/digest.ts'
 import type { GroupAudit, GroupQuery } from '../replicated/queries.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
-import { type CapturedRows, captureRows } from '../replicated/store/snapshot.ts'
+import { type StoreSnapshot, snapshotStore } from '../replicated/store/snapshot.ts'
 import { finished, type Walk } from '../replicated/store/walk.ts'
 import type { ReplicaState } from './state.ts'
 
@@ -12,7 +12,7 @@ export interface AuditPoint {
   readonly slot: number
   readonly expiresMs: number
   readonly audit?: GroupAudit
-  readonly rows?: CapturedRows
+  readonly rows?: StoreSnapshot
 }
 
 /** [VF8] A query is answered within one event, so larger states need `auditInSteps`. */
@@ -37,11 +37,11 @@ function logAuditOf({ place, host, digests }: ReplicaState): GroupAudit {
 
 /** Audits the state as of its first step. The caller must finish the walk, or end it with `return`. */
 export function* auditInSteps(state: ReplicaState, machine: StateMachine): Walk<GroupAudit> {
-  return yield* auditCapture(logAuditOf(state), captureRows(state.host.store), machine)
+  return yield* auditCapture(logAuditOf(state), snapshotStore(state.host.store), machine)
 }
 
 /** Releases the capture. Returns `position` alone if the host closes the capture first. */
-function* auditCapture(position: GroupAudit, rows: CapturedRows, machine?: StateMachine): Walk<GroupAudit> {
+function* auditCapture(position: GroupAudit, rows: StoreSnapshot, machine?: StateMachine): Walk<GroupAudit> {
   function* count(): Walk<GroupAudit> {
     while (!rows.verifyStep()) yield
     const stateHash = yield* hashing(rows.store.scan())
@@ -78,7 +78,7 @@ export function onAudit(
 export function captureForAudit(state: ReplicaState): void {
   const { auditPoint, host } = state
   if (auditPoint?.slot !== host.applied || auditPoint.rows !== undefined) return
-  state.auditPoint = { ...auditPoint, audit: logAuditOf(state), rows: captureRows(host.store) }
+  state.auditPoint = { ...auditPoint, audit: logAuditOf(state), rows: snapshotStore(host.store) }
 }
 
 /** Releases a capture that its requester has not taken. */

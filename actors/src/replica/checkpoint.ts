@@ -3,7 +3,7 @@
  * transaction. Only then may the log be truncated.
  */
 import type { SaveOptions } from '@synod/runtime/protocol'
-import { activitiesOf, isLongerThan, type Outbox } from '@synod/runtime/protocol'
+import { activitiesOf, exceedsEncodedSize, type Outbox } from '@synod/runtime/protocol'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import {
   attachFile,
@@ -157,7 +157,7 @@ function postpone(state: ReplicaState, row: PlacedRow, out: Outbox): void {
   state.unwritable = row
   releaseCaptures(state)
   // A character takes up to three bytes.
-  const isLong = isLongerThan(tuning.rowBytes / 4, value)
+  const isLong = exceedsEncodedSize(tuning.rowBytes / 4, value)
   const problem = isLong ? `longer than ${tuning.rowBytes} bytes` : 'cannot be encoded'
   out.note('cannot write a value', { group, key: prefix + name, problem })
 }

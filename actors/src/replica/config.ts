@@ -1,6 +1,6 @@
 /** The configuration of a replica, and the actors that it talks to. */
 import { type Address, address, mostRowBytes, type NodeId, type Start } from '@synod/runtime/protocol'
-import { frontDoor, type GroupConfig, logName } from '../replicated/group.ts'
+import { type GroupConfig, logName, replicaAddress } from '../replicated/group.ts'
 import type { Replication } from '../replicated/log.ts'
 
 /** Durations in milliseconds; sizes in bytes. */
@@ -106,7 +106,7 @@ export function placeIn(
 ): ReplicaMembership {
   const members = group.members.map(member => ({
     node: member,
-    replica: frontDoor(member, group.group),
+    replica: replicaAddress(member, group.group),
   }))
   return {
     group: group.group,

@@ -36,13 +36,13 @@ export function onCutAsked(state: ReplicaState, cut: number, request: Request, o
 }
 
 /** [RP10] Leadership was confirmed after the requests arrived. */
-export function answerCuts(side: Side, out: Outbox): void {
+export function confirmCuts(side: Side, out: Outbox): void {
   const { cut: { cut, slot } = { cut: 0, slot: 0 }, id } = side
   for (const request of side.cutAskers.splice(0)) {
     out.reply(request, { cut, slot, side: id } satisfies CutAnswer)
   }
 }
 
-export function refuseCuts(side: Side, out: Outbox): void {
+export function rejectCuts(side: Side, out: Outbox): void {
   for (const request of side.cutAskers.splice(0)) out.reply(request, { leader: null } satisfies CutAnswer)
 }

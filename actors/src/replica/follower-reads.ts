@@ -5,11 +5,11 @@
  */
 import type { Address, NodeId, Now, Outbox } from '@synod/runtime/protocol'
 import type { FollowerRead } from '../replicated/follower-read.ts'
-import { frontDoor } from '../replicated/group.ts'
+import { replicaAddress } from '../replicated/group.ts'
 import { groupTime } from '../replicated/group-clock.ts'
 import type { ToLead } from '../replicated/log.ts'
 import type { NotLeader } from '../replicated/not-leader.ts'
-import { sendOver } from '../replicated/relay-routes.ts'
+import { sendRouted } from '../replicated/relay-routes.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { StoreReader } from '../replicated/store/store.ts'
 import type { Of } from './messages.ts'
@@ -174,7 +174,7 @@ function sendRequest(
     ...(place.isMember && followerReads.waiting.length > 0 && { applied: host.applied }),
   }
   for (const node of leader === undefined ? new Set([place.node, ...sourcesOf(state)]) : [leader])
-    sendOver(detours, out, frontDoor(node, place.group), message)
+    sendRouted(detours, out, replicaAddress(node, place.group), message)
   out.setTimer('readIndex', place.tuning.retryMs)
 }
 
@@ -243,7 +243,7 @@ export function onReadIndexConfirmed(state: ReplicaState, side: Side, token: num
     slot: host.applied,
     position: host.index,
   }
-  sendOver(detours, out, asked.from, index)
+  sendRouted(detours, out, asked.from, index)
   // Otherwise the reader would wait for the next write or heartbeat.
   if (applied < host.applied && asked.from !== detours.self)
     toLead(state, { ...emptyProposal(state, side), announce: true }, out)

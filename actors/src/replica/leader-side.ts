@@ -6,19 +6,23 @@
 import type { Event, Outbox } from '@synod/runtime/protocol'
 import { lastingMark, markIn } from '../replicated/cut-mark.ts'
 import { groupTime } from '../replicated/group-clock.ts'
-import { LeaderBox, leaderTimer } from '../replicated/leader-outbox.ts'
+import { HostedLeaderOutbox, leaderTimer } from '../replicated/leader-outbox.ts'
 import type { Applied, LeaderSide, Seat, StateMachine } from '../replicated/state-machine.ts'
 import { StoreReader } from '../replicated/store/store.ts'
-import { answerCuts, cutToken, refuseCuts, takeCut } from './consistent-cut.ts'
+import { confirmCuts, cutToken, rejectCuts, takeCut } from './consistent-cut.ts'
 import { onReadIndexConfirmed } from './follower-reads.ts'
 import type { Of } from './messages.ts'
 import { type ReplicaState, type Side, toLead } from './state.ts'
 
 export type Leader = LeaderSide<unknown, unknown, unknown, unknown>
 
-function boxFor({ clock, detours, side }: ReplicaState, timers: Set<string>, out: Outbox): LeaderBox {
+function boxFor(
+  { clock, detours, side }: ReplicaState,
+  timers: Set<string>,
+  out: Outbox,
+): HostedLeaderOutbox {
   const cut = lastingMark(side?.cut, clock.now.monotonicMs)
-  return new LeaderBox(out, groupTime(clock), timers, detours, cut)
+  return new HostedLeaderOutbox(out, groupTime(clock), timers, detours, cut)
 }
 
 export function onLead(
@@ -82,13 +86,18 @@ function seatOf(state: ReplicaState): Seat {
 }
 
 /** Runs one step of the leader side, and passes on its proposals and read tokens. */
-export function withSide(state: ReplicaState, side: Side, out: Outbox, step: (box: LeaderBox) => void): void {
+export function withSide(
+  state: ReplicaState,
+  side: Side,
+  out: Outbox,
+  step: (box: HostedLeaderOutbox) => void,
+): void {
   const box = boxFor(state, side.timers, out)
   step(box)
   release(state, side, box, out)
 }
 
-function release(state: ReplicaState, side: Side, box: LeaderBox, out: Outbox): void {
+function release(state: ReplicaState, side: Side, box: HostedLeaderOutbox, out: Outbox): void {
   const { commands, tokens, timeMs } = box
   if (commands.length === 0 && tokens.length === 0) return
   toLead(state, { type: 'propose', term: side.term, side: side.id, commands, tokens, timeMs }, out)
@@ -98,7 +107,7 @@ export function stopSide(state: ReplicaState, machine: StateMachine, out: Outbox
   const { side } = state
   if (side === undefined) return
   state.side = undefined
-  refuseCuts(side, out)
+  rejectCuts(side, out)
   const box = boxFor(state, side.timers, out)
   machine.leader?.stop(side.state, side.seat, box)
   box.cancelAllTimers()
@@ -139,7 +148,7 @@ function own(event: Event<unknown>, side: Side): Event<unknown> {
 export function tellApplied(
   leader: Leader,
   side: Side,
-  box: LeaderBox,
+  box: HostedLeaderOutbox,
 ): (command: unknown, applied: Applied<unknown>) => void {
   return (command, applied) => leader.applied(side.state, side.seat, command, applied, box)
 }
@@ -180,7 +189,7 @@ export function answerReads(state: ReplicaState, machine: StateMachine, out: Out
     side.reads.shift()
     withSide(state, side, out, box => {
       for (const token of tokens) {
-        if (token === cutToken) answerCuts(side, out)
+        if (token === cutToken) confirmCuts(side, out)
         else if (token < cutToken) onReadIndexConfirmed(state, side, token, out)
         else leader.confirmed(side.state, side.seat, token, box)
       }

@@ -3,7 +3,7 @@
  * (../replicated/log.ts).
  */
 
-import { type NodeId, newestLevel, type Outbox, supports } from '@synod/runtime/protocol'
+import { type NodeId, newestClusterVersion, type Outbox, supports } from '@synod/runtime/protocol'
 import type { FollowerRead } from '../replicated/follower-read.ts'
 import type { GroupConfig } from '../replicated/group.ts'
 import type { GroupBegins, GroupEnds } from '../replicated/group-lifecycle.ts'
@@ -130,7 +130,7 @@ export interface SnapshotChunk {
 export type ChunkBody = Omit<SnapshotChunk, 'capture' | 'slot' | 'index' | 'timeMs' | 'digest'>
 
 /** [RP32] */
-export function usesBlocks({ level = newestLevel }: Outbox): boolean {
+export function usesBlocks({ level = newestClusterVersion }: Outbox): boolean {
   return supports(level, 'blockSnapshots')
 }
 

@@ -4,12 +4,12 @@
  * Older values come from the log, as far as it retains them.
  */
 import type { NodeId, Outbox } from '@synod/runtime/protocol'
-import { frontDoor } from '../replicated/group.ts'
+import { replicaAddress } from '../replicated/group.ts'
 import type { Of } from './messages.ts'
 import { type ReplicaState, toLog, toOtherReplica } from './state.ts'
 
 /** Volatile: without it, a read replica uses another voter or a snapshot. */
-export interface Feed {
+export interface ReadReplicaFeed {
   readonly subscribers: Map<NodeId, Subscriber>
   /** By slot, contiguous from `first`. */
   readonly backlog: Map<number, Uint8Array>
@@ -88,7 +88,7 @@ function sendEntries(
   out: Outbox,
 ): void {
   const message: Of<'replica.entries'> = { type: 'replica.entries', from, values, applied: host.applied }
-  out.send(frontDoor(node, place.group), message, `entries ${from}`)
+  out.send(replicaAddress(node, place.group), message, `entries ${from}`)
 }
 
 /** Called with the value of each slot, once it is applied. */
@@ -130,14 +130,14 @@ export function expireSubscribers(state: ReplicaState): void {
 }
 
 /** Empties a backlog that does not end just before `next`, as after a snapshot. */
-function alignTo(feed: Feed, next: number): void {
+function alignTo(feed: ReadReplicaFeed, next: number): void {
   if (feed.first + feed.backlog.size === next) return
   feed.backlog.clear()
   feed.first = next
   feed.bytes = 0
 }
 
-function dropFirst(feed: Feed): void {
+function dropFirst(feed: ReadReplicaFeed): void {
   feed.bytes -= feed.backlog.get(feed.first)?.length ?? 0
   feed.backlog.delete(feed.first++)
 }

@@ -18,7 +18,7 @@ import { onNeedSnapshot } from './snapshots/fetching.ts'
 import { discardState } from './snapshots/installing.ts'
 import { askForReplay, type ReplicaState, toLead, toLog, toOtherReplica, upstreamRow } from './state.ts'
 
-export interface Succession {
+export interface Reconfiguration {
   readonly after: FormerLog
   /** The nodes that no longer need the former log. Once `isOver`, those that have acknowledged that. */
   readonly done: Set<NodeId>
@@ -45,15 +45,19 @@ export interface Left {
 const otherLogsRow = 'logs'
 
 /** [RP11] The configuration in the state, if it is later than the known one. */
-export function latest(machine: StateMachine, { host }: Pick<ReplicaState, 'host'>, known: GroupConfig) {
+export function latestConfig(
+  machine: StateMachine,
+  { host }: Pick<ReplicaState, 'host'>,
+  known: GroupConfig,
+) {
   const stored = machine.groupIn?.(new StoreReader(host.store), known.group)
   return stored !== undefined && successionOf(stored) > successionOf(known) ? stored : known
 }
 
 /** Called after each slot. Returns true if the group continues with a new log. */
-export function succeedWhenDue(state: ReplicaState, machine: StateMachine, out: Outbox): boolean {
+export function reconfigureWhenDue(state: ReplicaState, machine: StateMachine, out: Outbox): boolean {
   const { place, host, term, leader } = state
-  const next = latest(machine, state, place.config)
+  const next = latestConfig(machine, state, place.config)
   if (next === place.config) return false
   // [RR5] A reconfiguration concerns a read replica only once it has been promoted.
   if (
@@ -103,7 +107,7 @@ function switchConfig(
 }
 
 /** A crash may have preceded the start of the new log, or its announcement. */
-export function restartSuccession(state: ReplicaState, rows: Rows, out: Outbox): void {
+export function resumeReconfiguration(state: ReplicaState, rows: Rows, out: Outbox): void {
   const { place, flushed, rebuild } = state
   for (const log of (rows.get(otherLogsRow) ?? []) as Address[]) state.otherLogs.add(log)
   if (successionOf(place.config) === 0) return
@@ -126,7 +130,7 @@ function startReconfiguration(state: ReplicaState, after: FormerLog, out: Outbox
   const isOver = since !== undefined && succession === 1
   state.succession = { after, done: new Set(), isOver, toldMs: state.clock.now.monotonicMs }
   beginLog(state, out)
-  tellOthers(state, out)
+  announceConfig(state, out)
 }
 
 /** [RP12, RP13] The log's leader actor starts only once the state has arrived. */
@@ -146,9 +150,9 @@ function beginLog(state: ReplicaState, out: Outbox): void {
 
 /** After a snapshot, whose state may contain an even later configuration. */
 export function onInstalled(state: ReplicaState, machine: StateMachine, out: Outbox): void {
-  if (succeedWhenDue(state, machine, out)) return
+  if (reconfigureWhenDue(state, machine, out)) return
   beginLog(state, out)
-  tellOthers(state, out)
+  announceConfig(state, out)
 }
 
 /** [RP14] `before`: the slot of the previous checkpoint. */
@@ -160,12 +164,12 @@ export function onCheckpointed(
 ): void {
   const slot = state.succession?.after.slot
   if (slot === undefined || before >= slot || state.flushed < slot) return
-  tellOthers(state, out)
+  announceConfig(state, out)
   endWhenDone(state, machine, out)
 }
 
 /** [RP16] Repeats until each node has acknowledged. Only a replica that has the state announces. */
-export function tellOthers(state: ReplicaState, out: Outbox): void {
+export function announceConfig(state: ReplicaState, out: Outbox): void {
   const { succession, place, host } = state
   if (succession === undefined || host.applied < succession.after.slot || host.applied === 0) return
   const { config, node: own, tuning } = place
@@ -176,22 +180,27 @@ export function tellOthers(state: ReplicaState, out: Outbox): void {
 }
 
 /** Called periodically. */
-export function tellAgain(state: ReplicaState, out: Outbox): void {
+export function reannounceConfig(state: ReplicaState, out: Outbox): void {
   const { succession, clock } = state
   if (succession?.isOver !== true) return
   if (clock.now.monotonicMs >= succession.toldMs + reannounceMs) {
     succession.toldMs = clock.now.monotonicMs
     succession.done.clear()
   }
-  tellOthers(state, out)
+  announceConfig(state, out)
 }
 
 /** [RP16] Its disk may have been replaced. */
-export function onPeerBack(state: ReplicaState, node: NodeId, out: Outbox): void {
-  if (state.succession?.done.delete(node)) tellOthers(state, out)
+export function onPeerReconnected(state: ReplicaState, node: NodeId, out: Outbox): void {
+  if (state.succession?.done.delete(node)) announceConfig(state, out)
 }
 
-function announceTo(state: ReplicaState, { after, isOver }: Succession, node: NodeId, out: Outbox): void {
+function announceTo(
+  state: ReplicaState,
+  { after, isOver }: Reconfiguration,
+  node: NodeId,
+  out: Outbox,
+): void {
   const isOnDisk = state.flushed >= after.slot
   toOtherReplica(
     state,
@@ -208,7 +217,7 @@ export function onBegins(state: ReplicaState, machine: StateMachine, group: Grou
 }
 
 /** [RP18] Called periodically. */
-export function askWhetherEnded({ place }: ReplicaState, out: Outbox): void {
+export function pollGroupEnded({ place }: ReplicaState, out: Outbox): void {
   const { group, since } = place.config
   if (since === undefined) return
   out.send(address(place.node, 'session', 'main'), {
@@ -228,7 +237,7 @@ export function onEnds(state: ReplicaState, machine: StateMachine, out: Outbox):
   end(state, machine, out)
 }
 
-export function onSucceeds(
+export function onConfigAnnounced(
   state: ReplicaState,
   machine: StateMachine,
   from: Address,
@@ -273,7 +282,7 @@ function isDone({ place, succession, flushed, host }: ReplicaState): boolean {
   return succession === undefined || flushed >= succession.after.slot
 }
 
-export function onSucceeded(
+export function onConfigAcknowledged(
   state: ReplicaState,
   machine: StateMachine,
   from: Address,
@@ -305,7 +314,7 @@ function end(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   out.cancelTimer('succession')
   for (const log of state.otherLogs) endIfFormer(state, log, out)
   if (!place.isMember) leave(state, machine, { group: place.config, after: succession.after }, out)
-  tellOthers(state, out)
+  announceConfig(state, out)
 }
 
 function rememberLog({ otherLogs }: ReplicaState, log: Address, out: Outbox): void {

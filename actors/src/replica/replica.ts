@@ -14,7 +14,7 @@ import {
 import { replicaType } from '../replicated/group.ts'
 import { leaderTimer } from '../replicated/leader-outbox.ts'
 import type { GroupQuery } from '../replicated/queries.ts'
-import { arriving, relayOn, type UsesDetours } from '../replicated/relay-routes.ts'
+import { type RouteSubscription, relayOn, unwrapRelayed } from '../replicated/relay-routes.ts'
 import type { StateMachine } from '../replicated/state-machine.ts'
 import { trimCache } from '../replicated/store/cache.ts'
 import { checkStoreAfter } from '../replicated/store/check.ts'
@@ -37,19 +37,19 @@ import { onPosition, onTrack, pullNext, renewSubscriptions } from './read-replic
 import { expireSubscribers, feedRequestId, onFeedRead, onPull, onSubscribe } from './read-replica-feed.ts'
 import { onRebuildTimer, reclaimLead } from './rebuild.ts'
 import {
-  askWhetherEnded,
+  announceConfig,
   endWhenDone,
   onBegins,
   onCheckpointed,
+  onConfigAcknowledged,
+  onConfigAnnounced,
   onEnds,
   onInstalled,
   onOtherLog,
-  onPeerBack,
-  onSucceeded,
-  onSucceeds,
-  restartSuccession,
-  tellAgain,
-  tellOthers,
+  onPeerReconnected,
+  pollGroupEnded,
+  reannounceConfig,
+  resumeReconfiguration,
 } from './reconfiguration.ts'
 import { expireCaptures } from './snapshots/captures.ts'
 import {
@@ -79,11 +79,11 @@ export function replica(machine: StateMachine): ActorType<ReplicaState, Received
       onDiskTick(state, out)
       askForReplay(state, out)
       toLead(state, { type: 'replicaStarted' }, out)
-      restartSuccession(state, rows, out)
+      resumeReconfiguration(state, rows, out)
       renewSubscriptions(state, out)
       const { node, config } = start
       if (config.group.members.length === 0)
-        out.send(relayOn(node), { type: 'usesDetours' } satisfies UsesDetours)
+        out.send(relayOn(node), { type: 'usesDetours' } satisfies RouteSubscription)
       out.setTimer('tick', state.place.tuning.flushMs)
       backfill(state, machine, out)
       return state
@@ -91,7 +91,7 @@ export function replica(machine: StateMachine): ActorType<ReplicaState, Received
 
     receive(state, event, out) {
       state.clock.now = event.now
-      const others = arriving(state.detours, event)
+      const others = unwrapRelayed(state.detours, event)
       if (others === undefined) onEvent(state, machine, event, out)
       else for (const one of others) onEvent(state, machine, one, out)
     },
@@ -121,7 +121,7 @@ function onEvent(state: ReplicaState, machine: StateMachine, event: Event<Receiv
       onPeer(state, event.node, event.reachable, out)
       if (event.reachable) {
         state.away.delete(event.node)
-        onPeerBack(state, event.node, out)
+        onPeerReconnected(state, event.node, out)
         onSourceReachable(state, event.node, out)
       } else state.away.add(event.node)
       return onMachineEvent(state, machine, event, out)
@@ -189,10 +189,10 @@ function receiveOwn(
       onChunk(state, machine, event.from, message, out)
       return
     case 'replica.succeeds':
-      onSucceeds(state, machine, event.from, message, out)
+      onConfigAnnounced(state, machine, event.from, message, out)
       return
     case 'replica.succeeded':
-      onSucceeded(state, machine, event.from, message, out)
+      onConfigAcknowledged(state, machine, event.from, message, out)
       return
     case 'replica.track':
       onTrack(state, machine, message, out)
@@ -267,7 +267,7 @@ function onTimer(
       onTick(state, machine, out)
       return
     case 'succession':
-      tellOthers(state, out)
+      announceConfig(state, out)
       endWhenDone(state, machine, out)
       return
     case 'subscribe':
@@ -313,8 +313,8 @@ function onTick(state: ReplicaState, machine: StateMachine, out: Outbox): void {
   checkpointOnTick(state, machine, out)
   if (state.chosen > host.applied && incoming === undefined && pending === undefined) askForReplay(state, out)
   askAgain(state, out)
-  tellAgain(state, out)
-  askWhetherEnded(state, out)
+  reannounceConfig(state, out)
+  pollGroupEnded(state, out)
   expireSubscribers(state)
   tickRetention(state, out)
   expireCaptures(state)

@@ -26,7 +26,7 @@ import {
 import { placeIn, placeOf, type ReplicaConfig, type ReplicaMembership } from './config.ts'
 import { newFollowerReads } from './follower-reads.ts'
 import { beginRebuild, type Rebuild } from './rebuild.ts'
-import { type Left, latest, leftRow } from './reconfiguration.ts'
+import { type Left, latestConfig, leftRow } from './reconfiguration.ts'
 import { resumeTransfer } from './snapshots/fetching.ts'
 import { type ReplicaState, type Upstream, upstreamRow } from './state.ts'
 import {
@@ -53,7 +53,7 @@ export function startReplica(
   let known = (rows.get(leftRow) as Left | undefined)?.group ?? first.config
   // [RP26]
   if (rebuild && pointer?.group && successionOf(pointer.group) > successionOf(known)) known = pointer.group
-  const group = latest(machine, { host }, known)
+  const group = latestConfig(machine, { host }, known)
   const voters = rows.get(upstreamRow) as Upstream['voters'] | undefined
   const place = group !== first.config && voters === undefined ? placeIn(group, first) : first
 

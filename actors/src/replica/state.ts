@@ -3,11 +3,11 @@
  * checkpoint; the log beside the replica replays later slots.
  */
 import type { Address, NodeId, Outbox, Request, StateFiles } from '@synod/runtime/protocol'
-import { frontDoor } from '../replicated/group.ts'
+import { replicaAddress } from '../replicated/group.ts'
 import type { GroupClock } from '../replicated/group-clock.ts'
 import type { Term, ToLead, ToLog } from '../replicated/log.ts'
 import type { Host } from '../replicated/machine-host.ts'
-import type { Detours } from '../replicated/relay-routes.ts'
+import type { RelayRoutes } from '../replicated/relay-routes.ts'
 import type { Seat } from '../replicated/state-machine.ts'
 import type { PlacedRow } from '../replicated/store/snapshot.ts'
 import { StoreReader } from '../replicated/store/store.ts'
@@ -22,9 +22,9 @@ import type { FileWriter } from './file-writer.ts'
 import type { FollowerReads } from './follower-reads.ts'
 import type { PeerProgress } from './log-retention.ts'
 import type { ReplicaMessage } from './messages.ts'
-import type { Feed } from './read-replica-feed.ts'
+import type { ReadReplicaFeed } from './read-replica-feed.ts'
 import type { Rebuild } from './rebuild.ts'
-import type { Succession } from './reconfiguration.ts'
+import type { Reconfiguration } from './reconfiguration.ts'
 import type { Capture } from './snapshots/captures.ts'
 import type { Incoming } from './snapshots/fetching.ts'
 import type { DeferredRead } from './snapshots/serving.ts'
@@ -44,7 +44,7 @@ export interface ReplicaState {
 
   // Volatile.
   readonly clock: GroupClock
-  readonly detours: Detours
+  readonly detours: RelayRoutes
   /** Slot → digest of the log up to that slot, for the most recent slots. */
   readonly digests: Map<number, number>
   /** The last slot that the log knows to be chosen. */
@@ -84,7 +84,7 @@ export interface ReplicaState {
   /** The row that postponed the last checkpoint. */
   unwritable: PlacedRow | undefined
   /** Undefined as long as the group has its first members. */
-  succession: Succession | undefined
+  succession: Reconfiguration | undefined
   /** How often it was called to a later log, and went on with the former one. */
   calls: number
   /** The actors of other logs of the group on this node. Those of former logs end with the succession. */
@@ -96,7 +96,7 @@ export interface ReplicaState {
   /** Set on a read replica. */
   upstream?: Upstream | undefined
   /** Set while read replicas subscribe to this voter. */
-  feed?: Feed | undefined
+  feed?: ReadReplicaFeed | undefined
   peerProgress?: PeerProgress
 }
 
@@ -179,5 +179,5 @@ export function toOtherReplica(
   message: ReplicaMessage,
   out: Outbox,
 ): void {
-  out.send(frontDoor(node, place.group), message)
+  out.send(replicaAddress(node, place.group), message)
 }

@@ -44,7 +44,7 @@ export function successionOfLog(name: string): number {
 }
 
 /** The actor that hosts a member's state machine. Clients and other groups talk to it. */
-export function frontDoor(node: NodeId, group: string): Address {
+export function replicaAddress(node: NodeId, group: string): Address {
   return address(node, replicaType, group)
 }
 

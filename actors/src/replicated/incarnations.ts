@@ -6,10 +6,10 @@
 import { assert } from '@synod/runtime/protocol'
 
 /** Node → its latest known incarnation number. A missing node is in its first incarnation. */
-export type Lives = Readonly<Record<string, number>>
+export type Incarnations = Readonly<Record<string, number>>
 
 /** An incarnation is `<number>-<random>`. */
-export function lifeOf(incarnation: string): number {
+export function incarnationNumber(incarnation: string): number {
   const number = Number.parseInt(incarnation, 10)
   // This runs for every vote, so the message is built only on failure.
   if (!(number >= 0)) assert(false, `an incarnation starts with its number: ${JSON.stringify(incarnation)}`)
@@ -17,7 +17,7 @@ export function lifeOf(incarnation: string): number {
 }
 
 /** The later incarnation of each member. Returns `known` if nothing is new. */
-export function mergeLives(known: Lives, reported: Lives | undefined): Lives {
+export function mergeIncarnations(known: Incarnations, reported: Incarnations | undefined): Incarnations {
   let merged = known
   for (const [node, number] of Object.entries(reported ?? {})) {
     if ((merged[node] ?? -1) < number) merged = { ...merged, [node]: number }

@@ -1,12 +1,12 @@
 import { address, nodeId } from '@synod/runtime/protocol'
 import { TestOutbox } from '@synod/runtime/testing'
 import { expect, test } from 'vitest'
-import { LeaderBox, leaderTimer } from './leader-outbox.ts'
+import { HostedLeaderOutbox, leaderTimer } from './leader-outbox.ts'
 
 test('[RM6] timers have their own name space, and are all cancelled at once', () => {
   const out = new TestOutbox()
   const timers = new Set<string>()
-  const box = new LeaderBox(out, 5, timers)
+  const box = new HostedLeaderOutbox(out, 5, timers)
   box.setTimer('retry', 10)
   box.setTimer('expire', 20)
   box.cancelTimer('retry')
@@ -19,7 +19,7 @@ test('[RM6] timers have their own name space, and are all cancelled at once', ()
 
 test('[RM6] proposals and tokens are collected, everything else passes through', () => {
   const out = new TestOutbox()
-  const box = new LeaderBox(out, 5, new Set())
+  const box = new HostedLeaderOutbox(out, 5, new Set())
   box.propose('a')
   box.confirm(7)
   box.send(address(nodeId('n2'), 'x', 'y'), 'hello')

@@ -9,7 +9,7 @@ import {
 } from '@synod/runtime/protocol'
 import { marked } from './cut-mark.ts'
 import { rulesFor } from './machine-host.ts'
-import { type Detours, sendOver } from './relay-routes.ts'
+import { type RelayRoutes, sendRouted } from './relay-routes.ts'
 import type { LeaderOutbox } from './state-machine.ts'
 
 const timerPrefix = 'leader/'
@@ -19,17 +19,17 @@ export function leaderTimer(name: string): string | undefined {
   return name.startsWith(timerPrefix) ? name.slice(timerPrefix.length) : undefined
 }
 
-export class LeaderBox implements LeaderOutbox<unknown> {
+export class HostedLeaderOutbox implements LeaderOutbox<unknown> {
   readonly commands: unknown[] = []
   readonly tokens: number[] = []
   readonly timeMs: number
   readonly #out: Outbox
   readonly #timers: Set<string>
-  readonly #routes: Detours | undefined
+  readonly #routes: RelayRoutes | undefined
   readonly #cut: number | undefined
 
   /** `timers`: the armed timers, which the host keeps so that it can cancel them. `cut`: marks each message. */
-  constructor(out: Outbox, timeMs: number, timers: Set<string>, routes?: Detours, cut?: number) {
+  constructor(out: Outbox, timeMs: number, timers: Set<string>, routes?: RelayRoutes, cut?: number) {
     this.#out = out
     this.#routes = routes
     this.#cut = cut
@@ -56,7 +56,7 @@ export class LeaderBox implements LeaderOutbox<unknown> {
   send(to: Address, message: unknown, dedupKey?: string | number): void {
     const sent = marked(message, this.#cut)
     if (this.#routes === undefined) this.#out.send(to, sent, dedupKey)
-    else sendOver(this.#routes, this.#out, to, sent, dedupKey)
+    else sendRouted(this.#routes, this.#out, to, sent, dedupKey)
   }
 
   reply(request: Request, result: unknown): void {

@@ -1,5 +1,5 @@
 /** How much of its flushed prefix a log keeps (../paxos/SPEC.md, PX10, PX34, PX52, PX53). */
-import { newestLevel, type Outbox, supports } from '@synod/runtime/protocol'
+import { newestClusterVersion, type Outbox, supports } from '@synod/runtime/protocol'
 import type { Retention } from './log.ts'
 import { defaultTuning, type LogTuning } from './log-tuning.ts'
 
@@ -31,7 +31,7 @@ const minLogBytes = 256 << 10
 export function compactionPoint(
   log: RetainedLog,
   tuning: LogTuning,
-  { level = newestLevel }: Pick<Outbox, 'level'>,
+  { level = newestClusterVersion }: Pick<Outbox, 'level'>,
 ): { readonly base: number; readonly stoppedBy?: 'lease' | 'trimBytes' } {
   const {
     missingFrom = Infinity,

@@ -3,7 +3,7 @@
  * throws changes nothing and yields `failed`. The clock never goes back, and commands are counted. All protocols share
  * this file.
  */
-import { decode, encode, newestLevel, type Outbox } from '@synod/runtime/protocol'
+import { decode, encode, newestClusterVersion, type Outbox } from '@synod/runtime/protocol'
 import { chain } from './digest.ts'
 import type { Applied, ApplyContext, StateMachine, TellChange } from './state-machine.ts'
 import { newStore, type StoreData } from './store/data.ts'
@@ -15,7 +15,7 @@ import { StoreWriter } from './store/store.ts'
  * The newest rules for applying batches; each batch names its own. To change the answers or writes of `apply`, or the
  * group's clock, add a level, and keep the old behaviour for batches below it (RM10).
  */
-export const currentRules = newestLevel
+export const currentRules = newestClusterVersion
 
 /** The rules for new batches: those of the level that all nodes understand. */
 export function rulesFor({ level = currentRules }: Pick<Outbox, 'level'>): number {

@@ -19,7 +19,7 @@ export interface Pass {
 }
 
 /** To the local relay, from an actor that was started after its node. */
-export interface UsesDetours {
+export interface RouteSubscription {
   readonly type: 'usesDetours'
 }
 
@@ -33,7 +33,7 @@ export type FromRelay =
       readonly away: readonly NodeId[]
     }
 
-export const relayMessages: Record<(Pass | UsesDetours)['type'], MessageKind> = {
+export const relayMessages: Record<(Pass | RouteSubscription)['type'], MessageKind> = {
   usesDetours: { reach: 'local', about: 'heartbeat' },
   pass: { reach: 'between nodes', about: 'transaction' },
 }
@@ -42,14 +42,14 @@ export const fromRelayMessages: Record<FromRelay['type'], MessageKind> = {
   detours: { reach: 'local', about: 'heartbeat' },
 }
 
-export interface Detours {
+export interface RelayRoutes {
   readonly self: Address
   /** Destination → intermediate node. Empty while all links work. */
   readonly over: Map<NodeId, NodeId>
 }
 
-export function sendOver(
-  { self, over }: Detours,
+export function sendRouted(
+  { self, over }: RelayRoutes,
   out: Pick<Outbox, 'send'>,
   to: Address,
   message: unknown,
@@ -74,8 +74,8 @@ export function sendOver(
  * Translates an event: a relayed message arrives from its original sender, and a node is reachable while it has a route.
  * Undefined if the event needs no translation.
  */
-export function arriving<Message>(
-  { over }: Detours,
+export function unwrapRelayed<Message>(
+  { over }: RelayRoutes,
   event: Event<Message | FromRelay>,
 ): readonly Event<Message>[] | undefined {
   if (event.kind === 'peer' && !event.reachable && over.has(event.node)) return []

@@ -3,7 +3,7 @@
  * answer.
  */
 import type { Outbox } from '@synod/runtime/protocol'
-import { answer } from '../sessions/caller.ts'
+import { respond } from '../sessions/caller.ts'
 import type { SessionRequest } from '../sessions/messages.ts'
 import type { Operation, OperationResult, Outcome, TxId } from '../transactions/operations.ts'
 import { anchorKey } from './anchor.ts'
@@ -51,7 +51,7 @@ export function transact(
 
 export function finish(context: FlowContext, flow: Flow, result: ServiceAnswer): void {
   context.state.flows.delete(flow.number)
-  answer(flow.asker, result, context.out)
+  respond(flow.asker, result, context.out)
 }
 
 /** [SV11] `id`: the transaction that did it; a batch has none. */

@@ -12,8 +12,8 @@ import {
   type Start,
   unreachable,
 } from '@synod/runtime/protocol'
-import { firstNumber } from '../request-numbers.ts'
-import { type Asker, answer } from '../sessions/caller.ts'
+import { firstRequestNumber } from '../request-numbers.ts'
+import { type Caller, respond } from '../sessions/caller.ts'
 import type { SessionAnswer } from '../sessions/messages.ts'
 import { uniqueFrom } from './anchor.ts'
 import { begin, resume } from './flow.ts'
@@ -65,7 +65,7 @@ function startState(start: Start<ServiceConfig>, random: number): ServiceState {
     settled: new Set(),
     uniqueBase: Math.floor(random * 2 ** 53).toString(36),
     nextNumber: 1,
-    firstTag: firstNumber(random),
+    firstTag: firstRequestNumber(random),
     nextTag: 1,
     ticking: false,
   }
@@ -98,9 +98,9 @@ function isAnswer(message: ServiceMessage): message is SessionAnswer {
   return type === 'transacted' || type === 'read' || type === 'scanned' || type === 'bulkDone'
 }
 
-function onRequest(context: FlowContext, asker: Asker, request: AnyRequest) {
+function onRequest(context: FlowContext, asker: Caller, request: AnyRequest) {
   const { state, logic, out } = context
-  const say = (result: ServiceAnswer) => answer(asker, result, out)
+  const say = (result: ServiceAnswer) => respond(asker, result, out)
   const invalid = logic.invalid(request)
   if (invalid !== undefined) return say({ status: 'refused', code: 'badRequest', detail: invalid })
   if (state.flows.size >= state.limit) {

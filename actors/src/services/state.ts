@@ -1,6 +1,6 @@
 /** The state of a service: its current requests. It is volatile, because only transactions have effects. */
 import type { Address } from '@synod/runtime/protocol'
-import type { Asker } from '../sessions/caller.ts'
+import type { Caller } from '../sessions/caller.ts'
 import type { Operation, RefusedOutcome, TxId } from '../transactions/operations.ts'
 import type { Held, Planned } from './logic.ts'
 import type { AnyRequest, ServiceAnswer } from './messages.ts'
@@ -35,7 +35,7 @@ export interface ServiceState {
 
 export interface Flow {
   readonly number: number
-  readonly asker: Asker
+  readonly asker: Caller
   readonly request: AnyRequest
   readonly deadlineAt: number
   readonly unique: string

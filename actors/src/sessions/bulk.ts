@@ -4,17 +4,17 @@
  */
 import type { Operation, Outcome } from '../transactions/operations.ts'
 import { sharesOf } from '../transactions/shares.ts'
-import { type Asker, answer } from './caller.ts'
+import { type Caller, respond } from './caller.ts'
 import { closeCall } from './calls.ts'
 import type { BulkAnswer, SessionRequest } from './messages.ts'
 import { planChunks } from './plan.ts'
 import { type BulkAsk, type SessionContext, takeNumber } from './state.ts'
 import { outcomeAtDeadline, submit } from './submit.ts'
-import { closeId, leaveSession } from './transaction-ids.ts'
+import { closeId, rotateSession } from './transaction-ids.ts'
 
 export function onBulk(
   context: SessionContext,
-  asker: Asker,
+  asker: Caller,
   request: Extract<SessionRequest, { type: 'bulk' }>,
 ) {
   const { state } = context
@@ -66,14 +66,14 @@ function endBulk(context: SessionContext, ask: BulkAsk, status: BulkAnswer['stat
     if (call.work.kind !== 'submit' || !call.work.asks.includes(ask.number)) continue
     closeCall(context, call)
     if (outcomeAtDeadline(call, call.work).status === 'unknown') {
-      state.own = leaveSession(state.own, call.work.id)
+      state.own = rotateSession(state.own, call.work.id)
     } else closeId(state.own, call.work.id)
   }
   const result: BulkAnswer = { type: 'bulkDone', status, detail, begun: true }
-  answer(ask.asker, result, context.out)
+  respond(ask.asker, result, context.out)
 }
 
-function say(context: SessionContext, asker: Asker, status: BulkAnswer['status'], detail: string): void {
+function say(context: SessionContext, asker: Caller, status: BulkAnswer['status'], detail: string): void {
   const result: BulkAnswer = { type: 'bulkDone', status, detail }
-  answer(asker, result, context.out)
+  respond(asker, result, context.out)
 }

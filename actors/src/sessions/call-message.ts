@@ -1,6 +1,6 @@
 /** Builds the message of a call for its group. */
 import { assert, unreachable } from '@synod/runtime/protocol'
-import { usualMs } from '../retransmission-timer.ts'
+import { expectedResponseMs } from '../retransmission-timer.ts'
 import type { GetMap } from '../sharding/messages.ts'
 import { retained } from '../transactions/dedup/exactly-once.ts'
 import type { Claim, Lookup, ReadKeys, ScanKeys, Submit } from '../transactions/messages.ts'
@@ -47,7 +47,10 @@ function submit(context: SessionContext, call: SessionCall, work: SubmitWork): S
 }
 
 function marginOf({ state }: SessionContext, group: string, left: number): number {
-  return Math.max(Math.min(marginMs, left / 4), Math.min(usualMs(state.answerTimes, group), left / 2))
+  return Math.max(
+    Math.min(marginMs, left / 4),
+    Math.min(expectedResponseMs(state.answerTimes, group), left / 2),
+  )
 }
 
 function readKeys(

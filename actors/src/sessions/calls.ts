@@ -2,12 +2,18 @@
  * A call is one message to the leader of one group. It is sent again until it is answered, wherever the leader is by
  * then. Repeating is harmless: reads change nothing, and transactions carry their id (SPEC.md, EX).
  */
-import { isLongerThan, linkTimeoutMs, type NodeId, nodeOf } from '@synod/runtime/protocol'
+import { exceedsEncodedSize, linkTimeoutMs, type NodeId, nodeOf } from '@synod/runtime/protocol'
 import { lastingMark, marked } from '../replicated/cut-mark.ts'
-import { frontDoor } from '../replicated/group.ts'
+import { replicaAddress } from '../replicated/group.ts'
 import type { NotLeader } from '../replicated/not-leader.ts'
-import { sendOver } from '../replicated/relay-routes.ts'
-import { noteAnswer, noteSilence, patienceMs, plainMs, usualMs } from '../retransmission-timer.ts'
+import { sendRouted } from '../replicated/relay-routes.ts'
+import {
+  expectedResponseMs,
+  recordResponse,
+  recordTimeout,
+  retransmissionMs,
+  retryBackoffMs,
+} from '../retransmission-timer.ts'
 import { directoryGroup } from '../sharding/messages.ts'
 import type { Overloaded } from '../transactions/messages.ts'
 import { messageOf } from './call-message.ts'
@@ -82,11 +88,17 @@ export function sendTo(context: SessionContext, call: SessionCall, to: NodeId | 
   if (call.work.kind === 'submit') call.work.unsettled.push(call.send)
   call.sentAt = context.nowMs
   call.jitter = 1 + context.out.random() / 2
-  call.retryAt = call.sentAt + plainMs(call.silent, patience) * call.jitter
+  call.retryAt = call.sentAt + retryBackoffMs(call.silent, patience) * call.jitter
   const { state, out } = context
   const message = marked(messageOf(context, call), lastingMark(state.cut, context.nowMs))
   const mayBeDuplicate = call.silent > 1 || state.detours.over.size > 0
-  sendOver(state.detours, out, frontDoor(to, call.group), message, mayBeDuplicate ? call.number : undefined)
+  sendRouted(
+    state.detours,
+    out,
+    replicaAddress(to, call.group),
+    message,
+    mayBeDuplicate ? call.number : undefined,
+  )
 }
 
 /**
@@ -117,7 +129,7 @@ export function closedUpTo(call: SessionCall, closed: number | undefined): boole
 
 /** The group answered the call, through this node. */
 export function answered(context: SessionContext, call: SessionCall, by: NodeId): void {
-  noteAnswer(context.state.answerTimes, call.group, context.nowMs - call.askedAt, call.silent)
+  recordResponse(context.state.answerTimes, call.group, context.nowMs - call.askedAt, call.silent)
   if (call.target !== by) return
   const { confirmedLeaders } = context.state
   const previous = confirmedLeaders.get(call.group)
@@ -208,7 +220,7 @@ export function waitAfter(
  */
 function isTooLate({ state, nowMs }: SessionContext, { deadlineAt, group, work }: SessionCall): boolean {
   const isSettled = work.kind === 'submit' && work.unsettled.length === 0
-  const usual = isSettled ? Math.min(usualMs(state.answerTimes, group), mostLastSendMs) : 0
+  const usual = isSettled ? Math.min(expectedResponseMs(state.answerTimes, group), mostLastSendMs) : 0
   return deadlineAt - nowMs < Math.max(lastSendMs, usual)
 }
 
@@ -242,15 +254,15 @@ function isInTransit(
   const isBusy = shares.some(share =>
     state.map.groups[share.group]?.members.some(node => waitedMs < 2 * timeoutMs(node)),
   )
-  return isBusy && (target === nodeOf(self) || isLongerThan(largeSubmitBytes, shares))
+  return isBusy && (target === nodeOf(self) || exceedsEncodedSize(largeSubmitBytes, shares))
 }
 
 /** [EX17] Whether the call is with the leader, which may just be slow. Its answer times change while the call waits. */
 function isSlow({ state, nowMs }: SessionContext, call: SessionCall): boolean {
   const { group, silent, sentAt, askedAt, jitter } = call
   if (call.target !== state.leaders.get(group)) return false
-  if (sentAt + patienceMs(state.answerTimes, group, silent, patience) * jitter > nowMs) return true
-  noteSilence(state.answerTimes, group, nowMs - askedAt)
+  if (sentAt + retransmissionMs(state.answerTimes, group, silent, patience) * jitter > nowMs) return true
+  recordTimeout(state.answerTimes, group, nowMs - askedAt)
   return false
 }
 

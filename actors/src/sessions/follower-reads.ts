@@ -2,7 +2,7 @@
 
 import { supports } from '@synod/runtime/protocol'
 import type { FollowerRead } from '../replicated/follower-read.ts'
-import { frontDoor } from '../replicated/group.ts'
+import { replicaAddress } from '../replicated/group.ts'
 import { rulesFor } from '../replicated/machine-host.ts'
 import { hostsReplica } from '../sharding/shard-map.ts'
 import type { ReadKeys, ScanKeys } from '../transactions/messages.ts'
@@ -21,7 +21,7 @@ export function sendLocally(context: SessionContext, call: SessionCall, maxAgeMs
   call.phase = 'local'
   call.retryAt = nowMs + Math.min(localTimeoutMs, (call.deadlineAt - nowMs) / 2)
   const query = messageOf(context, call) as ReadKeys | ScanKeys
-  out.send(frontDoor(state.node, call.group), {
+  out.send(replicaAddress(state.node, call.group), {
     type: 'replica.read',
     query,
     maxAgeMs,

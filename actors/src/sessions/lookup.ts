@@ -5,17 +5,17 @@ import type { Submitted } from '../transactions/messages.ts'
 import type { Outcome } from '../transactions/operations.ts'
 import { txKey } from '../transactions/rows.ts'
 import { unknownKeyspace } from '../transactions/shares.ts'
-import { type Asker, answer } from './caller.ts'
+import { type Caller, respond } from './caller.ts'
 import { answered, closeCall, openCall } from './calls.ts'
 import type { SessionRequest, TransactAnswer } from './messages.ts'
 import { type LookupAsk, openSubmit, type SessionCall, type SessionContext, takeNumber } from './state.ts'
 
 type LookupRequest = Extract<SessionRequest, { type: 'lookup' }>
 
-export function onLookup(context: SessionContext, asker: Asker, request: LookupRequest) {
+export function onLookup(context: SessionContext, asker: Caller, request: LookupRequest) {
   const { state } = context
   const { id, keyspace, key } = request
-  const say = (outcome: Outcome) => answer(asker, { type: 'transacted', id, outcome }, context.out)
+  const say = (outcome: Outcome) => respond(asker, { type: 'transacted', id, outcome }, context.out)
   const group = locate(state.map, keyspace, key)?.group
   if (group === undefined) {
     const detail = unknownKeyspace(state.map, keyspace)
@@ -92,5 +92,5 @@ function endLookup(context: SessionContext, number: number, outcome: Outcome): v
   const asks = openSubmit(state, txKey(ask.id))?.work.asks
   if (asks?.includes(number)) asks.splice(asks.indexOf(number), 1)
   const result: TransactAnswer = { type: 'transacted', id: ask.id, outcome }
-  answer(ask.asker, result, context.out)
+  respond(ask.asker, result, context.out)
 }

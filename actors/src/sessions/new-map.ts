@@ -3,7 +3,7 @@
  * also tells a new map unasked.
  */
 import type { NodeId } from '@synod/runtime/protocol'
-import { frontDoor } from '../replicated/group.ts'
+import { replicaAddress } from '../replicated/group.ts'
 import type { GroupEnds, HasGroupEnded } from '../replicated/group-lifecycle.ts'
 import type { MapAnswer } from '../sharding/messages.ts'
 import type { WrongEpoch } from '../transactions/messages.ts'
@@ -59,7 +59,7 @@ function* staleCalls({ state }: SessionContext): Iterable<SessionCall> {
 /** [RP18] */
 export function onHasGroupEnded({ state, out }: SessionContext, { group, since }: HasGroupEnded): void {
   if (state.map.epoch < since || group in state.map.groups) return
-  out.send(frontDoor(state.node, group), { type: 'replica.ends' } satisfies GroupEnds)
+  out.send(replicaAddress(state.node, group), { type: 'replica.ends' } satisfies GroupEnds)
 }
 
 function replan(context: SessionContext, call: SessionCall) {

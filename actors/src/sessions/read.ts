@@ -3,7 +3,7 @@ import type { NodeId } from '@synod/runtime/protocol'
 import { limits, mebibytes, sizeOf } from '../transactions/limits.ts'
 import type { KeysRead } from '../transactions/messages.ts'
 import { type ByGroup, byGroup } from '../transactions/shares.ts'
-import { type Asker, answer } from './caller.ts'
+import { type Caller, respond } from './caller.ts'
 import { answered, closeCall, heardBy, openCall, troubleOf } from './calls.ts'
 import { noStaleness, timeoutDetail, withPart } from './follower-reads.ts'
 import type { ReadAnswer, SessionRequest } from './messages.ts'
@@ -11,7 +11,7 @@ import { type ReadAsk, type SessionCall, type SessionContext, type Trouble, take
 
 export function onRead(
   context: SessionContext,
-  asker: Asker,
+  asker: Caller,
   request: Extract<SessionRequest, { type: 'read' }>,
 ) {
   const { state } = context
@@ -160,6 +160,6 @@ function endRead(
   say(context, ask.asker, { type: 'read', status, detail })
 }
 
-function say(context: SessionContext, asker: Asker, result: ReadAnswer): void {
-  answer(asker, result, context.out)
+function say(context: SessionContext, asker: Caller, result: ReadAnswer): void {
+  respond(asker, result, context.out)
 }

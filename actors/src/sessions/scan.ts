@@ -3,7 +3,7 @@ import type { NodeId } from '@synod/runtime/protocol'
 import { limits, sizeOfEntry } from '../transactions/limits.ts'
 import type { KeysScanned } from '../transactions/messages.ts'
 import { unknownKeyspace } from '../transactions/shares.ts'
-import { type Asker, answer } from './caller.ts'
+import { type Caller, respond } from './caller.ts'
 import { answered, closeCall, openCall, troubleOf } from './calls.ts'
 import { noStaleness, timeoutDetail, withPart } from './follower-reads.ts'
 import type { ScanAnswer, SessionRequest } from './messages.ts'
@@ -13,7 +13,7 @@ import { type ScanAsk, type SessionCall, type SessionContext, takeNumber } from 
 type Scan = Extract<SessionRequest, { type: 'scan' }>
 type Page = Pick<KeysScanned, 'entries' | 'more'>
 
-export function onScan(context: SessionContext, asker: Asker, request: Scan): void {
+export function onScan(context: SessionContext, asker: Caller, request: Scan): void {
   const number = takeNumber(context.state)
   const deadlineAt = context.nowMs + request.deadlineMs
   const ask: ScanAsk = { kind: 'scan', number, asker, deadlineAt, request, pages: [], missing: 0 }
@@ -60,7 +60,7 @@ export function onKeysScanned(
     ...mergePages(ask.pages, ask.request.limit),
     ...(ask.request.maxAgeMs !== undefined && ask.pages.reduce(withPart, noStaleness)),
   }
-  answer(ask.asker, result, context.out)
+  respond(ask.asker, result, context.out)
 }
 
 /**
@@ -119,7 +119,7 @@ function endScan(
   context.state.asks.delete(ask.number)
   closeCalls(context, ask)
   const result: ScanAnswer = { type: 'scanned', status, detail }
-  answer(ask.asker, result, context.out)
+  respond(ask.asker, result, context.out)
 }
 
 function closeCalls(context: SessionContext, ask: ScanAsk): void {

@@ -12,13 +12,13 @@ import {
 } from '@synod/runtime/protocol'
 import { cutLastsMs, markIn } from '../replicated/cut-mark.ts'
 import type { HasGroupEnded } from '../replicated/group-lifecycle.ts'
-import { arriving } from '../replicated/relay-routes.ts'
-import { firstNumber } from '../request-numbers.ts'
+import { unwrapRelayed } from '../replicated/relay-routes.ts'
+import { firstRequestNumber } from '../request-numbers.ts'
 import type { MapAnswer } from '../sharding/messages.ts'
 import type { ToSession } from '../transactions/messages.ts'
 import { txKey } from '../transactions/rows.ts'
 import { onBulk, onBulkDeadline } from './bulk.ts'
-import { type Asker, answer } from './caller.ts'
+import { type Caller, respond } from './caller.ts'
 import { keepTicking, onLeaderElected, onNotLeader, onOverloaded, onPeer, retryCalls } from './calls.ts'
 import { check, describe } from './invariants.ts'
 import { onLookedUp, onLookup, onLookupDeadline } from './lookup.ts'
@@ -58,13 +58,13 @@ export const session: ActorType<SessionState, SessionMessage, SessionConfig> = {
     answerTimes: new Map(),
     submits: new ChurnMap(),
     mapCall: undefined,
-    firstTag: firstNumber(out.random()),
+    firstTag: firstRequestNumber(out.random()),
     nextNumber: 1,
     ticking: false,
   }),
   receive(state, event, out) {
     const context: SessionContext = { state, nowMs: event.now.monotonicMs, out }
-    const others = arriving(state.detours, event)
+    const others = unwrapRelayed(state.detours, event)
     if (others === undefined) onEvent(context, event)
     else for (const one of others) onEvent(context, one)
     keepTicking(context)
@@ -110,8 +110,8 @@ function isRequest(message: SessionMessage): message is SessionRequest {
   )
 }
 
-function onRequest(context: SessionContext, asker: Asker, request: SessionRequest) {
-  if (request.type === 'routes') return answer(asker, routesOf(context.state), context.out)
+function onRequest(context: SessionContext, asker: Caller, request: SessionRequest) {
+  if (request.type === 'routes') return respond(asker, routesOf(context.state), context.out)
   if (context.state.asks.size >= context.state.limits.asks) return refuse(context, asker, request)
   switch (request.type) {
     case 'transact':
@@ -130,15 +130,19 @@ function onRequest(context: SessionContext, asker: Asker, request: SessionReques
 }
 
 /** [EX10] Requests beyond the limit are refused at once. The refusal is definite. */
-function refuse(context: SessionContext, asker: Asker, request: Exclude<SessionRequest, { type: 'routes' }>) {
+function refuse(
+  context: SessionContext,
+  asker: Caller,
+  request: Exclude<SessionRequest, { type: 'routes' }>,
+) {
   const status = 'overloaded'
   const detail = `${context.state.limits.asks} requests are already waiting at this node`
   if (request.type === 'transact' || request.type === 'lookup') {
     const id = request.id ?? { session: context.state.own.id, sequence: 0 }
-    return answer(asker, { type: 'transacted', id, outcome: { status, detail } }, context.out)
+    return respond(asker, { type: 'transacted', id, outcome: { status, detail } }, context.out)
   }
   const types = { read: 'read', scan: 'scanned', bulk: 'bulkDone' } as const
-  answer(asker, { type: types[request.type], status, detail }, context.out)
+  respond(asker, { type: types[request.type], status, detail }, context.out)
 }
 
 function onAnswer(context: SessionContext, from: NodeId, message: Exclude<SessionMessage, SessionRequest>) {

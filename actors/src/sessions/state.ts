@@ -5,12 +5,12 @@
  */
 import type { Json, NodeId, Outbox } from '@synod/runtime/protocol'
 import type { CutMark } from '../replicated/cut-mark.ts'
-import type { Detours } from '../replicated/relay-routes.ts'
-import type { AnswerTimes } from '../retransmission-timer.ts'
+import type { RelayRoutes } from '../replicated/relay-routes.ts'
+import type { ResponseTimes } from '../retransmission-timer.ts'
 import type { ShardMap } from '../sharding/shard-map.ts'
 import type { Claim, KeysScanned, Share, TxKey } from '../transactions/messages.ts'
 import type { Operation, TxId } from '../transactions/operations.ts'
-import type { Asker } from './caller.ts'
+import type { Caller } from './caller.ts'
 import type { SessionRequest, Staleness } from './messages.ts'
 
 export interface SessionLimits {
@@ -41,7 +41,7 @@ export interface SessionState {
   readonly heardAt: Map<string, number>
   /** The leader of each group by the last election or final response. Unlike `leaders`, it ignores hints. */
   readonly confirmedLeaders: Map<string, NodeId>
-  readonly detours: Detours
+  readonly detours: RelayRoutes
   /** The last cut of which it has heard (../replica/SPEC.md, RP9). */
   cut: CutMark | undefined
   /** Nodes that are away, according to hints. */
@@ -52,7 +52,7 @@ export interface SessionState {
   readonly submits: Map<TxKey, number>
   /** The call that fetches the map, if one is open. */
   mapCall: number | undefined
-  readonly answerTimes: AnswerTimes
+  readonly answerTimes: ResponseTimes
   /** Added to every number that others see: the tags of calls and of their sends. */
   readonly firstTag: number
   /** Numbers asks, calls and sends, from 1. Small numbers are found quickly in maps. */
@@ -72,7 +72,7 @@ export interface OwnSession {
 
 interface AskBase {
   readonly number: number
-  readonly asker: Asker
+  readonly asker: Caller
   readonly deadlineAt: number
 }
 type Value = { readonly value: Json; readonly version: number }

@@ -5,7 +5,7 @@ import type { Operation, Outcome, TxId } from '../transactions/operations.ts'
 import { txKey } from '../transactions/rows.ts'
 import { sharesOf } from '../transactions/shares.ts'
 import { onChunkOutcome } from './bulk.ts'
-import { type Asker, answer } from './caller.ts'
+import { type Caller, respond } from './caller.ts'
 import { answered, closeCall, closedUpTo, heardBy, troubleOf, waitAfter } from './calls.ts'
 import { onTried } from './lookup.ts'
 import type { TransactAnswer } from './messages.ts'
@@ -18,12 +18,12 @@ import {
   takeNumber,
 } from './state.ts'
 import { outcomeAtDeadline, submit, type Transact } from './submit.ts'
-import { closeId, leaveSession } from './transaction-ids.ts'
+import { closeId, rotateSession } from './transaction-ids.ts'
 
-export function onTransact(context: SessionContext, asker: Asker, request: Transact) {
+export function onTransact(context: SessionContext, asker: Caller, request: Transact) {
   const { state } = context
   const id = request.id ?? { session: state.own.id, sequence: 0 }
-  const say = (outcome: Outcome) => answer(asker, { type: 'transacted', id, outcome }, context.out)
+  const say = (outcome: Outcome) => respond(asker, { type: 'transacted', id, outcome }, context.out)
   const shares = planOrRefuse(context, request.operations)
   if ('status' in shares) return say(shares)
   const open = request.id === undefined ? undefined : openSubmit(state, txKey(request.id))
@@ -93,7 +93,7 @@ export function finishSubmit(
 ): void {
   const { state } = context
   closeCall(context, call)
-  if (outcome.status === 'unknown') state.own = leaveSession(state.own, work.id)
+  if (outcome.status === 'unknown') state.own = rotateSession(state.own, work.id)
   else closeId(state.own, work.id)
   for (const number of work.asks) {
     const ask = state.asks.get(number)
@@ -106,7 +106,7 @@ function onOutcome(context: SessionContext, ask: Ask, group: string, id: TxId, o
   if (ask.kind === 'lookup') return onTried(context, ask, outcome)
   context.state.asks.delete(ask.number)
   const result: TransactAnswer = { type: 'transacted', id, outcome }
-  answer(ask.asker, result, context.out)
+  respond(ask.asker, result, context.out)
 }
 
 /** [EX5] If a retry cannot succeed, the call ends before its deadline. */

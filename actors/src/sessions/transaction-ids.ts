@@ -32,7 +32,7 @@ export function closeId(own: OwnSession, id: TxId): void {
 }
 
 /** After an unknown outcome, whose record must remain for lookups. Only a new session's low-water mark can advance. */
-export function leaveSession(own: OwnSession, id: TxId): OwnSession {
+export function rotateSession(own: OwnSession, id: TxId): OwnSession {
   if (id.session !== own.id) return own
   const count = Number(own.id.slice(own.base.length + 1)) + 1
   return { base: own.base, id: `${own.base}.${count}`, nextSequence: 1, open: new Set() }

@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { GroupConfig } from '../replicated/group.ts'
 import { withChange } from './changes.ts'
-import { afterPhase, laterGroup, needlessGroups } from './dynamic-groups.ts'
+import { afterPhase, dynamicGroup, unusedGroups } from './dynamic-groups.ts'
 import { assignments, initialMap } from './initial-map.ts'
 import type { Change } from './messages.ts'
 import { allShards, movingShard, withOpenMoves, withoutPiece } from './moves.ts'
@@ -57,25 +57,25 @@ test('[SH14] a split and a merge change only bounds, and none of a shard that is
 })
 
 test('[SH15] a group that begins gets neither shards nor other members, and no name comes twice', () => {
-  const group = laterGroup(first, model, [n1], {})
+  const group = dynamicGroup(first, model, [n1], {})
   const begins = after(first, { groups: { [group.group]: group } })
   expect(after(begins, { piece: { shard: 'kv.0', group: 'kv.2' } }).epoch).toBe(begins.epoch)
   expect(after(begins, { groups: { 'kv.2': successorOf(group, [n1], {}) } }).epoch).toBe(begins.epoch)
   const gone = after(begins, { ends: 'kv.2' })
   expect([Object.keys(gone.groups), gone.phases]).toEqual([Object.keys(first.groups), undefined])
-  expect(laterGroup(gone, model, [n1], {}).group).toBe('kv.3')
+  expect(dynamicGroup(gone, model, [n1], {}).group).toBe('kv.3')
 })
 
 test('[SH16] only a later group ends that has no shard and gets none, and the tallies of all add up', () => {
   let map = first
   for (const amount of [Number.MAX_SAFE_INTEGER, 2]) {
-    const config = laterGroup(map, model, [n1], {})
+    const config = dynamicGroup(map, model, [n1], {})
     const { group } = config
     const move = { shard: 'kv.0', group }
     map = afterPhase(after(map, { groups: { [group]: config }, moves: [move] }), group, undefined)
     const there = arrived(after(map, { piece: move }))
     const leaving = after(there, { piece: { shard: 'kv.0', group: 'kv.0' } })
-    expect([map, there, leaving].map(needlessGroups)).toEqual([[], [], []])
+    expect([map, there, leaving].map(unusedGroups)).toEqual([[], [], []])
     map = afterPhase(after(arrived(leaving), { ends: group }), group, { 'kv/goods': { in: amount, out: 1 } })
   }
   expect(map.ended).toEqual({ number: 3, tallies: { 'kv/goods': { in: '9007199254740993', out: 2 } } })

@@ -6,7 +6,7 @@ import type { LeaderOutbox, Seat, Store } from '../replicated/state-machine.ts'
 import { storeData } from '../replicated/store/data.ts'
 import { StoreWriter } from '../replicated/store/store.ts'
 import { type DirectoryCommand, directoryMachine, type ManagerState } from './directory.ts'
-import { laterGroup } from './dynamic-groups.ts'
+import { dynamicGroup } from './dynamic-groups.ts'
 import { assignments, initialMap } from './initial-map.ts'
 import type { Change, Changed, DirectoryMessage } from './messages.ts'
 import type { MapKeyspace, ShardMap } from './shard-map.ts'
@@ -216,7 +216,7 @@ describe('the directory', () => {
       leader
         .timer('assign')
         .sent.filter(({ message }) => (message as { type: string }).type === 'replica.begins')
-    order({ groups: { 'kv.2': laterGroup(map, map.groups['kv.0'] as GroupConfig, [n2, n3, n1], {}) } })
+    order({ groups: { 'kv.2': dynamicGroup(map, map.groups['kv.0'] as GroupConfig, [n2, n3, n1], {}) } })
     leader.outbox.take()
     expect(told().map(({ to }) => to)).toEqual(['n2/learner/kv.2', 'n3/learner/kv.2', 'n1/learner/kv.2'])
     answer()

@@ -6,7 +6,7 @@
  * assignment until the group has replicated it (SPEC.md, SH).
  */
 import { type Address, address, type Event, type NodeId, nodeOf, type Request } from '@synod/runtime/protocol'
-import { frontDoor, type GroupConfig } from '../replicated/group.ts'
+import { type GroupConfig, replicaAddress } from '../replicated/group.ts'
 import type { GroupBegins } from '../replicated/group-lifecycle.ts'
 import type { NotLeader } from '../replicated/not-leader.ts'
 import type {
@@ -287,12 +287,12 @@ function sendAssignments(state: ManagerState, seat: Seat, out: Out, to: 'same me
 /** [SH15] */
 function tellMembers(group: GroupConfig, out: Out): void {
   for (const member of group.members)
-    out.send(frontDoor(member, group.group), { type: 'replica.begins', group } satisfies GroupBegins)
+    out.send(replicaAddress(member, group.group), { type: 'replica.begins', group } satisfies GroupBegins)
 }
 
 function sendAssignment(map: ShardMap, group: string, member: NodeId, out: Out): void {
   const assignment = assignments(map).get(group)
-  if (assignment !== undefined) out.send(frontDoor(member, group), { type: 'assign', assignment })
+  if (assignment !== undefined) out.send(replicaAddress(member, group), { type: 'assign', assignment })
 }
 
 function waitingOf(

@@ -13,7 +13,7 @@ export function familyOf(group: string): string {
 const numberOf = (group: string) => Number(group.slice(group.lastIndexOf('.') + 1))
 
 /** A new group like `model`, for the map's next epoch. It prefers its first member. `born`: member → current incarnation. */
-export function laterGroup(
+export function dynamicGroup(
   { epoch, groups, ended }: ShardMap,
   model: GroupConfig,
   members: readonly [NodeId, ...NodeId[]],
@@ -27,7 +27,7 @@ export function laterGroup(
 }
 
 /** The dynamic groups that have no shards, and are not the target of a move. */
-export function needlessGroups(map: ShardMap): readonly string[] {
+export function unusedGroups(map: ShardMap): readonly string[] {
   const parts = allShards(map).flatMap(({ group, source }) => [group, source?.group])
   const needed = new Set([...parts, ...(map.moves ?? []).map(({ group }) => group)])
   const dynamic = Object.values(map.groups).filter(({ since }) => since !== undefined)
@@ -38,7 +38,7 @@ export function needlessGroups(map: ShardMap): readonly string[] {
 
 /** Returns `map` if the group is in use. A group that has not started has nothing to hand over. */
 export function withEnding(map: ShardMap, group: string): ShardMap {
-  if (!needlessGroups(map).includes(group)) return map
+  if (!unusedGroups(map).includes(group)) return map
   return map.phases?.[group] === 'begins' ? withoutGroup(map, group, {}) : withPhase(map, group, 'ends')
 }
 

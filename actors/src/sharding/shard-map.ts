@@ -1,6 +1,6 @@
 /** The map from keys to groups. It is data with an epoch, replicated by the directory group; nodes cache it. */
 import type { NodeId } from '@synod/runtime/protocol'
-import type { Exact } from '../big-integer.ts'
+import type { BigInteger } from '../big-integer.ts'
 import type { GroupConfig } from '../replicated/group.ts'
 
 export interface Shard {
@@ -63,7 +63,7 @@ export interface Move {
   readonly group: string
 }
 /** By `keyspace/measure`: the amounts that came from and went to the outside world. */
-export type Tallies = Readonly<Record<string, { readonly in: Exact; readonly out: Exact }>>
+export type Tallies = Readonly<Record<string, { readonly in: BigInteger; readonly out: BigInteger }>>
 
 /** The replicated group that holds the shard map. */
 export const directoryGroup = 'directory'

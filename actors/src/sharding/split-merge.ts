@@ -6,7 +6,7 @@ import type { MapKeyspace } from './shard-map.ts'
 export function splitAt(name: string, keyspace: MapKeyspace, at: number): MapKeyspace {
   const { shards } = keyspace
   const whole = shards.find(({ from, to }) => from < at && at < to)
-  if (whole === undefined || !rests(keyspace, whole.shard)) return keyspace
+  if (whole === undefined || !isStationary(keyspace, whole.shard)) return keyspace
   let number = 0
   while (shards.some(({ shard }) => shard === `${name}.${number}`)) number++
   const halves = [
@@ -21,7 +21,7 @@ export function mergeAt(keyspace: MapKeyspace, at: number): MapKeyspace {
   const { shards } = keyspace
   const [lower, upper] = [shards.find(({ to }) => to === at), shards.find(({ from }) => from === at)]
   if (lower === undefined || lower.group !== upper?.group) return keyspace
-  if (!rests(keyspace, lower.shard) || !rests(keyspace, upper.shard)) return keyspace
+  if (!isStationary(keyspace, lower.shard) || !isStationary(keyspace, upper.shard)) return keyspace
   return {
     ...keyspace,
     shards: joined(shards.map(one => (one === upper ? { ...one, shard: lower.shard } : one))),
@@ -29,7 +29,7 @@ export function mergeAt(keyspace: MapKeyspace, at: number): MapKeyspace {
 }
 
 /** Whether all of the shard is in one group. */
-export function rests({ shards }: MapKeyspace, name: string): boolean {
+export function isStationary({ shards }: MapKeyspace, name: string): boolean {
   const parts = shards.filter(({ shard }) => shard === name)
   return parts.length === 1 && parts[0]?.source === undefined
 }

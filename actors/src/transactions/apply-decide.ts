@@ -7,7 +7,7 @@ import { supports } from '@synod/runtime/protocol'
 import type { ApplyContext, Store } from '../replicated/state-machine.ts'
 import { applyWrites, type Measures } from './changes.ts'
 import type { Abort, AbortResult, Decide, Decision, Execute, NumberedResult, Refuse } from './commands.ts'
-import { hasRoom, keepAnswer, recordBytes } from './dedup/capacity.ts'
+import { addRetainedBytes, hasCapacity, recordBytes } from './dedup/capacity.ts'
 import { isExpired, record, recorded } from './dedup/exactly-once.ts'
 import { evaluate } from './evaluate.ts'
 import { roomFor } from './limits.ts'
@@ -48,7 +48,7 @@ export function applyDecide(
   const outcome = { status: 'committed', results: inOrder(own.results, votes) } as const
   if (
     supports(context.rules, 'storageLimits') &&
-    !hasRoom(store, outcome, command.retainMs !== undefined, context.rules)
+    !hasCapacity(store, outcome, command.retainMs !== undefined, context.rules)
   ) {
     return { status: 'overloaded' }
   }
@@ -98,7 +98,7 @@ export function applyAbort(store: Store, command: Abort, context: ApplyContext):
       // [EO10]
       const isKeyed = retainMs !== undefined && supports(context.rules, 'fullRetention')
       const retainUntilMs = isKeyed ? context.timeMs + retainMs : before?.retainUntilMs
-      if (isKeyed) keepAnswer(store, recordBytes - (before?.bytes ?? 0))
+      if (isKeyed) addRetainedBytes(store, recordBytes - (before?.bytes ?? 0))
       table.records(store).put(tx, {
         ...closing,
         ...(retainUntilMs !== undefined && { retainUntilMs, bytes: recordBytes }),

@@ -6,7 +6,7 @@ import type { ApplyContext, Store } from '../replicated/state-machine.ts'
 import type { AssignShards, Forget, ForgetResult } from './commands.ts'
 import { dropRecord, expireResult, mayExpireResult } from './dedup/capacity.ts'
 import { defaultRetentionMs, isExpired, mayExpire } from './dedup/exactly-once.ts'
-import { enterLedger } from './dedup/expired-ids.ts'
+import { recordExpiredId } from './dedup/expired-ids.ts'
 import { assignmentOf, rowKey, table, txId, type UnfinishedRow } from './rows.ts'
 
 /**
@@ -27,7 +27,7 @@ export function applyForget(store: Store, command: Forget, context: ApplyContext
     const record = table.records(store).get(tx)
     if (record === undefined || !mayExpire(store, tx, record, context)) continue
     dropRecord(store, txId(tx), record)
-    if (!isExpired(store, txId(tx), tx)) enterLedger(store, tx)
+    if (!isExpired(store, txId(tx), tx)) recordExpiredId(store, tx)
     forgotten += 1
   }
   for (const tx of command.tombstones) {
@@ -59,7 +59,7 @@ function closeSession(store: Store, session: string, context: ApplyContext): num
   const known = table.sessions(store).get(session)
   if (known === undefined || known.timeMs + defaultRetentionMs > context.timeMs) return 0
   table.sessions(store).delete(session)
-  enterLedger(store, session)
+  recordExpiredId(store, session)
   return 1
 }
 

@@ -1,19 +1,19 @@
 /** A summary of a shard's store, by which the running cluster is verified. Counts everything: O(values). */
 import type { Json } from '@synod/runtime/protocol'
-import { type Exact, plus } from '../big-integer.ts'
+import { type BigInteger, plus } from '../big-integer.ts'
 import type { ReadonlyStore } from '../replicated/state-machine.ts'
 import { namesIn } from '../replicated/store/store.ts'
 import type { Walk } from '../replicated/store/walk.ts'
 import type { Measures } from './changes.ts'
 import { afterPrefix, assignmentOf, rowKey, type TallyRow, table } from './rows.ts'
 
-type Totals = Record<string, Record<string, Exact>>
+type Totals = Record<string, Record<string, BigInteger>>
 export interface Audit {
   readonly epoch: number
   /** The number of values in each keyspace. */
   readonly values: Readonly<Record<string, number>>
   /** Keyspace → measure → sum over its values. */
-  readonly held: Readonly<Record<string, Readonly<Record<string, Exact>>>>
+  readonly held: Readonly<Record<string, Readonly<Record<string, BigInteger>>>>
   /** Keyspace → measure → amounts that came from and went to the outside world. */
   readonly tallies: Readonly<Record<string, Readonly<Record<string, TallyRow>>>>
   readonly prepared: number

@@ -25,7 +25,7 @@ export interface ChangeListener {
   indexes?(): readonly IndexDefinition[]
 }
 
-export function telling(machine: StateMachine, listener: ChangeListener): StateMachine {
+export function withChangeListener(machine: StateMachine, listener: ChangeListener): StateMachine {
   let last = Number.NaN
   return {
     ...machine,

@@ -1,6 +1,6 @@
 /** A client of fake groups. It plans by hash, follows leaders and sends again: a small version of a session. */
 import { type Address, address, nodeId } from '@synod/runtime/protocol'
-import { frontDoor, type GroupConfig } from '../replicated/group.ts'
+import { type GroupConfig, replicaAddress } from '../replicated/group.ts'
 import { placement } from '../sharding/shard-map.ts'
 import type { Measures } from './changes.ts'
 import { FakeGroups } from './fake-groups.fixture.ts'
@@ -97,7 +97,7 @@ export function openFake(random: () => number, measures: Measures = {}) {
       const group = shares[0]?.group ?? ''
       const node =
         sends++ === 0 || random() < 0.7 ? groups.group(group).leader.node : nodes[Math.floor(random() * 3)]
-      if (node !== undefined) groups.send(self, frontDoor(node, group), submit)
+      if (node !== undefined) groups.send(self, replicaAddress(node, group), submit)
       if (options.once !== true) groups.after(300, send)
     }
     send()
@@ -109,7 +109,7 @@ export function openFake(random: () => number, measures: Measures = {}) {
     readers.set(message.tag, answer => {
       result.answer ??= answer
     })
-    groups.send(self, frontDoor(groups.group(group).leader.node, group), message)
+    groups.send(self, replicaAddress(groups.group(group).leader.node, group), message)
     return result
   }
 

@@ -4,7 +4,7 @@
  * contract of replicated groups allows.
  */
 import { type Address, decode, type Event, encode, type NodeId, nodeOf } from '@synod/runtime/protocol'
-import { frontDoor, type GroupConfig } from '../replicated/group.ts'
+import { type GroupConfig, replicaAddress } from '../replicated/group.ts'
 import { currentRules } from '../replicated/machine-host.ts'
 import type { Applied, LeaderOutbox, Seat } from '../replicated/state-machine.ts'
 import { type StoreData, storeData } from '../replicated/store/data.ts'
@@ -171,7 +171,7 @@ export class FakeGroups extends FakeNetwork {
   }
 
   #outbox(group: FakeGroup, leader: Leader): LeaderOutbox<Command> {
-    const self = frontDoor(leader.node, group.config.group)
+    const self = replicaAddress(leader.node, group.config.group)
     return {
       timeMs: this.#now(leader.node).wallMs,
       propose: command => this.#propose(group, leader, encode(command)),

@@ -3,7 +3,7 @@
  * are applied when the test says so. Every key lies in this group, and the test plays the other groups.
  */
 import { type Address, address, nodeId, type Request } from '@synod/runtime/protocol'
-import { frontDoor, type GroupConfig } from '../replicated/group.ts'
+import { type GroupConfig, replicaAddress } from '../replicated/group.ts'
 import { currentRules } from '../replicated/machine-host.ts'
 import type { LeaderOutbox, Seat } from '../replicated/state-machine.ts'
 import { storeData } from '../replicated/store/data.ts'
@@ -25,7 +25,7 @@ const config = (group: string): GroupConfig => ({
   preferred: nodeId('n1'),
 })
 const groups = Object.fromEntries(['kv.0', 'kv.1', 'kv.2'].map(group => [group, config(group)]))
-export const leaderOf = (group: string, node = 'n1'): Address => frontDoor(nodeId(node), group)
+export const leaderOf = (group: string, node = 'n1'): Address => replicaAddress(nodeId(node), group)
 
 export type Bench = ReturnType<typeof leaderBench>
 interface Sent {

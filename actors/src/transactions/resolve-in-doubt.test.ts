@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { add, copiesOf, elsewhere, here, type OneShard, oneShard, put } from './one-shard.fixture.ts'
-import { settle } from './resolve-in-doubt.ts'
+import { resolveInDoubt } from './resolve-in-doubt.ts'
 
 /** Ten are moved from a group that prepares to the one that decides. */
 function transfer(isDecided: boolean): { readonly from: OneShard; readonly to: OneShard } {
@@ -11,7 +11,7 @@ function transfer(isDecided: boolean): { readonly from: OneShard; readonly to: O
   if (vote?.vote !== 'yes') throw new Error('it refuses')
   const votes = [{ group: here, prepared: vote.prepared, results: [] }]
   if (isDecided) to.decide('t:1', [add('b', 10)], { votes })
-  settle(copiesOf({ [here]: from, [elsewhere]: to }), { epoch: 1, keyspaces: {}, groups: {} })
+  resolveInDoubt(copiesOf({ [here]: from, [elsewhere]: to }), { epoch: 1, keyspaces: {}, groups: {} })
   return { from, to }
 }
 

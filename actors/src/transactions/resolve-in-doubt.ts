@@ -9,11 +9,14 @@ import { addTallies, endMove, type ShardCopy, type ShardPlaces } from './migrati
 import { table } from './rows.ts'
 
 /** `copies`: by group. Also completes a running shard move, and gives the map's tallies to one group (TX38). */
-export function settle(copies: ReadonlyMap<string, ShardCopy>, map: ShardMap): ShardPlaces {
-  return atOnce(settleInSteps(copies, map))
+export function resolveInDoubt(copies: ReadonlyMap<string, ShardCopy>, map: ShardMap): ShardPlaces {
+  return atOnce(resolveInDoubtInSteps(copies, map))
 }
 
-export function* settleInSteps(copies: ReadonlyMap<string, ShardCopy>, map: ShardMap): Walk<ShardPlaces> {
+export function* resolveInDoubtInSteps(
+  copies: ReadonlyMap<string, ShardCopy>,
+  map: ShardMap,
+): Walk<ShardPlaces> {
   for (const { group, store } of copies.values()) {
     for (const [tx, { attempt, coordinator, prepared }] of [...table.prepared(store).scan()]) {
       const home = copies.get(coordinator)

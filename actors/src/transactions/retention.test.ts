@@ -1,6 +1,6 @@
 /** Retention of idempotency keys in a group that is short of capacity. */
 import { expect, test } from 'vitest'
-import { answerCapacity, tightRetentionMs as hourMs, recordBytes } from './dedup/capacity.ts'
+import { dedupCapacity, tightRetentionMs as hourMs, recordBytes } from './dedup/capacity.ts'
 import { idempotencyFigures } from './leader/status.ts'
 import { type Bench, client, leaderBench, submit } from './leader-bench.fixture.ts'
 import { limits } from './limits.ts'
@@ -50,7 +50,7 @@ test.each([
   [2, []],
   [3, ['r/key:1']],
 ])('[EO6, RM10] an early removal applies only below level 3: level %i', (rules, remaining) => {
-  const shard = oneShard({}, rowsWith(answerCapacity(rules) / 2))
+  const shard = oneShard({}, rowsWith(dedupCapacity(rules) / 2))
   shard.execute('key:1', [put('a', 1)], keyed)
   shard.clock.timeMs += hourMs
   shard.apply({ ...forget, records: ['key:1'] }, rules)
@@ -58,7 +58,7 @@ test.each([
 })
 
 test.each([2, 3])('[EO6] at capacity, level %i rejects new keys and answers retries', level => {
-  const bench = leaderBench({ level, rows: rowsWith(answerCapacity(level) - recordBytes) })
+  const bench = leaderBench({ level, rows: rowsWith(dedupCapacity(level) - recordBytes) })
   const first = send(bench, small)
   expect(send(bench, large)).toMatchObject({
     type: 'overloaded',
@@ -67,7 +67,7 @@ test.each([2, 3])('[EO6] at capacity, level %i rejects new keys and answers retr
   expect(send(bench, small)).toEqual(first)
   expect(figuresOf(bench)).toMatchObject({
     idempotencyRejections: 1,
-    idempotencyBytes: answerCapacity(level),
+    idempotencyBytes: dedupCapacity(level),
   })
 })
 

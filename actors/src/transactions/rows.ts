@@ -1,7 +1,7 @@
 /** The rows of a shard's store, with typed access. Values are frozen: to change one, put a new one. */
 
 import type { Json } from '@synod/runtime/protocol'
-import type { Exact } from '../big-integer.ts'
+import type { BigInteger } from '../big-integer.ts'
 import type { Pending } from '../concurrency/escrow.ts'
 import type { Age } from '../concurrency/waiting.ts'
 import type { ReadonlyStore, ReadonlyTable, Store, Table } from '../replicated/state-machine.ts'
@@ -70,8 +70,8 @@ export interface SessionRow {
 }
 /** `tally/<keyspace>/<measure>`: the amounts that came from and went to the outside world. */
 export interface TallyRow {
-  readonly in: Exact
-  readonly out: Exact
+  readonly in: BigInteger
+  readonly out: BigInteger
 }
 
 /** The row `arrival`: how far the rows of a shard that moves have come to this group (SH11). */

@@ -9,7 +9,7 @@ import {
   type Start,
 } from '@synod/runtime/protocol'
 import type { Abstention } from '../replicated/abstention.ts'
-import type { Lives } from '../replicated/incarnations.ts'
+import type { Incarnations } from '../replicated/incarnations.ts'
 import type { LogConfig } from '../replicated/log.ts'
 import type { Backpressure } from '../replicated/log-backpressure.ts'
 import { compactionPoint } from '../replicated/log-compaction.ts'
@@ -38,7 +38,7 @@ export interface LogState extends Abstention, Backpressure {
   readonly entries: Map<number, Entry>
   base: number
   op: number
-  lives: Lives
+  lives: Incarnations
   /** False from a loss of durable state until recovery completes. */
   votes: boolean
   hasEnded: boolean
@@ -120,7 +120,7 @@ export function loadLog(start: Start<LogConfig>, rows: Rows, out: Outbox): LogSt
   const votes = !start.amnesiac || intactIn.includes(start.incarnation)
   return {
     ...{ member, view, lastNormal, entries, base, op, votes, commit, bytes, eviction },
-    lives: (rows.get('lives') as Lives | undefined) ?? {},
+    lives: (rows.get('lives') as Incarnations | undefined) ?? {},
     hasEnded: hasEnded(rows),
     matched: votes && lastNormal === view ? op : commit,
     announced: 0,

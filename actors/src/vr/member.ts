@@ -1,7 +1,7 @@
 /** The fixed configuration of one member, and the mapping from views to primaries. */
 import { type Address, address, type NodeId, type Outbox, type Start } from '@synod/runtime/protocol'
-import { frontDoor, type GroupConfig, logName, majority } from '../replicated/group.ts'
-import { type Lives, lifeOf } from '../replicated/incarnations.ts'
+import { type GroupConfig, logName, majority, replicaAddress } from '../replicated/group.ts'
+import { type Incarnations, incarnationNumber } from '../replicated/incarnations.ts'
 import type { FormerLog, FromLog, LogConfig, Term } from '../replicated/log.ts'
 import { type LogTuning, resolveTuning } from '../replicated/log-tuning.ts'
 import type { LogMessage, PrimaryMessage, Vote } from './messages.ts'
@@ -27,13 +27,13 @@ export function memberOf({ node, incarnation, config: { group, tuning, after } }
   return {
     node,
     incarnation,
-    life: lifeOf(incarnation),
+    life: incarnationNumber(incarnation),
     config: group,
     others: group.members.filter(other => other !== node),
     quorum: majority(group.members.length),
     after,
     tuning: resolveTuning(tuning),
-    replica: frontDoor(node, group.group),
+    replica: replicaAddress(node, group.group),
     actors: new Map(
       group.members.map(one => [
         one,
@@ -64,7 +64,7 @@ export function termOf(member: Member, view: number): Term {
 }
 
 /** [VR9] Removes the votes that members cast before they lost their durable state. */
-export function dropStaleVotes(votes: Map<NodeId, Pick<Vote, 'life'>>, lives: Lives): void {
+export function dropStaleVotes(votes: Map<NodeId, Pick<Vote, 'life'>>, lives: Incarnations): void {
   for (const [node, { life }] of votes) if (life < (lives[node] ?? 0)) votes.delete(node)
 }
 

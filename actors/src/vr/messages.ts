@@ -1,7 +1,7 @@
 /** The messages of Viewstamped Replication. `op` is the paper's op-number, which the log contract calls a slot. */
 import type { Delays, Json, NodeId } from '@synod/runtime/protocol'
 import type { Abstain } from '../replicated/abstention.ts'
-import type { Lives } from '../replicated/incarnations.ts'
+import type { Incarnations } from '../replicated/incarnations.ts'
 import type { ToLead, ToLog } from '../replicated/log.ts'
 
 export interface Entry {
@@ -13,7 +13,7 @@ export interface Entry {
 /** [VR9] The sender's life, and the lives of the members that it knows to have recovered. */
 export interface Vote {
   readonly life: number
-  readonly lives: Lives
+  readonly lives: Incarnations
 }
 
 /** Describes a log without its entries. */

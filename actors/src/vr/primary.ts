@@ -17,7 +17,7 @@ import {
 } from '@synod/runtime/protocol'
 import { type Abstention, abstain, abstainsFrom } from '../replicated/abstention.ts'
 import { nextValue } from '../replicated/batching.ts'
-import { type Lives, mergeLives } from '../replicated/incarnations.ts'
+import { type Incarnations, mergeIncarnations } from '../replicated/incarnations.ts'
 import type { LogConfig } from '../replicated/log.ts'
 import { eraseLog, hasEnded } from '../replicated/log-lifecycle.ts'
 import { encodeBatch, rulesFor } from '../replicated/machine-host.ts'
@@ -60,7 +60,7 @@ interface Leading {
   readonly inFlight: Map<number, number>
   bytesInFlight: number
   readonly progress: Map<NodeId, Progress>
-  lives: Lives
+  lives: Incarnations
   /** The leader side that proposed last, and its pending commands and read tokens. */
   side: number
   waiting: unknown[]
@@ -305,7 +305,7 @@ function onAcknowledged(
     tick: leading.ticks,
     delays: message.type === 'commitOk' ? message.delays : known?.delays,
   })
-  leading.lives = mergeLives(leading.lives, message.lives)
+  leading.lives = mergeIncarnations(leading.lives, message.lives)
   dropStaleVotes(progress, leading.lives)
   while (reads[0] !== undefined && reads[0].round <= reachedByQuorum(leading, 'round')) {
     const { side, tokens, chosen } = reads[0]

@@ -3,7 +3,7 @@
  * (§4.3) and a backup that is behind (§5.2).
  */
 import { linkTimeoutMs, type NodeId, type Now, type Outbox } from '@synod/runtime/protocol'
-import { type Lives, mergeLives } from '../replicated/incarnations.ts'
+import { type Incarnations, mergeIncarnations } from '../replicated/incarnations.ts'
 import { pausesFetching, recordFetched } from '../replicated/log-backpressure.ts'
 import {
   advanceCommit,
@@ -22,8 +22,8 @@ import { causeOf, enterView, nominate, reportFollowing, resetTimeout, resign } f
 /** A recovering member selects another source after this many ticks without a usable response. */
 const maxIdleTicks = 20
 
-function learnLives(state: LogState, reported: Lives, out: Outbox): void {
-  const lives = mergeLives(state.lives, reported)
+function learnLives(state: LogState, reported: Incarnations, out: Outbox): void {
+  const lives = mergeIncarnations(state.lives, reported)
   if (lives !== state.lives) out.save('lives', lives)
   state.lives = lives
 }

@@ -5,7 +5,7 @@ import { Room, Visitor } from './actors.ts'
 import { routes } from './routes.ts'
 
 test('a page sees messages and visitors, who leave half a minute after their last sign', () =>
-  play([Room, Visitor], async ({ apps: [app, other], outside }) => {
+  play([Room, Visitor], async ({ apps: [app, other], environment }) => {
     const send = (method: string, path: string, body = {}) =>
       routes(app).request(path, { method, ...(method === 'POST' && { body: JSON.stringify(body) }) })
     const { body } = await routes(other).request('/lobby/live')
@@ -22,7 +22,7 @@ test('a page sees messages and visitors, who leave half a minute after their las
       actors: [{ key: 'lobby/ann', state: { isHere } }],
     })
     expect(await next()).toMatchObject(visitor(true))
-    await outside.sleep(20_000)
+    await environment.sleep(20_000)
     await send('POST', '/lobby/messages', { by: 'ann', text: 'hello' })
     expect(await next()).toMatchObject({ actors: [{ state: { messages: [{ by: 'ann', text: 'hello' }] } }] })
     expect((await send('POST', '/lobby/messages', { by: 'ann', text: '' })).status).toBe(400)

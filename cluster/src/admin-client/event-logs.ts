@@ -1,12 +1,12 @@
 /** Fetches the event logs of all nodes and the launcher. */
 import type { Block } from '@synod/runtime/recording'
 import { keyOf } from '../recording/event-log/notes.ts'
-import { fetchLauncherTape, fetchRecordings } from './fetch-recordings.ts'
+import { fetchLauncherEventLog, fetchRecordings } from './fetch-recordings.ts'
 import type { FoundCluster } from './find-cluster.ts'
 
-export async function fetchTapes(found: FoundCluster, fromMs: number): Promise<Block[]> {
+export async function fetchEventLogs(found: FoundCluster, fromMs: number): Promise<Block[]> {
   const [launcher, nodes] = await Promise.all([
-    fetchLauncherTape(found, fromMs),
+    fetchLauncherEventLog(found, fromMs),
     fetchRecordings(found, () => ({ file: 'tape', fromMs })),
   ])
   // Loaded on demand, because other commands read no recording.

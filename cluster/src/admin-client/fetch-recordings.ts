@@ -36,7 +36,7 @@ export async function fetchRecordings(
 }
 
 /** The launcher's own tape. */
-export function fetchLauncherTape(
+export function fetchLauncherEventLog(
   found: FoundCluster,
   fromMs: number,
   toMs?: number,

@@ -1,12 +1,12 @@
 /** One more node, which joins a cluster while the others serve: the launcher starts it, or somebody on another machine. */
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ShardMap } from '@synod/actors'
-import { oldestLevel } from '@synod/runtime/host'
+import { oldestClusterVersion } from '@synod/runtime/host'
 import { type NodeId, supports } from '@synod/runtime/protocol'
 import { clusterLine } from '../config/command.ts'
 import type { NodeStatus } from '../launcher/node-process.ts'
 import type { NodeOrder } from '../node/members/nodes.ts'
-import type { NodeNow } from '../node/status/node-status.ts'
+import type { NodeStatusReport } from '../node/status/node-status.ts'
 import { hasMajority, takesPart } from '../overview/majority.ts'
 import type { Overview } from '../overview/overview.ts'
 import { Failure } from '../process/failure.ts'
@@ -53,9 +53,9 @@ export async function requireReadReplicas(found: FoundCluster): Promise<void> {
   // A new cluster reaches its level a few seconds after it has started.
   const deadlineMs = performance.now() + electionMs
   for (;;) {
-    const { level } = await askAny<NodeNow>(found, '/now')
+    const { level } = await askAny<NodeStatusReport>(found, '/now')
     if (level !== undefined && supports(level.level, 'readReplicas')) return
-    if (level?.level !== oldestLevel || level.next !== undefined || performance.now() > deadlineMs) {
+    if (level?.level !== oldestClusterVersion || level.next !== undefined || performance.now() > deadlineMs) {
       throw new Failure(
         'read replicas require release 0.3.0 on all nodes, so no node was added; finalize the upgrade first (this disables rollback): synod upgrade --confirm',
       )

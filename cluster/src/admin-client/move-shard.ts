@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { partsOf, type ShardMap } from '@synod/actors'
 import { clusterLine } from '../config/command.ts'
 import type { MoveBegun, MoveOrder } from '../node/shards/move.ts'
-import { moveNow } from '../node/status/move-progress.ts'
+import { moveProgress } from '../node/status/move-progress.ts'
 import { moveText } from '../overview/progress.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { listed } from '../text/format.ts'
@@ -28,7 +28,7 @@ export async function moveShard(
   const { shard, group } = begun
   for (let last = ''; ; await pause(lookMs)) {
     const map = await presentMap(found)
-    const now = map.moves?.some(move => move.shard === shard) ? moveNow(map) : undefined
+    const now = map.moves?.some(move => move.shard === shard) ? moveProgress(map) : undefined
     if (now === undefined) {
       const groups = [...new Set(partsOf(map, shard).map(part => part.group))]
       if (groups.every(one => one === group))

@@ -8,7 +8,7 @@ import {
   type RequestQuery,
 } from '../recording/find-requests.ts'
 import { answered, askAll, type NodeAnswer } from './ask-nodes.ts'
-import { fetchLauncherTape, fetchRecordings, type RecordingsRequest } from './fetch-recordings.ts'
+import { fetchLauncherEventLog, fetchRecordings, type RecordingsRequest } from './fetch-recordings.ts'
 import { type FoundCluster, findCluster, type WhereOptions } from './find-cluster.ts'
 
 export interface Found extends FoundRequests {
@@ -77,7 +77,7 @@ export class RecordedCluster implements Recorded {
       const span = { fromMs: fromMs + offsetMs, toMs: toMs + offsetMs }
       return { file, ...span, ...(mostBytes !== undefined && { mostBytes }) }
     }
-    const launcher = fetchLauncherTape(this.#found, fromMs, toMs)
+    const launcher = fetchLauncherEventLog(this.#found, fromMs, toMs)
     const parts = await Promise.all([
       fetchRecordings(this.#found, asked('kept')),
       fetchRecordings(this.#found, asked('values')),

@@ -1,11 +1,11 @@
 /** The order of a restart's steps. On real nodes an election can change the leaders at any time, so these are scripted. */
 import { afterEach, expect, test, vi } from 'vitest'
 import * as running from '../launcher/running.ts'
-import type { LeadOrder } from '../node/admin/leadership.ts'
+import type { LeadershipRequest } from '../node/admin/leadership.ts'
 import * as processes from '../process/process-id.ts'
 import * as http from './find-cluster.ts'
 import * as observer from './observer.ts'
-import { restartInTurn, restartNode } from './rolling-restart.ts'
+import { restartNode, rollingRestart } from './rolling-restart.ts'
 
 afterEach(() => vi.restoreAllMocks())
 
@@ -33,7 +33,7 @@ test('a node transfers its leadership to the most current replica before its res
   })
   vi.spyOn(http, 'getJson').mockResolvedValue({})
   vi.spyOn(http, 'request').mockImplementation(async (url, options) => {
-    const order = options.body as LeadOrder | undefined
+    const order = options.body as LeadershipRequest | undefined
     steps.push(order === undefined ? url : `${order.group} to ${order.node}`)
     return new Response() as never
   })
@@ -52,7 +52,7 @@ function voterWithPausedReadReplicas() {
 }
 
 test('read replicas do not count toward the three nodes of a rolling restart', async () => {
-  await expect(restartInTurn(voterWithPausedReadReplicas(), 'data', vi.fn())).rejects.toThrow(
+  await expect(rollingRestart(voterWithPausedReadReplicas(), 'data', vi.fn())).rejects.toThrow(
     'stop and start the cluster',
   )
 })

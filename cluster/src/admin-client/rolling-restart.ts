@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ClusterView } from '../launcher/http.ts'
 import { type RunningCluster, type RunningNodeEntry, readRunning } from '../launcher/running.ts'
-import type { LeadOrder } from '../node/admin/leadership.ts'
-import type { NodeNow } from '../node/status/node-status.ts'
-import { verdictOf } from '../overview/health/status.ts'
-import type { Judged, Overview } from '../overview/overview.ts'
+import type { LeadershipRequest } from '../node/admin/leadership.ts'
+import type { NodeStatusReport } from '../node/status/node-status.ts'
+import { healthStatusOf } from '../overview/health/status.ts'
+import type { HealthInput, Overview } from '../overview/overview.ts'
 import { isConverting } from '../process/conversion-marker.ts'
 import { Failure } from '../process/failure.ts'
 import { isAlive, type ProcessId, signal } from '../process/process-id.ts'
@@ -20,7 +20,7 @@ const readyWithinMs = 180_000
 const pollMs = 200
 
 /** Restarts `found.nodes`, except read replicas that are down. Throws `Failure` as soon as a process does not come back. */
-export async function restartInTurn(
+export async function rollingRestart(
   found: FoundCluster,
   data: string,
   report: (line: string) => void,
@@ -70,7 +70,7 @@ export async function restartDashboard(found: FoundCluster, data: string): Promi
 
 /** Transfers the node's leaderships away for the restart, and back afterwards. */
 export async function restartNode(found: FoundCluster, data: string, id: string): Promise<void> {
-  const overview = await untilFine(found, `before the restart of ${id}`)
+  const overview = await untilHealthy(found, `before the restart of ${id}`)
   if (isDownReadReplica(overview, id)) {
     throw new Failure(
       `the read replica ${id} is not ready, so it was not restarted; repeat the command when it is ready or stopped`,
@@ -81,7 +81,7 @@ export async function restartNode(found: FoundCluster, data: string, id: string)
   const led = Object.entries(groups).flatMap(([group, { leader }]) => (leader === id ? [group] : []))
   for (const group of led) await transferLeadership(found, group, successor(groups, group, id))
   await restartProcess(data, id)
-  await untilFine(found, `after the restart of ${id}`, id, join(data, id))
+  await untilHealthy(found, `after the restart of ${id}`, id, join(data, id))
   // [ND21] The status reports a lagging replica only after two seconds.
   const readyz = `${found.nodes.find(node => node.id === id)?.url}/readyz`
   await until(`${id} has caught up`, async () => (await request(readyz, { token: found.token })).ok)
@@ -90,7 +90,7 @@ export async function restartNode(found: FoundCluster, data: string, id: string)
 
 /** A running node keeps its previous certificate if the files are invalid, but it cannot start with them. */
 async function requireUsableCertificate(found: FoundCluster, id: string): Promise<void> {
-  const { tls } = await askOne<Pick<NodeNow, 'tls'>>(found, id, '/status')
+  const { tls } = await askOne<Pick<NodeStatusReport, 'tls'>>(found, id, '/status')
   if (tls?.reloadError === undefined) return
   throw new Failure(
     `${id} was not restarted, because it could not start again: ${tls.reloadError}; correct the files, and repeat the command`,
@@ -130,7 +130,7 @@ function successor(groups: Overview['groups'], group: string, leader: string): s
 /** Spares requests the wait for failure detection. Retries, because a restarted member may lack recent slots. */
 function transferLeadership({ nodes, token }: FoundCluster, group: string, to: string): Promise<void> {
   const url = `${nodes.find(({ id }) => id === to)?.url}/admin/leads`
-  const order: LeadOrder = { group, node: to }
+  const order: LeadershipRequest = { group, node: to }
   return until(`${to} leads ${group}`, async () => {
     const { ok } = await request(url, { method: 'POST', body: order, token })
     return ok
@@ -138,7 +138,7 @@ function transferLeadership({ nodes, token }: FoundCluster, group: string, to: s
 }
 
 /** Ignores read replicas other than `restarted`, because no quorum depends on them. */
-export async function untilFine(
+export async function untilHealthy(
   found: FoundCluster,
   when: string,
   restarted?: string,
@@ -152,7 +152,8 @@ export async function untilFine(
       // Failing backups, alerts and checks do not make a restart unsafe, and a restart may be their remedy.
       const { backup: _backup, alerts: _alerts, proof: _proof, verdict, ...availability } = overview
       return (
-        verdict.level === 'fine' || verdictOf(withoutReadReplicas(availability, restarted)).level === 'fine'
+        verdict.level === 'fine' ||
+        healthStatusOf(withoutReadReplicas(availability, restarted)).level === 'fine'
       )
     },
     folder,
@@ -160,7 +161,7 @@ export async function untilFine(
   return overview
 }
 
-function withoutReadReplicas(overview: Judged, except: string | undefined): Judged {
+function withoutReadReplicas(overview: HealthInput, except: string | undefined): HealthInput {
   const nodes = Object.entries(overview.nodes).filter(([id, node]) => id === except || !node.readReplica)
   return { ...overview, nodes: Object.fromEntries(nodes) }
 }

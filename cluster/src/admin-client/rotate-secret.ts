@@ -5,7 +5,13 @@ import type { RotationProgress } from '../launcher/secrets.ts'
 import { Failure } from '../process/failure.ts'
 import { currentMembers } from './current-members.ts'
 import { answerOf, type FoundCluster, findCluster, request } from './find-cluster.ts'
-import { countVoters, restartDashboard, restartNode, restartProcess, untilFine } from './rolling-restart.ts'
+import {
+  countVoters,
+  restartDashboard,
+  restartNode,
+  restartProcess,
+  untilHealthy,
+} from './rolling-restart.ts'
 
 const stepNames = ['accept the old and the new secret', 'send the new secret', 'accept only the new secret']
 
@@ -39,7 +45,7 @@ async function runStep(data: string, step: number, report: (line: string) => voi
     else await restartProcess(data, id)
     report(`  ${id} restarted`)
   }
-  await untilFine(found, `after step ${step}`)
+  await untilHealthy(found, `after step ${step}`)
 }
 
 /** Uses the folder's current token, because one in `SYNOD_TOKEN` may become invalid on the way. */

@@ -1,7 +1,7 @@
 /** Writes the recordings of all nodes into one file (runtime/src/recorder/SPEC.md). */
 import { closeSync, openSync, renameSync, rmSync, writeSync } from 'node:fs'
 import { readBlocks } from '@synod/runtime/recording'
-import { fetchLauncherTape, fetchRecordings } from './fetch-recordings.ts'
+import { fetchLauncherEventLog, fetchRecordings } from './fetch-recordings.ts'
 import type { FoundCluster } from './find-cluster.ts'
 
 export interface SavedRecording {
@@ -32,7 +32,7 @@ export async function saveRecording(
   const shortened: Record<string, number> = {}
   const missing = new Set<string>()
   try {
-    const own = await fetchLauncherTape(found, fromMs)
+    const own = await fetchLauncherEventLog(found, fromMs)
     if (own !== undefined) write(own)
     // One kind after the other, so that at most one file of each node is in memory.
     for (const file of files) {

@@ -8,7 +8,7 @@ import type { Update } from './watch/watch.ts'
 
 export interface Cluster {
   readonly sim: Simulation
-  readonly outside: Outside
+  readonly environment: Outside
   /** One for each process. */
   readonly apps: readonly [Application, Application, Application]
 }
@@ -27,12 +27,12 @@ export async function play<T>(
   sagas: (process: number) => Sagas = () => [],
 ): Promise<T> {
   const sim = new Simulation({ seed: 1, nodes: ['n1', 'n2', 'n3'] })
-  return sim.play(outside => {
+  return sim.play(environment => {
     const apps = sim.nodes.map((node, process) => {
-      const ports = { sim, node, outside, asleepMs: () => 0 }
+      const ports = { sim, node, environment, asleepMs: () => 0 }
       return new Process(ports, { actors: process === 0 ? actors : later, sagas: sagas(process) }).application
     })
-    return program({ sim, outside, apps: apps as unknown as Cluster['apps'] })
+    return program({ sim, environment, apps: apps as unknown as Cluster['apps'] })
   })
 }
 
@@ -43,15 +43,15 @@ export function playGroups<T>(
   sagas: Sagas = [],
 ): Promise<T> {
   const sim = new Simulation({ seed: 1, nodes: nodesFor(3) })
-  return sim.play(outside => {
+  return sim.play(environment => {
     const processes = sim.nodes.map((node, at) => {
       return new Process(
-        { sim, node, outside, asleepMs: () => 0 },
+        { sim, node, environment, asleepMs: () => 0 },
         { actors: actors(at), sagas, replicas: 3 },
       )
     })
     const apps = processes.map(({ application }) => application) as unknown as Five['apps']
-    return program({ sim, outside, processes, apps })
+    return program({ sim, environment, processes, apps })
   })
 }
 

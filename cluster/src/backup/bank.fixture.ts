@@ -3,7 +3,7 @@ import { initialMap, nodeActors, type SessionAnswer, type ShardMap, valuesIn } f
 import { address, type NodeId, nodeId } from '@synod/runtime/protocol'
 import { type Random, Simulation, seededRandom } from '@synod/runtime/simulation'
 import { expect } from 'vitest'
-import type { Copies } from './group-states.ts'
+import type { GroupStates } from './group-states.ts'
 
 const accounts = Array.from({ length: 6 }, (_, at) => `account${at}`)
 const each = 100
@@ -83,7 +83,7 @@ export class Bank {
   }
 }
 
-export function sumOf({ groups }: Copies): number {
+export function sumOf({ groups }: GroupStates): number {
   const balances = [...groups.values()].flatMap(({ store }) =>
     [...valuesIn(store, 'bank', '')].map(([, value]) => value),
   )

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { momentIn, type Range, rangesIn } from './catalog.ts'
+import { findRestorePoint, type RestoreRange, rangesIn } from './catalog.ts'
 import { type Begin, backupFormat, encodeFrame } from './format.ts'
 
 const minuteMs = 60_000
@@ -30,20 +30,21 @@ function write(name: string, made: number, moments: readonly number[], about: Pa
   writeFileSync(file, Buffer.concat(frames))
   return file
 }
-const at = (minute: number) => momentIn(folder, nine + minute * minuteMs)
+const at = (minute: number) => findRestorePoint(folder, nine + minute * minuteMs)
 
 test('[BU9] a folder gives the last moment that is not later, from the newest file that has it', async () => {
   const first = write('a.synod', 0, [1, 2, 3, 4, 5])
   const second = write('b.synod', 4, [5, 7])
   write('by-hand.synod', 6, [])
-  const minutes = ({ fromMs, toMs }: Range) => `${(fromMs - nine) / minuteMs} to ${(toMs - nine) / minuteMs}`
+  const minutes = ({ fromMs, toMs }: RestoreRange) =>
+    `${(fromMs - nine) / minuteMs} to ${(toMs - nine) / minuteMs}`
   expect((await rangesIn(folder)).map(minutes)).toEqual(['0 to 5', '4 to 7', '6 to 6'])
   expect(await at(3.5)).toMatchObject({ file: first, atMs: nine + 3 * minuteMs })
   expect(await at(4.5)).toMatchObject({ file: second, atMs: nine + 4 * minuteMs })
   expect(await at(6.5)).toMatchObject({ file: second, atMs: nine + 5 * minuteMs })
-  expect(await momentIn(folder)).toMatchObject({ file: second, atMs: nine + 7 * minuteMs })
+  expect(await findRestorePoint(folder)).toMatchObject({ file: second, atMs: nine + 7 * minuteMs })
   await expect(at(8)).rejects.toThrow(/has no restore point at 2026-12-24 .*:08:00 .*\nCluster shop/)
-  await expect(momentIn(first, nine + 6 * minuteMs)).rejects.toThrow('has no restore point')
+  await expect(findRestorePoint(first, nine + 6 * minuteMs)).rejects.toThrow('has no restore point')
 })
 
 test('[BU9] of several clusters, only one may have the moment', async () => {
@@ -51,8 +52,8 @@ test('[BU9] of several clusters, only one may have the moment', async () => {
   write('b.synod', 3, [4], { cluster: 'bank' })
   expect(await at(2)).toMatchObject({ file: shop, atMs: nine + minuteMs })
   await expect(at(3.5)).rejects.toThrow(/--timeline.*Cluster shop.*Cluster bank/s)
-  await expect(momentIn(folder)).rejects.toThrow('--timeline')
-  expect(await momentIn(folder, undefined, 'shop')).toMatchObject({ file: shop })
+  await expect(findRestorePoint(folder)).rejects.toThrow('--timeline')
+  expect(await findRestorePoint(folder, undefined, 'shop')).toMatchObject({ file: shop })
 })
 
 const timeline = { id: '3fa9c001', name: 'drill', forkedAtMs: nine + minuteMs }
@@ -68,17 +69,17 @@ test.each([5, 9])(
   async end => {
     const parent = write('a.synod', 0, [1, end])
     const fork = write('b.synod', 6, [7], { timeline })
-    await expect(momentIn(folder)).rejects.toThrow(
+    await expect(findRestorePoint(folder)).rejects.toThrow(
       /--timeline.*original.*drill \(ID 3fa9c001\), restored from/s,
     )
     for (const [selector, file] of Object.entries({ original: parent, drill: fork, '3fa9': fork })) {
-      expect(await momentIn(folder, undefined, selector)).toMatchObject({ file })
+      expect(await findRestorePoint(folder, undefined, selector)).toMatchObject({ file })
     }
     expect(await at(2)).toMatchObject({
       file: parent,
       warnings: [expect.stringContaining('timeline original')],
     })
-    await expect(momentIn(folder, undefined, 'other')).rejects.toThrow('has no timeline other')
+    await expect(findRestorePoint(folder, undefined, 'other')).rejects.toThrow('has no timeline other')
   },
 )
 
@@ -87,17 +88,17 @@ test.each([20, 100_000, -1])(
   async offset => {
     corrupt(write('shop-20261224T090000Z.synod', 0, [1, 5]), offset)
     write('b.synod', 6, [7], { timeline })
-    await expect(momentIn(folder)).rejects.toThrow(/--timeline|is corrupt/)
+    await expect(findRestorePoint(folder)).rejects.toThrow(/--timeline|is corrupt/)
   },
 )
 
 test('[BU17] clusters with one name differ by ID, but getting an ID starts no timeline', async () => {
   write('a.synod', 0, [1])
   const file = write('b.synod', 2, [3], { map: { ...map, id: 'aaaa1' } })
-  expect(await momentIn(folder)).toMatchObject({ file })
+  expect(await findRestorePoint(folder)).toMatchObject({ file })
   write('c.synod', 4, [5], { clusterId: 'bbbb2' })
-  await expect(momentIn(folder)).rejects.toThrow('--timeline')
-  expect(await momentIn(folder, undefined, 'aaaa')).toMatchObject({ file })
+  await expect(findRestorePoint(folder)).rejects.toThrow('--timeline')
+  expect(await findRestorePoint(folder, undefined, 'aaaa')).toMatchObject({ file })
 })
 
 test.each<[string, (file: string, bytes: Buffer) => void]>([
@@ -115,16 +116,16 @@ test.each<[string, (file: string, bytes: Buffer) => void]>([
   const bytes = readFileSync(file)
   rmSync(file)
   mangle(file, bytes)
-  await expect(momentIn(folder)).rejects.toThrow(new RegExp(`${reason}.*add --at '.*:05:00`, 's'))
+  await expect(findRestorePoint(folder)).rejects.toThrow(new RegExp(`${reason}.*add --at '.*:05:00`, 's'))
   expect(await at(5)).toMatchObject({ file: older, warnings: [expect.stringContaining(reason)] })
   const newer = write('shop-20261224T090800Z.synod', 8, [9])
-  expect(await momentIn(folder)).toMatchObject({ file: newer })
+  expect(await findRestorePoint(folder)).toMatchObject({ file: newer })
 })
 
 test('[BU16] a manual backup does not hide the corrupt end of a scheduled one', async () => {
   corrupt(write('a.synod', 0, [1, 7]), -1)
   write('manual.synod', 6, [])
-  await expect(momentIn(folder)).rejects.toThrow('a.synod is corrupt')
+  await expect(findRestorePoint(folder)).rejects.toThrow('a.synod is corrupt')
 })
 
 test('[BU19] the stamp in a file name selects its base backup, unless an older file covers that time', async () => {

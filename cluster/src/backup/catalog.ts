@@ -5,10 +5,10 @@ import { quoted } from '../config/command.ts'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
 import { type Begin, salvageWarnings, timelineName } from './format.ts'
 import { type Inspection, inspectBackup } from './tail.ts'
-import { momentText, parseMoment } from './time-format.ts'
+import { formatTimestamp, parseTimestamp } from './time-format.ts'
 
 /** The intact restore points of a file. Times are Unix milliseconds. */
-export interface Range {
+export interface RestoreRange {
   readonly file: string
   readonly cluster: string
   /** `original` for a cluster that was never restored. */
@@ -23,7 +23,7 @@ export interface Range {
 
 export interface Catalog {
   /** Oldest first. */
-  readonly ranges: readonly Range[]
+  readonly ranges: readonly RestoreRange[]
   /** A message for each corrupt or unreadable file. */
   readonly errors: readonly string[]
   /** A message for each truncated tail. */
@@ -50,7 +50,7 @@ export async function catalogOf(path: string, timeline?: string): Promise<Catalo
 }
 
 /** Only the ranges, without a report of corruption. Throws `Failure` if there is no backup file. */
-export async function rangesIn(path: string): Promise<readonly Range[]> {
+export async function rangesIn(path: string): Promise<readonly RestoreRange[]> {
   return rangesOf(await entriesIn(path, true))
 }
 
@@ -59,7 +59,7 @@ export async function rangesIn(path: string): Promise<readonly Range[]> {
  * name. Throws `Failure` if no timeline or several have such a point, or if corruption may hide a later one. With
  * `checksFrames`, the caller checks the base backup, so it is checked here only if another file could replace it.
  */
-export async function momentIn(
+export async function findRestorePoint(
   path: string,
   atMs?: number,
   timeline?: string,
@@ -82,7 +82,7 @@ export async function momentIn(
       ]
       if (atMs !== undefined && atMs < fromMs) {
         warnings.push(
-          `--at matches the name of ${file}, whose first restore point is later: ${momentText(fromMs)}`,
+          `--at matches the name of ${file}, whose first restore point is later: ${formatTimestamp(fromMs)}`,
         )
       }
       if (byHistory(rangesOf(entries)).length > 1) {
@@ -95,20 +95,21 @@ export async function momentIn(
   }
 }
 
-function select(path: string, entries: readonly Entry[], atMs?: number, timeline?: string): Range {
+function select(path: string, entries: readonly Entry[], atMs?: number, timeline?: string): RestoreRange {
   const ranges = rangesOf(entries)
   const errors = entries.flatMap(errorOf)
   if (ranges.length === 0) throw new Failure(`${errors.join('\n')}; nothing was changed`)
   const reject = (why: string) =>
     new Failure(
-      [`${path} ${why}`, listed(ranges), ...errors, ...entries.flatMap(warningOf)].join('\n'),
+      [`${path} ${why}`, formatRanges(ranges), ...errors, ...entries.flatMap(warningOf)].join('\n'),
       errors.length > 0 ? exitCode.failed : exitCode.usage,
     )
   const covers = (fromMs: number, toMs: number) => atMs === undefined || (fromMs <= atMs && atMs <= toMs)
   const covering = ranges.filter(({ fromMs, toMs }) => covers(fromMs, toMs))
-  const isNamed = ({ file, fromMs }: Range) => atMs !== undefined && atMs < fromMs && stampOf(file) === atMs
+  const isNamed = ({ file, fromMs }: RestoreRange) =>
+    atMs !== undefined && atMs < fromMs && stampOf(file) === atMs
   const candidates = covering.length > 0 ? covering : ranges.filter(isNamed)
-  if (candidates.length === 0) throw reject(`has no restore point at ${momentText(atMs ?? 0)}. It has:`)
+  if (candidates.length === 0) throw reject(`has no restore point at ${formatTimestamp(atMs ?? 0)}. It has:`)
   // A timeline remains a candidate even if its file is corrupt.
   const rivals = entries.flatMap(entry =>
     entry.begin && covers(entry.begin.madeMs, lastSeenMs(entry)) ? [historyOf(entry.begin)] : [],
@@ -119,12 +120,12 @@ function select(path: string, entries: readonly Entry[], atMs?: number, timeline
   // Of equal candidates, the newest file has the least log to replay.
   const best = candidates.reduce((one, other) => (other.toMs >= one.toMs ? other : one))
   if (atMs !== undefined || !entries.some(entry => mayHideLaterPoint(entry, best, timeline))) return best
-  const remedy = `To use the last intact restore point, add --at ${quoted(momentText(best.toMs))}`
+  const remedy = `To use the last intact restore point, add --at ${quoted(formatTimestamp(best.toMs))}`
   throw new Failure([...errors, 'Later restore points may be lost; nothing was changed.', remedy].join('\n'))
 }
 
 /** [BU16] */
-function mayHideLaterPoint(entry: Entry, best: Range, timeline: string | undefined): boolean {
+function mayHideLaterPoint(entry: Entry, best: RestoreRange, timeline: string | undefined): boolean {
   const { file, begin, damage } = entry
   if (damage === undefined) return false
   // An unidentified file may belong to the timeline from which the best one forked.
@@ -138,7 +139,7 @@ function mayHideLaterPoint(entry: Entry, best: Range, timeline: string | undefin
 
 /** The time in the name of a scheduled backup, which may be shortly before its cut. */
 function stampOf(file: string): number | undefined {
-  return parseMoment(
+  return parseTimestamp(
     basename(file)
       .match(/\d{8}T\d{6}Z/g)
       ?.at(-1) ?? '',
@@ -184,7 +185,7 @@ async function filesIn(path: string): Promise<readonly string[]> {
   return names.filter(isBackup).map(name => join(path, name))
 }
 
-function rangesOf(entries: readonly Entry[]): readonly Range[] {
+function rangesOf(entries: readonly Entry[]): readonly RestoreRange[] {
   const ranges = entries.flatMap(({ file, begin, last, bytes }) => {
     if (begin === undefined || bytes === undefined) return []
     return [{ file, ...historyOf(begin), fromMs: begin.madeMs, toMs: last?.atMs ?? begin.madeMs, bytes }]
@@ -196,7 +197,7 @@ function errorOf({ file, begin, last, bytes, damage }: Entry): string[] {
   if (damage === undefined) return []
   if (begin === undefined || bytes === undefined) return [`${file} ${damage.reason}`]
   return [
-    `${file} ${damage.reason}; it is intact up to --at ${quoted(momentText(last?.atMs ?? begin.madeMs))}`,
+    `${file} ${damage.reason}; it is intact up to --at ${quoted(formatTimestamp(last?.atMs ?? begin.madeMs))}`,
   ]
 }
 
@@ -204,11 +205,11 @@ function warningOf(entry: Entry): string[] {
   if (entry.tornBytes === undefined) return []
   return [
     `${entry.file} is truncated or still being written: ${entry.tornBytes} bytes of an incomplete restore point ` +
-      `follow the last complete one, ${momentText(lastSeenMs(entry))}`,
+      `follow the last complete one, ${formatTimestamp(lastSeenMs(entry))}`,
   ]
 }
 
-type History = Pick<Range, 'cluster' | 'timeline' | 'timelineId' | 'forkedAtMs'>
+type History = Pick<RestoreRange, 'cluster' | 'timeline' | 'timelineId' | 'forkedAtMs'>
 
 function historyOf({ cluster, clusterId, timeline, map }: Begin): History {
   const timelineId = timeline?.id ?? clusterId ?? map.id
@@ -234,7 +235,7 @@ function ofTimeline(path: string, entries: readonly Entry[], selector: string | 
   const own = entries.filter(({ begin }) => begin === undefined || isOfTimeline(begin, selector))
   if (own.length > 0) return own
   throw new Failure(
-    `${path} has no timeline ${selector}. It has:\n${listed(rangesOf(entries))}`,
+    `${path} has no timeline ${selector}. It has:\n${formatRanges(rangesOf(entries))}`,
     exitCode.usage,
   )
 }
@@ -247,8 +248,9 @@ function isOfTimeline(begin: Begin, selector: string): boolean {
 }
 
 /** A heading for each timeline, and a line for each of its files. */
-export function listed(ranges: readonly Range[]): string {
-  const line = ({ fromMs, toMs, file }: Range) => `  ${momentText(fromMs)} to ${momentText(toMs)}  ${file}`
+export function formatRanges(ranges: readonly RestoreRange[]): string {
+  const line = ({ fromMs, toMs, file }: RestoreRange) =>
+    `  ${formatTimestamp(fromMs)} to ${formatTimestamp(toMs)}  ${file}`
   return byHistory(ranges)
     .flatMap(group => [...group.slice(-1).map(heading), ...group.map(line)])
     .join('\n')
@@ -256,6 +258,6 @@ export function listed(ranges: readonly Range[]): string {
 
 function heading({ cluster, timeline, timelineId, forkedAtMs }: History): string {
   const id = timelineId === undefined ? '' : ` (ID ${timelineId.slice(0, 8)})`
-  const fork = forkedAtMs === undefined ? '' : `, restored from ${momentText(forkedAtMs)}`
+  const fork = forkedAtMs === undefined ? '' : `, restored from ${formatTimestamp(forkedAtMs)}`
   return `Cluster ${cluster}, timeline ${timeline}${id}${fork}`
 }

@@ -3,7 +3,7 @@ import { type GroupConfig, type GroupQuery, initialMap } from '@synod/actors'
 import { decode, encode, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { collect } from './collect.ts'
-import { copiesIn } from './group-states.ts'
+import { loadGroupStates } from './group-states.ts'
 
 const map = initialMap({ nodes: [nodeId('n1')], keyspaces: { bank: { shards: 1, replicas: 1 } } })
 const outside = { nowMs: () => 0, sleep: async () => {}, unique: () => 'one' }
@@ -18,7 +18,9 @@ async function groupsWith(sides: readonly number[], now = async () => map): Prom
   }
   const ask = async (_: string, query: unknown) =>
     ({ outcome: 'answered', result: answerTo(query as GroupQuery) }) as const
-  const { groups } = await copiesIn(collect({ ask, outside }, { cluster: 'bank', map: now, madeMs: 0 }))
+  const { groups } = await loadGroupStates(
+    collect({ ask, outside }, { cluster: 'bank', map: now, madeMs: 0 }),
+  )
   return groups.size
 }
 

@@ -2,7 +2,7 @@ import { address, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { Bank, sumOf, total } from './bank.fixture.ts'
 import { collect } from './collect.ts'
-import { copiesIn } from './group-states.ts'
+import { loadGroupStates } from './group-states.ts'
 
 test('[BU23] later backups, from any node, do not abort one in progress', async () => {
   const bank = new Bank(1)
@@ -37,12 +37,12 @@ test('[BU23] later backups, from any node, do not abort one in progress', async 
             await backup('n3').next()
           }
           await app.sleep(50)
-          const others = await Promise.all(['n1', 'n2'].map(node => copiesIn(backup(node))))
+          const others = await Promise.all(['n1', 'n2'].map(node => loadGroupStates(backup(node))))
           expect(others.map(sumOf)).toEqual([total, total])
         }
       }
     }
-    expect(sumOf(await copiesIn(slow()))).toBe(total)
+    expect(sumOf(await loadGroupStates(slow()))).toBe(total)
     expect(chunks).toBeGreaterThan(1)
   })
 })

@@ -19,7 +19,7 @@ import { nodeId } from '@synod/runtime/protocol'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { readBackup, writeBackup, writeOwnBackup } from './file.ts'
 import { type BackupFrame, type Begin, backupFormat, encodeFrame, readFrames } from './format.ts'
-import { copiesIn } from './group-states.ts'
+import { loadGroupStates } from './group-states.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-backup-'))
 const file = join(folder, 'a.synod')
@@ -62,7 +62,7 @@ test('[BU4] each damaged byte is noticed', async () => {
   for (let at = 0; at < bytes.length; at++) {
     const copy = Buffer.from(bytes)
     copy[at] = (copy[at] ?? 0) ^ 0x20
-    const read = copiesIn(readFrames('the file', [copy]))
+    const read = loadGroupStates(readFrames('the file', [copy]))
     await expect(read, `byte ${at}`).rejects.toThrow(/corrupt|truncated/)
   }
 })

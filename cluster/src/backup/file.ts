@@ -9,13 +9,13 @@ import { freeBuffer } from '@synod/runtime/protocol'
 import { codeOf, exitCode, Failure } from '../process/failure.ts'
 import { BackgroundSync } from './background-sync.ts'
 import type { BlockLocations } from './block-locations.ts'
-import { momentIn } from './catalog.ts'
+import { findRestorePoint } from './catalog.ts'
 import { DiskReservation, type ReservationOptions } from './disk-space.ts'
 import { type BackupFrame, readEncodedFrames, salvageWarnings, signature } from './format.ts'
-import { type Copies, copiesIn, type LoadOptions } from './group-states.ts'
+import { type GroupStates, type LoadOptions, loadGroupStates } from './group-states.ts'
 import { framesInPlace, inspectBackup } from './tail.ts'
 
-export interface Backup extends Copies {
+export interface Backup extends GroupStates {
   readonly file: string
   /** Problems that do not prevent a restore. Callers must show them. */
   readonly warnings: readonly string[]
@@ -32,7 +32,7 @@ export async function readBackup(
   options?: LoadOptions,
 ): Promise<Backup> {
   const { file, frames, warnings } = await openBackup(path, atMs, timeline, options)
-  const copies = await copiesIn(frames, options)
+  const copies = await loadGroupStates(frames, options)
   return { ...copies, file, warnings: warnings ?? salvageWarnings(copies.begin) }
 }
 
@@ -52,7 +52,7 @@ async function openBackup(
 ): Promise<OpenedBackup> {
   if (path !== '-' && !(await isStream(path))) {
     const inode = await inodeOf(path)
-    const { file, bytes, warnings } = await momentIn(path, atMs, timeline, { checksFrames: true })
+    const { file, bytes, warnings } = await findRestorePoint(path, atMs, timeline, { checksFrames: true })
     async function* frames(): AsyncGenerator<BackupFrame> {
       try {
         // Temporary files keep no reference to the blocks.
@@ -69,7 +69,7 @@ async function openBackup(
         if (error instanceof Failure && inode !== (await inodeOf(path)))
           throw new Failure(`${file} changed while it was read: try again`)
         // The full check throws a more precise error.
-        if (error instanceof Failure) await momentIn(path, atMs, timeline)
+        if (error instanceof Failure) await findRestorePoint(path, atMs, timeline)
         throw error
       }
     }

@@ -4,11 +4,11 @@ import {
   type CopyDisk,
   GroupCopy,
   machineOf,
+  resolveInDoubt,
+  resolveInDoubtInSteps,
   type ShardMap,
   type ShardPlaces,
   type StateMachine,
-  settle,
-  settleInSteps,
 } from '@synod/actors'
 import { MemoryStateFiles } from '@synod/runtime/host'
 import { type ActivityProgress, StateCorrupt } from '@synod/runtime/protocol'
@@ -18,7 +18,7 @@ import type { Scratch } from './scratch.ts'
 
 export type Keys = Extract<BackupFrame, { type: 'keys' }>['entries']
 
-export interface Copies {
+export interface GroupStates {
   readonly begin: Begin
   readonly indexesOf?: IndexesOf | undefined
   /** By group. */
@@ -43,15 +43,17 @@ export interface LoadOptions {
 }
 
 /** The state at the last restore point of the frames. Throws `Failure` if they are not a complete backup. */
-export async function copiesIn(
+export async function loadGroupStates(
   frames: AsyncIterable<BackupFrame>,
   options: LoadOptions = {},
-): Promise<Copies> {
+): Promise<GroupStates> {
   const { scratch } = options
   try {
     const replayed = await replay(frames, options)
     const { groups, begin } = replayed
-    const places = scratch ? await scratch.run(settleInSteps(groups, begin.map)) : settle(groups, begin.map)
+    const places = scratch
+      ? await scratch.run(resolveInDoubtInSteps(groups, begin.map))
+      : resolveInDoubt(groups, begin.map)
     return { ...replayed, places }
   } catch (error) {
     // The caller may try another source.
@@ -64,7 +66,7 @@ export async function copiesIn(
 export async function replay(
   frames: AsyncIterable<BackupFrame>,
   { scratch, onBegin, indexesOf, onProgress }: LoadOptions = {},
-): Promise<Omit<Copies, 'places'>> {
+): Promise<Omit<GroupStates, 'places'>> {
   const groups = new Map<string, GroupCopy>()
   const keys = new Map<string, Keys[number][]>()
   const later = new Map<string, readonly Uint8Array[]>()
@@ -142,7 +144,7 @@ function checked(group: string, load: () => void): void {
 }
 
 /** [BU9] Applies the log entries that the group lacks, up to the restore point. */
-function advance(groups: Copies['groups'], part: LogPart, point: Moment): void {
+function advance(groups: GroupStates['groups'], part: LogPart, point: Moment): void {
   const copy = groups.get(part.group)
   const [to = 0] = point.cuts[part.group] ?? []
   const { slot } = copy?.position ?? { slot: to }
@@ -152,7 +154,7 @@ function advance(groups: Copies['groups'], part: LogPart, point: Moment): void {
   for (const value of own) copy?.next(value)
 }
 
-function checkReached(groups: Copies['groups'], { cuts }: Moment): void {
+function checkReached(groups: GroupStates['groups'], { cuts }: Moment): void {
   for (const { group, position } of groups.values()) {
     if (position.slot !== cuts[group]?.[0]) throw missingLog(group)
   }

@@ -3,7 +3,7 @@ import type { GroupCopy } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 
 /** Converts a value for a group whose clock is `offsetMs` ahead of its former group's. */
-export type Carried = (value: Json, offsetMs: number) => Json
+export type RebaseValue = (value: Json, offsetMs: number) => Json
 
 /** The relevant fields of the command by which a group adopts rows. */
 interface Adopt {
@@ -12,7 +12,7 @@ interface Adopt {
   readonly rows: readonly (readonly [kind: string, name: string, row: { readonly value: Json }])[]
 }
 
-export function carrying(copy: GroupCopy, rebase: Carried) {
+export function withRebasedClocks(copy: GroupCopy, rebase: RebaseValue) {
   const rebasedRows = ({ rows, timeMs }: Adopt) => {
     const offsetMs = copy.position.timeMs - timeMs
     return rows.map(([kind, name, row]) => [

@@ -9,15 +9,15 @@ import {
   talliesIn,
   type Walk,
 } from '@synod/actors'
-import { type Copies, openCopy } from './group-states.ts'
-import { type Carried, carrying } from './rebase-clocks.ts'
+import { type GroupStates, openCopy } from './group-states.ts'
+import { type RebaseValue, withRebasedClocks } from './rebase-clocks.ts'
 import type { Scratch } from './scratch.ts'
 
 /** Returns the data groups of the map. The copies serve no other map afterwards. */
 export function* regrouped(
-  { begin, groups, places, indexesOf }: Copies,
+  { begin, groups, places, indexesOf }: GroupStates,
   map: ShardMap,
-  carried?: Carried,
+  carried?: RebaseValue,
   scratch?: Scratch,
 ): Walk<readonly GroupCopy[]> {
   // Timers are due by the clock of their group.
@@ -36,7 +36,8 @@ export function* regrouped(
     anchors === anchorsOf(begin.map) && begin.map.keyspaces[anchors]?.home === undefined
       ? []
       : places.map(place => ({ ...place, keyspace: anchors }))
-  const takers = carried && new Map(Array.from(all, ([group, copy]) => [group, carrying(copy, carried)]))
+  const takers =
+    carried && new Map(Array.from(all, ([group, copy]) => [group, withRebasedClocks(copy, carried)]))
   yield* regroupInSteps(takers ?? all, [...places, ...answers], map)
   const [heir] = staying
   for (const copy of all.values())

@@ -1,5 +1,5 @@
 /** The requests of a backup to the replicas of a group. */
-import { type Asker, frontDoor, type GroupQuery } from '@synod/actors'
+import { type Asker, type GroupQuery, replicaAddress } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 
 export interface Asking extends Asker {
@@ -25,7 +25,7 @@ export async function ask<Answer>(
   query: GroupQuery,
   timeoutMs: number = answerMs,
 ): Promise<Answer | undefined> {
-  const answer = await asker.ask(frontDoor(node, group), query, timeoutMs)
+  const answer = await asker.ask(replicaAddress(node, group), query, timeoutMs)
   return answer.outcome === 'answered' ? (answer.result as Answer) : undefined
 }
 

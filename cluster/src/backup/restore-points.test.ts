@@ -10,7 +10,7 @@ import { Bank, sumOf, total } from './bank.fixture.ts'
 import { collect } from './collect.ts'
 import { readBackup, writeBackup } from './file.ts'
 import { encodeFrame } from './format.ts'
-import type { Copies } from './group-states.ts'
+import type { GroupStates } from './group-states.ts'
 import { RestorePointWriter } from './restore-points.ts'
 import { IsolatedFs } from './scheduled/isolated-fs.ts'
 
@@ -78,7 +78,7 @@ async function unlessFailing(act: () => Promise<void>): Promise<boolean> {
   }
 }
 
-function noteIn({ groups }: Copies): number {
+function noteIn({ groups }: GroupStates): number {
   const notes = [...groups.values()].flatMap(({ store }) => [...valuesIn(store, 'notes', 'note')])
   return Number(notes[0]?.[1] ?? 0)
 }

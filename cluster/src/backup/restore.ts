@@ -15,7 +15,7 @@ import {
   type ShardMap,
 } from '@synod/actors'
 import {
-  newestLevel,
+  newestClusterVersion,
   openSqlite,
   openStateFile,
   type Storage,
@@ -25,14 +25,14 @@ import {
 import { type ActorId, actorId, type NodeId } from '@synod/runtime/protocol'
 import type { RestoredTimeline } from '../config/history.ts'
 import { type KeyspaceSettings, written } from '../config/keyspaces.ts'
-import { keepMap, keyspacesOf, learn, settingsOf } from '../config/stored-layout.ts'
+import { ensureLayout, keyspacesOf, settingsOf, storeFacts } from '../config/stored-layout.ts'
 import { syncFolder } from '../process/durable-file.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { syncFile } from './background-sync.ts'
 import { DiskReservation } from './disk-space.ts'
 import type { Begin } from './format.ts'
-import { type Copies, type IndexesOf, openCopy } from './group-states.ts'
-import type { Carried } from './rebase-clocks.ts'
+import { type GroupStates, type IndexesOf, openCopy } from './group-states.ts'
+import type { RebaseValue } from './rebase-clocks.ts'
 import { regrouped } from './regrouped.ts'
 import type { Scratch } from './scratch.ts'
 import { firstIncarnation, highestVersion, versionFloor } from './timeline.ts'
@@ -46,7 +46,7 @@ export interface Restore {
   /** The id or name of a timeline, if the folder has several. */
   readonly timeline?: string | undefined
   /** For values that name a time by the clock of their group. */
-  readonly carried?: Carried | undefined
+  readonly carried?: RebaseValue | undefined
   /** The listeners of an application's replicas, which define their indexes. */
   readonly changes?: ((group: string) => ChangeListener | undefined) | undefined
 }
@@ -61,7 +61,7 @@ export interface RestoreTarget {
 }
 
 /** A backup in the layout of the new cluster. Installing its groups takes the same time at any size. */
-export interface StagedBackup extends Pick<Copies, 'begin' | 'keys' | 'indexesOf'> {
+export interface StagedBackup extends Pick<GroupStates, 'begin' | 'keys' | 'indexesOf'> {
   readonly highestVersion: number
   readonly groups: readonly StagedGroup[]
 }
@@ -103,10 +103,10 @@ export function stagingFolder(data: string): string {
 
 /** `scratch` holds the copies, in a staging folder. They cannot be read afterwards. */
 export async function stageBackup(
-  copies: Copies,
+  copies: GroupStates,
   scratch: Scratch,
   map: ShardMap,
-  carried?: Carried,
+  carried?: RebaseValue,
 ): Promise<StagedBackup> {
   const { begin, keys, indexesOf } = copies
   const highest = highestVersion(copies)
@@ -138,16 +138,16 @@ export async function copyStaged(staged: StagedBackup, { data, node }: RestoreTa
 /** Creates the store of a node that has none. */
 export function restoreNode(staged: StagedBackup, target: RestoreTarget): void {
   const { data, map } = target
-  keepMap(data, map)
+  ensureLayout(data, map)
   // [BU33] After a crash, this makes the next start call `discardUnusedStore`.
-  learn(data, { mayBeEmpty: true })
+  storeFacts(data, { mayBeEmpty: true })
   const storage = openSqlite(data)
   try {
     restoreInto(storage, staged, target)
   } finally {
     storage.close()
   }
-  learn(data, {}, ['mayBeEmpty'])
+  storeFacts(data, {}, ['mayBeEmpty'])
 }
 
 /** Fills an empty store, and consumes the staged files. The identity is written last, and marks all as complete. */
@@ -166,9 +166,9 @@ export function restoreInto(storage: Storage, staged: StagedBackup, target: Rest
     writeRows(storage, actorId(quorumReplicaType, set), [...rows, counterFloorRow(floor)])
   }
   // There is no earlier release to go back to, and the rows may be of the newest level.
-  storage.raise?.(newestLevel)
-  keepMap(data, map)
-  learn(data, { id: timeline.id, timeline, written: newestLevel })
+  storage.raise?.(newestClusterVersion)
+  ensureLayout(data, map)
+  storeFacts(data, { id: timeline.id, timeline, written: newestClusterVersion })
   const seen = nodesOf(map)
     .filter(member => member !== node)
     .map(member => [member, { incarnation: firstIncarnation(timeline, member), turn: 0 }] as const)
@@ -207,7 +207,7 @@ function installGroup(
 
 const nodesOf = ({ groups }: ShardMap) => [...new Set(Object.values(groups).flatMap(group => group.members))]
 
-function setsOf({ registers = {} }: ShardMap, keys: Copies['keys']) {
+function setsOf({ registers = {} }: ShardMap, keys: GroupStates['keys']) {
   return Object.entries(registers).flatMap(([keyspace, sets]) =>
     sets.map(set => ({ ...set, entries: keys.get(keyspace) ?? [] })),
   )

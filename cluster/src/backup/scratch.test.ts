@@ -6,7 +6,7 @@ import { StorageError } from '@synod/runtime/host'
 import { encode, nodeId } from '@synod/runtime/protocol'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { type BackupFrame, backupFormat } from './format.ts'
-import { copiesIn } from './group-states.ts'
+import { loadGroupStates } from './group-states.ts'
 import { regrouped } from './regrouped.ts'
 import { Scratch, temporaryFolder, withScratch } from './scratch.ts'
 
@@ -32,7 +32,7 @@ test.each([1, 3])(
     const keys = Array.from({ length: 3_000 }, (_, at) => `key${at}`)
     const map = mapWith(groups)
     const restore = async (order: string[], scratch?: Scratch) => {
-      const copies = await copiesIn(backupOf(order), scratch && { scratch })
+      const copies = await loadGroupStates(backupOf(order), scratch && { scratch })
       const restored = await new Scratch().run(regrouped(copies, map, undefined, scratch))
       return restored.map(({ group, position, store }) => {
         const own = keys.filter(key => locate(map, 'kv', key)?.group === group).sort()
@@ -58,7 +58,7 @@ test('[BU39] temporary files have no names, and avoid a folder in memory', async
   const folder = newFolder()
   vi.stubEnv('TMPDIR', folder)
   await withScratch(async scratch => {
-    await copiesIn(backupOf(['a']), { scratch })
+    await loadGroupStates(backupOf(['a']), { scratch })
     expect(readdirSync(folder)).toEqual([])
   })
   if (process.platform === 'linux') vi.stubEnv('TMPDIR', '/dev/shm')
@@ -70,7 +70,7 @@ test('[BU39] staged files are private, and are removed after an abort or a full 
   const controller = new AbortController()
   const fails = async (message: string, fail: (scratch: Scratch) => Promise<unknown>) => {
     const stage = async (scratch: Scratch) => {
-      await copiesIn(backupOf(['a']), { scratch })
+      await loadGroupStates(backupOf(['a']), { scratch })
       for (const path of [folder, scratch.pathOf('kv.0')]) expect(statSync(path).mode & 0o077).toBe(0)
       await fail(scratch)
     }
@@ -82,6 +82,6 @@ test('[BU39] staged files are private, and are removed after an abort or a full 
   )
   await fails('stopped', scratch => {
     controller.abort(new Error('stopped'))
-    return copiesIn(backupOf(['a']), { scratch })
+    return loadGroupStates(backupOf(['a']), { scratch })
   })
 })

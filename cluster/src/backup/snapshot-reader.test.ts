@@ -11,7 +11,7 @@ import { Bank, sumOf, total } from './bank.fixture.ts'
 import { type CollectOptions, collect } from './collect.ts'
 import { readBackup } from './file.ts'
 import { type BackupFrame, encodeFrame } from './format.ts'
-import { copiesIn } from './group-states.ts'
+import { loadGroupStates } from './group-states.ts'
 import type { Asking } from './requests.ts'
 import { withScratch } from './scratch.ts'
 import { SnapshotLost } from './snapshot-reader.ts'
@@ -55,7 +55,7 @@ async function put(app: Application, key: string, value: string) {
 }
 
 async function notesIn(frames: AsyncIterable<BackupFrame>) {
-  const { store } = (await copiesIn(frames)).groups.get('notes.0') as GroupCopy
+  const { store } = (await loadGroupStates(frames)).groups.get('notes.0') as GroupCopy
   return Object.fromEntries(valuesIn(store, 'notes'))
 }
 
@@ -65,7 +65,9 @@ test('[BU42] blocks taken under load restore, unless they are changed, incomplet
     return Readable.from(backup(bank, app, { blocks: true })).toArray()
   }, 4)
   const read = (change: (frame: BackupFrame) => BackupFrame) =>
-    withScratch(async scratch => sumOf(await copiesIn(ReadableStream.from(frames.map(change)), { scratch })))
+    withScratch(async scratch =>
+      sumOf(await loadGroupStates(ReadableStream.from(frames.map(change)), { scratch })),
+    )
   expect(await read(frame => frame)).toBe(total)
   const inBlocks = (change: (bytes: Uint8Array) => Uint8Array) => (frame: BackupFrame) =>
     frame.type === 'blocks' ? { ...frame, blocks: change(frame.blocks) } : frame

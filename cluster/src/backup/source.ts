@@ -1,6 +1,6 @@
 /** A member of a running cluster, from which backups come. */
 import type { ShardMap } from '@synod/actors'
-import { newestLevel, type RunningNode } from '@synod/runtime/host'
+import { newestClusterVersion, type RunningNode } from '@synod/runtime/host'
 import { freeBuffer, supports } from '@synod/runtime/protocol'
 import { Failure } from '../process/failure.ts'
 import { collect } from './collect.ts'
@@ -60,7 +60,7 @@ export class BackupSource {
 
   /** [BU27] If the level is unknown, an earlier release must reject the backup rather than misread it. */
   #level(map: ShardMap): number {
-    return this.#ports.level(map) ?? newestLevel
+    return this.#ports.level(map) ?? newestClusterVersion
   }
 
   #asker(): Asking {

@@ -9,7 +9,7 @@ import { catalogOf } from './catalog.ts'
 import { readBackup } from './file.ts'
 import { type BackupFrame, backupFormat, encodeFrame } from './format.ts'
 import { tailIn } from './tail.ts'
-import { parseMoment } from './time-format.ts'
+import { parseTimestamp } from './time-format.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-tail-'))
 const file = join(folder, 'new.synod')
@@ -56,7 +56,7 @@ test('[BU15, BU16] a flip in any frame is reported, and the suggested --at resto
     await expect(readBackup(file), `bit ${bit}`).rejects.toThrow(file)
     expect((await catalogOf(file)).errors).toEqual([expect.stringContaining(file)])
     const message = await readBackup(folder).then(() => 'restored', String)
-    const atMs = parseMoment(/add --at '(.*)'/.exec(message)?.[1] ?? '', 0)
+    const atMs = parseTimestamp(/add --at '(.*)'/.exec(message)?.[1] ?? '', 0)
     const intactParts = [0, base(2_000).length, lastPointAt].filter(end => end * 8 <= bit)
     expect(atMs, `bit ${bit}: ${message}`).toBe(intactParts.length * 1_000)
     expect((await readBackup(folder, atMs)).begin.madeMs).toBe(atMs)

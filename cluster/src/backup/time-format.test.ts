@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { expectedTime, momentText, parseMoment } from './time-format.ts'
+import { expectedTime, formatTimestamp, parseTimestamp } from './time-format.ts'
 
 const zone = process.env.TZ
 beforeAll(() => {
@@ -22,20 +22,20 @@ test.each([
   ['2026-12-24 10:01:30 +01:00', '2026-12-24T09:01:30Z'],
   ['2026-07-01 10:01', '2026-07-01T08:01:00Z'],
 ])('%s is a moment', (text, at) => {
-  const ms = parseMoment(text, now)
+  const ms = parseTimestamp(text, now)
   expect(ms).toBe(Date.parse(at))
-  expect(parseMoment(momentText(ms ?? 0), now)).toBe(ms)
+  expect(parseTimestamp(formatTimestamp(ms ?? 0), now)).toBe(ms)
 })
 
 test.each(['', '10', '10:61', '25:00', '24.12.2026 10:01', '2026-12-24', '2026-02-31 10:01', '10:01 pm'])(
   '%j is none',
   text => {
-    expect(parseMoment(text, now)).toBeUndefined()
+    expect(parseTimestamp(text, now)).toBeUndefined()
   },
 )
 
 test('a moment is shown with its zone', () => {
-  expect(momentText(Date.parse('2026-12-24T09:01:00Z'))).toBe('2026-12-24 10:01:00 +01:00')
+  expect(formatTimestamp(Date.parse('2026-12-24T09:01:00Z'))).toBe('2026-12-24 10:01:00 +01:00')
 })
 
 test.each([
@@ -48,7 +48,7 @@ test.each([
   ['20261224T100130Z', '10:01:30.000'],
 ])('[BU19] %j is accepted, and so is its printed form', (text, utc) => {
   const ms = Date.parse(`2026-12-24T${utc}Z`)
-  expect([parseMoment(text, now), parseMoment(momentText(ms), now)]).toEqual([ms, ms])
+  expect([parseTimestamp(text, now), parseTimestamp(formatTimestamp(ms), now)]).toEqual([ms, ms])
 })
 
 test.each([
@@ -57,8 +57,8 @@ test.each([
 ])('[BU19] the local time 02:30 on %s is rejected', (day, reason) => {
   const noon = Date.parse(`${day}T12:00Z`)
   for (const text of ['02:30', `${day} 02:30`]) {
-    expect(parseMoment(text, noon)).toBeUndefined()
+    expect(parseTimestamp(text, noon)).toBeUndefined()
     expect(expectedTime(text, noon)).toContain(reason)
   }
-  expect(parseMoment('03:00', noon)).toBe(Date.parse(`${day}T03:00`))
+  expect(parseTimestamp('03:00', noon)).toBe(Date.parse(`${day}T03:00`))
 })

@@ -5,13 +5,13 @@ const extended = /^(?:(\d{4}-\d\d-\d\d)[T ])?(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+
 const basic = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)/
 const zoneForm = /^(?:Z|UTC|GMT|(?:UTC|GMT)?([+-]\d\d)(?::?(\d\d))?(?: [A-Z]{3,5})?)$/
 const dayMs = 86_400_000
-export const momentForm = 'a time such as 10:01, "2026-12-24 10:01" or 2026-12-24T10:01:30Z'
+export const timestampForm = 'a time such as 10:01, "2026-12-24 10:01" or 2026-12-24T10:01:30Z'
 
 /**
  * [BU19] In Unix milliseconds. A time without a zone is local, and one without a date is the last before now.
  * Undefined unless the text denotes exactly one instant; `expectedTime` then explains why.
  */
-export function parseMoment(text: string, nowMs: number): number | undefined {
+export function parseTimestamp(text: string, nowMs: number): number | undefined {
   const instants = instantsOf(text, nowMs)
   return instants?.length === 1 ? instants[0] : undefined
 }
@@ -19,11 +19,11 @@ export function parseMoment(text: string, nowMs: number): number | undefined {
 /** Describes the expected form of a text that `parseTimestamp` rejects. */
 export function expectedTime(text: string, nowMs: number): string {
   const instants = instantsOf(text, nowMs)
-  if (instants === undefined) return momentForm
+  if (instants === undefined) return timestampForm
   if (instants.length === 0) {
     return 'a time that exists: a daylight saving change skips this local time; add a UTC offset'
   }
-  const choices = instants.map(ms => `"${momentText(ms)}"`).join(' or ')
+  const choices = instants.map(ms => `"${formatTimestamp(ms)}"`).join(' or ')
   return `unambiguous: a daylight saving change repeats this local time; use ${choices}`
 }
 
@@ -52,7 +52,7 @@ function offsetMs(ms: number): number {
 }
 
 /** Local time with its zone, as `parseTimestamp` accepts it: `2026-12-24 10:01:00 +01:00`. */
-export function momentText(ms: number): string {
+export function formatTimestamp(ms: number): string {
   const minutes = -new Date(ms).getTimezoneOffset()
   const local = new Date(ms + minutes * 60_000).toISOString()
   const [hours, rest] = [Math.trunc(Math.abs(minutes) / 60), Math.abs(minutes) % 60].map(twoDigits)

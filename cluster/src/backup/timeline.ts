@@ -3,7 +3,7 @@ import { createHash, randomUUID } from 'node:crypto'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { RestoredTimeline } from '../config/history.ts'
 import type { Begin, Timeline } from './format.ts'
-import type { Copies } from './group-states.ts'
+import type { GroupStates } from './group-states.ts'
 
 export function newTimeline(begin: Begin, nowMs: number): RestoredTimeline {
   const id = randomUUID()
@@ -19,7 +19,7 @@ export function newTimeline(begin: Begin, nowMs: number): RestoredTimeline {
   }
 }
 
-export function highestVersion({ groups, keys }: Copies): number {
+export function highestVersion({ groups, keys }: GroupStates): number {
   let highest = 0
   for (const { position } of groups.values()) highest = Math.max(highest, position.index)
   for (const entries of keys.values()) for (const { version } of entries) highest = Math.max(highest, version)

@@ -1,6 +1,6 @@
 /** Options that are not plain text. An invalid value is refused as wrong usage. */
 import { type Command, InvalidArgumentError } from 'commander'
-import { expectedTime, parseMoment } from '../backup/time-format.ts'
+import { expectedTime, parseTimestamp } from '../backup/time-format.ts'
 import { clusterLine } from '../config/command.ts'
 
 export function wholeNumber(text: string): number {
@@ -38,7 +38,7 @@ export function past(text: string): number {
 
 /** In Unix milliseconds. */
 export function moment(text: string): number {
-  const ms = parseMoment(text, Date.now())
+  const ms = parseTimestamp(text, Date.now())
   if (ms === undefined) throw new InvalidArgumentError(`It must be ${expectedTime(text, Date.now())}.`)
   return ms
 }

@@ -1,14 +1,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Tape } from '@synod/runtime/host'
+import { EventLog } from '@synod/runtime/host'
 import { expect, onTestFinished, test } from 'vitest'
 import { cluster } from './program.fixture.ts'
 
 test('events of a saved recording, the newest ones, and of one node', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'events-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  const tape = new Tape(join(folder, 'tape.rec'), 'node', () => ({ node: 'n1', process: 'a' }))
+  const tape = new EventLog(join(folder, 'tape.rec'), 'node', () => ({ node: 'n1', process: 'a' }))
   for (const round of [1, 2, 3]) {
     tape.note('n1/proposer/kv.0', 'leads', { group: 'kv.0', ballot: `${round}.n1.1-a`, why: 'no leader' })
   }

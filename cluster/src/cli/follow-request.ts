@@ -3,7 +3,7 @@
 import type { Recorded, Span } from '../admin-client/recorded.ts'
 import { Failure } from '../process/failure.ts'
 import type { FoundRequest } from '../recording/find-requests.ts'
-import { assemble, recordingOf, rootsOf, storyOf, type Trace } from '../recording/index.ts'
+import { assemble, recordingOf, requestRecordsOf, rootsOf, type Trace } from '../recording/index.ts'
 import { timeOfDay } from './output.ts'
 
 export interface Followed {
@@ -118,7 +118,7 @@ async function followTransaction(
   const firstMs = first === undefined ? 0 : recording.at(first)
   const root = rootsOf(recording).findLast(one => {
     const isEarlier = one.node === node && recording.at(one) <= firstMs
-    return isEarlier && storyOf(recording, one).transactions.includes(transaction)
+    return isEarlier && requestRecordsOf(recording, one).transactions.includes(transaction)
   })
   if (root === undefined) return undefined
   if (root.kind === 'request') {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { verdictOf } from '../overview/health/status.ts'
+import { healthStatusOf } from '../overview/health/status.ts'
 import { down, node, overviewWith } from '../overview/overview.fixture.ts'
 import { checkCode, healthOf } from './health-check.ts'
 
@@ -15,7 +15,7 @@ test.for([
   [1, ['n1', 'n2', 'n3'], undefined],
 ] as const)('[BU26] exit code %i with %j down and backup %j', ([code, nodes, backup]) => {
   const overview = { ...overviewWith(3, ...nodes.map(id => down(id))), ...(backup && { backup }) }
-  expect(checkCode[healthOf({ ...overview, verdict: verdictOf(overview) }, 3 - nodes.length)]).toBe(code)
+  expect(checkCode[healthOf({ ...overview, verdict: healthStatusOf(overview) }, 3 - nodes.length)]).toBe(code)
 })
 
 test.for([{ slowSinceMs: 0 }, { behindSinceMs: 0 }, { clients: { late: 1 } }])(
@@ -23,7 +23,7 @@ test.for([{ slowSinceMs: 0 }, { behindSinceMs: 0 }, { clients: { late: 1 } }])(
   slow => {
     for (const backup of [failing, {}]) {
       const overview = { ...overviewWith(3, node('n1', slow)), backup }
-      expect(healthOf({ ...overview, verdict: verdictOf(overview) }, 3)).toBe('backups')
+      expect(healthOf({ ...overview, verdict: healthStatusOf(overview) }, 3)).toBe('backups')
     }
   },
 )

@@ -2,14 +2,14 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { momentForm } from '../backup/time-format.ts'
+import { timestampForm } from '../backup/time-format.ts'
 import { IndefiniteError, Unavailable } from '../client/index.ts'
 import { clusterCommand, pnpm } from '../config/command.ts'
-import { promises } from '../config/guarantees.ts'
+import { guarantees } from '../config/guarantees.ts'
 import { messageTypeNames } from '../node/admin/message-type.ts'
 import { Failure } from '../process/failure.ts'
 import { processId } from '../process/process-id.ts'
-import { verbs } from './commands/index.ts'
+import { commands } from './commands/index.ts'
 import { cannotPrepare } from './commands/load.ts'
 import { cluster, fakeNode } from './program.fixture.ts'
 
@@ -23,7 +23,7 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
     [['strat'], 'unknown command "strat"; did you mean "start"?'],
     [['stat'], 'unknown command "stat"; did you mean "status"?'],
     [['st'], 'unknown command "st"; did you mean "start" or "stop" or "status" or "story"?'],
-    [['zzzzzzzz'], `unknown command "zzzzzzzz"; known: ${verbs.map(command => command.name).join(', ')}`],
+    [['zzzzzzzz'], `unknown command "zzzzzzzz"; known: ${commands.map(command => command.name).join(', ')}`],
     [['start', '--nods', '3'], "error: unknown option '--nods'\n(Did you mean --nodes?)"],
     [['start', '--nodes', '4'], '--nodes: must be 1, 3 or 5'],
     [
@@ -39,7 +39,7 @@ describe('wrong usage ends with 2, and explains the right usage', () => {
     [['verify', '--at', '10:01'], '--at requires a backup folder'],
     [
       ['verify', 'backups', '--at', 'noon'],
-      `error: option '--at <time>' argument 'noon' is invalid. It must be ${momentForm}.`,
+      `error: option '--at <time>' argument 'noon' is invalid. It must be ${timestampForm}.`,
     ],
     [['new-app', 'docs'], `${join(process.cwd(), 'docs')} is not empty: name a new folder`],
     [['stop', 'now'], "error: too many arguments for 'stop'. Expected 0 arguments but got 1: now."],
@@ -341,7 +341,7 @@ describe('help', () => {
   test.each([['help'], ['-h'], ['--help']])('%s shows every command', async argument => {
     const { code, out } = await cluster(argument)
     expect(code).toBe(0)
-    for (const command of verbs) expect(out).toContain(`\n  ${command.name} `)
+    for (const command of commands) expect(out).toContain(`\n  ${command.name} `)
   })
 
   test('help of a command, and the version', async () => {
@@ -355,11 +355,11 @@ describe('help', () => {
   test('alone shows every command and the five to start with', async () => {
     const { code, out } = await cluster()
     expect(code).toBe(0)
-    for (const command of verbs) expect(out).toContain(`\n  ${command.name} `)
+    for (const command of commands) expect(out).toContain(`\n  ${command.name} `)
     expect(out.split('\n').filter(line => line.startsWith(`  ${clusterCommand} `))).toHaveLength(5)
   })
 
-  test.each(verbs.map(command => command.name))('of %s has examples of itself', async name => {
+  test.each(commands.map(command => command.name))('of %s has examples of itself', async name => {
     const { code, out } = await cluster(name, '--help')
     expect(code).toBe(0)
     expect(out).toContain(`  ${name === 'sim' ? pnpm : clusterCommand} ${name}`)
@@ -368,8 +368,8 @@ describe('help', () => {
 
 test('promises prints the table of the code, as JSON too', async () => {
   const { out } = await cluster('promises', '--json')
-  expect(JSON.parse(out)).toEqual(promises())
-  expect((await cluster('promises')).out.trimEnd().split('\n')).toHaveLength(promises().length + 1)
+  expect(JSON.parse(out)).toEqual(guarantees())
+  expect((await cluster('promises')).out.trimEnd().split('\n')).toHaveLength(guarantees().length + 1)
 })
 
 test.each(['export', 'backup'])('a failed download is reported as a failed %s', async command => {

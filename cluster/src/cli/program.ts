@@ -6,8 +6,8 @@ import { pathFrom } from '../config/path.ts'
 import { release } from '../config/release.ts'
 import { suggestion } from '../config/suggestions.ts'
 import { exitCode, Failure, systemProblem } from '../process/failure.ts'
-import type { Verb } from './command.ts'
-import { chapters, verbs } from './commands/index.ts'
+import type { CommandDefinition } from './command.ts'
+import { chapters, commands } from './commands/index.ts'
 import { printError } from './output.ts'
 
 const firstSteps = `Getting started:
@@ -41,7 +41,7 @@ export async function program(argv: readonly string[]): Promise<Command> {
   const wanted = argv[0] === 'help' ? argv[1] : argv[0]
   for (const chapter of chapters) {
     root.commandsGroup(`${chapter}:`)
-    for (const listed of verbs.filter(one => one.chapter === chapter)) {
+    for (const listed of commands.filter(one => one.chapter === chapter)) {
       const command = root.command(listed.name).description(listed.summary)
       if (listed.name === wanted) complete(command, await listed.load())
     }
@@ -75,7 +75,7 @@ function helpWith(root: Command): void {
 
 function commandHint(name: string): string {
   if (beside.includes(name)) return `use ${typed(name)}`
-  const names = verbs.map(listed => listed.name)
+  const names = commands.map(listed => listed.name)
   return hint(name, names)
 }
 
@@ -85,7 +85,7 @@ function hint(name: string, known: readonly string[]): string {
   return begun.length === 0 ? suggestion(name, known) : `did you mean "${begun.join('" or "')}"?`
 }
 
-function complete(command: Command, definition: Verb): void {
+function complete(command: Command, definition: CommandDefinition): void {
   command
     .helpOption('-h, --help', 'show this help')
     .helpCommand(false)

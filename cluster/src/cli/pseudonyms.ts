@@ -1,14 +1,14 @@
 /** Names for `record --anonymous`: equal within one file, so that stories can still be followed, and random otherwise. */
 import { createHmac, randomBytes } from 'node:crypto'
 import type { Json } from '@synod/runtime/protocol'
-import type { NewNames, Noted, Requested } from '@synod/runtime/recording'
+import type { Anonymizer, Noted, Requested } from '@synod/runtime/recording'
 
 /** Attributes of notes that may quote keys. */
 const quoting: ReadonlySet<string> = new Set(['error', 'failed', 'key', 'items', 'problem'])
 /** Sections of the notes for each second, whose entries are called like transactions or keys. */
 const named: ReadonlySet<string> = new Set(['waits', 'inDoubt', 'promised'])
 
-export class Pseudonyms implements NewNames {
+export class Pseudonyms implements Anonymizer {
   readonly #secret = randomBytes(32)
 
   session(name: string): string {

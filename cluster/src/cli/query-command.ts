@@ -6,17 +6,17 @@ import {
   type WhereOptions,
   whereOptions,
 } from '../admin-client/find-cluster.ts'
-import type { Verb } from './command.ts'
+import type { CommandDefinition } from './command.ts'
 import { print, printJson } from './output.ts'
 
-export interface LookOptions extends WhereOptions {
+export interface QueryCommandOptions extends WhereOptions {
   readonly json?: true
 }
 
-interface Query<Options extends LookOptions, Result> extends Pick<Verb, 'examples'> {
+interface Query<Options extends QueryCommandOptions, Result> extends Pick<CommandDefinition, 'examples'> {
   /** Arguments and options beyond the common ones. */
   readonly define?: (command: Command) => void
-  see(found: FoundCluster, options: Options, args: readonly string[]): Promise<Result>
+  fetch(found: FoundCluster, options: Options, args: readonly string[]): Promise<Result>
   show(result: Result, options: Options): string
   /** What `--json` prints. Default: the whole result. */
   json?(result: Result): unknown
@@ -24,7 +24,9 @@ interface Query<Options extends LookOptions, Result> extends Pick<Verb, 'example
   exitCode?(result: Result, options: Options): number
 }
 
-export function look<Options extends LookOptions, Result>(query: Query<Options, Result>): Verb {
+export function queryCommand<Options extends QueryCommandOptions, Result>(
+  query: Query<Options, Result>,
+): CommandDefinition {
   return {
     examples: query.examples,
     define(command) {
@@ -32,7 +34,11 @@ export function look<Options extends LookOptions, Result>(query: Query<Options, 
       whereOptions(command).option('--json', 'print JSON')
       command.action(async () => {
         const options = command.opts<Options>()
-        const result = await query.see(await findCluster(options), options, command.processedArgs as string[])
+        const result = await query.fetch(
+          await findCluster(options),
+          options,
+          command.processedArgs as string[],
+        )
         if (options.json === true) printJson(query.json?.(result) ?? result)
         else print(query.show(result, options))
         if (query.exitCode !== undefined) process.exitCode = query.exitCode(result, options)

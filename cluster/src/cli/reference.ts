@@ -3,7 +3,7 @@ import { Command, Help, type Option } from 'commander'
 import { whereOptions } from '../admin-client/find-cluster.ts'
 import { outcomeUnknownExitCode } from '../admin-client/sagas.ts'
 import { exitCode } from '../process/failure.ts'
-import { chapters, type ListedVerb, verbs } from './commands/index.ts'
+import { chapters, commands, type ListedCommand } from './commands/index.ts'
 import { checkCode } from './health-check.ts'
 
 const help = new Help()
@@ -38,7 +38,7 @@ export async function cliReference(): Promise<string> {
   const contents: string[] = []
   const sections: string[] = []
   for (const chapter of chapters) {
-    const listed = verbs.filter(command => command.chapter === chapter)
+    const listed = commands.filter(command => command.chapter === chapter)
     contents.push(`- ${chapter}: ${listed.map(({ name }) => `[${name}](#${name})`).join(', ')}`)
     sections.push(`## ${chapter}`, ...(await Promise.all(listed.map(commandSection))))
   }
@@ -54,7 +54,7 @@ export async function cliReference(): Promise<string> {
   return `${blocks.join('\n\n')}\n`
 }
 
-async function commandSection({ name, summary, load }: ListedVerb): Promise<string> {
+async function commandSection({ name, summary, load }: ListedCommand): Promise<string> {
   const definition = await load()
   const command = new Command('synod').command(name).description(summary)
   definition.define(command)

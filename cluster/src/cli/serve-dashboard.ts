@@ -4,7 +4,7 @@ import { Dashboard, dashboardProgram } from '../launcher/dashboard.ts'
 import type { DashboardSettings } from '../launcher/dashboard-settings.ts'
 import { refuseEnded, runUntil, untilSignal } from '../launcher/signals.ts'
 import { adminToken } from '../node/http/auth/access.ts'
-import { linkTo } from '../node/http/auth/signed-sessions.ts'
+import { loginLink } from '../node/http/auth/signed-sessions.ts'
 import { Failure } from '../process/failure.ts'
 import { outliveReader } from './closed-pipe.ts'
 
@@ -52,6 +52,6 @@ export async function serveDashboard({ settings, data, ready, ended }: Options):
   }
   isServing = true
   const token = adminToken(readFileSync(settings.secretFile, 'utf8').trim())
-  ready(linkTo(page.child?.spec.url ?? '', token, 'operator'))
+  ready(loginLink(page.child?.spec.url ?? '', token, 'operator'))
   return runUntil(end, { stop })
 }

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { Paces } from './claim-policy.ts'
+import { ClaimPolicy } from './claim-policy.ts'
 
 /** Whether each of these writes, 30 ms apart, must claim its key. */
 function claims(versions: number[]) {
   let nowMs = 0
-  const paces = new Paces(() => nowMs)
+  const paces = new ClaimPolicy(() => nowMs)
   return versions.map(version => {
     nowMs += 30
     return paces.mustClaim([{ op: 'put', keyspace: 'kv', key: 'a', value: 1, version }])

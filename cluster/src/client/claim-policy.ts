@@ -1,6 +1,6 @@
 /** Decides when to claim keys (SPEC.md, CL13). Commits without a claim are faster, but defeat other clients' claims. */
 import type { Operation } from '@synod/actors'
-import { placeOf } from './optimistic-retry.ts'
+import { qualifiedKey } from './optimistic-retry.ts'
 
 /** How long a key may be changed without a claim, and the pause that restarts this period. */
 const unclaimed = { maxMs: 50, pauseMs: 50 }
@@ -8,7 +8,7 @@ const unclaimed = { maxMs: 50, pauseMs: 50 }
 const maxKeys = 10_000
 
 /** The policy for one key. */
-export class Pace {
+export class KeyClaimPolicy {
   #sinceMs = Number.NEGATIVE_INFINITY
   #lastMs = Number.NEGATIVE_INFINITY
 
@@ -27,9 +27,9 @@ export class Pace {
 }
 
 /** The policy for all keys that transactions read and change. */
-export class Paces {
+export class ClaimPolicy {
   readonly #nowMs: () => number
-  readonly #keys = new Map<string, Pace>()
+  readonly #keys = new Map<string, KeyClaimPolicy>()
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs
@@ -41,7 +41,7 @@ export class Paces {
     for (const operation of operations) {
       if (operation.op !== 'put' && operation.op !== 'delete') continue
       if (operation.version === undefined) continue
-      const id = placeOf(operation)
+      const id = qualifiedKey(operation)
       // Otherwise a short saga would claim its own new journal, which costs a read and a separate commit.
       if (operation.version === 0 && !this.#keys.has(id)) continue
       must = this.#policyOf(id).mustClaim(nowMs) || must
@@ -51,14 +51,14 @@ export class Paces {
 
   hadTurn(operations: readonly Operation[]): void {
     const nowMs = this.#nowMs()
-    for (const operation of operations) this.#keys.get(placeOf(operation))?.hadTurn(nowMs)
+    for (const operation of operations) this.#keys.get(qualifiedKey(operation))?.hadTurn(nowMs)
   }
 
-  #policyOf(id: string): Pace {
+  #policyOf(id: string): KeyClaimPolicy {
     const known = this.#keys.get(id)
     if (known !== undefined) return known
     if (this.#keys.size >= maxKeys) this.#keys.clear()
-    const policy = new Pace()
+    const policy = new KeyClaimPolicy()
     this.#keys.set(id, policy)
     return policy
   }

@@ -16,7 +16,7 @@ import { frameOf, mostBytes, type Request, spaceOf } from './request.ts'
 import { committed } from './responses.ts'
 import type { Traced } from './trace-hint.ts'
 import { detached, serverAttributes } from './tracing.ts'
-import { flawIn } from './validation.ts'
+import { validationError } from './validation.ts'
 
 /** The result of a call that got no answer in time. `sent` says whether a node may have seen it. */
 export interface NoAnswer {
@@ -334,7 +334,7 @@ export class Connection {
 
   /** Some texts can only be judged before they are encoded. */
   #isSendable({ number, request }: Waiting): boolean {
-    const detail = flawIn(request.fields, request.names)
+    const detail = validationError(request.fields, request.names)
     if (detail !== undefined) this.#settle(number, { type: 'failed', status: 'invalid', detail })
     return detail === undefined
   }

@@ -1,6 +1,6 @@
 /** Opens the socket to a node, and explains a failure. */
 
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 import { WebSocket } from 'ws'
 import { handshakeProblem } from '../config/tls-client.ts'
 import { briefAnswers, leaderReports } from '../node/socket/socket-codes.ts'

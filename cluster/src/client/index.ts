@@ -5,7 +5,7 @@ import type { Json } from '@synod/runtime/protocol'
 import { nanoid } from 'nanoid'
 import { warnOnUnknownOptions } from '../config/unknown-options.ts'
 import { Bodies } from './bodies.ts'
-import { Paces } from './claim-policy.ts'
+import { ClaimPolicy } from './claim-policy.ts'
 import { type Connection, graceMsOf } from './connection.ts'
 import { Refused } from './errors.ts'
 import type { Kept } from './json-types.ts'
@@ -13,13 +13,13 @@ import type { Committer, OnKey } from './optimistic-retry.ts'
 import { type ConnectOptions, checkedCa, checkedOptions, checkUrls } from './options.ts'
 import { type AgeBound, ageBoundOf, type ReadOptions } from './read-options.ts'
 import { floorToBeFilledIn, type Request, requestOf, toBeFilledIn } from './request.ts'
-import { type CallAnswer, readError, results } from './responses.ts'
+import { type CallResponse, readError, results } from './responses.ts'
 import { retryDecision, unknownOutcome } from './retry-decision.ts'
-import { Routes } from './router.ts'
+import { Router } from './router.ts'
 import { Session } from './session.ts'
 import { type CallSpan, callerTrace, databaseSpan, detached, isTracing, traceCall } from './tracing.ts'
 import { type Transaction, transact, type Versioned } from './transaction.ts'
-import { inOwnWords } from './validation.ts'
+import { withCallerNames } from './validation.ts'
 
 export type { Operation, OperationResult } from '@synod/actors'
 export type { Json } from '@synod/runtime/protocol'
@@ -45,7 +45,7 @@ export function connect(urls: readonly string[], options: ConnectOptions = {}): 
   checkConnectOptions(options)
   const { deadlineMs, startAt, token } = checkedOptions(urls, options)
   return new Client(
-    new Routes(urls, startAt, token === '' ? undefined : token, checkedCa(urls, options)),
+    new Router(urls, startAt, token === '' ? undefined : token, checkedCa(urls, options)),
     deadlineMs,
   )
 }
@@ -71,17 +71,17 @@ const againMs = { first: 10, most: 100 } as const
 
 /** A connection to a cluster, as returned by `connect`. */
 export class Client {
-  readonly #routes: Routes
+  readonly #routes: Router
   readonly #deadlineMs: number
   /** 96 random bits. The name is short, because every node hashes it and writes it for each transaction. */
   readonly #session = new Session(`c.${nanoid(16)}`)
   /** For commits with claims, because a claim ends with the next commit of its session. */
   readonly #turns = new Session(`${this.#session.name}.t`)
-  readonly #paces = new Paces(clock.nowMs)
+  readonly #paces = new ClaimPolicy(clock.nowMs)
   readonly #bodies: Bodies
   #claims = 0
 
-  constructor(routes: Routes, deadlineMs: number) {
+  constructor(routes: Router, deadlineMs: number) {
     this.#routes = routes
     this.#deadlineMs = deadlineMs
     this.#bodies = new Bodies(clock, deadlineMs, bodyGraceMs)
@@ -231,7 +231,7 @@ export class Client {
         answer => {
           session.end(id)
           try {
-            resolve(pick(results(inOwnWords(answer, request))))
+            resolve(pick(results(withCallerNames(answer, request))))
           } catch (error) {
             reject(error)
           }
@@ -284,11 +284,11 @@ export class Client {
   }
 
   /** [CL18, CL19] Sends a request until it has a result. A commit keeps its ID. */
-  #send(connection: Connection, sending: Sending, done: (answer: CallAnswer) => void): void {
+  #send(connection: Connection, sending: Sending, done: (answer: CallResponse) => void): void {
     const { request, until } = sending
     const isCommit = request.session !== undefined
     connection.call(request, until, (found, resent) => {
-      const answer = found as CallAnswer
+      const answer = found as CallResponse
       const wasInDoubt = sending.isInDoubt || (isCommit && resent)
       const decision = retryDecision(answer, wasInDoubt)
       if (decision === 'final') return done(answer)
@@ -311,7 +311,7 @@ export class Client {
   }
 
   /** `place`: the key whose leader should get the request. */
-  #query(place: OnKey | undefined, fields: Request['fields'], { until, span }: Call): Promise<CallAnswer> {
+  #query(place: OnKey | undefined, fields: Request['fields'], { until, span }: Call): Promise<CallResponse> {
     const request = requestOf(fields, undefined, callerTrace(span), undefined, span)
     if (place !== undefined) request.group = this.#routes.groupOf(place.keyspace, place.key)
     return new Promise(resolve =>

@@ -1,25 +1,26 @@
 import type { Operation } from '@synod/actors'
 import { expect, test } from 'vitest'
-import { Paces } from './claim-policy.ts'
+import { ClaimPolicy } from './claim-policy.ts'
 import { DefiniteError, Refused } from './errors.ts'
 import {
-  type Ahead,
   type Attempt,
   type Committer,
   type OnKey,
-  placeOf,
+  type PrefetchedRows,
+  qualifiedKey,
   untilCommitted,
 } from './optimistic-retry.ts'
 
 const check = (key: string): Operation => ({ op: 'check', keyspace: 'kv', key, version: 1 })
 const found = ({ key }: OnKey) => ({ value: `found ${key}`, version: 1 })
-const valuesOf = (ahead: Ahead) => Array.from(ahead.values(), ({ value }) => value)
+const valuesOf = (ahead: PrefetchedRows) => Array.from(ahead.values(), ({ value }) => value)
 const put = (key: string): Operation => ({ op: 'put', keyspace: 'kv', key, value: 1 })
 
 /** `failing`: for each commit the position of the check that fails. Then commits succeed. */
 function recorded(failing: number[]) {
   const told: string[] = []
-  const tell = (what: string, keys: readonly OnKey[]) => told.push(`${what} ${keys.map(placeOf).join(' ')}`)
+  const tell = (what: string, keys: readonly OnKey[]) =>
+    told.push(`${what} ${keys.map(qualifiedKey).join(' ')}`)
   const committer: Committer = {
     async commit(operations) {
       const isReading = operations.every(({ op }) => op === 'get')
@@ -42,7 +43,7 @@ function recorded(failing: number[]) {
 test('[CL11] a second attempt claims the keys that it read and changes, and the one that was changed', async () => {
   const { told, committer } = recorded([1, 0])
   const seen: unknown[] = []
-  const attempt = async (ahead: Ahead): Promise<Attempt<string>> => {
+  const attempt = async (ahead: PrefetchedRows): Promise<Attempt<string>> => {
     seen.push(valuesOf(ahead))
     return { result: 'done', operations: ['a', 'b', 'c'].map(check).concat(put('c'), put('d')) }
   }
@@ -88,7 +89,7 @@ test.each(['throws', 'ends without an operation'])(
   async how => {
     const { told, committer } = recorded([0])
     const change = { ...put('a'), version: 1 } as Operation
-    const attempt = async ({ size }: Ahead) => {
+    const attempt = async ({ size }: PrefetchedRows) => {
       if (size === 0) return { result: how, operations: [change] }
       if (how === 'throws') throw new Error(how)
       return { result: how, operations: [] }
@@ -120,14 +121,20 @@ test('[CL11] the attempts end with the reason when there is no time for another 
 
 test('[CL14] an attempt that only reads gets all values of one moment, and needs no commit then', async () => {
   const { told, committer } = recorded([0])
-  const attempt = async (ahead: Ahead) => ({ result: valuesOf(ahead), operations: [check('a'), check('b')] })
+  const attempt = async (ahead: PrefetchedRows) => ({
+    result: valuesOf(ahead),
+    operations: [check('a'), check('b')],
+  })
   expect(await untilCommitted(attempt, committer)).toEqual(['found a', 'found b'])
   expect(told).toEqual(['commit kv/a kv/b', 'read kv/a kv/b'])
 })
 
 test('[CL14] what it reads besides is checked', async () => {
   const { told, committer } = recorded([0])
-  const attempt = async ({ size }: Ahead) => ({ result: size, operations: [check('a'), check(`b${size}`)] })
+  const attempt = async ({ size }: PrefetchedRows) => ({
+    result: size,
+    operations: [check('a'), check(`b${size}`)],
+  })
   expect(await untilCommitted(attempt, committer)).toBe(2)
   expect(told).toEqual(['commit kv/a kv/b0', 'read kv/a kv/b0', 'commit kv/a kv/b2'])
 })
@@ -135,7 +142,7 @@ test('[CL14] what it reads besides is checked', async () => {
 test('[CL13] a client that changes a key without pause claims it every 50 ms', async () => {
   const { told, committer } = recorded([])
   let nowMs = 0
-  const paces = new Paces(() => nowMs)
+  const paces = new ClaimPolicy(() => nowMs)
   const attempt = async () => ({ result: 1, operations: [{ ...put('a'), version: 1 } as Operation] })
   for (; nowMs < 100; nowMs += 10) await untilCommitted(attempt, { ...committer, paces })
   const claims = told.flatMap((what, at) => (what === 'claim kv/a' ? [at] : []))

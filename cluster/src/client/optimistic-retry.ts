@@ -5,7 +5,7 @@
  */
 import type { Operation, OperationResult } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
-import type { Paces } from './claim-policy.ts'
+import type { ClaimPolicy } from './claim-policy.ts'
 import { DefiniteError, IndefiniteError, Refused, Unavailable } from './errors.ts'
 
 export interface OnKey {
@@ -27,13 +27,13 @@ export interface Found {
 }
 
 /** The rows that were read before the transaction's code runs, by `qualifiedKey`. */
-export type Ahead = ReadonlyMap<string, Found>
+export type PrefetchedRows = ReadonlyMap<string, Found>
 
 export interface Committer {
   /** `hasClaims`: other transactions wait for this attempt. */
   commit(operations: readonly Operation[], hasClaims: boolean): Promise<readonly OperationResult[]>
   /** Decides when to claim keys without a conflict, for fairness. */
-  readonly paces?: Pick<Paces, 'mustClaim' | 'hadTurn'> | undefined
+  readonly paces?: Pick<ClaimPolicy, 'mustClaim' | 'hadTurn'> | undefined
   /** Reads the keys once no other transaction has claimed them. Throws `Unavailable` at the deadline. */
   claim(keys: readonly OnKey[]): Promise<readonly Found[]>
   /** Further keys to claim after this operation has failed. */
@@ -48,19 +48,19 @@ export interface Committer {
   leftMs(): number
 }
 
-const noRows: Ahead = new Map()
+const noRows: PrefetchedRows = new Map()
 /** [CL11] A longer attempt may have waited for a failover, which says nothing about the next one. */
 const maxReserveMs = 250
 
 /** `contended`: keys to claim from the first attempt on. */
 export async function untilCommitted<Result>(
-  attempt: (prefetched: Ahead) => Promise<Attempt<Result>>,
+  attempt: (prefetched: PrefetchedRows) => Promise<Attempt<Result>>,
   committer: Committer,
   contended: readonly OnKey[] = [],
 ): Promise<Result> {
   const claimed = new Map<string, OnKey>()
   const claim = (keys: readonly OnKey[]) => {
-    for (const key of keys) claimed.set(placeOf(key), key)
+    for (const key of keys) claimed.set(qualifiedKey(key), key)
   }
   const giveUp = () => {
     if (claimed.size > 0) committer.giveUp([...claimed.values()])
@@ -87,7 +87,7 @@ export async function untilCommitted<Result>(
       if (failed === undefined) {
         if (claimed.size > 0) committer.paces?.hadTurn(operations)
         // The commit has ended the claims on its keys.
-        for (const operation of operations) claimed.delete(placeOf(operation))
+        for (const operation of operations) claimed.delete(qualifiedKey(operation))
         return result
       }
       conflicts += 1
@@ -105,7 +105,7 @@ export async function untilCommitted<Result>(
         ...(committer.contendedWith?.(last as Operation) ?? []),
       ]
       // While further claims wait in one group, these would keep others waiting in another.
-      if (next.some(key => !claimed.has(placeOf(key))) || committer.spansGroups?.(keys)) giveUp()
+      if (next.some(key => !claimed.has(qualifiedKey(key))) || committer.spansGroups?.(keys)) giveUp()
       claim(next)
     }
   } finally {
@@ -114,15 +114,15 @@ export async function untilCommitted<Result>(
 }
 
 /** Reads a consistent snapshot of the keys, across groups. */
-function readSnapshot(operations: readonly Operation[], { commit }: Committer): Promise<Ahead> {
+function readSnapshot(operations: readonly Operation[], { commit }: Committer): Promise<PrefetchedRows> {
   const gets = operations.map(({ keyspace, key }) => ({ op: 'get' as const, keyspace, key }))
   return byKey(gets, readOnly(commit(gets, false)) as Promise<readonly Found[]>)
 }
 
-async function byKey(keys: readonly OnKey[], found: Promise<readonly Found[]>): Promise<Ahead> {
+async function byKey(keys: readonly OnKey[], found: Promise<readonly Found[]>): Promise<PrefetchedRows> {
   try {
     const values = await found
-    return new Map(keys.map((key, at) => [placeOf(key), values[at] as Found]))
+    return new Map(keys.map((key, at) => [qualifiedKey(key), values[at] as Found]))
   } catch (error) {
     // The values are too large to be read together. The body reads them one by one.
     if (isRejection(error)) return noRows
@@ -168,9 +168,9 @@ async function conflictOf(
  * and claiming them would make all their readers wait for each other.
  */
 function contendedIn(operations: readonly Operation[], failed?: number): readonly OnKey[] {
-  const changed = new Set(operations.filter(operation => !isCheck(operation)).map(placeOf))
+  const changed = new Set(operations.filter(operation => !isCheck(operation)).map(qualifiedKey))
   const isContended = (operation: Operation, at: number) =>
-    versionIn(operation) !== undefined && (at === failed || changed.has(placeOf(operation)))
+    versionIn(operation) !== undefined && (at === failed || changed.has(qualifiedKey(operation)))
   return operations.filter(isContended).map(({ keyspace, key }) => ({ keyspace, key }))
 }
 
@@ -183,8 +183,8 @@ function versionIn(operation: Operation): number | undefined {
 }
 
 /** Whether the operation only checks what the snapshot has. */
-function isSeenIn(snapshot: Ahead, operation: Operation): boolean {
-  return isCheck(operation) && snapshot.get(placeOf(operation))?.version === versionIn(operation)
+function isSeenIn(snapshot: PrefetchedRows, operation: Operation): boolean {
+  return isCheck(operation) && snapshot.get(qualifiedKey(operation))?.version === versionIn(operation)
 }
 
 function tooManyConflicts(conflicts: number, { keyspace, key }: OnKey): Unavailable {
@@ -193,6 +193,6 @@ function tooManyConflicts(conflicts: number, { keyspace, key }: OnKey): Unavaila
   )
 }
 
-export function placeOf({ keyspace, key }: OnKey): string {
+export function qualifiedKey({ keyspace, key }: OnKey): string {
   return `${keyspace}/${key}`
 }

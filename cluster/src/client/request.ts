@@ -15,7 +15,7 @@ import {
   transactionTooLarge,
 } from './size-limits.ts'
 import type { CallSpan } from './tracing.ts'
-import { type Fields, flawIn } from './validation.ts'
+import { type Fields, validationError } from './validation.ts'
 
 export interface Request {
   readonly fields: Fields
@@ -81,7 +81,7 @@ function checkFrameLimits(request: Request, operations: readonly Operation[]): v
 
 /** A suspicious value may still be fine, for example an object without a prototype. */
 function encodeDoubtful(fields: Fields, names: readonly string[] | undefined): Uint8Array {
-  const flaw = flawIn(fields, names)
+  const flaw = validationError(fields, names)
   if (flaw !== undefined) throw new DefiniteError(`invalid: ${flaw}`)
   return encode(fields)
 }

@@ -6,15 +6,15 @@ import { DefiniteError, IndefiniteError, Refused, Unavailable } from './errors.t
 import { type Traced, withTrace } from './trace-hint.ts'
 
 /** An error response identifies its trace. */
-export type CallAnswer = (Omit<TransactAnswer, 'id'> | ReadAnswer | ScanAnswer | SocketFailure | NoAnswer) &
+export type CallResponse = (Omit<TransactAnswer, 'id'> | ReadAnswer | ScanAnswer | SocketFailure | NoAnswer) &
   Traced
 
 /** Expands an abbreviated response (`briefAnswers`). */
-export function committed(results: readonly OperationResult[]): CallAnswer {
+export function committed(results: readonly OperationResult[]): CallResponse {
   return { type: 'transacted', outcome: { status: 'committed', results } }
 }
 
-export function results(response: CallAnswer): readonly OperationResult[] {
+export function results(response: CallResponse): readonly OperationResult[] {
   const { trace } = response
   if (response.type === 'transacted') {
     const { outcome } = response
@@ -48,7 +48,7 @@ function failed(status: string, detail: string, traced: Traced): Error {
   }
 }
 
-export function readError(response: CallAnswer): Error {
+export function readError(response: CallResponse): Error {
   if (response.type === 'noAnswer') {
     return response.sent
       ? new Unavailable(`no node responded in time${causeText(response)}`)

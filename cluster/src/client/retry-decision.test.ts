@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { IndefiniteError } from './errors.ts'
-import { type CallAnswer, results } from './responses.ts'
+import { type CallResponse, results } from './responses.ts'
 import { type RetryDecision, retryDecision, unknownOutcome } from './retry-decision.ts'
 
 const detail = 'no changes'
@@ -29,7 +29,7 @@ const table: [RetryDecision, RetryDecision, object[]][] = [
   ],
 ]
 const cases = table.flatMap(([first, inDoubt, all]) =>
-  all.map(one => [one as CallAnswer, first, inDoubt] as const),
+  all.map(one => [one as CallResponse, first, inDoubt] as const),
 )
 
 test.each(cases)('[CL18] %j: %s, and %s if in doubt', (response, first, inDoubt) => {

@@ -1,5 +1,5 @@
 /** [CL18] Decides whether a response ends a request. Routing, backoff and deadlines belong to the callers. */
-import type { CallAnswer } from './responses.ts'
+import type { CallResponse } from './responses.ts'
 
 /**
  * - `final`: the response is the result of the request.
@@ -15,7 +15,7 @@ export interface Denied {
 }
 
 /** `isInDoubt`: whether an earlier attempt may have committed. It is always false for a read. */
-export function retryDecision(response: CallAnswer | Denied, isInDoubt: boolean): RetryDecision {
+export function retryDecision(response: CallResponse | Denied, isInDoubt: boolean): RetryDecision {
   switch (statusOf(response)) {
     // Every attempt with the same ID gets this outcome.
     case 'ok':
@@ -34,14 +34,14 @@ export function retryDecision(response: CallAnswer | Denied, isInDoubt: boolean)
   }
 }
 
-function statusOf(response: CallAnswer | Denied): string {
+function statusOf(response: CallResponse | Denied): string {
   if (response.type === 'transacted') return response.outcome.status
   if (response.type === 'noAnswer') return response.sent ? 'unknown' : 'unavailable'
   return response.type === 'denied' ? 'denied' : response.status
 }
 
 /** The result of a commit that is still in doubt after its `last` response. */
-export function unknownOutcome(last: CallAnswer | Denied): CallAnswer {
+export function unknownOutcome(last: CallResponse | Denied): CallResponse {
   if (last.type === 'noAnswer') return { ...last, sent: true }
   if (last.type !== 'denied' && statusOf(last) === 'unknown') return last
   const cause = last.type === 'transacted' ? last.outcome : last

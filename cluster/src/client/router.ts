@@ -21,7 +21,7 @@ interface JoinedNode {
   readonly connection: Connection
 }
 
-export class Routes {
+export class Router {
   /** To the configured URLs, and then to nodes that have joined since. */
   readonly #connections: Connection[]
   readonly #joined = new Map<string, JoinedNode>()

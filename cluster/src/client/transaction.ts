@@ -9,11 +9,11 @@ import { type Json, usageError } from '@synod/runtime/protocol'
 import { type Bodies, resultOf } from './bodies.ts'
 import type { Kept } from './json-types.ts'
 import {
-  type Ahead,
   type Committer,
   type Found,
   type OnKey,
-  placeOf,
+  type PrefetchedRows,
+  qualifiedKey,
   untilCommitted,
 } from './optimistic-retry.ts'
 import { copyOf } from './validation.ts'
@@ -47,7 +47,7 @@ export async function transact<T>(
     if (committer.leftMs() <= 0) throw bodies.late()
     return read(keyspace, key)
   }
-  const attempt = async (ahead: Ahead) => {
+  const attempt = async (ahead: PrefetchedRows) => {
     const tx = new Transaction(inTime, ahead)
     const result = await bodies.run(async () => body(tx), dueAt).finally(() => tx.end())
     const { operations: most } = defaultSessionLimits
@@ -60,13 +60,13 @@ export async function transact<T>(
 export class Transaction {
   readonly #read: ReadKey
   /** Read before the body began. */
-  readonly #ahead: Ahead
+  readonly #ahead: PrefetchedRows
   readonly #reads = new Map<string, Promise<Versioned>>()
   readonly #checks: (OnKey & { readonly op: 'check'; readonly version: number })[] = []
   readonly #writes = new Map<string, Operation>()
   #hasEnded = false
 
-  constructor(read: ReadKey, ahead: Ahead) {
+  constructor(read: ReadKey, ahead: PrefetchedRows) {
     this.#read = read
     this.#ahead = ahead
   }
@@ -74,7 +74,7 @@ export class Transaction {
   /** Returns a copy of the value, or undefined if the key does not exist. Sees this transaction's own writes. */
   async get<T = Json>(keyspace: string, key: string): Promise<T | undefined> {
     this.#assertOpen()
-    const own = this.#writes.get(placeOf({ keyspace, key }))
+    const own = this.#writes.get(qualifiedKey({ keyspace, key }))
     if (own?.op === 'put') return copyOf(own.value) as T
     if (own?.op === 'delete') return undefined
     const { value, version } = await this.#remembered(keyspace, key)
@@ -84,13 +84,18 @@ export class Transaction {
   /** Writes a value when the transaction commits. */
   put<T>(keyspace: string, key: string, value: Kept<T>): void {
     this.#assertOpen()
-    this.#writes.set(placeOf({ keyspace, key }), { op: 'put', keyspace, key, value: copyOf(value as Json) })
+    this.#writes.set(qualifiedKey({ keyspace, key }), {
+      op: 'put',
+      keyspace,
+      key,
+      value: copyOf(value as Json),
+    })
   }
 
   /** Deletes a key when the transaction commits. */
   delete(keyspace: string, key: string): void {
     this.#assertOpen()
-    this.#writes.set(placeOf({ keyspace, key }), { op: 'delete', keyspace, key })
+    this.#writes.set(qualifiedKey({ keyspace, key }), { op: 'delete', keyspace, key })
   }
 
   /** The version checks of all reads. The client calls this itself. */
@@ -106,9 +111,9 @@ export class Transaction {
     this.#hasEnded = true
     const writes = new Map(this.#writes)
     const checks = this.#checks.filter(check => {
-      const write = writes.get(placeOf(check))
+      const write = writes.get(qualifiedKey(check))
       if (write?.op !== 'put' && write?.op !== 'delete') return true
-      writes.set(placeOf(check), { ...write, version: check.version })
+      writes.set(qualifiedKey(check), { ...write, version: check.version })
       return false
     })
     return [...checks, ...writes.values()]
@@ -120,7 +125,7 @@ export class Transaction {
   }
 
   #remembered(keyspace: string, key: string): Promise<Versioned> {
-    const at = placeOf({ keyspace, key })
+    const at = qualifiedKey({ keyspace, key })
     const known = this.#reads.get(at)
     if (known !== undefined) return known
     const reading = this.#checked(keyspace, key, this.#ahead.get(at))

@@ -3,7 +3,7 @@ import { flawOf, flawText, type Json, withoutUndefined } from '@synod/runtime/pr
 import { socketLimits } from '../node/socket/socket-codes.ts'
 import { DefiniteError } from './errors.ts'
 import type { Request } from './request.ts'
-import type { CallAnswer } from './responses.ts'
+import type { CallResponse } from './responses.ts'
 
 export interface Fields {
   readonly type: string
@@ -15,7 +15,7 @@ type Values =
   | null
   | undefined
 
-export function flawIn(fields: Fields, names: readonly string[] | undefined): string | undefined {
+export function validationError(fields: Fields, names: readonly string[] | undefined): string | undefined {
   for (const [index, operation] of fields.operations?.entries() ?? []) {
     const { keyspace, value, equals } = (operation as Values) ?? {}
     const field = equals === undefined ? 'value' : 'equals'
@@ -30,9 +30,9 @@ export function flawIn(fields: Fields, names: readonly string[] | undefined): st
 }
 
 /** A node's error names a path in the request, but the caller may have passed only a value. */
-export function inOwnWords(response: CallAnswer, { fields, names }: Request): CallAnswer {
+export function withCallerNames(response: CallResponse, { fields, names }: Request): CallResponse {
   if (response.type !== 'failed' || response.status !== 'invalid') return response
-  return { ...response, detail: flawIn(fields, names) ?? renamed(response.detail, names) }
+  return { ...response, detail: validationError(fields, names) ?? renamed(response.detail, names) }
 }
 
 /** `operations[0].value: must …` becomes `value: must …` for a caller that passed no operations. */

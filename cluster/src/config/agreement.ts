@@ -5,13 +5,19 @@
  */
 import { createHash } from 'node:crypto'
 import type { ShardMap } from '@synod/actors'
-import { type Agreement, levels, newestLevel, oldestLevel, termsFit } from '@synod/runtime/host'
+import {
+  type ConfigCheck,
+  clusterVersions,
+  newestClusterVersion,
+  oldestClusterVersion,
+  termsFit,
+} from '@synod/runtime/host'
 import { featureVersions } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import { type History, restoreOfferSchema, timelineSchema } from './history.ts'
 import { changedSettings, type KeyspaceSettings, written } from './keyspaces.ts'
 import { release } from './release.ts'
-import { keyspacesOf, placesOf, settingsOf } from './stored-layout.ts'
+import { keyspacesOf, placementTexts, settingsOf } from './stored-layout.ts'
 
 const settingsSchema = z.object({
   shards: z.int().exactOptional(),
@@ -50,7 +56,7 @@ const termsSchema = z.object({
 })
 type Terms = z.output<typeof termsSchema>
 
-export interface NodeAgreement extends Agreement {
+export interface NodeAgreement extends ConfigCheck {
   /** Peers whose releases do not know cuts. */
   earlier(): readonly string[]
 }
@@ -83,10 +89,14 @@ export function agreementOf(
   const keyspaces = Object.fromEntries(keyspacesOf(map).map(name => [name, settingsOf(map, name)]))
   const brief = { digest, release, levels: known }
   const full = { ...brief, members, keyspaces }
-  const told = termsFit(JSON.stringify({ ...full, level: newestLevel, reserve })) ? full : brief
+  const told = termsFit(JSON.stringify({ ...full, level: newestClusterVersion, reserve })) ? full : brief
   const present = () => {
     const own = level?.report()
-    return { level: own?.stored ?? oldestLevel, written: own?.written ?? oldestLevel, named: named() }
+    return {
+      level: own?.stored ?? oldestClusterVersion,
+      written: own?.written ?? oldestClusterVersion,
+      named: named(),
+    }
   }
   return {
     get terms() {
@@ -111,12 +121,12 @@ export function agreementOf(
 
 /** Hashes the places in words, not the map as it is written, because another release may write it differently. */
 export function digestOf(map: ShardMap): string {
-  const places = [...placesOf(map)].map(([what, where]) => `${what} ${where}\n`)
+  const places = [...placementTexts(map)].map(([what, where]) => `${what} ${where}\n`)
   return createHash('sha256').update(places.sort().join('')).digest('hex').slice(0, 32)
 }
 
-const known = Object.fromEntries(levels.map(one => [one.level, one.release]))
-const firstLevels: Readonly<Record<string, string>> = { [oldestLevel]: '' }
+const known = Object.fromEntries(clusterVersions.map(one => [one.level, one.release]))
+const firstLevels: Readonly<Record<string, string>> = { [oldestClusterVersion]: '' }
 
 interface Side {
   readonly node: string

@@ -1,7 +1,7 @@
 /** The guarantees that `synod promises` prints. */
 import { quorums, replications } from '@synod/actors'
 
-export interface PromiseRow {
+export interface GuaranteeRow {
   /** The subject. A replication protocol is written as in a configuration. */
   readonly about: string
   readonly promise: string
@@ -18,7 +18,7 @@ const commonGuarantees = {
   keys: 'spread evenly over the groups; keys with the same prefix are stored together',
 }
 
-export function promises(): PromiseRow[] {
+export function guarantees(): GuaranteeRow[] {
   const logs = Object.values(replications).map(({ name, promise }) => [choice(name), promise] as const)
   const registers = [
     [choice(quorums), quorumGuarantee],

@@ -6,8 +6,8 @@ import { hasShop, initialMap, quorums, type ShardMap } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
 import type { NodeConfig } from './config.ts'
 
-export const lesson = 'lesson'
-export const lessonSet = `${lesson}.0`
+export const scenarioKeyspace = 'lesson'
+export const scenarioReplicaSet = `${scenarioKeyspace}.0`
 const replicas = 3
 
 /** The replica sets that a node serves. A user's keyspace of the same name takes precedence. */
@@ -15,11 +15,12 @@ export function servedRegisters(
   map: ShardMap,
   { faults, members }: Pick<NodeConfig, 'faults' | 'members'>,
 ): ShardMap['registers'] {
-  const isTaken = map.keyspaces[lesson] !== undefined || map.registers?.[lesson] !== undefined
+  const isTaken =
+    map.keyspaces[scenarioKeyspace] !== undefined || map.registers?.[scenarioKeyspace] !== undefined
   if (!faults || !hasShop(map) || isTaken) return map.registers
   const { registers } = initialMap({
     nodes: members.map(({ id }) => nodeId(id)),
-    keyspaces: { [lesson]: { shards: 1, groups: 1, replicas, replication: quorums } },
+    keyspaces: { [scenarioKeyspace]: { shards: 1, groups: 1, replicas, replication: quorums } },
   })
   return { ...map.registers, ...registers }
 }

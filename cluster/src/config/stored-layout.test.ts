@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { settings } from './keyspace-settings.fixture.ts'
 import { mapOf } from './shard-map.ts'
-import { keepMap } from './stored-layout.ts'
+import { ensureLayout } from './stored-layout.ts'
 
 let data = ''
 beforeEach(() => {
@@ -18,8 +18,8 @@ const map = (nodes: number, keyspaces: Parameters<typeof mapOf>[0]['keyspaces'])
   mapOf({ members: members(nodes), keyspaces })
 
 test('the same configuration fits again, whatever addresses the nodes have', () => {
-  keepMap(data, map(3, { kv: settings(3) }))
-  expect(() => keepMap(data, map(3, { kv: settings(3) }))).not.toThrow()
+  ensureLayout(data, map(3, { kv: settings(3) }))
+  expect(() => ensureLayout(data, map(3, { kv: settings(3) }))).not.toThrow()
 })
 
 test.each([
@@ -39,8 +39,8 @@ test.each([
   ],
   ['fewer groups', map(3, { kv: settings(3, 3, 1) }), settingsOf('{ groups: 3 }')],
 ])('%s is refused', (_what, asked, message) => {
-  keepMap(data, map(3, { kv: settings(3) }))
-  expect(() => keepMap(data, asked)).toThrow(`the data in ${data} was created ${message}`)
+  ensureLayout(data, map(3, { kv: settings(3) }))
+  expect(() => ensureLayout(data, asked)).toThrow(`the data in ${data} was created ${message}`)
 })
 
 function settingsOf(kv: string): string {
@@ -56,20 +56,22 @@ test.each([
   [1, 'orders'],
   [3, 1],
 ])('keys that lie in the groups of %s do not move to those of %s', (made, asked) => {
-  keepMap(data, books(made))
-  expect(() => keepMap(data, books(asked))).toThrow(`use keyspaces: { books: { groups: ${made} } } in the`)
-  expect(() => keepMap(data, books(made))).not.toThrow()
+  ensureLayout(data, books(made))
+  expect(() => ensureLayout(data, books(asked))).toThrow(
+    `use keyspaces: { books: { groups: ${made} } } in the`,
+  )
+  expect(() => ensureLayout(data, books(made))).not.toThrow()
 })
 
 test('differences beyond the settings are refused, too: the order of keyspaces, or a shard in a different place', () => {
   const { orders, stock } = hosts
-  keepMap(data, map(3, { orders, stock }))
-  expect(() => keepMap(data, map(3, { stock, orders }))).toThrow(
+  ensureLayout(data, map(3, { orders, stock }))
+  expect(() => ensureLayout(data, map(3, { stock, orders }))).toThrow(
     'was created with group orders.0 on n1, n2, n3, not on n2, n3, n1; use the same configuration, or another data folder',
   )
   const other = structuredClone(map(3, { orders, stock }))
   Object.assign(other.keyspaces.orders?.shards[1] ?? {}, { group: 'stock.0' })
-  expect(() => keepMap(data, other)).toThrow(
+  expect(() => ensureLayout(data, other)).toThrow(
     'with shard orders.1 in orders.0, 1431655765 to 2863311530, not in stock.0, 1431655765 to 2863311530;',
   )
 })

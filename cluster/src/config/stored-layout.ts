@@ -14,9 +14,9 @@ import type { RestoredTimeline } from './history.ts'
 import { changedSettings, type KeyspaceSettings, written } from './keyspaces.ts'
 
 /** Stores the map in a new folder, or adds the stored facts to it. Throws `Failure` if the stored map differs. */
-export function keepMap(data: string, map: ShardMap): ShardMap & Learned {
+export function ensureLayout(data: string, map: ShardMap): ShardMap & StoredFacts {
   const path = join(data, 'map.json')
-  const stored = keptMap(data)
+  const stored = readLayout(data)
   if (stored === undefined) {
     writeDurably(path, `${JSON.stringify(map)}\n`)
     return map
@@ -36,7 +36,7 @@ export function keepMap(data: string, map: ShardMap): ShardMap & Learned {
 }
 
 /** Undefined if the folder is new. */
-export function keptMap(data: string): (ShardMap & Learned) | undefined {
+export function readLayout(data: string): (ShardMap & StoredFacts) | undefined {
   const path = join(data, 'map.json')
   if (!existsSync(path)) return undefined
   const text = withSpareDescriptors(() => readFileSync(path, 'utf8'))
@@ -50,7 +50,7 @@ export function keptMap(data: string): (ShardMap & Learned) | undefined {
   }
 }
 
-export function forgetMap(data: string): void {
+export function deleteLayout(data: string): void {
   rmSync(join(data, 'map.json'), { force: true })
 }
 
@@ -115,7 +115,7 @@ function quorumSettingsOf({ votes, read, write }: ReplicaSet, groups: number): P
 
 /** Differences that remain with equal settings: other nodes, another order of keyspaces, or moved shards. */
 function placementDifference(stored: ShardMap, configured: ShardMap): string | undefined {
-  const [made, wanted] = [placesOf(stored), placesOf(configured)]
+  const [made, wanted] = [placementTexts(stored), placementTexts(configured)]
   for (const place of new Set([...made.keys(), ...wanted.keys()])) {
     const [was, would] = [made.get(place), wanted.get(place)]
     if (was !== would) return `with ${place} ${was ?? 'nowhere'}, not ${would ?? 'nowhere'}; ${remedy}`
@@ -124,7 +124,7 @@ function placementDifference(stored: ShardMap, configured: ShardMap): string | u
 }
 
 /** Facts that the node stores later. `held` and `written` are cluster versions (../node/gossip/messages.ts). */
-export interface Learned {
+export interface StoredFacts {
   /** Whether a release before 0.3.0 created this folder (BU20). */
   readonly isUpgraded?: boolean
   readonly id?: string
@@ -147,7 +147,11 @@ export interface Learned {
 }
 
 /** Durably adds facts to the stored layout, and removes the `obsolete` ones. */
-export function learn(data: string, facts: Learned, obsolete: readonly (keyof Learned)[] = []): void {
+export function storeFacts(
+  data: string,
+  facts: StoredFacts,
+  obsolete: readonly (keyof StoredFacts)[] = [],
+): void {
   const path = join(data, 'map.json')
   const stored = JSON.parse(withSpareDescriptors(() => readFileSync(path, 'utf8')))
   for (const name of obsolete) delete stored[name]
@@ -155,7 +159,7 @@ export function learn(data: string, facts: Learned, obsolete: readonly (keyof Le
 }
 
 /** The placement of each group and shard. The handshake digest hashes these texts, so they must not change. */
-export function placesOf({ groups, keyspaces, registers = {} }: ShardMap): Map<string, string> {
+export function placementTexts({ groups, keyspaces, registers = {} }: ShardMap): Map<string, string> {
   const shards = Object.values(keyspaces).flatMap(keyspace => keyspace.shards)
   const sets = Object.values(registers).flat()
   return new Map([

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { Bank, total } from '../backup/bank.fixture.ts'
 import { collect } from '../backup/collect.ts'
 import type { BackupFrame, Begin } from '../backup/format.ts'
-import { copiesIn, replay } from '../backup/group-states.ts'
+import { loadGroupStates, replay } from '../backup/group-states.ts'
 import { withScratch } from '../backup/scratch.ts'
 import { backupOf, streamOf, toArray } from './export.fixture.ts'
 import { exportLines, writeLines } from './ndjson.ts'
@@ -12,7 +12,7 @@ import { exportLines, writeLines } from './ndjson.ts'
 const rowsOf = (frames: BackupFrame[], keyspaces?: string[]) =>
   withScratch(
     async scratch => {
-      const copies = await copiesIn(streamOf(frames), { scratch })
+      const copies = await loadGroupStates(streamOf(frames), { scratch })
       return (await toArray(exportLines(copies, { keyspaces }))).filter(line => line.type === 'row')
     },
     { memoryBytes: 0 },
@@ -32,7 +32,7 @@ test('[XP1] an export under transfers conserves money, and matches a restore', a
   for (const source of backups) {
     const rows = await rowsOf(source)
     expect(rows.reduce((sum, { value }) => sum + Number(value), 0)).toBe(total)
-    const restored = [...(await copiesIn(streamOf(source))).groups.values()]
+    const restored = [...(await loadGroupStates(streamOf(source))).groups.values()]
     for (const { value, version, ...place } of rows)
       expect(restored.flatMap(({ store }) => valueAt(store, place) ?? [])).toEqual([{ value, version }])
     for (const { store } of (await replay(streamOf(source))).groups.values()) inDoubt += store.table('p').size
@@ -65,7 +65,7 @@ test('[XP2] the filter matches whole keyspace names, and rejects unknown ones', 
 test('[XP3, XP4] rows are read only after the previous ones were written, and an error leaves no end marker', async () => {
   const frames = [...backupOf({ first: { a: 'x'.repeat(100_000) }, second: { b: 1 } })]
   let written = ''
-  const source = await copiesIn(streamOf(frames))
+  const source = await loadGroupStates(streamOf(frames))
   Object.defineProperty(source.groups.get('second.0'), 'store', { get: () => expect.fail('unreadable') })
   const writeSlowly = async (bytes: Uint8Array) => {
     await new Promise(setImmediate)

@@ -6,7 +6,7 @@ import { isErasureKey } from '../app/model/erasure/marker-format.ts'
 import { onceType } from '../app/model/idempotency/once.ts'
 import { isJournalState } from '../app/model/sagas/journal-format.ts'
 import { type Begin, salvageWarnings, timelineName } from '../backup/format.ts'
-import type { Copies } from '../backup/group-states.ts'
+import type { GroupStates } from '../backup/group-states.ts'
 import { keyspacesOf } from '../config/stored-layout.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { type Row, rowsIn } from './rows.ts'
@@ -49,7 +49,10 @@ export interface ExportSummary {
 }
 
 /** Throws `Failure` before the first line if a keyspace does not exist. */
-export async function* exportLines(copies: Copies, options: ExportOptions = {}): AsyncGenerator<ExportLine> {
+export async function* exportLines(
+  copies: GroupStates,
+  options: ExportOptions = {},
+): AsyncGenerator<ExportLine> {
   const { begin } = copies
   const header = headerOf(begin, options)
   yield header

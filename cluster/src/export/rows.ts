@@ -1,10 +1,10 @@
 /** Reads the rows of a backup (SPEC.md, XP1 and XP4). */
-import type { Copies, Keys } from '../backup/group-states.ts'
+import type { GroupStates, Keys } from '../backup/group-states.ts'
 
 export type Row = Keys[number] & { readonly keyspace: string }
 
 /** Every row of these keyspaces once, group by group. */
-export function* rowsIn({ groups, keys }: Copies, keyspaces: readonly string[]): Generator<Row> {
+export function* rowsIn({ groups, keys }: GroupStates, keyspaces: readonly string[]): Generator<Row> {
   for (const keyspace of keyspaces) {
     for (const { store } of groups.values()) {
       // `0` is the character after `/`.

@@ -1,5 +1,11 @@
 /** One account, and copies of it. */
-import { copyFirst, copyLater, opening, thirdMachine, twoMasters } from '@synod/actors/lab'
+import {
+  asynchronousReplication,
+  consensusReplication,
+  multiLeaderReplication,
+  opening,
+  synchronousReplication,
+} from '@synod/actors/lab'
 import { type AnyActorType, address, assert, nodeId } from '@synod/runtime/protocol'
 import type { SearchModel, Seen, World } from '@synod/runtime/search'
 import { actorOn, calm, type Lesson, type Trouble } from './lesson.ts'
@@ -23,7 +29,11 @@ interface Described {
 }
 
 /** The others have a third machine, and so do protocols of readers. */
-const ofTwo: readonly AnyActorType[] = [copyLater, copyFirst, twoMasters]
+const ofTwo: readonly AnyActorType[] = [
+  asynchronousReplication,
+  synchronousReplication,
+  multiLeaderReplication,
+]
 const machines = ['first', 'second', 'third'] as const
 
 export const replication: Lesson = {
@@ -36,7 +46,7 @@ export const replication: Lesson = {
     later: {
       title: 'Asynchronous replication',
       summary: 'The primary pays immediately. The backup is updated later.',
-      type: copyLater,
+      type: asynchronousReplication,
       file: 'replication/asynchronous.ts',
       why: {
         dies: 'The primary acknowledged the withdrawal before replicating it, so the write is lost in the failover.',
@@ -46,7 +56,7 @@ export const replication: Lesson = {
     first: {
       title: 'Synchronous replication',
       summary: 'The backup is updated first. Then the primary pays.',
-      type: copyFirst,
+      type: synchronousReplication,
       file: 'replication/synchronous.ts',
       why: {
         dies: 'The primary cannot pay without an acknowledgment from the backup. Continuing alone would be unsafe, because the backup may have taken over instead of crashing.',
@@ -56,7 +66,7 @@ export const replication: Lesson = {
     masters: {
       title: 'Multi-leader replication',
       summary: 'Each machine pays immediately. Then it notifies the other.',
-      type: twoMasters,
+      type: multiLeaderReplication,
       file: 'replication/multi-leader.ts',
       why: {
         dies: 'No crash or timeout is needed: each leader pays before it learns of the other withdrawal (a write conflict).',
@@ -66,7 +76,7 @@ export const replication: Lesson = {
     third: {
       title: 'Consensus',
       summary: 'Adds a third machine. A majority stores each payment.',
-      type: thirdMachine,
+      type: consensusReplication,
       file: 'replication/consensus.ts',
       why: {
         dies: 'A majority (two of three) stores each payment, so at least one copy survives a crash.',

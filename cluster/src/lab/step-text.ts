@@ -19,7 +19,7 @@ export function nameOf({ message }: Flight): string {
 }
 
 /** Adds an article, except to the name of a person: `the shop`, `Ann`. */
-export function spokenOf(machine: string): string {
+export function machineText(machine: string): string {
   return /^[A-Z]/.test(machine) ? machine : `the ${machine}`
 }
 
@@ -32,8 +32,8 @@ export function sentenceOf(move: Move<unknown>): string {
 }
 
 function clauseOf({ step, outcome }: Move<unknown>): string {
-  if (step.kind === 'lose') return `a message to ${spokenOf(nodeOf(step.flight.to))} is lost`
-  const who = spokenOf(step.node)
+  if (step.kind === 'lose') return `a message to ${machineText(nodeOf(step.flight.to))} is lost`
+  const who = machineText(step.node)
   if (step.kind === 'leave') return `${who} crashes permanently`
   if (step.kind === 'crash') return `${who} crashes and restarts`
   if (step.kind === 'commit') return `${who} completes a commit`
@@ -42,7 +42,7 @@ function clauseOf({ step, outcome }: Move<unknown>): string {
   const trigger =
     step.kind === 'timer'
       ? 'times out'
-      : `receives \`${nameOf(step.flight)}\` from ${spokenOf(nodeOf(step.flight.from))}`
+      : `receives \`${nameOf(step.flight)}\` from ${machineText(nodeOf(step.flight.from))}`
   const sent = [...new Set((outcome?.sent ?? []).map(nameOf))].map(name => `\`${name}\``)
   return `${who} ${trigger}${sent.length === 0 ? '' : ` and sends ${sent.join(', ')}`}`
 }

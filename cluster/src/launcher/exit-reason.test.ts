@@ -3,7 +3,7 @@ import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { endCause, memoryKills } from './exit-reason.ts'
+import { exitReason, memoryKills } from './exit-reason.ts'
 
 const greedy = 'const all = []; while (true) all.push(new Array(100_000).fill(all.length + 0.5))'
 
@@ -16,7 +16,7 @@ test('a process whose heap is full is said to be out of memory', () => {
     stdio: ['ignore', output, output],
   })
   closeSync(output)
-  expect(endCause(signal ?? `exit code ${status}`, log, memoryKills())).toBe(
+  expect(exitReason(signal ?? `exit code ${status}`, log, memoryKills())).toBe(
     'out of memory: its heap was full',
   )
 })
@@ -27,5 +27,5 @@ test.each([
   ['SIGABRT', 0, 'SIGABRT'],
   ['exit code 1', 0, 'exit code 1'],
 ])('%s, with %i processes killed for memory before: %s', (how, before, why) => {
-  expect(endCause(how, '/no/such/log', memoryKills() + before)).toBe(why)
+  expect(exitReason(how, '/no/such/log', memoryKills() + before)).toBe(why)
 })

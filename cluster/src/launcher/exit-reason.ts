@@ -4,7 +4,7 @@ import { closeSync, fstatSync, openSync, readFileSync, readSync } from 'node:fs'
 const tailBytes = 16_384
 
 /** `status`: the signal, or the exit code as text. `killsBefore`: `memoryKills()` when the process started. */
-export function endCause(status: string, logFile: string, killsBefore: number): string {
+export function exitReason(status: string, logFile: string, killsBefore: number): string {
   if (status === 'SIGKILL' && memoryKills() > killsBefore) {
     return 'out of memory: the system killed it'
   }

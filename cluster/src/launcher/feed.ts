@@ -2,15 +2,15 @@
  * The launcher's part of the story that `cluster events` tells: processes that start and end, and deliberate faults.
  * Its file outlives the nodes and the launcher.
  */
-import type { Tape } from '@synod/runtime/host'
+import type { EventLog } from '@synod/runtime/host'
 import type { Json } from '@synod/runtime/protocol'
 import { EventRing } from '../node/logging/event-ring.ts'
 
 export class LauncherEvents {
   readonly events: EventRing
-  readonly tape: Tape | undefined
+  readonly tape: EventLog | undefined
 
-  constructor(tape?: Tape) {
+  constructor(tape?: EventLog) {
     this.events = new EventRing(tape)
     this.tape = tape
   }

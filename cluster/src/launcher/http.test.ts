@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { readBlocks, Tape } from '@synod/runtime/host'
+import { EventLog, readBlocks } from '@synod/runtime/host'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { clusterCommand } from '../config/command.ts'
 import { unfitType } from '../node/admin/message-type.ts'
@@ -114,7 +114,7 @@ test("[RC13] a reader of the launcher's tape gets each note once", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'launcher-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const feed = new LauncherEvents(
-    new Tape(join(folder, 'launcher.rec'), 'launcher', () => ({ process: 'a' })),
+    new EventLog(join(folder, 'launcher.rec'), 'launcher', () => ({ process: 'a' })),
   )
   onTestFinished(() => feed.close())
   const app = launcherApp({ view: () => view, join: unused, faults: undefined, feed })

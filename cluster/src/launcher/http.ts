@@ -14,7 +14,7 @@ import { askedEvents, wholeOr } from '../node/admin/event-query.ts'
 import { positionOf, recordingName, sendBlocks } from '../node/admin/recording.ts'
 import { jsonBody } from '../node/gateway/body.ts'
 import { parse } from '../node/gateway/parse.ts'
-import { BadInput } from '../node/gateway/problem.ts'
+import { HttpProblem } from '../node/gateway/problem.ts'
 import type { Log } from '../node/logging/log.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { faultSchema } from './faults/fault-requests.ts'
@@ -80,7 +80,7 @@ export function launcherApp(launcher: LauncherPort, audit?: Log): Hono {
   }
   app.notFound(c => problem(c, 404, `there is no ${c.req.method} ${c.req.path} here`))
   app.onError((error, c) => {
-    if (error instanceof BadInput) return problem(c, error.status, error.message)
+    if (error instanceof HttpProblem) return problem(c, error.status, error.message)
     if (error instanceof Failure)
       return problem(c, error.exitCode === exitCode.usage ? 400 : 409, error.message)
     return problem(c, 500, error.message)
@@ -99,7 +99,7 @@ function sendRecording(c: Context, launcher: LauncherPort): Response {
   const node = c.req.query('node')
   const { data, nodes } = launcher.view()
   if (node === undefined) return sendBlocks(launcher.feed.tape?.read(from, to, after) ?? [])
-  if (!nodes.some(({ id }) => id === node)) throw new BadInput(`there is no node ${node}`)
+  if (!nodes.some(({ id }) => id === node)) throw new HttpProblem(`there is no node ${node}`)
   const name = recordingName(c.req.query('file') ?? 'tape')
   return sendBlocks(readRecording(join(data, node), name, from, to, after))
 }

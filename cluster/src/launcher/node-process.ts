@@ -12,7 +12,7 @@ import { type FaultRequest, withFirstFaults } from '../node/admin/faults.ts'
 import { nodeEnvironment } from '../process/node-flags.ts'
 import type { ToLauncher } from '../process/parent.ts'
 import { type ProcessId, processId } from '../process/process-id.ts'
-import { endCause, memoryKills } from './exit-reason.ts'
+import { exitReason, memoryKills } from './exit-reason.ts'
 import { openOutput } from './output-file.ts'
 import { isForPort, takenNow, tryPort } from './port.ts'
 
@@ -234,7 +234,7 @@ export class NodeProcess {
       if (this.#state === 'waiting') this.start()
       return
     }
-    const why = endCause(how, this.spec.logFile, this.#killsBefore) + this.#failure
+    const why = exitReason(how, this.spec.logFile, this.#killsBefore) + this.#failure
     this.#note('ended', { why, how })
     this.#startLater(`died of ${how}${this.#failure}`)
   }

@@ -9,7 +9,7 @@ import { configOf } from '../app/join/join-options.ts'
 import { backupFormat } from '../backup/format.ts'
 import { firstIncarnation, newTimeline } from '../backup/timeline.ts'
 import { Bootstrap } from './bootstrap.ts'
-import type { ClusterLevel } from './cluster-version/cluster-version.ts'
+import type { ClusterVersion } from './cluster-version/cluster-version.ts'
 import { openData } from './open-data.ts'
 
 test('[BU32] an emptied founder does not restore its timeline again before a joined node has responded', async () => {
@@ -28,7 +28,7 @@ test('[BU32] an emptied founder does not restore its timeline again before a joi
     map: data.map,
   } as const
   const staged = { begin, groups: [], keys: new Map(), highestVersion: 0 }
-  const level = { clusterId: { adoptRestored: vi.fn() }, restored: vi.fn() } as unknown as ClusterLevel
+  const level = { clusterId: { adoptRestored: vi.fn() }, restored: vi.fn() } as unknown as ClusterVersion
   const bootstrap = new Bootstrap(config, { ...data, takeRestore: () => ({ staged }) }, level, vi.fn())
   const storage = openSqlite(folder)
   onTestFinished(() => storage.close())

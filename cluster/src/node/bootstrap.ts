@@ -7,13 +7,13 @@ import { nodeId } from '@synod/runtime/protocol'
 import { restoreInto } from '../backup/restore.ts'
 import { decideRestore, type RestoreView } from '../backup/restore-decision.ts'
 import { securityWarnings } from '../backup/security.ts'
-import { momentText } from '../backup/time-format.ts'
+import { formatTimestamp } from '../backup/time-format.ts'
 import { firstIncarnation, newTimeline } from '../backup/timeline.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { History, HistoryTerms, RestoredTimeline, RestoreOffer } from '../config/history.ts'
 import { mapOf } from '../config/shard-map.ts'
-import { learn } from '../config/stored-layout.ts'
-import type { ClusterLevel } from './cluster-version/cluster-version.ts'
+import { storeFacts } from '../config/stored-layout.ts'
+import type { ClusterVersion } from './cluster-version/cluster-version.ts'
 import type { Log } from './logging/log.ts'
 import type { OpenData, PendingRestore } from './open-data.ts'
 
@@ -25,7 +25,7 @@ const graceMs = 3_000
 export class Bootstrap implements History {
   readonly #config: NodeConfig
   readonly #data: OpenData
-  readonly #level: ClusterLevel
+  readonly #level: ClusterVersion
   readonly #log: Log
   readonly #offers = new Map<string, RestoreOffer>()
   /** Member discovery can report these before they have a link, and so before they say what they saw of this node. */
@@ -38,7 +38,7 @@ export class Bootstrap implements History {
   #hasAmbiguousPeer = false
   #responses = { count: 0, sinceMs: monotonicMs() }
 
-  constructor(config: NodeConfig, data: OpenData, level: ClusterLevel, log: Log) {
+  constructor(config: NodeConfig, data: OpenData, level: ClusterVersion, log: Log) {
     this.#config = config
     this.#data = data
     this.#level = level
@@ -77,7 +77,7 @@ export class Bootstrap implements History {
       return
     }
     if (id !== undefined) {
-      learn(this.#data.folder, { id, ...(timeline && { timeline }) }, ['isNamed'])
+      storeFacts(this.#data.folder, { id, ...(timeline && { timeline }) }, ['isNamed'])
       this.#level.clusterId.adoptRestored(id)
     }
     this.#history = { id, timeline }
@@ -110,7 +110,7 @@ export class Bootstrap implements History {
     }
     this.#pending = undefined
     this.#data.discardRestore()
-    if (this.#data.isNew) learn(this.#data.folder, {}, ['mayBeEmpty'])
+    if (this.#data.isNew) storeFacts(this.#data.folder, {}, ['mayBeEmpty'])
   }
 
   #view({ counted, remembering, seen, begin }: EmptyStore): RestoreView {
@@ -149,7 +149,7 @@ export class Bootstrap implements History {
     const { cluster, data, node } = this.#config
     const timeline = this.timeline() ?? newTimeline(staged.begin, Date.now())
     this.#log('info', 'restoring from a backup', {
-      of: momentText(staged.begin.madeMs),
+      of: formatTimestamp(staged.begin.madeMs),
       timeline: timeline.name,
     })
     for (const warning of securityWarnings(staged.begin, this.#config)) this.#log('warn', warning, {})
@@ -167,5 +167,7 @@ export class Bootstrap implements History {
 }
 
 function offerOf({ staged }: PendingRestore): RestoreOffer {
-  return staged === undefined ? {} : { restorePoint: staged.begin.id, time: momentText(staged.begin.madeMs) }
+  return staged === undefined
+    ? {}
+    : { restorePoint: staged.begin.id, time: formatTimestamp(staged.begin.madeMs) }
 }

@@ -1,6 +1,6 @@
 /** Exits a child process of the launcher, and reports the reason and whether a restart may help. */
 
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 import { ConfigError } from '../config/config-error.ts'
 import { exitCode, Failure, systemProblem } from '../process/failure.ts'
 import { parent } from '../process/parent.ts'
@@ -9,16 +9,16 @@ import { parent } from '../process/parent.ts'
 const maxReasonLength = 300
 
 /** Exits after a startup error. */
-export function endFailedStart(error: unknown): never {
+export function exitAfterFailedStart(error: unknown): never {
   const known = error instanceof Failure || error instanceof ConfigError
-  if (known) refuse(error.message, error instanceof Failure ? error.exitCode : exitCode.usage)
+  if (known) exitWithoutRestart(error.message, error instanceof Failure ? error.exitCode : exitCode.usage)
   const stack = error instanceof Error ? (error.stack ?? error.message) : String(error)
   process.stderr.write(`${systemProblem(error) ?? stack}\n`)
   process.exit(exitCode.failed)
 }
 
 /** Exits for a reason that a restart would not solve. */
-export function refuse(message: string, code: number): never {
+export function exitWithoutRestart(message: string, code: number): never {
   process.stderr.write(`${message}\n`)
   parent.tell({ type: 'refused', message })
   process.exit(code)

@@ -3,9 +3,9 @@ import type { ServiceAnswer, SessionAnswer } from '@synod/actors'
 import type { Answer, EdgeRequest } from '@synod/runtime/host'
 import { type Address, nodeId } from '@synod/runtime/protocol'
 import { expect } from 'vitest'
-import { Memory } from './backpressure/memory.ts'
+import { ClientMemory } from './backpressure/memory.ts'
 import type { TransactingNode } from './gateway/node.ts'
-import { Edge } from './gateway/request-recorder.ts'
+import { RequestRecorder } from './gateway/request-recorder.ts'
 import { createGateway } from './routes/app.ts'
 import { shopRoutes } from './routes/shop.ts'
 import { directShop } from './routes/shop-direct.ts'
@@ -13,9 +13,9 @@ import { directShop } from './routes/shop-direct.ts'
 export type Reply = SessionAnswer | ServiceAnswer
 
 /** An edge whose finished requests go nowhere, or to `ended`. */
-export function testEdge(ended: (request: EdgeRequest) => void = () => undefined): Edge {
+export function testEdge(ended: (request: EdgeRequest) => void = () => undefined): RequestRecorder {
   let last = 0
-  return new Edge({ event: 0, number: () => ++last, clock: () => performance.now() }, ended)
+  return new RequestRecorder({ event: 0, number: () => ++last, clock: () => performance.now() }, ended)
 }
 
 /** A node whose actors answer through `ask`. */
@@ -25,7 +25,7 @@ export function nodeWhere(
 ): TransactingNode {
   return {
     node: nodeId('n1'),
-    memory: new Memory(),
+    memory: new ClientMemory(),
     edge,
     anchors: 'orders',
     ready: () => true,

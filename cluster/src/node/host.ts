@@ -5,7 +5,7 @@ import type { Restore } from '../backup/restore.ts'
 import type { Member, NodeConfig } from '../config/config.ts'
 import { urlOfMember } from '../config/endpoint.ts'
 import { groupStatuses } from './admin/admin.ts'
-import type { FullnessWatch } from './capacity/monitor.ts'
+import type { CapacityMonitor } from './capacity/monitor.ts'
 import { convertData } from './convert-data.ts'
 import { meshPath, type NodeServer } from './http/server.ts'
 import { announce, type Membership } from './members/announce.ts'
@@ -23,8 +23,8 @@ export interface HostedNode extends Pick<Served, 'calls' | 'backups' | 'part' | 
   readonly running: RunningNode
   /** The latest that this node knows. */
   readonly map: () => ShardMap
-  readonly noRoom: FullnessWatch['capacityError']
-  readonly budget: FullnessWatch['budget']
+  readonly capacityError: CapacityMonitor['capacityError']
+  readonly budget: CapacityMonitor['budget']
   /** Resolves when the node takes part. */
   readonly whenReady: Promise<void>
   /**
@@ -106,7 +106,7 @@ export async function startHost(
     map,
     calls,
     part,
-    noRoom: capacity.capacityError,
+    capacityError: capacity.capacityError,
     budget: capacity.budget,
     backups,
     whenReady: running.whenReady,

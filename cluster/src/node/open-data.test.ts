@@ -16,7 +16,7 @@ import { configOf } from '../app/join/join-options.ts'
 import { readBackup, writeBackup } from '../backup/file.ts'
 import { encodeFrame } from '../backup/format.ts'
 import { salvaged } from '../backup/salvage/salvage.ts'
-import { keptMap } from '../config/stored-layout.ts'
+import { readLayout } from '../config/stored-layout.ts'
 import { backupOf } from '../export/export.fixture.ts'
 import { openData } from './open-data.ts'
 
@@ -63,6 +63,6 @@ test('[DF32] a backup of rows restores to cluster version 4, with the checksum t
   writeFileSync(path, Buffer.concat(Array.from(backupOf({ app: { a: 1 } }), encodeFrame)))
   mkdirSync(data)
   await openData(configOf({ actors: [], data }), vi.fn(), { path })
-  expect(keptMap(data)?.written).toBeGreaterThanOrEqual(4)
+  expect(readLayout(data)?.written).toBeGreaterThanOrEqual(4)
   expect(readFileSync(join(data, 'state', 'app.0.1.db')).includes('CREATE TABLE checksums')).toBe(true)
 })

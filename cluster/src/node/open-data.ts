@@ -1,6 +1,6 @@
 /** The data folder of a node at its start: the map that it was created with, and the backup that it may restore. */
 import { rmSync } from 'node:fs'
-import { type ShardMap, telling } from '@synod/actors'
+import { type ShardMap, withChangeListener } from '@synod/actors'
 import { monotonicMs, StorageError } from '@synod/runtime/host'
 import { Budget, errorMessage, nodeId } from '@synod/runtime/protocol'
 import { readBackup } from '../backup/file.ts'
@@ -16,12 +16,18 @@ import {
 } from '../backup/restore.ts'
 import { Scratch } from '../backup/scratch.ts'
 import { securityWarnings } from '../backup/security.ts'
-import { momentText } from '../backup/time-format.ts'
+import { formatTimestamp } from '../backup/time-format.ts'
 import { newTimeline } from '../backup/timeline.ts'
 import type { NodeConfig } from '../config/config.ts'
 import type { RestoredTimeline } from '../config/history.ts'
 import { mapOf } from '../config/shard-map.ts'
-import { forgetMap, keepMap, keptMap, type Learned, learn } from '../config/stored-layout.ts'
+import {
+  deleteLayout,
+  ensureLayout,
+  readLayout,
+  type StoredFacts,
+  storeFacts,
+} from '../config/stored-layout.ts'
 import { codeOf, Failure } from '../process/failure.ts'
 import { ActivityLog } from './capacity/activity-log.ts'
 import type { Log } from './logging/log.ts'
@@ -38,7 +44,7 @@ export interface OpenData {
   readonly isNew: boolean
   /** [ME15] Whether it must give joined nodes the time to contact it before it creates a cluster. */
   readonly awaitsContact: boolean
-  readonly map: ShardMap & Learned
+  readonly map: ShardMap & StoredFacts
   readonly timeline: RestoredTimeline | undefined
   /** Returns it only once, so that its memory can be freed. */
   takeRestore(): PendingRestore | undefined
@@ -58,7 +64,7 @@ export async function openData(
 ): Promise<OpenData> {
   const { data, node, members, later = [] } = config
   const awaitsContact = mayHaveUnlistedPeers && members.length + later.length === 1
-  if (keptMap(data)?.mayBeEmpty) resetIfUnused(data)
+  if (readLayout(data)?.mayBeEmpty) resetIfUnused(data)
   const mayRestore = restore !== undefined && !hasStore(data) && members.some(({ id }) => id === node)
   // [BU39] What a killed restore has left.
   rmSync(stagingFolder(data), { recursive: true, force: true })
@@ -75,16 +81,16 @@ export async function openData(
   const first = mapOf(config)
   if (isNew) {
     // An empty node learns its timeline from its peers. [LV8] Its folder may be a copy, so it proposes a new ID.
-    const { isNamed } = keepMap(data, first)
-    learn(data, { mayBeEmpty: true }, isNamed ? ['proposedId'] : ['proposedId', 'id', 'timeline'])
+    const { isNamed } = ensureLayout(data, first)
+    storeFacts(data, { mayBeEmpty: true }, isNamed ? ['proposedId'] : ['proposedId', 'id', 'timeline'])
   }
-  const map = keepMap(data, first)
+  const map = ensureLayout(data, first)
   return {
     folder: data,
     isNew,
     awaitsContact,
     map,
-    timeline: keptMap(data)?.timeline,
+    timeline: readLayout(data)?.timeline,
     takeRestore: () => pending.pop(),
     discardRestore: scratch.close,
   }
@@ -97,7 +103,7 @@ function resetIfUnused(data: string): void {
   } catch (error) {
     throw error instanceof StorageError ? new Failure(error.message) : error
   }
-  if (hasStore(data)) learn(data, {}, ['mayBeEmpty'])
+  if (hasStore(data)) storeFacts(data, {}, ['mayBeEmpty'])
 }
 
 /** A node that can have no peers restores at once. */
@@ -126,7 +132,7 @@ async function prepareRestore(
       indexesOf(group, machine) {
         if (!map.groups[group]?.members.includes(nodeId(node))) return undefined
         const listener = restore.changes?.(group)
-        return (listener ? telling(machine, listener) : machine).indexes
+        return (listener ? withChangeListener(machine, listener) : machine).indexes
       },
       onProgress: progress => work.progress('restore', progress),
       onBegin: begin => requireKeyspaces(begin, map),
@@ -145,10 +151,13 @@ async function prepareRestore(
     return { problem }
   }
   // It describes a store that is gone.
-  forgetMap(data)
+  deleteLayout(data)
   if (!isAlone || awaitsContact) return { staged }
   const timeline = newTimeline(staged.begin, Date.now())
-  log('info', 'restoring from a backup', { of: momentText(staged.begin.madeMs), timeline: timeline.name })
+  log('info', 'restoring from a backup', {
+    of: formatTimestamp(staged.begin.madeMs),
+    timeline: timeline.name,
+  })
   for (const warning of securityWarnings(staged.begin, config)) log('warn', warning, {})
   restoreNode(staged, { cluster, data, node: nodeId(node), map, timeline })
   return undefined

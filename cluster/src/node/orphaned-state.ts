@@ -16,7 +16,7 @@ import {
 } from '@synod/runtime/host'
 import { actorId, salvageRemedy } from '@synod/runtime/protocol'
 import type { NodeConfig } from '../config/config.ts'
-import { keptMap } from '../config/stored-layout.ts'
+import { readLayout } from '../config/stored-layout.ts'
 import { Failure } from '../process/failure.ts'
 import type { Log } from './logging/log.ts'
 
@@ -57,14 +57,14 @@ function hasLostStore(data: string): boolean {
     return existsSync(path) ? statSync(path).size : 0
   }
   if (sizeOf('node.db') > 0) return false
-  const map = keptMap(data)
+  const map = readLayout(data)
   return sizeOf('node.db-wal') > 0 || (sizeOf('node.commit') > 0 && map !== undefined && !map.mayBeEmpty)
 }
 
 function hasPeers({ data, node, members, later = [] }: Node): boolean {
   const known = [
     ...[...members, ...later].map(({ id }) => id),
-    ...Object.keys(keptMap(data)?.present?.nodes ?? {}),
+    ...Object.keys(readLayout(data)?.present?.nodes ?? {}),
   ]
   return known.some(id => id !== node)
 }

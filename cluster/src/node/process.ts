@@ -5,10 +5,10 @@ import { exitCode, Failure, writableFolder } from '../process/failure.ts'
 import { isIgnored } from '../process/hangup.ts'
 import { parent } from '../process/parent.ts'
 import { leaveToken } from '../process/port-token.ts'
-import { endFailedStart, fail, refuse } from './exit.ts'
+import { exitAfterFailedStart, exitWithoutRestart, fail } from './exit.ts'
 import { type HostedNode, type Parts, startHost } from './host.ts'
 import { adminToken } from './http/auth/access.ts'
-import { refuseOpenDoor } from './http/auth/listen-check.ts'
+import { checkListenAddress } from './http/auth/listen-check.ts'
 import { createNodeServer, type NodeServer } from './http/server.ts'
 import { TlsCredentials } from './http/tls-credentials.ts'
 import { type Log, logTo } from './logging/log.ts'
@@ -30,12 +30,12 @@ export async function runNode(file: string, base: string, parts: Parts = {}): Pr
   try {
     await start(loadNodeConfig(file, base), parts)
   } catch (error) {
-    endFailedStart(error)
+    exitAfterFailedStart(error)
   }
 }
 
 async function start(config: NodeConfig, parts: Parts): Promise<void> {
-  if (!config.requireToken) refuseOpenDoor(config.listen.host, config.token)
+  if (!config.requireToken) checkListenAddress(config.listen.host, config.token)
   writableFolder(config.data)
   const output = new LogOutput(config.logFile)
   const log = logTo(output, { node: config.node })
@@ -72,8 +72,8 @@ async function start(config: NodeConfig, parts: Parts): Promise<void> {
   log('info', 'listening', { host: config.listen.host, port: config.listen.port, pid: process.pid })
   parent.tell({ type: 'listening' })
   const onFatal = (error: unknown) => {
-    if (error instanceof Failure) refuse(error.message, error.exitCode)
-    if (error instanceof DamagedRow) refuse(error.message, exitCode.failed)
+    if (error instanceof Failure) exitWithoutRestart(error.message, error.exitCode)
+    if (error instanceof DamagedRow) exitWithoutRestart(error.message, exitCode.failed)
     log('fatal', 'the store or an essential actor has failed, so this process is exiting', {
       err: error,
     })

@@ -5,17 +5,17 @@ import type { BackupSource } from '../backup/source.ts'
 import type { NodeConfig } from '../config/config.ts'
 import { urlOfMember } from '../config/endpoint.ts'
 import { type AdminOptions, adminApp } from './admin/admin.ts'
-import { handOver } from './admin/leadership.ts'
+import { transferLeadership } from './admin/leadership.ts'
 import type { SagaAdmin } from './admin/sagas.ts'
 import { Admission, admitting, defaultAdmission } from './gateway/admission.ts'
 import { DashboardAddress } from './gateway/dashboard-address.ts'
-import { Edge } from './gateway/request-recorder.ts'
+import { RequestRecorder } from './gateway/request-recorder.ts'
 import { adminToken, isAdmin } from './http/auth/access.ts'
 import { type NodeServer, pathOf } from './http/server.ts'
 import { type Log, logMetrics } from './logging/log.ts'
 import type { LogOutput } from './logging/log-output.ts'
 import { recentLines } from './logging/recent-lines.ts'
-import { Part } from './members/app-member.ts'
+import { AppMember } from './members/app-member.ts'
 import { leadsDirectory } from './members/directory.ts'
 import { isQuiet, place } from './members/place.ts'
 import { Planner } from './members/planner.ts'
@@ -39,7 +39,7 @@ import { HealthMonitor } from './status/health-monitor.ts'
 import { MismatchRecord } from './status/mismatch-record.ts'
 import type { KnownNode } from './status/node-status.ts'
 import { Readiness } from './status/readiness.ts'
-import { Now } from './status/reporter.ts'
+import { StatusReporter } from './status/reporter.ts'
 import { UnlistedMembers } from './status/unlisted-members.ts'
 import type { TokenService } from './tokens/token-service.ts'
 
@@ -58,7 +58,7 @@ interface ApplicationAdmin {
 export interface Served {
   /** For the calls of an application in this process. */
   readonly calls: {
-    readonly edge: Edge
+    readonly edge: RequestRecorder
     readonly latencies: Latencies
     readonly dashboard: DashboardAddress
     attach(application: ApplicationAdmin): void
@@ -67,7 +67,7 @@ export interface Served {
     clusterId(): string | undefined
   }
   readonly backups: BackupSource
-  readonly part: Part
+  readonly part: AppMember
   hasHeardLeader(): boolean
   isReady(): boolean
   stop(): void
@@ -107,7 +107,7 @@ export function serve(
     room: (id: NodeId) => capacity.freeBytesOn(id),
     surveyor: new Surveyor(running),
   }
-  const part = new Part(running.node, ports)
+  const part = new AppMember(running.node, ports)
   const planner = new Planner({
     leads: () => leadsDirectory(running),
     map: ports.map,
@@ -118,20 +118,21 @@ export function serve(
     take: async step => void (await place(step, ports)),
     changeWitnesses: () => changeWitnesses(ports),
     track: mayReceiveGroups => present.trackGroups(mayReceiveGroups),
-    tellLate: () => present.tellLate(level.storedMapEpochs()),
+    tellLate: () => present.updateStalePeers(level.storedMapEpochs()),
     log,
   })
   const mover = new Mover({
     ...ports,
     leads: () => leadsDirectory(running),
     hasPlan: () => planner.next() !== undefined,
-    lead: (group, node) => handOver({ group, node }, { ...ports, monotonicMs: () => performance.now() }),
+    lead: (group, node) =>
+      transferLeadership({ group, node }, { ...ports, monotonicMs: () => performance.now() }),
     note: (name, attributes) => running.note(name, attributes),
     log,
   })
   const backups = startBackups(config, actors, () => tokens.names(), log)
   const readiness = new Readiness(running, present)
-  const now = new Now(running, readiness, {
+  const now = new StatusReporter(running, readiness, {
     cluster,
     nodes: members,
     map: () => present.now,
@@ -160,14 +161,14 @@ export function serve(
     log,
   })
   eventLog.begin(running, metrics, admission, () => {
-    const state = now.look()
+    const state = now.report()
     // [ND21] Readiness must not depend on how often it is probed.
     readiness.whyNot(state.groups)
     health.tick(state)
     unlisted.check()
     return state
   })
-  const edge = new Edge(recordings.recorder, request => recordings.ended(request))
+  const edge = new RequestRecorder(recordings.recorder, request => recordings.ended(request))
   const dashboard = new DashboardAddress(statusPage, () => performance.now())
   const quorums = registers && new Set(Object.keys(registers))
   const options = { edge, capacityErrorFor: capacity.capacityErrorFor, quorums }
@@ -213,7 +214,7 @@ export function serve(
       ...metrics.of(running),
       ...admission.metrics(),
       ...tlsMetrics(door.tls?.status()),
-      ...health.metrics(now.look()),
+      ...health.metrics(now.report()),
       mismatch.metric(),
       unlisted.metric(),
       ...memory.metrics(),
@@ -222,7 +223,7 @@ export function serve(
       ...logMetrics(output),
       ...(application?.metrics() ?? []),
     ],
-    notReady: () => readiness.whyNot(now.look().groups) ?? part.lacks() ?? tokens.notReady(),
+    notReady: () => readiness.whyNot(now.report().groups) ?? part.notReadyReason() ?? tokens.notReady(),
     onDefect,
   })
   const rotation = new SecretRotation(config, () => running.links(), log)
@@ -234,7 +235,7 @@ export function serve(
     anchors: node.anchors,
     cluster,
     now: () => ({
-      ...now.look(),
+      ...now.report(),
       alerts: health.active(),
       mismatch: mismatch.current,
       unlisted: unlisted.check(),
@@ -273,8 +274,8 @@ export function serve(
     },
     backups: backups.source,
     part,
-    hasHeardLeader: () => readiness.hasHeardLeader(now.look().groups),
-    isReady: () => (readiness.whyNot(now.look().groups) ?? tokens.notReady()) === undefined,
+    hasHeardLeader: () => readiness.hasHeardLeader(now.report().groups),
+    isReady: () => (readiness.whyNot(now.report().groups) ?? tokens.notReady()) === undefined,
     stop() {
       rotation.stop()
       planner.stop()

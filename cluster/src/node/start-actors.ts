@@ -5,15 +5,15 @@ import {
   type GroupConfig,
   type LeaderElected,
   laterActors,
+  machinesWithListener,
   nodeActors,
   type ShardMap,
-  tellingMachines,
 } from '@synod/actors'
 import {
   type DiskStorage,
   monotonicMs,
   type NodeOptions,
-  oldestLevel,
+  oldestClusterVersion,
   type RunningNode,
   startNode,
 } from '@synod/runtime/host'
@@ -22,19 +22,19 @@ import type { Timeline } from '../backup/format.ts'
 import { agreementOf, type NodeAgreement } from '../config/agreement.ts'
 import type { Member, NodeConfig } from '../config/config.ts'
 import { servedRegisters } from '../config/scenario-keyspace.ts'
-import { keptMap, learn } from '../config/stored-layout.ts'
+import { readLayout, storeFacts } from '../config/stored-layout.ts'
 import { exitCode, Failure } from '../process/failure.ts'
 import { parent } from '../process/parent.ts'
 import { firstFaults } from './admin/faults.ts'
 import { Bootstrap } from './bootstrap.ts'
 import { oldLimitBytes } from './capacity/heap-limit.ts'
-import { FullnessWatch } from './capacity/monitor.ts'
-import { ClusterLevel } from './cluster-version/cluster-version.ts'
+import { CapacityMonitor } from './capacity/monitor.ts'
+import { ClusterVersion } from './cluster-version/cluster-version.ts'
 import { startGossip } from './gossip/gossip.ts'
 import { gossipResponder } from './gossip/responder.ts'
 import type { Log } from './logging/log.ts'
 import { Discovery, discoveryIntervalMs } from './members/discovery.ts'
-import { PresentMap } from './members/map-cache.ts'
+import { MapCache } from './members/map-cache.ts'
 import { recordAddress } from './members/nodes.ts'
 import { awaitedReadReplicas, firstWitnesses } from './members/witnesses.ts'
 import { awaitedPeerWithData, openStore } from './orphaned-state.ts'
@@ -67,13 +67,13 @@ export interface StartedActors {
   readonly records: Records
   /** With which the cluster began. */
   readonly map: ShardMap
-  readonly present: PresentMap
+  readonly present: MapCache
   readonly discovery: Pick<Discovery, 'laterOf'>
   /** The replica sets that the node serves. */
   readonly registers: ShardMap['registers']
   readonly agreement: NodeAgreement
-  readonly level: ClusterLevel
-  readonly capacity: FullnessWatch
+  readonly level: ClusterVersion
+  readonly capacity: CapacityMonitor
   readonly leaders: LocalLeaders
   /** Undefined if the cluster was never restored. Known once the node takes part. */
   timeline(): Timeline | undefined
@@ -95,22 +95,22 @@ export async function startActors(
   const node = nodeId(config.node)
   const first = config.members.map(({ id }) => nodeId(id))
   const known = map.present ?? map
-  const present = new PresentMap(config, known, latest => learn(folder, { present: latest }), log)
+  const present = new MapCache(config, known, latest => storeFacts(folder, { present: latest }), log)
   const self = present.configured().find(({ id }) => id === node) as Member
   const members = () => present.ids()
   const registers = servedRegisters(map, config)
-  const level = new ClusterLevel({
+  const level = new ClusterVersion({
     node,
     members,
     areConfirmed: () => present.isConfirmed,
     isNew,
-    wasBootstrapping: keptMap(folder)?.isBootstrapping === true,
-    proposedId: keptMap(folder)?.proposedId,
+    wasBootstrapping: readLayout(folder)?.isBootstrapping === true,
+    proposedId: readLayout(folder)?.proposedId,
     held: map.held ?? 0,
-    written: map.written ?? oldestLevel,
+    written: map.written ?? oldestClusterVersion,
     identity: map.id === undefined ? undefined : { id: map.id, ...(map.isNamed && { isNamed: true }) },
     map: () => present.storedEpoch,
-    save: facts => learn(folder, facts),
+    save: facts => storeFacts(folder, facts),
     finalizesUpgrade: finalizeUpgrade === true,
     remind: () => log('warn', finalizeReminder, {}),
     onFinalized: () => log('info', 'the upgrade is finalized: rollback is no longer possible', {}),
@@ -119,7 +119,7 @@ export async function startActors(
   const onThisMachine = nodesBeside(self, present)
   const groups = () => Object.values(present.now.groups)
   let storage: DiskStorage | undefined
-  const capacity = new FullnessWatch({
+  const capacity = new CapacityMonitor({
     node,
     folder,
     onThisMachine,
@@ -148,7 +148,7 @@ export async function startActors(
   })
   const machine = (group: GroupConfig) => {
     const listener = changes?.(group.group)
-    return listener && tellingMachines(map, listener)(group)
+    return listener && machinesWithListener(map, listener)(group)
   }
   // An application reads its own replica, so that must not lag.
   const tuning = { collectMs, ...(changes === undefined && lagging) }
@@ -172,7 +172,7 @@ export async function startActors(
       storage = openStore(config, log, { state: { heapBytes: oldLimitBytes(), budget: capacity.budget } })
       return storage
     },
-    asked: () => present.asked,
+    asked: () => present.witnessLists,
     // [ME12] A node with an empty disk learns the current map only after it has started.
     get groups() {
       return groups().map(group => group.members)
@@ -250,7 +250,7 @@ function followLeaders(running: RunningNode, leaders: LocalLeaders): void {
 }
 
 /** How many members are on this node's machine, by their addresses. */
-function nodesBeside(self: Member, present: PresentMap): number {
+function nodesBeside(self: Member, present: MapCache): number {
   return (
     1 +
     present.nodes().filter(({ id, host, hasLeft }) => id !== self.id && host === self.host && !hasLeft).length

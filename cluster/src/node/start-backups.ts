@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { hostname } from 'node:os'
 import { directoryGroup, type ShardMap } from '@synod/actors'
-import { monotonicMs, oldestLevel } from '@synod/runtime/host'
+import { monotonicMs, oldestClusterVersion } from '@synod/runtime/host'
 import { supports } from '@synod/runtime/protocol'
 import { IsolatedFs } from '../backup/scheduled/isolated-fs.ts'
 import type { Owner } from '../backup/scheduled/retention.ts'
@@ -11,7 +11,7 @@ import { BackupScheduler, type BackupStatus } from '../backup/scheduled/schedule
 import { securityOf } from '../backup/security.ts'
 import { BackupSource } from '../backup/source.ts'
 import type { NodeConfig } from '../config/config.ts'
-import { keptMap, learn } from '../config/stored-layout.ts'
+import { readLayout, storeFacts } from '../config/stored-layout.ts'
 import { Failure } from '../process/failure.ts'
 import type { Log } from './logging/log.ts'
 import { currentMap, leadsDirectory } from './members/directory.ts'
@@ -113,10 +113,10 @@ export function startBackups(
 
 /** [BU20] Returns whether a release before 0.3.0 created the data folder. Only the first start can tell, so it is stored. */
 function recordOrigin(data: string, { running, level }: StartedActors): boolean {
-  const recorded = keptMap(data)?.isUpgraded
+  const recorded = readLayout(data)?.isUpgraded
   if (recorded !== undefined) return recorded
   const isUpgraded = !level.report().isNew && !supports(running.storedLevel(), 'timelines')
-  learn(data, { isUpgraded })
+  storeFacts(data, { isUpgraded })
   return isUpgraded
 }
 
@@ -128,7 +128,8 @@ export function levelReader({
   let isKnown = false
   return map => {
     isKnown ||=
-      running.storedLevel() > oldestLevel || (!level.report().isNew && running.identity?.amnesiac === false)
+      running.storedLevel() > oldestClusterVersion ||
+      (!level.report().isNew && running.identity?.amnesiac === false)
     const members = map.groups[directoryGroup]?.members ?? []
     if (!isKnown && members.filter(id => level.incarnations().has(id)).length > members.length / 2) {
       level.tick()

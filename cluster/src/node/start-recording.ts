@@ -6,13 +6,13 @@ import { EventRing } from './logging/event-ring.ts'
 import { NodeMetrics } from './metrics/node-metrics.ts'
 import { NodeRecording } from './node-recording.ts'
 import type { OpenData } from './open-data.ts'
-import { NodeTape } from './status/event-log-writer.ts'
+import { EventLogWriter } from './status/event-log-writer.ts'
 
 export interface Records {
   readonly data: OpenData
   readonly metrics: NodeMetrics
   readonly recording: NodeRecording
-  readonly eventLog: NodeTape
+  readonly eventLog: EventLogWriter
   readonly events: EventRing
   stop(): void
 }
@@ -24,7 +24,7 @@ export function startRecording({ node, recordValues }: NodeConfig, data: OpenDat
     folder: data.folder,
     recordValues,
   })
-  const eventLog = new NodeTape(recording.recordings.tape)
+  const eventLog = new EventLogWriter(recording.recordings.tape)
   const stop = () => {
     eventLog.stop()
     recording.stop()

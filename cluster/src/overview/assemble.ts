@@ -1,15 +1,23 @@
 /** From the answers of the nodes and of their launcher to one overview. Pure. */
 import type { ClusterView } from '../launcher/http.ts'
-import type { NodeNow } from '../node/status/node-status.ts'
+import type { NodeStatusReport } from '../node/status/node-status.ts'
 import { clientsOf, figuresOf, perSecond, requestsOf, waitOf } from './figures.ts'
 import { groupsOf } from './groups.ts'
 import { alertsOf, backupOf } from './health/alerts.ts'
 import { undoOf } from './health/remedies.ts'
 import { slownessOf } from './health/slow.ts'
-import { verdictOf } from './health/status.ts'
+import { healthStatusOf } from './health/status.ts'
 import { proofOf } from './health/violations.ts'
 import { linksOf } from './links.ts'
-import type { FaultView, Judged, LinkView, NodeState, NodeView, Overview, ProofView } from './overview.ts'
+import type {
+  ChecksView,
+  FaultView,
+  HealthInput,
+  LinkView,
+  NodeState,
+  NodeView,
+  Overview,
+} from './overview.ts'
 import { progressOf } from './progress.ts'
 import { replicaSetsOf } from './replica-sets.ts'
 import { unlistedOf } from './unlisted.ts'
@@ -19,7 +27,7 @@ export interface NodeTold {
   readonly id: string
   readonly url: string
   /** Absent if the node does not answer. */
-  readonly now?: NodeNow
+  readonly now?: NodeStatusReport
   readonly problem?: string
 }
 
@@ -28,7 +36,7 @@ export interface ClusterAnswers {
   readonly nodes: readonly NodeTold[]
   /** Absent if the nodes have no common launcher, or if it does not answer. */
   readonly launcher?: Pick<ClusterView, 'cluster' | 'faultsAllowed' | 'faults' | 'nodes'>
-  readonly proof?: ProofView
+  readonly proof?: ChecksView
   /** The previous overview of the same reader: it knows what nobody answers for now. */
   readonly before?: Overview
 }
@@ -50,7 +58,7 @@ export function overviewOf(told: ClusterAnswers): Overview {
   )
   const replicaSets =
     answers.length === 0 ? before?.replicaSets : replicaSetsOf(answers, Object.keys(groups).length)
-  const judged: Judged = {
+  const judged: HealthInput = {
     cluster: launcher?.cluster ?? answers[0]?.cluster ?? before?.cluster ?? 'unknown',
     atMs,
     nodes,
@@ -70,14 +78,14 @@ export function overviewOf(told: ClusterAnswers): Overview {
   // A former leader of the directory may still tell an old one.
   const { plan, move } = answers.find(({ node }) => node === groups.directory?.leader) ?? {}
   const progress = progressOf(judged, plan, move)
-  return { ...judged, ...(progress !== '' && { progress }), verdict: verdictOf(judged) }
+  return { ...judged, ...(progress !== '' && { progress }), verdict: healthStatusOf(judged) }
 }
 
 /** Undefined unless the node is a read replica. */
 function readReplicaOf(
   id: string,
   groups: Overview['groups'],
-  answers: readonly NodeNow[],
+  answers: readonly NodeStatusReport[],
   before: Overview | undefined,
 ): Pick<NodeView, 'readReplica'> | undefined {
   // A node that is starting may not have the current map.
@@ -95,7 +103,7 @@ function changeOf(
   id: string,
   { state }: NodeView,
   groups: Overview['groups'],
-  answers: readonly NodeNow[],
+  answers: readonly NodeStatusReport[],
 ): Pick<NodeView, 'change'> {
   const all = Object.values(groups)
   const hasGroup = all.length === 0 || all.some(({ members }) => members.includes(id))
@@ -108,12 +116,12 @@ function changeOf(
 }
 
 /** All nodes say the same, up to a second apart. */
-function fullnessOf(answers: readonly NodeNow[]): Pick<Overview, 'full'> {
+function fullnessOf(answers: readonly NodeStatusReport[]): Pick<Overview, 'full'> {
   const [full] = answers.flatMap(answer => answer.full ?? [])
   return full === undefined ? {} : { full }
 }
 
-function wayBackOf(answers: readonly NodeNow[]): Pick<Overview, 'wayBack'> {
+function wayBackOf(answers: readonly NodeStatusReport[]): Pick<Overview, 'wayBack'> {
   const open = answers.flatMap(({ level }) => level?.next ?? [])
   if (open.length === 0) return {}
   return { wayBack: open.some(({ held }) => held) ? 'held' : 'open' }
@@ -154,7 +162,7 @@ function stateOf({ atMs, nodes, launcher, before }: ClusterAnswers, told: NodeTo
 /** A launcher knows the process, and the node itself whether it takes part. */
 function inWord(
   launched: ClusterView['nodes'][number]['state'] | undefined,
-  now: NodeNow | undefined,
+  now: NodeStatusReport | undefined,
 ): NodeState {
   switch (launched) {
     case 'killed':

@@ -3,7 +3,7 @@ import { nodeNow, toldBy } from '../node/status/node-status.fixture.ts'
 import type { Finding } from '../verify/finding.ts'
 import { worst } from '../verify/finding.ts'
 import type { VerifyOptions } from '../verify/verify.ts'
-import { Proof } from './check-scheduler.ts'
+import { CheckScheduler } from './check-scheduler.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
@@ -20,7 +20,7 @@ function watched() {
   const cluster = { slot: 7, elections: 0, isLed: true, isBusy: false, keys: 3, findings: ok, tookMs: 100 }
   const asked: VerifyOptions[] = []
   let get: (url: string) => Promise<unknown>
-  const scheduler = new Proof({
+  const scheduler = new CheckScheduler({
     get: () => Promise.resolve('an answer'),
     verifyOnline: () => Promise.resolve(cluster.findings),
     async verify(asCluster, options) {
@@ -256,7 +256,7 @@ test('[VF13] a recorded mismatch is checked again without new commands, until it
     now.mismatch = method === 'PUT' ? { id: 'a', detail: 'kv.0', sinceMs: 0 } : undefined
     return new Response()
   }
-  const scheduler = new Proof({
+  const scheduler = new CheckScheduler({
     get: () => Promise.resolve(),
     recording: { send, warn: expect.unreachable },
     verifyOnline: async () => findings(),

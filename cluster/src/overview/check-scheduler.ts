@@ -1,14 +1,14 @@
 /** [OV14–OV16] Schedules consistency checks from an observer's polls: continuously if a page is open, else hourly. */
-import type { NodeNow } from '../node/status/node-status.ts'
+import type { NodeStatusReport } from '../node/status/node-status.ts'
 import type { Finding } from '../verify/finding.ts'
 import { recordComparison, type Send } from '../verify/mismatch.ts'
 import type { Download } from '../verify/online.ts'
 import type { Cluster } from '../verify/snapshot.ts'
 import type { Verification, VerifyOptions } from '../verify/verify.ts'
 import type { NodeTold } from './assemble.ts'
-import { Rest } from './idle-detector.ts'
+import { IdleDetector } from './idle-detector.ts'
 import { compareLogs } from './logs-equal.ts'
-import { checks as allChecks, type Check, type CheckResult, type ProofView } from './overview.ts'
+import { checks as allChecks, type Check, type CheckResult, type ChecksView } from './overview.ts'
 
 export interface Verifier {
   get(url: string, timeoutMs: number): Promise<unknown>
@@ -34,11 +34,11 @@ const online = { afterMs: 15_000, intervalMs: 60_000, maxTimeShare: 1 / 20, maxC
 /** [OV32] The polls last longer than `online.afterMs`, so that a busy cluster is checked too. */
 const unattended = { intervalMs: 3_600_000, polls: 30, pollMs: 1_000 } as const
 
-export class Proof {
+export class CheckScheduler {
   readonly #verifier: Verifier
-  #view: ProofView = { checks: checksOf([]) }
-  #difference: Required<Pick<ProofView, 'detail' | 'violatedMs'>> | undefined
-  readonly #idle = new Rest()
+  #view: ChecksView = { checks: checksOf([]) }
+  #difference: Required<Pick<ChecksView, 'detail' | 'violatedMs'>> | undefined
+  readonly #idle = new IdleDetector()
   /** `#activity` at the start of the last conclusive full check. */
   #checkedActivity = ''
   /** The command count at the start of the last check that passed. */
@@ -75,7 +75,7 @@ export class Proof {
   }
 
   /** Processes a poll, starts a check if one is due, and returns the latest results. */
-  look(nodes: readonly NodeTold[]): ProofView {
+  look(nodes: readonly NodeTold[]): ChecksView {
     const responses = nodes.flatMap(({ now }) => (now === undefined ? [] : [now]))
     this.#compare(nodes, responses)
     this.#followRecords(nodes)
@@ -147,7 +147,7 @@ export class Proof {
     if (failed.length === 1 && failed[0] === 'replicas equal') this.#view = { checks: checksOf([]) }
   }
 
-  #compare(nodes: readonly NodeTold[], responses: readonly NodeNow[]): void {
+  #compare(nodes: readonly NodeTold[], responses: readonly NodeStatusReport[]): void {
     const { difference, equal } = compareLogs(responses)
     if (difference !== undefined && this.#difference === undefined) {
       this.#difference = { detail: difference, violatedMs: Date.now() }
@@ -197,7 +197,7 @@ export class Proof {
   }
 
   /** [OV16] A check under traffic is partial, and must not clear a violation that it has not examined. */
-  #notRechecked(found: ProofView['checks']): Finding | undefined {
+  #notRechecked(found: ChecksView['checks']): Finding | undefined {
     const check = allChecks.find(name => this.#view.checks[name] === 'violated' && found[name] === 'unknown')
     return check && { check, verdict: 'unknown', detail: 'not checked under traffic' }
   }

@@ -1,10 +1,10 @@
 /** What the clients of each node get (SPEC.md, OV22 and OV23). */
 import { listed } from '../text/format.ts'
 import { areLinked, inPlace, takesPart } from './majority.ts'
-import type { ClientsView, Judged } from './overview.ts'
+import type { ClientsView, HealthInput } from './overview.ts'
 
 /** The groups whose leader this node does not reach, and those without a leader. */
-function unserved(overview: Judged, node: string): readonly string[] {
+function unserved(overview: HealthInput, node: string): readonly string[] {
   return inPlace(overview.groups).flatMap(([group, { leader }]) => {
     const isServed = leader !== undefined && (leader === node || reaches(overview, node, leader))
     return isServed ? [] : [group]
@@ -12,7 +12,7 @@ function unserved(overview: Judged, node: string): readonly string[] {
 }
 
 /** Also over a third node that hears both (actors/src/relay/SPEC.md). */
-function reaches(overview: Judged, one: string, other: string): boolean {
+function reaches(overview: HealthInput, one: string, other: string): boolean {
   if (areLinked(overview, one, other)) return true
   return Object.keys(overview.nodes).some(between => {
     if (between === one || between === other || !takesPart(overview, between)) return false
@@ -24,7 +24,7 @@ function reaches(overview: Judged, one: string, other: string): boolean {
 const mostGroups = 3
 
 /** `n1 serves all groups except stock.0; n2 and n3 serve all requests` */
-export function whatNodesServe(overview: Judged): string {
+export function whatNodesServe(overview: HealthInput): string {
   const { groups, nodes, replicaSets } = overview
   const all = Object.keys(groups).length
   const words = inPlace(nodes).map(([id]): [string, string] => {
@@ -47,7 +47,7 @@ export function whatNodesServe(overview: Judged): string {
 }
 
 /** Whether a node that takes part cannot serve all groups. */
-export function isPartial(overview: Judged): boolean {
+export function isPartial(overview: HealthInput): boolean {
   return Object.keys(overview.nodes).some(id => takesPart(overview, id) && unserved(overview, id).length > 0)
 }
 
@@ -59,7 +59,7 @@ const troubles = {
 } as const satisfies Partial<Record<keyof ClientsView, string>>
 
 /** `n1: 12 rejected due to overload, 3 pending for more than a second`. Empty if all were served in time. */
-export function whatClientsMiss({ nodes }: Pick<Judged, 'nodes'>): string {
+export function whatClientsMiss({ nodes }: Pick<HealthInput, 'nodes'>): string {
   const told = inPlace(nodes).flatMap(([id, { clients = {} }]) => {
     const parts = Object.entries(troubles).flatMap(([kind, words]) => {
       const count = clients[kind as keyof typeof troubles] ?? 0

@@ -1,12 +1,12 @@
 /** The figures of the last second, from the sections of NOTES.md. */
 import type { DelayFigures } from '../node/status/health-rules.ts'
-import type { NodeNow } from '../node/status/node-status.ts'
+import type { NodeStatusReport } from '../node/status/node-status.ts'
 import type { ClientsView, FiguresView, GroupView } from './overview.ts'
 
 const checkout = 'POST /orders/checkout'
 const outcomes = ['ok', 'refused', 'unavailable', 'unknown', 'gone'] as const
 type Requests = Partial<Record<(typeof outcomes)[number] | 'p99Ms', number>>
-type Figured = Pick<NodeNow, 'second'>
+type Figured = Pick<NodeStatusReport, 'second'>
 
 function sectionOf<Entry>({ second }: Figured, name: string): Readonly<Record<string, Entry>> {
   return (second[name] ?? {}) as unknown as Readonly<Record<string, Entry>>

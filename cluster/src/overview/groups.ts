@@ -1,13 +1,13 @@
 /** Who leads each group, and which members lack something. */
 
-import type { GroupNow, MemberNow, NodeNow } from '../node/status/node-status.ts'
+import type { GroupStatusReport, MemberStatusReport, NodeStatusReport } from '../node/status/node-status.ts'
 import type { ClusterAnswers } from './assemble.ts'
 import { perSecond, slotsOf } from './figures.ts'
 import type { GroupView, NodeView } from './overview.ts'
 
 type Nodes = Readonly<Record<string, Pick<NodeView, 'state'>>>
 
-interface Member extends MemberNow {
+interface Member extends MemberStatusReport {
   readonly node: string
   readonly slotsPerSecond: number
 }
@@ -15,7 +15,7 @@ interface Member extends MemberNow {
 export function groupsOf(
   told: ClusterAnswers,
   nodes: Nodes,
-  answers: readonly NodeNow[],
+  answers: readonly NodeStatusReport[],
 ): Record<string, GroupView> {
   const known = answers[0]?.groups
   if (known === undefined) return unheard(told)
@@ -24,7 +24,7 @@ export function groupsOf(
   )
 }
 
-function membersOf({ group }: GroupNow, answers: readonly NodeNow[]): Member[] {
+function membersOf({ group }: GroupStatusReport, answers: readonly NodeStatusReport[]): Member[] {
   return answers.flatMap(node => {
     const member = node.groups.find(one => one.group === group)?.member
     const slotsPerSecond = perSecond(node, slotsOf(node, group))
@@ -45,7 +45,7 @@ function groupOf(
   told: ClusterAnswers,
   nodes: Nodes,
   heard: readonly Member[],
-  { group, members }: GroupNow,
+  { group, members }: GroupStatusReport,
   place: number,
 ): GroupView {
   const chosen = Math.max(0, ...heard.map(member => member.chosen))

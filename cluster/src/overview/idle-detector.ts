@@ -1,7 +1,7 @@
 /** Measures for how long no group has applied a command. Elections and missed polls do not end an idle period. */
-import type { GroupNow, NodeNow } from '../node/status/node-status.ts'
+import type { GroupStatusReport, NodeStatusReport } from '../node/status/node-status.ts'
 
-export class Rest {
+export class IdleDetector {
   /** Counts the polls that found new commands. */
   changes = 0
   /** Counts the polls in which a node responded again. It may have lost data meanwhile. */
@@ -27,7 +27,7 @@ export class Rest {
     return [...this.#commands.values()].reduce((sum, count) => sum + count, 0)
   }
 
-  observe(responses: readonly NodeNow[]): void {
+  observe(responses: readonly NodeStatusReport[]): void {
     const members = responses.flatMap(({ groups }) => groups)
     this.#observeLeaders(members)
     let hasChanged = false
@@ -45,7 +45,7 @@ export class Rest {
     this.#responding = new Set(responses.map(({ node }) => node))
   }
 
-  #observeLeaders(members: readonly GroupNow[]): void {
+  #observeLeaders(members: readonly GroupStatusReport[]): void {
     const leaders = members.filter(({ member }) => member?.role === 'leader')
     const led = new Set(leaders.map(({ group }) => group))
     const leading = leaders.map(({ group, member }) => `${group} ${member?.ballot}`).join()

@@ -2,18 +2,28 @@
 export type { FaultOrderInput } from '../launcher/faults/fault-requests.ts'
 export {
   longWaitMs,
-  type NodeNow,
+  type NodeStatusReport,
+  type NodeStatusReport as NodeNow,
   type ReplicaSetView,
   type ReplicaView,
 } from '../node/status/node-status.ts'
-export { faultWords } from '../recording/event-log/fault-text.ts'
+export { faultText, faultText as faultWords } from '../recording/event-log/fault-text.ts'
 export { faultLine } from './fault-line.ts'
-export { type Steady, steady } from './health/debounce.ts'
+export { type DebouncedStatus as Steady, debounceStatus as steady } from './health/debounce.ts'
 export { undoOf } from './health/remedies.ts'
 export { isSlow } from './health/slow.ts'
-export { verdictOf } from './health/status.ts'
+export { healthStatusOf as verdictOf } from './health/status.ts'
 export { isAside, takesPart } from './majority.ts'
-export type { Judged, ProofView, Verdict, WayOut } from './overview.ts'
+export type {
+  ChecksView,
+  ChecksView as ProofView,
+  HealthInput,
+  HealthInput as Judged,
+  HealthStatus,
+  HealthStatus as Verdict,
+  Remedy,
+  Remedy as WayOut,
+} from './overview.ts'
 export * from './overview.ts'
 export { linesAfterMs, linesBeforeMs, overviewAt } from './past.ts'
 export { readReplicaText } from './read-replicas.ts'

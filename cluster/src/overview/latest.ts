@@ -1,5 +1,5 @@
 /** The last answer to a question that is asked again and again, one request at a time. */
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 
 export interface Read<Value> {
   readonly value?: Value

@@ -1,6 +1,6 @@
 /** Each pair of nodes: what passes between them, and whether they hear each other. */
 
-import type { NodeNow } from '../node/status/node-status.ts'
+import type { NodeStatusReport } from '../node/status/node-status.ts'
 import type { ClusterAnswers } from './assemble.ts'
 import { linkFigures, perSecond } from './figures.ts'
 import type { LinkView, NodeView } from './overview.ts'
@@ -30,7 +30,7 @@ function linkOf(told: ClusterAnswers, nodes: Nodes, between: Pair): LinkView {
 /** What both ends have sent and the other end hears. If only one answers, also what it has received. */
 function messages(
   [one, other]: Pair,
-  [first, second]: readonly (NodeNow | undefined)[],
+  [first, second]: readonly (NodeStatusReport | undefined)[],
   { cut, silent }: Partial<LinkView> = {},
 ) {
   const groups: Record<string, number> = {}
@@ -73,7 +73,7 @@ function silenceOf(
   { atMs, before }: ClusterAnswers,
   nodes: Nodes,
   [one, other]: Pair,
-  [first, second]: readonly (NodeNow | undefined)[],
+  [first, second]: readonly (NodeStatusReport | undefined)[],
 ): Pick<LinkView, 'silent' | 'sinceMs'> | undefined {
   const stopped = [nodes[one], nodes[other]].filter(
     node => node?.state !== 'ready' && node?.state !== 'silent',

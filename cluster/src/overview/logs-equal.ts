@@ -1,5 +1,5 @@
 /** Compares the logs of replicas by their digests, as the nodes tell them with each look (SPEC.md, OV14). */
-import type { MemberNow, NodeNow } from '../node/status/node-status.ts'
+import type { MemberStatusReport, NodeStatusReport } from '../node/status/node-status.ts'
 
 export interface Comparison {
   /** The first difference that was found. */
@@ -8,9 +8,9 @@ export interface Comparison {
   readonly equal: 'none' | 'majority' | 'all'
 }
 
-type Member = Pick<MemberNow, 'digests' | 'applied'> & { readonly node: string }
+type Member = Pick<MemberStatusReport, 'digests' | 'applied'> & { readonly node: string }
 
-export function compareLogs(answers: readonly NodeNow[]): Comparison {
+export function compareLogs(answers: readonly NodeStatusReport[]): Comparison {
   const groups = answers[0]?.groups ?? []
   let equal: Comparison['equal'] = groups.length === 0 ? 'none' : 'all'
   for (const { group, members } of groups) {

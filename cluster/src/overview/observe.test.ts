@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { ClusterView } from '../launcher/http.ts'
 import { nodeNow } from '../node/status/node-status.fixture.ts'
-import type { NodeNow } from '../node/status/node-status.ts'
+import type { NodeStatusReport } from '../node/status/node-status.ts'
 import { ClusterObserver } from './observe.ts'
 
 beforeEach(() => void vi.useFakeTimers())
@@ -29,7 +29,7 @@ function observing(answers: Record<string, unknown>, launcher?: string) {
   return { asked, look, observer }
 }
 
-const allAnswer = (): Record<string, NodeNow | Promise<NodeNow>> =>
+const allAnswer = (): Record<string, NodeStatusReport | Promise<NodeStatusReport>> =>
   Object.fromEntries(['n1', 'n2', 'n3'].map(id => [`http://${id}/admin/now`, nodeNow(id)]))
 
 test('[OV10] one node is enough to find all, and then each look asks each node once', async () => {
@@ -69,7 +69,9 @@ test('[OV11] a slow node gets its three seconds also after nobody has looked for
   await look()
   await vi.advanceTimersByTimeAsync(60_000)
   const slow = nodeNow('n2')
-  answers['http://n2/admin/now'] = new Promise<NodeNow>(resolve => setTimeout(() => resolve(slow), 2_500))
+  answers['http://n2/admin/now'] = new Promise<NodeStatusReport>(resolve =>
+    setTimeout(() => resolve(slow), 2_500),
+  )
   const seen = look()
   await vi.advanceTimersByTimeAsync(3_000)
   expect((await seen).nodes.n2?.state).toBe('ready')

@@ -5,11 +5,11 @@
  */
 import { advertisedNodes } from '../config/tls-client.ts'
 import type { ClusterView } from '../launcher/http.ts'
-import type { NodeNow } from '../node/status/node-status.ts'
+import type { NodeStatusReport } from '../node/status/node-status.ts'
 import { type NodeTold, overviewOf } from './assemble.ts'
-import { type Steady, steady } from './health/debounce.ts'
+import { type DebouncedStatus, debounceStatus } from './health/debounce.ts'
 import { Latest, type Read } from './latest.ts'
-import type { Overview, ProofView } from './overview.ts'
+import type { ChecksView, Overview } from './overview.ts'
 
 type NodeAt = Pick<NodeTold, 'id' | 'url'>
 
@@ -21,7 +21,7 @@ export interface Sources {
   /** Resolves to the JSON of a successful answer, and rejects otherwise. */
   get(url: string, timeoutMs: number): Promise<unknown>
   /** Learns from each look. */
-  readonly proof?: { look(nodes: readonly NodeTold[]): ProofView }
+  readonly proof?: { look(nodes: readonly NodeTold[]): ChecksView }
 }
 
 /** A node that hangs is asked again then. */
@@ -34,13 +34,13 @@ const memoryMs = 5_000
 export class ClusterObserver {
   readonly #sources: Sources
   readonly #launcher = new Latest<ClusterView>()
-  readonly #answers = new Map<string, Latest<NodeNow>>()
+  readonly #answers = new Map<string, Latest<NodeStatusReport>>()
   #nodes: readonly NodeAt[]
   #reported: readonly NodeAt[] = []
   #seen: Promise<Overview> | undefined
   #seenAt = Number.NEGATIVE_INFINITY
   #before: Overview | undefined
-  #steady: Steady | undefined
+  #steady: DebouncedStatus | undefined
 
   constructor(sources: Sources) {
     this.#sources = sources
@@ -74,7 +74,7 @@ export class ClusterObserver {
       ...(this.#before && { before: this.#before }),
     })
     this.#before = overview
-    this.#steady = steady(this.#steady, overview.verdict, performance.now())
+    this.#steady = debounceStatus(this.#steady, overview.verdict, performance.now())
     return { ...overview, verdict: this.#steady.shown }
   }
 
@@ -112,10 +112,10 @@ export class ClusterObserver {
     return this.#askNodes(launcher, withinMs)
   }
 
-  #ask({ url }: NodeAt, withinMs: number): Promise<Read<NodeNow>> {
-    const answers = this.#answers.get(url) ?? new Latest<NodeNow>()
+  #ask({ url }: NodeAt, withinMs: number): Promise<Read<NodeStatusReport>> {
+    const answers = this.#answers.get(url) ?? new Latest<NodeStatusReport>()
     this.#answers.set(url, answers)
-    const ask = () => this.#sources.get(`${url}/admin/now`, answerWithinMs) as Promise<NodeNow>
+    const ask = () => this.#sources.get(`${url}/admin/now`, answerWithinMs) as Promise<NodeStatusReport>
     return answers.read(ask, withinMs)
   }
 }

@@ -3,19 +3,27 @@ import { describeFault, type FaultOrder } from '../launcher/faults/fault-request
 import type { ReplicaSetView, ReplicaView } from '../node/status/node-status.ts'
 import { undoOf } from './health/remedies.ts'
 import { linkName } from './majority.ts'
-import type { FaultView, GroupView, Judged, LinkView, NodeState, NodeView, ProofView } from './overview.ts'
+import type {
+  ChecksView,
+  FaultView,
+  GroupView,
+  HealthInput,
+  LinkView,
+  NodeState,
+  NodeView,
+} from './overview.ts'
 
 export const nowMs = 1_000_000
 const groupNames = ['orders.0', 'stock.0', 'kv.0', 'directory']
 
-type Change = (overview: Judged) => Judged
+type Change = (overview: HealthInput) => HealthInput
 
 /** A cluster of this many nodes that has all these troubles. */
-export function overviewWith(count: number, ...changes: readonly Change[]): Judged {
+export function overviewWith(count: number, ...changes: readonly Change[]): HealthInput {
   return changes.reduce((overview, change) => change(overview), fineCluster(count))
 }
 
-function fineCluster(count: number): Judged {
+function fineCluster(count: number): HealthInput {
   const ids = Array.from({ length: count }, (_, at) => `n${at + 1}`)
   const node = (place: number): NodeView => ({
     place,
@@ -92,7 +100,7 @@ export function replicaSet(
   }
 }
 
-export function proved(proof: ProofView): Change {
+export function proved(proof: ChecksView): Change {
   return overview => ({ ...overview, proof })
 }
 
@@ -133,7 +141,7 @@ function linkChange(one: string, other: string, change: Partial<LinkView>): Chan
   }
 }
 
-function withFault(overview: Judged, order: FaultOrder): Judged {
+function withFault(overview: HealthInput, order: FaultOrder): HealthInput {
   const text = describeFault(order)
   const fault: FaultView = {
     text,

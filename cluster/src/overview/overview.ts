@@ -4,7 +4,7 @@
  */
 import type { DelayCause } from '@synod/runtime/protocol'
 import type { FaultOrderInput } from '../launcher/faults/fault-requests.ts'
-import type { ReplicaSetView, UnlistedNow } from '../node/status/node-status.ts'
+import type { ReplicaSetView, UnlistedStatus } from '../node/status/node-status.ts'
 
 export interface Overview {
   /** The id of the cluster. */
@@ -24,8 +24,8 @@ export interface Overview {
   readonly recorded?: { readonly fromMs: number; readonly toMs: number }
   readonly figures: FiguresView
   /** Absent until somebody has looked. */
-  readonly proof?: ProofView
-  readonly unlisted?: UnlistedNow
+  readonly proof?: ChecksView
+  readonly unlisted?: UnlistedStatus
   /** Absent if the cluster makes no backups by itself. */
   readonly backup?: BackupView
   /** The alerts that fire on the nodes, by name, except those about backups. Absent if there are none. */
@@ -36,7 +36,7 @@ export interface Overview {
   readonly wayBack?: 'open' | 'held'
   /** How nodes come in and leave, and groups move, in sentences. Absent if everything is in its place. */
   readonly progress?: string
-  readonly verdict: Verdict
+  readonly verdict: HealthStatus
   /** Of a moment in the past: what the recordings do not tell, in a sentence. */
   readonly unknown?: string
 }
@@ -150,7 +150,7 @@ export interface FaultView {
   readonly kind: string
   readonly order: FaultOrderInput
   readonly sinceMs: number
-  readonly undo?: WayOut
+  readonly undo?: Remedy
 }
 
 /** Of all nodes together, in the last second. */
@@ -189,7 +189,7 @@ export type Check = (typeof checks)[number]
 /** `unknown`: this check has not run to its end, or found too little to judge. */
 export type CheckResult = 'ok' | 'violated' | 'unknown'
 
-export interface ProofView {
+export interface ChecksView {
   /** When a consistency check last passed. Absent if none has. */
   readonly atMs?: number
   /** How many commands the groups have carried out since then, which are not checked yet. Left out if there are none. */
@@ -225,9 +225,9 @@ export const troubles = [
 export type Trouble = (typeof troubles)[number]
 
 /** The overview without its health status (`verdict`), which is derived from the rest. */
-export type Judged = Omit<Overview, 'verdict'>
+export type HealthInput = Omit<Overview, 'verdict'>
 
-export interface Verdict {
+export interface HealthStatus {
   readonly trouble: Trouble
   readonly level: 'fine' | 'warn' | 'bad'
   /** A sentence of a few words: `Nothing can be read or written.` */
@@ -236,14 +236,14 @@ export interface Verdict {
   /** What requests get now. Absent if all are served as always. */
   readonly requests?: string
   /** Each ends the trouble, unless `requests` or `reason` says that more is needed. */
-  readonly wayOut: readonly WayOut[]
+  readonly wayOut: readonly Remedy[]
   /** The headlines of independent problems that this one outranks. Absent if there are none. */
   readonly also?: readonly string[]
   /** The moment that shows the trouble. */
   readonly atMs?: number
 }
 
-export interface WayOut {
+export interface Remedy {
   /** For a button: `Restart n1`. */
   readonly words: string
   /** The same for the command line, without `pnpm`: `cluster fault restart n1`. */

@@ -1,21 +1,21 @@
 import { expect, test } from 'vitest'
-import { pastOf, type TapeNote } from '../recording/index.ts'
-import { verdictOf } from './health/status.ts'
+import { clusterHistoryOf, type EventLogNote } from '../recording/index.ts'
+import { healthStatusOf } from './health/status.ts'
 import { down, overviewWith } from './overview.fixture.ts'
 import { overviewAt } from './past.ts'
 
 const beganMs = 1_000_000
-type Attributes = TapeNote['attributes']
+type Attributes = EventLogNote['attributes']
 
 /** A note of a node (`n1`), or of the launcher about a node (`/n1`). */
-function note(from: string, atMs: number, name: string, attributes: Attributes = {}): TapeNote {
+function note(from: string, atMs: number, name: string, attributes: Attributes = {}): EventLogNote {
   const [node = '', actor = ''] = from.split('/')
   const id = `${from} ${atMs} ${name}`
   return { id, node, process: `process of ${node}`, atMs: beganMs + atMs, actor, name, attributes }
 }
 
 /** A line for each second; n1 leads two groups and n2 the others. */
-function lines(node: string, seconds: number, attributes: Attributes = {}): TapeNote[] {
+function lines(node: string, seconds: number, attributes: Attributes = {}): EventLogNote[] {
   const led = { n1: ['orders.0', 'kv.0'], n2: ['stock.0', 'directory'] }[node] ?? []
   const groups = Object.fromEntries(led.map(group => [group, { leads: 1 }]))
   return Array.from({ length: seconds }, (_, at) =>
@@ -23,13 +23,13 @@ function lines(node: string, seconds: number, attributes: Attributes = {}): Tape
   )
 }
 
-function seenAt(atMs: number, ...notes: readonly (readonly TapeNote[])[]) {
+function seenAt(atMs: number, ...notes: readonly (readonly EventLogNote[])[]) {
   const all = notes.flat().sort((one, other) => one.atMs - other.atMs)
   // The present has other troubles.
   const judged = overviewWith(3, down('n3'))
-  const present = { ...judged, verdict: verdictOf(judged) }
+  const present = { ...judged, verdict: healthStatusOf(judged) }
   const near = all.filter(line => line.atMs > beganMs + atMs - 12_000 && line.atMs < beganMs + atMs + 2_000)
-  return overviewAt({ present, past: pastOf(all), lines: near }, beganMs + atMs)
+  return overviewAt({ present, past: clusterHistoryOf(all), lines: near }, beganMs + atMs)
 }
 
 test('[OV17] a past moment shows who led and what was done then, and says what is unknown', () => {

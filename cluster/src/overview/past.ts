@@ -4,19 +4,19 @@
  */
 import type { FaultOrder } from '../launcher/faults/fault-requests.ts'
 import { type DelayFigures, longDelays } from '../node/status/health-rules.ts'
-import type { MemberNow, NodeNow } from '../node/status/node-status.ts'
-import type { Down, Lead, Past, TapeNote } from '../recording/index.ts'
+import type { MemberStatusReport, NodeStatusReport } from '../node/status/node-status.ts'
+import type { ClusterHistory, Downtime, EventLogNote, Leadership } from '../recording/index.ts'
 import { type ClusterAnswers, type NodeTold, overviewOf } from './assemble.ts'
-import { verdictOf } from './health/status.ts'
+import { healthStatusOf } from './health/status.ts'
 import { inPlace } from './majority.ts'
 import type { Overview } from './overview.ts'
 
 export interface Recorded {
   /** It knows the nodes and the groups. */
   readonly present: Overview
-  readonly past: Past
+  readonly past: ClusterHistory
   /** The lines of the nodes' tapes from `linesBeforeMs` before the moment to `linesAfterMs` after it, in order. */
-  readonly lines: readonly TapeNote[]
+  readonly lines: readonly EventLogNote[]
   /** The tapes have no lines, as those of a simulation: a node runs unless it is known to be down. */
   readonly isLineless?: boolean
 }
@@ -50,13 +50,13 @@ export function overviewAt({ present: now, ...others }: Recorded, atMs: number):
     groups: mapped(overview.groups, ({ chosen, ...group }) => group),
     faults: mapped(overview.faults, ({ undo, ...fault }) => fault),
     // A way out of a trouble of then is of no use now.
-    verdict: verdictOf({ ...overview, faults: {} }),
+    verdict: healthStatusOf({ ...overview, faults: {} }),
     unknown,
   }
 }
 
 /** With the nodes and the members of groups that the cluster had then. */
-function membersAt(present: Overview, past: Past, atMs: number): Overview {
+function membersAt(present: Overview, past: ClusterHistory, atMs: number): Overview {
   const groups = mapped(present.groups, (view, group) => {
     const changes = past.members.filter(change => change.group === group)
     const members = changes.findLast(change => change.atMs <= atMs)?.members ?? changes[0]?.former
@@ -77,14 +77,14 @@ function isAt(atMs: number) {
 
 type Launcher = NonNullable<ClusterAnswers['launcher']>
 
-function processAt({ id, url }: NodeTold, downs: readonly Down[]): Launcher['nodes'][number] {
+function processAt({ id, url }: NodeTold, downs: readonly Downtime[]): Launcher['nodes'][number] {
   const down = downs.find(({ node }) => node === id)
   const state = down === undefined ? 'ready' : down.kind === 'died' ? 'stopped' : down.kind
   const since = down === undefined ? {} : { sinceMs: Math.round(down.fromMs) }
   return { id, url, state, pid: null, restarts: 0, detail: '', ...since }
 }
 
-function faultsAt({ faults }: Past, atMs: number): Launcher['faults'] {
+function faultsAt({ faults }: ClusterHistory, atMs: number): Launcher['faults'] {
   return faults.filter(isAt(atMs)).map(({ text, fromMs, order }) => {
     // The launcher notes the end of a process, and not the order for it.
     const [kind, node] = text.split(' ')
@@ -98,7 +98,7 @@ function nodeAt(
   { present, past, lines, isLineless }: Recorded,
   id: string,
   atMs: number,
-): NodeNow | undefined {
+): NodeStatusReport | undefined {
   const own = lines.filter(({ node }) => node === id)
   const next = own.find(line => line.name === 'second' && line.atMs >= atMs)
   const isDown = past.downs.some(down => down.node === id && isAt(atMs)(down))
@@ -126,7 +126,7 @@ function nodeAt(
 }
 
 /** A node that has no group any more had been told to leave, if it did not have one then. */
-function leftAt({ nodes, groups }: Overview): NodeNow['nodes'] {
+function leftAt({ nodes, groups }: Overview): NodeStatusReport['nodes'] {
   const isFree = (id: string) => !Object.values(groups).some(({ members }) => members.includes(id))
   return Object.entries(nodes)
     .filter(([id, { change }]) => change === 'left' && isFree(id))
@@ -134,7 +134,7 @@ function leftAt({ nodes, groups }: Overview): NodeNow['nodes'] {
 }
 
 /** Only their votes are known of the past. */
-function setsIn({ replicaSets = {} }: Overview): NonNullable<NodeNow['replicaSets']> {
+function setsIn({ replicaSets = {} }: Overview): NonNullable<NodeStatusReport['replicaSets']> {
   return Object.entries(replicaSets).map(([set, { members, place: _, ...needed }]) => {
     return { set, votes: mapped(members, ({ votes }) => votes), ...needed }
   })
@@ -143,28 +143,28 @@ function setsIn({ replicaSets = {} }: Overview): NonNullable<NodeNow['replicaSet
 /** What did not fit into a line follows at once. */
 const sameLineMs = 500
 
-function sectionsOf(lines: readonly TapeNote[]): NodeNow['second'] {
-  const sections: Record<string, NodeNow['second'][string]> = {}
+function sectionsOf(lines: readonly EventLogNote[]): NodeStatusReport['second'] {
+  const sections: Record<string, NodeStatusReport['second'][string]> = {}
   for (const { attributes } of lines) {
-    for (const [name, entries] of Object.entries(attributes as NodeNow['second']))
+    for (const [name, entries] of Object.entries(attributes as NodeStatusReport['second']))
       sections[name] = { ...sections[name], ...entries }
   }
   return sections
 }
 
 function memberAt(
-  past: Past,
+  past: ClusterHistory,
   node: string,
   group: string,
-  second: NodeNow['second'],
+  second: NodeStatusReport['second'],
   atMs: number,
-): MemberNow {
+): MemberStatusReport {
   const leads = past.leads.filter(lead => lead.group === group && lead.fromMs <= atMs)
   const lead = leads.find(isAt(atMs))
   const figures = (second.groups?.[group] ?? {}) as Partial<Record<'inDoubt' | 'longestDoubtMs', number>>
   return {
     role: lead?.node === node ? 'leader' : 'follower',
-    leader: (lead?.node ?? null) as MemberNow['leader'],
+    leader: (lead?.node ?? null) as MemberStatusReport['leader'],
     ballot: lead?.ballot ?? '',
     chosen: 0,
     applied: 0,
@@ -179,18 +179,18 @@ function memberAt(
 }
 
 /** Before the first lead on the tapes, nobody knows. */
-function lastEnd(leads: readonly Lead[], atMs: number): number {
+function lastEnd(leads: readonly Leadership[], atMs: number): number {
   return leads.length === 0 ? atMs : Math.max(...leads.map(({ toMs = atMs }) => toMs))
 }
 
-function linksIn(lines: readonly TapeNote[]): NodeNow['links'] {
+function linksIn(lines: readonly EventLogNote[]): NodeStatusReport['links'] {
   const told = lines.findLast(({ attributes }) => attributes.links !== undefined)?.attributes.links
   const links = (told ?? {}) as Readonly<Record<string, { readonly down?: true }>>
   return mapped(links, ({ down }) => (down === true ? { silentForMs: 0 } : {}))
 }
 
 /** For how long a delay had been long, as far as the lines reach. */
-function slowIn(lines: readonly TapeNote[], atMs: number): Pick<NodeNow, 'slowForMs'> {
+function slowIn(lines: readonly EventLogNote[], atMs: number): Pick<NodeStatusReport, 'slowForMs'> {
   const seconds = lines.filter(({ name }) => name === 'second')
   const fine = seconds.findLastIndex(
     ({ attributes }) => longDelays(attributes.node as DelayFigures | undefined).length === 0,

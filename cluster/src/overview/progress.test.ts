@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { verdictOf } from './health/status.ts'
+import { healthStatusOf } from './health/status.ts'
 import { down, group, node, overviewWith } from './overview.fixture.ts'
 import type { NodeView } from './overview.ts'
 import { progressOf } from './progress.ts'
@@ -13,18 +13,18 @@ test('[OV25] a node that joins, or has left and is stopped, is no trouble', () =
   const joins = node('n4', { state: 'starting', change: 'joins' })
   const left = [down('n4'), change('n4', 'left')]
   for (const changes of [[joins], left]) {
-    const verdict = verdictOf(overviewWith(4, ...on('n1', 'n2', 'n3'), ...changes))
+    const verdict = healthStatusOf(overviewWith(4, ...on('n1', 'n2', 'n3'), ...changes))
     expect(verdict.headline).toBe('Healthy.')
     expect(verdict.reason).toMatch(/^3 of 3 nodes are ready/)
   }
   // Its end is no way out of another trouble.
-  const other = verdictOf(overviewWith(4, ...on('n1', 'n2', 'n3'), ...left, down('n3')))
+  const other = healthStatusOf(overviewWith(4, ...on('n1', 'n2', 'n3'), ...left, down('n3')))
   expect(other.headline).toBe('One node is down.')
   expect(other.wayOut.map(({ words }) => words)).toEqual(['Restart n3'])
 })
 
 test('[OV25] a dead node that still has groups is missed until others have them', () => {
-  const verdict = verdictOf(overviewWith(4, ...on('n1', 'n2', 'n3'), down('n3'), change('n3', 'leaves')))
+  const verdict = healthStatusOf(overviewWith(4, ...on('n1', 'n2', 'n3'), down('n3'), change('n3', 'leaves')))
   expect(verdict.headline).toBe('One node is down.')
 })
 
@@ -61,7 +61,7 @@ test('[OV26] what stands still has a reason', () => {
 
 test('[OV27] a node that may be dead, or has joined by a typing error, is told with the command that ends it', () => {
   const told = (nodes: number, ...changes: readonly ReturnType<typeof down>[]) =>
-    verdictOf(overviewWith(nodes, ...on('n1', 'n2', 'n3'), ...changes)).requests
+    healthStatusOf(overviewWith(nodes, ...on('n1', 'n2', 'n3'), ...changes)).requests
   expect(told(3, down('n2', 'silent'))).toMatch(
     / If n2 is permanently lost, replace it \(synod replace n2\)\.$/,
   )

@@ -1,12 +1,12 @@
 /** How nodes come in and leave, and groups move to them: in sentences, for people who watch (SPEC.md, OV26). */
-import type { MoveNow } from '../node/status/move-progress.ts'
-import type { PlanNow } from '../node/status/node-status.ts'
+import type { MoveProgress } from '../node/status/move-progress.ts'
+import type { PlanStatus } from '../node/status/node-status.ts'
 import { counted, have, listed } from '../text/format.ts'
 import { inPlace, takesPart } from './majority.ts'
-import type { Judged } from './overview.ts'
+import type { HealthInput } from './overview.ts'
 
 /** `plan`: absent if nobody joined or left, or if nobody knows now. Empty if everything is in its place. */
-export function progressOf(overview: Judged, plan?: PlanNow, move?: MoveNow): string {
+export function progressOf(overview: HealthInput, plan?: PlanStatus, move?: MoveProgress): string {
   const nodes = inPlace(overview.nodes)
   const joins = nodes.flatMap(([id, { change, detail }]) =>
     change === 'joins' ? [`${id} is joining${detail ? `: ${detail}` : ''}`] : [],
@@ -25,12 +25,12 @@ export function progressOf(overview: Judged, plan?: PlanNow, move?: MoveNow): st
   return sentences.map(sentence => `${sentence}.`).join(' ')
 }
 
-export function moveText({ shard, group, done, more, waits }: MoveNow): string {
+export function moveText({ shard, group, done, more, waits }: MoveProgress): string {
   const state = waits ? ', which is being created' : done > 0 ? `: ${Math.round(100 * done)}% copied` : ''
   return `Shard ${shard} is moving to group ${group}${state}${more > 0 ? `; ${counted(more, 'more shard')} pending` : ''}`
 }
 
-function moves(overview: Judged, { next, left, problem }: PlanNow = { left: 0 }): string[] {
+function moves(overview: HealthInput, { next, left, problem }: PlanStatus = { left: 0 }): string[] {
   const now = inPlace(overview.groups).filter(([, { changes }]) => changes)
   const told = now.map(([group, { members }]) => {
     const away = members.filter(id => !takesPart(overview, id))
@@ -43,7 +43,7 @@ function moves(overview: Judged, { next, left, problem }: PlanNow = { left: 0 })
 }
 
 /** What stands still, and why. */
-function stays({ nodes, groups }: Judged, plan: PlanNow | undefined): string[] {
+function stays({ nodes, groups }: HealthInput, plan: PlanStatus | undefined): string[] {
   if (plan === undefined || plan.left > 0) return []
   const all = inPlace(groups)
   const isAlone = all.length > 0 && all.every(([, { members }]) => members.length === 1)

@@ -3,7 +3,7 @@
  * the node that hears the most votes decides what is possible.
  */
 
-import type { NodeNow, ReplicaSetView, ReplicaView } from '../node/status/node-status.ts'
+import type { NodeStatusReport, ReplicaSetView, ReplicaView } from '../node/status/node-status.ts'
 import { areLinked, takesPart } from './majority.ts'
 import type { Overview } from './overview.ts'
 
@@ -11,7 +11,7 @@ type Seen = Pick<Overview, 'nodes' | 'links'>
 
 /** `place`: of the first one. Undefined if there are none. */
 export function replicaSetsOf(
-  answers: readonly NodeNow[],
+  answers: readonly NodeStatusReport[],
   place: number,
 ): Record<string, ReplicaSetView> | undefined {
   const told = Map.groupBy(

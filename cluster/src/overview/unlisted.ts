@@ -1,16 +1,16 @@
 /** The health status of a cluster whose founder can create a second one (../node/members/SPEC.md, ME19). */
-import type { NodeNow, UnlistedNow } from '../node/status/node-status.ts'
+import type { NodeStatusReport, UnlistedStatus } from '../node/status/node-status.ts'
 import { listed } from '../text/format.ts'
-import type { Verdict } from './overview.ts'
+import type { HealthStatus } from './overview.ts'
 
-type WithUnlisted = { readonly unlisted?: UnlistedNow }
+type WithUnlisted = { readonly unlisted?: UnlistedStatus }
 
-export function unlistedOf(answers: readonly NodeNow[]): WithUnlisted {
+export function unlistedOf(answers: readonly NodeStatusReport[]): WithUnlisted {
   const [unlisted] = answers.flatMap(answer => answer.unlisted ?? [])
   return unlisted === undefined ? {} : { unlisted }
 }
 
-export function unlistedMembers({ unlisted }: WithUnlisted): Verdict | undefined {
+export function unlistedMembers({ unlisted }: WithUnlisted): HealthStatus | undefined {
   if (unlisted === undefined) return undefined
   const { founder, members, remedy } = unlisted
   return {

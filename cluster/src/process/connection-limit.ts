@@ -7,12 +7,12 @@ const reservedFiles = 256
 
 let cachedLimit: number | undefined
 
-export function mostConnections(): number {
-  cachedLimit ??= byFiles(openFileLimit())
+export function connectionLimit(): number {
+  cachedLimit ??= limitForFiles(openFileLimit())
   return cachedLimit
 }
 
-export function byFiles(files: number): number {
+export function limitForFiles(files: number): number {
   return Math.min(maxByMemory, Math.floor(Math.max(files - reservedFiles, files / 2)))
 }
 

@@ -2,12 +2,12 @@
 import type { Noted } from '@synod/runtime/host'
 import { listed } from '../text/format.ts'
 import { roundingMs } from './clock-alignment.ts'
-import { wordsOf } from './event-log/event-text.ts'
+import { eventText } from './event-log/event-text.ts'
 import type { Message } from './messages.ts'
 import { groupOf, isRequester, nodeOf } from './names.ts'
 import type { Recording } from './recording.ts'
 import type { SpanEvent } from './span.ts'
-import type { Story } from './trace/request-records.ts'
+import type { RequestRecords } from './trace/request-records.ts'
 
 /** The names of span events, by the name of the note. */
 const eventNames: ReadonlyMap<string, string> = new Map([
@@ -39,7 +39,7 @@ export function timeOf(recording: Recording, note: Noted): number {
 }
 
 export function describe(note: Noted): string {
-  const { text, why } = wordsOf(note)
+  const { text, why } = eventText(note)
   return why === undefined ? text : `${text}: ${why}`
 }
 
@@ -57,7 +57,11 @@ export function interruptionOf(
 }
 
 /** [TR12] Node failures during a request, and leader changes in its groups. */
-export function eventsDuring(recording: Recording, story: Story, messages: readonly Message[]): SpanEvent[] {
+export function eventsDuring(
+  recording: Recording,
+  story: RequestRecords,
+  messages: readonly Message[],
+): SpanEvent[] {
   const groups = new Set(messages.map(({ to }) => groupOf(to)))
   return recording
     .notesWithin(story.beganMs, story.endedMs)
@@ -84,7 +88,7 @@ export function spanEventOf(recording: Recording, note: Noted): SpanEvent {
 }
 
 /** [TR13] Says which members of a group were unreachable, if the request timed out without a quorum. */
-export function quorumLossOf(recording: Recording, story: Story, group: string): string | undefined {
+export function quorumLossOf(recording: Recording, story: RequestRecords, group: string): string | undefined {
   const note = recording.notesWithin(story.beganMs, story.endedMs + roundingMs).findLast(one => {
     if (one.name !== 'no quorum' || one.attributes.group !== group) return false
     // The same timer event responded to this request, or to the service that handles it.

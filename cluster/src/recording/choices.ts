@@ -3,7 +3,7 @@ import type { Handled } from '@synod/runtime/host'
 import { isAccept, nodeOf } from './names.ts'
 import type { Recording } from './recording.ts'
 import { acceptedLast, type CriticalPath } from './trace/critical-path.ts'
-import type { Slot, Story } from './trace/request-records.ts'
+import type { RequestRecords, Slot } from './trace/request-records.ts'
 
 /** A member's disk, which wrote a slot. */
 export interface Disk {
@@ -41,7 +41,11 @@ export interface Choice {
   readonly isCritical: boolean
 }
 
-export function choicesOf(recording: Recording, story: Story, path: CriticalPath): readonly Choice[] {
+export function choicesOf(
+  recording: Recording,
+  story: RequestRecords,
+  path: CriticalPath,
+): readonly Choice[] {
   return story.slots.map(slot => choiceOf(recording, slot, path))
 }
 

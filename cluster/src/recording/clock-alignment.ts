@@ -6,7 +6,7 @@
 export type Clocks = Readonly<Record<string, Readonly<Record<string, { readonly offsetMs: number }>>>>
 
 /** The arrival time by the receiver's clock, minus the send time by the sender's. */
-export interface Passage {
+export interface MessageDelay {
   readonly from: string
   readonly to: string
   readonly tookMs: number
@@ -17,15 +17,15 @@ export const roundingMs = 0.005
 
 const maxRounds = 50
 
-export class Timeline {
+export class ClockAlignment {
   /** The maximum error of an aligned timestamp. */
   readonly errorMs: number
   readonly #reference: string
   readonly #shifts = new Map<string, number>()
   /** The shortest delay in each direction of each link. */
-  readonly #shortest = new Map<string, Passage>()
+  readonly #shortest = new Map<string, MessageDelay>()
 
-  constructor(delays: Iterable<Passage>, clocks: Clocks = {}) {
+  constructor(delays: Iterable<MessageDelay>, clocks: Clocks = {}) {
     for (const delay of delays) {
       const key = `${delay.from} ${delay.to}`
       const known = this.#shortest.get(key)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { apart, joined } from './coalesce.ts'
+import { coalesceChoices, coalesceFsyncs } from './coalesce.ts'
 
 const kv = { node: 'n1', group: 'kv.0' }
 
@@ -10,12 +10,14 @@ test('fsyncs that nobody could tell apart are one, and those of other groups and
     { ...kv, fromMs: 500, toMs: 501, count: 1 },
   ]
   const fsyncs = [...busy, ...others].sort((one, other) => one.fromMs - other.fromMs)
-  expect(joined(fsyncs, 1_000)).toEqual([{ ...kv, fromMs: 0, toMs: 99.5, count: 100 }, ...others])
-  expect(joined(fsyncs, 100)).toEqual(fsyncs)
+  expect(coalesceFsyncs(fsyncs, 1_000)).toEqual([{ ...kv, fromMs: 0, toMs: 99.5, count: 100 }, ...others])
+  expect(coalesceFsyncs(fsyncs, 100)).toEqual(fsyncs)
 })
 
 test('choices that lie on each other are left out', () => {
   const choices = Array.from({ length: 100 }, (_, at) => ({ ...kv, slot: at, atMs: at }))
-  expect(apart(choices, 1_000).map(({ atMs }) => atMs)).toEqual(Array.from({ length: 20 }, (_, at) => 5 * at))
-  expect(apart(choices, 100)).toEqual(choices)
+  expect(coalesceChoices(choices, 1_000).map(({ atMs }) => atMs)).toEqual(
+    Array.from({ length: 20 }, (_, at) => 5 * at),
+  )
+  expect(coalesceChoices(choices, 100)).toEqual(choices)
 })

@@ -1,11 +1,11 @@
 /** Coalesces marks that would overlap on a timeline, because a busy node commits thousands of times a second. */
-import type { Choosing, Fsync } from './time-slice.ts'
+import type { ChosenSlot, Fsync } from './time-slice.ts'
 
 /** As fractions of the displayed period. */
 const resolution = { fsync: 1 / 500, choice: 1 / 250 }
 
 /** Merges adjacent commits of a replica. `fsyncs` must be sorted by time. */
-export function joined(fsyncs: readonly Fsync[], shownMs: number): readonly Fsync[] {
+export function coalesceFsyncs(fsyncs: readonly Fsync[], shownMs: number): readonly Fsync[] {
   const last = new Map<string, number>()
   const merged: Fsync[] = []
   for (const fsync of fsyncs) {
@@ -28,7 +28,7 @@ export function joined(fsyncs: readonly Fsync[], shownMs: number): readonly Fsyn
 }
 
 /** Keeps the first of a replica's overlapping choices. `choices` must be sorted by time. */
-export function apart(choices: readonly Choosing[], shownMs: number): readonly Choosing[] {
+export function coalesceChoices(choices: readonly ChosenSlot[], shownMs: number): readonly ChosenSlot[] {
   const last = new Map<string, number>()
   return choices.filter(({ node, group, atMs }) => {
     const lane = `${node} ${group}`

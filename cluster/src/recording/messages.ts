@@ -3,7 +3,7 @@ import type { Handled, Lost, Sent } from '@synod/runtime/host'
 import { groupOf, nodeOf } from './names.ts'
 import type { Recording } from './recording.ts'
 import type { CriticalPath } from './trace/critical-path.ts'
-import type { Story } from './trace/request-records.ts'
+import type { RequestRecords } from './trace/request-records.ts'
 
 export interface Message {
   readonly type: string
@@ -46,7 +46,7 @@ function placeOf(address: string): string {
 }
 
 /** In the order in which they left. */
-export function messagesOf(recording: Recording, story: Story): readonly Message[] {
+export function messagesOf(recording: Recording, story: RequestRecords): readonly Message[] {
   const steps = story.slots.flatMap(slot => slot.steps)
   const handled = new Set([...story.events, ...steps].filter(({ from }) => from !== ''))
   const messages = [...handled].map(event => arrived(recording, event))

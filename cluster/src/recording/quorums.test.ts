@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { Tape } from './recording.fixture.ts'
-import { closeupOf, messageKinds } from './time-slice.ts'
+import { messageKinds, timeSliceOf } from './time-slice.ts'
 
 const set = 'quorumReplica/presence.0'
 const votes = { votes: { n1: 1, n2: 1, n3: 1 }, read: 2, write: 2 }
@@ -18,7 +18,7 @@ async function quorumsOf(type: string, answer: string, secondMs: number, thirdMs
     const there = tape.message(asked, 1_001, 1_003, `${node}/${set}`, type)
     tape.message(there, 1_004, backMs, 'n1/coordinator/main', answer)
   }
-  const { quorums } = await closeupOf(
+  const { quorums } = await timeSliceOf(
     // Records that were kept on purpose come twice.
     [...tape.entries, ...tape.entries],
     {},

@@ -10,7 +10,7 @@ import type {
   Requested,
   Sent,
 } from '@synod/runtime/host'
-import { type Clocks, Timeline } from './clock-alignment.ts'
+import { ClockAlignment, type Clocks } from './clock-alignment.ts'
 import { groupOf, isAsker, keysOf, nodeOf, replicaType, transactionKey } from './names.ts'
 
 /** One life of a node's process. */
@@ -35,7 +35,7 @@ export type Keyed = Handled | Sent | Lost | Replied
 const entriesInStep = 1_000
 
 export class Recording {
-  #timeline: Timeline
+  #timeline: ClockAlignment
   readonly requests: Requested[] = []
   /** In the order of time. */
   readonly notes: Noted[] = []
@@ -79,13 +79,13 @@ export class Recording {
     return recording
   }
 
-  get timeline(): Timeline {
+  get timeline(): ClockAlignment {
     return this.#timeline
   }
 
-  #order(clocks: Clocks): Timeline {
+  #order(clocks: Clocks): ClockAlignment {
     for (const { commits } of this.lives) commits.sort((one, other) => one.atMs - other.atMs)
-    const timeline = new Timeline(this.#pairs(), clocks)
+    const timeline = new ClockAlignment(this.#pairs(), clocks)
     const at = ({ node, atMs }: Noted) => atMs + timeline.shift(node)
     this.notes.sort((one, other) => at(one) - at(other))
     return timeline

@@ -1,9 +1,9 @@
 import type { Lost } from '@synod/runtime/host'
 import { expect, test } from 'vitest'
 import { putsInOneSlot } from './recording.fixture.ts'
-import { type CloseupQuery, closeupOf, messageKinds } from './time-slice.ts'
+import { messageKinds, type TimeSliceQuery, timeSliceOf } from './time-slice.ts'
 
-const query: CloseupQuery = {
+const query: TimeSliceQuery = {
   fromMs: 900,
   toMs: 1_100,
   kinds: new Set(messageKinds),
@@ -15,7 +15,7 @@ const noPause = () => Promise.resolve()
 
 test('shows each message with both its ends, although the clocks differ and a record comes twice', async () => {
   const { entries } = putsInOneSlot(1, { n2: 40 })
-  const { messages, fsyncs, choices, recorded } = await closeupOf(
+  const { messages, fsyncs, choices, recorded } = await timeSliceOf(
     [...entries, ...entries],
     {},
     query,
@@ -37,10 +37,10 @@ test('shows each message with both its ends, although the clocks differ and a re
 test('counts the messages that arrived, but whose send time is not recorded', async () => {
   const { entries } = putsInOneSlot(1)
   const arrived = entries.filter(({ kind }) => kind !== 'sent')
-  expect(await closeupOf(arrived, {}, query, noPause)).toMatchObject({ messages: [], unsent: 2 })
-  expect(await closeupOf(entries, {}, query, noPause)).toMatchObject({ unsent: 0 })
+  expect(await timeSliceOf(arrived, {}, query, noPause)).toMatchObject({ messages: [], unsent: 2 })
+  expect(await timeSliceOf(entries, {}, query, noPause)).toMatchObject({ unsent: 0 })
   const others = { ...query, groups: new Set(['stock.0']) }
-  expect(await closeupOf(arrived, {}, others, noPause)).toMatchObject({ unsent: 0 })
+  expect(await timeSliceOf(arrived, {}, others, noPause)).toMatchObject({ unsent: 0 })
 })
 
 test('a lost message is reported once with its reason, whichever end noted it', async () => {
@@ -54,7 +54,7 @@ test('a lost message is reported once with its reason, whichever end noted it', 
   }
   const byReceiver = lost({ node: 'n2', process: 'life of n2', cause: accept.position })
   for (const loss of [lost({}), byReceiver]) {
-    const { messages } = await closeupOf([...sent, loss], {}, query, noPause)
+    const { messages } = await timeSliceOf([...sent, loss], {}, query, noPause)
     expect(messages.map(message => [message.type, message.lost])).toEqual([
       ['accept', 'cut'],
       ['accepted', undefined],
@@ -69,9 +69,9 @@ test('of too many messages some are reported, but every lost one, and only those
   const many = Array.from({ length: 80 }, (_, index) => {
     return { ...one, position: -1_000 - index, atMs: one.atMs + index / 100 }
   })
-  const found = await closeupOf(many, {}, { ...query, most: 10 }, noPause)
+  const found = await timeSliceOf(many, {}, { ...query, most: 10 }, noPause)
   expect(found).toMatchObject({ oneIn: 8, leftOut: 70 })
   expect(found.messages).toHaveLength(10)
-  const others = await closeupOf(many, {}, { ...query, groups: new Set(['stock.0']) }, noPause)
+  const others = await timeSliceOf(many, {}, { ...query, groups: new Set(['stock.0']) }, noPause)
   expect(others.messages).toEqual([])
 })

@@ -1,7 +1,7 @@
 /** A time slice: the messages between nodes, the disk commits and the chosen slots of a short period. */
 import type { Committed, Handled, Lost, RecordingEntry, Sent } from '@synod/runtime/host'
-import { type Clocks, type Passage, Timeline } from './clock-alignment.ts'
-import { apart, joined } from './coalesce.ts'
+import { ClockAlignment, type Clocks, type MessageDelay } from './clock-alignment.ts'
+import { coalesceChoices, coalesceFsyncs } from './coalesce.ts'
 import { actorTypeOf, groupOf, isAsker, nodeOf } from './names.ts'
 import { type Quorum, Quorums, type ReplicaVotes } from './quorums.ts'
 import { position } from './recording.ts'
@@ -10,7 +10,7 @@ import { position } from './recording.ts'
 export const messageKinds = ['replication', 'elections', 'groups', 'heartbeats'] as const
 export type MessageKind = (typeof messageKinds)[number]
 
-export interface CloseupQuery {
+export interface TimeSliceQuery {
   readonly fromMs: number
   readonly toMs: number
   /** Default: all. */
@@ -23,7 +23,7 @@ export interface CloseupQuery {
   readonly kindOf: (message: Pick<Sent, 'from' | 'to' | 'type'>) => MessageKind
 }
 
-export interface CloseupMessage {
+export interface SliceMessage {
   readonly kind: MessageKind
   readonly type: string
   readonly from: string
@@ -46,7 +46,7 @@ export interface Fsync {
   readonly count: number
 }
 
-export interface Choosing {
+export interface ChosenSlot {
   /** The leader. */
   readonly node: string
   readonly group: string
@@ -54,9 +54,9 @@ export interface Choosing {
   readonly atMs: number
 }
 
-export interface Closeup {
+export interface TimeSlice {
   /** All lists are sorted by time. */
-  readonly messages: readonly CloseupMessage[]
+  readonly messages: readonly SliceMessage[]
   /** The sampling rate: 8 means every eighth message. Losses and elections are sampled separately, to keep more. */
   readonly oneIn: number
   /** The number of messages that sampling omitted. */
@@ -64,7 +64,7 @@ export interface Closeup {
   /** The number of messages omitted for lack of the sender's record, which is too early or was overwritten. */
   readonly unsent: number
   readonly fsyncs: readonly Fsync[]
-  readonly choices: readonly Choosing[]
+  readonly choices: readonly ChosenSlot[]
   readonly quorums: readonly Quorum[]
   /** The nodes whose recordings cover the period. Even an idle node records several entries a second. */
   readonly recorded: readonly string[]
@@ -78,12 +78,12 @@ const entriesPerPause = 1_000
  * `entries` must cover slightly more than the period, because messages may be in flight at either end. `pause` is
  * awaited regularly, so that the process can do other work.
  */
-export async function closeupOf(
+export async function timeSliceOf(
   entries: Iterable<RecordingEntry>,
   clocks: Clocks,
-  query: CloseupQuery,
+  query: TimeSliceQuery,
   pause: () => Promise<void>,
-): Promise<Closeup> {
+): Promise<TimeSlice> {
   const builder = new SliceBuilder(query)
   let count = 0
   for (const entry of entries) {
@@ -94,7 +94,7 @@ export async function closeupOf(
 }
 
 class SliceBuilder {
-  readonly #query: CloseupQuery
+  readonly #query: TimeSliceQuery
   /** By receiver and position, because an archived message is recorded twice. */
   readonly #sent = new Map<string, Sent>()
   readonly #arrivals = new Map<string, number>()
@@ -106,7 +106,7 @@ class SliceBuilder {
   readonly #nodes = new Set<string>()
   readonly #quorums: Quorums
 
-  constructor(query: CloseupQuery) {
+  constructor(query: TimeSliceQuery) {
     this.#query = query
     this.#quorums = new Quorums(query.replicaSets ?? {})
   }
@@ -135,8 +135,8 @@ class SliceBuilder {
     }
   }
 
-  result(clocks: Clocks): Closeup {
-    const alignment = new Timeline(this.#delays(), clocks)
+  result(clocks: Clocks): TimeSlice {
+    const alignment = new ClockAlignment(this.#delays(), clocks)
     const at = (entry: { readonly node: string; readonly atMs: number }) => {
       return entry.atMs + alignment.shift(entry.node)
     }
@@ -146,7 +146,7 @@ class SliceBuilder {
       return isWithin(sentMs, arrivedMs)
     })
     const included = sampled(messages, most)
-    const isShown = ({ group, atMs }: Choosing | Quorum) => this.#isWanted(group) && isWithin(atMs, atMs)
+    const isShown = ({ group, atMs }: ChosenSlot | Quorum) => this.#isWanted(group) && isWithin(atMs, atMs)
     const fsyncs = [...this.#commits.values()]
       .flatMap(commit => this.#fsyncsOf(commit, at(commit)))
       .filter(fsync => isWithin(fsync.fromMs, fsync.toMs))
@@ -168,17 +168,17 @@ class SliceBuilder {
         const { actor: to, from, type } = event
         return !this.#sent.has(key) && isWithin(at(event), at(event)) && this.#matches({ from, to, type })
       }).length,
-      fsyncs: joined(fsyncs, toMs - fromMs),
-      choices: apart(choices, toMs - fromMs),
+      fsyncs: coalesceFsyncs(fsyncs, toMs - fromMs),
+      choices: coalesceChoices(choices, toMs - fromMs),
       quorums: this.#quorums.reached(this.#sent, at).filter(isShown),
       recorded: [...this.#nodes].sort(),
       errorMs: alignment.errorMs,
     }
   }
 
-  #messages(alignment: Timeline): CloseupMessage[] {
+  #messages(alignment: ClockAlignment): SliceMessage[] {
     const losses = new Map(this.#lost)
-    const messages: CloseupMessage[] = []
+    const messages: SliceMessage[] = []
     const add = (entry: Sent | Lost, arrivedMs?: number, lost?: string) => {
       const { type, to, subject } = entry
       const from = senderOf(entry)
@@ -228,7 +228,7 @@ class SliceBuilder {
     return this.#query.groups?.has(group) ?? true
   }
 
-  *#delays(): Iterable<Passage> {
+  *#delays(): Iterable<MessageDelay> {
     for (const [key, { node, to, atMs }] of this.#sent) {
       const arrivedMs = this.#arrivals.get(key)
       if (arrivedMs !== undefined) yield { from: node, to: nodeOf(to), tookMs: arrivedMs - atMs }
@@ -239,8 +239,8 @@ class SliceBuilder {
 const oneInOf = (all: readonly unknown[], most: number) => Math.max(1, Math.ceil(all.length / most))
 
 /** Samples evenly: at most `most` ordinary messages, and as many losses and election messages. */
-function sampled(messages: readonly CloseupMessage[], most: number): readonly CloseupMessage[] {
-  const isSpecial = ({ kind, lost }: CloseupMessage) => lost !== undefined || kind === 'elections'
+function sampled(messages: readonly SliceMessage[], most: number): readonly SliceMessage[] {
+  const isSpecial = ({ kind, lost }: SliceMessage) => lost !== undefined || kind === 'elections'
   const every = { usual: oneInOf(messages, most), special: oneInOf(messages.filter(isSpecial), most) }
   const seen = { usual: 0, special: 0 }
   return messages.filter(message => {

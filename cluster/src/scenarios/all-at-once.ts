@@ -2,10 +2,10 @@
 import type { FaultOrderInput } from '../launcher/faults/fault-requests.ts'
 import { counted } from '../text/format.ts'
 import { badNetwork } from './messages.ts'
-import type { Scene, Story } from './scenario.ts'
+import type { Scenario, ScenarioContext } from './scenario.ts'
 import { customers, rate, sell, startMs, until } from './steps.ts'
 
-export const allAtOnce: Story = {
+export const allAtOnce: Scenario = {
   name: 'all-at-once',
   title: 'Combined faults',
   question: 'Nodes crash, pause and are partitioned while messages are lost. Is anything sold twice?',
@@ -50,7 +50,7 @@ const failures: readonly ((node: string, others: string[]) => readonly FaultOrde
   node => [{ kind: 'slow-disk', node, delayMs: 200, durationMs }],
 ]
 
-async function rollingFailures(context: Scene): Promise<string> {
+async function rollingFailures(context: ScenarioContext): Promise<string> {
   const [end, before] = [Date.now() + context.seconds * 1_000, context.paid]
   const seen = (count: number) => `${counted(count, 'failure')}, ${context.paid - before} orders paid`
   for (let count = 0; ; count++) {

@@ -9,12 +9,12 @@ import { leaderCutOff, oneWayDeaf } from './leader-cut-off.ts'
 import { leaderDies } from './leader-dies.ts'
 import { majorityGone } from './majority-gone.ts'
 import { messages } from './messages.ts'
-import { type Cast, type Story, type StoryStep, spoken } from './scenario.ts'
+import { fillRoles, type Roles, type Scenario, type ScenarioStep } from './scenario.ts'
 import { slowDisk } from './slow-disk.ts'
-import { endOf } from './steps.ts'
+import { finalSteps } from './steps.ts'
 import { threeSellTwo } from './three-sell-two.ts'
 
-export const stories: readonly Story[] = [
+export const scenarios: readonly Scenario[] = [
   leaderDies,
   coordinatorDies,
   leaderCutOff,
@@ -31,11 +31,11 @@ export const stories: readonly Story[] = [
 ]
 
 /** Includes the cleanup and the final check. */
-export function stepsOf(scenario: Story): readonly StoryStep[] {
-  return [...scenario.steps, ...endOf(scenario.healed)]
+export function stepsOf(scenario: Scenario): readonly ScenarioStep[] {
+  return [...scenario.steps, ...finalSteps(scenario.healed)]
 }
 
-export interface ToldStory {
+export interface ScenarioDescription {
   readonly name: string
   readonly title: string
   readonly question: string
@@ -45,13 +45,13 @@ export interface ToldStory {
   readonly seconds?: number
 }
 
-export function told(scenario: Story, roles: Cast = {}): ToldStory {
+export function describeScenario(scenario: Scenario, roles: Roles = {}): ScenarioDescription {
   const { name, title, question, seconds } = scenario
   return {
     name,
     title,
-    question: spoken(question, roles),
-    steps: stepsOf(scenario).map(({ expected }) => spoken(expected, roles)),
+    question: fillRoles(question, roles),
+    steps: stepsOf(scenario).map(({ expected }) => fillRoles(expected, roles)),
     ...(seconds === undefined ? {} : { seconds }),
   }
 }

@@ -11,11 +11,11 @@ import { ClusterObserver } from '../overview/observe.ts'
 import type { Overview } from '../overview/overview.ts'
 import { Failure } from '../process/failure.ts'
 import { listed } from '../text/format.ts'
-import { proveAll } from './final-check.ts'
+import { finalCheck } from './final-check.ts'
 import { LostDisk } from './lost-disk.ts'
-import type { Breakable } from './preconditions.ts'
-import type { Stage } from './run.ts'
-import { type Answered, type Cast, Ended, Stopped } from './scenario.ts'
+import type { ScenarioCluster } from './preconditions.ts'
+import type { ScenarioDriver } from './run.ts'
+import { Ended, type NodeResponse, type Roles, Stopped } from './scenario.ts'
 import { Shoppers } from './shoppers.ts'
 import { until } from './steps.ts'
 
@@ -25,13 +25,13 @@ const responseTimeoutMs = 4_000
 /** Replicas move one group at a time. */
 const drainTimeoutMs = 120_000
 
-export class LiveStage implements Stage {
-  readonly cast: Cast = {}
+export class ClusterDriver implements ScenarioDriver {
+  readonly cast: Roles = {}
   readonly seconds: number
   followed: readonly string[] = []
   brokenMs = 0
-  onProgress: Stage['onProgress'] = () => undefined
-  readonly #cluster: Breakable
+  onProgress: ScenarioDriver['onProgress'] = () => undefined
+  readonly #cluster: ScenarioCluster
   readonly #stop: AbortSignal
   readonly #observer: ClusterObserver
   readonly #lostDisks: LostDisk[] = []
@@ -42,7 +42,7 @@ export class LiveStage implements Stage {
   #canStop = true
   #shoppers: Shoppers | undefined
 
-  constructor(cluster: Breakable, seconds: number, stop: AbortSignal) {
+  constructor(cluster: ScenarioCluster, seconds: number, stop: AbortSignal) {
     this.#cluster = cluster
     this.#nodes = [...cluster.nodes]
     this.seconds = seconds
@@ -80,7 +80,12 @@ export class LiveStage implements Stage {
     ) as Promise<Body>
   }
 
-  async call(node: string, method: 'GET' | 'PUT' | 'POST', path: string, body?: unknown): Promise<Answered> {
+  async call(
+    node: string,
+    method: 'GET' | 'PUT' | 'POST',
+    path: string,
+    body?: unknown,
+  ): Promise<NodeResponse> {
     this.#throwIfStopped()
     const { token } = this.#cluster
     const response = await request(`${this.#urlOf(node)}${path}`, { method, token, body })
@@ -164,11 +169,11 @@ export class LiveStage implements Stage {
     const { token } = this.#cluster
     const nodes = this.#nodes
     const get = (url: string) => getJson(url, token)
-    if (shoppers === undefined) return proveAll({ nodes, get }, text => this.say(text))
+    if (shoppers === undefined) return finalCheck({ nodes, get }, text => this.say(text))
     await shoppers.end(checkoutTimeoutMs, () => this.#askLauncher('GET', 'cluster'))
-    const own = await shoppers.proved(path => get(`${nodes[0]?.url}${path}`))
+    const own = await shoppers.verify(path => get(`${nodes[0]?.url}${path}`))
     this.say(own)
-    const all = await proveAll({ nodes, get }, text => this.say(`${own}; ${text}`))
+    const all = await finalCheck({ nodes, get }, text => this.say(`${own}; ${text}`))
     for (const disk of this.#lostDisks) disk.forget()
     return `${own}; ${all}`
   }

@@ -1,19 +1,19 @@
 /** The orders leader coordinates each checkout. If it crashes, a participant that has voted cannot decide alone. */
 import type { Overview } from '../overview/overview.ts'
 import { counted, preciseDuration } from '../text/format.ts'
-import type { Scene, Story } from './scenario.ts'
+import type { Scenario, ScenarioContext } from './scenario.ts'
 import {
-  anotherLeads,
+  checkoutsContinue,
   customers,
   electionMs,
+  failover,
   findLeader,
   ordersIn,
   transactionsIn,
   until,
-  usersGoOn,
 } from './steps.ts'
 
-export const coordinatorDies: Story = {
+export const coordinatorDies: Scenario = {
   name: 'coordinator-dies',
   title: 'Coordinator crash after prepare',
   question: '{leader} requests votes and crashes before it decides. Is anything sold without payment?',
@@ -21,14 +21,14 @@ export const coordinatorDies: Story = {
     customers,
     { expected: '{leader} coordinates checkouts and crashes at the next vote', run: crashAtVote },
     { expected: 'Stock and credit stay reserved while transactions are in doubt', run: waitInDoubt },
-    anotherLeads,
+    failover,
     { expected: 'The new leader resolves the transactions of {leader}', run: awaitDecisions },
-    usersGoOn,
+    checkoutsContinue,
   ],
   healed: '{leader} restarts with its durable state',
 }
 
-async function crashAtVote(context: Scene): Promise<string> {
+async function crashAtVote(context: ScenarioContext): Promise<string> {
   const node = await findLeader(context)
   const [group] = ordersIn(await context.look())
   await context.fault({ kind: 'crash', node, messageType: 'vote', when: 'before', group })
@@ -39,7 +39,7 @@ async function crashAtVote(context: Scene): Promise<string> {
   return `${node} crashed before it handled the vote`
 }
 
-async function waitInDoubt(context: Scene): Promise<string> {
+async function waitInDoubt(context: ScenarioContext): Promise<string> {
   return until(context, electionMs, 'there was no in-doubt transaction and no leader', async overview => {
     context.followed = await inDoubt(context, overview)
     if (context.followed.length > 0) return `${counted(context.followed.length, 'transaction')} in doubt`
@@ -49,7 +49,7 @@ async function waitInDoubt(context: Scene): Promise<string> {
   })
 }
 
-async function awaitDecisions(context: Scene): Promise<string> {
+async function awaitDecisions(context: ScenarioContext): Promise<string> {
   const { followed } = context
   return until(context, electionMs, 'transactions were in doubt', async overview => {
     const open = new Set(await inDoubt(context, overview))
@@ -62,7 +62,7 @@ async function awaitDecisions(context: Scene): Promise<string> {
 }
 
 /** The transactions for whose decision other groups wait. */
-async function inDoubt(context: Scene, overview: Overview): Promise<string[]> {
+async function inDoubt(context: ScenarioContext, overview: Overview): Promise<string[]> {
   const [orders] = ordersIn(overview)
   return (await transactionsIn(context, overview)).flatMap(group =>
     group.inDoubt.filter(({ coordinator }) => coordinator === orders).map(({ tx }) => tx),

@@ -1,7 +1,7 @@
 /** [FS9] Two transactions lock an order and its stock in opposite order. Message delays ensure that they deadlock. */
 import { locate, type ShardMap, type TransactionsStatus } from '@synod/actors'
 import type { Overview } from '../overview/overview.ts'
-import { type Scene, type Story, Unexpected } from './scenario.ts'
+import { type Scenario, type ScenarioContext, Unexpected } from './scenario.ts'
 import { isPaid, must, orderOf, stocked } from './shop-requests.ts'
 import { electionMs, transactionsIn, until } from './steps.ts'
 
@@ -16,9 +16,9 @@ interface Conflict {
 interface Report {
   readonly results: readonly { readonly value: unknown }[]
 }
-const conflicts = new WeakMap<Scene, Conflict>()
+const conflicts = new WeakMap<ScenarioContext, Conflict>()
 
-export const deadlock: Story = {
+export const deadlock: Scenario = {
   name: 'deadlock',
   title: 'Deadlock',
   question:
@@ -32,7 +32,7 @@ export const deadlock: Story = {
   healed: 'The message delay is cleared',
 }
 
-async function startConflict(context: Scene): Promise<string> {
+async function startConflict(context: ScenarioContext): Promise<string> {
   const [node = ''] = context.nodes
   const { order, goods } = await until(context, electionMs, 'one node led both groups', async overview => {
     const item = await stocked(context, 1)
@@ -68,14 +68,14 @@ interface Both {
 }
 
 /** The group of a transaction's first key coordinates it, and reports its state. */
-async function bothIn(context: Scene, overview: Overview): Promise<Both> {
+async function bothIn(context: ScenarioContext, overview: Overview): Promise<Both> {
   const { order, goods } = conflicts.get(context) ?? {}
   const all = await transactionsIn(context, overview)
   const first = (key: string) => all.flatMap(({ running }) => running).find(({ keys }) => keys[0] === key)
   return { all, checkout: first(`orders/${order}`), report: first(`stock/${goods}`) }
 }
 
-async function wait(context: Scene): Promise<string> {
+async function wait(context: ScenarioContext): Promise<string> {
   return until(context, electionMs, 'no transaction waited', async overview => {
     const { all, checkout, report } = await bothIn(context, overview)
     const waitsFor = (who = '', whom = '') =>
@@ -85,7 +85,7 @@ async function wait(context: Scene): Promise<string> {
   })
 }
 
-async function awaitRetry(context: Scene): Promise<string> {
+async function awaitRetry(context: ScenarioContext): Promise<string> {
   return until(context, electionMs, 'no transaction was retried', async overview => {
     const { checkout, report } = await bothIn(context, overview)
     const again = Object.entries({ checkout, report }).find(([, one]) => (one?.attempt ?? 1) > 1)
@@ -93,7 +93,7 @@ async function awaitRetry(context: Scene): Promise<string> {
   })
 }
 
-async function end(context: Scene): Promise<string> {
+async function end(context: ScenarioContext): Promise<string> {
   await context.undo()
   const [isDone, { results }] = (await conflicts.get(context)?.ended) ?? [false, { results: [] }]
   const [goods, order] = results.map(({ value }) => value)

@@ -1,8 +1,8 @@
 import { preciseDuration } from '../text/format.ts'
-import type { Scene, Story } from './scenario.ts'
-import { anotherLeads, caughtUp, customers, findLeader, startMs, until, usersGoOn } from './steps.ts'
+import type { Scenario, ScenarioContext } from './scenario.ts'
+import { caughtUp, checkoutsContinue, customers, failover, findLeader, startMs, until } from './steps.ts'
 
-export const diskLost: Story = {
+export const diskLost: Scenario = {
   name: 'disk-lost',
   title: 'Disk loss',
   question: '{leader} crashes and restarts with an empty disk. Does it vote before it has recovered?',
@@ -16,15 +16,15 @@ export const diskLost: Story = {
         return `${context.loseDisk(leader).toLocaleString('en')} bytes deleted`
       },
     },
-    anotherLeads,
-    usersGoOn,
+    failover,
+    checkoutsContinue,
     { expected: '{leader} restarts and detects that it lost its durable state', run: startEmpty },
     { expected: '{leader} recovers from its peers and votes again', run: recover },
   ],
   healed: 'All replicas converge',
 }
 
-async function startEmpty(context: Scene): Promise<string> {
+async function startEmpty(context: ScenarioContext): Promise<string> {
   const { leader = '' } = context.cast
   await context.fault({ kind: 'restart', node: leader })
   return until(context, startMs, `${leader} did not detect the loss`, async ({ nodes }) => {
@@ -34,7 +34,7 @@ async function startEmpty(context: Scene): Promise<string> {
   })
 }
 
-async function recover(context: Scene): Promise<string> {
+async function recover(context: ScenarioContext): Promise<string> {
   const { leader = '' } = context.cast
   await caughtUp(context, [leader])
   return `${preciseDuration(Date.now() - context.brokenMs)} after its start`

@@ -9,7 +9,7 @@ const patienceMs = 5_000
 const timeoutMs = 120_000
 const pollMs = 1_000
 
-export async function proveAll(cluster: Cluster, onLook: (text: string) => void): Promise<string> {
+export async function finalCheck(cluster: Cluster, onLook: (text: string) => void): Promise<string> {
   const deadline = performance.now() + timeoutMs
   for (;;) {
     // User data may be large, so only the rows of the scenario's own orders are read, by `Shoppers`.

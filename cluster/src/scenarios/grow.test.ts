@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { grow } from './grow.ts'
-import type { Scene } from './scenario.ts'
+import type { ScenarioContext } from './scenario.ts'
 
 /** n4 has a group at once, and n5 at the second poll. */
 function setUp() {
@@ -11,7 +11,7 @@ function setUp() {
     ['n5', 'n4'],
   ]
   const joins = ['n4', 'n5']
-  const context: Partial<Scene> = {
+  const context: Partial<ScenarioContext> = {
     nodes: ['n1'],
     cast: {},
     paid: 7,
@@ -22,7 +22,7 @@ function setUp() {
     pause: async () => undefined,
     say: () => undefined,
   }
-  return { left, run: (step: number) => grow.steps[step]?.run(context as Scene) }
+  return { left, run: (step: number) => grow.steps[step]?.run(context as ScenarioContext) }
 }
 
 test('[FS2] two nodes join, receive replicas, and leave', async () => {

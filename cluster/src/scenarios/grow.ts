@@ -1,9 +1,9 @@
 /** Two nodes join and are drained again. No fault is injected. */
 import { listed, preciseDuration } from '../text/format.ts'
-import type { Scene, Story } from './scenario.ts'
+import type { Scenario, ScenarioContext } from './scenario.ts'
 import { customers, startMs, until } from './steps.ts'
 
-export const grow: Story = {
+export const grow: Scenario = {
   name: 'grow',
   title: 'Scaling out and in',
   question: 'Two nodes join under load, receive replicas and are drained again. Do checkouts stall?',
@@ -34,7 +34,7 @@ export const grow: Story = {
   healed: 'All replicas converge',
 }
 
-function addedNodes({ cast: { first = '', second = '' } }: Scene): readonly string[] {
+function addedNodes({ cast: { first = '', second = '' } }: ScenarioContext): readonly string[] {
   return [first, second]
 }
 
@@ -43,7 +43,7 @@ interface Plan {
   readonly isQuiet: boolean
 }
 
-function awaitReplicas(context: Scene): Promise<string> {
+function awaitReplicas(context: ScenarioContext): Promise<string> {
   return until(context, startMs, 'no replicas moved', async ({ groups, progress = '' }) => {
     context.say(progress)
     const parts = addedNodes(context).map(node => {
@@ -60,7 +60,7 @@ function awaitReplicas(context: Scene): Promise<string> {
 const pollMs = 10
 
 /** Adds how many orders were paid meanwhile, and the longest time without any. */
-async function selling(context: Scene, act: () => Promise<string>): Promise<string> {
+async function selling(context: ScenarioContext, act: () => Promise<string>): Promise<string> {
   const before = context.paid
   let [paid, sinceMs, longestMs] = [before, performance.now(), 0]
   const timer = setInterval(() => {

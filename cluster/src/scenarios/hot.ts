@@ -1,7 +1,7 @@
 /** A hot key: its shard can move to a dedicated group, but the key cannot be split. No fault is injected. */
 import { locate, type ShardMap } from '@synod/actors'
 import type { Balance } from '../node/shards/balance.ts'
-import { type Scene, type Story, Unexpected } from './scenario.ts'
+import { type Scenario, type ScenarioContext, Unexpected } from './scenario.ts'
 import { must, stocked } from './shop-requests.ts'
 import { until } from './steps.ts'
 
@@ -17,9 +17,9 @@ interface Sale {
   readonly home: string
   sold: number
 }
-const sales = new WeakMap<Scene, Sale>()
+const sales = new WeakMap<ScenarioContext, Sale>()
 
-export const hot: Story = {
+export const hot: Scenario = {
   name: 'hot',
   title: 'Hot key',
   question: 'All buyers want the same item. Do more replication groups help?',
@@ -47,7 +47,7 @@ export const hot: Story = {
 const why =
   'one leader orders all writes to a key, regardless of cluster size; buyers do not block each other, because decrements need no lock'
 
-async function stock(context: Scene): Promise<string> {
+async function stock(context: ScenarioContext): Promise<string> {
   const item = await stocked(context, supply)
   const map = await context.ask<ShardMap>(context.nodes[0] ?? '', '/map')
   const { shard = '', group: home = '' } = locate(map, 'stock', item) ?? {}
@@ -55,14 +55,14 @@ async function stock(context: Scene): Promise<string> {
   return `it is in shard ${shard}, in group ${home}`
 }
 
-function saleOf(context: Scene): Sale {
+function saleOf(context: ScenarioContext): Sale {
   const sale = sales.get(context)
   if (sale === undefined) throw new Unexpected('there is no item')
   return sale
 }
 
 /** Buys one unit after another until `act` ends. */
-async function underLoad(context: Scene, act: () => Promise<string>): Promise<string> {
+async function underLoad(context: ScenarioContext, act: () => Promise<string>): Promise<string> {
   const sale = saleOf(context)
   const before = sale.sold
   let isOver = false
@@ -85,7 +85,7 @@ async function underLoad(context: Scene, act: () => Promise<string>): Promise<st
 }
 
 /** As `cluster balance` reports it. */
-function writeRate(context: Scene): Promise<string> {
+function writeRate(context: ScenarioContext): Promise<string> {
   const { shard } = saleOf(context)
   const beganMs = performance.now()
   return until(context, 3 * maxLoadMs, 'no write rate was reported', async () => {
@@ -101,7 +101,7 @@ function writeRate(context: Scene): Promise<string> {
   })
 }
 
-async function count(context: Scene): Promise<string> {
+async function count(context: ScenarioContext): Promise<string> {
   const { item, sold } = saleOf(context)
   const { stock: left } = await must<{ stock: number }>(
     context.call(context.nodes[0] ?? '', 'GET', `/stock/find/${item}`),

@@ -1,12 +1,12 @@
 /** Scenarios in which the leader keeps running, but receives no messages. */
 import type { GroupRow } from '../node/admin/admin.ts'
-import type { Scene, Story, StoryStep } from './scenario.ts'
-import { anotherLeads, customers, electionMs, findLeader, others, until, usersGoOn } from './steps.ts'
+import type { Scenario, ScenarioContext, ScenarioStep } from './scenario.ts'
+import { checkoutsContinue, customers, electionMs, failover, findLeader, others, until } from './steps.ts'
 
 /** No peer can notify the leader, so it must detect the loss of its majority. */
-const stepsDown: StoryStep = {
+const stepsDown: ScenarioStep = {
   expected: '{leader} steps down automatically',
-  async run(context: Scene) {
+  async run(context: ScenarioContext) {
     const { leader = '' } = context.cast
     return until(context, electionMs, `${leader} still claimed leadership`, async () => {
       const rows = await context.ask<readonly GroupRow[]>(leader, '/groups')
@@ -17,7 +17,7 @@ const stepsDown: StoryStep = {
   },
 }
 
-export const leaderCutOff: Story = {
+export const leaderCutOff: Scenario = {
   name: 'leader-cut-off',
   title: 'Partitioned leader',
   question: '{leader} keeps running, but is isolated from its peers. Can a split brain sell anything twice?',
@@ -31,14 +31,14 @@ export const leaderCutOff: Story = {
         return `all messages between ${leader} and its peers are dropped`
       },
     },
-    anotherLeads,
+    failover,
     stepsDown,
-    usersGoOn,
+    checkoutsContinue,
   ],
   healed: '{leader} rejoins as a follower and catches up',
 }
 
-export const oneWayDeaf: Story = {
+export const oneWayDeaf: Scenario = {
   name: 'one-way-deaf',
   title: 'One-way partition',
   question: '{leader} can send messages, but receives none. Do its peers elect a new leader?',
@@ -52,9 +52,9 @@ export const oneWayDeaf: Story = {
         return `messages to ${leader} are lost, messages from it arrive`
       },
     },
-    anotherLeads,
+    failover,
     stepsDown,
-    usersGoOn,
+    checkoutsContinue,
   ],
   healed: '{leader} receives messages again and catches up',
 }

@@ -1,7 +1,7 @@
-import type { Story } from './scenario.ts'
-import { anotherLeads, customers, findLeader, usersGoOn } from './steps.ts'
+import type { Scenario } from './scenario.ts'
+import { checkoutsContinue, customers, failover, findLeader } from './steps.ts'
 
-export const leaderDies: Story = {
+export const leaderDies: Scenario = {
   name: 'leader-dies',
   title: 'Leader crash',
   question: '{leader} (orders group) is killed under load. Which node takes over, and is anything lost?',
@@ -15,8 +15,8 @@ export const leaderDies: Story = {
         return `${leader} is down`
       },
     },
-    anotherLeads,
-    usersGoOn,
+    failover,
+    checkoutsContinue,
   ],
   healed: '{leader} restarts with its durable state',
 }

@@ -1,15 +1,15 @@
 /** The lines that a running scenario reports: `cluster story NAME --json`. */
-import type { Cast } from './scenario.ts'
+import type { Roles } from './scenario.ts'
 
 export type StepState = 'running' | 'ok' | 'unexpected' | 'stopped'
 export type Result = 'as expected' | 'not as expected' | 'stopped'
 
 /** [FS7] The current state of one step. */
-export interface StoryLine {
+export interface ScenarioLine {
   /** The name of the scenario. */
   readonly story: string
   /** The roles that are assigned so far. */
-  readonly cast: Cast
+  readonly cast: Roles
   /** 0, 1, … */
   readonly step: number
   readonly expected: string

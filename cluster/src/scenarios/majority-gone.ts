@@ -1,10 +1,10 @@
 /** Quorum loss: the only scenario in which checkouts must stop. */
 
 import { listed, preciseDuration } from '../text/format.ts'
-import { type Scene, type Story, Unexpected } from './scenario.ts'
+import { type Scenario, type ScenarioContext, Unexpected } from './scenario.ts'
 import { customers, findLeader, ordersIn, sell } from './steps.ts'
 
-export const majorityGone: Story = {
+export const majorityGone: Scenario = {
   name: 'majority-gone',
   title: 'Quorum loss',
   question: '{leader} is left without a majority. Does it acknowledge a sale that is not replicated?',
@@ -23,7 +23,7 @@ export const majorityGone: Story = {
   healed: 'All replicas converge',
 }
 
-async function pauseMajority(context: Scene): Promise<string> {
+async function pauseMajority(context: ScenarioContext): Promise<string> {
   const leader = await findLeader(context)
   const { members } = ordersIn(await context.look())[1]
   const followers = members.filter(node => node !== leader)
@@ -37,7 +37,7 @@ const quietMs = 1_000
 const timeoutMs = 10_000
 
 /** Waits for a whole second without a payment, because responses may still be in flight. */
-async function awaitStall(context: Scene): Promise<string> {
+async function awaitStall(context: ScenarioContext): Promise<string> {
   const startedMs = Date.now()
   let [paid, since] = [context.paid, startedMs]
   while (Date.now() - since < quietMs) {

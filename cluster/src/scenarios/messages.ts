@@ -1,8 +1,8 @@
 import type { FaultOrderInput } from '../launcher/faults/fault-requests.ts'
-import type { Story, StoryStep } from './scenario.ts'
+import type { Scenario, ScenarioStep } from './scenario.ts'
 import { customers, sell } from './steps.ts'
 
-function between(expected: string, seen: string, order: FaultOrderInput): StoryStep {
+function between(expected: string, seen: string, order: FaultOrderInput): ScenarioStep {
   return {
     expected,
     async run(context) {
@@ -12,7 +12,7 @@ function between(expected: string, seen: string, order: FaultOrderInput): StoryS
   }
 }
 
-export const badNetwork: readonly StoryStep[] = [
+export const badNetwork: readonly ScenarioStep[] = [
   between('5% of messages are dropped', 'between all nodes', { kind: 'drop', probability: 0.05 }),
   between('20% of messages are duplicated', '10 ms later', { kind: 'duplicate', probability: 0.2 }),
   between('20% of messages are delayed and reordered', 'by 20 to 40 ms', {
@@ -23,7 +23,7 @@ export const badNetwork: readonly StoryStep[] = [
   }),
 ]
 
-export const messages: Story = {
+export const messages: Scenario = {
   name: 'messages',
   title: 'Unreliable network',
   question: 'The network drops, delays and duplicates messages. Is any user charged twice, or for nothing?',

@@ -8,19 +8,19 @@ import { exitCode, Failure } from '../process/failure.ts'
 
 const minNodes = 3
 
-export interface Breakable extends FoundCluster {
+export interface ScenarioCluster extends FoundCluster {
   readonly launcher: string
   /** The data folder. */
   readonly data: string | null
 }
 
 /** Throws `Failure`. */
-export async function breakable(found: FoundCluster): Promise<Breakable> {
+export async function checkPreconditions(found: FoundCluster): Promise<ScenarioCluster> {
   const { launcher, token } = found
   if (launcher === undefined)
     throw usageError('fault injection requires the launcher: use --url with the base port')
   const view = (await getJson(`${launcher}/api/cluster`, token)) as ClusterView
-  const why = whyNot(view)
+  const why = unmetPrecondition(view)
   if (why !== undefined) throw usageError(why)
   const rows = answered(await askAll<readonly GroupRow[]>(found, '/groups')).flatMap(({ answer }) => answer)
   if (rows.some(({ group }) => group.startsWith('orders.'))) return { ...found, launcher, data: view.data }
@@ -29,7 +29,7 @@ export async function breakable(found: FoundCluster): Promise<Breakable> {
 
 const usageError = (why: string) => new Failure(why, exitCode.usage)
 
-export function whyNot({ nodes, faults, faultsAllowed, data }: ClusterView): string | undefined {
+export function unmetPrecondition({ nodes, faults, faultsAllowed, data }: ClusterView): string | undefined {
   if (!faultsAllowed) {
     const again = clusterLine('start', '--faults', ...(data === null ? [] : ['--data', data]))
     return `fault injection is disabled; stop the cluster, then run: ${again} (the data is kept)`

@@ -1,14 +1,21 @@
 import { expect, test } from 'vitest'
-import type { StoryLine } from './line.ts'
-import { play, type Stage } from './run.ts'
-import { Ended, type Scene, Stopped, type Story, type StoryStep, Unexpected } from './scenario.ts'
+import type { ScenarioLine } from './line.ts'
+import { runScenario, type ScenarioDriver } from './run.ts'
+import {
+  Ended,
+  type Scenario,
+  type ScenarioContext,
+  type ScenarioStep,
+  Stopped,
+  Unexpected,
+} from './scenario.ts'
 
 const healed = 'All is well'
 const conserved = 'Money and stock are conserved'
 
 /** Runs steps with a driver without nodes. Returns all lines, and what the scenario did to the cluster. */
-async function runSteps(...steps: readonly StoryStep[]) {
-  const lines: StoryLine[] = []
+async function runSteps(...steps: readonly ScenarioStep[]) {
+  const lines: ScenarioLine[] = []
   const done: string[] = []
   const driver = {
     nodes: [],
@@ -22,14 +29,14 @@ async function runSteps(...steps: readonly StoryStep[]) {
     },
     startCleanup: () => void done.push('end'),
     say: (seen: string) => driver.onProgress(seen),
-  } as unknown as Stage
-  const scenario: Story = { name: 'test', title: 'A test', question: 'Does it play?', steps, healed }
-  const result = await play(scenario, driver, line => lines.push(line)).catch((error: Error) => error)
+  } as unknown as ScenarioDriver
+  const scenario: Scenario = { name: 'test', title: 'A test', question: 'Does it play?', steps, healed }
+  const result = await runScenario(scenario, driver, line => lines.push(line)).catch((error: Error) => error)
   return { result, lines, done, states: lines.filter(({ state }) => state !== 'running').slice(0, -1) }
 }
 
-const fine = (expected: string): StoryStep => ({ expected, run: async () => `seen: ${expected}` })
-const failing = (error: Error): StoryStep => ({ expected: 'it fails', run: () => Promise.reject(error) })
+const fine = (expected: string): ScenarioStep => ({ expected, run: async () => `seen: ${expected}` })
+const failing = (error: Error): ScenarioStep => ({ expected: 'it fails', run: () => Promise.reject(error) })
 
 test('[FS2, FS3] steps run in order, and the last two clean up and check', async () => {
   const { result, states, done } = await runSteps(fine('one'), fine('two'))
@@ -74,9 +81,9 @@ test('[FS3] a scenario ends with its cluster', async () => {
 })
 
 test('[FS7] a line reports the state of its step, with the names of nodes, and the last one has the result', async () => {
-  const names: StoryStep = {
+  const names: ScenarioStep = {
     expected: '{leader} dies',
-    async run(context: Scene) {
+    async run(context: ScenarioContext) {
       context.cast.leader = 'n2'
       return 'n2 is dead'
     },

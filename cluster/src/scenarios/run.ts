@@ -1,24 +1,36 @@
 /** [FS2–FS4] Runs the steps of a scenario. The cleanup and the final check run whatever the outcome. */
 
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 import { Failure } from '../process/failure.ts'
 import { stepsOf } from './catalog.ts'
-import type { Result, StepState, StoryLine } from './line.ts'
-import { Ended, type Scene, Stopped, type Story, type StoryStep, spoken, Unexpected } from './scenario.ts'
+import type { Result, ScenarioLine, StepState } from './line.ts'
+import {
+  Ended,
+  fillRoles,
+  type Scenario,
+  type ScenarioContext,
+  type ScenarioStep,
+  Stopped,
+  Unexpected,
+} from './scenario.ts'
 
-export interface Stage extends Scene {
+export interface ScenarioDriver extends ScenarioContext {
   /** Receives the progress reports of the current step. */
   onProgress: (seen: string) => void
   /** Makes the remaining steps ignore a stop request. */
   startCleanup(): void
 }
 
-type Report = (line: StoryLine) => void
+type Report = (line: ScenarioLine) => void
 
 const progressIntervalMs = 250
 
 /** If a step throws because of a bug, the error is rethrown after the final check. */
-export async function play(scenario: Story, driver: Stage, report: Report): Promise<Result> {
+export async function runScenario(
+  scenario: Scenario,
+  driver: ScenarioDriver,
+  report: Report,
+): Promise<Result> {
   const runner = new StepRunner(scenario, driver, report)
   let result: Result = 'as expected'
   for (const [at, step] of stepsOf(scenario).entries()) {
@@ -33,20 +45,20 @@ export async function play(scenario: Story, driver: Stage, report: Report): Prom
 }
 
 class StepRunner {
-  readonly #scenario: Story
-  readonly #driver: Stage
+  readonly #scenario: Scenario
+  readonly #driver: ScenarioDriver
   readonly #report: Report
   readonly #bugs: unknown[] = []
-  #line: StoryLine | undefined
+  #line: ScenarioLine | undefined
   hasClusterStopped = false
 
-  constructor(scenario: Story, driver: Stage, report: Report) {
+  constructor(scenario: Scenario, driver: ScenarioDriver, report: Report) {
     this.#scenario = scenario
     this.#driver = driver
     this.#report = report
   }
 
-  async perform(at: number, step: StoryStep): Promise<StepState> {
+  async perform(at: number, step: ScenarioStep): Promise<StepState> {
     const atMs = Date.now()
     const update = (state: StepState, seen: string) => this.#update(at, step, atMs, state, seen)
     update('running', '')
@@ -75,11 +87,11 @@ class StepRunner {
     return result
   }
 
-  #update(step: number, { expected }: StoryStep, atMs: number, state: StepState, seen: string): StepState {
+  #update(step: number, { expected }: ScenarioStep, atMs: number, state: StepState, seen: string): StepState {
     const cast = { ...this.#driver.cast }
     const tookMs = Date.now() - atMs
     const story = this.#scenario.name
-    this.#line = { story, cast, step, expected: spoken(expected, cast), seen, state, atMs, tookMs }
+    this.#line = { story, cast, step, expected: fillRoles(expected, cast), seen, state, atMs, tookMs }
     this.#report(this.#line)
     return state
   }

@@ -2,23 +2,23 @@
 import type { FaultOrderInput } from '../launcher/faults/fault-requests.ts'
 import type { Overview } from '../overview/overview.ts'
 
-export interface Story {
+export interface Scenario {
   /** As in `cluster story NAME`. */
   readonly name: string
   readonly title: string
   readonly question: string
-  readonly steps: readonly StoryStep[]
+  readonly steps: readonly ScenarioStep[]
   /** The expected outcome of clearing all faults. */
   readonly healed: string
   /** The default duration of the faults, if the scenario has no fixed length. */
   readonly seconds?: number
 }
 
-export interface StoryStep {
+export interface ScenarioStep {
   /** `{leader}` stands for the node with that role. */
   readonly expected: string
   /** Resolves to the observed outcome, or throws `Unexpected`. */
-  run(context: Scene): Promise<string>
+  run(context: ScenarioContext): Promise<string>
 }
 
 /** The message describes the observed outcome. */
@@ -37,18 +37,18 @@ export class Ended extends Error {
 }
 
 /** Nodes by role: `{ leader: 'n1' }`. */
-export type Cast = Record<string, string>
+export type Roles = Record<string, string>
 
-export interface Answered {
+export interface NodeResponse {
   readonly status: number
   /** JSON, or text. */
   readonly body: unknown
 }
 
 /** The operations of a scenario on the running cluster. */
-export interface Scene {
+export interface ScenarioContext {
   readonly nodes: readonly string[]
-  readonly cast: Cast
+  readonly cast: Roles
   /** The duration of the faults, if the scenario has no fixed length. */
   readonly seconds: number
   /** When the last fault was injected, in Unix milliseconds. */
@@ -63,7 +63,7 @@ export interface Scene {
   /** Queries a node. `path` is relative to `/admin`. */
   ask<Answer>(node: string, path: string): Promise<Answer>
   /** Sends one client request to a node. */
-  call(node: string, method: 'GET' | 'PUT' | 'POST', path: string, body?: unknown): Promise<Answered>
+  call(node: string, method: 'GET' | 'PUT' | 'POST', path: string, body?: unknown): Promise<NodeResponse>
   pause(ms: number): Promise<void>
   /** Starts the checkout workload, which runs until the final check. */
   openShop(users: number): Promise<void>
@@ -85,7 +85,7 @@ export interface Scene {
 }
 
 /** Replaces each role with its node, if known: `n1 dies`, `The leader dies`. */
-export function spoken(text: string, cast: Cast): string {
+export function fillRoles(text: string, cast: Roles): string {
   return text.replace(
     /\{(\w+)\}/g,
     (_, role: string, at: number) => cast[role] ?? `${at === 0 ? 'The' : 'the'} ${role}`,

@@ -1,11 +1,11 @@
 /** The shop requests of scenarios. Each throws `Unexpected` if it fails. */
-import { type Answered, type Scene, Unexpected } from './scenario.ts'
+import { type NodeResponse, type ScenarioContext, Unexpected } from './scenario.ts'
 
 const checkoutTimeoutMs = 30_000
 const retryMs = 100
 
 /** Resolves to a new item, at a price of 1. */
-export async function stocked(context: Scene, count: number): Promise<string> {
+export async function stocked(context: ScenarioContext, count: number): Promise<string> {
   const post = (path: string) => must<{ item_id: string }>(context.call(context.nodes[0] ?? '', 'POST', path))
   const { item_id: item } = await post('/stock/item/create/1')
   await post(`/stock/add/${item}/${count}`)
@@ -14,7 +14,7 @@ export async function stocked(context: Scene, count: number): Promise<string> {
 
 /** Creates a user with an order for one unit of the item, and the credit to pay for it. */
 export async function orderOf(
-  context: Scene,
+  context: ScenarioContext,
   node: string,
   item: string,
 ): Promise<{ readonly user: string; readonly order: string }> {
@@ -27,7 +27,7 @@ export async function orderOf(
 }
 
 /** Retries the checkout until its outcome is definite. An order is paid at most once. */
-export async function isPaid(context: Scene, node: string, order: string): Promise<boolean> {
+export async function isPaid(context: ScenarioContext, node: string, order: string): Promise<boolean> {
   const until = Date.now() + checkoutTimeoutMs
   for (;;) {
     const { status, body } = await context.call(node, 'POST', `/orders/checkout/${order}`)
@@ -39,7 +39,7 @@ export async function isPaid(context: Scene, node: string, order: string): Promi
   }
 }
 
-export async function must<Body>(response: Promise<Answered>): Promise<Body> {
+export async function must<Body>(response: Promise<NodeResponse>): Promise<Body> {
   const { status, body } = await response
   if (status !== 200) throw new Unexpected(detailOf(body))
   return body as Body

@@ -92,14 +92,14 @@ export class Shoppers implements Workload {
   }
 
   /** Compares the credit and the stock that are left with the orders that were paid. Throws `Unexpected`. */
-  async proved(read: (path: string) => Promise<unknown>): Promise<string> {
+  async verify(read: (path: string) => Promise<unknown>): Promise<string> {
     const users = [...this.#users.keys()].map(at => `/payment/find_user/${this.#prefix}${at}`)
     const goods = Array.from({ length: items }, (_, at) => `/stock/find/${this.#prefix}${at}`)
     const credits = (await Promise.all(users.map(read))) as { credit: number }[]
     const stocks = (await Promise.all(goods.map(read))) as { stock: number }[]
     const money = credits.reduce((sum, { credit }) => sum + supply - credit, 0)
     const units = stocks.reduce((sum, { stock }) => sum + supply - stock, 0)
-    return judged(this.#paid, units, money)
+    return checkTotals(this.#paid, units, money)
   }
 
   finish(): Promise<readonly never[]> {
@@ -133,7 +133,7 @@ export class Shoppers implements Workload {
 }
 
 /** Each order has two units, at a price of 1. */
-export function judged(orders: number, units: number, money: number): string {
+export function checkTotals(orders: number, units: number, money: number): string {
   const due = orders * unitsPerOrder
   const seen = `${orders} orders paid, ${units} units sold, ${money} paid for them`
   if (units === due && money === due) return seen

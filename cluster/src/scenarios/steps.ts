@@ -6,7 +6,7 @@ import type { NodeEvent } from '../node/logging/event-ring.ts'
 import type { GroupView, Overview } from '../overview/overview.ts'
 import { Failure } from '../process/failure.ts'
 import { preciseDuration } from '../text/format.ts'
-import { type Scene, type StoryStep, Unexpected } from './scenario.ts'
+import { type ScenarioContext, type ScenarioStep, Unexpected } from './scenario.ts'
 
 /** An election takes a second or two. On a busy machine, it takes longer. */
 export const electionMs = 30_000
@@ -23,7 +23,7 @@ const pollMs = 100
  * health status, because the cause may be a fault from outside the scenario.
  */
 export async function until<Found>(
-  context: Scene,
+  context: ScenarioContext,
   withinMs: number,
   otherwise: string,
   find: (overview: Overview) => Found | undefined | Promise<Found | undefined>,
@@ -49,7 +49,7 @@ async function unlessUnreachable<Found>(find: () => Promise<Found>): Promise<Fou
   }
 }
 
-export const customers: StoryStep = {
+export const customers: ScenarioStep = {
   expected: `${users} users check out orders`,
   async run(context) {
     await context.openShop(users)
@@ -58,10 +58,13 @@ export const customers: StoryStep = {
   },
 }
 
-export const usersGoOn: StoryStep = { expected: 'Checkouts continue', run: context => sell(context) }
+export const checkoutsContinue: ScenarioStep = {
+  expected: 'Checkouts continue',
+  run: context => sell(context),
+}
 
 /** Waits until `minOrders` more orders are paid, and for at least `seconds`. */
-export async function sell(context: Scene, seconds = 0): Promise<string> {
+export async function sell(context: ScenarioContext, seconds = 0): Promise<string> {
   const [end, before] = [Date.now() + seconds * 1_000, context.paid]
   const seen = () => `${context.paid - before} more orders paid, ${rate(context)}`
   return until(context, seconds * 1_000 + sellingMs, 'no checkout succeeded', () => {
@@ -70,7 +73,7 @@ export async function sell(context: Scene, seconds = 0): Promise<string> {
   })
 }
 
-export function rate({ checkoutsPerSecond }: Scene): string {
+export function rate({ checkoutsPerSecond }: ScenarioContext): string {
   return `${checkoutsPerSecond} checkouts per second`
 }
 
@@ -82,7 +85,10 @@ export function ordersIn({ groups }: Overview): readonly [name: string, group: G
 }
 
 /** Queries the leaders. Groups without one are omitted. */
-export async function transactionsIn(context: Scene, overview: Overview): Promise<TransactionsStatus[]> {
+export async function transactionsIn(
+  context: ScenarioContext,
+  overview: Overview,
+): Promise<TransactionsStatus[]> {
   const lists = Object.entries(overview.groups).map(async ([group, { leader }]) => {
     if (leader === undefined || overview.nodes[leader]?.state !== 'ready' || group === 'directory') return []
     const status = await context.ask<GroupTransactions>(leader, `/txns/${group}`)
@@ -95,7 +101,7 @@ export async function transactionsIn(context: Scene, overview: Overview): Promis
 const handBackMs = 10_000
 
 /** Assigns the role `leader` to the leader of the orders, once leadership is stable. */
-export function findLeader(context: Scene): Promise<string> {
+export function findLeader(context: ScenarioContext): Promise<string> {
   const settledAt = performance.now() + handBackMs
   return until(context, electionMs, 'there was no orders leader', overview => {
     const { leader, members } = ordersIn(overview)[1]
@@ -105,19 +111,19 @@ export function findLeader(context: Scene): Promise<string> {
   })
 }
 
-export function others({ nodes, cast }: Scene): string[] {
+export function others({ nodes, cast }: ScenarioContext): string[] {
   return nodes.filter(node => node !== cast.leader)
 }
 
 const noticedMs = 300
 
 /** [FS10] When the leader exited, as in the timeline. If it still runs, when the fault was injected. */
-function failedAt({ cast: { leader = '' }, brokenMs }: Scene, { nodes }: Overview): number {
+function failedAt({ cast: { leader = '' }, brokenMs }: ScenarioContext, { nodes }: Overview): number {
   const { state, sinceMs } = nodes[leader] ?? {}
   return state === 'killed' && sinceMs !== undefined ? sinceMs : brokenMs
 }
 
-export const anotherLeads: StoryStep = {
+export const failover: ScenarioStep = {
   expected: 'Another node becomes the orders leader',
   async run(context) {
     return until(context, electionMs, `no node took over from ${context.cast.leader}`, async overview => {
@@ -134,14 +140,14 @@ export const anotherLeads: StoryStep = {
 }
 
 /** [FS3] The cleanup and the final check. */
-export function endOf(healed: string): readonly StoryStep[] {
+export function finalSteps(healed: string): readonly ScenarioStep[] {
   return [
     { expected: healed, run: heal },
     { expected: 'Money and stock are conserved', run: context => context.prove() },
   ]
 }
 
-async function heal(context: Scene): Promise<string> {
+async function heal(context: ScenarioContext): Promise<string> {
   const startedMs = Date.now()
   await until(context, startMs, 'the launcher did not respond', async () => {
     await context.undo()
@@ -152,7 +158,7 @@ async function heal(context: Scene): Promise<string> {
 }
 
 /** Resolves when each node votes in all its groups, and has applied all that is chosen now. */
-export async function caughtUp(context: Scene, nodes: readonly string[]): Promise<void> {
+export async function caughtUp(context: ScenarioContext, nodes: readonly string[]): Promise<void> {
   const goal = (await context.look()).groups
   await until(context, startMs, `${nodes.join(' or ')} lagged`, async overview => {
     for (const node of nodes) {

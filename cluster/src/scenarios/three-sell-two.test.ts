@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Answered, Scene } from './scenario.ts'
+import type { NodeResponse, ScenarioContext } from './scenario.ts'
 import { threeSellTwo } from './three-sell-two.ts'
 
 /** A node that keeps one number, and answers each request a little later. */
@@ -8,14 +8,14 @@ function setUp(before = (_method: string) => undefined as unknown) {
   let value: unknown
   const context = {
     nodes: ['n1', 'n2', 'n3'],
-    async call(node: string, method: string, _path: string, body?: unknown): Promise<Answered> {
+    async call(node: string, method: string, _path: string, body?: unknown): Promise<NodeResponse> {
       calls.push(`${method} ${node}`)
       const wrong = before(method)
       await Promise.resolve()
       if (method === 'PUT') value = body
       return { status: 200, body: { value: wrong ?? value, version: calls.length } }
     },
-  } as unknown as Scene
+  } as unknown as ScenarioContext
   const run = async (steps: number) => {
     const seen: string[] = []
     for (const step of threeSellTwo.steps.slice(0, steps)) seen.push(await step.run(context))

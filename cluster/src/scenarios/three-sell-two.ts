@@ -2,7 +2,7 @@
  * [FS9] The same sale in a quorum keyspace and in the shop. All reads precede all writes, so an update is always lost.
  */
 
-import { type Scene, type Story, Unexpected } from './scenario.ts'
+import { type Scenario, type ScenarioContext, Unexpected } from './scenario.ts'
 import { isPaid, must, orderOf, stocked } from './shop-requests.ts'
 
 const buyers = [0, 1, 2]
@@ -16,9 +16,9 @@ interface Sale {
   readonly users: readonly string[]
   readonly orders: readonly string[]
 }
-const sales = new WeakMap<Scene, Partial<Sale>>()
+const sales = new WeakMap<ScenarioContext, Partial<Sale>>()
 
-export const threeSellTwo: Story = {
+export const threeSellTwo: Scenario = {
   name: 'three-sell-two',
   title: 'Lost update',
   question:
@@ -37,12 +37,12 @@ export const threeSellTwo: Story = {
 const why =
   'between a read and its write, other clients can sell the same units; in a transaction, the leader checks and decrements the stock atomically'
 
-async function stockNumber(context: Scene): Promise<string> {
+async function stockNumber(context: ScenarioContext): Promise<string> {
   const { version } = await must<{ version: number }>(context.call(nodeOf(context, 0), 'PUT', number, goods))
   return `the count is ${goods}, at version ${version}`
 }
 
-async function readNumber(context: Scene): Promise<string> {
+async function readNumber(context: ScenarioContext): Promise<string> {
   const responses = buyers.map(buyer =>
     must<{ value: number }>(context.call(nodeOf(context, buyer), 'GET', number)),
   )
@@ -52,7 +52,7 @@ async function readNumber(context: Scene): Promise<string> {
   return `they read ${read.join(', ')}`
 }
 
-async function writeBack(context: Scene): Promise<string> {
+async function writeBack(context: ScenarioContext): Promise<string> {
   const { read = [] } = sales.get(context) ?? {}
   await Promise.all(
     read.map((value, buyer) => must(context.call(nodeOf(context, buyer), 'PUT', number, value - 1))),
@@ -63,7 +63,7 @@ async function writeBack(context: Scene): Promise<string> {
   return seen
 }
 
-async function stockShop(context: Scene): Promise<string> {
+async function stockShop(context: ScenarioContext): Promise<string> {
   const item = await stocked(context, goods)
   const filled = await Promise.all(buyers.map(buyer => orderOf(context, nodeOf(context, buyer), item)))
   sales.set(context, {
@@ -74,7 +74,7 @@ async function stockShop(context: Scene): Promise<string> {
   return `${goods} in stock, ${filled.length} orders of one unit`
 }
 
-async function checkOut(context: Scene): Promise<string> {
+async function checkOut(context: ScenarioContext): Promise<string> {
   const { item = '', users = [], orders = [] } = sales.get(context) ?? {}
   const paid = await Promise.all(orders.map((order, buyer) => isPaid(context, nodeOf(context, buyer), order)))
   const sold = paid.filter(Boolean).length
@@ -87,6 +87,6 @@ async function checkOut(context: Scene): Promise<string> {
   return seen
 }
 
-function nodeOf({ nodes }: Scene, buyer: number): string {
+function nodeOf({ nodes }: ScenarioContext, buyer: number): string {
   return nodes[buyer % nodes.length] ?? ''
 }

@@ -93,3 +93,7 @@ export function putBack(nodes: readonly string[]): string {
       : ['their disks are', 'their original data folders']
   return `stop ${listed(nodes)}, check that ${disks} mounted, and put ${folders} back`
 }
+
+export function secondsText(ms: number): string {
+  return `${Math.round(ms / 1_000)} s`
+}

@@ -1,5 +1,5 @@
 /** Audits of a small group for tests: three members that agree, until a test changes one. */
-import type { Exact } from '@synod/actors'
+import type { BigInteger } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
 import type { GroupView, MemberAudit } from './snapshot.ts'
 
@@ -37,8 +37,8 @@ export function view(audits: readonly MemberAudit[], change: Partial<GroupView> 
 /** A group with one member that holds these sums and counted these totals. */
 export function holding(
   keyspace: string,
-  held: Record<string, Exact>,
-  tallies: Record<string, { in: Exact; out: Exact }>,
+  held: Record<string, BigInteger>,
+  tallies: Record<string, { in: BigInteger; out: BigInteger }>,
   rows = 0,
 ): GroupView {
   const audit = {

@@ -1,13 +1,13 @@
 /** [VF9] Judges a backup: one consistent cut through all groups, so it need not wait until a cluster is at rest. */
 import { type GroupCopy, shopKeyspaces, valuesIn } from '@synod/actors'
-import type { Copies } from '../backup/group-states.ts'
+import type { GroupStates } from '../backup/group-states.ts'
 import { checkConservation } from './conservation.ts'
 import type { Finding } from './finding.ts'
 import { checkLocks } from './locks.ts'
 import { checkRows, emptyReading, readRow } from './shop-data.ts'
 import type { GroupView, MemberAudit } from './snapshot.ts'
 
-export function judgeBackup({ begin, groups }: Copies): Finding[] {
+export function judgeBackup({ begin, groups }: GroupStates): Finding[] {
   const copies = [...groups.values()]
   const views = copies.map(viewOf)
   const readings = shopKeyspaces

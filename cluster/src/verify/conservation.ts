@@ -3,7 +3,7 @@
  * held now. This covers all keyspaces together, because a checkout moves both from one keyspace to another.
  * Everything starts empty.
  */
-import { exact, type Tallies } from '@synod/actors'
+import { type Tallies, toBigInteger } from '@synod/actors'
 import { tooFew } from './answering.ts'
 import type { Finding } from './finding.ts'
 import { latest } from './latest.ts'
@@ -34,7 +34,7 @@ export function checkConservation(
   const evidence = Object.fromEntries(
     Object.entries(sums(all, part => `${part.keyspace} ${part.measure}`)).map(([name, sum]) => [
       name,
-      { in: exact(sum.in), out: exact(sum.out), held: exact(sum.held) },
+      { in: toBigInteger(sum.in), out: toBigInteger(sum.out), held: toBigInteger(sum.held) },
     ]),
   )
   const broken = Object.entries(byMeasure).filter(([, sum]) => isBroken(sum))

@@ -1,7 +1,7 @@
 /** The checks that work while the cluster serves writes (SPEC.md, VF9 and VF11). */
 
 import { readFrames } from '../backup/format.ts'
-import { copiesIn } from '../backup/group-states.ts'
+import { loadGroupStates } from '../backup/group-states.ts'
 import { askingOnce } from './answering.ts'
 import { judgeBackup } from './backup.ts'
 import type { Finding } from './finding.ts'
@@ -30,7 +30,7 @@ async function checkCut(url: string, download: Download): Promise<readonly Findi
   try {
     const response = await download(url, AbortSignal.timeout(cutTimeoutMs))
     if (!response.ok || response.body === null) throw new Error(await response.text())
-    const copies = await copiesIn(readFrames('the cut', bounded(response.body)))
+    const copies = await loadGroupStates(readFrames('the cut', bounded(response.body)))
     // Reading a cut resolves its transactions, so it says nothing about orphaned locks.
     return judgeBackup(copies).filter(({ check }) => check !== 'locks')
   } catch (error) {

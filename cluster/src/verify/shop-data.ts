@@ -3,7 +3,7 @@
  * hold exactly as much as the replicas (VF5). So the conserved goods and money are those of the orders that show as
  * paid.
  */
-import { type Exact, measures, plus } from '@synod/actors'
+import { type BigInteger, measures, plus } from '@synod/actors'
 import type { Json } from '@synod/runtime/protocol'
 import type { Finding } from './finding.ts'
 import { latest } from './latest.ts'
@@ -55,7 +55,7 @@ function natural(value: Json): boolean {
 export interface Reading {
   readonly keyspace: string
   rows: number
-  readonly sums: Record<string, Exact>
+  readonly sums: Record<string, BigInteger>
   readonly problems: string[]
   /** Invalid rows beyond those in `problems`. */
   omitted?: number
@@ -133,13 +133,13 @@ export function checkReadings(
   return { check, verdict: 'ok', detail: 'clients read exactly what the replicas hold' }
 }
 
-function sameSums(left: Record<string, Exact>, right: Record<string, Exact>): boolean {
+function sameSums(left: Record<string, BigInteger>, right: Record<string, BigInteger>): boolean {
   const names = new Set([...Object.keys(left), ...Object.keys(right)])
   return [...names].every(name => (left[name] ?? 0) === (right[name] ?? 0))
 }
 
-function heldOf(views: readonly GroupView[], keyspace: string): Record<string, Exact> {
-  const found: Record<string, Exact> = { rows: 0 }
+function heldOf(views: readonly GroupView[], keyspace: string): Record<string, BigInteger> {
+  const found: Record<string, BigInteger> = { rows: 0 }
   for (const view of views) {
     const audit = latest(view)?.audit
     found.rows = plus(found.rows ?? 0, audit?.values?.[keyspace] ?? 0)

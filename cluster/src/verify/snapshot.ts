@@ -4,7 +4,7 @@
  */
 import { type Audit, type GroupAudit, type GroupStatus, readReplicasIn, type ShardMap } from '@synod/actors'
 import { errorMessage, nodeId } from '@synod/runtime/protocol'
-import type { MemberNow, NodeNow } from '../node/status/node-status.ts'
+import type { MemberStatusReport, NodeStatusReport } from '../node/status/node-status.ts'
 import { Failure } from '../process/failure.ts'
 
 export interface NodeAt {
@@ -153,7 +153,7 @@ export async function lookAtLogs(cluster: Cluster, map: ShardMap): Promise<Group
     const audits: MemberAudit[] = []
     const silent: { node: string; why: string }[] = []
     for (const [node, answer] of nodes.filter(([id]) => members.includes(nodeId(id)))) {
-      const now = 'value' in answer ? (answer.value as NodeNow) : undefined
+      const now = 'value' in answer ? (answer.value as NodeStatusReport) : undefined
       const member = now?.groups.find(one => one.group === group)?.member
       if (member !== undefined) audits.push(logOf(group, node, member))
       else silent.push({ node, why: 'why' in answer ? answer.why : 'the replica is not running' })
@@ -165,7 +165,7 @@ export async function lookAtLogs(cluster: Cluster, map: ShardMap): Promise<Group
 function logOf(
   group: string,
   node: string,
-  { applied, commands: index, digests, keys: size }: MemberNow,
+  { applied, commands: index, digests, keys: size }: MemberStatusReport,
 ): MemberAudit {
   const known = Object.entries(digests).map(([slot, digest]) => [Number(slot), digest] as const)
   const at = { applied, index, timeMs: 0, digest: digests[applied], digests: known, size }

@@ -3,7 +3,7 @@
  * something moves, it looks again until the time is up. Then the open findings stay `unknown`, with the reason.
  */
 import { shopKeyspaces } from '@synod/actors'
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 import { askingOnce } from './answering.ts'
 import { checkConservation } from './conservation.ts'
 import { type CheckVerdict, type Finding, worst } from './finding.ts'

@@ -1,4 +1,4 @@
-import { passFor, type Role } from '@synod/cluster/edge'
+import { type Role, signSession } from '@synod/cluster/edge'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { enterRoute } from './enter.ts'
@@ -9,7 +9,7 @@ afterEach(() => void vi.useRealTimers())
 const adminToken = 'a1'.repeat(32)
 const app = enterRoute(adminToken, 8000)
 
-const linkFor = (role: Role) => passFor(adminToken, 'link', role, Date.now())
+const linkFor = (role: Role) => signSession(adminToken, 'link', role, Date.now())
 
 async function enter(pass: string, headers: Record<string, string> = {}) {
   const answer = await app.request(`/enter?pass=${pass}`, { headers })
@@ -50,11 +50,11 @@ describe('[DB6] a link', () => {
   })
 
   test.each<[string, () => string]>([
-    ['of another cluster', () => passFor('b2'.repeat(32), 'link', 'operator', Date.now())],
+    ['of another cluster', () => signSession('b2'.repeat(32), 'link', 'operator', Date.now())],
     ['with a better role', () => linkFor('viewer').replace('viewer', 'operator')],
     ['with a later end', () => linkFor('viewer').replace(/\d+/, end => `${Number(end) + 1}`)],
     ['with a role that does not exist', () => linkFor('admin' as Role)],
-    ['that is a cookie', () => passFor(adminToken, 'cookie', 'viewer', Date.now())],
+    ['that is a cookie', () => signSession(adminToken, 'cookie', 'viewer', Date.now())],
     ['that is empty', () => ''],
   ])('%s opens nothing', async (_what, pass) => {
     expect(await enter(pass())).toMatchObject({ status: 401, cookie: '' })

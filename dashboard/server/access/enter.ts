@@ -1,5 +1,5 @@
 /** `GET /enter?pass=…`: the link that `cluster link` prints. The browser gets its cookie, and forgets the address. */
-import { clusterLine, cookieName, lifeMs, passFor, roleOf } from '@synod/cluster/edge'
+import { clusterLine, cookieName, roleOf, sessionLifetimeMs, signSession } from '@synod/cluster/edge'
 import { type Context, Hono } from 'hono'
 import { html, raw } from 'hono/html'
 
@@ -23,7 +23,7 @@ export function enterRoute(adminToken: string, port: number, acceptedAdmin?: str
     if (cookie === undefined)
       return c.html(
         closedPage(
-          `This sign-in link has expired or belongs to another cluster. Links are valid for ${lifeMs.link / 60_000} minutes.`,
+          `This sign-in link has expired or belongs to another cluster. Links are valid for ${sessionLifetimeMs.link / 60_000} minutes.`,
           port,
           './',
         ),
@@ -42,8 +42,8 @@ function cookieFor(adminToken: string, link: string, isSecure: boolean): string 
   const now = Date.now()
   const role = roleOf(adminToken, 'link', link, now)
   if (role === undefined) return undefined
-  const value = passFor(adminToken, 'cookie', role, now)
-  const rules = `Path=/; Max-Age=${lifeMs.cookie / 1_000}; HttpOnly; SameSite=Strict`
+  const value = signSession(adminToken, 'cookie', role, now)
+  const rules = `Path=/; Max-Age=${sessionLifetimeMs.cookie / 1_000}; HttpOnly; SameSite=Strict`
   return `${cookieName(adminToken)}=${value}; ${rules}${isSecure ? '; Secure' : ''}`
 }
 

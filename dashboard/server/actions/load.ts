@@ -1,5 +1,5 @@
 /** The load that pages start and stop: `cluster load`, one at a time. */
-import { BadInput } from '@synod/cluster/edge'
+import { HttpProblem } from '@synod/cluster/edge'
 import type { Stretch } from '@synod/cluster/workloads'
 import { z } from 'zod'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -38,12 +38,12 @@ export class Load {
     return this.#view
   }
 
-  /** Throws `BadInput` while another load runs. */
+  /** Throws `HttpProblem` while another load runs. */
   start(order: LoadOrder): LoadView {
     if (this.#command !== undefined) {
       const { state } = this.#view
       const remedy = state === 'stopping' ? 'retry shortly' : 'stop it first: DELETE /api/load'
-      throw new BadInput(`the load generator is already ${state}; ${remedy}`, 409, 'refused')
+      throw new HttpProblem(`the load generator is already ${state}; ${remedy}`, 409, 'refused')
     }
     const { users, rate, seconds } = order
     const options = Object.entries({ users, rate, seconds }).flatMap(([name, value]) => [

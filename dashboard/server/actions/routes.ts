@@ -1,13 +1,13 @@
 /** Requests that do something on the cluster. Each one has a command that does the same. */
 import { commandSaga, Failure, outcomeUnknownExitCode, sagaCommands } from '@synod/cluster/cli'
-import { BadInput, jsonBody, parse } from '@synod/cluster/edge'
+import { HttpProblem, jsonBody, parse } from '@synod/cluster/edge'
 import { orderFrom } from '@synod/cluster/workloads'
 import { type Context, Hono } from 'hono'
 import { z } from 'zod'
 import { forwardTo } from '../cluster/launcher.ts'
 import type { Sources } from '../views/view.ts'
 import { loadSchema } from './load.ts'
-import { playSchema } from './scenarios.ts'
+import { runSchema } from './scenarios.ts'
 
 export const actionPaths: readonly string[] = [
   '/api/order',
@@ -33,7 +33,7 @@ export function actionRoutes({ cluster, load, scenarios }: Sources): Hono {
     .post('/api/order', async c => {
       if (orders >= mostOrders) {
         const detail = `${orders} orders are in flight; wait for them to complete, or use the load generator`
-        throw new BadInput(detail, 503, 'overloaded')
+        throw new HttpProblem(detail, 503, 'overloaded')
       }
       const { fault } =
         c.req.header('content-type') === undefined ? {} : parse(orderSchema, await jsonBody(c))
@@ -54,7 +54,7 @@ export function actionRoutes({ cluster, load, scenarios }: Sources): Hono {
     .post('/api/load', async c => c.json(load.start(parse(loadSchema, await bodyOf(c))), 202))
     .delete('/api/load', c => c.json(load.stop(), 202))
     .post('/api/stories/:name', async c => {
-      await scenarios.play(c.req.param('name'), parse(playSchema, await bodyOf(c)))
+      await scenarios.start(c.req.param('name'), parse(runSchema, await bodyOf(c)))
       return c.json(scenarios.view, 202)
     })
     .delete('/api/stories', c => {
@@ -69,13 +69,13 @@ export function actionRoutes({ cluster, load, scenarios }: Sources): Hono {
       } catch (error) {
         if (!(error instanceof Failure)) throw error
         throw error.exitCode === outcomeUnknownExitCode
-          ? new BadInput(error.message, 504, 'outcome-unknown')
-          : new BadInput(error.message, 409, 'refused')
+          ? new HttpProblem(error.message, 504, 'outcome-unknown')
+          : new HttpProblem(error.message, 409, 'refused')
       }
     })
     .post('/api/leads', async c => {
       const node = (await cluster.view()).nodes.find(({ state }) => state === 'ready')
-      if (node === undefined) throw new BadInput('no node is ready', 503, 'unavailable')
+      if (node === undefined) throw new HttpProblem('no node is ready', 503, 'unavailable')
       return forwardTo(c, `${node.url}/admin/leads`, cluster.adminToken, node.id)
     })
 }

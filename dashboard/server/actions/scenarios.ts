@@ -1,24 +1,30 @@
 /** Runs fault scenarios with `cluster story`, one at a time, and keeps the last run of each. */
-import { BadInput } from '@synod/cluster/edge'
-import { type Result, type StepState, type StoryLine, stories, told } from '@synod/cluster/stories'
+import { HttpProblem } from '@synod/cluster/edge'
+import {
+  describeScenario,
+  type Result,
+  type ScenarioLine,
+  type StepState,
+  scenarios,
+} from '@synod/cluster/stories'
 import { z } from 'zod'
 import type { Cluster } from '../cluster/cluster.ts'
 import { type Command, runCommand } from './command.ts'
 
-export const playSchema = z.strictObject({
+export const runSchema = z.strictObject({
   /** The duration of the faults, in an open-ended scenario. */
   seconds: z.int().min(1).max(86_400).optional(),
 })
-export type PlayOrder = z.output<typeof playSchema>
+export type RunOptions = z.output<typeof runSchema>
 
-export interface StoriesView {
+export interface ScenariosView {
   /** The fault scenarios, by name. */
-  readonly stories: Readonly<Record<string, StoryView>>
+  readonly stories: Readonly<Record<string, ScenarioView>>
   /** The name of the running scenario. */
   readonly running?: string
 }
 
-export interface StoryView {
+export interface ScenarioView {
   /** The position in the catalog, from 0. */
   readonly place: number
   readonly title: string
@@ -50,7 +56,7 @@ export interface RunView {
   readonly problem?: string
 }
 
-export class Stories {
+export class ScenarioRunner {
   readonly #cluster: Cluster
   readonly #runs = new Map<string, Run>()
   #running: { readonly name: string; readonly command: Command } | undefined
@@ -59,8 +65,8 @@ export class Stories {
     this.#cluster = cluster
   }
 
-  get view(): StoriesView {
-    const all = stories.map((scenario, place) => [
+  get view(): ScenariosView {
+    const all = scenarios.map((scenario, place) => [
       scenario.name,
       viewOf(scenario, place, this.#runs.get(scenario.name)),
     ])
@@ -68,13 +74,13 @@ export class Stories {
   }
 
   /** Resolves when the scenario has started. Rejects with `HttpProblem` if it cannot run now. */
-  async play(name: string, { seconds }: PlayOrder): Promise<void> {
+  async start(name: string, { seconds }: RunOptions): Promise<void> {
     this.#checkCanStart(name)
     const run = new Run()
     const started = Promise.withResolvers<undefined>()
     const words = ['story', name, '--json', ...(seconds === undefined ? [] : ['--seconds', `${seconds}`])]
     const command = runCommand(this.#cluster, words, line => {
-      run.record(line as StoryLine)
+      run.record(line as ScenarioLine)
       this.#runs.set(name, run)
       started.resolve(undefined)
     })
@@ -85,7 +91,7 @@ export class Stories {
       return problem
     })
     const rejection = await Promise.race([started.promise, ended])
-    if (rejection !== undefined) throw new BadInput(rejection, 409, 'refused')
+    if (rejection !== undefined) throw new HttpProblem(rejection, 409, 'refused')
   }
 
   /** The scenario clears its faults and checks consistency before it ends. */
@@ -94,9 +100,9 @@ export class Stories {
   }
 
   #checkCanStart(name: string): void {
-    const known = stories.map(scenario => scenario.name)
+    const known = scenarios.map(scenario => scenario.name)
     if (!known.includes(name)) {
-      throw new BadInput(
+      throw new HttpProblem(
         `unknown fault scenario ${name}; available scenarios: ${known.join(', ')}`,
         404,
         'not-found',
@@ -104,17 +110,17 @@ export class Stories {
     }
     if (this.#running === undefined) return
     const remedy = 'wait for it to finish, or stop it: DELETE /api/stories'
-    throw new BadInput(`${this.#running.name} is already running; ${remedy}`, 409, 'refused')
+    throw new HttpProblem(`${this.#running.name} is already running; ${remedy}`, 409, 'refused')
   }
 }
 
 class Run {
   /** The latest line of each step. */
-  readonly lines = new Map<number, StoryLine>()
-  cast: StoryLine['cast'] = {}
+  readonly lines = new Map<number, ScenarioLine>()
+  cast: ScenarioLine['cast'] = {}
   view: RunView = { sinceMs: 0 }
 
-  record(line: StoryLine): void {
+  record(line: ScenarioLine): void {
     const { step, cast, result, atMs } = line
     if (this.lines.size === 0) this.view = { sinceMs: atMs }
     this.lines.set(step, line)
@@ -128,8 +134,8 @@ class Run {
   }
 }
 
-function viewOf(scenario: (typeof stories)[number], place: number, run: Run | undefined): StoryView {
-  const { name: _, steps, ...words } = told(scenario, run?.cast)
+function viewOf(scenario: (typeof scenarios)[number], place: number, run: Run | undefined): ScenarioView {
+  const { name: _, steps, ...words } = describeScenario(scenario, run?.cast)
   const seen = steps.map((expected, at): [number, StepView] => {
     const line = run?.lines.get(at)
     if (line === undefined) return [at, { expected }]

@@ -2,8 +2,8 @@
 import { answered, askAll } from '@synod/cluster/cli'
 import type { Cluster } from '../cluster/cluster.ts'
 import { RecordingReader } from '../cluster/recording-reader.ts'
-import { SharedLook } from '../cluster/shared-poll.ts'
-import { breather } from '../traces/yield.ts'
+import { SharedPoll } from '../cluster/shared-poll.ts'
+import { createYielder } from '../traces/yield.ts'
 import { type ActorWork, type Message, NodeWork } from './node-work.ts'
 
 /** What a node tells of an actor. */
@@ -44,7 +44,7 @@ export class Actors {
   readonly #cluster: Cluster
   readonly #followed = new Map<string, Followed>()
   #handled: Counted = new Map()
-  readonly #seen = new SharedLook(leastMs, () => this.#look())
+  readonly #seen = new SharedPoll(leastMs, () => this.#look())
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster
@@ -88,7 +88,7 @@ export class Actors {
   /** Empty if the node does not answer. */
   async #read(id: string, url: string): Promise<ReadonlyMap<string, ActorWork>> {
     const followed = this.#followed.get(id) ?? this.#follow(id, url)
-    const breathe = breather()
+    const breathe = createYielder()
     for (const block of (await followed.reader.read(Date.now() - sampledMs)) ?? []) {
       if (block.process !== followed.process) followed.work = new NodeWork()
       followed.process = block.process

@@ -1,13 +1,13 @@
 /** The cluster that this dashboard shows: its nodes, and its launcher if they have a common one. */
 import type { FoundCluster } from '@synod/cluster/cli'
 import {
+  CheckScheduler,
   ClusterObserver,
   type ClusterView,
   type DashboardSettings,
-  Proof,
   sendRequest,
 } from '@synod/cluster/edge'
-import type { Overview, ProofView } from '@synod/cluster/overview'
+import type { ChecksView, Overview } from '@synod/cluster/overview'
 import type { SavedRecording } from '../saved/saved-recording.ts'
 import { type AnswerOrProblem, askNode, getJson } from './ask-node.ts'
 import { askLauncher } from './launcher.ts'
@@ -25,7 +25,7 @@ export class Cluster {
   readonly saved: SavedRecording | undefined
   readonly #nodes: Nodes
   readonly #observer: ClusterObserver
-  readonly #proof: Proof | undefined
+  readonly #proof: CheckScheduler | undefined
   #onCheckError: ((error: Error) => void) | undefined
   #hasReachedNode = false
 
@@ -45,7 +45,7 @@ export class Cluster {
     const send = (method: string, url: string, body?: object): Promise<Response> =>
       sendRequest(url, { method, headers, body, token: adminToken, timeoutMs: recordTimeoutMs })
     const recording = { send, warn: (message: string): void => this.#onCheckError?.(new Error(message)) }
-    this.#proof = saved === undefined ? new Proof({ get, download, recording }) : undefined
+    this.#proof = saved === undefined ? new CheckScheduler({ get, download, recording }) : undefined
     this.#observer = new ClusterObserver({ nodes, launcher, get, ...(this.#proof && { proof: this.#proof }) })
   }
 
@@ -66,7 +66,7 @@ export class Cluster {
   }
 
   /** [OV30] The failed consistency check, if any. Reading it keeps the checks running, so that a repair clears it. */
-  async failedCheck(): Promise<ProofView | undefined> {
+  async failedCheck(): Promise<ChecksView | undefined> {
     // [VF13] The nodes may have recorded a mismatch before this process started.
     if (this.#proof === undefined || (this.#hasReachedNode && !this.#proof.hasFailed)) return undefined
     const { nodes, proof } = await this.overview()

@@ -30,10 +30,10 @@ async function readPast({ cluster, eventLogs }: Sources, atMs: number): Promise<
   const present = await cluster.overview()
   const nodes = Object.entries(present.nodes).map(([id, { url }]) => ({ id, url }))
   const [past, lines] = await Promise.all([
-    eventLogs.look(nodes),
-    eventLogs.told(nodes, atMs - linesBeforeMs, atMs + linesAfterMs),
+    eventLogs.poll(nodes),
+    eventLogs.notesBetween(nodes, atMs - linesBeforeMs, atMs + linesAfterMs),
   ])
-  if (!eventLogs.isWhole) throw new Unreadable(503, 'the recordings are still loading')
+  if (!eventLogs.isLoaded) throw new Unreadable(503, 'the recordings are still loading')
   const isLineless = cluster.saved?.isLineless ?? false
   const found = overviewAt({ present, past, lines, isLineless }, atMs)
   if (found === undefined) throw new Unreadable(404, 'no recording covers this time')

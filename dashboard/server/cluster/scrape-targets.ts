@@ -1,6 +1,6 @@
 /** `GET /metrics/targets`: the current members, in the format of Prometheus's HTTP service discovery. */
 import { advertisedNodes } from '@synod/cluster/edge'
-import type { NodeNow } from '@synod/cluster/overview'
+import type { NodeStatusReport } from '@synod/cluster/overview'
 import { Hono } from 'hono'
 import type { Cluster } from './cluster.ts'
 
@@ -16,7 +16,7 @@ export function targetsRoute(cluster: Pick<Cluster, 'view' | 'ask'>): Hono {
     const { nodes } = await cluster.view()
     const responses = await Promise.all(
       nodes.map(async ({ url }) => {
-        const response = await cluster.ask<NodeNow>(url, '/now')
+        const response = await cluster.ask<NodeStatusReport>(url, '/now')
         return 'answer' in response && response.answer.ready ? [{ url, now: response.answer }] : []
       }),
     )
@@ -28,12 +28,12 @@ export function targetsRoute(cluster: Pick<Cluster, 'view' | 'ask'>): Hono {
   })
 }
 
-function reachablePeers({ links }: NodeNow): number {
+function reachablePeers({ links }: NodeStatusReport): number {
   return Object.values(links).filter(({ silentForMs }) => silentForMs === undefined).length
 }
 
 /** A node that is down stays a target until it has been drained or replaced. */
-function targetsOf(now: NodeNow, sourceUrl: string): TargetGroup[] {
+function targetsOf(now: NodeStatusReport, sourceUrl: string): TargetGroup[] {
   const { nodes, groups } = now
   return advertisedNodes(sourceUrl, now)
     .filter(({ id, leaves }) => !leaves || groups.some(({ members }) => members.includes(id)))

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { SharedLook } from './shared-poll.ts'
+import { SharedPoll } from './shared-poll.ts'
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['performance'] })
@@ -9,7 +9,7 @@ afterEach(() => vi.useRealTimers())
 
 test('a look that takes long is not begun a second time before its end', async () => {
   const ends: ((seen: number) => void)[] = []
-  const look = new SharedLook(900, () => new Promise<number>(resolve => ends.push(resolve)))
+  const look = new SharedPoll(900, () => new Promise<number>(resolve => ends.push(resolve)))
   const first = look.get()
   vi.advanceTimersByTime(5_000)
   const second = look.get()
@@ -23,7 +23,7 @@ test('a look that takes long is not begun a second time before its end', async (
 
 test('after a failed look, the next one may succeed', async () => {
   const answers = [Promise.reject(new Error('silent')), Promise.resolve('seen')]
-  const look = new SharedLook(900, async () => answers.shift())
+  const look = new SharedPoll(900, async () => answers.shift())
   await expect(look.get()).rejects.toThrow('silent')
   vi.advanceTimersByTime(900)
   expect(await look.get()).toBe('seen')

@@ -1,5 +1,5 @@
 /** Callers within `minIntervalMs` share one poll. Polls never overlap, because each resumes where the last stopped. */
-export class SharedLook<Result> {
+export class SharedPoll<Result> {
   readonly #poll: () => Promise<Result>
   readonly #minIntervalMs: number
   #result: Promise<Result> | undefined

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { BlockReader, RecordingEntry, Requested } from '@synod/cluster/edge'
 import { type Clocks, Recording, type Span, spansOf } from '@synod/cluster/recording'
 import { RecordingReader } from '../cluster/recording-reader.ts'
-import { breather } from '../traces/yield.ts'
+import { createYielder } from '../traces/yield.ts'
 import { Choice } from './choice.ts'
 import { type Awaited, endOf, Window } from './window.ts'
 
@@ -135,7 +135,7 @@ export class Collector {
     node.answeredMs = untilMs
     // In the past, a block may reach beyond the step. Its records and its requests count as read when they had settled.
     const readAt = (atMs: number) => Math.min(Math.max(untilMs, atMs + settleMs), nowMs())
-    const breathe = breather()
+    const breathe = createYielder()
     const found: Awaited[] = []
     for (const block of blocks) {
       this.#window.add(block, isLive ? untilMs : readAt(lastMsOf(block)))
@@ -199,7 +199,7 @@ export class Collector {
 
   async #assemble(due: readonly Awaited[]): Promise<void> {
     if (due.length === 0) return
-    const breathe = breather()
+    const breathe = createYielder()
     const entries = concat(this.#window.entries(), await this.#launcherEvents(due))
     const recording = await Recording.inSteps(entries, this.#clocks, breathe)
     for (let at = 0; at < due.length; at += tracesAtOnce) {

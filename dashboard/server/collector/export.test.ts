@@ -6,7 +6,7 @@ import { gunzip } from 'node:zlib'
 import type { Span } from '@synod/cluster/recording'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { clean } from '../traces/clean.ts'
-import { portionsOf } from '../traces/otlp/batch-decoder.ts'
+import { batchesOf } from '../traces/otlp/batch-decoder.ts'
 import { jsonFormat } from '../traces/otlp/json-format.ts'
 import { encodeRefusal, encodeResponse, protobufFormat } from '../traces/otlp/protobuf.ts'
 import { exportBatch } from './backend.ts'
@@ -109,7 +109,7 @@ test.each([
   await expect.poll(() => exported.figures()).toEqual({ sent: 2, rejected: 0, lost: 0, waiting: 0 })
   expect(told).toEqual([])
   expect(got).toMatchObject([{ headers: { 'content-type': type } }])
-  const sent = portionsOf(got[0]?.body ?? Buffer.alloc(0), format).flatMap(read => read())
+  const sent = batchesOf(got[0]?.body ?? Buffer.alloc(0), format).flatMap(read => read())
   expect([...clean(sent).traces]).toEqual([...clean(sdk.toOtlp([...trace(1), ...trace(2)])).traces])
   expect(clean(sent).spans).toBe(2)
   expect(got[0]?.headers['user-agent']).toContain('OTel-OTLP-Exporter-JavaScript')
@@ -128,7 +128,7 @@ test('[CT10] headers, packing and secrets in the URL are as the variables say', 
   const [first] = got
   expect(first?.headers).toMatchObject({ 'x-tenant': 'a,b', 'x-both': 'traces', authorization })
   const body = await promisify(gunzip)(first?.body ?? '')
-  expect(portionsOf(body, protobufFormat).flatMap(read => read())).toMatchObject([{}])
+  expect(batchesOf(body, protobufFormat).flatMap(read => read())).toMatchObject([{}])
   expect(log).toEqual([expect.stringContaining('entry 3 is ignored')])
   expect(told[0]).not.toContain('secret')
 })

@@ -2,7 +2,7 @@ import { hostname } from 'node:os'
 import type { Span } from '@synod/cluster/recording'
 import { afterEach, expect, test, vi } from 'vitest'
 import { clean } from '../traces/clean.ts'
-import { legacyTrace } from '../traces/jaeger/trace-v1.ts'
+import { traceV1 } from '../traces/jaeger/trace-v1.ts'
 import { summaryOf } from '../traces/summary.ts'
 import { SdkSpans } from './sdk-spans.ts'
 
@@ -44,7 +44,7 @@ afterEach(() => vi.unstubAllEnvs())
 const stored = (...spans: Span[]) => new Map(clean(new SdkSpans('1').toOtlp(spans)).traces).get(traceId) ?? []
 
 test('[CT10] ids, times, events, links and errors reach the query API', () => {
-  const [first, second] = legacyTrace(traceId, stored(root, failed)).spans
+  const [first, second] = traceV1(traceId, stored(root, failed)).spans
   expect(first).toMatchObject({
     spanID: root.spanId,
     references: [],

@@ -1,4 +1,4 @@
-import type { TapeNote } from '@synod/cluster/recording'
+import type { EventLogNote } from '@synod/cluster/recording'
 import { expect, test } from 'vitest'
 import { gridOf, type MemberLog } from './cells.ts'
 import { commandView } from './command-lines.ts'
@@ -48,7 +48,7 @@ test('commands are told by their operations, or by the transactions that they en
 })
 
 test('the heat of a shard is empty where no node wrote a line', () => {
-  const second = (atMs: number, changes?: Record<string, number>): TapeNote => ({
+  const second = (atMs: number, changes?: Record<string, number>): EventLogNote => ({
     ...{ id: '', node: 'n1', process: 'p', actor: '', name: 'second', atMs },
     attributes: changes === undefined ? {} : { changes },
   })

@@ -1,5 +1,5 @@
 /** How many changes each shard was asked for, over time, from the tapes. */
-import type { TapeNote } from '@synod/cluster/recording'
+import type { EventLogNote } from '@synod/cluster/recording'
 
 export interface Heat {
   /** The begin of the first step. */
@@ -13,7 +13,7 @@ export const heatSteps = 60
 
 /** `shards`: those of the group. Only leaders count. */
 export function heatOf(
-  notes: readonly TapeNote[],
+  notes: readonly EventLogNote[],
   shards: readonly string[],
   fromMs: number,
   stepMs: number,

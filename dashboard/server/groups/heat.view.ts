@@ -27,7 +27,7 @@ export const heat = view({
     // Whole steps, so that only the last ones change.
     const toMs = Math.floor((at ?? cluster.nowMs) / stepMs) * stepMs
     const fromMs = toMs - heatSteps * stepMs
-    const notes = await eventLogs.told(found.nodes, fromMs, toMs)
+    const notes = await eventLogs.notesBetween(found.nodes, fromMs, toMs)
     return {
       ...heatOf(notes, [...shards.keys()], fromMs, stepMs),
       keyspaces: Object.fromEntries(shards),

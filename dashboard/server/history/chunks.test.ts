@@ -1,8 +1,8 @@
-import { TapeMemory, type TapeNote } from '@synod/cluster/recording'
+import { EventLogCache, type EventLogNote } from '@synod/cluster/recording'
 import { expect, test } from 'vitest'
 import { Chunks, chunkSteps, stepFor } from './chunks.ts'
 
-const line = (node: string, second: number, ok: number, p99Ms: number): TapeNote => ({
+const line = (node: string, second: number, ok: number, p99Ms: number): EventLogNote => ({
   id: `${node} ${second}`,
   node,
   process: node,
@@ -13,11 +13,11 @@ const line = (node: string, second: number, ok: number, p99Ms: number): TapeNote
 })
 
 test('nodes are added up, longer steps are thinned, and gaps stay', () => {
-  const memory = new TapeMemory()
+  const memory = new EventLogCache()
   const chunks = new Chunks(memory.seconds)
-  const tell = (notes: readonly TapeNote[]) => {
+  const tell = (notes: readonly EventLogNote[]) => {
     memory.take(notes)
-    chunks.forget(notes)
+    chunks.invalidate(notes)
   }
   tell([0, 1, 2, 5, 6].flatMap(second => [line('n1', second, 2, 10), line('n2', second, 4, second)]))
   const [fine] = Object.values(chunks.between(0, 7_000, 1_000))
@@ -33,13 +33,13 @@ test('nodes are added up, longer steps are thinned, and gaps stay', () => {
 })
 
 test('a chunk that did not change stays the same object, so nobody gets it again', () => {
-  const memory = new TapeMemory()
+  const memory = new EventLogCache()
   const chunks = new Chunks(memory.seconds)
   const toMs = 2 * chunkSteps * 1_000
   const before = chunks.between(0, toMs, 1_000)
   const news = [line('n1', chunkSteps + 9, 1, 1)]
   memory.take(news)
-  chunks.forget(news)
+  chunks.invalidate(news)
   const after = chunks.between(0, toMs, 1_000)
   expect(after[0]).toBe(before[0])
   expect(after[1]).not.toBe(before[1])

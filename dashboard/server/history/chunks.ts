@@ -1,5 +1,5 @@
 /** Downsamples per-second metrics. Chunks have fixed time ranges, so a live page receives only the last one again. */
-import type { FigureName, Seconds, TapeNote } from '@synod/cluster/recording'
+import type { EventLogNote, StatName, StatsRing } from '@synod/cluster/recording'
 
 /** Steps in a chunk. */
 export const chunkSteps = 32
@@ -27,14 +27,14 @@ export function stepFor(rangeMs: number): number {
 }
 
 export class Chunks {
-  readonly #seconds: ReadonlyMap<string, Seconds>
+  readonly #seconds: ReadonlyMap<string, StatsRing>
   readonly #cached = new Map<
     string,
     { readonly fromMs: number; readonly toMs: number; readonly chunk: Chunk }
   >()
 
   /** By node. */
-  constructor(seconds: ReadonlyMap<string, Seconds>) {
+  constructor(seconds: ReadonlyMap<string, StatsRing>) {
     this.#seconds = seconds
   }
 
@@ -49,7 +49,7 @@ export class Chunks {
   }
 
   /** `notes`: the new entries, oldest first. */
-  forget(notes: readonly TapeNote[]): void {
+  invalidate(notes: readonly EventLogNote[]): void {
     const fromMs = (notes[0]?.atMs ?? 0) - 2_000
     const untilMs = notes.at(-1)?.atMs ?? 0
     for (const [key, cached] of this.#cached) {
@@ -80,7 +80,7 @@ export class Chunks {
   #build(from: number, step: number): Chunk {
     const nodes = [...this.#seconds.values()]
     const end = this.#lastCompleteSecond() + 1
-    const row = (name: FigureName, of: readonly Seconds[], aggregate: Aggregate) =>
+    const row = (name: StatName, of: readonly StatsRing[], aggregate: Aggregate) =>
       Array.from({ length: chunkSteps }, (_, index) => {
         const start = from + index * step
         return downsample(
@@ -112,8 +112,8 @@ const mean: Aggregate = seconds => seconds.flat().reduce((all, value) => all + v
 const highest: Aggregate = seconds => Math.max(...seconds.flat())
 
 function downsample(
-  nodes: readonly Seconds[],
-  name: FigureName,
+  nodes: readonly StatsRing[],
+  name: StatName,
   from: number,
   to: number,
   aggregate: Aggregate,

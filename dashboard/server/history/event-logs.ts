@@ -1,12 +1,18 @@
 /** Follows the event logs of all nodes and of the launcher. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FoundCluster } from '@synod/cluster/cli'
-import { type Past, pastOf, TapeMemory, type TapeNote, tapeNotes } from '@synod/cluster/recording'
+import {
+  type ClusterHistory,
+  clusterHistoryOf,
+  EventLogCache,
+  type EventLogNote,
+  eventLogNotes,
+} from '@synod/cluster/recording'
 import type { Cluster } from '../cluster/cluster.ts'
 import { RecordingReader } from '../cluster/recording-reader.ts'
 import { NodeActivity } from '../incidents/activity.ts'
 import { ResourceHistory } from '../nodes/history.ts'
-import { breather } from '../traces/yield.ts'
+import { createYielder } from '../traces/yield.ts'
 import { Chunks } from './chunks.ts'
 
 /** How long a poll waits for a slow node. The first waits longer, so that the first chart has all nodes. */
@@ -20,14 +26,14 @@ interface FollowedLog {
   reading?: Promise<void> | undefined
 }
 
-export class Tapes {
+export class EventLogs {
   readonly #cluster: Cluster
-  readonly #cache = new TapeMemory()
+  readonly #cache = new EventLogCache()
   readonly #followed = new Map<string, FollowedLog>()
   readonly chunks = new Chunks(this.#cache.seconds)
   /** By node. */
   readonly activity = new Map<string, NodeActivity>()
-  #past: Past = pastOf([])
+  #past: ClusterHistory = clusterHistoryOf([])
   #isFirst = true
   readonly resources = new ResourceHistory()
 
@@ -36,12 +42,12 @@ export class Tapes {
   }
 
   /** Whether each log was read to its end, or is unreadable. Until then, a poll may lack a node's history. */
-  get isWhole(): boolean {
+  get isLoaded(): boolean {
     return [...this.#followed.values()].every(({ wasRead }) => wasRead)
   }
 
   /** Concurrent callers share the reads. */
-  async look(nodes: readonly NodeAt[]): Promise<Past> {
+  async poll(nodes: readonly NodeAt[]): Promise<ClusterHistory> {
     const timeoutMs = this.#isFirst ? timeoutsMs.first : timeoutsMs.next
     await Promise.race([this.readAll(nodes), sleep(timeoutMs)])
     this.#isFirst = false
@@ -49,7 +55,7 @@ export class Tapes {
   }
 
   /** Like `poll`, but waits until every node has responded or timed out. */
-  async readAll(nodes: readonly NodeAt[]): Promise<Past> {
+  async readAll(nodes: readonly NodeAt[]): Promise<ClusterHistory> {
     for (const node of nodes) this.#follow(node.id, node)
     this.#follow('')
     await Promise.all([...this.#followed.values()].map(one => (one.reading ??= this.#read(one))))
@@ -62,9 +68,15 @@ export class Tapes {
   }
 
   /** All entries of a short range, oldest first. */
-  async told(nodes: readonly NodeAt[], fromMs: number, toMs: number): Promise<readonly TapeNote[]> {
+  async notesBetween(
+    nodes: readonly NodeAt[],
+    fromMs: number,
+    toMs: number,
+  ): Promise<readonly EventLogNote[]> {
     const read = await Promise.all(nodes.map(node => this.#reader(node.id, node).read(fromMs, toMs)))
-    return tapeNotes(read.flatMap(blocks => blocks ?? [])).filter(({ atMs }) => atMs >= fromMs && atMs < toMs)
+    return eventLogNotes(read.flatMap(blocks => blocks ?? [])).filter(
+      ({ atMs }) => atMs >= fromMs && atMs < toMs,
+    )
   }
 
   #follow(id: string, node?: NodeAt): void {
@@ -80,7 +92,7 @@ export class Tapes {
     return new RecordingReader(id, urls, adminToken)
   }
 
-  #track(notes: readonly TapeNote[]): void {
+  #track(notes: readonly EventLogNote[]): void {
     for (const note of notes.filter(({ node }) => node !== '')) {
       if (!this.activity.has(note.node)) this.activity.set(note.node, new NodeActivity())
       this.activity.get(note.node)?.take(note)
@@ -88,13 +100,13 @@ export class Tapes {
   }
 
   async #read(followed: FollowedLog): Promise<void> {
-    const yieldIfDue = breather()
+    const yieldIfDue = createYielder()
     let hasChanged = false
     try {
       for (const block of (await followed.reader.read(0)) ?? []) {
-        const notes = tapeNotes([block])
+        const notes = eventLogNotes([block])
         hasChanged = this.#cache.take(notes) || hasChanged
-        this.chunks.forget(notes)
+        this.chunks.invalidate(notes)
         this.resources.add(notes)
         this.#track(notes)
         await yieldIfDue()
@@ -102,7 +114,7 @@ export class Tapes {
     } finally {
       followed.reading = undefined
       followed.wasRead = true
-      if (hasChanged) this.#past = pastOf(this.#cache.notes())
+      if (hasChanged) this.#past = clusterHistoryOf(this.#cache.notes())
     }
   }
 }

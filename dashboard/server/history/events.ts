@@ -1,5 +1,5 @@
 /** Turns cluster events into the entries of the event history. */
-import { type ClusterEvent, downKindOf } from '@synod/cluster/recording'
+import { type ClusterEvent, downtimeKindOf } from '@synod/cluster/recording'
 
 /** An event's icon. `leads` shows the groups' dots; `kinds` below classifies the others. */
 export type Mark = 'leads' | 'gave up' | 'ended' | 'paused' | 'cut' | 'fault' | 'back' | 'note'
@@ -168,7 +168,7 @@ function viewOf(event: ClusterEvent): EventView {
 }
 
 function markOf(event: ClusterEvent): Mark {
-  if (downKindOf(event) === 'stopped') return 'note'
+  if (downtimeKindOf(event) === 'stopped') return 'note'
   // A crash-point fault ends as soon as it has killed the node.
   if (event.name === 'fault over' && event.attributes.happened === true) return 'ended'
   if (event.name === 'fault' && Array.isArray(event.attributes.sides)) return 'cut'

@@ -1,4 +1,4 @@
-import type { TapeNote } from '@synod/cluster/recording'
+import type { EventLogNote } from '@synod/cluster/recording'
 import { expect, test } from 'vitest'
 import { longCommits, type ReadBlocks } from './long-commits.ts'
 
@@ -10,7 +10,7 @@ const commits = [
 ] as const
 
 const notes = commits.map(
-  ([fromMs, toMs]): TapeNote => ({
+  ([fromMs, toMs]): EventLogNote => ({
     ...{ id: '', node: 'n1', process: 'a', actor: '', name: 'second' },
     atMs: Math.ceil(toMs / 1_000) * 1_000,
     attributes: { node: { commits: { longestMs: toMs - fromMs } } },

@@ -1,6 +1,6 @@
 /** Finds the commits that overlap a time range, but began or ended far outside it (SPEC.md, DB16). */
 import type { RecordingEntry } from '@synod/cluster/edge'
-import { entriesOf, type TapeNote } from '@synod/cluster/recording'
+import { type EventLogNote, entriesOf } from '@synod/cluster/recording'
 
 interface Range {
   readonly fromMs: number
@@ -24,7 +24,7 @@ export const maxCommitMs = 120_000
  * which show in which second a long commit ended. The caller reads the commits within `marginMs` of the range.
  */
 export async function longCommits(
-  notes: readonly TapeNote[],
+  notes: readonly EventLogNote[],
   range: Range,
   marginMs: number,
   read: ReadBlocks,

@@ -2,7 +2,7 @@
  * The view `past`: the history of leadership, downtime, faults, metrics and events, from the event logs. A live page
  * passes its window width (`win`), others a range. All times are Unix milliseconds.
  */
-import { type Cut, type Down, type Fault, isView, type Lead } from '@synod/cluster/recording'
+import { type Downtime, type Fault, type Isolation, isView, type Leadership } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { isOutage } from '../incidents/incident.ts'
 import { type IncidentSummary, summaryOf } from '../incidents/incidents.view.ts'
@@ -19,9 +19,9 @@ export interface PastView {
   readonly vrGroups?: readonly string[]
   /** The replica sets of quorum keyspaces. Absent if there are none. */
   readonly replicaSets?: PastView['groups']
-  readonly leads: Readonly<Record<string, Lead>>
-  readonly downs: Readonly<Record<string, Down>>
-  readonly cuts: Readonly<Record<string, Cut>>
+  readonly leads: Readonly<Record<string, Leadership>>
+  readonly downs: Readonly<Record<string, Downtime>>
+  readonly cuts: Readonly<Record<string, Isolation>>
   readonly faults: Readonly<Record<string, Omit<Fault, 'order'>>>
   readonly events: Readonly<Record<string, EventView>>
   /** How many earlier events of the range were omitted. */
@@ -57,7 +57,7 @@ export const past = view({
     if (toMs <= fromMs) throw new Unreadable(400, '`from` must be before `to`')
     if (toMs - fromMs > maxRangeMs) throw new Unreadable(400, 'the range must not exceed 36 hours')
     const { nodes, groups, replicaSets } = await cluster.overview()
-    const history = await eventLogs.look(Object.entries(nodes).map(([id, { url }]) => ({ id, url })))
+    const history = await eventLogs.poll(Object.entries(nodes).map(([id, { url }]) => ({ id, url })))
     const stepMs = stepFor(toMs - fromMs)
     const within = <Entry extends { readonly fromMs: number; readonly toMs?: number }>(
       entries: readonly Entry[],

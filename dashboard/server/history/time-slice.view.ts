@@ -2,18 +2,18 @@
 import { type RecordingEntry, subjectOf } from '@synod/cluster/edge'
 import type { ReplicaSetView } from '@synod/cluster/overview'
 import {
-  type Closeup,
-  type CloseupMessage,
-  closeupOf,
   entriesOf,
   groupOf,
   type MessageKind,
   messageKinds,
   type ReplicaVotes,
+  type SliceMessage,
+  type TimeSlice,
+  timeSliceOf,
 } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { mostDetail, recordedBy } from '../cluster/recorded.ts'
-import { breather } from '../traces/yield.ts'
+import { createYielder } from '../traces/yield.ts'
 import { Unreadable, view } from '../views/view.ts'
 import { longCommits, maxCommitMs } from './long-commits.ts'
 
@@ -28,7 +28,7 @@ const settledMs = 10_000
 const list = z.union([z.array(z.string()), z.string().transform(text => text.split(',').filter(Boolean))])
 const timestamp = z.coerce.number().nonnegative()
 
-export interface CloseupView extends Closeup {
+export interface TimeSliceView extends TimeSlice {
   readonly fromMs: number
   readonly toMs: number
   /** More records may still arrive. */
@@ -46,8 +46,8 @@ export const closeup = view({
       .default(messageKinds.filter(kind => kind !== 'heartbeats')),
   }),
   everyMs: 4_000,
-  isFinal: ({ isNew }: CloseupView) => !isNew,
-  async read({ from, to, groups, kinds }, { cluster, eventLogs }): Promise<CloseupView> {
+  isFinal: ({ isNew }: TimeSliceView) => !isNew,
+  async read({ from, to, groups, kinds }, { cluster, eventLogs }): Promise<TimeSliceView> {
     if (to <= from) throw new Unreadable(400, '`from` must be before `to`')
     if (to - from > maxSliceMs)
       throw new Unreadable(400, `messages are available for ranges of up to ${maxSliceMs / 1_000} s`)
@@ -59,7 +59,7 @@ export const closeup = view({
     const { entries, clocks } = entriesOf(blocks, around)
     const urls = Object.entries(nodes).map(([id, { url }]) => ({ id, url }))
     const commits = await longCommits(
-      await eventLogs.told(urls, from, to + maxCommitMs),
+      await eventLogs.notesBetween(urls, from, to + maxCommitMs),
       { fromMs: from, toMs: to },
       marginMs,
       async second => (await (await recordedBy(cluster, second.node)).blocks(second, mostDetail)).blocks,
@@ -77,7 +77,7 @@ export const closeup = view({
       ...(groups !== undefined && { groups: new Set(groups) }),
       replicaSets: Object.fromEntries(Object.entries(replicaSets).map(([name, set]) => [name, votesIn(set)])),
     }
-    const slice = await closeupOf(all(), clocks, query, breather())
+    const slice = await timeSliceOf(all(), clocks, query, createYielder())
     return { fromMs: from, toMs: to, ...slice, isNew: Date.now() - to < settledMs }
   },
 })
@@ -98,7 +98,7 @@ function votesIn({ members, read, write }: ReplicaSetView): ReplicaVotes {
 
 const isVoter = (address: string) => address.includes('/quorumReplica/')
 
-function kindOf({ from, to, type }: Pick<CloseupMessage, 'from' | 'to' | 'type'>): MessageKind {
+function kindOf({ from, to, type }: Pick<SliceMessage, 'from' | 'to' | 'type'>): MessageKind {
   // Messages between voters are continuous anti-entropy.
   if (isVoter(from) || isVoter(to)) return isVoter(from) && isVoter(to) ? 'heartbeats' : 'replication'
   const subject = subjectOf(to.split('/')[1] ?? '', type)

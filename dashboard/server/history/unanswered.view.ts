@@ -2,7 +2,7 @@
 import { entriesOf, Recording, rootsOf } from '@synod/cluster/recording'
 import { z } from 'zod'
 import { mostDetail, recordedBy } from '../cluster/recorded.ts'
-import { breather } from '../traces/yield.ts'
+import { createYielder } from '../traces/yield.ts'
 import { Unreadable, view } from '../views/view.ts'
 
 /** Older requests have been rejected. */
@@ -23,7 +23,7 @@ export const unanswered = view({
     const { blocks, missing } = await recorded.blocks({ node, ...time }, mostDetail)
     if (missing.length > 0) throw new Unreadable(503, `The recording of ${node} is currently unavailable.`)
     const { entries, clocks } = entriesOf(blocks, time)
-    const recording = await Recording.inSteps(entries, clocks, breather())
+    const recording = await Recording.inSteps(entries, clocks, createYielder())
     return recording.lives.length === 0 ? {} : { count: unansweredIn(recording) }
   },
 })

@@ -1,5 +1,5 @@
 /** Condenses one node's per-second records: when it ran, which peers it could not reach, and which requests failed. */
-import type { TapeNote } from '@synod/cluster/recording'
+import type { EventLogNote } from '@synod/cluster/recording'
 import { countsBy, type FailureCounts, totalOf } from './incident.ts'
 
 /** A node writes a record every second. A busy machine may delay it up to this. */
@@ -31,7 +31,7 @@ export class NodeActivity {
   readonly #lost = new Map<string, { readonly period: Growing; isClosed: boolean }>()
 
   /** Takes the node's records in order. Those that are read a second time are ignored. */
-  take({ process, name, atMs, attributes }: TapeNote): void {
+  take({ process, name, atMs, attributes }: EventLogNote): void {
     // A continuation can have the same timestamp as its `second`.
     if (name === 'second') this.#isRepeat = atMs <= this.lastMs
     if (name === 'second' || name === 'more' ? this.#isRepeat : atMs < this.lastMs) return

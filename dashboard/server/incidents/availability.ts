@@ -1,12 +1,12 @@
 /** When nodes, links and groups were unavailable, according to the records (SPEC.md, IC2). */
-import type { Past } from '@synod/cluster/recording'
+import type { ClusterHistory } from '@synod/cluster/recording'
 import { maxRecordGapMs, type NodeActivity } from './activity.ts'
 import { atLeast, forever, intersect, lengthOf, type Period, periodOf, subtract, union } from './periods.ts'
 
 export interface Evidence {
   /** The logs were read after this time. */
   readonly nowMs: number
-  readonly past: Past
+  readonly past: ClusterHistory
   /** Earlier events have been dropped from `past`. */
   readonly horizonMs: number
   readonly activity: ReadonlyMap<string, NodeActivity>

@@ -1,5 +1,5 @@
 /** Groups symptoms into incidents, and describes each from the records (SPEC.md, IC1, IC3 and IC4). */
-import { type ClusterEvent, downKindOf } from '@synod/cluster/recording'
+import { type ClusterEvent, downtimeKindOf } from '@synod/cluster/recording'
 import { eventsOf } from '../history/events.ts'
 import {
   configurations,
@@ -172,7 +172,7 @@ function causesOf(period: Period, { nodes, links }: Symptoms, { past }: Evidence
   )
   const isCause = (event: ClusterEvent): boolean => {
     if (errors.has(event.name)) return isWithin(event, { ...period, fromMs: period.fromMs - quietMs })
-    if (downKindOf(event) === undefined && event.name !== 'stood still') return false
+    if (downtimeKindOf(event) === undefined && event.name !== 'stood still') return false
     // The node may have been stopped long before the incident.
     return downs.get(event.of)?.some(down => isWithin(event, down)) === true
   }

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pastOf, TapeMemory, type TapeNote } from '@synod/cluster/recording'
+import { clusterHistoryOf, EventLogCache, type EventLogNote } from '@synod/cluster/recording'
 import { expect, onTestFinished, test } from 'vitest'
 import { NodeActivity } from './activity.ts'
 import type { Evidence } from './availability.ts'
@@ -11,11 +11,11 @@ import type { Incident } from './incident.ts'
 import { summaryOf } from './incidents.view.ts'
 import { IncidentStore } from './store.ts'
 
-type Attributes = TapeNote['attributes']
+type Attributes = EventLogNote['attributes']
 const ids = ['n1', 'n2', 'n3']
 
 /** Times are in seconds. `n1b` is a later process of `n1`. */
-function note(process: string, at: number, name: string, attributes: Attributes = {}): TapeNote {
+function note(process: string, at: number, name: string, attributes: Attributes = {}): EventLogNote {
   return {
     id: `${process} ${at} ${name}`,
     node: process.slice(0, 2),
@@ -39,12 +39,15 @@ const restarts = (id: string, at: number) => [
 ]
 const healthy = (...nodes: string[]) => nodes.flatMap(id => runs(id, 1, 100))
 
-function evidenceOf(parts: readonly (TapeNote | TapeNote[])[], changes: Partial<Evidence> = {}): Evidence {
+function evidenceOf(
+  parts: readonly (EventLogNote | EventLogNote[])[],
+  changes: Partial<Evidence> = {},
+): Evidence {
   const { nowMs = 100_000 } = changes
   const notes = [leads('n1', 2), ...parts.flat()]
     .filter(({ atMs }) => atMs <= nowMs)
     .sort((one, other) => one.atMs - other.atMs)
-  const memory = new TapeMemory()
+  const memory = new EventLogCache()
   memory.take(notes)
   const activity = new Map(ids.map(id => [id, new NodeActivity()]))
   // A log may be read twice.
@@ -52,7 +55,7 @@ function evidenceOf(parts: readonly (TapeNote | TapeNote[])[], changes: Partial<
   const nodes = { n1: true, n2: true, n3: true }
   return {
     nowMs,
-    past: pastOf(memory.notes()),
+    past: clusterHistoryOf(memory.notes()),
     horizonMs: 0,
     activity,
     groups: { 'kv.0': ids },

@@ -6,7 +6,7 @@ import { nameOfRequest } from '../../shared/request-names.ts'
 import { getJson } from '../cluster/ask-node.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { recordedBy } from '../cluster/recorded.ts'
-import type { Tapes } from '../history/event-logs.ts'
+import type { EventLogs } from '../history/event-logs.ts'
 import type { Evidence } from './availability.ts'
 import { deriveIncidents } from './derive.ts'
 import { updateHistory } from './history.ts'
@@ -22,13 +22,13 @@ const noElection = 'The recordings contain no election yet, so recent incidents 
 
 export class IncidentMonitor {
   readonly #cluster: Cluster
-  readonly #eventLogs: Tapes
+  readonly #eventLogs: EventLogs
   readonly #store: IncidentStore
   /** Retained while no node responds. */
   #groups: Evidence['groups'] = {}
   #problem: string | undefined = 'The recordings are still loading, so recent incidents may be missing.'
 
-  constructor(cluster: Cluster, eventLogs: Tapes, file?: string) {
+  constructor(cluster: Cluster, eventLogs: EventLogs, file?: string) {
     this.#cluster = cluster
     this.#eventLogs = eventLogs
     this.#store = new IncidentStore(file)

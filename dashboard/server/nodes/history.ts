@@ -1,6 +1,6 @@
 /** The resource history of each node, built from its event log. */
 import type { ResourceUsage } from '@synod/cluster/edge'
-import type { TapeNote } from '@synod/cluster/recording'
+import type { EventLogNote } from '@synod/cluster/recording'
 
 export type Metric = Exclude<keyof ResourceUsage, 'release'> | 'loopPercent' | 'requests' | 'commitMs'
 type Values = Partial<Record<Metric, number>>
@@ -38,7 +38,7 @@ interface Sections {
 export class ResourceHistory {
   readonly #series = new Map<string, Series>()
 
-  add(notes: readonly TapeNote[]): void {
+  add(notes: readonly EventLogNote[]): void {
     for (const note of notes) if (note.name === 'second' || note.name === 'more') this.#add(note)
   }
 
@@ -62,7 +62,7 @@ export class ResourceHistory {
     return result
   }
 
-  #add(note: TapeNote): void {
+  #add(note: EventLogNote): void {
     const { node, process } = note
     const atMs = Math.round(note.atMs)
     const sections = note.attributes as Sections

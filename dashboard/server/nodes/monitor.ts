@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type LogLine, nodeLog, readLogTail, recentLines } from '@synod/cluster/edge'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { Tapes } from '../history/event-logs.ts'
+import type { EventLogs } from '../history/event-logs.ts'
 
 export interface NodeLog {
   /** Oldest first. */
@@ -23,12 +23,12 @@ export class NodeMonitor {
   }
 
   /** [NP4] Polls until the process exits. With a launcher, a dead node's files are readable, so it returns at once. */
-  async follow(eventLogs: Tapes): Promise<void> {
+  async follow(eventLogs: EventLogs): Promise<void> {
     while (this.#cluster.launcher === undefined) {
       try {
         const { nodes } = await this.#cluster.view()
         for (const id of this.#lines.keys()) if (!nodes.some(node => node.id === id)) this.#lines.delete(id)
-        await Promise.all([eventLogs.look(nodes), ...nodes.map(({ id, url }) => this.log(id, url))])
+        await Promise.all([eventLogs.poll(nodes), ...nodes.map(({ id, url }) => this.log(id, url))])
       } catch (error) {
         process.stderr.write(`cannot poll the nodes: ${String(error)}\n`)
       }

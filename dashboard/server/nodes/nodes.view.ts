@@ -51,7 +51,7 @@ export const nodes = view({
   everyMs: 2_000,
   async read(_, sources): Promise<Readonly<Record<string, NodeProcess>>> {
     const members = Object.entries((await sources.cluster.overview()).nodes)
-    await sources.eventLogs.look(members.map(([id, { url }]) => ({ id, url })))
+    await sources.eventLogs.poll(members.map(([id, { url }]) => ({ id, url })))
     return Object.fromEntries(
       await Promise.all(members.map(async ([id, { url }]) => [id, await readProcess(sources, id, url)])),
     )
@@ -72,12 +72,12 @@ export const nodeHistory = view({
   everyMs: 2_000,
   async read({ node, at, lastMs }, sources): Promise<NodeHistory> {
     const { cluster, eventLogs } = sources
-    await eventLogs.look([{ id: node, url: (await member(sources, node)).url }])
+    await eventLogs.poll([{ id: node, url: (await member(sources, node)).url }])
     const toMs = at ?? cluster.nowMs
     const fromMs = toMs - lastMs
     const stepMs = Math.ceil(lastMs / maxSteps / sampleMs) * sampleMs
     const samples = eventLogs.resources.between(node, fromMs, toMs, stepMs)
-    if (samples.length === 0 && !eventLogs.isWhole)
+    if (samples.length === 0 && !eventLogs.isLoaded)
       throw new Unreadable(503, 'The recordings are still loading.')
     return { fromMs, toMs, stepMs, samples: Object.fromEntries(samples.map(sample => [sample.atMs, sample])) }
   },

@@ -1,7 +1,7 @@
 /** The view `story`: a request trace, by trace ID, transaction ID, or a key in the path, such as an order ID. */
 import { Failure, follow, recordedName } from '@synod/cluster/cli'
 import { z } from 'zod'
-import { type Story, storyOf } from '../../shared/request-trace/request-trace.ts'
+import { type RequestTrace, requestTraceOf } from '../../shared/request-trace/request-trace.ts'
 import { around, mostDetail, recordedBy } from '../cluster/recorded.ts'
 import { Unreadable, view } from '../views/view.ts'
 
@@ -12,11 +12,11 @@ export const story = view({
     near: z.coerce.number().nonnegative().optional(),
   }),
   everyMs: 3_000,
-  isFinal: ({ isComplete }: Story) => isComplete,
-  async read({ id, near }, { cluster }): Promise<Story> {
+  isFinal: ({ isComplete }: RequestTrace) => isComplete,
+  async read({ id, near }, { cluster }): Promise<RequestTrace> {
     const recorded = await recordedBy(cluster)
     try {
-      return storyOf(
+      return requestTraceOf(
         await follow(recorded, recordedName(id), { near: around(cluster, near), mostDetail }),
         Date.now(),
       )

@@ -8,8 +8,8 @@ import type { RequestQuery } from '@synod/cluster/recording'
 import type { Cluster } from '../cluster/cluster.ts'
 import { recordedBy } from '../cluster/recorded.ts'
 import { RecordingReader } from '../cluster/recording-reader.ts'
-import { SharedLook } from '../cluster/shared-poll.ts'
-import { breather } from '../traces/yield.ts'
+import { SharedPoll } from '../cluster/shared-poll.ts'
+import { createYielder } from '../traces/yield.ts'
 import { NewestRequests } from './newest-requests.ts'
 import { OlderRequests } from './older-requests.ts'
 
@@ -31,7 +31,7 @@ export class Requests {
     (await recordedBy(this.#cluster)).find(query),
   )
   /** The nodes that did not answer. */
-  readonly #missing = new SharedLook(leastMs, () => this.#read())
+  readonly #missing = new SharedPoll(leastMs, () => this.#read())
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster
@@ -54,7 +54,7 @@ export class Requests {
   async #read(): Promise<readonly string[]> {
     const { nodes } = await this.#cluster.overview()
     const fromMs = this.#cluster.nowMs - followedMs
-    const breathe = breather()
+    const breathe = createYielder()
     const missing: string[] = []
     for (const [id, { url, state, change }] of Object.entries(nodes)) {
       const reader = this.#readers.get(id) ?? this.#follow(id, url)

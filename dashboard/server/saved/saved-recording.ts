@@ -6,8 +6,8 @@ import { basename } from 'node:path'
 import { serve } from '@hono/node-server'
 import { savedBlocks } from '@synod/cluster/cli'
 import { type BlockReader, findRequests, sendRecording } from '@synod/cluster/edge'
-import type { NodeNow } from '@synod/cluster/overview'
-import { groupOf, isAsker, type TapeNote, tapeNotes } from '@synod/cluster/recording'
+import type { NodeStatusReport } from '@synod/cluster/overview'
+import { type EventLogNote, eventLogNotes, groupOf, isAsker } from '@synod/cluster/recording'
 import { Hono } from 'hono'
 
 interface Group {
@@ -32,7 +32,7 @@ export class SavedRecording {
     this.#name = basename(path)
     this.#blocks = savedBlocks(path)
     this.nodes = [...new Set(this.#blocks.map(({ node }) => node).filter(node => node !== ''))].sort()
-    const notes = tapeNotes(this.#blocks)
+    const notes = eventLogNotes(this.#blocks)
     const lines = notes.filter(({ name }) => name === 'second')
     this.isLineless = lines.length === 0
     const { endMs, members } = this.isLineless
@@ -70,7 +70,7 @@ export class SavedRecording {
     return app
   }
 
-  #now(node: string, nodes: NodeNow['nodes']): NodeNow {
+  #now(node: string, nodes: NodeStatusReport['nodes']): NodeStatusReport {
     const quiet = { ready: true, faultsAllowed: false, links: {}, second: {} }
     return { cluster: this.#name, node, nodes, groups: this.#groups, ...quiet }
   }
@@ -98,7 +98,7 @@ export class SavedRecording {
 const usualMs = 3_000
 
 /** The last moment of which all nodes tell that ran until the end. */
-function endOf(lines: readonly TapeNote[]): number {
+function endOf(lines: readonly EventLogNote[]): number {
   const last = [...new Map(lines.map(({ node, atMs }) => [node, atMs])).values()]
   const newest = Math.max(...last)
   return Math.floor(Math.min(...last.filter(atMs => newest - atMs < usualMs)))
@@ -108,7 +108,7 @@ function endOf(lines: readonly TapeNote[]): number {
 type Members = Map<string, Set<string>>
 
 /** As each line names them. */
-function membersIn(notes: readonly TapeNote[]): Members {
+function membersIn(notes: readonly EventLogNote[]): Members {
   const members = new Map<string, Set<string>>()
   for (const { node, attributes } of notes) {
     const named =
@@ -123,7 +123,7 @@ function join(members: Map<string, Set<string>>, group: string, node: string): v
 }
 
 /** Notes tell only of members that led. What the others wrote to their disks tells of them, and of the end. */
-function withoutLines(notes: readonly TapeNote[], blocks: readonly BlockReader[]) {
+function withoutLines(notes: readonly EventLogNote[], blocks: readonly BlockReader[]) {
   const members = membersIn(notes)
   let endMs = 0
   for (const block of blocks) {

@@ -62,7 +62,7 @@ async function requestsLike(
 
 async function eventsLike(words: string, { cluster, eventLogs }: Sources): Promise<SearchView['events']> {
   const { nodes } = await cluster.overview()
-  const past = await eventLogs.look(Object.entries(nodes).map(([id, { url }]) => ({ id, url })))
+  const past = await eventLogs.poll(Object.entries(nodes).map(([id, { url }]) => ({ id, url })))
   const alike = Object.entries(eventsOf(past.events)).flatMap(([id, { text, why = '', atMs }]) => {
     return `${text} ${why}`.toLowerCase().includes(words) ? [[id, { text, atMs }] as const] : []
   })

@@ -3,7 +3,7 @@
 import { type PlacedSpan, placedSpans } from './otlp/otlp.ts'
 import { readTrace, rowColumns, type TraceRow } from './read.ts'
 import type { TraceFile } from './trace-file.ts'
-import { breather } from './yield.ts'
+import { createYielder } from './yield.ts'
 
 export interface ServiceDependency {
   readonly parent: string
@@ -44,7 +44,7 @@ export async function callsBetween(
   from_us: number,
   to_us: number,
 ): Promise<ServiceDependency[]> {
-  const pause = breather()
+  const pause = createYielder()
   const sums: Sums = new Map()
   for (let after = 0; ; ) {
     const rows = file.use(database =>

@@ -1,6 +1,6 @@
 /** Everything of the trace store that is reached by HTTP. */
 import { Hono } from 'hono'
-import { routesLegacy } from './jaeger/routes-v1.ts'
+import { routesV1 } from './jaeger/routes-v1.ts'
 import { routesV3 } from './jaeger/routes-v3.ts'
 import { limits } from './limits.ts'
 import { intake } from './otlp/intake.ts'
@@ -17,5 +17,5 @@ export function traceRoutes(store: TraceStore, mostBytes: number = limits.reques
   return new Hono()
     .route('/', intake(store, mostBytes))
     .route('/api/v3', routesV3(store))
-    .route('/api', routesLegacy(store))
+    .route('/api', routesV1(store))
 }

@@ -8,7 +8,7 @@ import { micros, type PlacedSpan, placedSpans } from './otlp/otlp.ts'
 import { type FoundTrace, readTrace, rowColumns, type TraceRow } from './read.ts'
 import { bytesOf, operationKey, serviceKey, tagKey, tagsToFind } from './search-keys.ts'
 import type { TraceFile } from './trace-file.ts'
-import { breather } from './yield.ts'
+import { createYielder } from './yield.ts'
 
 export interface TraceQuery {
   readonly service?: string | undefined
@@ -45,7 +45,7 @@ function usual([key, value]: [string, string]): [string, string] {
 
 /** Newest first. Throws `SearchTooSlow` if it finds nothing in a few seconds, and has not seen all. */
 export async function* search(file: TraceFile, query: TraceQuery): AsyncGenerator<FoundTrace> {
-  const pause = breather()
+  const pause = createYielder()
   const end = performance.now() + (query.patience_ms ?? limits.search_ms)
   let found = 0
   for (let before = Number.MAX_SAFE_INTEGER; ; ) {

@@ -1,11 +1,11 @@
 import type { FoundRequest } from '@synod/cluster/cli'
-import type { TapeNote } from '@synod/cluster/recording'
+import type { EventLogNote } from '@synod/cluster/recording'
 import { expect, test } from 'vitest'
 import { linesAt, rowsAt } from './past.ts'
 
-const second = (atMs: number, attributes: object): TapeNote => ({
+const second = (atMs: number, attributes: object): EventLogNote => ({
   ...{ id: '', node: 'n2', process: 'p', actor: '', name: 'second', atMs },
-  attributes: attributes as TapeNote['attributes'],
+  attributes: attributes as EventLogNote['attributes'],
 })
 const doubt = { group: 'stock.0', coordinator: 'orders.0' }
 const request: FoundRequest = {

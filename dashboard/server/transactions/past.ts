@@ -3,7 +3,7 @@
  * second.
  */
 import { type FoundRequest, isRead } from '@synod/cluster/cli'
-import { duration, type TapeNote } from '@synod/cluster/recording'
+import { duration, type EventLogNote } from '@synod/cluster/recording'
 import { nameOfRequest } from '../../shared/request-names.ts'
 import type { Sources } from '../views/view.ts'
 import { nameOfKey, transactionName } from './names.ts'
@@ -35,13 +35,13 @@ export async function momentOf({ cluster, requests, eventLogs }: Sources, atMs: 
   const { nodes } = await cluster.running()
   const [found, notes] = await Promise.all([
     requests.find({ fromMs: atMs, toMs: atMs, order: 'newest', limit: mostRunning }),
-    eventLogs.told(nodes, atMs - beforeMs, atMs + lineMs),
+    eventLogs.notesBetween(nodes, atMs - beforeMs, atMs + lineMs),
   ])
   return { running: found.requests.filter(one => !isRead(one)), ...linesAt(notes, atMs) }
 }
 
 /** The lines after the moment tell its second; those before, since when somebody was in doubt. */
-export function linesAt(notes: readonly TapeNote[], atMs: number): Omit<PastMoment, 'running'> {
+export function linesAt(notes: readonly EventLogNote[], atMs: number): Omit<PastMoment, 'running'> {
   const since = new Map<string, number>()
   const doubts = new Map<string, Doubt>()
   const waits = new Map<string, Waiter>()

@@ -4,10 +4,10 @@
  */
 import type { z } from 'zod'
 import type { Load } from '../actions/load.ts'
-import type { Stories } from '../actions/scenarios.ts'
+import type { ScenarioRunner } from '../actions/scenarios.ts'
 import type { Actors } from '../actors/actors.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { Tapes } from '../history/event-logs.ts'
+import type { EventLogs } from '../history/event-logs.ts'
 import type { IncidentMonitor } from '../incidents/monitor.ts'
 import type { NodeMonitor } from '../nodes/monitor.ts'
 import type { Requests } from '../requests/requests.ts'
@@ -16,13 +16,13 @@ import type { TraceStore } from '../traces/index.ts'
 /** The world that views are read from. */
 export interface Sources {
   readonly cluster: Cluster
-  readonly eventLogs: Tapes
+  readonly eventLogs: EventLogs
   readonly incidents: IncidentMonitor
   readonly monitor: NodeMonitor
   readonly actors: Actors
   readonly requests: Requests
   readonly load: Load
-  readonly scenarios: Stories
+  readonly scenarios: ScenarioRunner
   /** Traces that the nodes no longer have. */
   readonly store?: Pick<TraceStore, 'trace'>
   /** The address of a Jaeger UI that has the traces, too. */

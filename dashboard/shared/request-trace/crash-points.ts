@@ -1,7 +1,7 @@
 /** The outcome that a crash of the coordinator would have had, at each point of a request trace. */
 import type { Trace } from '@synod/cluster/recording'
 
-export interface CrashMoment {
+export interface CrashPoint {
   readonly fromMs: number
   /** Absent for the last crash point, which is open-ended. */
   readonly toMs?: number
@@ -17,7 +17,7 @@ interface RequestSummary {
   readonly committedMs?: number
 }
 
-export function crashMoments({ choices, phases, startMs }: Trace, request: RequestSummary) {
+export function crashPoints({ choices, phases, startMs }: Trace, request: RequestSummary) {
   const { committedMs, edge } = request
   const coordinators = phases.filter(({ role }) => role === 'coordinates').map(({ group }) => group)
   const deciding = choices.findLast(({ group, step }) => coordinators.includes(group) && isDecision(step))
@@ -35,7 +35,7 @@ export function crashMoments({ choices, phases, startMs }: Trace, request: Reque
   const next = isCrossGroup
     ? 'still committed; the next leader completes it'
     : 'still committed; the next leader recovers it'
-  const moments: readonly CrashMoment[] = [
+  const moments: readonly CrashPoint[] = [
     { fromMs: 0, toMs: decidingMs, outcome: 'nothing', words: [`${nothing}; ${retry}`, nothing, 'nothing'] },
     { fromMs: decidingMs, toMs: committedMs, outcome: 'either', words: ['all or nothing', 'either'] },
     { fromMs: committedMs, outcome: 'committed', words: [next, 'still committed', 'committed'] },

@@ -1,6 +1,6 @@
 /** The marks of a request trace: a lane for each node and group, with messages, fsyncs and chosen slots. */
 import { groupOf, isAsker, nodeOf, type Passage, type Trace } from '@synod/cluster/recording'
-import { messageWords } from './message-text.ts'
+import { messageText } from './message-text.ts'
 
 /** One of a node's groups, or its gateway. */
 export interface Lane {
@@ -129,7 +129,7 @@ function messageMark(passage: Passage, trace: Trace): Omit<MessageMark, 'id'> {
     ...(lost !== undefined && { lost }),
     ...(isInside && { group }),
     ...(label !== undefined && { label }),
-    words: messageWords(passage, vote),
+    words: messageText(passage, vote),
   }
 }
 

@@ -48,7 +48,7 @@ const sentences: Readonly<Record<string, (ends: Ends) => string>> = {
   overloaded: ({ from, to }) => `${from} notifies ${to} that it is overloaded`,
 }
 
-export function messageWords({ type, from, to, slot, lost }: Message, vote = 'not recorded'): string {
+export function messageText({ type, from, to, slot, lost }: Message, vote = 'not recorded'): string {
   const ends = {
     from: nodeOf(from),
     to: nodeOf(to),

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { beganAt, checkoutTrace, followed, waiting } from './request-trace.fixture.ts'
-import { storyOf } from './request-trace.ts'
+import { requestTraceOf } from './request-trace.ts'
 
 const laterMs = beganAt + 60_000
-const committed = storyOf(followed(), laterMs)
+const committed = requestTraceOf(followed(), laterMs)
 const { committedMs: _, ...asked } = checkoutTrace
 /** No group was asked to change anything. */
 const unchanged = { ...asked, choices: [], phases: [], messages: [] }
@@ -17,13 +17,13 @@ test('a story says what was asked, and how it ended', () => {
     committedMs: expect.closeTo(9.7),
     isComplete: true,
   })
-  const refused = storyOf(followed({ status: 400, outcome: 'outOfStock' }, unchanged), laterMs)
+  const refused = requestTraceOf(followed({ status: 400, outcome: 'outOfStock' }, unchanged), laterMs)
   expect(refused).toMatchObject({ ending: 'refused', because: 'out of stock' })
   expect(refused.crash).toBeUndefined()
 })
 
 test('a running request lasts until now, and its story goes on', () => {
-  const story = storyOf(followed({ outcome: 'running', status: 0 }, unchanged), beganAt + 700)
+  const story = requestTraceOf(followed({ outcome: 'running', status: 0 }, unchanged), beganAt + 700)
   expect(story).toMatchObject({ ending: 'running', tookMs: 700, endMs: 700, isComplete: false })
 })
 
@@ -65,7 +65,7 @@ test('lanes and messages are those of the transaction', () => {
 test('of too many messages, those stay that the caller waited for', () => {
   const { messages } = checkoutTrace
   const more = Array.from({ length: 100 }, () => messages.filter(({ type }) => type !== 'heartbeat')).flat()
-  const story = storyOf(followed({}, { ...checkoutTrace, messages: more }), laterMs)
+  const story = requestTraceOf(followed({}, { ...checkoutTrace, messages: more }), laterMs)
   expect(story.messages).toHaveLength(400)
   expect(story.messages.every(({ isCritical }) => isCritical)).toBe(true)
   expect(story.moreMessages).toBe(300)
@@ -91,7 +91,7 @@ test('the time is summed by kind, and a wait says what for', () => {
     ['code', '1.5', undefined],
   ])
   const path = [...checkoutTrace.path, waiting(10, 14, 'a lock')]
-  const story = storyOf(followed({}, { ...checkoutTrace, path }), laterMs)
+  const story = requestTraceOf(followed({}, { ...checkoutTrace, path }), laterMs)
   expect(story.spent.at(-1)).toMatchObject({ kind: 'waiting', note: 'for a lock' })
   expect(story.lockedMs).toBeCloseTo(4)
 })

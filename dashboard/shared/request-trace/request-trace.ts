@@ -1,12 +1,12 @@
 /** A request trace, as its page shows it. Times are milliseconds since the request arrived, on the aligned clock. */
 import type { Change, Trace } from '@synod/cluster/recording'
-import { type CrashMoment, crashMoments } from './crash-points.ts'
+import { type CrashPoint, crashPoints } from './crash-points.ts'
 import { type Lane, lanesOf, type Marks, marksOf } from './marks.ts'
 import { type PhaseBar, phaseBars } from './phase-bars.ts'
 import { type Ending, type Followed, requestOf } from './request.ts'
 import { type Spent, spentBy, type TimedWork, workOf } from './time-spent.ts'
 
-export interface Story extends Marks {
+export interface RequestTrace extends Marks {
   readonly traceId: string
   /** `session:sequence`. Absent for a read-only request. */
   readonly transaction?: string
@@ -36,7 +36,7 @@ export interface Story extends Marks {
   readonly lanes: readonly Lane[]
   readonly phases: readonly PhaseBar[]
   /** The coordinator's node and its crash points (`moments`). Absent if no group received a write. */
-  readonly crash?: { readonly node: string; readonly moments: readonly CrashMoment[] }
+  readonly crash?: { readonly node: string; readonly moments: readonly CrashPoint[] }
   readonly work: readonly TimedWork[]
   /** The number of operations omitted from `work`. */
   readonly moreWork: number
@@ -56,7 +56,7 @@ export interface Story extends Marks {
 const completeAfterMs = 12_000
 
 /** `nowMs`: Unix milliseconds. */
-export function storyOf(followed: Followed, nowMs: number): Story {
+export function requestTraceOf(followed: Followed, nowMs: number): RequestTrace {
   const { trace, missing } = followed
   const request = requestOf(followed, nowMs)
   const { startMs } = trace
@@ -67,7 +67,7 @@ export function storyOf(followed: Followed, nowMs: number): Story {
     endMs,
     ...(trace.committedMs && { committedMs: trace.committedMs - startMs }),
   }
-  const crash = crashMoments(trace, summary)
+  const crash = crashPoints(trace, summary)
   const { work, more } = workOf(trace)
   return {
     traceId: trace.traceId,

@@ -1,14 +1,14 @@
 /** The addresses of the pages. Each page is loaded when it is opened for the first time. */
 import { createRootRoute, createRoute, createRouter, lazyRouteComponent } from '@tanstack/react-router'
 import { root as place } from '../feed/root.ts'
-import { momentIn } from '../time-selection/selection.ts'
+import { parseSelection } from '../time-selection/selection.ts'
 import { Shell } from './shell.tsx'
 import { loadTools } from './tools.tsx'
 
 /** The moment is part of every address; the rest belongs to the page. */
 const root = createRootRoute({
   component: Shell,
-  validateSearch: (search: Record<string, unknown>) => ({ ...search, ...momentIn(search) }),
+  validateSearch: (search: Record<string, unknown>) => ({ ...search, ...parseSelection(search) }),
 })
 
 const route = <Path extends string>(path: Path, component: ReturnType<typeof lazyRouteComponent>) =>
@@ -25,7 +25,7 @@ const tree = root.addChildren([
   ),
   route(
     '/score',
-    lazyRouteComponent(() => import('../pages/timeline/page.tsx'), 'ScorePage'),
+    lazyRouteComponent(() => import('../pages/timeline/page.tsx'), 'TimelinePage'),
   ),
   route(
     '/incidents',
@@ -37,7 +37,7 @@ const tree = root.addChildren([
   ),
   route(
     '/transactions/$id',
-    lazyRouteComponent(() => import('../pages/request-trace/page.tsx'), 'Story'),
+    lazyRouteComponent(() => import('../pages/request-trace/page.tsx'), 'RequestTracePage'),
   ),
   route(
     '/groups/{-$group}/{-$slot}',

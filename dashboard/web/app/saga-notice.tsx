@@ -5,10 +5,10 @@ import type { ReactNode } from 'react'
 import { counted } from '../components/numbers.ts'
 import { Sign } from '../components/sign.tsx'
 import { useView } from '../feed/index.ts'
-import { useMoment } from '../time-selection/selection.ts'
+import { useTimeSelection } from '../time-selection/selection.ts'
 
 export function SagaNotice(): ReactNode {
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   const { value: overview } = useView('overview')
   if (!isLive || overview === undefined || overview.recorded !== undefined) return null
   return isApplication(overview) && <Counts />

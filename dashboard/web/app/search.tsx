@@ -6,7 +6,7 @@ import type { SearchView } from '../../server/search/search.view.ts'
 import { timeOfDay } from '../components/numbers.ts'
 import { readView, useView } from '../feed/index.ts'
 import { kinds } from '../pages/faults/draft.ts'
-import { useMoment } from '../time-selection/selection.ts'
+import { useTimeSelection } from '../time-selection/selection.ts'
 import { pages } from './pages.ts'
 
 interface Found {
@@ -123,7 +123,7 @@ interface Recorded {
 /** From the recordings. */
 function useRecorded(text: string): Recorded {
   const navigate = useNavigate()
-  const { show } = useMoment()
+  const { show } = useTimeSelection()
   const [read, setRead] = useState<{
     readonly text: string
     readonly value?: SearchView

@@ -10,15 +10,15 @@ import { Reports } from '../components/report.tsx'
 import { useSilence, useView } from '../feed/index.ts'
 import { maxDetailedNodes } from '../pages/live/map/geometry.ts'
 import { deathsIn, deathWords } from '../pages/live/takeover/deaths.ts'
-import { ScoreProvider, useScore } from '../timeline/context.tsx'
-import { Score } from '../timeline/timeline.tsx'
+import { TimelineProvider, useTimeline } from '../timeline/context.tsx'
+import { Timeline } from '../timeline/timeline.tsx'
 import { Header } from './header.tsx'
 import { SagaNotice } from './saga-notice.tsx'
 import { SourceNotice } from './source-notice.tsx'
 
 /** Nobody should take the past for the present. A story has a time of its own. */
 function PastNote(): ReactNode {
-  const { selection, goLive, past } = useScore()
+  const { selection, goLive, past } = useTimeline()
   const { isLive, at, from, to } = selection
   const isOfStory = useRouterState({ select: ({ location }) => location.state.isOfStory === true })
   const { value: overview } = useView('overview')
@@ -82,7 +82,7 @@ export function Shell(): ReactNode {
   return (
     <div className="flex h-full min-w-80 flex-col [@media(max-height:500px)]:h-auto [@media(max-height:500px)]:min-h-full">
       <Reports>
-        <ScoreProvider>
+        <TimelineProvider>
           <Header />
           <PastNote />
           {path !== '/lab' && <SourceNotice hasHeadline={path === '/'} />}
@@ -91,8 +91,8 @@ export function Shell(): ReactNode {
             <Outlet />
           </main>
           {/* Two runs on one page would raise the question which is real. */}
-          {path !== '/lab' && <Score isTall={path === '/' && nodeCount <= maxDetailedNodes} />}
-        </ScoreProvider>
+          {path !== '/lab' && <Timeline isTall={path === '/' && nodeCount <= maxDetailedNodes} />}
+        </TimelineProvider>
       </Reports>
     </div>
   )

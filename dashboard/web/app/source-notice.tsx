@@ -4,13 +4,13 @@ import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { Sign } from '../components/sign.tsx'
 import { useSilence, useView } from '../feed/index.ts'
-import { useMoment } from '../time-selection/selection.ts'
+import { useTimeSelection } from '../time-selection/selection.ts'
 
 const list = new Intl.ListFormat('en-GB')
 
 /** `hasHeadline`: the page's health status already reports the present, and a notice would move the map (DB14). */
 export function SourceNotice({ hasHeadline }: { readonly hasHeadline: boolean }): ReactNode {
-  const { isLive, query } = useMoment()
+  const { isLive, query } = useTimeSelection()
   const silence = useSilence()
   const { value: overview } = useView('overview')
   const { problem } = useView('overview', query)

@@ -7,7 +7,7 @@ import { useReport } from '../components/report.tsx'
 import { Sign } from '../components/sign.tsx'
 import { useMayAct } from '../feed/access.ts'
 import { act, useSilence, useView } from '../feed/index.ts'
-import { useMoment } from '../time-selection/selection.ts'
+import { useTimeSelection } from '../time-selection/selection.ts'
 import { Tools } from './tools.tsx'
 
 /** `isLarge`: the page itself shows the verdict, so it is not repeated here. */
@@ -57,7 +57,7 @@ function RunningLoad(): ReactNode {
 
 /** A saved recording has no present: its pages begin at its end. */
 function Recorded({ fromMs, toMs }: NonNullable<Overview['recorded']>): ReactNode {
-  const { isLive, show } = useMoment()
+  const { isLive, show } = useTimeSelection()
   useEffect(() => {
     if (isLive) show({ at: toMs, win: toMs - fromMs })
   }, [isLive, fromMs, toMs, show])
@@ -68,7 +68,7 @@ function Faults({ faults }: { readonly faults: readonly FaultView[] }): ReactNod
   const silence = useSilence()
   const report = useReport()
   const mayAct = useMayAct()
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   const isBroken = faults.length > 0
   // They are those of the present, so that they can always be cleared.
   const now = isLive ? '' : ' now'
@@ -102,7 +102,7 @@ function Faults({ faults }: { readonly faults: readonly FaultView[] }): ReactNod
 }
 
 function ShortVerdict(): ReactNode {
-  const { isLive, query } = useMoment()
+  const { isLive, query } = useTimeSelection()
   const { value } = useView('overview', query)
   const silence = useSilence()
   if (silence !== undefined) {

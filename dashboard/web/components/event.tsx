@@ -1,7 +1,7 @@
 /** What happened: the time, the mark of the score, the event in words, and why. A click shows the moment. */
 import type { ReactNode } from 'react'
 import type { EventView, Mark } from '../../server/history/events.ts'
-import { useMoment } from '../time-selection/selection.ts'
+import { useTimeSelection } from '../time-selection/selection.ts'
 import { lookOf } from './groups.tsx'
 import { timeOfDay } from './numbers.ts'
 
@@ -12,7 +12,7 @@ interface Props {
 }
 
 export function EventLine({ event, places }: Props): ReactNode {
-  const { show } = useMoment()
+  const { show } = useTimeSelection()
   const { atMs, text, why, times, fromMs } = event
   return (
     <button

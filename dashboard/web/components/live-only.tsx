@@ -1,10 +1,10 @@
 /** What no recording tells, with the way to the present. */
 import type { ReactNode } from 'react'
 import { useView } from '../feed/index.ts'
-import { useMoment } from '../time-selection/selection.ts'
+import { useTimeSelection } from '../time-selection/selection.ts'
 
 export function LiveOnly({ title }: { readonly title: string }): ReactNode {
-  const { goLive } = useMoment()
+  const { goLive } = useTimeSelection()
   const { value } = useView('overview')
   return (
     <p className="py-3 text-ink2">

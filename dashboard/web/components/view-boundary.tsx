@@ -13,7 +13,12 @@ interface Props<Value> {
   readonly children: (value: Value) => ReactNode
 }
 
-export function Seen<Value>({ news: { value, problem }, reading, lines, children }: Props<Value>): ReactNode {
+export function ViewBoundary<Value>({
+  news: { value, problem },
+  reading,
+  lines,
+  children,
+}: Props<Value>): ReactNode {
   const silence = useSilence()
   if (value === undefined) {
     if (problem === undefined) return <Loading reading={reading} {...(lines !== undefined && { lines })} />

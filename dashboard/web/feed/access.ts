@@ -1,5 +1,5 @@
 /** Why this page cannot change the cluster now: it may have been let in only to look, or show the past. */
-import { useMoment } from '../time-selection/selection.ts'
+import { useTimeSelection } from '../time-selection/selection.ts'
 import { useAnswer } from './answer.ts'
 import { useSilence, useView } from './index.ts'
 
@@ -17,7 +17,7 @@ export function useMayAct(): boolean {
 /** In words for the reader. Undefined if it can. */
 export function useWhyNot(): string | undefined {
   const mayAct = useMayAct()
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   const silence = useSilence()
   const { value: overview } = useView('overview')
   if (overview?.recorded !== undefined) return onlyRecorded

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from 'react'
 
 const intervalMs = 2_000
 
-export function useCalm(value: number): number {
+export function useSmoothed(value: number): number {
   const samples = useRef<number[]>([])
   const [shown, show] = useState(value)
   useEffect(() => {

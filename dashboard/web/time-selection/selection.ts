@@ -3,7 +3,7 @@ import { useNavigate, useSearch } from '@tanstack/react-router'
 import { useCallback, useMemo } from 'react'
 
 /** Unix milliseconds. `win` is the width of the timeline, in milliseconds. */
-export interface MomentQuery {
+export interface SelectionQuery {
   readonly at?: number | undefined
   readonly from?: number | undefined
   readonly to?: number | undefined
@@ -11,16 +11,16 @@ export interface MomentQuery {
 }
 
 const defaultWindowMs = 300_000
-export const shortestWindowMs = 10_000
-export const longestWindowMs = 24 * 3_600_000
+export const minWindowMs = 10_000
+export const maxWindowMs = 24 * 3_600_000
 
 /** Ignores invalid parameters, because the user may have typed the URL. */
-export function momentIn(search: Readonly<Record<string, unknown>>): MomentQuery {
+export function parseSelection(search: Readonly<Record<string, unknown>>): SelectionQuery {
   const [at, from, to, win] = ['at', 'from', 'to', 'win'].map(name => numberIn(search[name]))
   return {
     ...(at !== undefined && { at }),
     ...(from !== undefined && to !== undefined && from < to && { from, to }),
-    ...(win !== undefined && { win: Math.min(Math.max(win, shortestWindowMs), longestWindowMs) }),
+    ...(win !== undefined && { win: Math.min(Math.max(win, minWindowMs), maxWindowMs) }),
   }
 }
 
@@ -29,24 +29,24 @@ function numberIn(value: unknown): number | undefined {
   return Number.isFinite(number) && number >= 0 ? number : undefined
 }
 
-export interface Moment extends MomentQuery {
+export interface TimeSelection extends SelectionQuery {
   readonly isLive: boolean
   readonly windowMs: number
   /** The query for views. Empty if the page is live. */
   readonly query: { readonly at?: number }
   /** Selects another time on the same page. */
-  readonly show: (query: MomentQuery, addsHistoryEntry?: boolean) => void
+  readonly show: (query: SelectionQuery, addsHistoryEntry?: boolean) => void
   readonly goLive: () => void
   /** Sets the width of the timeline, without adding a browser history entry. */
   readonly widen: (windowMs: number) => void
 }
 
-export function useMoment(): Moment {
-  const search = useSearch({ strict: false }) as MomentQuery
+export function useTimeSelection(): TimeSelection {
+  const search = useSearch({ strict: false }) as SelectionQuery
   const navigate = useNavigate()
   const { at, from, to, win } = search
   const show = useCallback(
-    (query: MomentQuery, addsHistoryEntry = true) => {
+    (query: SelectionQuery, addsHistoryEntry = true) => {
       const cleared = { at: undefined, from: undefined, to: undefined }
       const search = (before: object) => ({ ...before, ...cleared, ...query })
       void navigate({ to: '.', search, replace: !addsHistoryEntry })
@@ -63,7 +63,7 @@ export function useMoment(): Moment {
   return useMemo(() => {
     const shown = at ?? from
     return {
-      ...momentIn({ at, from, to, win }),
+      ...parseSelection({ at, from, to, win }),
       isLive: shown === undefined,
       windowMs: win ?? defaultWindowMs,
       query: shown === undefined ? {} : { at: shown },

@@ -9,7 +9,7 @@ const widths = [minute, 2 * minute, 5 * minute, 10 * minute, 30 * minute, hour, 
 const slackMs = 10 * second
 
 /** `toMs`: the right edge, unless the timeline follows the present. */
-export function askedFor(windowMs: number, toMs?: number): Partial<QueryOf<'past'>> {
+export function historyQueryFor(windowMs: number, toMs?: number): Partial<QueryOf<'past'>> {
   const width = widths.find(width => windowMs <= width) ?? 24 * hour
   if (toMs === undefined) return { win: width + slackMs }
   const from = Math.floor((toMs - windowMs) / (width / 4)) * (width / 4)

@@ -11,7 +11,7 @@ export class ClusterClock {
   }
 
   /** `nowMs`: a recent reading of the cluster's clock. */
-  hear(nowMs: number): void {
+  synchronize(nowMs: number): void {
     const aheadMs = nowMs - Date.now()
     if (Math.abs(aheadMs - this.#aheadMs) > toleranceMs) this.#aheadMs = aheadMs
   }

@@ -5,9 +5,9 @@ import { inDisplayOrder } from '../components/display-order.ts'
 import { lookOf } from '../components/groups.tsx'
 import { digits, duration } from '../components/numbers.ts'
 import { pointsOf, type RowName, valueAt } from './figures.ts'
-import { column, type ScoreLayout } from './layout.ts'
-import { groupsInScore } from './leads.ts'
-import { wordOf } from './state.ts'
+import { column, type TimelineLayout } from './layout.ts'
+import { groupsInTimeline } from './leads.ts'
+import { nodeLabelAt } from './state.ts'
 
 interface CellProps {
   readonly past: PastView
@@ -15,13 +15,13 @@ interface CellProps {
 }
 
 interface Props extends CellProps {
-  readonly layout: ScoreLayout
+  readonly layout: TimelineLayout
   readonly rows: readonly RowName[]
 }
 
 export function Column({ past, layout, rows, atMs }: Props): ReactNode {
   const groups = Object.keys(past.groups).length
-  const shown = groupsInScore(past).length
+  const shown = groupsInTimeline(past).length
   return (
     <div className="absolute inset-y-0 right-0" style={{ width: column }}>
       {shown < groups && (
@@ -72,7 +72,7 @@ function namesThatFit(names: readonly string[]): readonly string[] {
 }
 
 function NodeState({ past, node, atMs }: CellProps & { readonly node: string }): ReactNode {
-  const { word, isBad, leads } = wordOf(past, node, atMs)
+  const { word, isBad, leads } = nodeLabelAt(past, node, atMs)
   if (word !== '') {
     return <span className={isBad ? 'text-bad' : 'font-normal text-ink3'}>{word}</span>
   }

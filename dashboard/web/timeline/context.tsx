@@ -11,18 +11,23 @@ import {
 } from 'react'
 import type { PastView } from '../../server/history/past.view.ts'
 import { useSilence, useView } from '../feed/index.ts'
-import { longestWindowMs, type Moment, shortestWindowMs, useMoment } from '../time-selection/selection.ts'
-import { askedFor } from './asked.ts'
+import {
+  maxWindowMs,
+  minWindowMs,
+  type TimeSelection,
+  useTimeSelection,
+} from '../time-selection/selection.ts'
+import { historyQueryFor } from './asked.ts'
 import { type Axis, zoomed } from './axis.ts'
 import { ClusterClock } from './clock.ts'
 
-export interface Score {
+export interface TimelineState {
   readonly axis: Axis
   /** Undefined until the history has loaded. */
   readonly past: PastView | undefined
   /** Why the history cannot be read now. */
   readonly problem: string | undefined
-  readonly selection: Moment
+  readonly selection: TimeSelection
   /** The right edge moves with the present. */
   readonly isFollowing: boolean
   /** By the cluster's clock. */
@@ -43,28 +48,28 @@ export interface Score {
 const behindMs = 1_000
 const debounceMs = 300
 
-const Context = createContext<Score | undefined>(undefined)
+const Context = createContext<TimelineState | undefined>(undefined)
 
-export function useScore(): Score {
+export function useTimeline(): TimelineState {
   const timeline = useContext(Context)
   if (timeline === undefined) throw new Error('this component must be inside a timeline provider')
   return timeline
 }
 
-export function ScoreProvider({ children }: { readonly children: ReactNode }): ReactNode {
-  const selection = useMoment()
+export function TimelineProvider({ children }: { readonly children: ReactNode }): ReactNode {
+  const selection = useTimeSelection()
   const [clock] = useState(() => new ClusterClock())
   const [width, setWidth] = useState(1_000)
   const [slot, setSlot] = useState<HTMLElement | null>(null)
   const { windowMs, widen } = useWindow(selection)
   const presentMs = useCallback(() => clock.nowMs - behindMs, [clock])
   const { heldMs, hold } = useHeld(selection, windowMs, presentMs)
-  const { value, problem } = useView('past', askedFor(windowMs, heldMs))
+  const { value, problem } = useView('past', historyQueryFor(windowMs, heldMs))
   // The previous range stays visible while the next one loads.
   const last = useRef<PastView>(undefined)
   if (value !== undefined && value !== last.current) {
     last.current = value
-    if (heldMs === undefined) clock.hear(value.nowMs)
+    if (heldMs === undefined) clock.synchronize(value.nowMs)
   }
   const silence = useSilence()
   const rightMs = useRight(heldMs, windowMs, presentMs)
@@ -72,7 +77,7 @@ export function ScoreProvider({ children }: { readonly children: ReactNode }): R
   const past = last.current
   const edgeMs = useCallback(() => heldMs ?? presentMs(), [heldMs, presentMs])
   // biome-ignore lint/correctness/useExhaustiveDependencies: time passes even while no updates arrive
-  const timeline = useMemo((): Score => {
+  const timeline = useMemo((): TimelineState => {
     return {
       axis,
       past,
@@ -89,7 +94,7 @@ export function ScoreProvider({ children }: { readonly children: ReactNode }): R
         if (!selection.isLive) selection.goLive()
       },
       zoom(factor, atMs = edgeMs()) {
-        const next = Math.min(Math.max(windowMs * factor, shortestWindowMs), longestWindowMs)
+        const next = Math.min(Math.max(windowMs * factor, minWindowMs), maxWindowMs)
         const toMs = edgeMs()
         widen(next)
         if (heldMs !== undefined) hold(zoomed({ fromMs: toMs - windowMs, toMs }, atMs, next).toMs)
@@ -101,7 +106,7 @@ export function ScoreProvider({ children }: { readonly children: ReactNode }): R
 }
 
 /** Writes the width to the URL once zooming has stopped. */
-function useWindow(selection: Moment): {
+function useWindow(selection: TimeSelection): {
   readonly windowMs: number
   readonly widen: (windowMs: number) => void
 } {
@@ -121,7 +126,7 @@ function useWindow(selection: Moment): {
 }
 
 /** The right edge of a paused timeline. It moves to keep the selection visible. */
-function useHeld(selection: Moment, windowMs: number, presentMs: () => number) {
+function useHeld(selection: TimeSelection, windowMs: number, presentMs: () => number) {
   const { at, from = at, to = at } = selection
   const shown = `${from} ${to}`
   const [seen, setSeen] = useState('undefined undefined')

@@ -3,25 +3,26 @@ import type { ReactNode } from 'react'
 import { durationText, exactTime, timeOfDay } from '../components/numbers.ts'
 import { useHoveredTime } from '../time-selection/hover.ts'
 import { labelXOf, xOf } from './axis.ts'
-import { useScore } from './context.tsx'
+import { useTimeline } from './context.tsx'
 
 interface Props {
   readonly axisY: number
 }
 
-export const halves = { hovered: 34, shown: 42 } as const
+export const labelHalfWidths = { hovered: 34, shown: 42 } as const
 
-export function Uprights({ axisY }: Props): ReactNode {
-  const { axis, edgeMs, selection } = useScore()
+export function Cursors({ axisY }: Props): ReactNode {
+  const { axis, edgeMs, selection } = useTimeline()
   const { at, from, to } = selection
   const hovered = useHoveredTime()
   const shown = from ?? at
   const middleOf = (atMs: number, half: number) => labelXOf(axis, edgeMs(), atMs, half)
-  const isAtEnd = (atMs: number) => middleOf(atMs, 2 * halves.shown) < xOf(axis, atMs)
+  const isAtEnd = (atMs: number) => middleOf(atMs, 2 * labelHalfWidths.shown) < xOf(axis, atMs)
   /** Whether the hover label would overlap the selection's label. */
   const isNear = (atMs: number) =>
     shown !== undefined &&
-    Math.abs(middleOf(atMs, halves.hovered) - middleOf(shown, halves.shown)) < halves.hovered + halves.shown
+    Math.abs(middleOf(atMs, labelHalfWidths.hovered) - middleOf(shown, labelHalfWidths.shown)) <
+      labelHalfWidths.hovered + labelHalfWidths.shown
   return (
     <div className="pointer-events-none">
       {from !== undefined && to !== undefined && (
@@ -42,7 +43,7 @@ export function Uprights({ axisY }: Props): ReactNode {
       {at !== undefined && from === undefined && (
         <>
           <Line x={xOf(axis, at)} height={axisY} border="border-ink border-l-[1.5px]" />
-          <Tag x={middleOf(at, halves.shown)} y={axisY}>
+          <Tag x={middleOf(at, labelHalfWidths.shown)} y={axisY}>
             {exactTime(at)}
           </Tag>
         </>
@@ -53,7 +54,7 @@ export function Uprights({ axisY }: Props): ReactNode {
           {!isNear(hovered) && (
             <span
               className="absolute -translate-x-1/2 text-ink text-label"
-              style={{ left: middleOf(hovered, halves.hovered), top: axisY + 4 }}
+              style={{ left: middleOf(hovered, labelHalfWidths.hovered), top: axisY + 4 }}
             >
               {axis.windowMs > 60_000 ? timeOfDay(hovered) : exactTime(hovered)}
             </span>

@@ -1,5 +1,5 @@
 import { type ReactNode, useState } from 'react'
-import { clickPixels } from './layout.ts'
+import { clickTolerancePixels } from './layout.ts'
 
 interface Props {
   readonly isOpen: boolean
@@ -22,12 +22,12 @@ export function Edge({ isOpen, open }: Props): ReactNode {
       }}
       onPointerMove={event => {
         event.stopPropagation()
-        if (fromY !== undefined && Math.abs(event.clientY - fromY) > 2 * clickPixels)
+        if (fromY !== undefined && Math.abs(event.clientY - fromY) > 2 * clickTolerancePixels)
           open(event.clientY < fromY)
       }}
       onPointerUp={event => {
         event.stopPropagation()
-        if (fromY !== undefined && Math.abs(event.clientY - fromY) <= clickPixels) open(!isOpen)
+        if (fromY !== undefined && Math.abs(event.clientY - fromY) <= clickTolerancePixels) open(!isOpen)
         setFromY(undefined)
       }}
       onKeyDown={event => {

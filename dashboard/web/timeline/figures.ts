@@ -38,14 +38,19 @@ function read({ chunks, chunkSteps, stepMs }: Chunked, of: Series): FigurePoint[
 /** A sample is written at the end of its second, and read within the next. */
 const lateMs = 3_500
 
-export interface Heard {
+export interface Coverage {
   /** Starts at the first sample. Undefined if there is none. */
   readonly span: Span | undefined
   readonly gaps: readonly Span[]
 }
 
 /** When a node reported metrics. `endMs`: the end of the chart, which may be in the future. */
-export function heardIn(points: readonly FigurePoint[], stepMs: number, nowMs: number, endMs: number): Heard {
+export function coverageOf(
+  points: readonly FigurePoint[],
+  stepMs: number,
+  nowMs: number,
+  endMs: number,
+): Coverage {
   const known = points.filter(({ value }) => value >= 0)
   const [first] = known
   const last = known.at(-1)

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { askedFor } from './asked.ts'
+import { historyQueryFor } from './asked.ts'
 import { stepOf, ticksBetween, xOf, zoomed } from './axis.ts'
-import { curveOf, type FigurePoint, heardIn, lagOf, valueAt } from './figures.ts'
+import { coverageOf, curveOf, type FigurePoint, lagOf, valueAt } from './figures.ts'
 import { layoutOf } from './layout.ts'
-import { groupsInScore, type Lead, movesOf } from './leads.ts'
+import { groupsInTimeline, type Lead, movesOf } from './leads.ts'
 import { inside, without } from './spans.ts'
 
 const span = (fromMs: number, toMs: number) => ({ fromMs, toMs })
@@ -46,7 +46,7 @@ test('of many groups, those whose lead moved last have a line, in the order of t
     ...(toMs !== undefined && { toMs, end: 'died' }),
   })
   const leads = { moved: lead('g7', 50), before: lead('g8', 20) }
-  expect(groupsInScore({ groups, leads })).toEqual(['g0', 'g1', 'g2', 'g3', 'g7', 'g8'])
+  expect(groupsInTimeline({ groups, leads })).toEqual(['g0', 'g1', 'g2', 'g3', 'g7', 'g8'])
 })
 
 describe('the axis', () => {
@@ -73,10 +73,10 @@ describe('the axis', () => {
     [86_400_000, 7_654_321_000],
     [10_000, 7_654_321_000],
   ])('what is asked for covers a window of %i ms', (windowMs, toMs) => {
-    const { from = 0, to = 0 } = askedFor(windowMs, toMs)
+    const { from = 0, to = 0 } = historyQueryFor(windowMs, toMs)
     expect(from).toBeLessThanOrEqual(toMs - windowMs)
     expect(to).toBeGreaterThanOrEqual(toMs)
-    expect(askedFor(windowMs).win).toBeGreaterThan(windowMs)
+    expect(historyQueryFor(windowMs).win).toBeGreaterThan(windowMs)
   })
 })
 
@@ -96,11 +96,11 @@ describe('gaps', () => {
 
   test('a node is heard from its first line on; news may be late by seconds', () => {
     const points = pointsFrom([-1, 4, 4, -1, -1, 4])
-    expect(heardIn(points, 1_000, 8_000, 9_000)).toEqual({
+    expect(coverageOf(points, 1_000, 8_000, 9_000)).toEqual({
       span: span(1_000, 9_000),
       gaps: [span(3_000, 5_000)],
     })
-    expect(heardIn(points, 1_000, 20_000, 30_000).gaps).toContainEqual(span(6_000, 30_000))
+    expect(coverageOf(points, 1_000, 20_000, 30_000).gaps).toContainEqual(span(6_000, 30_000))
     expect(valueAt(points, 1_000, 7_900)).toBe(4)
     expect(valueAt(points, 1_000, 20_000)).toBeUndefined()
     const past = { chunks: { 0: { requests: [4, 4, 4, -1] } }, chunkSteps: 32, stepMs: 1_000 } as never

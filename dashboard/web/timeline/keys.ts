@@ -1,10 +1,10 @@
 import { useKeys } from '../keys/keys.ts'
-import { useScore } from './context.tsx'
+import { useTimeline } from './context.tsx'
 
 const zoomStep = 1.5
 
-export function useScoreKeys(): void {
-  const { past, selection, edgeMs, isFollowing, goLive, zoom } = useScore()
+export function useTimelineKeys(): void {
+  const { past, selection, edgeMs, isFollowing, goLive, zoom } = useTimeline()
   const isLive = selection.isLive && isFollowing
   const shownMs = selection.at ?? selection.from ?? edgeMs()
   const events = Object.values(past?.events ?? {}).map(({ atMs }) => atMs)

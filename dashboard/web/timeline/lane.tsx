@@ -2,7 +2,7 @@
 import type { ReactNode } from 'react'
 import type { PastView } from '../../server/history/past.view.ts'
 import { lookOf } from '../components/groups.tsx'
-import { curveOf, heardIn, pointsOf } from './figures.ts'
+import { coverageOf, curveOf, pointsOf } from './figures.ts'
 import { badHatch, hatch } from './hatch.tsx'
 import type { Lane as Place } from './layout.ts'
 import type { Lead } from './leads.ts'
@@ -32,7 +32,7 @@ export function Lane(props: Props): ReactNode {
   const { past, node, lane, leaderThickness, leads, maxRequests, nowMs, drawn, xOf } = props
   const spanOf = (span: OpenSpan) => clip(drawn, span)
   const points = pointsOf(past, { node })
-  const coverage = heardIn(points, past.stepMs, nowMs, drawn.toMs)
+  const coverage = coverageOf(points, past.stepMs, nowMs, drawn.toMs)
   const downs = Object.values(past.downs).filter(down => down.node === node)
   const off = downs.map(spanOf)
   const gaps = coverage.gaps.flatMap(gap =>

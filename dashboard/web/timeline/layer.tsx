@@ -2,13 +2,13 @@
 import { type ReactNode, useLayoutEffect, useRef } from 'react'
 import { isCalm } from '../components/motion.ts'
 import { xOf } from './axis.ts'
-import { useScore } from './context.tsx'
+import { useTimeline } from './context.tsx'
 
 /** How far the content extends into the future, in window widths. */
 export const reach = 2
 
 export function Layer({ children }: { readonly children: ReactNode }): ReactNode {
-  const { axis, isFollowing, edgeMs } = useScore()
+  const { axis, isFollowing, edgeMs } = useTimeline()
   const place = useRef<HTMLDivElement>(null)
   useLayoutEffect(() => {
     const element = place.current

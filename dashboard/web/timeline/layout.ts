@@ -22,7 +22,7 @@ export interface Lane extends RowBand {
   readonly lines: Readonly<Record<string, number>>
 }
 
-export interface ScoreLayout {
+export interface TimelineLayout {
   readonly isTall: boolean
   readonly height: number
   /** The thickness of a leader's line. */
@@ -40,7 +40,7 @@ export function layoutOf(
   groups: readonly string[],
   isTall: boolean,
   rows: number,
-): ScoreLayout {
+): TimelineLayout {
   const { spread, axis, ...size } = isTall ? sizes.tall : sizes.slim
   const lane = Math.max(sizes.slim.lane, Math.min(size.lane, Math.floor(tallLanes / nodes.length)))
   const lead = lane < sizes.tall.lane ? sizes.slim.lead : size.lead
@@ -66,4 +66,4 @@ export function layoutOf(
   }
 }
 
-export const clickPixels = 3
+export const clickTolerancePixels = 3

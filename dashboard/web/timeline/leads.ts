@@ -14,7 +14,7 @@ export interface Move {
 const maxLines = 6
 
 /** The groups that get a line, in creation order. If there are too many, the latest leader changes take priority. */
-export function groupsInScore({ groups, leads }: Pick<PastView, 'groups' | 'leads'>): readonly string[] {
+export function groupsInTimeline({ groups, leads }: Pick<PastView, 'groups' | 'leads'>): readonly string[] {
   const movedMs = new Map<string, number>()
   for (const { group, toMs } of Object.values(leads)) {
     if (toMs !== undefined) movedMs.set(group, Math.max(toMs, movedMs.get(group) ?? 0))

@@ -2,20 +2,20 @@
 import type { ReactNode } from 'react'
 import { lookOf } from '../components/groups.tsx'
 import { xOf as placeOf } from './axis.ts'
-import { useScore } from './context.tsx'
+import { useTimeline } from './context.tsx'
 import { curveOf, pointsOf, type RowName } from './figures.ts'
 import { type Drawing, Lane } from './lane.tsx'
 import { reach } from './layer.tsx'
-import type { ScoreLayout } from './layout.ts'
-import { groupsInScore, leadsIn, movesOf } from './leads.ts'
+import type { TimelineLayout } from './layout.ts'
+import { groupsInTimeline, leadsIn, movesOf } from './leads.ts'
 
 interface Props {
-  readonly layout: ScoreLayout
+  readonly layout: TimelineLayout
   readonly rows: readonly RowName[]
 }
 
 export function Marks({ layout, rows }: Props): ReactNode {
-  const { axis, past, nowMs, edgeMs } = useScore()
+  const { axis, past, nowMs, edgeMs } = useTimeline()
   if (past === undefined) return null
   const { rightMs, windowMs } = axis
   const drawing: Drawing = {
@@ -24,7 +24,7 @@ export function Marks({ layout, rows }: Props): ReactNode {
     drawn: { fromMs: rightMs - 1.1 * windowMs, toMs: rightMs + reach * windowMs },
     xOf: atMs => Math.round(placeOf(axis, atMs) * 10) / 10,
   }
-  const shown = groupsInScore(past)
+  const shown = groupsInTimeline(past)
   const leads = leadsIn(past).filter(({ group }) => shown.includes(group))
   const loads = Object.keys(past.nodes).flatMap(node => pointsOf(past, { node }).map(({ value }) => value))
   const maxRequests = layout.isTall ? Math.max(5, ...loads) : undefined
@@ -68,7 +68,7 @@ export function Marks({ layout, rows }: Props): ReactNode {
 }
 
 interface MarkProps extends Drawing {
-  readonly layout: ScoreLayout
+  readonly layout: TimelineLayout
 }
 
 function CutMarks({ past, layout, drawn, xOf }: MarkProps): ReactNode {

@@ -2,9 +2,9 @@
 import { type PointerEvent, type ReactNode, useEffect, useRef, useState } from 'react'
 import { useWheel, zoomPerPixel } from '../hooks/wheel.ts'
 import { hoverTime } from '../time-selection/hover.ts'
-import { useScore } from './context.tsx'
+import { useTimeline } from './context.tsx'
 import { Edge } from './edge.tsx'
-import { clickPixels, column, gutter } from './layout.ts'
+import { clickTolerancePixels, column, gutter } from './layout.ts'
 
 interface Props {
   readonly height: number
@@ -14,7 +14,7 @@ interface Props {
 }
 
 export function Plot({ height, isOpen, open, children }: Props): ReactNode {
-  const { axis, setWidth, edgeMs, selection, zoom, move } = useScore()
+  const { axis, setWidth, edgeMs, selection, zoom, move } = useTimeline()
   const place = useRef<HTMLDivElement>(null)
   const [pressedMs, press] = useState<number>()
   const [draggedMs, drag] = useState<number>()
@@ -38,7 +38,7 @@ export function Plot({ height, isOpen, open, children }: Props): ReactNode {
     if (pressedMs !== undefined) {
       const from = Math.round(Math.min(pressedMs, atMs))
       const to = Math.round(Math.max(pressedMs, atMs))
-      const isClick = ((to - from) * axis.width) / axis.windowMs <= clickPixels
+      const isClick = ((to - from) * axis.width) / axis.windowMs <= clickTolerancePixels
       selection.show(isClick ? { at: Math.round(pressedMs) } : { from, to })
     }
     press(undefined)

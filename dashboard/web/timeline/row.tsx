@@ -2,7 +2,7 @@
 import type { ReactNode } from 'react'
 import { createPortal } from 'react-dom'
 import { xOf } from './axis.ts'
-import { useScore } from './context.tsx'
+import { useTimeline } from './context.tsx'
 import { Layer } from './layer.tsx'
 import { column, gutter } from './layout.ts'
 
@@ -14,8 +14,8 @@ interface Props {
   readonly children: (x: (atMs: number) => number) => ReactNode
 }
 
-export function ScoreRow({ height, aside, children }: Props): ReactNode {
-  const { axis, slot } = useScore()
+export function TimelineRow({ height, aside, children }: Props): ReactNode {
+  const { axis, slot } = useTimeline()
   if (slot === null) return null
   return createPortal(
     <div className="relative border-rule border-b" style={{ height }}>

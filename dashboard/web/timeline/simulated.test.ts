@@ -1,12 +1,18 @@
 /** The pictures of simulated runs, with all that goes wrong there, against their recordings. */
-import { type Closeup, type CloseupMessage, closeupOf, messageKinds, nodeOf } from '@synod/cluster/recording'
+import {
+  messageKinds,
+  nodeOf,
+  type SliceMessage,
+  type TimeSlice,
+  timeSliceOf,
+} from '@synod/cluster/recording'
 import { createElement } from 'react'
 import { renderToStaticMarkup } from 'react-dom/server'
 import { describe, expect, test } from 'vitest'
 import { type PastView, past as pastView } from '../../server/history/past.view.ts'
 import { closeup as closeupView } from '../../server/history/time-slice.view.ts'
 import { outlineIn, placedLanes, scaleFor } from '../pages/timeline/drawing.ts'
-import { notationOf, sceneOf } from '../pages/timeline/scene.ts'
+import { laneMarksOf, sceneOf } from '../pages/timeline/scene.ts'
 import { xOf } from './axis.ts'
 import { Lane } from './lane.tsx'
 import { layoutOf } from './layout.ts'
@@ -26,7 +32,7 @@ const width = 1_000
 const precision = 0.1
 
 type Run = Awaited<ReturnType<typeof simulated>>
-type Way = Pick<CloseupMessage, 'type' | 'from' | 'to'>
+type Way = Pick<SliceMessage, 'type' | 'from' | 'to'>
 
 describe('the pictures of a simulated run', () => {
   test.each(runs)('show everything once, where and when it was: %s, seed %i', async (suite, seed) => {
@@ -60,14 +66,14 @@ describe('the pictures of a simulated run', () => {
 })
 
 /** As the page gets it. */
-function closeupIn({ sources }: Run, { fromMs: from, toMs: to }: Span): Promise<Closeup> {
+function closeupIn({ sources }: Run, { fromMs: from, toMs: to }: Span): Promise<TimeSlice> {
   return closeupView.read({ from, to, kinds: [...messageKinds] }, sources)
 }
 
 /** With no message left out. */
-function all({ entries, clocks }: Run, { fromMs, toMs }: Span): Promise<Closeup> {
+function all({ entries, clocks }: Run, { fromMs, toMs }: Span): Promise<TimeSlice> {
   const query = { fromMs, toMs, kinds: new Set(messageKinds), most: Number.POSITIVE_INFINITY }
-  return closeupOf(entries, clocks, { ...query, kindOf: () => 'replication' }, () => Promise.resolve())
+  return timeSliceOf(entries, clocks, { ...query, kindOf: () => 'replication' }, () => Promise.resolve())
 }
 
 /** The messages between nodes that left, and those that could not leave. A record may be there twice. */
@@ -101,10 +107,10 @@ function surplus(messages: readonly Way[], others: readonly Way[]) {
 }
 
 /** Marks of the closeup that are where or when they cannot be. */
-function wrongMarks(closeup: Closeup, past: PastView, span: Span): readonly string[] {
+function wrongMarks(closeup: TimeSlice, past: PastView, span: Span): readonly string[] {
   const placed = placedLanes(past, closeup, Object.keys(past.groups))
   const { xOf } = scaleFor(outlineIn(closeup), [], span, span.fromMs, width)
-  const { arrows, blocks, diamonds } = sceneOf(notationOf(closeup, placed), xOf, span)
+  const { arrows, blocks, diamonds } = sceneOf(laneMarksOf(closeup, placed), xOf, span)
   const lanes = new Set(Object.values(placed.ys))
   const isIn = (fromX: number, toX: number) => toX >= -precision && fromX <= width + precision
   return [
@@ -132,7 +138,13 @@ function wrongLanes(past: PastView, drawn: Span): readonly string[] {
   const { lanes, lead: thick } = layoutOf(Object.keys(past.nodes), Object.keys(past.groups), true, 0)
   const leads = leadsIn(past)
   const axis = { rightMs: drawn.toMs, windowMs: drawn.toMs - drawn.fromMs, width }
-  const drawing = { past, nowMs: past.nowMs, drawn, xOf: (atMs: number) => xOf(axis, atMs), thick }
+  const drawing = {
+    past,
+    nowMs: past.nowMs,
+    drawn,
+    xOf: (atMs: number) => xOf(axis, atMs),
+    leaderThickness: thick,
+  }
   const shown = Object.entries(lanes).flatMap(([node, lane]) => {
     const own = leads.filter(lead => lead.node === node)
     const markup = renderToStaticMarkup(createElement(Lane, { ...drawing, node, lane, leads: own }))

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { PastView } from '../../server/history/past.view.ts'
-import { wordOf } from './state.ts'
+import { nodeLabelAt } from './state.ts'
 
 const lead = (group: string, node: string, fromMs: number, more: object = {}) => ({
   group,
@@ -31,5 +31,5 @@ test.each([
   [480, 'n4', 'read replica', []],
   [600, 'n1', '', ['stock.0']],
 ])('at %i, %s is "%s" and leads %j', (atMs, node, word, leads) => {
-  expect(wordOf(past, node, atMs)).toMatchObject({ word, leads })
+  expect(nodeLabelAt(past, node, atMs)).toMatchObject({ word, leads })
 })

@@ -2,7 +2,7 @@
 import type { PastView } from '../../server/history/past.view.ts'
 import type { OpenSpan } from './spans.ts'
 
-export interface NodeWord {
+export interface NodeLabel {
   /** Empty if the node leads a group. */
   readonly word: string
   readonly isBad: boolean
@@ -22,7 +22,7 @@ const downLabels = {
 } as const
 const orderly: ReadonlySet<string> = new Set(['stopped', 'starting'])
 
-export function wordOf({ nodes, leads, downs, cuts }: PastView, node: string, atMs: number): NodeWord {
+export function nodeLabelAt({ nodes, leads, downs, cuts }: PastView, node: string, atMs: number): NodeLabel {
   const own = Object.values(leads).filter(lead => lead.node === node)
   const led = own.filter(lead => contains(lead, atMs)).map(({ group }) => group)
   const down = Object.values(downs).find(one => one.node === node && contains(one, atMs))

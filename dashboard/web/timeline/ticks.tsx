@@ -2,14 +2,14 @@ import type { ReactNode } from 'react'
 import { timeOfDay } from '../components/numbers.ts'
 import { useHoveredTime } from '../time-selection/hover.ts'
 import { labelXOf, stepOf, ticksBetween, xOf } from './axis.ts'
-import { useScore } from './context.tsx'
-import { halves } from './cursors.tsx'
+import { useTimeline } from './context.tsx'
+import { labelHalfWidths } from './cursors.tsx'
 
 const halfLabelWidth = 28
 
 /** Round times below the lanes. */
 export function Ticks({ y }: { readonly y: number }): ReactNode {
-  const { axis, edgeMs, selection } = useScore()
+  const { axis, edgeMs, selection } = useTimeline()
   const hovered = useHoveredTime()
   const { windowMs, width } = axis
   const toMs = edgeMs()
@@ -18,8 +18,8 @@ export function Ticks({ y }: { readonly y: number }): ReactNode {
   const lastMs = toMs - (halfLabelWidth * windowMs) / width
   // The cursors have their own labels.
   const named = [
-    { atMs: hovered, half: halves.hovered },
-    { atMs: selection.from ?? selection.at, half: halves.shown },
+    { atMs: hovered, half: labelHalfWidths.hovered },
+    { atMs: selection.from ?? selection.at, half: labelHalfWidths.shown },
   ].flatMap(({ atMs, half }) => (atMs === undefined ? [] : [{ x: labelXOf(axis, toMs, atMs, half), half }]))
   const isFree = (atMs: number) =>
     named.every(one => Math.abs(one.x - xOf(axis, atMs)) > one.half + halfLabelWidth)

@@ -4,17 +4,17 @@ import { inDisplayOrder } from '../components/display-order.ts'
 import { useView } from '../feed/index.ts'
 import { useHoveredTime } from '../time-selection/hover.ts'
 import { Column } from './column.tsx'
-import { useScore } from './context.tsx'
-import { Uprights } from './cursors.tsx'
+import { useTimeline } from './context.tsx'
+import { Cursors } from './cursors.tsx'
 import { lagOf, pointsOf, type RowName, valueAt } from './figures.ts'
 import { HatchPatterns } from './hatch.tsx'
-import { useScoreKeys } from './keys.ts'
+import { useTimelineKeys } from './keys.ts'
 import { Layer } from './layer.tsx'
-import { column, gutter, layoutOf, type ScoreLayout } from './layout.ts'
-import { groupsInScore } from './leads.ts'
+import { column, gutter, layoutOf, type TimelineLayout } from './layout.ts'
+import { groupsInTimeline } from './leads.ts'
 import { Marks } from './marks.tsx'
 import { Plot } from './plot.tsx'
-import { wordOf } from './state.ts'
+import { nodeLabelAt } from './state.ts'
 import { Ticks } from './ticks.tsx'
 import { Widths } from './widths.tsx'
 
@@ -24,8 +24,8 @@ const metricRows = 3
 const tallFrom = { width: 1_210, height: 780 }
 
 /** `isTall`: initially expanded, with metric rows. */
-export function Score({ isTall: isWanted }: { readonly isTall: boolean }): ReactNode {
-  const { past, setSlot } = useScore()
+export function Timeline({ isTall: isWanted }: { readonly isTall: boolean }): ReactNode {
+  const { past, setSlot } = useTimeline()
   const isTall = isWanted && window.innerHeight >= tallFrom.height && window.innerWidth >= tallFrom.width
   const [wasTall, setWasTall] = useState(isTall)
   const [isOpen, open] = useState(isTall)
@@ -33,9 +33,9 @@ export function Score({ isTall: isWanted }: { readonly isTall: boolean }): React
     setWasTall(isTall)
     open(isTall)
   }
-  useScoreKeys()
+  useTimelineKeys()
   const nodes = past === undefined ? ['', ' ', '  '] : inDisplayOrder(past.nodes)
-  const groups = past === undefined ? [] : groupsInScore(past)
+  const groups = past === undefined ? [] : groupsInTimeline(past)
   const layout = layoutOf(nodes, groups, isOpen, metricRows)
   return (
     <footer className="relative shrink-0 border-rule border-t bg-paper">
@@ -52,7 +52,7 @@ export function Score({ isTall: isWanted }: { readonly isTall: boolean }): React
   )
 }
 
-function ScrollingLayers({ layout }: { readonly layout: ScoreLayout }): ReactNode {
+function ScrollingLayers({ layout }: { readonly layout: TimelineLayout }): ReactNode {
   const rows = useRows()
   return (
     <>
@@ -63,7 +63,7 @@ function ScrollingLayers({ layout }: { readonly layout: ScoreLayout }): ReactNod
       </div>
       <Layer>
         <Ticks y={layout.axisY} />
-        <Uprights axisY={layout.axisY} />
+        <Cursors axisY={layout.axisY} />
       </Layer>
     </>
   )
@@ -71,7 +71,7 @@ function ScrollingLayers({ layout }: { readonly layout: ScoreLayout }): ReactNod
 
 /** During a failure, the rows show the effect on clients. */
 function useRows(): readonly RowName[] {
-  const { past, edgeMs, selection } = useScore()
+  const { past, edgeMs, selection } = useTimeline()
   const { value: overview } = useView('overview', selection.query)
   if (past === undefined) return []
   const refused = valueAt(pointsOf(past, 'refused'), past.stepMs, edgeMs()) ?? 0
@@ -82,11 +82,11 @@ function useRows(): readonly RowName[] {
 }
 
 /** The fixed parts: node names, and the rules between lanes and rows. */
-function Grid({ layout }: { readonly layout: ScoreLayout }): ReactNode {
-  const { past, edgeMs, problem } = useScore()
+function Grid({ layout }: { readonly layout: TimelineLayout }): ReactNode {
+  const { past, edgeMs, problem } = useTimeline()
   const lanes = Object.entries(layout.lanes)
   const atMs = edgeMs()
-  const isBroken = (node: string) => past !== undefined && wordOf(past, node, atMs).isBad
+  const isBroken = (node: string) => past !== undefined && nodeLabelAt(past, node, atMs).isBad
   const line = (y: number, left: number, right: number) => (
     <div key={y} className="absolute border-rule border-t" style={{ top: y, left, right }} />
   )
@@ -117,8 +117,8 @@ function Grid({ layout }: { readonly layout: ScoreLayout }): ReactNode {
 }
 
 /** The state column, and the line to its left. */
-function Now({ layout }: { readonly layout: ScoreLayout }): ReactNode {
-  const { past, edgeMs, isFollowing, selection, goLive } = useScore()
+function Now({ layout }: { readonly layout: TimelineLayout }): ReactNode {
+  const { past, edgeMs, isFollowing, selection, goLive } = useTimeline()
   const { value: overview } = useView('overview')
   const hovered = useHoveredTime()
   const rows = useRows()

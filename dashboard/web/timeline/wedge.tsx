@@ -2,7 +2,7 @@
 import type { ReactNode } from 'react'
 import { createPortal } from 'react-dom'
 import { xOf } from './axis.ts'
-import { useScore } from './context.tsx'
+import { useTimeline } from './context.tsx'
 import { gutter } from './layout.ts'
 import type { Span } from './spans.ts'
 
@@ -15,7 +15,7 @@ interface Props extends Span {
 }
 
 export function Wedge({ fromMs, toMs, left, width }: Props): ReactNode {
-  const { isFollowing, axis, slot } = useScore()
+  const { isFollowing, axis, slot } = useTimeline()
   const isVisible = fromMs >= axis.rightMs - axis.windowMs && toMs <= axis.rightMs
   // A scrolling timeline has no fixed position to point at.
   if (isFollowing || !isVisible || slot === null) return null

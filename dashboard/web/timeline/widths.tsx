@@ -1,7 +1,7 @@
 /** Selects the width of the timeline's window. */
 import type { ReactNode } from 'react'
 import { durationText } from '../components/numbers.ts'
-import { useScore } from './context.tsx'
+import { useTimeline } from './context.tsx'
 
 const minute = 60_000
 const hour = 60 * minute
@@ -13,7 +13,7 @@ const nameOf = (ms: number) => {
 }
 
 export function Widths(): ReactNode {
-  const { axis, zoom } = useScore()
+  const { axis, zoom } = useTimeline()
   const { windowMs } = axis
   const all = widths.includes(windowMs) ? widths : [...widths, windowMs].sort((one, other) => one - other)
   return (

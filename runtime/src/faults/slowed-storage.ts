@@ -1,7 +1,7 @@
 /** [FT1] A store whose commits end later while its disk is slow. */
 import type { Rows } from '../actor.ts'
 import type { ActorId, NodeId } from '../address.ts'
-import { newestLevel } from '../cluster-version.ts'
+import { newestClusterVersion } from '../cluster-version.ts'
 import type { HostedStateFiles } from '../state-files/state-files.ts'
 import type { CommitResult, Identity, Sighting, Storage, StoreSpace, Write } from '../storage/storage.ts'
 import type { SlowDisk } from './slow-disk.ts'
@@ -78,7 +78,7 @@ export class SlowedStorage implements Storage {
   }
 
   level(): number {
-    return this.#storage.level?.() ?? newestLevel
+    return this.#storage.level?.() ?? newestClusterVersion
   }
 
   raise(level: number): void {

@@ -6,7 +6,7 @@ import { deepFreeze } from './freeze.ts'
 import type { Answer, DeadLetterReason, Envelope } from './ports.ts'
 
 /** The sender address of messages that no actor sent. */
-export const outside = '' as Address
+export const externalSender = '' as Address
 
 export function receive(core: Core, envelope: Envelope): void {
   const { to, from, message, request, trace, cause = 0 } = envelope
@@ -14,20 +14,20 @@ export function receive(core: Core, envelope: Envelope): void {
   core.delivery.cause = cause
   if (!core.delivery.admits(to, message)) {
     if (request === undefined) bury(core, envelope, 'overloaded')
-    else refuse(core, to, request, message, 'overloaded')
+    else rejectRequest(core, to, request, message, 'overloaded')
   } else if (request === undefined) {
     if (!core.delivery.deliver(from, to, message, trace)) bury(core, envelope, 'no such actor')
   } else if (envelope.isReply) complete(core, from, request.id, message as Answer)
   else {
     const reason = core.delivery.request(to, request, message, trace)
-    if (reason !== undefined) refuse(core, to, request, message, reason)
+    if (reason !== undefined) rejectRequest(core, to, request, message, reason)
   }
 }
 
 export function tell(core: Core, to: Address, message: unknown, trace: string | undefined): void {
   if (core.ports.freeze) deepFreeze(message)
   core.delivery.cause = core.ports.recorder?.event ?? 0
-  core.delivery.send(outside, to, message, trace)
+  core.delivery.send(externalSender, to, message, trace)
 }
 
 export function ask(
@@ -48,28 +48,28 @@ export function ask(
   core.delivery.cause = ports.recorder?.event ?? 0
   const request = { node: ports.node, id: requests.open(done, ports.clock().monotonicMs + timeoutMs) }
   const reason = core.delivery.request(to, request, message, trace)
-  if (reason !== undefined) refuse(core, to, request, message, reason)
+  if (reason !== undefined) rejectRequest(core, to, request, message, reason)
 }
 
 /** Notifies the caller that its request will never be handled. */
-export function refuse(
+export function rejectRequest(
   core: Core,
   to: Address,
   request: Request,
   message: unknown,
   reason: DeadLetterReason,
 ): void {
-  bury(core, { to, from: outside, message, request, cause: core.delivery.cause }, reason)
-  recordAnswer(core, to, request)
-  answer(core, to, request, { outcome: 'refused', reason }, undefined)
+  bury(core, { to, from: externalSender, message, request, cause: core.delivery.cause }, reason)
+  recordResponse(core, to, request)
+  respond(core, to, request, { outcome: 'refused', reason }, undefined)
 }
 
 /** Call it during the event that responds, even if the response is held. */
-export function recordAnswer({ ports }: Core, from: Address, request: Request): void {
+export function recordResponse({ ports }: Core, from: Address, request: Request): void {
   if (request.node === ports.node) ports.recorder?.replied(from, request)
 }
 
-export function answer(
+export function respond(
   core: Core,
   from: Address,
   request: Request,
@@ -81,7 +81,7 @@ export function answer(
 }
 
 /** [KN36] The caller need not wait for a response. */
-export function unsent(core: Core, envelope: Envelope, reason: DeadLetterReason): void {
+export function onUnsent(core: Core, envelope: Envelope, reason: DeadLetterReason): void {
   const { from, request, isReply, trace } = envelope
   bury(core, envelope, reason)
   if (request === undefined) return

@@ -59,7 +59,7 @@ export class Kernel {
     const { cells, ports } = this.#core
     if (ports.activate === undefined) return
     for (const id of ports.storage.actors()) {
-      const found = cells.has(id) ? undefined : life.known(this.#core, id)
+      const found = cells.has(id) ? undefined : life.placementOf(this.#core, id)
       if (found !== undefined) this.spawn(found)
     }
   }
@@ -132,7 +132,7 @@ export class Kernel {
 
   /** Called by the host, from within `transmit`, for an envelope that it did not and will not send. */
   unsent(envelope: Envelope, reason: DeadLetterReason): void {
-    exchange.unsent(this.#core, envelope, reason)
+    exchange.onUnsent(this.#core, envelope, reason)
   }
 
   /** The time of the next turn (`monotonicMs`): -Infinity if work is ready, Infinity if the kernel is idle. */

@@ -5,7 +5,7 @@ import { StateCorrupt } from '../state-files/state-files.ts'
 import { DescriptorsExhausted, StorageError } from '../storage/storage.ts'
 import { Cell } from './cell.ts'
 import { bury, type Core } from './core.ts'
-import { refuse } from './external-requests.ts'
+import { rejectRequest } from './external-requests.ts'
 import { detachFiles, withFiles } from './files.ts'
 import { merge } from './merge.ts'
 import { readThrough } from './overlay.ts'
@@ -21,7 +21,7 @@ export function create(core: Core, placement: Placement): Cell {
 
 /** On a message for an unknown actor, the host may create it. It then starts in the next turn. */
 export function activate(core: Core, to: Address, first: unknown): Cell | undefined {
-  const found = known(core, actorOf(to), first)
+  const found = placementOf(core, actorOf(to), first)
   if (found === undefined) return undefined
   const cell = create(core, found)
   core.supervisor.soon(cell)
@@ -29,7 +29,7 @@ export function activate(core: Core, to: Address, first: unknown): Cell | undefi
 }
 
 /** The actor that the host would start under this id; undefined if the host does not know it. */
-export function known(core: Core, id: ActorId, first?: unknown): Placement | undefined {
+export function placementOf(core: Core, id: ActorId, first?: unknown): Placement | undefined {
   const found = core.ports.activate?.(id, first)
   const matchesId = found === undefined || actorId(found.type.type, found.name) === id
   assert(matchesId, `an actor activated for ${id} must have that id`)
@@ -142,7 +142,7 @@ export function stop(core: Core, cell: Cell): void {
   core.observers.delete(cell)
   for (const mailbox of [cell.urgent, cell.mailbox]) {
     for (let event = mailbox.shift(); event !== undefined; event = mailbox.shift()) {
-      if (event.kind === 'request') refuse(core, cell.address, event.request, event.message, 'stopped')
+      if (event.kind === 'request') rejectRequest(core, cell.address, event.request, event.message, 'stopped')
       else if (event.kind === 'message') {
         bury(core, { to: cell.address, from: event.from, message: event.message }, 'stopped')
       }

@@ -3,7 +3,7 @@ import type { Request } from '../actor.ts'
 import type { Address } from '../address.ts'
 import type { Cell } from './cell.ts'
 import type { Core } from './core.ts'
-import { answer, recordAnswer } from './external-requests.ts'
+import { recordResponse, respond } from './external-requests.ts'
 import { mergeStateEffect } from './files.ts'
 import type { Batch } from './gate.ts'
 
@@ -40,9 +40,9 @@ export function reply(
 ): void {
   const awaited = core.gate.awaitedBy(cell)
   const answered = { outcome: 'answered', result } as const
-  recordAnswer(core, cell.address, request)
-  if (awaited === undefined) answer(core, cell.address, request, answered, trace)
-  else hold(core, awaited, result, () => answer(core, cell.address, request, answered, trace))
+  recordResponse(core, cell.address, request)
+  if (awaited === undefined) respond(core, cell.address, request, answered, trace)
+  else hold(core, awaited, result, () => respond(core, cell.address, request, answered, trace))
 }
 
 /** The effect is later counted and recorded as if it had happened now. */

@@ -4,7 +4,7 @@
  */
 import { assert, type Json, type KeyRange, type Outbox, type Request, type SaveOptions } from '../actor.ts'
 import type { Address, NodeId } from '../address.ts'
-import { newestLevel } from '../cluster-version.ts'
+import { newestClusterVersion } from '../cluster-version.ts'
 import type { NodeDelays } from '../delays.ts'
 import type { StateEffect } from '../state-files/state-files.ts'
 import type { Write } from '../storage/storage.ts'
@@ -65,7 +65,7 @@ export class EffectBuffer implements Outbox {
   }
 
   get level(): number {
-    return this.#ports.level?.() ?? newestLevel
+    return this.#ports.level?.() ?? newestClusterVersion
   }
 
   get delays(): NodeDelays | undefined {

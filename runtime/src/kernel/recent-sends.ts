@@ -1,6 +1,6 @@
 /** Suppresses the retransmission of a large message whose previous copy may still be in transit (mesh/SPEC.md, MS51). */
 import { type Address, type NodeId, nodeOf } from '../address.ts'
-import { isLongerThan } from '../encoded-size.ts'
+import { exceedsEncodedSize } from '../encoded-size.ts'
 import type { KernelPorts } from './ports.ts'
 
 /** A smaller message is not worth remembering. */
@@ -23,7 +23,7 @@ export class RecentSends {
   /** Records the message unless it is a duplicate. */
   isDuplicate(from: Address, to: Address, message: unknown, key: string | number): boolean {
     const peer: NodeId = nodeOf(to)
-    if (peer === this.#ports.node || !isLongerThan(minBytes, message)) return false
+    if (peer === this.#ports.node || !exceedsEncodedSize(minBytes, message)) return false
     const id = `${from} ${to} ${key}`
     const nowMs = this.#ports.clock().monotonicMs
     const sentMs = this.#sentMs.get(id)

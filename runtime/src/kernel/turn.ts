@@ -3,7 +3,7 @@ import { Refusal, type TimerEvent } from '../actor.ts'
 import type { Cell, Timer } from './cell.ts'
 import { beginCommit, commitEverything, endCommit, isDiskBusy } from './commits.ts'
 import { type Core, nextTurnAt } from './core.ts'
-import { refuse } from './external-requests.ts'
+import { rejectRequest } from './external-requests.ts'
 import { performStateEffects } from './files.ts'
 import { failed, start } from './lifecycle.ts'
 import type { Mailbox, WaitingEvent } from './mailbox.ts'
@@ -139,7 +139,7 @@ function dispatch(core: Core, cell: Cell, event: WaitingEvent | TimerEvent, trac
   else if (thrown instanceof Refusal) refusedBy(core, cell, event, thrown, trace)
   else {
     failed(core, cell, thrown)
-    if (event.kind === 'request') refuse(core, cell.address, event.request, event.message, 'failed')
+    if (event.kind === 'request') rejectRequest(core, cell.address, event.request, event.message, 'failed')
   }
   recorder?.ended(wrote, thrown !== handled)
   if ((++core.events & (clockEvery - 1)) === 0) readClock(core)

@@ -4,12 +4,12 @@ import { type NodeId, nodeId } from '../address.ts'
 import type { Identity, Sighting } from '../storage/storage.ts'
 import {
   admits,
+  detectDataLoss,
   isIncarnation,
   later,
   observe,
   provesLoss,
   provesLossLater,
-  settle,
   type Wait,
 } from './data-loss-detection.ts'
 
@@ -29,9 +29,9 @@ function ask(
   ownTurn: number,
   answers: readonly (readonly [NodeId, Sighting | undefined])[],
   members: readonly NodeId[] = three,
-  more: Partial<Parameters<typeof settle>[0]> = {},
+  more: Partial<Parameters<typeof detectDataLoss>[0]> = {},
 ) {
-  return settle({
+  return detectDataLoss({
     cluster: 'c',
     node: n1,
     own,

@@ -12,7 +12,7 @@ import type { Identity, Sighting } from '../storage/storage.ts'
 /** Sent in a hello while the store has no identity. */
 export const noIncarnation = ''
 
-export interface StandingInput {
+export interface DataLossInput {
   readonly cluster: string
   readonly node: NodeId
   /** As stored; undefined in a store that was never used. */
@@ -57,7 +57,7 @@ export interface Wait {
   readonly reason?: string
 }
 
-export type Standing =
+export type DataLossResult =
   | { readonly settled: false; readonly wait: Wait }
   | {
       readonly settled: true
@@ -67,7 +67,7 @@ export type Standing =
       readonly identity: Identity
     }
 
-export function settle(input: StandingInput): Standing {
+export function detectDataLoss(input: DataLossInput): DataLossResult {
   const { own, ownTurn, hole, counted, remembering, seen, members, node, lists = [members] } = input
   assert(members.includes(node), 'a node must be one of the members it asks')
   const others = members.filter(member => member !== node)
@@ -97,7 +97,7 @@ function recoveryWait({
   runs,
   groups,
   hole,
-}: StandingInput): Standing | undefined {
+}: DataLossInput): DataLossResult | undefined {
   if (runs === true) return undefined
   const others = (group: readonly NodeId[]) => group.filter(member => member !== node)
   const lacks = (group: readonly NodeId[]) =>
@@ -123,7 +123,7 @@ function waitTo(
   absent: readonly NodeId[],
   forgetful: readonly NodeId[] = [],
   hole?: string,
-): Standing {
+): DataLossResult {
   return { settled: false, wait: { to, missing, absent, forgetful, ...(hole !== undefined && { hole }) } }
 }
 
@@ -192,13 +192,13 @@ export function counterOf(incarnation: string): number {
   return Number(counter)
 }
 
-function nextIdentity(input: StandingInput): Identity {
+function nextIdentity(input: DataLossInput): Identity {
   const counters = input.seen.map(sighting => counterOf(sighting.incarnation))
   if (input.own !== undefined) counters.push(counterOf(input.own.incarnation))
   return newIdentity(input, Math.max(...counters) + 1, true)
 }
 
-function newIdentity(input: StandingInput, counter: number, amnesiac: boolean): Identity {
+function newIdentity(input: DataLossInput, counter: number, amnesiac: boolean): Identity {
   const random = () =>
     Math.floor(input.random() * 36 ** 6)
       .toString(36)

@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { PhiAccrual } from './failure-detector.ts'
+import { FailureDetector } from './failure-detector.ts'
 
 const options = { intervalMs: 200, minDeviationMs: 50, window: 20 }
 
-function heard(...arrivals: number[]): PhiAccrual {
-  const phi = new PhiAccrual(options)
+function heard(...arrivals: number[]): FailureDetector {
+  const phi = new FailureDetector(options)
   for (const at of arrivals) phi.heartbeat(at)
   return phi
 }
@@ -41,7 +41,7 @@ describe('phi-accrual suspicion', () => {
   })
 
   test('[PH3] is 0 for a peer that was never heard', () => {
-    const phi = new PhiAccrual(options)
+    const phi = new FailureDetector(options)
     phi.signOfLife(5)
     expect(phi.phi(1_000_000)).toBe(0)
   })

@@ -5,7 +5,7 @@
  * Unlike in the paper, a logistic curve approximates the tail of the normal distribution, the deviation has a minimum, and
  * any traffic ends the wait, because heartbeats queue behind data under load.
  */
-export interface PhiOptions {
+export interface FailureDetectorOptions {
   /** The expected interval until enough heartbeats have arrived. */
   readonly intervalMs: number
   /** Keeps one late heartbeat of a very regular peer from causing suspicion. */
@@ -17,8 +17,8 @@ export interface PhiOptions {
 /** The upper end of the approximation: a chance of 1 in 10^40. */
 const maxPhi = 40
 
-export class PhiAccrual {
-  readonly #options: PhiOptions
+export class FailureDetector {
+  readonly #options: FailureDetectorOptions
   readonly #intervals: number[] = []
   #next = 0
   #sum = 0
@@ -26,7 +26,7 @@ export class PhiAccrual {
   #lastHeartbeatAt: number | undefined
   #lastActivityAt: number | undefined
 
-  constructor(options: PhiOptions) {
+  constructor(options: FailureDetectorOptions) {
     this.#options = options
   }
 

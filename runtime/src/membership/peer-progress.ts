@@ -3,7 +3,7 @@ import type { NodeId } from '../address.ts'
 import type { Sighting } from '../storage/storage.ts'
 import { admits, later, observe } from './data-loss-detection.ts'
 
-export class Sightings {
+export class PeerProgressTracker {
   readonly #highest: Map<NodeId, Sighting>
   #unsaved = new Map<NodeId, Sighting>()
 
@@ -45,7 +45,7 @@ export class Sightings {
   }
 
   /** Returns each sighting to persist once; undefined if there are none. */
-  takeNews(): ReadonlyMap<NodeId, Sighting> | undefined {
+  takeUnsaved(): ReadonlyMap<NodeId, Sighting> | undefined {
     if (this.#unsaved.size === 0) return undefined
     const unsaved = this.#unsaved
     this.#unsaved = new Map()

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { type NodeId, nodeId } from '../address.ts'
 import type { Sighting } from '../storage/storage.ts'
-import { Sightings } from './peer-progress.ts'
+import { PeerProgressTracker } from './peer-progress.ts'
 import { type Life, type Testimony, Witnesses } from './witnesses.ts'
 
 const [n1, n2, n3, n4] = ['n1', 'n2', 'n3', 'n4'].map(nodeId) as [NodeId, NodeId, NodeId, NodeId]
@@ -136,7 +136,7 @@ describe('sightings of others', () => {
   })
 
   test('[AM14] [AM15] a learnt sighting is hearsay, and never less than the known one', () => {
-    const sightings = new Sightings(new Map([[n3, saw('1-c', 5)]]))
+    const sightings = new PeerProgressTracker(new Map([[n3, saw('1-c', 5)]]))
     const told = new Map([
       [n2, saw('1-b', 3)],
       [n3, saw('1-c', 4)],
@@ -147,21 +147,21 @@ describe('sightings of others', () => {
     ]
     expect([...sightings.learn(told)]).toEqual(learnt)
     expect([...sightings.copy()]).toEqual(learnt)
-    expect(sightings.takeNews()).toBeUndefined()
+    expect(sightings.takeUnsaved()).toBeUndefined()
   })
 
   test('[AM15] hearsay stays until the peer itself claims as much', () => {
-    const sightings = new Sightings(new Map([[n2, hearsay('1-b', 3)]]))
+    const sightings = new PeerProgressTracker(new Map([[n2, hearsay('1-b', 3)]]))
     expect(sightings.claimed(n2, '1-b', 2)).toBe(true)
-    expect(sightings.takeNews()).toBeUndefined()
+    expect(sightings.takeUnsaved()).toBeUndefined()
     expect(sightings.of(n2)).toEqual(hearsay('1-b', 3))
     expect(sightings.claimed(n2, '1-b', 3)).toBe(true)
-    expect(sightings.takeNews()).toEqual(new Map([[n2, saw('1-b', 3)]]))
+    expect(sightings.takeUnsaved()).toEqual(new Map([[n2, saw('1-b', 3)]]))
     expect(sightings.claimed(n2, '1-a', 9)).toBe(false)
   })
 
   test('[AM8] a life that is known only from hearsay ends the lives before it', () => {
-    const sightings = new Sightings(new Map([[n2, hearsay('2-b', 0)]]))
+    const sightings = new PeerProgressTracker(new Map([[n2, hearsay('2-b', 0)]]))
     expect(sightings.claimed(n2, '1-a', 99)).toBe(false)
     expect(sightings.of(n2)).toEqual(hearsay('2-b', 0))
   })

@@ -2,7 +2,7 @@
 import type { NodeId } from '../address.ts'
 import { Refusal } from './close-codes.ts'
 
-export interface Agreement {
+export interface ConfigCheck {
   /** Sent to authenticated peers. Must satisfy `termsFit`. */
   readonly terms: string
   /** Describes the difference and its remedy, if there is one. `theirs` may be from another release. */
@@ -17,7 +17,7 @@ export function termsFit(terms: string): boolean {
 }
 
 /** Throws a `Refusal` if the configurations differ. A peer of an earlier release sends none, and passes. */
-export function demandAgreement(check: Agreement | undefined, peer: NodeId, theirs: unknown): void {
+export function checkPeerConfig(check: ConfigCheck | undefined, peer: NodeId, theirs: unknown): void {
   if (check === undefined || theirs === undefined) return
   if (typeof theirs !== 'string') throw new Refusal('notAFrame', 'the handshake terms are not a string')
   const difference = check.differs(peer, theirs)

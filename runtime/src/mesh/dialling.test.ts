@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { WebSocketServer } from 'ws'
 import { closeCodes } from './close-codes.ts'
 import { connected, listen, makeMesh, n1, n2, quick, until } from './mesh.fixture.ts'
-import { strangerTo } from './unauthorized-peer.fixture.ts'
+import { unauthorizedPeer } from './unauthorized-peer.fixture.ts'
 
 /** Longer than any test runs. */
 const never = 600_000
@@ -41,7 +41,7 @@ test('[MS17] a knock replaces a dial that hangs, but only as often as strangers 
   const mesh = makeMesh('n1', await listen(), { n2: silent }, { limits: { heartbeatMs: never } })
   await until(() => dials === 1, 'n1 dials into silence')
   for (let knocks = 0; knocks < 5; knocks++) {
-    const { closed, sayHello } = await strangerTo(mesh, n2)
+    const { closed, sayHello } = await unauthorizedPeer(mesh, n2)
     sayHello()
     expect((await closed).code).toBe(closeCodes.dialsBack)
   }
@@ -64,7 +64,7 @@ test('[MS17] after a knock, a silent link is replaced, but only by a peer that p
   deaf()
   await until(() => a.reachable.get(n2) === false, 'n1 hears nothing')
   expect(a.link(n2)).toMatchObject({ state: 'connected', links: 1 })
-  const { closed, sayHello } = await strangerTo(a, n2)
+  const { closed, sayHello } = await unauthorizedPeer(a, n2)
   sayHello()
   expect((await closed).code).toBe(closeCodes.dialsBack)
   await until(() => a.link(n2).links === 2 && a.reachable.get(n2) === true, 'connected again')

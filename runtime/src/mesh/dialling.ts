@@ -5,7 +5,7 @@ import { WebSocket } from 'ws'
 import { Backoff } from './backoff.ts'
 import { connect, type Target } from './connect.ts'
 import type { Handshake, Met } from './handshake.ts'
-import { greet } from './handshake-runner.ts'
+import { runHandshake } from './handshake-runner.ts'
 import type { MeshLimits } from './options.ts'
 
 export interface DiallingPorts extends Pick<Target, 'tlsAgent'> {
@@ -55,7 +55,7 @@ export class Dialling {
     })
     socket.on('close', (code, reason) => this.#ended(socket, code, reason.toString('utf8') || why))
     const handshake = this.#ports.handshake()
-    greet(socket, handshake, limits.handshakeMs, met => {
+    runHandshake(socket, handshake, limits.handshakeMs, met => {
       this.#socket = undefined
       clearTimeout(this.#redial)
       this.#backoff.reset()

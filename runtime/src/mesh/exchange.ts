@@ -7,7 +7,7 @@ import type { NodeId } from '../address.ts'
 import type { Refusal } from './close-codes.ts'
 import { connect, type Target } from './connect.ts'
 import { Handshake, type Met, type Party } from './handshake.ts'
-import { greet } from './handshake-runner.ts'
+import { runHandshake } from './handshake-runner.ts'
 import type { MeshLimits } from './options.ts'
 
 export const exchangeQuery = '?exchange'
@@ -57,7 +57,7 @@ export function requestExchange(
   socket.on('open', () => socket.send(handshake.hello()))
   const response = new Promise<ExchangeMessage | undefined>(resolve => {
     socket.on('close', () => resolve(undefined))
-    greet(socket, handshake, handshakeMs, met => {
+    runHandshake(socket, handshake, handshakeMs, met => {
       socket.send(text)
       onMessage(socket, met, message => {
         resolve(message)
@@ -77,7 +77,7 @@ export function acceptExchange(
 ): (refusal: Refusal) => void {
   closeAfter(socket, handshakeMs)
   const handshake = new Handshake(exchangeParty(party), false, name => name as NodeId)
-  return greet(socket, handshake, handshakeMs, met =>
+  return runHandshake(socket, handshake, handshakeMs, met =>
     onMessage(socket, met, request => {
       const response = respond(request)
       if (response === undefined) socket.close()

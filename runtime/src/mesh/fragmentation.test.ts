@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ArrivingPieces, LeavingPieces, type Piece } from './fragmentation.ts'
+import { type Fragment, Fragmenter, Reassembler } from './fragmentation.ts'
 import { FrameError } from './frame-error.ts'
 import { connected, envelope, n1, n2, until } from './mesh.fixture.ts'
 
@@ -26,8 +26,8 @@ test('[MS18] a message above the largest frame arrives whole, and later ones may
 })
 
 test('[MS18] the socket gets one piece at a time, so heartbeats go between them', () => {
-  const written: { piece: Piece; then: (error?: Error) => void }[] = []
-  const leaving = new LeavingPieces(10, (piece, then) => written.push({ piece, then }))
+  const written: { piece: Fragment; then: (error?: Error) => void }[] = []
+  const leaving = new Fragmenter(10, (piece, then) => written.push({ piece, then }))
   leaving.add(new Uint8Array(25))
   leaving.add(new Uint8Array(5))
   for (let at = 0; at < 4; at++) {
@@ -45,23 +45,23 @@ test('[MS18] the socket gets one piece at a time, so heartbeats go between them'
 
 test('[MS18] when a link breaks, its unfinished message is lost', () => {
   const written: ((error?: Error) => void)[] = []
-  const leaving = new LeavingPieces(10, (_, then) => written.push(then))
+  const leaving = new Fragmenter(10, (_, then) => written.push(then))
   leaving.add(new Uint8Array(25))
   leaving.add(new Uint8Array(5))
   written[0]?.(new Error('closed'))
   expect([written.length, leaving.bytes]).toEqual([1, 0])
-  const arriving = new ArrivingPieces(100)
+  const arriving = new Reassembler(100)
   expect(() => arriving.add({ at: 10, of: 25, bytes: new Uint8Array(10) })).toThrow(FrameError)
 })
 
 test('[MS18] a piece is refused if it does not follow the previous one, or if its message is too long', () => {
   const piece = (at: number, of: number, length = 10) => ({ at, of, bytes: new Uint8Array(length) })
   for (const wrong of [piece(20, 30), piece(0, 101), piece(10, 31), piece(10, 30, 21)]) {
-    const arriving = new ArrivingPieces(100)
+    const arriving = new Reassembler(100)
     expect(arriving.add(piece(0, 30))).toBeUndefined()
     expect(() => arriving.add(wrong)).toThrow(FrameError)
   }
-  const arriving = new ArrivingPieces(100)
+  const arriving = new Reassembler(100)
   arriving.add(piece(0, 30))
   expect(arriving.add(piece(0, 10))).toHaveLength(10)
 })

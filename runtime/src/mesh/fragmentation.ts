@@ -1,7 +1,7 @@
 /** [MS18] Fragments oversized messages. One fragment is written at a time, so heartbeats and other messages interleave. */
 import { FrameError } from './frame-error.ts'
 
-export interface Piece {
+export interface Fragment {
   /** The fragment's offset, and the length of the whole message. */
   readonly at: number
   readonly of: number
@@ -9,9 +9,9 @@ export interface Piece {
 }
 
 /** Must call `written` asynchronously. */
-type WriteFragment = (fragment: Piece, written: (error?: Error | null) => void) => void
+type WriteFragment = (fragment: Fragment, written: (error?: Error | null) => void) => void
 
-export class LeavingPieces {
+export class Fragmenter {
   readonly #fragmentBytes: number
   readonly #write: WriteFragment
   #messages: Uint8Array[] = []
@@ -56,7 +56,7 @@ export class LeavingPieces {
   }
 }
 
-export class ArrivingPieces {
+export class Reassembler {
   readonly #maxBytes: number
   #message: Uint8Array | undefined
   #length = 0
@@ -70,7 +70,7 @@ export class ArrivingPieces {
   }
 
   /** Returns the whole message with its last fragment. Throws `FrameError`. */
-  add({ at, of, bytes }: Piece): Uint8Array | undefined {
+  add({ at, of, bytes }: Fragment): Uint8Array | undefined {
     if (of > this.#maxBytes) {
       throw new FrameError(`a message of ${of} bytes; at most ${this.#maxBytes} are allowed`)
     }

@@ -10,7 +10,7 @@ import { decodeReceived, encode } from '../codec.ts'
 import type { Envelope } from '../kernel/ports.ts'
 import { isIncarnation, noIncarnation } from '../membership/data-loss-detection.ts'
 import { type Arriving, readEnvelopes } from './envelope.ts'
-import type { Piece } from './fragmentation.ts'
+import type { Fragment } from './fragmentation.ts'
 import { FrameError, isCount } from './frame-error.ts'
 
 export interface Claim {
@@ -38,7 +38,7 @@ export interface HeartbeatFrame extends Claim {
 export type PingPurpose = (typeof pingPurposes)[number]
 const pingPurposes = ['heartbeat', 'suspicion', 'probe'] as const
 
-export interface PieceFrame extends Claim, Piece {
+export interface PieceFrame extends Claim, Fragment {
   readonly kind: 'piece'
 }
 
@@ -91,7 +91,7 @@ export function encodePong({ incarnation, turn }: Claim, stampMs: number, wallMs
   return encode([pongKind, incarnation, turn, stampMs, wallMs])
 }
 
-export function encodePiece(claim: Claim, { at, of, bytes }: Piece): Uint8Array {
+export function encodePiece(claim: Claim, { at, of, bytes }: Fragment): Uint8Array {
   return encode([pieceKind, claim.incarnation, claim.turn, at, of, bytes])
 }
 

@@ -4,7 +4,7 @@ import { WebSocket } from 'ws'
 import { nodeId } from '../address.ts'
 import { closeCodes } from './close-codes.ts'
 import { accepterAlone, listen, type MeshChanges, makeMesh, n1, n2, pair, until } from './mesh.fixture.ts'
-import { strangerTo } from './unauthorized-peer.fixture.ts'
+import { unauthorizedPeer } from './unauthorized-peer.fixture.ts'
 
 test.each<[string, MeshChanges, number, string]>([
   ['a wrong secret', { secret: 'other' }, closeCodes.badSecret, 'wrong cluster secret'],
@@ -53,17 +53,17 @@ test.each<[string, (socket: WebSocket) => void, number]>([
   ['more than the largest frame', socket => socket.send('x'.repeat(3_000)), closeCodes.tooBig],
 ])('[MS6] %s instead of a hello closes that link only', async (what, speak, code) => {
   const mesh = await accepterAlone(what.startsWith('more') ? { maxPayloadBytes: 2_000 } : {})
-  const { socket, closed } = await strangerTo(mesh)
+  const { socket, closed } = await unauthorizedPeer(mesh)
   speak(socket)
   expect((await closed).code).toBe(code)
-  const good = await strangerTo(mesh)
+  const good = await unauthorizedPeer(mesh)
   await good.shakeHands()
   await until(() => mesh.reachable.get(n1) === true, 'the mesh goes on')
 })
 
 test('[MS6] a silent connection is closed after the deadline', async () => {
   const mesh = await accepterAlone({ handshakeMs: 20 })
-  const { closed } = await strangerTo(mesh)
+  const { closed } = await unauthorizedPeer(mesh)
   const { code, reason } = await closed
   expect(code).toBe(closeCodes.tooSlow)
   expect(reason).toContain('no handshake within 20 ms')
@@ -71,11 +71,11 @@ test('[MS6] a silent connection is closed after the deadline', async () => {
 
 test('[MS6] silent connections cannot keep a member out: beyond the limit, the oldest is closed', async () => {
   const mesh = await accepterAlone({ handshakes: 2 })
-  const silent = [await strangerTo(mesh), await strangerTo(mesh), await strangerTo(mesh)]
+  const silent = [await unauthorizedPeer(mesh), await unauthorizedPeer(mesh), await unauthorizedPeer(mesh)]
   const { code, reason } = (await silent[0]?.closed) ?? {}
   expect(code).toBe(closeCodes.tooSlow)
   expect(reason).toContain('too many unfinished handshakes')
-  const good = await strangerTo(mesh)
+  const good = await unauthorizedPeer(mesh)
   await good.shakeHands()
   await until(() => mesh.reachable.get(n1) === true, 'the member is in')
   expect(silent[2]?.socket.readyState).toBe(WebSocket.OPEN)

@@ -9,7 +9,7 @@ const maxMessageBytes = 16_384
 const closeTimeoutMs = 1_000
 
 /** Calls `onDone` at most once, before any other message is read. A failure closes the socket. Returns an abort function. */
-export function greet(
+export function runHandshake(
   socket: WebSocket,
   handshake: Handshake,
   deadlineMs: number,

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { type NodeId, nodeId } from '../address.ts'
 import type { Testimony } from '../membership/witnesses.ts'
 import { type CloseName, Refusal } from './close-codes.ts'
-import type { Agreement } from './config-check.ts'
+import type { ConfigCheck } from './config-check.ts'
 import { Handshake, type Met, type Party, wireVersion } from './handshake.ts'
 
 const n1 = nodeId('n1')
@@ -213,7 +213,7 @@ describe('the handshake', () => {
     for (const text of play(party(n1), party(n2)).said) expect(text).not.toContain('correct horse')
   })
 
-  const terms = (own: string): Agreement => ({
+  const terms = (own: string): ConfigCheck => ({
     terms: own,
     differs: (peer, theirs) => (theirs === own ? undefined : `make ${peer} say ${own}, not ${theirs}`),
   })

@@ -12,10 +12,10 @@ import type { NodeId } from '../address.ts'
 import { isIncarnation, noIncarnation } from '../membership/data-loss-detection.ts'
 import type { Testimony, WitnessLists } from '../membership/witnesses.ts'
 import { numbersEnd } from '../recorder/format/layout.ts'
-import { fieldsOf, type SightingFields, sightingOf } from '../storage/peer-progress-format.ts'
+import { decodeProgress, encodeProgress, type PeerProgressFields } from '../storage/peer-progress-format.ts'
 import type { Sighting } from '../storage/storage.ts'
 import { Refusal } from './close-codes.ts'
-import { type Agreement, demandAgreement } from './config-check.ts'
+import { type ConfigCheck, checkPeerConfig } from './config-check.ts'
 import type { Claim } from './frame.ts'
 import { isCount } from './frame-error.ts'
 
@@ -34,7 +34,7 @@ export interface Party {
   testimony(): Testimony
   /** 16 random bytes in hex. */
   nonce(): string
-  readonly agreement?: Agreement | undefined
+  readonly agreement?: ConfigCheck | undefined
   /** Random; distinguishes this process from others with the same node name. */
   readonly process?: string | undefined
   /** Whether another process holds the link of this name (MS31). */
@@ -142,7 +142,7 @@ export class Handshake {
   #onWelcome(message: Fields): HandshakeStep {
     this.#demandProof(message)
     this.proved = this.#peer()
-    demandAgreement(this.#party.agreement, this.#peer(), message.terms)
+    checkPeerConfig(this.#party.agreement, this.#peer(), message.terms)
     this.#phase = 'done'
     return {
       say: JSON.stringify({ type: 'ready', ...this.#told() }),
@@ -151,7 +151,7 @@ export class Handshake {
   }
 
   #onReady(message: Fields): HandshakeStep {
-    demandAgreement(this.#party.agreement, this.#peer(), message.terms)
+    checkPeerConfig(this.#party.agreement, this.#peer(), message.terms)
     this.#phase = 'done'
     return { met: this.#met(message) }
   }
@@ -214,7 +214,7 @@ export class Handshake {
   /** Told to members only. */
   #told(): Fields {
     const { settled, sightings, asked } = this.#party.testimony()
-    const seen = [...sightings].map(([node, sighting]) => [node, ...fieldsOf(sighting)])
+    const seen = [...sightings].map(([node, sighting]) => [node, ...encodeProgress(sighting)])
     const { agreement } = this.#party
     return { settled, seen, ...(asked && { asked }), ...(agreement && { terms: agreement.terms }) }
   }
@@ -286,8 +286,8 @@ function sightingIn(value: unknown): readonly [NodeId, Sighting] {
     const [node, incarnation, turn, hearsay] = value as unknown[]
     const isSighting = typeof incarnation === 'string' && isIncarnation(incarnation) && isCount(turn)
     if (typeof node === 'string' && isSighting && (hearsay === undefined || hearsay === true)) {
-      const fields: SightingFields = hearsay ? [incarnation, turn, true] : [incarnation, turn]
-      return [node as NodeId, sightingOf(fields)]
+      const fields: PeerProgressFields = hearsay ? [incarnation, turn, true] : [incarnation, turn]
+      return [node as NodeId, decodeProgress(fields)]
     }
   }
   throw new Refusal('notAFrame', 'not a sighting')

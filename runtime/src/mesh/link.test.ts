@@ -4,7 +4,7 @@ import { nodeId } from '../address.ts'
 import { closeCodes } from './close-codes.ts'
 import { encodeEnvelopes } from './frame.ts'
 import { accepterAlone, connected, envelope, n1, n2, until } from './mesh.fixture.ts'
-import { strangerTo } from './unauthorized-peer.fixture.ts'
+import { unauthorizedPeer } from './unauthorized-peer.fixture.ts'
 
 test.each<[string, (socket: WebSocket) => void, number]>([
   ['bytes that are no frame', socket => socket.send(Buffer.from([0xff, 1, 2])), closeCodes.notAFrame],
@@ -18,14 +18,14 @@ test.each<[string, (socket: WebSocket) => void, number]>([
   ],
 ])('[MS9] %s closes that link with its code, never the node', async (_, speak, code) => {
   const mesh = await accepterAlone({ maxPayloadBytes: 20_000 })
-  const peer = await strangerTo(mesh)
+  const peer = await unauthorizedPeer(mesh)
   await peer.shakeHands()
   await until(() => mesh.reachable.get(n1) === true, 'connected')
   speak(peer.socket)
   expect((await peer.closed).code).toBe(code)
   await until(() => mesh.reachable.get(n1) === false, 'link gone')
   expect(mesh.received).toEqual([])
-  const good = await strangerTo(mesh)
+  const good = await unauthorizedPeer(mesh)
   await good.shakeHands()
   good.socket.send(encodeEnvelopes({ incarnation: '1-x', turn: 0 }, [envelope(n1, n2, 'fine')]))
   await until(() => mesh.received.length === 1, 'the mesh goes on')
@@ -48,7 +48,7 @@ test('[MS10] messages of an older life are dropped', async () => {
 
 test('[MS11] the queue for a peer that does not read is bounded, and dropped messages are counted', async () => {
   const mesh = await accepterAlone({ queueBytes: 200_000 })
-  const peer = await strangerTo(mesh)
+  const peer = await unauthorizedPeer(mesh)
   await peer.shakeHands()
   await until(() => mesh.reachable.get(n1) === true, 'connected')
   peer.socket.pause()
@@ -67,7 +67,7 @@ test('[MS11] the queue for a peer that does not read is bounded, and dropped mes
 
 test('[MS11] so is the queue when a turn brings many large messages at once', async () => {
   const mesh = await accepterAlone({ queueBytes: 200_000, maxPayloadBytes: 500_000 })
-  const peer = await strangerTo(mesh)
+  const peer = await unauthorizedPeer(mesh)
   await peer.shakeHands()
   await until(() => mesh.reachable.get(n1) === true, 'connected')
   peer.socket.pause()

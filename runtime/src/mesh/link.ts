@@ -6,13 +6,13 @@ import type { RawData, WebSocket } from 'ws'
 import type { NodeId } from '../address.ts'
 import { encode, encodeUnshared } from '../codec.ts'
 import { freeDisposables } from '../disposable.ts'
-import { isLongerThan } from '../encoded-size.ts'
+import { exceedsEncodedSize } from '../encoded-size.ts'
 import type { Envelope } from '../kernel/ports.ts'
 import { position } from '../recorder/format/layout.ts'
 import { type CloseName, closeCodes, reasonText } from './close-codes.ts'
 import { transports } from './connect.ts'
 import type { Arriving } from './envelope.ts'
-import { ArrivingPieces, LeavingPieces } from './fragmentation.ts'
+import { Fragmenter, Reassembler } from './fragmentation.ts'
 import {
   type Claim,
   decodeFrame,
@@ -62,8 +62,8 @@ export class Link {
   readonly #limits: MeshLimits
   readonly #traffic: Traffic
   readonly #receive: (frame: MeshFrame) => void
-  readonly #leaving: LeavingPieces
-  readonly #arriving: ArrivingPieces
+  readonly #leaving: Fragmenter
+  readonly #arriving: Reassembler
   readonly #reads = new SocketReads()
   /** The positions of the next message in either direction, for recordings. */
   readonly #next: { sent: number; received: number }
@@ -87,10 +87,10 @@ export class Link {
     this.#limits = limits
     this.#traffic = traffic
     this.#receive = receive
-    this.#leaving = new LeavingPieces(limits.frameBytes, (piece, written) =>
+    this.#leaving = new Fragmenter(limits.frameBytes, (piece, written) =>
       this.#write(encodePiece(ports.claim(), piece), written),
     )
-    this.#arriving = new ArrivingPieces(limits.messageBytes)
+    this.#arriving = new Reassembler(limits.messageBytes)
     this.lastHeardAt = ports.monotonicMs()
     // Runs before the listener of the WebSocket, which emits the frames that these bytes complete.
     transports.get(socket)?.prependListener('data', (read: Buffer) => {
@@ -220,7 +220,7 @@ export class Link {
    * answer sends them again and again.
    */
   #withoutLong(envelopes: readonly Envelope[]): readonly Envelope[] {
-    const isLong = ({ message }: Envelope) => isLongerThan(this.#limits.maxPayloadBytes, message)
+    const isLong = ({ message }: Envelope) => exceedsEncodedSize(this.#limits.maxPayloadBytes, message)
     const long = envelopes.filter(isLong)
     if (long.length === 0) return envelopes
     this.#drop(long, 'unreachable')
@@ -284,7 +284,7 @@ function divided(part: readonly Envelope[], bytes: number): (readonly Envelope[]
   const parts: Envelope[][] = []
   let others: Envelope[] | undefined
   for (const envelope of part) {
-    if (isLongerThan(bytes, envelope.message)) {
+    if (exceedsEncodedSize(bytes, envelope.message)) {
       parts.push([envelope])
       others = undefined
     } else if (others === undefined) {

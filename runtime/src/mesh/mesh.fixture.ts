@@ -5,7 +5,7 @@ import { onTestFinished } from 'vitest'
 import { type Address, type NodeId, nodeId } from '../address.ts'
 import { FaultPlane } from '../faults/plane.ts'
 import type { Envelope } from '../kernel/ports.ts'
-import { Sightings } from '../membership/peer-progress.ts'
+import { PeerProgressTracker } from '../membership/peer-progress.ts'
 import type { Met } from './handshake.ts'
 import { Mesh } from './mesh.ts'
 import type { LinkStatus, Lost, MeshLimits, MeshPorts } from './options.ts'
@@ -57,7 +57,7 @@ export function makeMesh(
   { limits, ...changes }: MeshChanges = {},
 ): TestMesh {
   const node = nodeId(name)
-  const sightings = new Sightings(new Map())
+  const sightings = new PeerProgressTracker(new Map())
   const faults = new FaultPlane()
   const test = {
     received: [] as TestMesh['received'],

@@ -14,7 +14,7 @@ import {
   pair,
   until,
 } from './mesh.fixture.ts'
-import { strangerTo } from './unauthorized-peer.fixture.ts'
+import { unauthorizedPeer } from './unauthorized-peer.fixture.ts'
 
 test('[MS1] there is one link for each pair, dialled by the smaller id', async () => {
   const [a, b] = await connected()
@@ -27,7 +27,7 @@ test('[MS1] there is one link for each pair, dialled by the smaller id', async (
 
 test('[MS1] a node does not accept a link that it should dial itself', async () => {
   const mesh = makeMesh('n1', await listen(), { n2: 1 })
-  const { closed, sayHello } = await strangerTo(mesh, n2)
+  const { closed, sayHello } = await unauthorizedPeer(mesh, n2)
   sayHello()
   expect((await closed).code).toBe(closeCodes.dialsBack)
 })
@@ -111,9 +111,9 @@ test('[MS13] links come back after a connection broke without a close message', 
 
 test('[MS14] a newer link of the same peer replaces the older one', async () => {
   const mesh = await accepterAlone()
-  const first = await strangerTo(mesh)
+  const first = await unauthorizedPeer(mesh)
   await first.shakeHands()
-  const second = await strangerTo(mesh)
+  const second = await unauthorizedPeer(mesh)
   await second.shakeHands()
   const { code, reason } = await first.closed
   expect(code).toBe(closeCodes.replaced)

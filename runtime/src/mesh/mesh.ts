@@ -16,7 +16,7 @@ import { termsFit } from './config-check.ts'
 import { transports } from './connect.ts'
 import { acceptExchange, type ExchangeMessage, exchangeQuery, requestExchange } from './exchange.ts'
 import { Handshake, type Party } from './handshake.ts'
-import { greet } from './handshake-runner.ts'
+import { runHandshake } from './handshake-runner.ts'
 import {
   defaultMeshLimits,
   type LinkStatus,
@@ -197,7 +197,7 @@ export class Mesh {
       if (code === closeCodes.disagree)
         this.#dialler(handshake.proved ?? '')?.disagrees(reason.toString('utf8'))
     })
-    const breakOff = greet(socket, handshake, this.#limits.handshakeMs, met => {
+    const breakOff = runHandshake(socket, handshake, this.#limits.handshakeMs, met => {
       this.#greeting.delete(socket)
       const peer = this.#peers.get(met.peer)
       // [MS25] If both ends dialled at once, both keep the link of the smaller id.

@@ -7,7 +7,7 @@ import type { FaultPlane } from '../faults/plane.ts'
 import type { DeadLetterReason, Envelope } from '../kernel/ports.ts'
 import type { Testimony } from '../membership/witnesses.ts'
 import type { Recorder } from '../recorder/recorder.ts'
-import type { Agreement } from './config-check.ts'
+import type { ConfigCheck } from './config-check.ts'
 import type { ExchangeMessage } from './exchange.ts'
 import type { Claim } from './frame.ts'
 import type { Met } from './handshake.ts'
@@ -109,7 +109,7 @@ export interface MeshPorts {
   /** Reachable means connected and not suspect. */
   reachable(peer: NodeId, reachable: boolean): void
   /** No link comes up to a peer with different terms. */
-  readonly agreement?: Agreement | undefined
+  readonly agreement?: ConfigCheck | undefined
   readonly faults: FaultPlane | undefined
   readonly recorder?: Recorder | undefined
   /** Links that come up and go down, for readers. */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { closeCodes } from './close-codes.ts'
 import { accepterAlone, connected, cut, envelope, makeMesh, n1, n2, pair, until } from './mesh.fixture.ts'
-import { strangerTo } from './unauthorized-peer.fixture.ts'
+import { unauthorizedPeer } from './unauthorized-peer.fixture.ts'
 
 test('[MS12] heartbeats measure the round trip', async () => {
   const [a, b] = await connected()
@@ -87,7 +87,7 @@ test('[MS15] no link is accepted across a cut that only the accepting side knows
 
 test('[MS12] a link that carries nothing is closed and dialled again', async () => {
   const mesh = await accepterAlone({ silenceMs: 50 })
-  const peer = await strangerTo(mesh)
+  const peer = await unauthorizedPeer(mesh)
   await peer.shakeHands()
   const { code, reason } = await peer.closed
   expect(code).toBe(closeCodes.silent)

@@ -6,7 +6,7 @@
 import type { WebSocket } from 'ws'
 import type { NodeId } from '../address.ts'
 import type { Envelope } from '../kernel/ports.ts'
-import { PhiAccrual } from '../membership/failure-detector.ts'
+import { FailureDetector } from '../membership/failure-detector.ts'
 import { closeCodes, closeName, Refusal } from './close-codes.ts'
 import { isTlsFailure } from './connect.ts'
 import { Dialling } from './dialling.ts'
@@ -45,7 +45,7 @@ export class Peer {
   /** The process at the other end of the link. */
   #process: string | undefined
   #links = 0
-  #phi: PhiAccrual
+  #phi: FailureDetector
   #reachable = false
   #lastClose: string | undefined
   #stopped = false
@@ -347,9 +347,9 @@ export class Peer {
     this.#ports.reachable(this.id, reachable)
   }
 
-  #freshPhi(): PhiAccrual {
+  #freshPhi(): FailureDetector {
     const { heartbeatMs } = this.#limits
-    return new PhiAccrual({ intervalMs: heartbeatMs, minDeviationMs: heartbeatMs / 2, window: 100 })
+    return new FailureDetector({ intervalMs: heartbeatMs, minDeviationMs: heartbeatMs / 2, window: 100 })
   }
 }
 

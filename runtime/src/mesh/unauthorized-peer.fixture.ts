@@ -6,7 +6,7 @@ import { Handshake } from './handshake.ts'
 import { n1, type TestMesh } from './mesh.fixture.ts'
 
 /** Connects without sending anything. The socket is terminated when the test ends. */
-export async function strangerTo(mesh: TestMesh, node = n1) {
+export async function unauthorizedPeer(mesh: TestMesh, node = n1) {
   const socket = new WebSocket(`ws://127.0.0.1:${mesh.port}/mesh`, { perMessageDeflate: false })
   const closed = new Promise<{ code: number; reason: string }>(resolve =>
     socket.once('close', (code, reason) => resolve({ code, reason: reason.toString() })),

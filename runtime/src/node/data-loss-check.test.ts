@@ -5,7 +5,7 @@ import type { Testimony } from '../membership/witnesses.ts'
 import type { Met } from '../mesh/handshake.ts'
 import { MemoryStorage } from '../storage/memory.ts'
 import type { Sighting } from '../storage/storage.ts'
-import { MemoryCheck } from './data-loss-check.ts'
+import { DataLossCheck } from './data-loss-check.ts'
 
 const n1 = nodeId('n1')
 const n2 = nodeId('n2')
@@ -42,7 +42,7 @@ function asking() {
   const storage = new MemoryStorage()
   storage.setIdentity({ cluster: 'test', node: n1, incarnation: '1-a', amnesiac: false })
   write(storage)
-  return { storage, check: new MemoryCheck(options, storage) }
+  return { storage, check: new DataLossCheck(options, storage) }
 }
 
 /** A node that settled on its stored turn of 1, with n3 not asked yet. */
@@ -53,7 +53,7 @@ function settled() {
   return { storage, check }
 }
 
-function flush(check: MemoryCheck, storage: MemoryStorage): void {
+function flush(check: DataLossCheck, storage: MemoryStorage): void {
   const sightings = check.takeSightings(false)
   if (sightings !== undefined) storage.commit(storage.turn() + 1, [], sightings)
 }

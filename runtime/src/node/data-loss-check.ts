@@ -1,21 +1,21 @@
 /** Data loss detection on a production node (../membership/SPEC.md): exchanges progress with peers, and stores the result. */
 import { type NodeId, nodeId } from '../address.ts'
 import {
+  type DataLossResult,
+  detectDataLoss,
   noIncarnation,
   provesLossLater,
-  type Standing,
-  settle,
   type Wait,
 } from '../membership/data-loss-detection.ts'
-import { Sightings } from '../membership/peer-progress.ts'
+import { PeerProgressTracker } from '../membership/peer-progress.ts'
 import { type Life, type Testimony, Witnesses, type WitnessLists } from '../membership/witnesses.ts'
 import type { Claim } from '../mesh/frame.ts'
 import type { Met } from '../mesh/handshake.ts'
 import type { Identity, Sighting, Storage } from '../storage/storage.ts'
 import type { NodeOptions } from './options.ts'
 
-export class MemoryCheck {
-  readonly sightings: Sightings
+export class DataLossCheck {
+  readonly sightings: PeerProgressTracker
   readonly #options: NodeOptions
   readonly #storage: Storage
   /** The latest known, locally or from a peer. */
@@ -37,7 +37,7 @@ export class MemoryCheck {
     this.#lists = { epoch: 0, lists: [options.members.map(member => nodeId(member.id))] }
     this.#bootTurn = storage.turn()
     this.#identity = storage.identity()
-    this.sightings = new Sightings(storage.sightings())
+    this.sightings = new PeerProgressTracker(storage.sightings())
     this.#witnesses = new Witnesses(options.node)
   }
 
@@ -89,12 +89,12 @@ export class MemoryCheck {
   }
 
   /** Tries to settle. If it succeeds, the identity is durable. */
-  settle(): Standing {
+  settle(): DataLossResult {
     const { cluster, node, groups, begin } = this.#options
     const lists = this.#latestLists().lists.map(list => [...new Set([...list, node])])
     const result =
       this.#initialize() ??
-      settle({
+      detectDataLoss({
         cluster,
         node,
         own: this.#identity,
@@ -121,7 +121,7 @@ export class MemoryCheck {
   }
 
   /** Lets the host fill an empty store, which then counts as found on the disk. Returns a result if the node must wait. */
-  #initialize(): Standing | undefined {
+  #initialize(): DataLossResult | undefined {
     if (this.#identity !== undefined) return undefined
     const reason = this.#options.initialize?.({
       storage: this.#storage,
@@ -159,7 +159,7 @@ export class MemoryCheck {
 
   /** The sightings for the commit that begins now (AM8). None before the node has settled (AM16). */
   takeSightings(hasRows: boolean): ReadonlyMap<NodeId, Sighting> | undefined {
-    const unsaved = this.#settled ? this.sightings.takeNews() : undefined
+    const unsaved = this.#settled ? this.sightings.takeUnsaved() : undefined
     if (unsaved !== undefined && !hasRows)
       this.#unclaimed = { turn: this.#storage.turn() + 1, claimed: this.claim().turn }
     return unsaved

@@ -3,19 +3,19 @@ import type { NodeId } from '../address.ts'
 import type { FaultPlane } from '../faults/plane.ts'
 import { type Envelope, messageType } from '../kernel/ports.ts'
 
-export interface InboxPorts {
+export interface FaultFilterPorts {
   readonly node: NodeId
   readonly faults: FaultPlane | undefined
   monotonicMs(): number
   receive(peer: NodeId, envelopes: readonly Envelope[]): void
-  taken(envelope: Envelope): void
+  dropped(envelope: Envelope): void
 }
 
-export class Inbox {
-  readonly #ports: InboxPorts
+export class FaultFilter {
+  readonly #ports: FaultFilterPorts
   readonly #delayed = new Set<NodeJS.Timeout>()
 
-  constructor(ports: InboxPorts) {
+  constructor(ports: FaultFilterPorts) {
     this.#ports = ports
   }
 
@@ -35,7 +35,7 @@ export class Inbox {
     const undelayed: Envelope[] = []
     for (const envelope of envelopes) {
       const decision = faults.decide(peer, this.#ports.node, messageType(envelope), nowMs)
-      if (decision.drop) this.#ports.taken(envelope)
+      if (decision.drop) this.#ports.dropped(envelope)
       for (const delayMs of decision.delaysMs) {
         if (delayMs > 0) this.#delay(peer, envelope, delayMs)
         else undelayed.push(envelope)

@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Json } from '../actor.ts'
 import { type Address, type NodeId, nodeId, nodeOf } from '../address.ts'
-import { newestLevel, oldestLevel } from '../cluster-version.ts'
+import { newestClusterVersion, oldestClusterVersion } from '../cluster-version.ts'
 import type { CrashRule } from '../faults/crash-steps.ts'
 import { NodeFaults } from '../faults/node-faults.ts'
 import { SlowedStorage } from '../faults/slowed-storage.ts'
@@ -21,9 +21,9 @@ import type { LinkStatus } from '../mesh/options.ts'
 import { DiskFull } from '../storage/disk-space.ts'
 import type { Identity, Storage, StoreSpace } from '../storage/storage.ts'
 import { machineClock, monotonicMs, wallMs } from './clock.ts'
-import { MemoryCheck } from './data-loss-check.ts'
+import { DataLossCheck } from './data-loss-check.ts'
 import { DiskWatch } from './disk-watch.ts'
-import { Inbox } from './fault-filter.ts'
+import { FaultFilter } from './fault-filter.ts'
 import { TurnLoop } from './loop.ts'
 import type { MemberAddress, NodeOptions, RunningNode } from './options.ts'
 
@@ -35,12 +35,12 @@ export class ProductionNode implements RunningNode {
   readonly faults: NodeFaults | undefined
   readonly whenReady: Promise<void>
   kernel: Kernel | undefined
-  writtenLevel = oldestLevel
+  writtenLevel = oldestClusterVersion
   readonly #options: NodeOptions
   readonly #storage: Storage
-  readonly #dataLoss: MemoryCheck
+  readonly #dataLoss: DataLossCheck
   readonly #mesh: Mesh
-  readonly #faultFilter: Inbox
+  readonly #faultFilter: FaultFilter
   readonly #loop: TurnLoop
   readonly #disk: DiskWatch
   #flushes: NodeJS.Timeout | undefined
@@ -54,7 +54,7 @@ export class ProductionNode implements RunningNode {
     for (const rule of options.faults ?? []) this.faults?.add(rule)
     const { disk } = this.faults ?? {}
     this.#storage = disk === undefined ? storage : new SlowedStorage(storage, disk, monotonicMs)
-    this.#dataLoss = new MemoryCheck(options, this.#storage)
+    this.#dataLoss = new DataLossCheck(options, this.#storage)
     this.whenReady = new Promise(resolve => {
       this.#becameReady = resolve
     })
@@ -102,7 +102,7 @@ export class ProductionNode implements RunningNode {
   }
 
   storedLevel(): number {
-    return this.#ended ? oldestLevel : (this.#storage.level?.() ?? newestLevel)
+    return this.#ended ? oldestClusterVersion : (this.#storage.level?.() ?? newestClusterVersion)
   }
 
   raiseStore(level: number): void {
@@ -227,13 +227,13 @@ export class ProductionNode implements RunningNode {
     }
   }
 
-  #makeFaultFilter(): Inbox {
-    return new Inbox({
+  #makeFaultFilter(): FaultFilter {
+    return new FaultFilter({
       node: this.node,
       faults: this.faults?.messages,
       monotonicMs,
       receive: (peer, envelopes) => this.kernel?.receive(peer, envelopes),
-      taken: envelope => this.kernel?.deadLetter(envelope, 'fault'),
+      dropped: envelope => this.kernel?.deadLetter(envelope, 'fault'),
     })
   }
 

@@ -9,7 +9,7 @@ import type { Kernel } from '../kernel/kernel.ts'
 import type { Answer, Limits, Observer } from '../kernel/ports.ts'
 import type { Wait } from '../membership/data-loss-detection.ts'
 import type { WitnessLists } from '../membership/witnesses.ts'
-import type { Agreement } from '../mesh/config-check.ts'
+import type { ConfigCheck } from '../mesh/config-check.ts'
 import type { ExchangeMessage } from '../mesh/exchange.ts'
 import type { LinkStatus, Log, MeshLimits } from '../mesh/options.ts'
 import type { Recorder } from '../recorder/recorder.ts'
@@ -51,7 +51,7 @@ export interface NodeOptions {
   /** A second secret that members may use, during a rotation. */
   readonly acceptedSecret?: string | undefined
   /** Terms that must be the same on all members, beyond cluster and secret. */
-  readonly agreement?: Agreement
+  readonly agreement?: ConfigCheck
   /** The members with which the cluster began, and this node. Nodes that have joined since are met later. */
   readonly members: readonly MemberAddress[]
   /**

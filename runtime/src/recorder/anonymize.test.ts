@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Address } from '../address.ts'
-import { renamed } from './anonymize.ts'
+import { anonymizeBlock } from './anonymize.ts'
 import { BlockReader } from './format/reader.ts'
 import { recorded } from './recorder.fixture.ts'
 
@@ -35,7 +35,7 @@ test('[RC14] a renamed block has the same records, with other sessions, paths an
   recorder.flush()
   const [block] = sink.blocks.values()
   if (block === undefined) throw new Error('nothing is recorded')
-  const copy = renamed(block, {
+  const copy = anonymizeBlock(block, {
     session: () => 'somebody with a longer name',
     path: ({ path }) => path.replace('bob', 'x'),
     attributes: ({ attributes }) => ({ ...attributes, key: 'y' }),

@@ -9,13 +9,13 @@ import type { Noted, Requested } from './format/records.ts'
 import { writeNote } from './note.ts'
 import { SubjectWriter } from './subjects.ts'
 
-export interface NewNames {
+export interface Anonymizer {
   session(name: string): string
   path(request: Requested): string
   attributes(note: Noted): Noted['attributes']
 }
 
-export function renamed(bytes: Uint8Array, names: NewNames): Uint8Array {
+export function anonymizeBlock(bytes: Uint8Array, names: Anonymizer): Uint8Array {
   // The copy is aligned to 8 bytes, as a block requires.
   const source = Uint8Array.from(bytes)
   const reader = new BlockReader(source)
@@ -52,7 +52,7 @@ function* notesOf(source: Uint8Array): Iterable<Noted> {
   for (const entry of new BlockReader(source).entries()) if (entry.kind === 'note') yield entry
 }
 
-function copyNote(target: BlockWriter, note: Noted | undefined, atMs: number, names: NewNames): void {
+function copyNote(target: BlockWriter, note: Noted | undefined, atMs: number, names: Anonymizer): void {
   if (note !== undefined) writeNote(target, note.event, atMs, note.actor, note.name, names.attributes(note))
 }
 
@@ -61,7 +61,7 @@ function copyRequest(
   subject: SubjectWriter,
   request: Requested | undefined,
   beganMs: number,
-  names: NewNames,
+  names: Anonymizer,
 ): void {
   if (request === undefined) return
   const { traceId, spanId, parentId, tookMs, sampled, kept } = request

@@ -3,14 +3,14 @@ import type { Address } from '../address.ts'
 import type { BlockWriter } from './format/block-writer.ts'
 import { flags, kinds } from './format/layout.ts'
 import { continues } from './format/runs.ts'
-import { LastText } from './format/string-cache.ts'
+import { StringCache } from './format/string-cache.ts'
 import type { FullSubject, SubjectWriter } from './subjects.ts'
 
 export class ConcernRecords {
   readonly #block: BlockWriter
   readonly #subject: SubjectWriter
-  readonly #actor: LastText
-  readonly #step: LastText
+  readonly #actor: StringCache
+  readonly #step: StringCache
   /** The last run (RC8), and its block. */
   #run = 0
   #sequence = -1
@@ -18,8 +18,8 @@ export class ConcernRecords {
   constructor(block: BlockWriter, subject: SubjectWriter) {
     this.#block = block
     this.#subject = subject
-    this.#actor = new LastText(block)
-    this.#step = new LastText(block)
+    this.#actor = new StringCache(block)
+    this.#step = new StringCache(block)
   }
 
   write(

@@ -8,7 +8,7 @@ import type { RingFile } from './ring-file.ts'
 const tailMs = 1_000
 
 /** Returns whether a block was added. A corrupt recording must not prevent the start. */
-export function keepLastMoment(detail: RingFile, archive: RingFile): boolean {
+export function archiveCrashTail(detail: RingFile, archive: RingFile): boolean {
   try {
     return copyTail(detail, archive)
   } catch {

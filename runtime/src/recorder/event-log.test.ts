@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { readTape, Tape } from './event-log.ts'
+import { EventLog, readEventLog } from './event-log.ts'
 import { readBlocks } from './format/reader.ts'
 
 function names(blocks: Iterable<Uint8Array>): string[] {
@@ -17,7 +17,7 @@ test('[RC20] a note after hours of silence has its own time', () => {
   onTestFinished(() => rmSync(folder, { recursive: true }))
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
-  const tape = new Tape(join(folder, 'tape.rec'), 'launcher', () => ({ node: '', process: 'first' }))
+  const tape = new EventLog(join(folder, 'tape.rec'), 'launcher', () => ({ node: '', process: 'first' }))
   const beganMs = Date.now()
   tape.note('n1', 'ready', {})
   vi.advanceTimersByTime(5 * 3_600_000)
@@ -37,12 +37,12 @@ test('[RC20] notes of several lives follow each other, also for a reader of the 
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const path = join(folder, 'tape.rec')
   for (const process of ['first', 'second']) {
-    const tape = new Tape(path, 'launcher', () => ({ node: 'n1', process }))
+    const tape = new EventLog(path, 'launcher', () => ({ node: 'n1', process }))
     for (const name of ['a', 'b']) tape.note('n1', name, {})
     expect(names(tape.read(0, Date.now() + 1))).toContain(`${process} b`)
     tape.close()
   }
   const all = ['first a', 'first b', 'second a', 'second b']
-  expect(names(readTape(path, 'launcher', 0, Date.now() + 1))).toEqual(all)
-  expect(names(readTape(path, 'launcher', 0, 1))).toEqual([])
+  expect(names(readEventLog(path, 'launcher', 0, Date.now() + 1))).toEqual(all)
+  expect(names(readEventLog(path, 'launcher', 0, 1))).toEqual([])
 })

@@ -7,18 +7,18 @@ import { writeNote } from './note.ts'
 import { RingFile } from './ring-file.ts'
 
 /** In a node's data folder. */
-export const tapeFile = 'tape.rec'
+export const eventLogFile = 'tape.rec'
 
 const blockBytes = 64 << 10
 /** 8 MB for a node. The launcher logs little, but uses a new block at each start. */
 const blocks = { node: 128, launcher: 32 } as const
-export type TapeKind = keyof typeof blocks
+export type EventLogKind = keyof typeof blocks
 
-export class Tape {
+export class EventLog {
   readonly #file: RingFile
   readonly #block: BlockWriter
 
-  constructor(path: string, kind: TapeKind, about: () => Readonly<Record<string, unknown>>) {
+  constructor(path: string, kind: EventLogKind, about: () => Readonly<Record<string, unknown>>) {
     this.#file = new RingFile(path, blockBytes, blocks[kind])
     this.#block = new BlockWriter({
       words: blockBytes / 4,
@@ -51,9 +51,9 @@ export class Tape {
 }
 
 /** Reads the file of a process that may have exited. */
-export function* readTape(
+export function* readEventLog(
   path: string,
-  kind: TapeKind,
+  kind: EventLogKind,
   fromMs: number,
   toMs: number,
   after?: Position,

@@ -4,7 +4,7 @@ import { type Envelope, messageType } from '../kernel/ports.ts'
 import type { ConcernRecords } from './concern-records.ts'
 import type { BlockWriter } from './format/block-writer.ts'
 import { kinds, position } from './format/layout.ts'
-import { LastText } from './format/string-cache.ts'
+import { StringCache } from './format/string-cache.ts'
 import { noSubject, type SubjectTable, type SubjectWriter } from './subjects.ts'
 
 export class MessageRecords {
@@ -12,9 +12,9 @@ export class MessageRecords {
   readonly #subject: SubjectWriter
   readonly #subjects: SubjectTable
   readonly #transactions: ConcernRecords
-  readonly #to: LastText
-  readonly #type: LastText
-  readonly #from: LastText
+  readonly #to: StringCache
+  readonly #type: StringCache
+  readonly #from: StringCache
   /** Of the last message that was sent. Others like it often follow. */
   #last = { to: '', type: '', subject: noSubject }
 
@@ -28,9 +28,9 @@ export class MessageRecords {
     this.#subject = subject
     this.#subjects = subjects
     this.#transactions = transactions
-    this.#to = new LastText(block)
-    this.#type = new LastText(block)
-    this.#from = new LastText(block)
+    this.#to = new StringCache(block)
+    this.#type = new StringCache(block)
+    this.#from = new StringCache(block)
   }
 
   /** One frame. The first message has this position on the link. */

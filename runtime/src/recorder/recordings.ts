@@ -6,9 +6,9 @@ import type { NodeId } from '../address.ts'
 import type { LinkStatus } from '../mesh/options.ts'
 import { monotonicMs, PreciseClock, wallMs } from '../node/clock.ts'
 import { Changes } from './changes.ts'
-import { keepLastMoment } from './crash-tail.ts'
+import { archiveCrashTail } from './crash-tail.ts'
 import { type EdgeRequest, writeRequest } from './edge-request.ts'
-import { readTape, Tape, tapeFile } from './event-log.ts'
+import { EventLog, eventLogFile, readEventLog } from './event-log.ts'
 import { excerpt, type Position } from './excerpt.ts'
 import { BlockWriter } from './format/block-writer.ts'
 import { writeNote } from './note.ts'
@@ -16,7 +16,7 @@ import { Recorder } from './recorder.ts'
 import { Retention } from './retention.ts'
 import { RingFile } from './ring-file.ts'
 import { type MessageSubjects, SubjectWriter } from './subjects.ts'
-import { Keeper, type KeepMessage } from './trace-archiver.ts'
+import { type KeepMessage, TraceArchiver } from './trace-archiver.ts'
 
 const kibibyte = 1 << 10
 const mebibyte = 1 << 20
@@ -49,10 +49,10 @@ const clocksEveryMs = 10_000
 
 export class Recordings {
   readonly recorder: Recorder
-  readonly keeper: Keeper
+  readonly keeper: TraceArchiver
   readonly retention = new Retention(wallMs() - monotonicMs())
   readonly files: Readonly<Record<keyof typeof sizes, RingFile>>
-  readonly tape: Tape
+  readonly tape: EventLog
   readonly #requests: BlockWriter
   readonly #kept: BlockWriter
   readonly #values: BlockWriter
@@ -81,8 +81,8 @@ export class Recordings {
       values: open('values'),
     }
     this.files = { detail, requests, kept, values }
-    this.tape = new Tape(join(folder, tapeFile), 'node', about)
-    const hasDied = keepLastMoment(detail, kept)
+    this.tape = new EventLog(join(folder, eventLogFile), 'node', about)
+    const hasDied = archiveCrashTail(detail, kept)
     this.recorder = new Recorder(begin(detail), subjects, monotonicMs, write => queueMicrotask(write))
     this.#requests = begin(requests)
     this.#subject = new SubjectWriter(this.#requests)
@@ -99,7 +99,7 @@ export class Recordings {
       monotonicMs,
       tellOthers,
     }
-    this.keeper = new Keeper(ports)
+    this.keeper = new TraceArchiver(ports)
     this.recorder.noted = name => {
       if (!matters.has(name)) return
       this.keeper.keepAround(monotonicMs())
@@ -167,7 +167,7 @@ export function* readRecording(
   after?: Position,
 ): Iterable<Uint8Array> {
   if (name === 'tape') {
-    yield* readTape(join(folder, tapeFile), 'node', fromMs, toMs, after)
+    yield* readEventLog(join(folder, eventLogFile), 'node', fromMs, toMs, after)
     return
   }
   const { blockBytes, blocks } = sizes[name]

@@ -4,7 +4,7 @@
  */
 import type { BlockWriter } from './format/block-writer.ts'
 import { flags, high, low } from './format/layout.ts'
-import { LastText } from './format/string-cache.ts'
+import { StringCache } from './format/string-cache.ts'
 
 /** The names of a message's fields that recordings show. */
 export interface MessageSubject {
@@ -58,9 +58,9 @@ const zero = 48
 export class SubjectWriter {
   flags = 0
   readonly #block: BlockWriter
-  readonly #owner: LastText
-  readonly #asker: LastText
-  readonly #term: LastText
+  readonly #owner: StringCache
+  readonly #asker: StringCache
+  readonly #term: StringCache
   /** The session of the last transaction. Often, the next one belongs to it, too. */
   #session = ''
   /** The last ballot, which most messages repeat. */
@@ -70,9 +70,9 @@ export class SubjectWriter {
 
   constructor(block: BlockWriter) {
     this.#block = block
-    this.#owner = new LastText(block)
-    this.#asker = new LastText(block)
-    this.#term = new LastText(block)
+    this.#owner = new StringCache(block)
+    this.#asker = new StringCache(block)
+    this.#term = new StringCache(block)
   }
 
   /** Everything that a message names. `request` is set on a request. */

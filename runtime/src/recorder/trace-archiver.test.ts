@@ -4,14 +4,14 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Address } from '../address.ts'
 import { Changes } from './changes.ts'
-import { keepLastMoment } from './crash-tail.ts'
+import { archiveCrashTail } from './crash-tail.ts'
 import { BlockWriter } from './format/block-writer.ts'
 import { mostRecordWords } from './format/layout.ts'
 import { BlockReader } from './format/reader.ts'
 import type { RecordingEntry } from './format/records.ts'
 import { Recorder } from './recorder.ts'
 import { RingFile } from './ring-file.ts'
-import { Keeper, type KeepMessage } from './trace-archiver.ts'
+import { type KeepMessage, TraceArchiver } from './trace-archiver.ts'
 
 const blockBytes = mostRecordWords * 4 * 4
 const session = 'n1/session/main' as Address
@@ -35,7 +35,7 @@ function node(folder = mkdtempSync(join(tmpdir(), 'keeper-'))) {
   const changes = new Changes()
   recorder.changes = changes
   const told: KeepMessage[] = []
-  const keeper = new Keeper({
+  const keeper = new TraceArchiver({
     detail,
     kept: begin(kept),
     changes,
@@ -193,7 +193,7 @@ test('[RC11] the last second of a life of the process is copied at the next star
   test.recorder.flush()
   const [detail, kept] = ['detail', 'kept'].map(name => new RingFile(join(test.folder, name), blockBytes, 8))
   if (detail === undefined || kept === undefined) throw new Error('no files')
-  expect(keepLastMoment(detail, kept)).toBe(true)
+  expect(archiveCrashTail(detail, kept)).toBe(true)
   expect(typesOf(entriesOf(kept))).toEqual(['last'])
 })
 
@@ -255,5 +255,5 @@ test('[RC12] a detail that cannot be read costs the story, and not the node', as
   test.time.ms += 5_000
   await test.keeper.work()
   expect(test.keeper.dropped).toBe(1)
-  expect(keepLastMoment(test.detail, test.kept)).toBe(false)
+  expect(archiveCrashTail(test.detail, test.kept)).toBe(false)
 })

@@ -23,7 +23,7 @@ export interface KeepMessage {
 }
 type NumberLists = readonly (readonly [owner: string, numbers: readonly number[]])[]
 
-export interface KeeperPorts {
+export interface TraceArchiverPorts {
   readonly detail: RingFile
   readonly kept: BlockWriter
   /** The values that transactions changed, and their archive. */
@@ -58,12 +58,12 @@ const maxArrivals = 64
 /** 4 MB. */
 const maxCachedBlocks = 4
 
-export class Keeper {
+export class TraceArchiver {
   /** Traces lost to the backlog or to a read error. */
   dropped = 0
   /** The total time spent reading and copying. */
   spentMs = 0
-  readonly #ports: KeeperPorts
+  readonly #ports: TraceArchiverPorts
   /** Collects traces until the next call of `work`. */
   #open: Batch | undefined
   #waiting = 0
@@ -73,7 +73,7 @@ export class Keeper {
   #coveredMs = Number.NEGATIVE_INFINITY
   #isBusy = false
 
-  constructor(ports: KeeperPorts) {
+  constructor(ports: TraceArchiverPorts) {
     this.#ports = ports
   }
 

@@ -9,7 +9,7 @@ export const crashPoints = ['beforeCommit', 'afterCommit', 'whileReleasing'] as 
 export type CrashPoint = (typeof crashPoints)[number]
 
 /** How the node crashes in its next turn with writes. */
-export type PlannedEnd = CrashPoint | 'failedCommit'
+export type PlannedCrash = CrashPoint | 'failedCommit'
 
 const descriptions: Readonly<Record<CrashPoint, string>> = {
   beforeCommit: 'before its commit',
@@ -29,7 +29,7 @@ export class SimulatedCrash extends Error {
 }
 
 /** The name of the cause's counter, or undefined for an error that no fault explains. */
-export function endNamed(error: unknown, diskFull: boolean): string | undefined {
+export function crashCause(error: unknown, diskFull: boolean): string | undefined {
   if (error instanceof SimulatedCrash) return `crash ${error.at}`
   if (error instanceof DamagedRow) return 'damage found'
   if (error instanceof SimulatedIoError) return 'I/O error'

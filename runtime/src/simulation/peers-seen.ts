@@ -1,13 +1,13 @@
 /** A node's sightings of its peers, persisted with its turns, and the peers' testimony about the node. */
 import type { NodeId } from '../address.ts'
-import { Sightings } from '../membership/peer-progress.ts'
+import { PeerProgressTracker } from '../membership/peer-progress.ts'
 import { Witnesses } from '../membership/witnesses.ts'
 import type { Sighting } from '../storage/storage.ts'
 import type { TurnFrame } from './network.ts'
 
 export class PeersSeen {
   readonly witnesses: Witnesses
-  sightings = new Sightings(new Map())
+  sightings = new PeerProgressTracker(new Map())
   readonly #links = new Map<NodeId, number>()
 
   constructor(self: NodeId) {
@@ -16,12 +16,12 @@ export class PeersSeen {
 
   load(stored: ReadonlyMap<NodeId, Sighting>): void {
     this.clear()
-    this.sightings = new Sightings(stored)
+    this.sightings = new PeerProgressTracker(stored)
   }
 
   clear(): void {
     this.witnesses.clear()
-    this.sightings = new Sightings(new Map())
+    this.sightings = new PeerProgressTracker(new Map())
     this.#links.clear()
   }
 

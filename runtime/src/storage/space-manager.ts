@@ -7,7 +7,7 @@ import type { Journal } from './journal/journal.ts'
 import { isSparse } from './sqlite/compaction.ts'
 import { checkpointPages, compact, spaceOf } from './sqlite/file.ts'
 
-export interface KeptStore {
+export interface ManagedStore {
   readonly file: string
   readonly database: Database.Database
   readonly journal: Journal
@@ -32,22 +32,22 @@ const maxRewrittenBytes = 64 * mb
 const ampleBytes = 4_096 * mb
 const ampleDelayTicks = 30
 
-export class SpaceKeeper {
-  readonly #store: KeptStore
+export class SpaceManager {
+  readonly #store: ManagedStore
   readonly #folder: string
   #isLow = false
   #ticks = 0
   #idleTicks = 0
   #appendedBytes = 0
 
-  constructor(store: KeptStore) {
+  constructor(store: ManagedStore) {
     this.#store = store
     this.#folder = dirname(store.file)
     this.#setLow(freeBytesAt(this.#folder) < lowDiskBytes)
   }
 
   /** After a write has failed for lack of space. False if another attempt is pointless. */
-  makeRoom(attempt: number): boolean {
+  reclaimSpace(attempt: number): boolean {
     this.#setLow(true)
     // A checkpoint lets SQLite reuse the write-ahead log from its start.
     if (attempt === 1 && this.#checkpoint()) return true

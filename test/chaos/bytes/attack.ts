@@ -13,7 +13,7 @@ export interface Target {
   readonly closed: Promise<Closed>
   destroy(): void
 }
-export interface Door {
+export interface Endpoint {
   readonly documented: ReadonlyMap<number, string>
   /** The number of frames in flight. If a frame ends the link, those after it are sent again on the next link. */
   readonly burst: number
@@ -25,7 +25,7 @@ export interface Door {
 const answerWithinMs = 60_000
 
 export async function attack(
-  endpoint: Door,
+  endpoint: Endpoint,
   recorded: readonly Uint8Array[],
   frames: number,
   random: Random,

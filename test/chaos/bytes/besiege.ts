@@ -4,7 +4,7 @@ import { closeCodes } from '../../../runtime/src/mesh/close-codes.ts'
 import { until } from '../../processes/cluster.fixture.ts'
 import type { Vitals } from '../vitals.ts'
 import { Siege } from './siege.ts'
-import { damagedWebSocket, damagedWords, idle, wrongHellos } from './unauthorized.ts'
+import { corruptHandshakes, corruptWebSocket, idle, wrongHellos } from './unauthorized.ts'
 
 export interface SiegeOptions {
   readonly frames: number
@@ -76,13 +76,13 @@ async function strangers(
     if (code !== closeCodes[name as keyof typeof closeCodes]) failures.push(`${name} was closed with ${code}`)
   }
   const count = Math.min(500, Math.ceil(options.frames / 20))
-  const words = await damagedWords(node.url, node.id, siege.member, count, siege.random.fork('words'))
+  const words = await corruptHandshakes(node.url, node.id, siege.member, count, siege.random.fork('words'))
   say(
     `${count} damaged handshakes: ${[...words.closed].map(([name, times]) => `${times} ${name}`).join(', ')}`,
   )
   failures.push(...words.strange)
   for (const path of ['/mesh', '/client']) {
-    const { closed, strange } = await damagedWebSocket(node.url, path, count, siege.random.fork(path))
+    const { closed, strange } = await corruptWebSocket(node.url, path, count, siege.random.fork(path))
     say(`${count} times damaged WebSocket on ${path}: ${closed} closed with a code`)
     failures.push(...strange.slice(0, 5))
   }

@@ -5,7 +5,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import { connect } from '@synod/cluster/client'
 import { decode, encode } from '@synod/runtime/protocol'
 import { closeCodes, webSocketCodes } from '../../../cluster/src/node/socket/socket-codes.ts'
-import type { Door } from './attack.ts'
+import type { Endpoint } from './attack.ts'
 import { RawSocket } from './raw-socket.ts'
 
 export const documentedClient: ReadonlyMap<number, string> = new Map(
@@ -15,7 +15,7 @@ export const documentedClient: ReadonlyMap<number, string> = new Map(
 /** No corrupt request contains such a high number by chance. */
 const firstNumber = 2 ** 52
 
-export function clientDoor(url: string): Door {
+export function clientSocket(url: string): Endpoint {
   return {
     documented: documentedClient,
     // Requests in one frame are answered together. With more than one in flight, it would be unclear which one ended

@@ -17,7 +17,7 @@ import {
   encodePong,
 } from '../../../runtime/src/mesh/frame.ts'
 import { Handshake, type Party } from '../../../runtime/src/mesh/handshake.ts'
-import type { Door, Target } from './attack.ts'
+import type { Endpoint, Target } from './attack.ts'
 import { type Message, RawSocket } from './raw-socket.ts'
 
 export const documentedMesh: ReadonlyMap<number, string> = new Map(
@@ -73,7 +73,7 @@ export async function join(
   }
 }
 
-export function meshDoor(url: string, peer: NodeId, member: Member): Door {
+export function meshSocket(url: string, peer: NodeId, member: Member): Endpoint {
   return {
     documented: documentedMesh,
     burst: 32,

@@ -10,8 +10,8 @@ import { RealCluster, until } from '../../processes/cluster.fixture.ts'
 import { call } from '../../processes/shop.fixture.ts'
 import { type Vitals, vitals } from '../vitals.ts'
 import { attack } from './attack.ts'
-import { clientDoor, recordClient } from './client-socket.ts'
-import { type Member, meshDoor, recordMesh } from './mesh-socket.ts'
+import { clientSocket, recordClient } from './client-socket.ts'
+import { type Member, meshSocket, recordMesh } from './mesh-socket.ts'
 import { Tally } from './tally.ts'
 
 /** The smallest id dials the others. */
@@ -78,7 +78,7 @@ export class Siege {
       this.nodes.map(({ id, url }) => {
         const recorded = this.#recorded.mesh.map(bytes => readdressed(bytes, this.nodes[0]?.id ?? id, id))
         return attack(
-          meshDoor(url, id, this.member),
+          meshSocket(url, id, this.member),
           recorded,
           share,
           this.random.fork(`mesh ${round} ${id}`),
@@ -97,7 +97,7 @@ export class Siege {
     await Promise.all(
       this.nodes.flatMap(({ id, url }) =>
         Array.from({ length: lanes }, (_, lane) =>
-          attack(clientDoor(url), client, share, this.random.fork(`client ${round} ${id} ${lane}`), tally),
+          attack(clientSocket(url), client, share, this.random.fork(`client ${round} ${id} ${lane}`), tally),
         ),
       ),
     )

@@ -41,7 +41,13 @@ export async function wrongHellos(
 /**
  * Sends corrupt hellos and proofs, which must be rejected. Returns the close codes; `strange` has undocumented ones.
  */
-export async function damagedWords(url: string, peer: NodeId, member: Member, count: number, random: Random) {
+export async function corruptHandshakes(
+  url: string,
+  peer: NodeId,
+  member: Member,
+  count: number,
+  random: Random,
+) {
   const closed = new Map<string, number>()
   const strange: string[] = []
   for (let at = 0; at < count; at++) {
@@ -63,7 +69,7 @@ function proofOf(handshake: Handshake, challenge: string): string {
 }
 
 /** Corrupts the framing: lengths, opcodes, masks, UTF-8. This must never close more than one connection. */
-export async function damagedWebSocket(url: string, path: string, count: number, random: Random) {
+export async function corruptWebSocket(url: string, path: string, count: number, random: Random) {
   const frames = [
     framed(1, Buffer.from('{"type":"hello"}')),
     framed(2, Buffer.alloc(200, 7)),

@@ -3,7 +3,7 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { request } from 'node:http'
 import { join } from 'node:path'
 import { adminToken, viewerToken } from '../../../cluster/src/node/http/auth/access.ts'
-import { cookieName, passFor } from '../../../cluster/src/node/http/auth/signed-sessions.ts'
+import { cookieName, signSession } from '../../../cluster/src/node/http/auth/signed-sessions.ts'
 import { hashToken } from '../../../cluster/src/node/http/auth/token-verifier.ts'
 
 /** For whom each route is. A route that is missing here fails `access.test.ts`. */
@@ -78,7 +78,7 @@ export const routesIn = (text = '') => text.match(/[A-Z]+ \S+/g) ?? []
 const admin = adminToken('secret')
 const bearer = (token: string) => ({ authorization: `Bearer ${token}` })
 const cookie = (role: 'viewer' | 'operator') => ({
-  cookie: `${cookieName(admin)}=${passFor(admin, 'cookie', role, Date.now())}`,
+  cookie: `${cookieName(admin)}=${signSession(admin, 'cookie', role, Date.now())}`,
   'sec-fetch-site': 'same-origin',
   origin: 'http://127.0.0.1',
 })

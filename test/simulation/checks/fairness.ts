@@ -19,7 +19,7 @@ const clientsEach = 3
 const competeMs = 1_500
 
 /** Needs two groups whose leaders are on different nodes. */
-export function rivalsShare(run: Run, map: ShardMap): void {
+export function checkFairness(run: Run, map: ShardMap): void {
   const { sim } = run
   const random = run.random.fork('rivals')
   const [one, other] = random.shuffle(sidesOf(sim, map))

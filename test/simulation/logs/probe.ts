@@ -1,5 +1,5 @@
 /** Writes to a group after the faults, to test whether the group goes on. */
-import { frontDoor, type GroupConfig } from '@synod/actors'
+import { type GroupConfig, replicaAddress } from '@synod/actors'
 import type { Simulation } from '@synod/runtime/simulation'
 import { answerTo } from '../checks/replicated-checks.ts'
 import type { Ask, Command, Reply } from '../machines/registers.ts'
@@ -32,7 +32,7 @@ export class Probe {
     while (sim.now < endMs) {
       for (const node of members) {
         if (sim.status(node) === 'down') continue
-        const reply = answerTo(sim, frontDoor(node, group), ask) as Reply | undefined
+        const reply = answerTo(sim, replicaAddress(node, group), ask) as Reply | undefined
         if (reply?.status === 'done') return true
       }
       sim.run(sim.now + 20)

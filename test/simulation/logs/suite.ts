@@ -5,17 +5,17 @@
  * majority of its members, and with no fewer.
  */
 import {
-  frontDoor,
   type GroupConfig,
   groupActors,
   majority,
   type Replication,
+  replicaAddress,
   type Tuning,
 } from '@synod/actors'
 import type { Address, AnyActorType, Json, NodeId } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import { loseMemory } from '../amnesia.ts'
-import { Witness } from '../applied-commands.ts'
+import { AppliedCommands } from '../applied-commands.ts'
 import { appendsHold, registersAreLinearizable, replicasBecomeEqual } from '../checks/replicated-checks.ts'
 import { corruptStateFiles } from '../corruption.ts'
 import { drawTuning } from '../drawn-tuning.ts'
@@ -44,7 +44,7 @@ export interface LogUnderTest {
 }
 
 const group = 'g'
-type RegisterWitness = Witness<Command, Json, Waiting, Ask>
+type RegisterWitness = AppliedCommands<Command, Json, Waiting, Ask>
 
 interface Drawn {
   readonly size: number
@@ -75,13 +75,13 @@ function play(log: LogUnderTest, run: Run): void {
   const drawn = draw(run)
   Object.assign(run.setup, drawn)
   const { sim, nodes } = run.simulate(drawn.size)
-  const witness = new Witness(plantMachine(registers, run.planted), nameOf)
+  const witness = new AppliedCommands(plantMachine(registers, run.planted), nameOf)
   const config = {
     ...{ group, protocol: log.replication.name },
     ...{ members: nodes, preferred: run.random.pick(nodes) },
   }
   place(log, run, config, drawn.tuning, witness)
-  const doors = nodes.map(node => frontDoor(node, group))
+  const doors = nodes.map(node => replicaAddress(node, group))
   const clients = startClients(run, drawn, doors, witness)
   sim.check((_sim, node) => witness.check(node, sim.life(node)))
   if (log.invariants !== undefined) sim.check(log.invariants(group))

@@ -1,5 +1,5 @@
 /** Planted bugs that the suite `follower-reads` must find. */
-import { frontDoor } from '@synod/actors'
+import { replicaAddress } from '@synod/actors'
 import type { AnyActorType, Event } from '@synod/runtime/protocol'
 import type { AcceptorState } from '../../../actors/src/paxos/acceptor-state.ts'
 import type { ReplicaState } from '../../../actors/src/replica/state.ts'
@@ -29,7 +29,7 @@ function heartbeatAsReadIndex(type: AnyActorType): AnyActorType {
       }
       type.receive(state, event, out)
       const { place } = state as Partial<AcceptorState>
-      if (type.type === 'acceptor' && place) out.send(frontDoor(place.node, place.group), event.message)
+      if (type.type === 'acceptor' && place) out.send(replicaAddress(place.node, place.group), event.message)
     },
   }
 }

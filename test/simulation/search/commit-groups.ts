@@ -4,9 +4,9 @@
  * leader that knows only its log. The Paxos model searches groups with several members.
  */
 import {
-  frontDoor,
   type GroupConfig,
   groupActors,
+  replicaAddress,
   type StateMachine,
   type Store,
   type Table,
@@ -43,7 +43,7 @@ export function nodeOf(group: string): NodeId {
 }
 
 export function door(group: string): Address {
-  return frontDoor(nodeOf(group), group)
+  return replicaAddress(nodeOf(group), group)
 }
 
 export function clientOf({ session }: Transaction): Address {

@@ -9,7 +9,7 @@ import type { Application, ApplicationNode } from '@synod/runtime/simulation'
 import { finished } from '../../../actors/src/replicated/store/walk.ts'
 import { collect } from '../../../cluster/src/backup/collect.ts'
 import type { BackupFrame } from '../../../cluster/src/backup/format.ts'
-import { copiesIn } from '../../../cluster/src/backup/group-states.ts'
+import { loadGroupStates } from '../../../cluster/src/backup/group-states.ts'
 import { regrouped } from '../../../cluster/src/backup/regrouped.ts'
 import { type Asking, currentMap } from '../../../cluster/src/node/members/directory.ts'
 import { Failure } from '../../../cluster/src/process/failure.ts'
@@ -86,7 +86,7 @@ async function backUp(run: Run, map: ShardMap, bank: Bank, app: Application): Pr
     return found.map
   }
   const frames = collect({ ask, outside: app }, { cluster: 'bank', map: now, madeMs: 0 })
-  const copies = await copiesIn(noted(frames)).catch((error: unknown) => {
+  const copies = await loadGroupStates(noted(frames)).catch((error: unknown) => {
     if (error instanceof Failure) return undefined
     throw error
   })

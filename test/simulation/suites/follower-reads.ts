@@ -1,5 +1,5 @@
 /** Follower reads under faults, while shards move, members change, disks are lost or the cluster level rises. */
-import { newestLevel } from '@synod/runtime/host'
+import { newestClusterVersion } from '@synod/runtime/host'
 import { loseMemory } from '../amnesia.ts'
 import { Clients } from '../clients.ts'
 import { corruptStateFiles } from '../corruption.ts'
@@ -27,7 +27,7 @@ function runFollowerReads(run: Run): void {
   const { also, faultsMs } = drawn
   const logs = drawn.log === 'vr' ? { 'kv.0': 'vr', 'kv.1': 'vr', 'kv.2': 'vr' } : undefined
   const { sim, map } = startSharded(run, ['kv'], drawn, logs)
-  if (also !== 'upgrade') for (const node of sim.nodes) sim.setLevel(node, newestLevel)
+  if (also !== 'upgrade') for (const node of sim.nodes) sim.setLevel(node, newestClusterVersion)
   const workload = new AgedReads({ sim, random: random.fork('workload'), reached: goal => run.reached(goal) })
   const clients = new Clients(run, workload, drawn.clients, faultsMs + 500)
   for (const node of sim.nodes) workload.keepReading(node, faultsMs + 500)

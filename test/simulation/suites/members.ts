@@ -3,12 +3,12 @@
  * log. In the end only the present members have its state, and only the last log is left.
  */
 import {
-  frontDoor,
   type GroupConfig,
   groupActors,
   laterActor,
   logName,
   type ReadonlyStore,
+  replicaAddress,
   replications,
   type StateMachine,
 } from '@synod/actors'
@@ -25,7 +25,7 @@ import type { Random, Simulation } from '@synod/runtime/simulation'
 import type { ReplicaState } from '../../../actors/src/replica/state.ts'
 import { pointerRow, type StatePointer } from '../../../actors/src/replica/state-pointer.ts'
 import { hasIntactDisk, loseMemory } from '../amnesia.ts'
-import { Witness } from '../applied-commands.ts'
+import { AppliedCommands } from '../applied-commands.ts'
 import { appendsHold, registersAreLinearizable, replicasBecomeEqual } from '../checks/replicated-checks.ts'
 import { corruptStateFiles } from '../corruption.ts'
 import { crashAtChanges } from '../crash-at-change.ts'
@@ -72,7 +72,7 @@ function runMembers(run: Run, protocol: string): void {
     tuning: drawTuning(random),
   }
   Object.assign(run.setup, drawn)
-  const witness = new Witness(machine, nameOf)
+  const witness = new AppliedCommands(machine, nameOf)
   const observed = new Observed(goal => run.reached(goal), watchPaxos)
   const wrapped = (placement: Placement): Placement => {
     const planted: AnyActorType = memberBugs[run.planted ?? '']?.(placement.type) ?? placement.type
@@ -90,7 +90,7 @@ function runMembers(run: Run, protocol: string): void {
     for (const placement of groupActors({ group: initial, tuning: drawn.tuning }, machineOn(node)))
       sim.place(node, wrapped(placement))
   }
-  const doors = nodes.map(node => frontDoor(node, group))
+  const doors = nodes.map(node => replicaAddress(node, group))
   const clients = Array.from({ length: drawn.clients }, (_, index) => {
     const client = new RegisterClient(
       {
@@ -125,7 +125,7 @@ function runMembers(run: Run, protocol: string): void {
   sim.run(drawn.faultsMs)
   sim.heal()
   sim.run(() => planner.isDone && clients.every(client => client.done), { maxMs: 120_000 })
-  const present = planner.present.members.map(node => frontDoor(node, group))
+  const present = planner.present.members.map(node => replicaAddress(node, group))
   // [RP16] A member whose disk was replaced so fast that nobody missed it is told only after a minute, with the next tick.
   replicasBecomeEqual(sim, present, 70)
   registersAreLinearizable(clients)
@@ -136,7 +136,7 @@ function runMembers(run: Run, protocol: string): void {
 
 /** [RP73] A new member counts toward the end of the former log only once its pointer row is durable. */
 function reportedStateIsDurable(sim: Simulation, node: NodeId): void {
-  const replicaOn = (at: NodeId) => sim.state(frontDoor(at, group)) as ReplicaState | undefined
+  const replicaOn = (at: NodeId) => sim.state(replicaAddress(at, group)) as ReplicaState | undefined
   const succession = replicaOn(node)?.succession
   if (succession === undefined || succession.isOver) return
   const { slot } = succession.after
@@ -248,7 +248,7 @@ class Planner {
   #ask(command: Command, then: () => void): void {
     const { sim } = this.#run
     const node = this.#random.pick(sim.nodes)
-    sim.ask(node, frontDoor(node, group), { type: 'run', command }, 300, answer => {
+    sim.ask(node, replicaAddress(node, group), { type: 'run', command }, 300, answer => {
       const reply = answer.outcome === 'answered' ? (answer.result as Reply) : undefined
       if (reply?.status === 'done') then()
       else sim.after(this.#random.between(1, 50), () => this.#ask(command, then))

@@ -4,8 +4,14 @@
  * promises are those of the suite `transactions`. At the end, each key is in one group, and each group has only its own.
  */
 
-import { directoryGroup, frontDoor, type GroupAudit, type ScanAnswer, type ShardMap } from '@synod/actors'
-import { newestLevel } from '@synod/runtime/host'
+import {
+  directoryGroup,
+  type GroupAudit,
+  replicaAddress,
+  type ScanAnswer,
+  type ShardMap,
+} from '@synod/actors'
+import { newestClusterVersion } from '@synod/runtime/host'
 import { address, assert } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import type { Audit } from '../../../actors/src/transactions/audit.ts'
@@ -38,7 +44,7 @@ function runMoves(run: Run): void {
   }
   const cluster = startSharded(run, ['kv', 'bank', 'stock'], drawn)
   const { sim, map } = cluster
-  for (const node of sim.nodes) sim.setLevel(node, newestLevel)
+  for (const node of sim.nodes) sim.setLevel(node, newestClusterVersion)
   const workload = random.pick(workloads)({
     sim,
     random: random.fork('workload'),
@@ -88,7 +94,7 @@ function eachKeyOnce(sim: Simulation, map: ShardMap, keyspace: string): void {
   const keys = answer.entries.map(({ key }) => key)
   const held = Object.values(map.groups).flatMap(({ group, preferred }) => {
     if (group === directoryGroup) return []
-    const { audit } = answerTo(sim, frontDoor(preferred, group), { type: 'group.audit' }) as GroupAudit
+    const { audit } = answerTo(sim, replicaAddress(preferred, group), { type: 'group.audit' }) as GroupAudit
     return [(audit as unknown as Audit).values[keyspace] ?? 0]
   })
   const count = held.reduce((sum, one) => sum + one, 0)

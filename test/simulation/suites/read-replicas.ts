@@ -2,8 +2,8 @@
  * Two read replicas follow four voters through faults, lost disks, reconfigurations and shard moves, and one may be
  * promoted. They must reach the voters' state, and can neither block a commit nor complete a quorum.
  */
-import { frontDoor, type ShardMap, trackedVoters, trackingChanges } from '@synod/actors'
-import { newestLevel } from '@synod/runtime/host'
+import { replicaAddress, type ShardMap, trackedVoters, trackingChanges } from '@synod/actors'
+import { newestClusterVersion } from '@synod/runtime/host'
 import { type ActorType, type Address, address, assert, type NodeId } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import { answerTo, replicasBecomeEqual } from '../checks/replicated-checks.ts'
@@ -37,7 +37,7 @@ function runReadReplicas(run: Run): void {
   }
   const logs = { 'bank.0': random.pick(['paxos', 'vr']) }
   const { sim, map, observed } = startSharded(run, ['bank'], drawn, logs)
-  for (const node of sim.nodes) sim.setLevel(node, newestLevel)
+  for (const node of sim.nodes) sim.setLevel(node, newestClusterVersion)
   const [candidate, permanent] = sim.nodes.slice(voters) as [NodeId, NodeId]
   const learners = new Set([candidate, permanent])
   const bank = new Bank({ sim, random: random.fork('workload'), reached: goal => run.reached(goal) })
@@ -63,7 +63,7 @@ function runReadReplicas(run: Run): void {
     if (members.includes(candidate)) run.reached('promoted')
     replicasBecomeEqual(
       sim,
-      [...members, permanent].map(node => frontDoor(node, group)),
+      [...members, permanent].map(node => replicaAddress(node, group)),
     )
   }
   checkQuorum(sim, changer.map, permanent)
@@ -97,7 +97,7 @@ function trackGroups(
     sim.ask(node, address(node, host.type, 'main'), { to, message }, 250, () => undefined)
   const tick = (): void => {
     const tracked = changer.everGroups.flatMap(({ group }) => {
-      const current = trackedVoters(sim.state(frontDoor(node, group)))
+      const current = trackedVoters(sim.state(replicaAddress(node, group)))
       return current === undefined ? [] : [[group, current] as const]
     })
     const map = {
@@ -105,7 +105,7 @@ function trackGroups(
       nodes: { [node]: learners.has(node) ? { readReplica: true as const } : {} },
     }
     for (const [group, members] of trackingChanges(map, node, new Map(tracked), !changer.isDone))
-      tell(frontDoor(node, group), { type: 'replica.track', voters: members })
+      tell(replicaAddress(node, group), { type: 'replica.track', voters: members })
     tell(address(node, 'session', 'main'), { type: 'map', map: changer.map })
     sim.after(250, tick)
   }
@@ -125,7 +125,7 @@ function wipe(run: Run, node: NodeId): void {
 function checkQuorum(sim: Simulation, { groups, epoch }: ShardMap, learner: NodeId): void {
   const members = groups.directory?.members ?? []
   const commits = (node: NodeId): boolean => {
-    const response = answerTo(sim, frontDoor(node, 'directory'), { type: 'change', epoch })
+    const response = answerTo(sim, replicaAddress(node, 'directory'), { type: 'change', epoch })
     return (response as { readonly type: string } | undefined)?.type === 'changed'
   }
   sim.pause(learner, 60_000)

@@ -3,7 +3,7 @@
  * were taken. Nothing is oversold, nobody pays twice, and goods and money are conserved. Every answer to a client stays
  * true.
  */
-import { frontDoor, type GroupAudit, type ShardMap } from '@synod/actors'
+import { type GroupAudit, replicaAddress, type ShardMap } from '@synod/actors'
 import { assert, type NodeId } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import type { Audit } from '../../../actors/src/transactions/audit.ts'
@@ -166,7 +166,7 @@ function conserved(sim: Simulation, map: ShardMap): void {
   const sums = new Map<string, bigint>()
   const add = (measure: string, amount: bigint) => sums.set(measure, (sums.get(measure) ?? 0n) + amount)
   for (const { group, members } of Object.values(map.groups)) {
-    const door = frontDoor(members[0] as NodeId, group)
+    const door = replicaAddress(members[0] as NodeId, group)
     const { audit } = answerTo(sim, door, { type: 'group.audit' }) as GroupAudit
     // The directory has none.
     const { held = {}, tallies = {} } = (audit ?? {}) as unknown as Partial<Audit>

@@ -4,16 +4,16 @@
  */
 import {
   allShards,
-  frontDoor,
   initialMap,
   laterActors,
   movingShard,
   nodeActors,
   type Operation,
   type Outcome,
+  replicaAddress,
   type ShardMap,
 } from '@synod/actors'
-import { newestLevel } from '@synod/runtime/host'
+import { newestClusterVersion } from '@synod/runtime/host'
 import { type Address, address, assert, type NodeId, nodeOf } from '@synod/runtime/protocol'
 import { fairWeather, type Simulation } from '@synod/runtime/simulation'
 import { leaderOf, statusOn, votes } from '../group-status.ts'
@@ -57,7 +57,7 @@ class SlowCluster {
     // The tail is shorter than an outage, so catching up depends on the scaled retention.
     const tuning = { tailSlots: 4, retainedShare: 0.5, subscriptionMs: 3_000, handOverMs: deadlineMs }
     for (const node of nodes) {
-      sim.setLevel(node, newestLevel)
+      sim.setLevel(node, newestClusterVersion)
       for (const actor of nodeActors({ node, map, tuning }))
         sim.place(node, { ...actor, type: bug(actor.type) })
     }
@@ -202,7 +202,7 @@ const scenarios: Readonly<Record<string, (cluster: SlowCluster) => void>> = {
   'read replica outage'(cluster) {
     const { sim, outsider, map } = cluster
     const message = { type: 'replica.track', voters: map.groups[group]?.members }
-    cluster.tell(frontDoor(outsider, group), message, outsider)
+    cluster.tell(replicaAddress(outsider, group), message, outsider)
     const slot = cluster.outage(outsider)
     cluster.measure(16, () => {
       sim.restart(outsider)
@@ -242,7 +242,7 @@ const scenarios: Readonly<Record<string, (cluster: SlowCluster) => void>> = {
   'shard move'(cluster) {
     const { sim, map } = cluster
     cluster.fill(16)
-    const directory = frontDoor(leaderOf(sim, 'directory') as NodeId, 'directory')
+    const directory = replicaAddress(leaderOf(sim, 'directory') as NodeId, 'directory')
     const piece = { shard: allShards(map).find(shard => shard.group === group)?.shard, group: 'other.0' }
     cluster.measure(3 * 16, () => {
       assert(
@@ -260,7 +260,7 @@ const scenarios: Readonly<Record<string, (cluster: SlowCluster) => void>> = {
     const { sim, leader } = cluster
     // This message requests a leadership transfer.
     cluster.tell(
-      frontDoor(leaderOf(sim, 'other.0') as NodeId, 'other.0'),
+      replicaAddress(leaderOf(sim, 'other.0') as NodeId, 'other.0'),
       { type: 'replica.rebuilt' },
       leader,
     )

@@ -2,8 +2,8 @@
  * One member of three has a small disk. The data outgrows it and is deleted again, or the member needs a snapshot without
  * space for two copies. Its disk must never fill, the group must keep committing, and the member must catch up.
  */
-import { frontDoor, initialMap, nodeActors, type Operation, type SessionAnswer } from '@synod/actors'
-import { newestLevel } from '@synod/runtime/host'
+import { initialMap, nodeActors, type Operation, replicaAddress, type SessionAnswer } from '@synod/actors'
+import { newestClusterVersion } from '@synod/runtime/host'
 import { address, assert, type NodeId } from '@synod/runtime/protocol'
 import type { Simulation } from '@synod/runtime/simulation'
 import { replicasBecomeEqual } from '../checks/replicated-checks.ts'
@@ -45,7 +45,7 @@ function watchDisk(run: Run, node: NodeId): void {
   assert(freeBytes >= 3 * valueBytes, `the disk of ${node} is full: ${freeBytes} bytes are free`)
   if (freeBytes >= limit.reserveBytes) return
   if (freeBytes < minFreeBytes) run.reached('follower paused')
-  const request = { to: frontDoor(node, group), message: { type: 'replica.diskLow', isNeeded: false } }
+  const request = { to: replicaAddress(node, group), message: { type: 'replica.diskLow', isNeeded: false } }
   sim.ask(node, address(node, host.type, 'main'), request, 250, () => undefined)
 }
 
@@ -62,7 +62,7 @@ function runSmallDisks(run: Run): void {
   sim.limitDisk(small, limit)
   sim.place(small, { type: host, name: 'main', config: undefined })
   for (const node of nodes) {
-    sim.setLevel(node, newestLevel)
+    sim.setLevel(node, newestClusterVersion)
     for (const actor of nodeActors({ node, map, tuning }))
       sim.place(node, { ...actor, type: bug(actor.type) })
   }
@@ -89,7 +89,7 @@ function runSmallDisks(run: Run): void {
   sim.run(sim.now + 10_000)
   replicasBecomeEqual(
     sim,
-    nodes.map(node => frontDoor(node, group)),
+    nodes.map(node => replicaAddress(node, group)),
   )
 }
 

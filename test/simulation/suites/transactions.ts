@@ -7,7 +7,7 @@ import type { ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
 import { loseMemory } from '../amnesia.ts'
-import { rivalsShare } from '../checks/fairness.ts'
+import { checkFairness } from '../checks/fairness.ts'
 import { serializable } from '../checks/serializable.ts'
 import { Clients } from '../clients.ts'
 import { corruptStateFiles } from '../corruption.ts'
@@ -61,7 +61,7 @@ function runTransactions(run: Run): void {
   sim.run(drawn.faultsMs)
   sim.heal()
   sim.run(() => clients.done, { maxMs: 180_000 })
-  if (run.random.fork('rivalry').chance(0.15)) rivalsShare(run, map)
+  if (run.random.fork('rivalry').chance(0.15)) checkFairness(run, map)
   settles(cluster)
   clients.finish()
 }

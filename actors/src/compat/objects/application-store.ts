@@ -2,7 +2,7 @@
  * The store as the handlers of `replicated` see it: only their own rows, frozen, and no value that a restart would
  * change. A replica that has applied a command must hold the same state as one that loaded it from disk.
  */
-import { deepFreeze, flawOf, flawText, isLongerThan } from '@synod/runtime/protocol'
+import { deepFreeze, exceedsEncodedSize, flawOf, flawText } from '@synod/runtime/protocol'
 import type { ReadonlyStore, ReadonlyTable, Store } from '../../replicated/state-machine.ts'
 import { onceTable } from './once-rows.ts'
 
@@ -54,7 +54,7 @@ export class ApplicationStore extends ApplicationReader implements Store {
     if (value === undefined) throw new TypeError(`the value of ${key} is undefined: delete the key instead`)
     const flaw = flawOf(value, 'data')
     if (flaw !== undefined) throw new TypeError(`${flawText('value', flaw)} (the key is ${key.slice(0, 80)})`)
-    if (isLongerThan(mostBytes, value)) {
+    if (exceedsEncodedSize(mostBytes, value)) {
       throw new RangeError(`the value of ${key} is longer than ${mostBytes >> 20} MiB: use several keys`)
     }
     this.#store.put(key, frozen(value))

@@ -1,14 +1,14 @@
 import { type Event, nodeId } from '@synod/runtime/protocol'
 import { TestOutbox } from '@synod/runtime/testing'
 import { expect, test } from 'vitest'
-import { LeaderBox } from '../../replicated/leader-outbox.ts'
+import { HostedLeaderOutbox } from '../../replicated/leader-outbox.ts'
 import type { Seat } from '../../replicated/state-machine.ts'
 import type { Invoke } from './once.ts'
 import { type OnceRequest, onceLeader } from './once-leader.ts'
 
 test('[RM7] a command that is repeated before it is applied enters the log once, and all callers get the result', () => {
   const out = new TestOutbox()
-  const box = new LeaderBox(out, 5, new Set())
+  const box = new HostedLeaderOutbox(out, 5, new Set())
   const side = onceLeader(() => null)
   const seat = { node: nodeId('n1') } as Seat
   const state = side.start(seat, box)

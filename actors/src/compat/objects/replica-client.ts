@@ -12,7 +12,7 @@ import {
   milliseconds,
   type NodeId,
 } from '@synod/runtime/protocol'
-import { frontDoor } from '../../replicated/group.ts'
+import { replicaAddress } from '../../replicated/group.ts'
 import type { OnceAnswer, OnceRequest } from './once-leader.ts'
 import type { Definition, Replicated } from './replicated.ts'
 
@@ -124,7 +124,7 @@ export class ReplicaClient<D extends Definition> {
     const end = this.#outside.nowMs() + this.#timeoutMs
     let [mayRun, why] = [false, '']
     for (let left = this.#timeoutMs; left > 0; left = end - this.#outside.nowMs()) {
-      const door = frontDoor(this.#leader, this.#object.group.group)
+      const door = replicaAddress(this.#leader, this.#object.group.group)
       const answer = await this.#asker.ask(door, request, Math.min(left, attemptMs))
       mayRun ||= answer.outcome !== 'refused'
       if (answer.outcome === 'answered') {

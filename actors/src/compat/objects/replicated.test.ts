@@ -1,6 +1,6 @@
 import { type Address, nodeId, nodeOf } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import { frontDoor } from '../../replicated/group.ts'
+import { replicaAddress } from '../../replicated/group.ts'
 import type { OnceAnswer, OnceRequest } from './once-leader.ts'
 import { CommandFailed, NoAnswer, ReplicaClient } from './replica-client.ts'
 import { replicated } from './replicated.ts'
@@ -35,7 +35,7 @@ test('[RM8] the leader is found, and asked first from then on', async () => {
   expect(await client.command('add', { by: 5 })).toBe(5)
   await client.query('get')
   expect(host.asked.map(({ to }) => to)).toEqual(
-    ['n1', 'n3', 'n3'].map(id => frontDoor(nodeId(id), 'counter')),
+    ['n1', 'n3', 'n3'].map(id => replicaAddress(nodeId(id), 'counter')),
   )
 })
 

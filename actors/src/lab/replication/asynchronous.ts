@@ -7,7 +7,7 @@ import { type Account, begin, patienceMs, type Setting, type Take } from './acco
 
 type Message = Take | { readonly type: 'copy'; readonly balance: number }
 
-export const copyLater: ActorType<Account, Message, Setting> = {
+export const asynchronousReplication: ActorType<Account, Message, Setting> = {
   type: 'copy-later',
   start(start, rows, out) {
     const account = begin(start, rows)

@@ -32,7 +32,7 @@ const balanceOf = ({ paid }: Ledger) => Object.values(paid).reduce((rest, amount
 const length = ({ paid }: Ledger) => Object.keys(paid).length
 const blocked = { held: 'blocked by a promise' }
 
-export const thirdMachine: ActorType<Member, Message, Setting> = {
+export const consensusReplication: ActorType<Member, Message, Setting> = {
   type: 'third-machine',
   start({ config, self }, rows, out) {
     const book = (rows.get('book') as Ledger | undefined) ?? { term: 0, paid: {} }

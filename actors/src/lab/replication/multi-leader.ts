@@ -4,7 +4,7 @@ import { type Account, begin, type Setting, type Take } from './account.ts'
 
 type Message = Take | { readonly type: 'taken'; readonly amount: number }
 
-export const twoMasters: ActorType<Account, Message, Setting> = {
+export const multiLeaderReplication: ActorType<Account, Message, Setting> = {
   type: 'two-masters',
   start: (start, rows) => ({ ...begin(start, rows), serves: true }),
   describe: ({ balance, serves }) => ({ step: balance, serves }),

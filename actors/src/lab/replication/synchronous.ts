@@ -12,7 +12,7 @@ interface Waiting extends Account {
   readonly waiting: Take[]
 }
 
-export const copyFirst: ActorType<Waiting, Message, Setting> = {
+export const synchronousReplication: ActorType<Waiting, Message, Setting> = {
   type: 'copy-first',
   start(start, rows, out) {
     const account = begin(start, rows)

@@ -4,7 +4,7 @@
  * costs a tenth of a row of its own. Read in order, the last entry of a key holds its value. A sweep (`sweep.ts`)
  * removes replaced entries.
  */
-import { decode, encode, isLongerThan, type KeyRange, type Outbox } from '@synod/runtime/protocol'
+import { decode, encode, exceedsEncodedSize, type KeyRange, type Outbox } from '@synod/runtime/protocol'
 import type { PlacedRow } from '../../replicated/store/snapshot.ts'
 import type { Position } from '../state-pointer.ts'
 
@@ -109,7 +109,7 @@ export function appendSome(
   const likely = Math.min(entriesPerSegment, Math.floor(chunkBytes / segments.bytesEach))
   for (let count = Math.max(1, Math.min(changes.length, likely)); ; ) {
     // Check the length first: encoding such a value in vain takes seconds.
-    if (count === 1 && isLongerThan(rowBytes, changes[0])) return undefined
+    if (count === 1 && exceedsEncodedSize(rowBytes, changes[0])) return undefined
     const row = encodedOrNot(partsOf(changes.slice(0, count)))
     const bytes = row?.byteLength ?? Number.POSITIVE_INFINITY
     if (bytes <= (count === 1 ? rowBytes : chunkBytes)) {

@@ -4,7 +4,7 @@ import type { ChunkAsked } from '../../replicated/queries.ts'
 import type { StateMachine } from '../../replicated/state-machine.ts'
 import { hasUnsavedIndexes } from '../../replicated/store/export.ts'
 import { readMeta } from '../../replicated/store/file.ts'
-import { captureRows } from '../../replicated/store/snapshot.ts'
+import { snapshotStore } from '../../replicated/store/snapshot.ts'
 import { beginCheckpoint } from '../checkpoint.ts'
 import { resumeMs } from '../config.ts'
 import { type SnapshotChunk, usesBlocks } from '../messages.ts'
@@ -63,7 +63,7 @@ export function openCapture(
     beginCheckpoint(state, machine, out)
     if (state.checkpoint !== undefined) return 'pending'
   }
-  return addCapture(state, host, rowSource(captureRows(host.store), chunkBytes), out)
+  return addCapture(state, host, rowSource(snapshotStore(host.store), chunkBytes), out)
 }
 
 function freeCapacity(state: ReplicaState): boolean {

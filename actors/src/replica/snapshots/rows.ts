@@ -1,13 +1,13 @@
 /** A capture as encoded rows, for cluster versions below 4 and for readers of earlier releases (RP3, RP33). */
 import { assert } from '@synod/runtime/protocol'
 import { tryEncode } from '../../replicated/store/format.ts'
-import type { CapturedRows, PlacedRow } from '../../replicated/store/snapshot.ts'
+import type { PlacedRow, StoreSnapshot } from '../../replicated/store/snapshot.ts'
 import type { ChunkBody } from '../messages.ts'
 import type { Cursor } from './window.ts'
 
 export interface RowSource {
   readonly kind: 'rows'
-  readonly pin: CapturedRows
+  readonly pin: StoreSnapshot
   readonly partBytes: number
   /** The last key before each offset at which a part has ended. All readers get the same parts. */
   readonly cursors: Map<number, string | undefined>
@@ -22,7 +22,7 @@ type Part = Pick<ChunkBody, 'entries' | 'count'>
 const maxPartRows = 2_000
 const maxCachedParts = 4
 
-export function rowSource(pin: CapturedRows, partBytes: number): RowSource {
+export function rowSource(pin: StoreSnapshot, partBytes: number): RowSource {
   const cursors = new Map([[0, undefined]])
   return { kind: 'rows', pin, partBytes, cursors, parts: new Map(), isVerified: pin.verifyStep() }
 }

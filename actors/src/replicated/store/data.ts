@@ -16,7 +16,7 @@ import {
 import { addToCache, emptyCache, type RowCache, removeFromCache } from './cache.ts'
 import { localPrefix, readRow, rowPrefix } from './format.ts'
 import type { Indexes } from './indexes.ts'
-import { covers, numberedName, partsOfName, replaceAt, type Series, valueAt } from './sequence-ring.ts'
+import { covers, numberedName, partsOfName, replaceAt, type SequenceRing, valueAt } from './sequence-ring.ts'
 import { insertKey, removeKey, type SortedKeys, sortedKeys } from './sorted-keys.ts'
 import { detached, detachedName } from './stored-value.ts'
 
@@ -103,7 +103,7 @@ export interface TableData {
   /** The names that the running checkpoint adds to the file. Each checkpoint replaces this object when it ends. */
   frozenNames: SortedKeys
   /** By owner. Their rows count in all sizes and as dirty, but are neither in `rows` nor in `names`. */
-  readonly series: Map<string, Series>
+  readonly series: Map<string, SequenceRing>
   inSeries: number
   listener: RowListener | undefined
 }
@@ -247,7 +247,7 @@ function emptySeries({ series, inSeries }: TableData): void {
 }
 
 /** Leaves the numbers below `end` to the table, with their rows. */
-export function moveBelow(series: Series, end: number): void {
+export function moveBelow(series: SequenceRing, end: number): void {
   const { data, table, owner, from, to } = series
   if (end <= from) return
   series.from = end
@@ -274,7 +274,7 @@ export function sortWaiting(data: StoreData): void {
 }
 
 /** The series that covers the row with this name, if there is one. */
-function placeInSeries(table: TableData, name: string): readonly [Series, number] | undefined {
+function placeInSeries(table: TableData, name: string): readonly [SequenceRing, number] | undefined {
   if (table.series.size === 0) return undefined
   const parts = partsOfName(name)
   const series = parts && table.series.get(parts.owner)

@@ -4,7 +4,7 @@
  */
 import {
   assert,
-  isLongerThan,
+  exceedsEncodedSize,
   type PageRequest,
   type StateBatch,
   type StateBudget,
@@ -207,7 +207,7 @@ function encodeWithin(
   { table, valueBytes }: Entry,
 ): Uint8Array | undefined {
   // Encoding an oversized value in vain takes seconds.
-  if ((table.isResident || valueBytes > maxBytes) && isLongerThan(maxBytes, value)) return undefined
+  if ((table.isResident || valueBytes > maxBytes) && exceedsEncodedSize(maxBytes, value)) return undefined
   const encoded = tryEncode(value)
   return encoded !== undefined && encoded.length <= maxBytes ? encoded : undefined
 }

@@ -10,7 +10,7 @@ import { observe, reportChanges } from './data.ts'
 import { freeze, nextBatch, thaw, unfreeze } from './file.ts'
 import { localTable } from './local.ts'
 import { ringSize } from './sequence-ring.ts'
-import { type CapturedRows, captureRows } from './snapshot.ts'
+import { type StoreSnapshot, snapshotStore } from './snapshot.ts'
 import { diskStore, noLimits } from './store.fixture.ts'
 import { getNumbered, namesIn, StoreReader, setNumbered } from './store.ts'
 
@@ -39,7 +39,7 @@ class Model {
   /** Batches that the file has yet to commit. */
   batches: StateBatch[] = []
   phase: 'idle' | 'writing' | 'committing' | 'committed' = 'idle'
-  capture: { rows: CapturedRows; expected: Rows } | undefined
+  capture: { rows: StoreSnapshot; expected: Rows } | undefined
   scan: { rows: Iterator<unknown>; from: string } | undefined
   seed: number
   readonly seen: Set<string>
@@ -163,7 +163,7 @@ class Model {
       if (this.below(2) === 0) return
       capture.rows.release()
     }
-    this.capture = { rows: captureRows(this.data), expected: new Map(this.rows) }
+    this.capture = { rows: snapshotStore(this.data), expected: new Map(this.rows) }
     this.seen.add(`capture while ${this.phase}`)
   }
 

@@ -4,7 +4,7 @@ import { checkStore } from './check.ts'
 import { storeData } from './data.ts'
 import { ringSize } from './sequence-ring.ts'
 import { leastNumber, mostSeries } from './series.ts'
-import { captureRows } from './snapshot.ts'
+import { snapshotStore } from './snapshot.ts'
 import { checkpoint } from './store.fixture.ts'
 import { getNumbered, liveEntries, namesIn, StoreReader, StoreWriter, setNumbered } from './store.ts'
 
@@ -64,7 +64,7 @@ test('[RM15] after any steps, rows by owner and number are the same as in a plai
           expect([...namesIn(rows, '')].map(name => `r/${name}`)).toEqual(expect.arrayContaining(keys))
         if (step === 'entries') expect(new Map(liveEntries(data))).toEqual(twin)
         if (step === 'capture')
-          expect(Array.from(captureRows(data).rows(), ([, name]) => `r/${name}`)).toEqual(keys)
+          expect(Array.from(snapshotStore(data).rows(), ([, name]) => `r/${name}`)).toEqual(keys)
         const wrong = owners.flatMap(owner =>
           numbers.filter(number => {
             const name = `${owner}:${number}`

@@ -8,7 +8,7 @@ import type { StoreData, TableData } from './data.ts'
 /** A power of two. */
 export const ringSize = 4_096
 
-export interface Series {
+export interface SequenceRing {
   readonly data: StoreData
   readonly table: TableData
   readonly owner: string
@@ -21,17 +21,17 @@ export interface Series {
 }
 
 /** Whether the row belongs in the ring, and not in the table. */
-export function covers({ from }: Series, number: number): boolean {
+export function covers({ from }: SequenceRing, number: number): boolean {
   return number >= from && Number.isSafeInteger(number)
 }
 
 /** The ring must cover the number. */
-export function valueAt({ ring, to }: Series, number: number): unknown {
+export function valueAt({ ring, to }: SequenceRing, number: number): unknown {
   return number < to ? ring[number & (ringSize - 1)] : undefined
 }
 
 /** Also updates the store's counts. Returns the previous value. */
-export function replaceAt({ data, table, ring }: Series, number: number, value: unknown): unknown {
+export function replaceAt({ data, table, ring }: SequenceRing, number: number, value: unknown): unknown {
   const index = number & (ringSize - 1)
   const before = ring[index]
   ring[index] = value

@@ -2,7 +2,7 @@
 
 import { moveBelow, type StoreData, sortWaiting, type TableData } from './data.ts'
 import { TableCursor } from './scan.ts'
-import { numberedName, partsOfName, replaceAt, ringSize, type Series } from './sequence-ring.ts'
+import { numberedName, partsOfName, replaceAt, ringSize, type SequenceRing } from './sequence-ring.ts'
 
 /** An owner that has not counted this far will probably not go on. */
 export const leastNumber = 32
@@ -15,11 +15,11 @@ export function newSeries(
   table: TableData,
   owner: string,
   number: number,
-): Series | undefined {
+): SequenceRing | undefined {
   if (number < leastNumber || table.series.size >= mostSeries) return undefined
   const from = firstFreeNumber(data, table, owner)
   const ring = new Array<unknown>(ringSize).fill(undefined)
-  const series: Series = { data, table, owner, ring, from, to: from, isUsed: true }
+  const series: SequenceRing = { data, table, owner, ring, from, to: from, isUsed: true }
   table.series.set(owner, series)
   return series
 }
@@ -46,7 +46,7 @@ export function endIdleSeries({ series }: TableData): void {
 }
 
 /** Of a number that is covered. Undefined deletes the row. Rows that are a whole ring older move into the table. */
-export function setAt(series: Series, number: number, value: unknown): void {
+export function setAt(series: SequenceRing, number: number, value: unknown): void {
   moveBelow(series, number - ringSize + 1)
   series.to = Math.max(series.to, number + 1)
   series.isUsed = true

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { storeData } from './data.ts'
-import { captureRows } from './snapshot.ts'
+import { snapshotStore } from './snapshot.ts'
 import { checkpoint, diskStore } from './store.fixture.ts'
 import { StoreWriter } from './store.ts'
 
@@ -14,7 +14,7 @@ test('[RP6] captured rows stay the same, whatever is put and deleted afterwards'
     ],
     ['a', 'c', 'd'],
   )
-  const captured = captureRows(data)
+  const captured = snapshotStore(data)
   const writer = new StoreWriter(data)
   writer.put('a/1', 'later')
   writer.delete('b')
@@ -33,7 +33,7 @@ test('[RM22] a capture whose snapshot has ended throws instead of omitting rows'
   writer.put('v/a', 1)
   writer.commit()
   checkpoint(data)
-  const captured = captureRows(data)
+  const captured = snapshotStore(data)
   expect(captured.isClosed).toBe(false)
   files.closeSnapshots()
   expect(captured.isClosed).toBe(true)

@@ -23,7 +23,7 @@ export type PlacedRow = readonly [prefix: string, name: string, value: unknown]
 export const verifyStepBytes = 1 << 20
 
 /** Its iterators may be held across events. Check `isClosed` before each use. */
-export class CapturedRows {
+export class StoreSnapshot {
   private readonly data: StoreData
   private readonly snapshot: StateSnapshot | undefined
   private isReleased = false
@@ -56,7 +56,7 @@ export class CapturedRows {
   }
 }
 
-export function captureRows(data: StoreData): CapturedRows {
+export function snapshotStore(data: StoreData): StoreSnapshot {
   const snapshot = data.file?.snapshot()
   const copy = newStore({ tables: [...data.tables.keys()] })
   copy.reader = snapshot
@@ -79,7 +79,7 @@ export function captureRows(data: StoreData): CapturedRows {
     const target = copies.get(table)
     if (target !== undefined) overlayRow(target, name, value)
   }
-  return new CapturedRows(copy, snapshot)
+  return new StoreSnapshot(copy, snapshot)
 }
 
 function overlayRow(table: TableData, name: string, value: unknown): void {

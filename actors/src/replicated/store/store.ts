@@ -21,7 +21,7 @@ import {
   valueNamed,
 } from './data.ts'
 import { scanNames, scanTable, tableRanges } from './scan.ts'
-import { covers, numberedName, type Series, valueAt } from './sequence-ring.ts'
+import { covers, numberedName, type SequenceRing, valueAt } from './sequence-ring.ts'
 import { newSeries, setAt } from './series.ts'
 import type { PlacedRow } from './snapshot.ts'
 
@@ -180,7 +180,7 @@ export function namesIn(table: ReadonlyTable, from: string, to?: string): Iterab
 }
 
 interface InSeries {
-  readonly series: Series
+  readonly series: SequenceRing
   readonly number: number
 }
 
@@ -198,7 +198,7 @@ class Journal {
     this.#before[this.#changes++] = entry.value
     putValue(data, entry, value)
   }
-  changeInSeries(series: Series, number: number, value: unknown): void {
+  changeInSeries(series: SequenceRing, number: number, value: unknown): void {
     series.data.isInCommand = true
     this.#rows[this.#changes] = { series, number }
     this.#beforeBytes[this.#changes] = 0

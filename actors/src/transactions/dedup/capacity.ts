@@ -15,7 +15,7 @@ import { ownText, type RecordRow, rowKey, table } from '../rows.ts'
 export const recordBytes = 1_024
 
 /** [EO6, RM10] Earlier releases hold all records in memory. */
-export function answerCapacity(rules: number): number {
+export function dedupCapacity(rules: number): number {
   return supports(rules, 'fullRetention') ? limits.answerBytes : 2 ** 30
 }
 
@@ -29,7 +29,7 @@ const expiredResult: Outcome = {
 }
 
 /** The capacity that a result uses; 0 if it does not count. */
-export function sizeOfAnswer(outcome: Outcome, isRetained: boolean): number {
+export function chargedBytes(outcome: Outcome, isRetained: boolean): number {
   const read = sizeRead(outcome)
   return !isRetained && read < recordBytes ? 0 : recordBytes + read
 }
@@ -41,28 +41,33 @@ function sizeRead(outcome: Outcome): number {
 }
 
 /** Results without retention may use twice the capacity, so a client that fills it for a day does not block the others. */
-export function hasRoom(store: ReadonlyStore, outcome: Outcome, isRetained: boolean, rules: number): boolean {
-  const freeBytes = answerCapacity(rules) - bytesKept(store)
+export function hasCapacity(
+  store: ReadonlyStore,
+  outcome: Outcome,
+  isRetained: boolean,
+  rules: number,
+): boolean {
+  const freeBytes = dedupCapacity(rules) - retainedBytes(store)
   // Far from the limit, nothing needs to be measured.
   if (freeBytes > 2 * limits.resultBytes) return true
-  const size = sizeOfAnswer(outcome, isRetained)
-  return size === 0 || size <= (isRetained ? freeBytes : freeBytes + answerCapacity(rules))
+  const size = chargedBytes(outcome, isRetained)
+  return size === 0 || size <= (isRetained ? freeBytes : freeBytes + dedupCapacity(rules))
 }
 
 /** Checked before execution, when the size of the result is unknown. */
 export function isFull(store: ReadonlyStore, rules: number): boolean {
-  return bytesKept(store) + recordBytes > answerCapacity(rules)
+  return retainedBytes(store) + recordBytes > dedupCapacity(rules)
 }
 
-export function noRoom(group: string, rules: number): string {
+export function capacityMessage(group: string, rules: number): string {
   return (
-    `${group} has reached its capacity for idempotency keys (${mebibytes(answerCapacity(rules))}); no changes were applied. ` +
+    `${group} has reached its capacity for idempotency keys (${mebibytes(dedupCapacity(rules))}); no changes were applied. ` +
     'Retry with the same key after older keys expire. To prevent this, lower idempotency.retentionMs or add groups'
   )
 }
 
 export function isUnderPressure(store: ReadonlyStore, rules: number): boolean {
-  return bytesKept(store) > answerCapacity(rules) / 2
+  return retainedBytes(store) > dedupCapacity(rules) / 2
 }
 
 /** [EO9] */
@@ -79,20 +84,20 @@ export function mayExpireResult(
 /** [EO9] Only committed transactions have results, so the record still states the outcome. */
 export function expireResult(store: Store, tx: TxKey, record: RecordRow): void {
   table.records(store).put(ownText(tx), { ...record, outcome: expiredResult, bytes: recordBytes })
-  keepAnswer(store, recordBytes - (record.bytes ?? 0))
+  addRetainedBytes(store, recordBytes - (record.bytes ?? 0))
 }
 
-export function bytesKept(store: ReadonlyStore): number {
+export function retainedBytes(store: ReadonlyStore): number {
   return (store.get(rowKey.answers) as number | undefined) ?? 0
 }
 
-export function keepAnswer(store: Store, size: number): void {
-  if (size !== 0) store.put(rowKey.answers, bytesKept(store) + size)
+export function addRetainedBytes(store: Store, size: number): void {
+  if (size !== 0) store.put(rowKey.answers, retainedBytes(store) + size)
 }
 
 export function dropRecord(store: Store, { session, sequence }: TxId, { bytes = 0 }: RecordRow): void {
   setNumbered(table.records(store), session, sequence, undefined)
-  keepAnswer(store, -bytes)
+  addRetainedBytes(store, -bytes)
 }
 
 /** Records that predate the limit may be too large to send or store. */

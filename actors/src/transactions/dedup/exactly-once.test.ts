@@ -5,7 +5,7 @@ import { placement } from '../../sharding/shard-map.ts'
 import { add, get, numbered, oneShard, put } from '../one-shard.fixture.ts'
 import { type RecordRow, tables } from '../rows.ts'
 import { defaultRetentionMs } from './exactly-once.ts'
-import { bucketEntries, enterLedger, hash53, isInLedger } from './expired-ids.ts'
+import { bucketEntries, hash53, isExpiredId, recordExpiredId } from './expired-ids.ts'
 
 const forget = (records: string[], sessions: string[] = []) =>
   ({ type: 'forget', finished: [], records, tombstones: [], sessions }) as const
@@ -122,10 +122,10 @@ test('[EO3] the ledger is bounded: a full bucket drops its oldest', () => {
   const bucket = hash53('id0') % 4_096
   for (let at = 0; same.length <= bucketEntries; at++)
     if (hash53(`id${at}`) % 4_096 === bucket) same.push(`id${at}`)
-  for (const id of same) enterLedger(store, id)
+  for (const id of same) recordExpiredId(store, id)
   const [oldest = '', second = ''] = same
-  expect(isInLedger(store, oldest)).toBe(false)
-  expect(isInLedger(store, second)).toBe(true)
-  expect(isInLedger(store, 'never', 'seen')).toBe(false)
-  expect(isInLedger(store, 'never', same.at(-1) ?? '')).toBe(true)
+  expect(isExpiredId(store, oldest)).toBe(false)
+  expect(isExpiredId(store, second)).toBe(true)
+  expect(isExpiredId(store, 'never', 'seen')).toBe(false)
+  expect(isExpiredId(store, 'never', same.at(-1) ?? '')).toBe(true)
 })

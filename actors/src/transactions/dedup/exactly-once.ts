@@ -15,14 +15,14 @@ import type { Attempt, TxKey } from '../messages.ts'
 import type { Outcome, TxId } from '../operations.ts'
 import { afterPrefix, type RecordRow, table, txId, txKey } from '../rows.ts'
 import {
+  addRetainedBytes,
+  chargedBytes,
   dropRecord,
   isOversized,
   isUnderPressure,
-  keepAnswer,
-  sizeOfAnswer,
   tightRetentionMs,
 } from './capacity.ts'
-import { isInLedger } from './expired-ids.ts'
+import { isExpiredId } from './expired-ids.ts'
 
 /** How long an answer is kept if the request sets no retention and its session never confirms the answer. */
 export const defaultRetentionMs = 24 * 60 * 60 * 1_000
@@ -93,7 +93,7 @@ export function recorded(
   if (before !== undefined) return before
   const { session, sequence } = id
   const floor = floorOf(store, session)
-  if (sequence < floor || isInLedger(store, own, session)) return { status: 'expired' }
+  if (sequence < floor || isExpiredId(store, own, session)) return { status: 'expired' }
   const closed = record?.closed ?? 0
   return closed >= attempt
     ? { status: 'closed', closed }
@@ -106,7 +106,7 @@ export function recordOf(store: ReadonlyStore, { session, sequence }: TxId): Rec
 
 /** [EO3] The answer is no longer kept, and the id must not execute. */
 export function isExpired(store: ReadonlyStore, { session, sequence }: TxId, tx: TxKey): boolean {
-  return sequence < floorOf(store, session) || isInLedger(store, tx, session)
+  return sequence < floorOf(store, session) || isExpiredId(store, tx, session)
 }
 
 function floorOf(store: ReadonlyStore, session: string): number {
@@ -124,8 +124,8 @@ export function record(
 ): Decision {
   const row: RecordRow =
     at === undefined ? { outcome, closed: attempt, timeMs } : { outcome, closed: attempt, timeMs, at }
-  const bytes = supports(rules, 'storageLimits') ? sizeOfAnswer(outcome, retainMs !== undefined) : 0
-  keepAnswer(store, bytes - usedBytes)
+  const bytes = supports(rules, 'storageLimits') ? chargedBytes(outcome, retainMs !== undefined) : 0
+  addRetainedBytes(store, bytes - usedBytes)
   setNumbered(
     table.records(store),
     session,

@@ -8,7 +8,7 @@ import { rowKey, table } from '../rows.ts'
 const buckets = 4_096
 export const bucketEntries = 256
 
-export function isInLedger(store: ReadonlyStore, ...names: readonly string[]): boolean {
+export function isExpiredId(store: ReadonlyStore, ...names: readonly string[]): boolean {
   if (table.ledger(store).size === 0) return false
   return names.some(name => {
     const hash = hash53(name)
@@ -16,7 +16,7 @@ export function isInLedger(store: ReadonlyStore, ...names: readonly string[]): b
   })
 }
 
-export function enterLedger(store: Store, name: string): void {
+export function recordExpiredId(store: Store, name: string): void {
   const hash = hash53(name)
   const bucket = bucketOf(store, hash)
   if (bucket.includes(hash)) return

@@ -2,7 +2,7 @@
 import type { Address, Request } from '@synod/runtime/protocol'
 import type { Assign, Assigned } from '../../sharding/messages.ts'
 import { assignmentOf, table, talliesIn } from '../rows.ts'
-import { answer } from './callers.ts'
+import { respond } from './callers.ts'
 import { askForRows, comingShard } from './moves.ts'
 import type { Turn } from './state.ts'
 
@@ -10,7 +10,7 @@ export function onAssign(turn: Turn, from: Address | Request, { assignment }: As
   const { state, seat, out } = turn
   const isNews = (assignmentOf(seat.store)?.epoch ?? 0) < assignment.epoch
   if (!isNews && hasFollowed(turn)) {
-    answer(turn, from, assigned(turn))
+    respond(turn, from, assigned(turn))
     return
   }
   if (typeof from === 'string') state.assigners.add(from)

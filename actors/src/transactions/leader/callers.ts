@@ -3,9 +3,9 @@ import type { Address, Request } from '@synod/runtime/protocol'
 import type { Submitted } from '../messages.ts'
 import type { Outcome, TxId } from '../operations.ts'
 import { admitResponse } from './response-throttle.ts'
-import type { Asker, Running, Turn } from './state.ts'
+import type { Caller, Running, Turn } from './state.ts'
 
-export function answer(
+export function respond(
   { out }: Turn,
   to: Address | Request,
   message: unknown,
@@ -27,7 +27,7 @@ export function echo({ send, tag }: Echoed): { readonly send?: number; readonly 
 }
 
 /** `closed`: with a definite outcome that is not final, the last attempt that the log has closed. */
-export function submitted(turn: Turn, caller: Asker, id: TxId, outcome: Outcome, closed?: number): void {
+export function sendOutcome(turn: Turn, caller: Caller, id: TxId, outcome: Outcome, closed?: number): void {
   const size = outcome.status === 'committed' ? admitResponse(turn, caller.to, outcome.results) : 'small'
   // The outcome is recorded, so the caller can retry.
   if (size === 'rejected') return
@@ -37,14 +37,14 @@ export function submitted(turn: Turn, caller: Asker, id: TxId, outcome: Outcome,
       ? { type: 'submitted', id, outcome, ...echo(caller) }
       : { type: 'submitted', id, outcome, send }
   const dedupKey = size === 'large' ? JSON.stringify([id, caller.tag]) : undefined
-  answer(turn, caller.to, closed === undefined ? message : { ...message, closed }, dedupKey)
+  respond(turn, caller.to, closed === undefined ? message : { ...message, closed }, dedupKey)
 }
 
-export function askerOf(to: Address | Request, { send, tag }: Echoed): Asker {
+export function callerOf(to: Address | Request, { send, tag }: Echoed): Caller {
   return { to, send, tag }
 }
 
-export function refusedAs(status: 'expired' | 'conflictingRequest'): Outcome {
+export function unusableIdOutcome(status: 'expired' | 'conflictingRequest'): Outcome {
   if (status === 'conflictingRequest') {
     return { status, detail: 'this id was used for another request' }
   }
@@ -52,28 +52,28 @@ export function refusedAs(status: 'expired' | 'conflictingRequest'): Outcome {
 }
 
 /** A retry replaces the caller's entry, so that each caller gets one response. Each lookup gets its own. */
-export function attach(running: Running, { to, send, tag }: Asker): void {
-  const key = whoIs(to, tag)
+export function attach(running: Running, { to, send, tag }: Caller): void {
+  const key = callerKey(to, tag)
   const at = running.askers.findIndex(caller => caller.who === key)
   const before = running.askers[at]?.send
   const highest = send === undefined ? before : Math.max(send, before ?? 0)
   running.askers[at < 0 ? running.askers.length : at] = { to, send: highest, tag, who: key }
 }
 
-export function whoIs(to: Address | Request, tag: number | undefined): string {
+export function callerKey(to: Address | Request, tag: number | undefined): string {
   const who = typeof to === 'string' ? to : `${to.node}#${to.id}`
   return tag === undefined ? who : `lookup ${tag} ${who}`
 }
 
-export function answerAll(turn: Turn, running: Running, outcome: Outcome, closed?: number): void {
+export function respondToAll(turn: Turn, running: Running, outcome: Outcome, closed?: number): void {
   const { id, row } = running.submit
   const reported = outcome.status === 'refused' && row !== undefined ? { ...outcome, row } : outcome
-  for (const caller of running.askers) submitted(turn, caller, id, reported, closed)
+  for (const caller of running.askers) sendOutcome(turn, caller, id, reported, closed)
 }
 
 /** Sends a definite rejection that is not an outcome. The session then plans again, or waits. */
-export function refuseAll(turn: Turn, running: Running, message: object): void {
+export function rejectAll(turn: Turn, running: Running, message: object): void {
   for (const caller of running.askers) {
-    answer(turn, caller.to, { ...message, group: turn.seat.group, tx: running.tx, ...echo(caller) })
+    respond(turn, caller.to, { ...message, group: turn.seat.group, tx: running.tx, ...echo(caller) })
   }
 }

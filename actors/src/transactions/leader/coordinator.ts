@@ -5,9 +5,9 @@
  */
 import { type Address, type Request, supports } from '@synod/runtime/protocol'
 import { rulesFor } from '../../replicated/machine-host.ts'
-import { noteAnswer } from '../../retransmission-timer.ts'
+import { recordResponse } from '../../retransmission-timer.ts'
 import type { Decide, Decision, Execute, RefusedOperation, Retention, YesVote } from '../commands.ts'
-import { noRoom } from '../dedup/capacity.ts'
+import { capacityMessage } from '../dedup/capacity.ts'
 import { retained } from '../dedup/exactly-once.ts'
 import { evaluate } from '../evaluate.ts'
 import { limits, resultsTooLarge, roomFor } from '../limits.ts'
@@ -16,11 +16,11 @@ import { assignmentOf, ownText, type RecordRow, table } from '../rows.ts'
 import { placeOf } from '../shares.ts'
 import { workOf } from '../work.ts'
 import { refusalInOrder } from './adds-in-order.ts'
-import { answerAll, refuseAll, refusedAs, whoIs } from './callers.ts'
-import { owe } from './decisions.ts'
+import { callerKey, rejectAll, respondToAll, unusableIdOutcome } from './callers.ts'
+import { queueAbort } from './decisions.ts'
 import { conflictWithClaim } from './locking/claims.ts'
 import { type Entrant, enter, leave, waitAgain } from './locking/lock-queue.ts'
-import { hearAge, youngest } from './priority-clock.ts'
+import { nextPriority, observePriority } from './priority-clock.ts'
 import { heardFrom, toLeader } from './routes.ts'
 import { type AfterClosing, armTick, type Running, type Turn, tuning } from './state.ts'
 
@@ -34,13 +34,13 @@ export function begin(
 ): void {
   const { state } = turn
   // The age was set by an earlier leader, whose clock may have been ahead.
-  if (record?.age !== undefined) hearAge(turn, record.age.timeMs)
+  if (record?.age !== undefined) observePriority(turn, record.age.timeMs)
   const running: Running = {
     tx,
     submit,
-    age: record?.age ?? { timeMs: youngest(turn), tx },
+    age: record?.age ?? { timeMs: nextPriority(turn), tx },
     beganAt: state.nowMs,
-    askers: [{ to: from, send: submit.send, tag: undefined, who: whoIs(from, undefined) }],
+    askers: [{ to: from, send: submit.send, tag: undefined, who: callerKey(from, undefined) }],
     attempt: (record?.closed ?? 0) + 1,
     deadlineAt: state.nowMs + submit.patienceMs,
     asked: false,
@@ -53,11 +53,11 @@ export function begin(
 
 export function tryToGo(turn: Turn, running: Running): void {
   running.phase = { at: 'waiting' }
-  if (enter(turn, entrantOf(running))) go(turn, running)
+  if (enter(turn, entrantOf(running))) onLocksGranted(turn, running)
 }
 
 /** The locks of the own share are free. If other groups take part, they are held in memory. */
-export function go(turn: Turn, running: Running): void {
+export function onLocksGranted(turn: Turn, running: Running): void {
   const operations = ownOperations(running)
   const refused = refusalInOrder(turn.seat.store, operations) ?? conflictWithClaim(turn, operations)
   if (refused !== undefined) {
@@ -128,7 +128,7 @@ export function onVote(turn: Turn, from: Address, vote: Vote): void {
     case 'yes': {
       const { group, prepared, results } = vote
       const { askedAt, sends } = running.phase
-      if (!votes.has(group)) noteAnswer(turn.state.answerTimes, group, turn.state.nowMs - askedAt, sends)
+      if (!votes.has(group)) recordResponse(turn.state.answerTimes, group, turn.state.nowMs - askedAt, sends)
       votes.set(group, { group, prepared, results })
       if (participantShares(running).every(share => votes.has(share.group))) onAllVotes(turn, running, votes)
       return
@@ -173,13 +173,13 @@ export function onDecision(turn: Turn, command: Attempt, decision: Decision): vo
     case 'decided':
       if (decision.outcome.status === 'refused') abortShares(turn, running)
       drop(turn, running)
-      answerAll(turn, running, decision.outcome)
+      respondToAll(turn, running, decision.outcome)
       return
     case 'expired':
     case 'conflictingRequest':
       abortShares(turn, running)
       drop(turn, running)
-      answerAll(turn, running, refusedAs(decision.status))
+      respondToAll(turn, running, unusableIdOutcome(decision.status))
       return
     case 'closed':
       onClosed(turn, running.tx, decision.closed)
@@ -254,20 +254,20 @@ function end(turn: Turn, running: Running, how: Exclude<AfterClosing, 'retry'>):
       status: 'unavailable',
       detail: 'the transaction timed out before its commit decision; no changes were applied',
     } as const
-    answerAll(turn, running, outcome, closed)
+    respondToAll(turn, running, outcome, closed)
     return
   }
   if (how === 'atCapacity') {
     turn.state.idempotency.rejections += 1
-    refuseAll(turn, running, {
+    rejectAll(turn, running, {
       type: 'overloaded',
       closed,
-      detail: noRoom(turn.seat.group, rulesFor(turn.out)),
+      detail: capacityMessage(turn.seat.group, rulesFor(turn.out)),
     })
     return
   }
   const epoch = assignmentOf(turn.seat.store)?.epoch ?? 0
-  refuseAll(turn, running, how === 'wrongEpoch' ? { type: how, epoch, closed } : { type: how, closed })
+  rejectAll(turn, running, how === 'wrongEpoch' ? { type: how, epoch, closed } : { type: how, closed })
 }
 
 function drop(turn: Turn, running: Running): void {
@@ -279,7 +279,7 @@ function drop(turn: Turn, running: Running): void {
 function abortShares(turn: Turn, running: Running): void {
   const { tx, attempt } = running
   if (!running.asked) return
-  owe(
+  queueAbort(
     turn,
     { tx, attempt },
     participantShares(running).map(share => share.group),

@@ -3,17 +3,17 @@
  * an abort is lost, the participant finds out by asking.
  */
 import type { Address } from '@synod/runtime/protocol'
-import { patienceMs } from '../../retransmission-timer.ts'
+import { retransmissionMs } from '../../retransmission-timer.ts'
 import type { Attempt, Finished } from '../messages.ts'
 import { table } from '../rows.ts'
-import { hearAge } from './priority-clock.ts'
+import { observePriority } from './priority-clock.ts'
 import { hasEnded, heardFrom, isSilentSince, toLeader, turnTo } from './routes.ts'
 import { armFlush, armTick, attemptKey, type Owed, type Turn, tuning } from './state.ts'
 
 const finishPatience = { firstMs: tuning.finishAgainMs, mostMs: 4 * tuning.finishAgainMs }
 
 /** Registers an abort to be sent to these groups. */
-export function owe(turn: Turn, attempt: Attempt, groups: readonly string[]): void {
+export function queueAbort(turn: Turn, attempt: Attempt, groups: readonly string[]): void {
   put(
     turn,
     attempt,
@@ -50,13 +50,18 @@ function enlist(turn: Turn, { attempt, commit, groups }: Owed, group: string): v
   debt.saidAt = nowMs
   // Each copy becomes a command in the participant's log. So do not repeat the message before an answer can have
   // arrived.
-  debt.dueAt = nowMs + patienceMs(answerTimes, group, debt.sends, finishPatience)
-  say(turn, group, attempt, commit ? debt.prepared : undefined)
+  debt.dueAt = nowMs + retransmissionMs(answerTimes, group, debt.sends, finishPatience)
+  batchDecision(turn, group, attempt, commit ? debt.prepared : undefined)
   armTick(turn)
 }
 
 /** Tells one group the decision. If `prepared` is undefined, it is an abort. */
-export function say(turn: Turn, group: string, { tx, attempt }: Attempt, prepared: number | undefined): void {
+export function batchDecision(
+  turn: Turn,
+  group: string,
+  { tx, attempt }: Attempt,
+  prepared: number | undefined,
+): void {
   const { finishes } = turn.state
   const batch = finishes.get(group) ?? { commit: [], abort: [] }
   finishes.set(group, batch)
@@ -77,7 +82,7 @@ export function flushFinishes(turn: Turn): void {
 export function onFinished(turn: Turn, from: Address, { group, attempts, ageMs }: Finished): void {
   const { state } = turn
   heardFrom(turn, from, group)
-  hearAge(turn, ageMs)
+  observePriority(turn, ageMs)
   for (const { tx, attempt } of attempts) {
     const key = attemptKey({ tx, attempt })
     const entry = state.owed.get(key)

@@ -26,8 +26,8 @@ import type { Heated, TransactionMessage } from '../messages.ts'
 import { measure } from '../migration/size-samples.ts'
 import { table } from '../rows.ts'
 import { onAssign, onAssigned } from './assignment.ts'
-import { answer } from './callers.ts'
-import { entrantOf, go, onDecision, onFailed, onVote } from './coordinator.ts'
+import { respond } from './callers.ts'
+import { entrantOf, onDecision, onFailed, onLocksGranted, onVote } from './coordinator.ts'
 import { onFinished, oweCommit } from './decisions.ts'
 import { endClaimsOn, serveClaims } from './locking/claims.ts'
 import { changed, serveQueue } from './locking/lock-queue.ts'
@@ -52,7 +52,7 @@ import { onSubmit } from './submit.ts'
 import { onForgotten, onSweep, startSweep } from './sweep.ts'
 import { onAborted, onInquire, onWound } from './termination.ts'
 import { onFlush, onTick } from './tick.ts'
-import { heatOf } from './write-samples.ts'
+import { writeRates } from './write-samples.ts'
 
 type Out = LeaderOutbox<Command>
 
@@ -123,7 +123,7 @@ function serve(turn: Turn): void {
     tx => {
       const running = state.running.get(tx)
       const share = state.shares.get(tx)
-      if (running?.phase.at === 'waiting') go(turn, running)
+      if (running?.phase.at === 'waiting') onLocksGranted(turn, running)
       else if (share !== undefined) goShare(turn, share)
     },
   )
@@ -147,15 +147,15 @@ function onMessage(turn: Turn, from: Address | Request, message: TransactionMess
     case 'lookup':
       return onLookup(turn, from, message)
     case 'transactions':
-      return answer(turn, from, statusOf(turn))
+      return respond(turn, from, statusOf(turn))
     case 'assign':
       return onAssign(turn, from, message)
     case 'measure':
-      return answer(turn, from, measure(turn.seat.store, message.after))
+      return respond(turn, from, measure(turn.seat.store, message.after))
     case 'heat': {
       const { state, seat } = turn
-      const marks = heatOf(state.heat, state.nowMs)
-      return answer(turn, from, {
+      const marks = writeRates(state.heat, state.nowMs)
+      return respond(turn, from, {
         type: 'heated',
         group: seat.group,
         leader: seat.node,

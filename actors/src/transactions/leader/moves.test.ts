@@ -2,7 +2,7 @@
 import { address, nodeId, StateCorrupt } from '@synod/runtime/protocol'
 import { MemoryStateFiles } from '@synod/runtime/testing'
 import { expect, test, vi } from 'vitest'
-import { frontDoor } from '../../replicated/group.ts'
+import { replicaAddress } from '../../replicated/group.ts'
 import { attachFile } from '../../replicated/store/file.ts'
 import { openIndexes } from '../../replicated/store/index-backfill.ts'
 import { placement } from '../../sharding/shard-map.ts'
@@ -11,7 +11,7 @@ import type { OutgoingStatus } from '../messages.ts'
 import { placementIndexes } from '../migration/placement-index.ts'
 import { put, scan } from '../one-shard.fixture.ts'
 
-const other = frontDoor(nodeId('n2'), 'kv.1')
+const other = replicaAddress(nodeId('n2'), 'kv.1')
 const [goes, stays] = placement('a') < placement('b') ? ['a', 'b'] : ['b', 'a']
 const bound = placement(goes) + 1
 const map = { keyspace: 'kv', shard: 'kv.0', from: 0, to: bound } as const

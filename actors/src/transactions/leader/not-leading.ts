@@ -5,7 +5,7 @@ import type { LeaderOutbox, Seat } from '../../replicated/state-machine.ts'
 import type { Command } from '../commands.ts'
 import type { TransactionMessage } from '../messages.ts'
 import { txKey } from '../rows.ts'
-import { answer, echo } from './callers.ts'
+import { echo, respond } from './callers.ts'
 import type { Turn } from './state.ts'
 
 export function refuseMessage(
@@ -64,16 +64,17 @@ export function tellAll(turn: Turn): void {
   for (const running of state.running.values()) {
     const open = running.phase.at === 'proposed'
     for (const { to, send, tag } of running.askers) {
-      answer(turn, to, { ...refusal, tx: running.tx, ...echo(open ? { tag } : { send, tag }) })
+      respond(turn, to, { ...refusal, tx: running.tx, ...echo(open ? { tag } : { send, tag }) })
     }
   }
   for (const { prepare, asker, phase } of state.shares.values()) {
     if (asker !== undefined && phase !== 'prepared') turn.out.send(asker.to, { ...refusal, tx: prepare.tx })
   }
-  for (const { asker, message } of state.reads.values()) answer(turn, asker, { ...refusal, tag: message.tag })
+  for (const { asker, message } of state.reads.values())
+    respond(turn, asker, { ...refusal, tag: message.tag })
   for (const [holder, { asker, message }] of state.claims.all) {
-    if (state.claims.queue.waiters.has(holder)) answer(turn, asker, { ...refusal, tag: message.tag })
+    if (state.claims.queue.waiters.has(holder)) respond(turn, asker, { ...refusal, tag: message.tag })
   }
   for (const { asker, tx } of state.lookups.values())
-    answer(turn, asker.to, { ...refusal, tx, ...echo(asker) })
+    respond(turn, asker.to, { ...refusal, tx, ...echo(asker) })
 }

@@ -3,7 +3,7 @@ import { type Assignment, placement } from '../../sharding/shard-map.ts'
 import type { Numbered } from '../messages.ts'
 import { mayHold } from '../migration/moved-rows.ts'
 import type { LeaderState } from './state.ts'
-import { noteChange } from './write-samples.ts'
+import { sampleWrite } from './write-samples.ts'
 
 export function owns(assignment: Assignment, group: string, keyspace: string, key: string): boolean {
   return shardAt(assignment, group, keyspace, placement(key)) !== undefined
@@ -44,7 +44,7 @@ export function ownsAll(
     if (operation.op === 'scan' && isMoving(assignment, keyspace, operation.prefix)) return false
     if (op === 'get' || op === 'scan' || op === 'check') return true
     changes.set(shard, (changes.get(shard) ?? 0) + 1)
-    noteChange(heat, keyspace, at, nowMs)
+    sampleWrite(heat, keyspace, at, nowMs)
     return true
   })
 }

@@ -9,7 +9,7 @@ import { refusalInOrder } from './adds-in-order.ts'
 import { conflictWithClaim } from './locking/claims.ts'
 import { type Entrant, enter, hold, leave, waitAgain } from './locking/lock-queue.ts'
 import { ownsAll } from './ownership.ts'
-import { hearAge, youngest } from './priority-clock.ts'
+import { nextPriority, observePriority } from './priority-clock.ts'
 import { readersMayGo } from './reads.ts'
 import { heardFrom, toLeader } from './routes.ts'
 import { armTick, type PreparedShare, type ShareState, type Turn, tuning, type VoteAsker } from './state.ts'
@@ -42,7 +42,7 @@ export function onPrepare(turn: Turn, from: Address, message: Prepare): void {
   const { tx, attempt } = prepare
   const asker = { to: from, nonce }
   heardFrom(turn, from, prepare.coordinator)
-  hearAge(turn, prepare.age.timeMs)
+  observePriority(turn, prepare.age.timeMs)
   const before = table.prepared(seat.store).get(tx)
   const share = state.shares.get(tx)
   // [TX23] One id has two requests with different coordinators: each keeps its own share.
@@ -208,7 +208,7 @@ function takeIn(turn: Turn, command: PrepareShare): void {
 /** A new leader takes over the prepared shares, and soon asks for their decisions. */
 export function adopt(turn: Turn, prepare: PreparedShare): void {
   hold(turn, prepare.tx, prepare.operations)
-  hearAge(turn, prepare.age.timeMs)
+  observePriority(turn, prepare.age.timeMs)
   const inquireAt = turn.out.random() * tuning.resendMs
   const share: ShareState = {
     prepare,
@@ -246,7 +246,7 @@ export function onFinishApplied(turn: Turn, { coordinator, commit, abort }: Fini
     if (over) dropShare(turn, tx)
   }
   const attempts = [...commit, ...abort].map(({ tx, attempt }) => ({ tx, attempt }))
-  const message = { type: 'finished', group: seat.group, attempts, ageMs: youngest(turn) }
+  const message = { type: 'finished', group: seat.group, attempts, ageMs: nextPriority(turn) }
   const to = state.finishers.get(coordinator)
   if (to === undefined) toLeader(turn, coordinator, message)
   else turn.out.send(to, message)

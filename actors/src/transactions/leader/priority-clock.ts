@@ -5,12 +5,12 @@
 import type { Turn } from './state.ts'
 
 /** The timestamp of a new transaction: younger than all that this leader has observed. */
-export function youngest({ state, out }: Turn): number {
+export function nextPriority({ state, out }: Turn): number {
   return out.timeMs + state.ageAheadMs
 }
 
 /** `timeMs`: a reading of another leader's priority clock. */
-export function hearAge({ state, out }: Turn, timeMs: number): void {
+export function observePriority({ state, out }: Turn, timeMs: number): void {
   const aheadMs = timeMs - out.timeMs
   if (aheadMs > state.ageAheadMs) state.ageAheadMs = aheadMs
 }

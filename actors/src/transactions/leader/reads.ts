@@ -9,18 +9,18 @@ import { limits, sizeOf } from '../limits.ts'
 import type { KeysRead, KeysScanned, Lookup, ReadKeys, ScanKeys, TxKey } from '../messages.ts'
 import { assignmentOf, table, txKey } from '../rows.ts'
 import { scanValues } from '../scan-values.ts'
-import { answer, askerOf, attach, refusedAs, submitted } from './callers.ts'
+import { attach, callerOf, respond, sendOutcome, unusableIdOutcome } from './callers.ts'
 import { type ClaimingRead, claimKeys, endClaim } from './locking/claims.ts'
 import { epochTold, isMoving, owns } from './ownership.ts'
 import { admitResponse, resultsOf } from './response-throttle.ts'
-import { type Asker, armTick, type PendingRead, type Running, type Turn, tuning } from './state.ts'
+import { armTick, type Caller, type PendingRead, type Running, type Turn, tuning } from './state.ts'
 
 export function onRead(turn: Turn, asker: Address | Request, message: ReadKeys | ScanKeys): void {
   const { state, seat } = turn
   const { group } = seat
   const { tag } = message
   if (!isOwn(turn.seat, message)) {
-    answer(turn, asker, {
+    respond(turn, asker, {
       type: 'wrongEpoch',
       group,
       epoch: epochTold(assignmentOf(seat.store)),
@@ -34,7 +34,7 @@ export function onRead(turn: Turn, asker: Address | Request, message: ReadKeys |
     return
   }
   if (state.reads.size >= limits.reads) {
-    answer(turn, asker, { type: 'overloaded', group, tag })
+    respond(turn, asker, { type: 'overloaded', group, tag })
     return
   }
   if (isClaiming(message) && !isItsTurn(turn, { asker, message })) return
@@ -55,11 +55,11 @@ function isItsTurn(turn: Turn, read: ClaimingRead): boolean {
   const { all } = turn.state.claims
   if (claim.over) {
     endClaim(turn, claim.holder)
-    answer(turn, read.asker, { type: 'keysRead', tag, values: keys.map(() => missing) })
+    respond(turn, read.asker, { type: 'keysRead', tag, values: keys.map(() => missing) })
     return false
   }
   if (all.size < limits.claims || all.has(claim.holder)) return claimKeys(turn, read)
-  answer(turn, read.asker, { type: 'overloaded', group: turn.seat.group, tag })
+  respond(turn, read.asker, { type: 'overloaded', group: turn.seat.group, tag })
   return false
 }
 
@@ -146,10 +146,10 @@ function answerRead(turn: Turn, token: number, { message, asker }: PendingRead):
 function answerFound(turn: Turn, asker: Address | Request, found: KeysRead | KeysScanned): void {
   const { group, node } = turn.seat
   const size = admitResponse(turn, asker, resultsOf(found))
-  if (size !== 'rejected') answer(turn, asker, found, size === 'large' ? found.tag : undefined)
+  if (size !== 'rejected') respond(turn, asker, found, size === 'large' ? found.tag : undefined)
   else {
     const detail = `other nodes are reading too many large values from ${group}: read fewer at once, or send the request to its leader, ${node}`
-    answer(turn, asker, { type: 'overloaded', group, tag: found.tag, detail })
+    respond(turn, asker, { type: 'overloaded', group, tag: found.tag, detail })
   }
 }
 
@@ -178,7 +178,7 @@ export function keysScanned(store: ReadonlyStore, message: ScanKeys): KeysScanne
 export function onLookup(turn: Turn, from: Address | Request, lookup: Lookup): void {
   const { state } = turn
   const tx = txKey(lookup.id)
-  const asker = askerOf(from, lookup)
+  const asker = callerOf(from, lookup)
   if (answerKnown(turn, asker, tx, lookup)) return
   const running = state.running.get(tx)
   if (running !== undefined) {
@@ -191,17 +191,17 @@ export function onLookup(turn: Turn, from: Address | Request, lookup: Lookup): v
 }
 
 /** [EO2] The transaction is running. Its outcome answers the lookup, unless it belongs to a different request. */
-function waitFor(turn: Turn, running: Running, asker: Asker, { fingerprint }: Lookup): void {
+function waitFor(turn: Turn, running: Running, asker: Caller, { fingerprint }: Lookup): void {
   const { id, fingerprint: own } = running.submit
   if (own === undefined || fingerprint === undefined || own === fingerprint) attach(running, asker)
-  else submitted(turn, asker, id, refusedAs('conflictingRequest'))
+  else sendOutcome(turn, asker, id, unusableIdOutcome('conflictingRequest'))
 }
 
-function answerKnown(turn: Turn, asker: Asker, tx: TxKey, { id, fingerprint }: Lookup): boolean {
+function answerKnown(turn: Turn, asker: Caller, tx: TxKey, { id, fingerprint }: Lookup): boolean {
   const before = known(turn.seat.store, id, tx, recordOf(turn.seat.store, id), fingerprint)
   if (before === undefined) return false
-  const outcome = before.status === 'decided' ? before.outcome : refusedAs(before.status)
-  submitted(turn, asker, id, outcome)
+  const outcome = before.status === 'decided' ? before.outcome : unusableIdOutcome(before.status)
+  sendOutcome(turn, asker, id, outcome)
   return true
 }
 
@@ -217,10 +217,10 @@ function finishLookup(turn: Turn, token: number): void {
   if (running !== undefined) waitFor(turn, running, asker, lookup)
   else if (epoch !== undefined && (assignment?.epoch !== epoch || assignment.moving !== undefined)) {
     const { group } = turn.seat
-    answer(turn, asker.to, { type: 'wrongEpoch', group, epoch: epochTold(assignment), tag })
+    respond(turn, asker.to, { type: 'wrongEpoch', group, epoch: epochTold(assignment), tag })
   } else {
     const outcome = { status: 'unavailable', detail: 'there is no record of this transaction' } as const
-    submitted(turn, asker, lookup.id, outcome)
+    sendOutcome(turn, asker, lookup.id, outcome)
   }
 }
 

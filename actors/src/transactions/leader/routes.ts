@@ -3,7 +3,7 @@
  * silence.
  */
 import { type Address, linkTimeoutMs, type NodeId, nodeOf } from '@synod/runtime/protocol'
-import { frontDoor } from '../../replicated/group.ts'
+import { replicaAddress } from '../../replicated/group.ts'
 import { assignmentOf } from '../rows.ts'
 import type { Turn } from './state.ts'
 
@@ -24,7 +24,7 @@ export function hasEnded({ seat }: Turn, group: string): boolean {
 
 export function toLeader(turn: Turn, group: string, message: unknown, dedupKey?: string): void {
   const node = leaderOf(turn, group)
-  if (node !== undefined) turn.out.send(frontDoor(node, group), message, dedupKey)
+  if (node !== undefined) turn.out.send(replicaAddress(node, group), message, dedupKey)
 }
 
 /** [MS50] For how long busy links can explain a group's silence. A leader on this node waits for its replicas. */

@@ -9,25 +9,25 @@ import { emptyLockTable, type LockTable } from '../../concurrency/lock-table.ts'
 import { type Age, emptyQueue, type WaitQueue } from '../../concurrency/waiting.ts'
 import type { LeaderOutbox, Seat } from '../../replicated/state-machine.ts'
 import type { FileCheck } from '../../replicated/store/file-check.ts'
-import type { AnswerTimes } from '../../retransmission-timer.ts'
+import type { ResponseTimes } from '../../retransmission-timer.ts'
 import type { Command, PrepareShare, YesVote } from '../commands.ts'
 import type { Attempt, Commitment, Lookup, ReadKeys, ScanKeys, Submit, TakeRows, TxKey } from '../messages.ts'
 import type { PortionLimits } from '../migration/moved-rows.ts'
 import type { Claims } from './locking/claims.ts'
 import type { Planner } from './planned.ts'
-import { type Heat, noHeat } from './write-samples.ts'
+import { noWriteSamples, type WriteSamples } from './write-samples.ts'
 
 /**
  * A waiting caller. For a submit, `send` is the highest of its sends that has arrived; for a lookup, `tag` is its tag.
  */
-export interface Asker {
+export interface Caller {
   readonly to: Address | Request
   readonly send: number | undefined
   readonly tag: number | undefined
 }
 
 /** `who` identifies the caller; asking again replaces its entry. */
-export interface Waiting extends Asker {
+export interface Waiting extends Caller {
   readonly who: string
 }
 
@@ -132,7 +132,7 @@ export interface LeaderState {
   readonly reads: Map<number, PendingRead>
   readonly claims: Claims
   /** Lookups that wait for a read point. */
-  readonly lookups: Map<number, { readonly lookup: Lookup; readonly tx: TxKey; readonly asker: Asker }>
+  readonly lookups: Map<number, { readonly lookup: Lookup; readonly tx: TxKey; readonly asker: Caller }>
   /** Prepared transaction → reads that wait for it. */
   readonly readers: Map<TxKey, Set<number>>
   nextToken: number
@@ -152,7 +152,7 @@ export interface LeaderState {
   readonly inquirers: Map<TxKey, Set<string>>
   /** The senders of proposed finishes: coordinator group → address. */
   readonly finishers: Map<string, Address>
-  readonly answerTimes: AnswerTimes
+  readonly answerTimes: ResponseTimes
   /** When each waiter last sent a wound, so that its victims get time to give way. */
   readonly woundAt: Map<TxKey, number>
   readonly assigners: Set<Address>
@@ -163,7 +163,7 @@ export interface LeaderState {
   moveCheck?: (FileCheck & { readonly move: string | number | undefined }) | undefined
   /** Shard → how many changes were asked for, since this leader began. For readers only. */
   readonly changes: Map<string, number>
-  readonly heat: Heat
+  readonly heat: WriteSamples
   armed: { tick: boolean; flush: boolean }
   forgetAt: number
   readonly sweep: { records: string; tombstones: string; sessions: string; pages: number }
@@ -221,7 +221,7 @@ export function emptyState(random: number, { planner, portion }: LeaderOptions =
     rowsAskedAt: 0,
     taker: undefined,
     changes: new Map(),
-    heat: noHeat(),
+    heat: noWriteSamples(),
     armed: { tick: false, flush: false },
     forgetAt: 0,
     sweep: { records: '', tombstones: '', sessions: '', pages: 0 },

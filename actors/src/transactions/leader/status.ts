@@ -4,7 +4,7 @@ import type { LockRequest } from '../../concurrency/lock-modes.ts'
 import { conflicting } from '../../concurrency/lock-table.ts'
 import type { Age } from '../../concurrency/waiting.ts'
 import type { ReadonlyStore } from '../../replicated/state-machine.ts'
-import { bytesKept } from '../dedup/capacity.ts'
+import { retainedBytes } from '../dedup/capacity.ts'
 import type { TxKey } from '../messages.ts'
 import { firstKeys } from '../operations.ts'
 import { table } from '../rows.ts'
@@ -177,7 +177,7 @@ export function figures(
 export function idempotencyFigures({ idempotency }: LeaderState, store: ReadonlyStore): Figures {
   return {
     ...(idempotency.keys !== undefined && { idempotencyKeys: idempotency.keys }),
-    idempotencyBytes: bytesKept(store),
+    idempotencyBytes: retainedBytes(store),
     idempotencyCapacity: idempotency.capacity,
     idempotencyExpiredResults: idempotency.expiredResults,
     idempotencyRejections: idempotency.rejections,

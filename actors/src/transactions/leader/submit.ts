@@ -3,7 +3,7 @@
  */
 import { type Address, featureVersions, type Request, supports } from '@synod/runtime/protocol'
 import { rulesFor } from '../../replicated/machine-host.ts'
-import { isFull, noRoom } from '../dedup/capacity.ts'
+import { capacityMessage, isFull } from '../dedup/capacity.ts'
 import { known, recordOf } from '../dedup/exactly-once.ts'
 import { firstUnfit, limits } from '../limits.ts'
 import type { Share, Submit, TxKey } from '../messages.ts'
@@ -11,7 +11,7 @@ import type { Outcome } from '../operations.ts'
 import { assignmentOf, type RecordRow, txKey } from '../rows.ts'
 import { rangeOf } from '../work.ts'
 import { scanAfterAdd, withAddsInOrder } from './adds-in-order.ts'
-import { answer, askerOf, attach, echo, refusedAs, submitted } from './callers.ts'
+import { attach, callerOf, echo, respond, sendOutcome, unusableIdOutcome } from './callers.ts'
 import { begin } from './coordinator.ts'
 import { epochTold, ownsAll } from './ownership.ts'
 import { planned } from './planned.ts'
@@ -24,8 +24,9 @@ export function onSubmit(turn: Turn, from: Address | Request, message: Submit): 
   const record = recordOf(seat.store, id)
   const before = known(seat.store, id, tx, record, message.fingerprint)
   const running = state.running.get(tx)
-  if (before?.status === 'decided') submitted(turn, askerOf(from, message), id, before.outcome)
-  else if (before !== undefined) submitted(turn, askerOf(from, message), id, refusedAs(before.status))
+  if (before?.status === 'decided') sendOutcome(turn, callerOf(from, message), id, before.outcome)
+  else if (before !== undefined)
+    sendOutcome(turn, callerOf(from, message), id, unusableIdOutcome(before.status))
   else if (running !== undefined) join(turn, running, from, message)
   else start(turn, from, tx, record, message)
 }
@@ -34,10 +35,10 @@ export function onSubmit(turn: Turn, from: Address | Request, message: Submit): 
 function join(turn: Turn, running: Running, from: Address | Request, message: Submit): void {
   const { fingerprint } = running.submit
   if (fingerprint !== undefined && message.fingerprint !== undefined && fingerprint !== message.fingerprint) {
-    submitted(turn, askerOf(from, message), message.id, refusedAs('conflictingRequest'))
+    sendOutcome(turn, callerOf(from, message), message.id, unusableIdOutcome('conflictingRequest'))
     return
   }
-  attach(running, askerOf(from, message))
+  attach(running, callerOf(from, message))
   running.deadlineAt = Math.max(running.deadlineAt, turn.state.nowMs + message.patienceMs)
 }
 
@@ -53,14 +54,14 @@ function start(
   const { group } = seat
   const unfit = unfitness(message, group)
   if (unfit !== undefined) {
-    submitted(turn, askerOf(from, message), message.id, unfit)
+    sendOutcome(turn, callerOf(from, message), message.id, unfit)
     return
   }
   const closed = record?.closed ?? 0
   if (message.after !== undefined && message.after < closed) {
     // The message was sent before an attempt was closed. The sender may already have been told that nothing happens.
     const outcome = { status: 'unavailable', detail: 'an earlier attempt was closed' } as const
-    submitted(turn, askerOf(from, message), message.id, outcome, closed)
+    sendOutcome(turn, callerOf(from, message), message.id, outcome, closed)
     return
   }
   const assignment = assignmentOf(seat.store)
@@ -71,22 +72,22 @@ function start(
     !ownsAll(assignment, group, own.operations, state)
   ) {
     const epoch = epochTold(assignment)
-    answer(turn, from, { type: 'wrongEpoch', group, epoch, tx, ...echo(message) })
+    respond(turn, from, { type: 'wrongEpoch', group, epoch, tx, ...echo(message) })
     return
   }
   // A share of this transaction is here, so another group coordinated it with a different shard map.
   const elsewhere = state.shares.has(tx)
   if (elsewhere || state.running.size >= limits.running || state.queue.waiters.size >= limits.waiting) {
-    answer(turn, from, { type: 'overloaded', group, tx, ...echo(message) })
+    respond(turn, from, { type: 'overloaded', group, tx, ...echo(message) })
     return
   }
   if (message.retainMs !== undefined && isFull(seat.store, rulesFor(turn.out))) {
     state.idempotency.rejections += 1
-    answer(turn, from, {
+    respond(turn, from, {
       type: 'overloaded',
       group,
       tx,
-      detail: noRoom(group, rulesFor(turn.out)),
+      detail: capacityMessage(group, rulesFor(turn.out)),
       ...echo(message),
     })
     return
@@ -94,7 +95,7 @@ function start(
   // [TX45] The sender may have learned of the upgrade before this leader, so it should retry.
   if (!supports(rulesFor(turn.out), 'validatedReads') && message.shares.some(hasPredicate)) {
     const detail = `predicates need cluster version ${featureVersions.validatedReads}`
-    answer(turn, from, { type: 'overloaded', group, tx, detail, ...echo(message) })
+    respond(turn, from, { type: 'overloaded', group, tx, detail, ...echo(message) })
     return
   }
   begin(turn, from, tx, withAddsInOrder(message), record)

@@ -10,7 +10,7 @@ import { rulesFor } from '../../replicated/machine-host.ts'
 import type { ReadonlyTable } from '../../replicated/state-machine.ts'
 import { tombstoneMs } from '../apply-forget.ts'
 import type { ForgetResult } from '../commands.ts'
-import { answerCapacity, bytesKept, isOversized, mayExpireResult } from '../dedup/capacity.ts'
+import { dedupCapacity, isOversized, mayExpireResult, retainedBytes } from '../dedup/capacity.ts'
 import { defaultRetentionMs, expiresAt, sessionsKept } from '../dedup/exactly-once.ts'
 import { rowKey, table } from '../rows.ts'
 import type { Turn } from './state.ts'
@@ -62,9 +62,9 @@ export function onForgotten(turn: Turn, { forgotten, expiredResults = 0 }: Forge
 }
 
 function armSweep({ state, seat: { store }, out }: Turn, hasBacklog: boolean): void {
-  state.idempotency.capacity = answerCapacity(rulesFor(out))
+  state.idempotency.capacity = dedupCapacity(rulesFor(out))
   const rows = Math.max(table.records(store).size, table.tombstones(store).size)
-  const pages = Math.max(rows / sweepLimits.rows, Math.min(rows, bytesKept(store) / sweepLimits.bytes))
+  const pages = Math.max(rows / sweepLimits.rows, Math.min(rows, retainedBytes(store) / sweepLimits.bytes))
   const usualMs = Math.min(pauseMs.small, Math.max(pauseMs.large, cycleMs / pages))
   out.setTimer('sweep', (hasBacklog ? pauseMs.backlog : usualMs) * (0.75 + out.random() / 2))
 }

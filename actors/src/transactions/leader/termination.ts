@@ -9,7 +9,7 @@ import { isExpired } from '../dedup/exactly-once.ts'
 import type { Attempt, Inquire, TxKey, Wound } from '../messages.ts'
 import { table, txId } from '../rows.ts'
 import { close, onClosed } from './coordinator.ts'
-import { owe, say } from './decisions.ts'
+import { batchDecision, queueAbort } from './decisions.ts'
 import { groupOf, hasEnded, toLeader, turnTo } from './routes.ts'
 import type { Turn } from './state.ts'
 import { tuning } from './state.ts'
@@ -70,7 +70,7 @@ function answerFromLog(turn: Turn, group: string, { tx, attempt }: Attempt): boo
   const unfinished = table.unfinished(seat.store).get(tx)
   const prepared = unfinished?.attempt === attempt ? unfinished.owing[group] : undefined
   if (prepared !== undefined) {
-    say(turn, group, { tx, attempt }, prepared)
+    batchDecision(turn, group, { tx, attempt }, prepared)
     return true
   }
   const record = table.records(seat.store).get(tx)
@@ -78,7 +78,7 @@ function answerFromLog(turn: Turn, group: string, { tx, attempt }: Attempt): boo
   // The transaction is decided, and this group owes nothing for this attempt. So its share is a late copy, or belongs
   // to a closed attempt.
   if (over || isExpired(seat.store, txId(tx), tx)) {
-    say(turn, group, { tx, attempt }, undefined)
+    batchDecision(turn, group, { tx, attempt }, undefined)
     return true
   }
   // True if the transaction is still running, because its decision will come. A transaction that only waits here has
@@ -128,5 +128,5 @@ function tellInquirers(turn: Turn, attempt: Attempt): void {
   const groups: ReadonlySet<TxKey> | undefined = turn.state.inquirers.get(attempt.tx)
   if (groups === undefined) return
   turn.state.inquirers.delete(attempt.tx)
-  owe(turn, attempt, [...groups])
+  queueAbort(turn, attempt, [...groups])
 }

@@ -3,7 +3,7 @@
  * ask.
  */
 
-import { noteSilence, patienceMs, plainMs } from '../../retransmission-timer.ts'
+import { recordTimeout, retransmissionMs, retryBackoffMs } from '../../retransmission-timer.ts'
 import { close, sendPrepares, tryToGo } from './coordinator.ts'
 import { flushFinishes, forgetPaid, sendOwedAgain } from './decisions.ts'
 import { endOldClaims } from './locking/claims.ts'
@@ -58,7 +58,7 @@ function advance(turn: Turn, running: Running): void {
     // A vote may wait for a lock, or be late because many are waiting. So look for another leader only if nothing at
     // all has been heard from this one.
     if (!isSilentSince(turn, group, phase.sentAt)) continue
-    if (!isTried(turn, group)) noteSilence(turn.state.answerTimes, group, nowMs - phase.askedAt)
+    if (!isTried(turn, group)) recordTimeout(turn.state.answerTimes, group, nowMs - phase.askedAt)
     if (phase.sends > 1) turnTo(turn, group)
   }
   phase.sentAt = nowMs
@@ -71,8 +71,8 @@ function votePatienceMs(turn: Turn, running: Running, sends: number): number {
   const patience = { firstMs: tuning.resendMs, mostMs: tuning.resendMaxMs }
   const forGroup = (group: string) =>
     isTried(turn, group)
-      ? plainMs(sends, patience)
-      : patienceMs(turn.state.answerTimes, group, sends, patience)
+      ? retryBackoffMs(sends, patience)
+      : retransmissionMs(turn.state.answerTimes, group, sends, patience)
   // [MS50] A prepare or a vote may still be in transit.
   return Math.max(...silent(running).map(group => Math.max(forGroup(group), transitTimeoutMs(turn, group))))
 }

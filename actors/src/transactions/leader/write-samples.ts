@@ -1,7 +1,7 @@
 /** [TX39] The leader samples the placements of its group's writes, for monitoring and rebalancing only. */
 import type { Mark } from '../messages.ts'
 
-export interface Heat {
+export interface WriteSamples {
   /** The current period, and the previous one. */
   periods: readonly Period[]
 }
@@ -20,10 +20,10 @@ const maxSamples = 1_024
 const minWindowMs = 1_000
 const hashRange = 2 ** 32
 
-export const noHeat = (): Heat => ({ periods: [] })
+export const noWriteSamples = (): WriteSamples => ({ periods: [] })
 
 /** `at`: the `placement` of the key. */
-export function noteChange(samples: Heat, keyspace: string, at: number, nowMs: number): void {
+export function sampleWrite(samples: WriteSamples, keyspace: string, at: number, nowMs: number): void {
   let period = samples.periods[0]
   if (period === undefined || nowMs - period.sinceMs > periodMs) {
     period = { sinceMs: nowMs, count: 0, limit: hashRange, kept: [] }
@@ -39,11 +39,11 @@ export function noteChange(samples: Heat, keyspace: string, at: number, nowMs: n
   period.kept = period.kept.filter(([, , own]) => own < limit)
 }
 
-const recent = ({ periods }: Heat, nowMs: number) =>
+const recent = ({ periods }: WriteSamples, nowMs: number) =>
   periods.filter(({ sinceMs }) => nowMs - sinceMs <= 2 * periodMs)
 
 /** In writes per second. */
-export function heatOf(samples: Heat, nowMs: number): Mark[] {
+export function writeRates(samples: WriteSamples, nowMs: number): Mark[] {
   const periods = recent(samples, nowMs)
   const seconds = Math.max(minWindowMs, nowMs - (periods.at(-1)?.sinceMs ?? nowMs)) / 1_000
   return periods.flatMap(({ count, kept }) =>

@@ -1,6 +1,6 @@
 import { nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import { frontDoor } from '../../replicated/group.ts'
+import { replicaAddress } from '../../replicated/group.ts'
 import type { ShardMap } from '../../sharding/shard-map.ts'
 import type { AdoptRows } from '../commands.ts'
 import { limits } from '../limits.ts'
@@ -124,7 +124,7 @@ test('[SH11] only the rows of the shard go, in portions that count once and in t
     type: 'release',
     after: null,
     last: last ?? null,
-    to: frontDoor(nodeId('n1'), elsewhere),
+    to: replicaAddress(nodeId('n1'), elsewhere),
   } as const
   expect(from.apply({ ...release, since: 1 })).toBeNull()
   expect(from.rows('v/')).toHaveLength(keys.length)

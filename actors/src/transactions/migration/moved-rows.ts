@@ -7,7 +7,7 @@ import type { ApplyContext, ReadonlyStore, Store } from '../../replicated/state-
 import { namesIn } from '../../replicated/store/store.ts'
 import { type MovingShard, placement, placementOfAll } from '../../sharding/shard-map.ts'
 import type { AdoptRows, MoveResult, ReleaseRows } from '../commands.ts'
-import { keepAnswer } from '../dedup/capacity.ts'
+import { addRetainedBytes } from '../dedup/capacity.ts'
 import { mergeBucket } from '../dedup/expired-ids.ts'
 import { sizeOf } from '../limits.ts'
 import type { Operation } from '../operations.ts'
@@ -190,7 +190,7 @@ function adoptRecord(store: Store, tx: string, row: RecordRow, laterMs: number):
     timeMs: row.timeMs + laterMs,
     ...(retainUntilMs !== undefined && { retainUntilMs: retainUntilMs + laterMs }),
   })
-  keepAnswer(store, bytes - (own?.bytes ?? 0))
+  addRetainedBytes(store, bytes - (own?.bytes ?? 0))
 }
 
 function adoptSession(store: Store, session: string, row: SessionRow, laterMs: number): void {

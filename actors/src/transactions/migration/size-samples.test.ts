@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { storeData } from '../../replicated/store/data.ts'
 import { StoreReader } from '../../replicated/store/store.ts'
 import { placement } from '../../sharding/shard-map.ts'
-import { heatOf, noHeat, noteChange } from '../leader/write-samples.ts'
+import { noWriteSamples, sampleWrite, writeRates } from '../leader/write-samples.ts'
 import type { Mark } from '../messages.ts'
 import { tables } from '../rows.ts'
 import { measure } from './size-samples.ts'
@@ -31,13 +31,13 @@ test('[TX39] the marks of many values are few, their sums are exact, and a large
 })
 
 test('[TX39] the heat is a bounded sample of the last minute, also of changes that take turns', () => {
-  const heat = noHeat()
+  const heat = noWriteSamples()
   for (let nowMs = 0; nowMs < 100_000; nowMs++) {
-    for (const keyspace of ['orders', 'payment']) noteChange(heat, keyspace, nowMs, nowMs)
+    for (const keyspace of ['orders', 'payment']) sampleWrite(heat, keyspace, nowMs, nowMs)
   }
-  const marks = heatOf(heat, 100_000)
+  const marks = writeRates(heat, 100_000)
   expect(marks.length).toBeLessThanOrEqual(2_048)
   expect(Math.min(...marks.map(([, at]) => at))).toBeGreaterThan(40_000)
   for (const keyspace of ['orders', 'payment']) expect(sum(marks, keyspace) / 1_000).toBeCloseTo(1, 1)
-  expect(heatOf(heat, 200_000)).toEqual([])
+  expect(writeRates(heat, 200_000)).toEqual([])
 })

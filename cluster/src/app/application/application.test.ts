@@ -56,7 +56,7 @@ describe('methods', () => {
 })
 
 test('[AP15] a process that leaves finishes its calls, and refuses later ones at once', () =>
-  play([Shelf], async ({ apps: [app, other], outside }) => {
+  play([Shelf], async ({ apps: [app, other], environment }) => {
     const updates = app.watch(Shelf, 'd')
     await next(updates)
     const sale = app.get(Shelf, 'a').take({ by: 'x' })
@@ -65,9 +65,9 @@ test('[AP15] a process that leaves finishes its calls, and refuses later ones at
       return tx.get(Shelf, 'c').take({ by: 'y' })
     })
     const ended = app.wiring.end()
-    const beganAt = outside.nowMs()
+    const beganAt = environment.nowMs()
     await expect(app.get(Shelf, 'a').look()).rejects.toThrow('this process has left its cluster')
-    expect(outside.nowMs()).toBe(beganAt)
+    expect(environment.nowMs()).toBe(beganAt)
     await ended
     expect(await settled([sale, trade])).toMatchObject([{ status: 'fulfilled' }, { status: 'fulfilled' }])
     expect((await other.get(Shelf, 'c').look()).sold).toEqual(['y'])
@@ -182,10 +182,10 @@ describe('a counter', () => {
 
 describe('a timer', () => {
   test('[AP20] fires once, when nobody calls its actor', () =>
-    play([Shelf], async ({ apps: [one, other], outside }) => {
+    play([Shelf], async ({ apps: [one, other], environment }) => {
       await one.get(Shelf, 'a').take({ by: 'x' })
       await one.get(Shelf, 'a').refillIn({ ms: 60_000 })
-      await outside.sleep(59_000)
+      await environment.sleep(59_000)
       expect((await other.get(Shelf, 'a').look()).left).toBe(2)
       const updates = other.watch(Shelf, 'a')
       expect(await next(updates)).toMatchObject({ isSnapshot: true, actors: [{ state: { left: 2 } }] })
@@ -193,10 +193,10 @@ describe('a timer', () => {
     }))
 
   test('[AP21] fires before a later method, in the order in which it was due', () =>
-    play([Shelf], async ({ apps: [app], outside }) => {
+    play([Shelf], async ({ apps: [app], environment }) => {
       const shelf = app.get(Shelf, 'a')
       await Promise.all([shelf.closeIn({ ms: 40 }), shelf.refillIn({ ms: 20 })])
-      await outside.sleep(50)
+      await environment.sleep(50)
       await expect(shelf.take({ by: 'late' })).rejects.toThrow(SoldOut)
     }))
 
@@ -213,9 +213,9 @@ describe('a timer', () => {
       },
       on: { openIn: (_, { ms }: { ms: number }, { timer }) => timer('open', ms), look: door => door },
     })
-    return play([Door], async ({ apps: [app], outside }) => {
+    return play([Door], async ({ apps: [app], environment }) => {
       await app.get(Door, 'a').openIn({ ms: 10 })
-      await outside.sleep(1_000)
+      await environment.sleep(1_000)
       await expect(app.get(Door, 'a').look()).rejects.toThrow('it is stuck')
       expect(await app.get(Door, 'b').look()).toEqual({ isOpen: false })
       isReady = true
@@ -224,34 +224,34 @@ describe('a timer', () => {
   })
 
   test('[AP22] can be moved and cancelled', () =>
-    play([Shelf], async ({ apps: [app], outside }) => {
+    play([Shelf], async ({ apps: [app], environment }) => {
       const shelf = app.get(Shelf, 'a')
       await shelf.closeIn({ ms: 1_000 })
       await shelf.closeIn({ ms: 5_000 })
-      await outside.sleep(2_000)
+      await environment.sleep(2_000)
       expect((await shelf.look()).left).toBe(3)
       await shelf.keepOpen()
-      await outside.sleep(10_000)
+      await environment.sleep(10_000)
       expect((await shelf.look()).left).toBe(3)
     }))
 })
 
 describe('the time of timers', () => {
-  const restart = async ({ sim, outside }: Cluster, nodes: readonly string[], awayMs: number) => {
+  const restart = async ({ sim, environment }: Cluster, nodes: readonly string[], awayMs: number) => {
     for (const node of nodes) sim.crash(node)
-    await outside.sleep(awayMs)
+    await environment.sleep(awayMs)
     for (const node of nodes) sim.restart(node)
   }
 
   test('[AP23] went on while a process was away', () =>
     play([Shelf], async cluster => {
-      const { apps, outside } = cluster
+      const { apps, environment } = cluster
       await apps[0].get(Shelf, 'a').take({ by: 'x' })
       await restart(cluster, ['n3'], 60_000)
       await apps[2].get(Shelf, 'a').refillIn({ ms: 20_000 })
-      await outside.sleep(15_000)
+      await environment.sleep(15_000)
       expect((await apps[0].get(Shelf, 'a').look()).left).toBe(2)
-      await outside.sleep(6_000)
+      await environment.sleep(6_000)
       expect((await apps[0].get(Shelf, 'a').look()).left).toBe(3)
     }))
 
@@ -260,9 +260,9 @@ describe('the time of timers', () => {
       const [app] = cluster.apps
       await app.get(Shelf, 'a').take({ by: 'x' })
       await app.get(Shelf, 'a').refillIn({ ms: 60_000 })
-      await cluster.outside.sleep(50_000)
+      await cluster.environment.sleep(50_000)
       await restart(cluster, ['n1', 'n2', 'n3'], 1_000)
-      await cluster.outside.sleep(17_000)
+      await cluster.environment.sleep(17_000)
       expect((await app.get(Shelf, 'a').look()).left).toBe(3)
     }))
 })

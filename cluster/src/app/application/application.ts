@@ -56,7 +56,7 @@ export class Application {
         this.#wiring.calls.run(
           `${actor.type}.${method.name}`,
           key,
-          caller => this.#wiring.cells.call(this.#wiring.registry.require(actor), key, method, caller),
+          caller => this.#wiring.actorCalls.call(this.#wiring.registry.require(actor), key, method, caller),
           { argumentBytes: argumentBytesOf(method.args) },
         ),
       ),
@@ -124,8 +124,9 @@ export class Application {
     key: string,
     options: ReadOptions = {},
   ): Promise<ReadResult<State>> {
-    const { calls, cells, registry, store } = this.#wiring
-    const read = (caller: Caller) => readState(store, cells, registry.prefer(actor), key, options, caller)
+    const { calls, actorCalls, registry, store } = this.#wiring
+    const read = (caller: Caller) =>
+      readState(store, actorCalls, registry.prefer(actor), key, options, caller)
     return withCallSite(() => calls.run(`${actor.type} read`, key, read))
   }
 

@@ -39,7 +39,7 @@ export interface BackgroundPorts {
   readonly remote: RemoteClient
   readonly registry: Registry
   readonly calls: CallRunner
-  readonly cells: ActorCalls
+  readonly actorCalls: ActorCalls
   readonly engine: SagaEngine
   readonly retention: Retention
   readonly once: OnceActor
@@ -68,7 +68,7 @@ export class BackgroundWork {
     this.#memberWorkers = new MemberWorkers({
       node,
       groups,
-      outside: store.outside,
+      environment: store.environment,
       poll: (group, types) => this.#poll(group, types),
     })
   }
@@ -90,7 +90,7 @@ export class BackgroundWork {
     }
     const scheduler = new TimerScheduler({
       feed,
-      outside: store.outside,
+      environment: store.environment,
       now: group.now,
       leads: () => mayLead && replica.leads,
       log,
@@ -102,7 +102,7 @@ export class BackgroundWork {
         budget.storage.refresh()
         group.offers.expire()
         group.records.sample()
-        if (groups.asking !== undefined) feed.notice()
+        if (groups.remoteClient !== undefined) feed.notice()
         if (mayLead && replica.leads) void retention.trim(group)
       },
     })
@@ -130,7 +130,7 @@ export class BackgroundWork {
     const { store, remote, engine, log, begin } = this.#ports
     const ports: WorkPollPorts = {
       remote,
-      outside: store.outside,
+      environment: store.environment,
       log,
       types,
       activeSagas: () => engine.activeCount,
@@ -180,14 +180,14 @@ export class BackgroundWork {
 
   /** `offered`: the row, in a client. */
   async #fire(row: string, offered?: Row): Promise<TimerFailure | undefined> {
-    const { groups, registry, engine, calls, cells, once, log, transact } = this.#ports
+    const { groups, registry, engine, calls, actorCalls, once, log, transact } = this.#ports
     const { type = '', key = '' } = actorIn(row) ?? {}
     if (await engine.onTimer({ type, key }, offered)) return undefined
     const actor = type === onceType ? once : registry.actors.get(type)
     if (actor === undefined)
       throw usageError(`this process does not define ${type}: add it to \`actors\` of \`join\``)
     const fire = (caller: Caller) =>
-      cells.call(actor, key, undefined, caller) as Promise<TimerFailure | undefined>
+      actorCalls.call(actor, key, undefined, caller) as Promise<TimerFailure | undefined>
     // The expiry of an idempotency key runs no application code, and needs no span.
     if (type === onceType) return await calls.admit(`${type} timer`, key, fire)
     const { feed, now } = groups.of(row)

@@ -2,12 +2,12 @@
 import { monotonicMs } from '@synod/runtime/host'
 import { ChurnMap } from '@synod/runtime/protocol'
 import { nanoid } from 'nanoid'
-import type { EventLoop, Outside } from '../model/environment.ts'
+import type { Environment, EventLoop } from '../model/environment.ts'
 
 /** [CN9, AP118] Released timers still fire, so that background loops end, but they do not keep the process alive. */
-export function releasableTimers<System extends Outside>(
+export function releasableTimers<System extends Environment>(
   system: System,
-): { readonly outside: System; releaseTimers(): void } {
+): { readonly environment: System; releaseTimers(): void } {
   const timers = new ChurnMap<NodeJS.Timeout, true>()
   let isReleased = false
   const schedule = (ms: number, run: () => void): (() => void) => {
@@ -24,7 +24,7 @@ export function releasableTimers<System extends Outside>(
     }
   }
   return {
-    outside: { ...system, schedule, sleep: ms => new Promise(resolve => schedule(ms, resolve)) },
+    environment: { ...system, schedule, sleep: ms => new Promise(resolve => schedule(ms, resolve)) },
     releaseTimers(): void {
       isReleased = true
       for (const timer of timers.keys()) timer.unref()
@@ -33,7 +33,7 @@ export function releasableTimers<System extends Outside>(
 }
 
 /** The real clock, timers and randomness. */
-export const outside: Outside & EventLoop = {
+export const environment: Environment & EventLoop = {
   defer: run => void setImmediate(run),
   nowMs: monotonicMs,
   sleep: ms => new Promise(done => setTimeout(done, ms)),

@@ -1,7 +1,7 @@
 /** Builds the components of an application, and connects its layers (../README.md). */
 import { getHeapStatistics } from 'node:v8'
 import type { Attributes } from '@opentelemetry/api'
-import { newestLevel } from '@synod/runtime/host'
+import { newestClusterVersion } from '@synod/runtime/host'
 import { type Budget, milliseconds, type Request } from '@synod/runtime/protocol'
 import { Bodies } from '../../client/bodies.ts'
 import { oldLimitBytes, oldUsedBytes } from '../../node/capacity/heap-limit.ts'
@@ -20,14 +20,14 @@ import { type Group, Groups } from '../groups/groups.ts'
 import { markAsClient } from '../groups/log-position.ts'
 import { RemoteClient } from '../groups/remote/client.ts'
 import { type ResponderPorts, respond } from '../groups/remote/responder.ts'
-import type { AnyQuestion } from '../groups/remote/server.ts'
+import type { AnyQuery } from '../groups/remote/server.ts'
 import { Retention } from '../idempotency/retention.ts'
 import { type Actor, byType, type Methods, type Ref } from '../model/actors/definition.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
 import { Registry } from '../model/actors/registry.ts'
 import type { Row } from '../model/actors/row.ts'
-import type { Caller, NoRoom, Outside, SessionNode } from '../model/environment.ts'
+import type { Caller, CapacityCheck, Environment, SessionNode } from '../model/environment.ts'
 import { type OnceActor, onceActor, onceType } from '../model/idempotency/once.ts'
 import {
   type IdempotencyLimits,
@@ -45,8 +45,8 @@ import { SagaEngine } from '../sagas/engine.ts'
 import { JournalStore } from '../sagas/journal-store.ts'
 import { AccessDenied, whileAllowed } from '../store/access-errors.ts'
 import { Store } from '../store/store.ts'
-import { entryAdmission } from '../store/version-gate.ts'
-import { type Parts, transact } from '../transactions/execution.ts'
+import { versionGate } from '../store/version-gate.ts'
+import { type TransactionPorts, transact } from '../transactions/execution.ts'
 import { Sequencer } from '../transactions/sequencer.ts'
 import { type Update, type WatchOptions, watch, watchGroups } from '../watch/watch.ts'
 import { BackgroundWork } from './background.ts'
@@ -54,8 +54,8 @@ import { BackgroundWork } from './background.ts'
 export interface ApplicationPorts {
   readonly actors: readonly Actor[]
   readonly sagas?: readonly Saga[] | undefined
-  readonly doors: readonly SessionNode[]
-  readonly outside: Outside
+  readonly sessionNodes: readonly SessionNode[]
+  readonly environment: Environment
   /** One for each group. */
   readonly replicas: readonly Replica[]
   /** Whether a process may lack the replica of a group. */
@@ -71,7 +71,7 @@ export interface ApplicationPorts {
   /** Timers fire and sagas resume only after this. Their code may use variables that are set once `join` has resolved. */
   readonly started?: Promise<void> | undefined
   readonly deadlineMs?: number | undefined
-  readonly noRoom?: NoRoom | undefined
+  readonly capacityError?: CapacityCheck | undefined
   /** That of the node, if this process has one. */
   readonly budget?: Budget | undefined
   /** Records the calls. */
@@ -108,7 +108,7 @@ export class Wiring {
   readonly groups: Groups
   readonly store: Store
   readonly calls: CallRunner
-  readonly cells: ActorCalls
+  readonly actorCalls: ActorCalls
   readonly drops: DropRecorder
   readonly retention: Retention
   readonly once: OnceActor
@@ -118,52 +118,65 @@ export class Wiring {
   readonly #ports: ApplicationPorts
   readonly #remote: RemoteClient
   readonly #responder: ResponderPorts
-  readonly #transactions: Parts
+  readonly #transactions: TransactionPorts
   readonly #backlogs = new RetainedChanges()
   readonly #deadlineMs: number
   readonly #cluster: object
 
   /** Builds the layers from the bottom up. Callbacks connect a lower layer to a higher one. */
   constructor(ports: ApplicationPorts) {
-    const { doors, outside, replicas, waits, access, noRoom, log: callLog, spanAttributes } = ports
-    const { worker: isWorker = true, logger: log = () => undefined, level = () => newestLevel } = ports
+    const {
+      sessionNodes,
+      environment,
+      replicas,
+      waits,
+      access,
+      capacityError,
+      log: callLog,
+      spanAttributes,
+    } = ports
+    const {
+      worker: isWorker = true,
+      logger: log = () => undefined,
+      level = () => newestClusterVersion,
+    } = ports
     const { warn = (code, message) => log('warn', message, { code }), clusterId = () => 'simulation' } = ports
     const deadlineMs = milliseconds('deadlineMs', ports.deadlineMs ?? defaultDeadlineMs, { least: 1 })
-    const node = doors[0] as SessionNode
+    const node = sessionNodes[0] as SessionNode
     this.#ports = ports
     this.#deadlineMs = deadlineMs
     this.#cluster = ports.cluster ?? this
     this.registry = new Registry({ warn, replaced: () => ports.onReplaced?.() })
     this.define(ports.actors, ports.sagas)
-    const budget = applicationBudget(ports.budget, noRoom)
+    const budget = applicationBudget(ports.budget, capacityError)
     const limits = idempotencyLimits(ports.idempotency)
 
     const send = async (dropped: DropReport): Promise<object | undefined> =>
-      groups.asking?.round(groups.all[0], { type: 'work', types: [], limit: 0, dropped })
-    this.drops = new DropRecorder({ log, outside, send: access && send })
+      groups.remoteClient?.round(groups.all[0], { type: 'work', types: [], limit: 0, dropped })
+    this.drops = new DropRecorder({ log, environment, send: access && send })
     this.#responder = {
       onWorkerWanted: (group, type) => background.onWorkerWanted(group, type),
       drops: this.drops,
-      outside,
+      environment,
       actors: this.registry.actors,
       retentionMs: limits.retentionMs,
       node,
       log,
     }
-    this.#remote = new RemoteClient(doors, this.#responder)
-    const asking = ports.isPartial ? this.#remote : undefined
+    this.#remote = new RemoteClient(sessionNodes, this.#responder)
+    const remoteClient = ports.isPartial ? this.#remote : undefined
     const isActorType = (type: string): boolean => this.registry.actors.has(type)
-    this.groups = new Groups(replicas, { outside, asking, waits, isActorType })
+    this.groups = new Groups(replicas, { environment, remoteClient, waits, isActorType })
     const groupOf = replicas.length > 1 ? (row: string): Group => groups.of(row) : undefined
-    this.store = new Store(doors, outside, noRoom, groupOf, entryAdmission(outside, level))
+    this.store = new Store(sessionNodes, environment, capacityError, groupOf, versionGate(environment, level))
     const { groups, store, registry, drops } = this
 
-    this.cells = new ActorCalls(store, groups, level, drops)
+    this.actorCalls = new ActorCalls(store, groups, level, drops)
     this.calls = new CallRunner({
       cluster: this.#cluster,
       log: callLog,
       spanAttributes,
-      outside,
+      environment,
       deadlineMs,
       heap: {
         limitBytes: oldLimitBytes(),
@@ -184,12 +197,12 @@ export class Wiring {
     })
     this.once = onceActor(this.retention)
     this.journals = this.#journalStore()
-    const { journals, retention, calls, cells } = this
+    const { journals, retention, calls, actorCalls } = this
     this.engine = new SagaEngine(registry, {
       store: journals,
       budget,
       isWorker,
-      outside,
+      environment,
       log,
       spanAttributes,
       traced: (name, key, run, span) => (callLog === undefined ? run() : callLog.run(name, key, run, span)),
@@ -197,14 +210,14 @@ export class Wiring {
         calls.record(name, key, this.transact(body, { hasFastReads: true }), span),
       transact: (body, caller, skipsQueue = false) => this.transact(body, { skipsQueue })(caller),
     })
-    const shared = { store, groups, registry, cells }
+    const shared = { store, groups, registry, actorCalls }
     this.#transactions = {
       ...shared,
       drops,
       level,
       sequencer: new Sequencer(store, level),
-      bodies: new Bodies(outside, deadlineMs, bodyGraceMs),
-      largeStates: new LargeStateQueues(outside, 'transactions'),
+      bodies: new Bodies(environment, deadlineMs, bodyGraceMs),
+      largeStates: new LargeStateQueues(environment, 'transactions'),
       catchUp: caller => catchUp(store, groups, caller),
       sagas: this.engine,
     }
@@ -251,16 +264,16 @@ export class Wiring {
 
   /** [AP82] */
   async checkInitialStates(report: (message: string) => void): Promise<void> {
-    const caller = { dueAt: this.store.outside.nowMs() + checkTimeoutMs }
+    const caller = { dueAt: this.store.environment.nowMs() + checkTimeoutMs }
     await checkInitialStates(this.store, [...this.registry.actors.values()], caller, report)
   }
 
   #journalStore(): JournalStore {
-    const { asking } = this.groups
+    const { remoteClient } = this.groups
     return new JournalStore({
       groups: this.groups,
       settings: this.retention,
-      cells: this.cells,
+      actorCalls: this.actorCalls,
       definitionOf: type => this.registry.sagas.get(type)?.specs,
       get: (actor, key) => this.#internalRef(actor, key),
       read: async key => {
@@ -268,14 +281,16 @@ export class Wiring {
         return (found?.value ?? undefined) as Row | undefined
       },
       watch:
-        asking &&
-        ((journal, key, signal) => this.#watchGroups(asking, journal, key, { signal, lasts: true })),
+        remoteClient &&
+        ((journal, key, signal) => this.#watchGroups(remoteClient, journal, key, { signal, lasts: true })),
     })
   }
 
   /** Like `get`, but its calls are not traced, and work while the process leaves. */
   #internalRef<On extends Methods>(actor: Actor<On>, key: string): Ref<On> {
-    return refTo(actor, async method => this.cells.call(actor, key, method, { dueAt: await this.#begin() }))
+    return refTo(actor, async method =>
+      this.actorCalls.call(actor, key, method, { dueAt: await this.#begin() }),
+    )
   }
 
   #expireResult(row: string): Promise<void> {
@@ -290,7 +305,7 @@ export class Wiring {
   }
 
   /** Responds to the request of another process. */
-  serve(name: string, query: AnyQuestion, request: Request): void {
+  serve(name: string, query: AnyQuery, request: Request): void {
     const group = this.groups.all.find(one => one.name === name)
     // The node is in the middle of a turn.
     if (group !== undefined) queueMicrotask(() => void respond(group, query, request, this.#responder))
@@ -298,14 +313,14 @@ export class Wiring {
 
   transact<Result>(
     body: (tx: Transaction) => Promise<Result>,
-    options?: Pick<Parts, 'hasFastReads' | 'skipsQueue'>,
+    options?: Pick<TransactionPorts, 'hasFastReads' | 'skipsQueue'>,
   ): (caller: Caller) => Promise<Result> {
     const parts = options === undefined ? this.#transactions : { ...this.#transactions, ...options }
     return caller => transact(parts, tx => asBody(this.#cluster, () => body(tx)), caller)
   }
 
   listPorts(caller: Caller): ListPorts {
-    const dueAt = Math.min(caller.dueAt, this.store.outside.nowMs() + catchUpTimeoutMs)
+    const dueAt = Math.min(caller.dueAt, this.store.environment.nowMs() + catchUpTimeoutMs)
     return {
       store: this.store,
       groups: this.groups,
@@ -320,15 +335,20 @@ export class Wiring {
     options: WatchOptions,
   ): AsyncGenerator<Update<State>, void, undefined> {
     refuseInBody(this.#cluster, `${actor.type} watch`)
-    const { all, asking } = this.groups
-    if (asking !== undefined) return this.#watchGroups(asking, actor, keys, options)
+    const { all, remoteClient } = this.groups
+    if (remoteClient !== undefined) return this.#watchGroups(remoteClient, actor, keys, options)
     const caughtUp = () => this.calls.run(`${actor.type} watch`, keys, this.#transactions.catchUp)
-    const ports = { group: all[0], outside: this.store.outside, catchUp: caughtUp, backlogs: this.#backlogs }
+    const ports = {
+      group: all[0],
+      environment: this.store.environment,
+      catchUp: caughtUp,
+      backlogs: this.#backlogs,
+    }
     return watch(ports, actor, keys, options)
   }
 
   #watchGroups<On extends Methods, State extends object>(
-    asking: RemoteClient,
+    remoteClient: RemoteClient,
     actor: Actor<On, State>,
     keys: string,
     options: WatchOptions & { readonly lasts?: boolean },
@@ -337,7 +357,13 @@ export class Wiring {
     const locate = this.#ports.access === undefined ? mark : markAsClient
     const marked = (group: Group) =>
       this.calls.run(`${actor.type} watch`, keys, caller => locate(store, groups, group, caller))
-    const ports = { groups, asking, outside: store.outside, mark: marked, backlogs: this.#backlogs }
+    const ports = {
+      groups,
+      remoteClient,
+      environment: store.environment,
+      mark: marked,
+      backlogs: this.#backlogs,
+    }
     if (this.#ports.access === undefined) return watchGroups(ports, actor, keys, options)
     return whileAllowed(this.#ports.access(), options.signal, signal =>
       watchGroups(ports, actor, keys, { ...options, signal }),
@@ -357,8 +383,8 @@ export class Wiring {
   async #begin(waitedMs = 0): Promise<number> {
     const access = this.#ports.access?.()
     if (access?.aborted) throw new AccessDenied(access.reason.message)
-    const dueAt = this.store.outside.nowMs() + this.#deadlineMs - waitedMs
-    const isReady = this.groups.asking && (() => this.#ports.waits?.() === undefined)
+    const dueAt = this.store.environment.nowMs() + this.#deadlineMs - waitedMs
+    const isReady = this.groups.remoteClient && (() => this.#ports.waits?.() === undefined)
     await this.groups.all[0].clock.known(dueAt, isReady)
     return dueAt
   }

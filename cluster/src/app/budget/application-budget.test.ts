@@ -1,12 +1,12 @@
 import { type ActivityStatus, Budget } from '@synod/runtime/protocol'
 import { Simulation } from '@synod/runtime/simulation'
 import { expect, test, vi } from 'vitest'
-import { leaves } from '../../node/capacity/growth.ts'
+import { storageGrowth } from '../../node/capacity/growth.ts'
 import { keyIn, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { WorkOffers } from '../groups/work-offers.ts'
 import { actor } from '../model/actors/definition.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 import { saga } from '../model/sagas/definition.ts'
 import { Process, type ProcessOptions } from '../simulation/process.ts'
 
@@ -19,7 +19,7 @@ vi.mock(import('../../node/capacity/heap-limit.ts'), async original => ({
 
 interface Member {
   readonly app: Application
-  readonly outside: Pick<Outside, 'sleep'>
+  readonly environment: Pick<Environment, 'sleep'>
   readonly budget: Budget
   readonly disk: { isFull: boolean }
   readonly errors: readonly string[]
@@ -52,24 +52,24 @@ function play(sagas: ProcessOptions['sagas'], program: (member: Member) => Promi
     actors: [File],
     sagas,
     budget,
-    noRoom: left => (disk.isFull && left >= leaves.rows ? 'the disk is full' : undefined),
+    capacityError: left => (disk.isFull && left >= storageGrowth.rows ? 'the disk is full' : undefined),
     logger: (level, message) => void (level === 'error' && errors.push(message)),
   }
   fired.length = 0
   heap.hasSpace = false
-  return sim.play(outside => {
+  return sim.play(environment => {
     const [app] = sim.nodes.map(
-      node => new Process({ sim, node, outside, asleepMs: () => 0 }, options).application,
+      node => new Process({ sim, node, environment, asleepMs: () => 0 }, options).application,
     )
-    return program({ app: app as Application, outside, budget, disk, errors, ended })
+    return program({ app: app as Application, environment, budget, disk, errors, ended })
   })
 }
 
 test('[BW1] the timers of large actors fire in order, and a small one overtakes them', () =>
-  play([], async ({ app, outside, budget, ended }) => {
+  play([], async ({ app, environment, budget, ended }) => {
     for (const name of 'abcde') await app.get(File, name).set({ name, text: name === 'e' ? '' : large })
     await app.transaction(tx => Promise.all([...'abcde'].map(name => tx.get(File, name).plan('grow'))))
-    await outside.sleep(2_000)
+    await environment.sleep(2_000)
     expect(fired.join('')).toBe('aebcd')
     expect(ended).toMatchObject([{ name: 'timers of large actors', progress: { done: 4 } }])
     expect(budget.activities()).toEqual([])
@@ -77,8 +77,8 @@ test('[BW1] the timers of large actors fire in order, and a small one overtakes 
 
 test('[BW1] a poll of a client receives few large rows', async () => {
   const row = { state: { text: large.repeat(8) } }
-  const outside = { nowMs: () => 0, random: () => 0 } as Outside
-  const offers = new WorkOffers({ kept: () => ({ row, version: 1 }) }, outside)
+  const environment = { nowMs: () => 0, random: () => 0 } as Environment
+  const offers = new WorkOffers({ kept: () => ({ row, version: 1 }) }, environment)
   offers.announce(['files'])
   for (const key of 'abcde') offers.offer('files', key)
   const poll = async () => (await offers.poll({ type: 'work', types: ['files'], limit: 32 })).items.length
@@ -103,15 +103,15 @@ test('[BW2] few large sagas run a step at once, block no others, and keep their 
     },
   })
   const Fast = saga({ type: 'fast', steps: { only: { call: async (_: { text: string }) => 1 } } })
-  return play([Slow, Fast], async ({ app, outside, budget }) => {
+  return play([Slow, Fast], async ({ app, environment, budget }) => {
     for (const key of 'abcde')
       await app.transaction(tx => tx.run(Slow, key, { text: large }, { delayMs: 500 }))
-    await outside.sleep(3_000)
+    await environment.sleep(3_000)
     await app.run(Fast, 'large', { text: large })
     await app.run(Slow, 'small', { text: '' })
     expect(seen.splice(0)).toEqual([100_003, 100_003, 3])
     gate.resolve()
-    await outside.sleep(1_000)
+    await environment.sleep(1_000)
     expect(seen).toEqual([100_003, 100_003, 100_003])
     expect(budget.activities()).toEqual([])
   })
@@ -120,12 +120,12 @@ test('[BW2] few large sagas run a step at once, block no others, and keep their 
 test('[BW2] few calls of a step run at once after it has returned a large result', () => {
   let onCall = async (): Promise<void> => undefined
   const Fetch = saga({ type: 'fetches', steps: { get: { call: () => onCall().then(() => large) } } })
-  return play([Fetch], async ({ app, outside }) => {
+  return play([Fetch], async ({ app, environment }) => {
     await app.run(Fetch, 'first')
     let [running, peak] = [0, 0]
     onCall = async () => {
       peak = Math.max(peak, ++running)
-      await outside.sleep(100)
+      await environment.sleep(100)
       running -= 1
     }
     await Promise.all([...'abcd'].map(key => app.run(Fetch, key)))
@@ -144,16 +144,16 @@ test('[BW3] retained changes are limited by their heap size, over all subscripti
   }))
 
 test('[BW4] a timer pauses while storage is full, and one that deletes does not', () =>
-  play([], async ({ app, outside, budget, disk, errors }) => {
+  play([], async ({ app, environment, budget, disk, errors }) => {
     await app.get(File, 'a').plan('grow')
     await app.get(File, 'b').set({ text: 'old' })
     await app.get(File, 'b').plan('expire')
     disk.isFull = true
-    await outside.sleep(20_000)
+    await environment.sleep(20_000)
     expect(budget.activities()).toMatchObject([{ name: 'timers', paused: { lacks: 'disk' } }])
     expect((await app.read(File, 'b')).state.text).toBe('')
     disk.isFull = false
-    await outside.sleep(1_500)
+    await environment.sleep(1_500)
     expect((await app.read(File, 'a')).state.text).toHaveLength(100)
     expect([errors, budget.activities()]).toEqual([[], []])
   }))
@@ -179,12 +179,12 @@ test.each(['charge', 'record'])('[BW5] a saga survives storage that fills during
       },
     },
   })
-  return play([Order], async ({ app, outside, budget, disk, errors }) => {
+  return play([Order], async ({ app, environment, budget, disk, errors }) => {
     onStep = name => {
       disk.isFull ||= name === step
     }
     await app.transaction(tx => tx.run(Order, 'o'))
-    await outside.sleep(50_000)
+    await environment.sleep(50_000)
     expect(budget.activities()).toMatchObject([{ name: 'sagas', paused: { lacks: 'disk' } }])
     onStep = () => undefined
     disk.isFull = false
@@ -211,7 +211,7 @@ test.each([
     return gate.promise
   }
   const Slow = saga({ type: 'slow', steps: { only: { call: (_: { text: string }) => block() } } })
-  return play([Slow], async ({ app, outside }) => {
+  return play([Slow], async ({ app, environment }) => {
     await app.get(File, 'a').set({ text: large })
     const results = Array.from({ length: limit + 2 }, (_, at) =>
       app.transaction(async tx => {
@@ -219,10 +219,10 @@ test.each([
         else await tx.get(File, 'a').set({}).then(block)
       }),
     )
-    await outside.sleep(1_000)
+    await environment.sleep(1_000)
     expect(running).toBe(share)
     heap.hasSpace = true
-    await outside.sleep(1_500)
+    await environment.sleep(1_500)
     expect(running).toBe(limit)
     gate.resolve()
     await Promise.all(results)
@@ -244,10 +244,10 @@ test('[BW8] large results that wait for their commit are serialized, and arrive 
       },
     },
   })
-  return play([Fetch], async ({ app, outside }) => {
+  return play([Fetch], async ({ app, environment }) => {
     const keys = [...'abcd']
     const results = Promise.all(keys.map(key => app.run(Fetch, key, { key })))
-    await outside.sleep(500)
+    await environment.sleep(500)
     const from = vi.spyOn(Buffer, 'from')
     gate.resolve()
     expect(await results).toEqual(keys.map(key => ({ get: `${key}\u20ac${large}` })))
@@ -260,19 +260,19 @@ test('[BW8] large results that wait for their commit are serialized, and arrive 
 test('[BW1] the large timers of a group without a quorum do not block those of another group', () =>
   playGroups(
     () => [File],
-    async ({ sim, outside, apps: [, , app] }) => {
+    async ({ sim, environment, apps: [, , app] }) => {
       heap.hasSpace = true
       fired.length = 0
       // A call before its node has started would fail over to another node.
-      await outside.sleep(500)
+      await environment.sleep(500)
       for (const name of 'abc') await app.get(File, keyIn(0, name)).set({ name, text: large })
       await app.get(File, keyIn(2)).set({ name: 'healthy', text: large })
       for (const name of 'abc') await app.get(File, keyIn(0, name)).plan('grow')
-      await outside.sleep(500)
+      await environment.sleep(500)
       for (const at of [1, 2]) sim.partition(sim.nodes.slice(0, at), sim.nodes.slice(at))
-      await outside.sleep(12_000)
+      await environment.sleep(12_000)
       await app.get(File, keyIn(2)).plan('grow')
-      await outside.sleep(2_000)
+      await environment.sleep(2_000)
       expect(fired).toContain('healthy')
     },
   ))

@@ -1,21 +1,21 @@
 /** [BW7] Periodically admits waiting work beyond its share of the heap, while the measured heap has space. */
 import { inEmptyContext } from '../../client/async-context.ts'
 import { oldLimitBytes, oldUsedBytes } from '../../node/capacity/heap-limit.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 
 const intervalMs = 100
 /** Fractions of the heap limit. */
 const shares = { usedBelow: 0.4, perInterval: 1 / 32 } as const
 
 export class Overcommit {
-  readonly #outside: Pick<Outside, 'schedule'>
+  readonly #environment: Pick<Environment, 'schedule'>
   readonly #admit: (bytes: number) => boolean
   readonly #limitBytes = oldLimitBytes()
   #isScheduled = false
 
   /** `admit` starts work of about this size, which may be 0, and returns whether more waits for memory. */
-  constructor(outside: Pick<Outside, 'schedule'>, admit: (bytes: number) => boolean) {
-    this.#outside = outside
+  constructor(environment: Pick<Environment, 'schedule'>, admit: (bytes: number) => boolean) {
+    this.#environment = environment
     this.#admit = admit
   }
 
@@ -23,7 +23,7 @@ export class Overcommit {
   request(): void {
     if (this.#isScheduled) return
     this.#isScheduled = true
-    inEmptyContext(() => this.#outside.schedule(intervalMs, this.#tick))
+    inEmptyContext(() => this.#environment.schedule(intervalMs, this.#tick))
   }
 
   readonly #tick = (): void => {

@@ -1,8 +1,8 @@
 /** [BW4, BW5] Tracks the background work that waits because the cluster rejects writes for lack of space. */
 import type { Activities } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
-import { leaves } from '../../node/capacity/growth.ts'
-import type { NoRoom } from '../model/environment.ts'
+import { storageGrowth } from '../../node/capacity/growth.ts'
+import type { CapacityCheck } from '../model/environment.ts'
 
 export function isStorageFull(error: unknown): boolean {
   return error instanceof Refused && error.message.startsWith('insufficient storage: ')
@@ -10,22 +10,22 @@ export function isStorageFull(error: unknown): boolean {
 
 export class StoragePause {
   readonly #activities: Activities
-  readonly #noRoom: NoRoom
+  readonly #capacityError: CapacityCheck
   readonly #paused = new Set<string>()
 
   /** A client has no `capacityError`, and learns of full storage only from rejections. */
-  constructor(activities: Activities, noRoom: NoRoom = () => undefined) {
+  constructor(activities: Activities, capacityError: CapacityCheck = () => undefined) {
     this.#activities = activities
-    this.#noRoom = noRoom
+    this.#capacityError = capacityError
   }
 
   get isFull(): boolean {
-    return this.#noRoom(leaves.rows) !== undefined
+    return this.#capacityError(storageGrowth.rows) !== undefined
   }
 
   /** How many kinds of writes are rejected. */
   get severity(): number {
-    return Object.values(leaves).filter(kind => this.#noRoom(kind) !== undefined).length
+    return Object.values(storageGrowth).filter(kind => this.#capacityError(kind) !== undefined).length
   }
 
   /** Returns whether storage is full. If so, the activity is reported as paused until there is space. */

@@ -23,18 +23,18 @@ test('[AP2] a change that is too large fails only its own call, whoever shares t
   }))
 
 test('[AP12] a call ends at its own deadline, whoever waits with it', () =>
-  play([Room], async ({ sim, apps: [app], outside }) => {
+  play([Room], async ({ sim, apps: [app], environment }) => {
     await app.get(Room, 'a').say({ text: 'a' })
     for (const node of ['n2', 'n3']) sim.crash(node)
     const call = async () => {
-      const beganAt = outside.nowMs()
+      const beganAt = environment.nowMs()
       await expect(app.get(Room, 'a').say({ text: 'b' })).rejects.toThrow()
-      return outside.nowMs() - beganAt
+      return environment.nowMs() - beganAt
     }
     const calls: Promise<number>[] = []
     for (let second = 0; second < 9; second++) {
       calls.push(call())
-      await outside.sleep(1_000)
+      await environment.sleep(1_000)
     }
     expect(Math.max(...(await Promise.all(calls)))).toBeLessThan(11_500)
   }))

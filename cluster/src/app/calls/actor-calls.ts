@@ -6,10 +6,10 @@ import { heapSizeOf, type Operation } from '@synod/actors'
 import { ChurnMap } from '@synod/runtime/protocol'
 import { type AsyncContext, currentContext, inEmptyContext } from '../../client/async-context.ts'
 import {
-  type Ahead,
   type Attempt,
   type Found,
-  placeOf,
+  type PrefetchedRows,
+  qualifiedKey,
   untilCommitted,
 } from '../../client/optimistic-retry.ts'
 import { inSpan } from '../../client/tracing.ts'
@@ -17,8 +17,8 @@ import type { Groups } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { Draft, type Method } from '../model/actors/draft.ts'
 import { keyspace, rowKey } from '../model/actors/keys.ts'
-import type { Kept, Row } from '../model/actors/row.ts'
-import { countersOf, keptOf } from '../model/actors/stored-actor.ts'
+import type { Row, StoredActor } from '../model/actors/row.ts'
+import { countersOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import { type Caller, callerOf, dueSecond, shareTransactionId } from '../model/environment.ts'
 import { splitOrReject } from '../store/commit-batcher.ts'
 import type { Store } from '../store/store.ts'
@@ -68,7 +68,7 @@ interface Executed {
 }
 
 const maxBatchCalls = 100
-const noRows: Ahead = new Map()
+const noRows: PrefetchedRows = new Map()
 
 export class ActorCalls {
   readonly cache: RowCache
@@ -88,10 +88,10 @@ export class ActorCalls {
     this.#drops = drops
     this.#clusterVersion = clusterVersion
     this.#store = store
-    this.#largeStates = new LargeStateQueues(store.outside, 'calls')
+    this.#largeStates = new LargeStateQueues(store.environment, 'calls')
     this.#readQueues = {
-      linearizable: new LargeStateQueues(store.outside, 'calls'),
-      stale: new LargeStateQueues(store.outside, 'calls'),
+      linearizable: new LargeStateQueues(store.environment, 'calls'),
+      stale: new LargeStateQueues(store.environment, 'calls'),
     }
     this.#groups = groups
     this.cache = new RowCache(groups)
@@ -129,7 +129,7 @@ export class ActorCalls {
     const local = isResponsive ? this.cache.local(row) : undefined
     if (local !== undefined) return local.version !== 0
     const read = isResponsive ? store.guessRows : store.readRows
-    const [found] = await store.line.run(caller, () => read([{ keyspace, key: row }], caller))
+    const [found] = await store.callQueue.run(caller, () => read([{ keyspace, key: row }], caller))
     const { value, version } = found as Found
     const stored = { row: version === 0 ? undefined : (value as unknown as Row), version }
     this.cache.pinned.update(row, () => stored)
@@ -161,12 +161,12 @@ export class ActorCalls {
         const reservation = new StateReservation(this.#largeStates, caller)
         const batch = { queue, entry, actor, key, calls, gate, caller, reservation }
         try {
-          await this.#store.line.run(caller, () => this.#start(batch))
+          await this.#store.callQueue.run(caller, () => this.#start(batch))
         } finally {
           reservation.release()
         }
       }
-      await gate.run(this.#store.outside, caller, commit, () => releaseScheduler(calls, queue.waiting))
+      await gate.run(this.#store.environment, caller, commit, () => releaseScheduler(calls, queue.waiting))
     } catch (error) {
       entry.known = undefined
       queue.isSplitting = true
@@ -191,12 +191,12 @@ export class ActorCalls {
   }
 
   /** [AP78] Undefined if the batch had to wait for memory. */
-  async #guess({ actor, key, caller, reservation }: Batch): Promise<Kept | undefined> {
+  async #guess({ actor, key, caller, reservation }: Batch): Promise<StoredActor | undefined> {
     const stored = await this.#store.guessActor(actor, key, caller)
     return reservation.growTo(heapSizeOf(stored.row?.state))?.then(() => undefined) ?? stored
   }
 
-  async #run(batch: Batch, initial: Kept | undefined): Promise<void> {
+  async #run(batch: Batch, initial: StoredActor | undefined): Promise<void> {
     const { entry, actor, key, caller } = batch
     const at = { keyspace, key: rowKey(actor.type, key) }
     let known = initial
@@ -209,18 +209,18 @@ export class ActorCalls {
       if (written !== undefined && 'version' in written) version = written.version
       return results
     }
-    const attempt = (prefetched: Ahead) => {
-      const claimed = prefetched.get(placeOf(at))
+    const attempt = (prefetched: PrefetchedRows) => {
+      const claimed = prefetched.get(qualifiedKey(at))
       if (claimed !== undefined) entry.isContended = claimed.version !== before
       let first = known
-      if (claimed !== undefined) first = addLateCalls(batch) ? keptOf(actor, [claimed]) : undefined
+      if (claimed !== undefined) first = addLateCalls(batch) ? storedActorOf(actor, [claimed]) : undefined
       // If this attempt fails, the row was outdated.
       known = undefined
       entry.known = undefined
       return this.#attempt(batch, prefetched, first)
     }
     const ports = { ...committer, commit, paces: undefined, contendedWith: counterClaims }
-    const nowMs = this.#store.outside.nowMs()
+    const nowMs = this.#store.environment.nowMs()
     const mustClaim = entry.pace.mustClaim(nowMs, entry.isContended)
     if (mustClaim) entry.pace.hadTurn(nowMs)
     const remote = entry.group.isHere ? undefined : `${actor.type}.${batch.calls[0]?.method?.name}`
@@ -236,7 +236,12 @@ export class ActorCalls {
   }
 
   /** `known`: a row that may be stale. `read`: one from a linearizable read. */
-  async #attempt(batch: Batch, prefetched: Ahead, known?: Kept, read?: Kept): Promise<Attempt<Executed>> {
+  async #attempt(
+    batch: Batch,
+    prefetched: PrefetchedRows,
+    known?: StoredActor,
+    read?: StoredActor,
+  ): Promise<Attempt<Executed>> {
     const { entry, actor, key, calls, caller } = batch
     const stored = known ?? read ?? (await this.#store.readActor(actor, key, caller, prefetched))
     const reloaded =
@@ -255,7 +260,7 @@ export class ActorCalls {
       if (!givesSameResults(known, current)) return this.#attempt(batch, prefetched, undefined, current)
     }
     if (draft.isChanged)
-      this.#store.requireRoom(
+      this.#store.requireCapacity(
         () => draft.isLarger,
         () => draft.isSmaller,
       )
@@ -269,14 +274,18 @@ export class ActorCalls {
   }
 
   /** [CQ5] Undefined if the batch may hold the value now. With claims it always may, because others wait for it. */
-  #retryIfLarger(batch: Batch, prefetched: Ahead, value: unknown): Promise<Attempt<Executed>> | undefined {
+  #retryIfLarger(
+    batch: Batch,
+    prefetched: PrefetchedRows,
+    value: unknown,
+  ): Promise<Attempt<Executed>> | undefined {
     if (prefetched.size > 0) return undefined
     return batch.reservation.growTo(heapSizeOf(value))?.then(() => this.#attempt(batch, prefetched))
   }
 }
 
 /** Counters change without the row's version, and a timer may have become due during the read. */
-function givesSameResults(known: Kept, { row, version, counters }: Kept): boolean {
+function givesSameResults(known: StoredActor, { row, version, counters }: StoredActor): boolean {
   return (
     version === known.version &&
     counters === undefined &&

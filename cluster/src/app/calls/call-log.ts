@@ -4,13 +4,13 @@ import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import { type Traced, withTrace } from '../../client/trace-hint.ts'
 import { type CallSpan, callerTrace } from '../../client/tracing.ts'
 import type { DashboardAddress } from '../../node/gateway/dashboard-address.ts'
-import type { Edge, OpenRequest } from '../../node/gateway/request-recorder.ts'
+import type { OpenRequest, RequestRecorder } from '../../node/gateway/request-recorder.ts'
 import type { Latencies, RequestOutcome } from '../../node/metrics/latencies.ts'
 
 export interface CallLogPorts {
   /** Of this process, for commands. Undefined while it cannot be asked. */
   url(): string | undefined
-  readonly edge: Edge
+  readonly edge: RequestRecorder
   readonly latencies: Latencies
   readonly dashboard: Pick<DashboardAddress, 'url'>
 }

@@ -1,15 +1,18 @@
 import { expect, test, vi } from 'vitest'
 import type { Draft } from '../model/actors/draft.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 import type { DropReport } from '../model/schedules/timer-pass.ts'
 import { DropRecorder } from './dropped-runs.ts'
 
 test('[WT19] a client repeats a report whose response was lost, and the member counts it once', async () => {
-  const schedule: Outside['schedule'] = (_ms, run) => {
+  const schedule: Environment['schedule'] = (_ms, run) => {
     run()
     return () => undefined
   }
-  const ports = { log: vi.fn(), outside: { schedule, unique: (): string => crypto.randomUUID() } as Outside }
+  const ports = {
+    log: vi.fn(),
+    environment: { schedule, unique: (): string => crypto.randomUUID() } as Environment,
+  }
   const member = new DropRecorder({ ...ports, send: undefined })
   let attempts = 0
   const send = async (report: DropReport) => {

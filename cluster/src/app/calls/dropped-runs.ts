@@ -4,8 +4,13 @@ import { detached } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import { counter, type Metric } from '../../node/metrics/metric.ts'
 import type { Draft } from '../model/actors/draft.ts'
-import type { Outside } from '../model/environment.ts'
-import { type Count, type DroppedRuns, type DropReport, dropReasons } from '../model/schedules/timer-pass.ts'
+import type { Environment } from '../model/environment.ts'
+import {
+  type DropCount,
+  type DroppedRuns,
+  type DropReport,
+  dropReasons,
+} from '../model/schedules/timer-pass.ts'
 
 const limits = { series: 3_000, reportIds: 1_000 } as const
 const retryMs = { first: 250, max: 30_000 } as const
@@ -17,7 +22,7 @@ const reportSchema = z.object({
 
 export interface DropRecorderPorts {
   readonly log: Log
-  readonly outside: Outside
+  readonly environment: Environment
   /** Only in a client. Resolves to undefined unless a member has counted the report. */
   readonly send: ((report: DropReport) => Promise<object | undefined>) | undefined
 }
@@ -31,7 +36,7 @@ const explanations: Readonly<Record<DroppedRuns['reason'], string>> = {
 export class DropRecorder {
   readonly #ports: DropRecorderPorts
   /** In a client, those that are not part of a report yet. */
-  readonly #counts = new Map<string, Count>()
+  readonly #counts = new Map<string, DropCount>()
   readonly #reportIds = new Set<string>()
   #sending: Promise<void> | undefined
   #hasEnded = false
@@ -78,7 +83,7 @@ export class DropRecorder {
     await this.#sending
   }
 
-  #add({ type: given, reason, count }: Count): void {
+  #add({ type: given, reason, count }: DropCount): void {
     const type =
       this.#counts.size < limits.series || this.#counts.has(`${given} ${reason}`) ? given : '_other'
     const key = `${type} ${reason}`
@@ -86,16 +91,18 @@ export class DropRecorder {
   }
 
   async #sendAll(send: NonNullable<DropRecorderPorts['send']>): Promise<void> {
-    const { outside, log } = this.#ports
+    const { environment, log } = this.#ports
     const onError = (err: unknown): undefined =>
       void log('warn', 'dropped runs could not be reported', { err })
     while (this.#counts.size > 0) {
-      const report = { id: outside.unique(), counts: [...this.#counts.values()] }
+      const report = { id: environment.unique(), counts: [...this.#counts.values()] }
       this.#counts.clear()
       for (let retry = 0; (await send(report).catch(onError)) === undefined && !this.#hasEnded; retry++) {
         const { promise, resolve } = Promise.withResolvers<void>()
         this.#endPause = resolve
-        await promise.finally(outside.schedule(Math.min(retryMs.first * 2 ** retry, retryMs.max), resolve))
+        await promise.finally(
+          environment.schedule(Math.min(retryMs.first * 2 ** retry, retryMs.max), resolve),
+        )
       }
     }
     this.#sending = undefined

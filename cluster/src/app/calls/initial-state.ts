@@ -40,7 +40,7 @@ export async function checkInitialStates(
     (await store.scan(start, undefined, caller, 1)).entries.length > 0
   const hasOlderData = (await hasRows('')) && !(await hasRows(prefix))
   // A field that holds the current time must differ from its sample.
-  await store.outside.sleep(2)
+  await store.environment.sleep(2)
   const check = async (actor: Actor, sample: InitialState): Promise<Attempt<undefined>> => {
     const row = { keyspace, key: prefix + actor.type }
     const [{ value = null, version = 0 } = {}] = await store.read([row], caller)

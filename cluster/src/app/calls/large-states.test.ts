@@ -38,7 +38,7 @@ test('[CQ6] few transactions hold large actors at once, and all finish, also aft
       },
     },
   })
-  return play([File], async ({ apps: [app], outside }) => {
+  return play([File], async ({ apps: [app], environment }) => {
     const keys = [...'abcdefghijkl']
     for (const key of keys) await app.get(File, key).append('x'.repeat(100_000))
     const holders = new Set<string>()
@@ -48,7 +48,7 @@ test('[CQ6] few transactions hold large actors at once, and all finish, also aft
         .transaction(async tx => {
           await tx.get(File, key).append('1')
           peak = Math.max(peak, holders.add(key).size)
-          await outside.sleep(10)
+          await environment.sleep(10)
           await Promise.all(['a', 'b'].map(other => tx.get(File, other).append('2')))
           if (key > 'f') throw new Error('declined')
         })
@@ -67,12 +67,12 @@ test('[CQ5] a stale read of a large actor does not wait for calls and reads that
     state: () => ({ text: '' }),
     on: { set: (file, text: string) => void Object.assign(file, { text }) },
   })
-  return play([File], async ({ apps: [, , app], sim, outside }) => {
+  return play([File], async ({ apps: [, , app], sim, environment }) => {
     await app.get(File, 'a').set('x'.repeat(100_000))
     await app.read(File, 'a', { maxAgeMs: 0 })
     sim.partition(sim.nodes.slice(0, 2), sim.nodes.slice(2))
     const blocked = [app.get(File, 'a').set(''), app.read(File, 'a')].map(call => call.catch(String))
-    await outside.sleep(100)
+    await environment.sleep(100)
     const stale = app.read(File, 'a', { maxAgeMs: 60_000 }).then(({ state }) => state.text.length)
     expect(await Promise.race([stale, ...blocked])).toBe(100_000)
   })

@@ -2,7 +2,7 @@
 import { oldLimitBytes } from '../../node/capacity/heap-limit.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import { Overcommit } from '../budget/overcommit.ts'
-import type { Caller, Outside } from '../model/environment.ts'
+import type { Caller, Environment } from '../model/environment.ts'
 import { CallQueue } from '../store/call-queue.ts'
 
 /** Divided among the size classes in use. A call holds several copies of a state, and a transaction may wait for other services. */
@@ -16,10 +16,10 @@ export class LargeStateQueues {
   readonly #queues = new Map<number, CallQueue>()
   readonly #overcommit: Overcommit
 
-  constructor(outside: Pick<Outside, 'nowMs' | 'schedule'>, kind: keyof typeof heapShares) {
+  constructor(environment: Pick<Environment, 'nowMs' | 'schedule'>, kind: keyof typeof heapShares) {
     this.#limitBytes = heapShares[kind] * oldLimitBytes()
-    this.#nowMs = outside.nowMs
-    this.#overcommit = new Overcommit(outside, bytes => this.#admitMore(bytes))
+    this.#nowMs = environment.nowMs
+    this.#overcommit = new Overcommit(environment, bytes => this.#admitMore(bytes))
   }
 
   /** By heap size. Undefined for a small state. */

@@ -21,11 +21,11 @@ const Tally = actor({
 afterEach(() => void vi.restoreAllMocks())
 
 /** The next write of `own` has a conflict. `duringClaim` delays the response to the claim that follows it. */
-async function contended({ apps: [app, peer], outside }: Five) {
+async function contended({ apps: [app, peer], environment }: Five) {
   const [own, other] = [app.get(Tally, keyIn(0)), peer.get(Tally, keyIn(0))]
   await Promise.all([own.count(), other.count()])
   // Only calls whose deadlines are in the same second share a commit.
-  await outside.sleep(1_010 - (outside.nowMs() % 1_000))
+  await environment.sleep(1_010 - (environment.nowMs() % 1_000))
   const { commitAlone, read } = Store.prototype
   const commits = vi.spyOn(Store.prototype, 'commitAlone')
   commits.mockImplementationOnce(async function (this: Store, ...args) {
@@ -42,7 +42,7 @@ async function contended({ apps: [app, peer], outside }: Five) {
       return found
     })
   }
-  return { own, other, commits, duringClaim, outside, late: [] as Promise<unknown>[] }
+  return { own, other, commits, duringClaim, environment, late: [] as Promise<unknown>[] }
 }
 
 const play = (program: (setup: Awaited<ReturnType<typeof contended>>) => Promise<void>) =>
@@ -52,13 +52,13 @@ const play = (program: (setup: Awaited<ReturnType<typeof contended>>) => Promise
   )
 
 test('[AP119] late calls share the commit of the claim, in their order and with their deadline', () =>
-  play(async ({ own, commits, duringClaim, late, outside }) => {
+  play(async ({ own, commits, duringClaim, late, environment }) => {
     let calledMs = 0
     duringClaim(async () => {
-      await outside.sleep(200)
-      calledMs = outside.nowMs()
+      await environment.sleep(200)
+      calledMs = environment.nowMs()
       late.push(own.add(), own.count(), own.add())
-      await outside.sleep(1)
+      await environment.sleep(1)
     })
     expect([await own.add(), ...(await Promise.all(late))]).toEqual([2, 3, 3, 4])
     expect(commits).toHaveBeenCalledTimes(1)
@@ -66,35 +66,35 @@ test('[AP119] late calls share the commit of the claim, in their order and with 
   }))
 
 test('[AP119] a late call sees a write that was acknowledged after the claim had read the row', () =>
-  play(async ({ own, other, duringClaim, late, outside }) => {
+  play(async ({ own, other, duringClaim, late, environment }) => {
     duringClaim(async () => {
-      await outside.sleep(100)
+      await environment.sleep(100)
       expect(await other.add()).toBe(2)
       late.push(own.count())
-      await outside.sleep(1)
+      await environment.sleep(1)
     })
     await own.addIfZero()
     expect(await Promise.all(late)).toEqual([2])
   }))
 
 test('[AP2, AP119] a late call that makes the state too large fails alone', () =>
-  play(async ({ own, duringClaim, late, outside }) => {
+  play(async ({ own, duringClaim, late, environment }) => {
     duringClaim(() => {
       late.push(
         own.overflow().catch(({ reason }) => reason),
         own.add(),
       )
-      return outside.sleep(1)
+      return environment.sleep(1)
     })
     expect([await own.add(), ...(await Promise.all(late))]).toEqual([2, 'tooLarge', 3])
   }))
 
 test('[AP119] an unknown outcome reaches the late calls too', () =>
-  play(async ({ own, commits, duringClaim, late, outside }) => {
+  play(async ({ own, commits, duringClaim, late, environment }) => {
     duringClaim(() => {
       commits.mockRejectedValueOnce(new IndefiniteError('no response'))
       late.push(own.add().catch(error => error))
-      return outside.sleep(1)
+      return environment.sleep(1)
     })
     await expect(own.add()).rejects.toThrow(IndefiniteError)
     expect(await late[0]).toBeInstanceOf(IndefiniteError)

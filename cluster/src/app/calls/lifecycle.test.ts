@@ -34,7 +34,7 @@ const initial = { credit: 100, limits: { daily: 100 }, points: 100 }
 test('[AP80] deletion removes the state, timers and counters, in local and remote groups', () =>
   playGroups(
     () => [Plan],
-    async ({ apps: [app], outside }) => {
+    async ({ apps: [app], environment }) => {
       for (const key of [keyIn(0), keyIn(1)]) {
         const plan = app.get(Plan, key)
         for (const remove of [
@@ -48,7 +48,7 @@ test('[AP80] deletion removes the state, timers and counters, in local and remot
           await remove()
           await next(updates, ({ actors }) => actors[0]?.state.credit === 100)
           await updates.return()
-          await outside.sleep(1_100)
+          await environment.sleep(1_100)
           expect(await plan.look()).toEqual(initial)
           expect([...(await app.list(Plan, '')), ...(await app.find(Plan, 'credit', 100))]).toEqual([])
         }
@@ -112,18 +112,18 @@ test('[AP83] a throwing timer backs off, and admits only the calls that remove i
     throw new Error('broken')
   }
   const Job = jobs({ broken, later: job => void job.runs++ })
-  return play([Job], async ({ apps: [app], outside }) => {
+  return play([Job], async ({ apps: [app], environment }) => {
     const job = app.get(Job, 'a')
     await job.arm('broken')
     await job.arm('later')
-    await outside.sleep(9_000)
+    await environment.sleep(9_000)
     expect(attempts).toBeLessThanOrEqual(10)
     for (const call of [job.add, () => job.cancel('later'), () => job.arm('broken')])
       await expect(call()).rejects.toThrow('broken')
     await job.cancel('broken')
     expect(await job.add()).toBe(2)
     await job.arm('broken')
-    await outside.sleep(200)
+    await environment.sleep(200)
     await app.transaction(tx => tx.get(Job, 'a').remove())
     expect(await job.add()).toBe(1)
   })
@@ -137,14 +137,14 @@ test('[AP84] old code keeps a timer that only new code defines, and fires its ow
   ]
   return playGroups(
     at => [at === 2 ? New : Old],
-    async ({ apps, outside }) => {
+    async ({ apps, environment }) => {
       const runs = async () => (await apps[0].list(Old, ''))[0]?.state.runs
       await apps[2].get(New, keyIn(0)).arm('added')
-      await outside.sleep(4_000)
+      await environment.sleep(4_000)
       await apps[0].get(Old, keyIn(0)).arm('known')
-      await outside.sleep(300)
+      await environment.sleep(300)
       expect(await runs()).toBe(1)
-      await outside.sleep(8_000)
+      await environment.sleep(8_000)
       expect(await runs()).toBe(11)
     },
   )

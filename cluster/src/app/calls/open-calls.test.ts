@@ -13,7 +13,7 @@ function setUp(limitBytes = 256 << 10) {
   }
   const usedBytes = () => state.heapShare * limitBytes
   const calls = new OpenCalls({
-    outside: { nowMs: () => state.nowMs, schedule },
+    environment: { nowMs: () => state.nowMs, schedule },
     deadlineMs: 1_000,
     heap: { limitBytes, usedBytes, oldUsedBytes: usedBytes },
   })

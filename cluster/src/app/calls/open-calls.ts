@@ -2,10 +2,10 @@
 import { sizeOf } from '@synod/actors'
 import { isPlainJson, type Json } from '@synod/runtime/protocol'
 import { Unavailable } from '../../client/errors.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 
 export interface OpenCallsPorts {
-  readonly outside: Pick<Outside, 'nowMs' | 'schedule'>
+  readonly environment: Pick<Environment, 'nowMs' | 'schedule'>
   readonly deadlineMs: number
   /** The limit is that of the old generation. The usage includes garbage. */
   readonly heap: { readonly limitBytes: number; usedBytes(): number; oldUsedBytes(): number }
@@ -114,7 +114,7 @@ export class OpenCalls {
     this.#scheduleTick()
     lane.waitingBytes += bytes
     return new Promise<number | Unavailable>(resume => {
-      const waiter: Waiter = { bytes, sinceMs: this.#ports.outside.nowMs(), resume, next: undefined }
+      const waiter: Waiter = { bytes, sinceMs: this.#ports.environment.nowMs(), resume, next: undefined }
       if (lane.last === undefined) lane.first = waiter
       else lane.last.next = waiter
       lane.last = waiter
@@ -137,7 +137,7 @@ export class OpenCalls {
 
   /** Starts the calls that fit into the reserve, or into `extraBytes` beyond the running ones. */
   #advance(lane: Lane, extraBytes: number): void {
-    const nowMs = this.#ports.outside.nowMs()
+    const nowMs = this.#ports.environment.nowMs()
     const maxBytes = lane.runningBytes + extraBytes
     let timeout: Unavailable | undefined
     for (let waiter = lane.first; waiter !== undefined; waiter = lane.first) {
@@ -158,7 +158,7 @@ export class OpenCalls {
   #scheduleTick(): void {
     if (this.#isTickScheduled) return
     this.#isTickScheduled = true
-    this.#ports.outside.schedule(tickMs, () => this.#tick())
+    this.#ports.environment.schedule(tickMs, () => this.#tick())
   }
 
   #tick(): void {

@@ -1,11 +1,11 @@
 /** [SG39] The latest known copies of some rows of which this process has no replica. They may be stale. */
 import { heapSizeOf } from '@synod/actors'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
-import type { Kept } from '../model/actors/row.ts'
+import type { StoredActor } from '../model/actors/row.ts'
 
 interface Pin {
   count: number
-  kept: Kept | undefined
+  kept: StoredActor | undefined
 }
 
 export class PinnedRows {
@@ -21,12 +21,12 @@ export class PinnedRows {
     }
   }
 
-  get(row: string): Kept | undefined {
+  get(row: string): StoredActor | undefined {
     return this.#pins.get(row)?.kept
   }
 
   /** Ignores a row that is not pinned. [BW2] A large row is forgotten. */
-  update(row: string, read: () => Kept): void {
+  update(row: string, read: () => StoredActor): void {
     const pin = this.#pins.get(row)
     if (pin === undefined) return
     const kept = read()

@@ -1,11 +1,11 @@
 /** The rows that this process has recently committed, so that the next call needs no read. They may be stale. */
 import { heapSizeOf } from '@synod/actors'
-import { Pace } from '../../client/claim-policy.ts'
+import { KeyClaimPolicy } from '../../client/claim-policy.ts'
 import type { Found } from '../../client/optimistic-retry.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import type { Draft } from '../model/actors/draft.ts'
-import type { Kept } from '../model/actors/row.ts'
+import type { StoredActor } from '../model/actors/row.ts'
 import { countersOf } from '../model/actors/stored-actor.ts'
 import { PinnedRows } from './pinned-rows.ts'
 
@@ -16,12 +16,12 @@ export interface CacheEntry {
   /** A busy entry is not evicted. */
   isBusy: boolean
   /** The row after the last commit of this process. */
-  known: Kept | undefined
+  known: StoredActor | undefined
   /** The log position of that commit. A row that it has deleted has no version. */
   knownAt: number
   /** Other processes change the row too, so calls claim it instead of trying the known row. */
   isContended: boolean
-  readonly pace: Pace
+  readonly pace: KeyClaimPolicy
 }
 
 const cacheLimits = { entries: 10_000, evictedTogether: 1_000 }
@@ -56,7 +56,7 @@ export class RowCache {
   changed(draft: Draft, version: number): void {
     if (this.#groups.of(draft.rowKey).isHere)
       this.store(this.entryOf(draft.actor, draft.rowKey), draft, version)
-    else this.pinned.update(draft.rowKey, () => draft.keptAs(version))
+    else this.pinned.update(draft.rowKey, () => draft.storedAs(version))
   }
 
   /** [TB2] The latest row that this process knows of an actor without counters. */
@@ -68,7 +68,7 @@ export class RowCache {
   }
 
   /** The newer of the cached row and that of the local replica. */
-  latest({ group, known, knownAt, actor }: CacheEntry, row: string): Kept | undefined {
+  latest({ group, known, knownAt, actor }: CacheEntry, row: string): StoredActor | undefined {
     if (countersOf(actor).length > 0) return known
     if (!group.isHere) return known ?? this.pinned.get(row)
     const replicated = group.feed.kept(row)
@@ -76,7 +76,7 @@ export class RowCache {
   }
 
   store(entry: CacheEntry, draft: Draft, version: number): void {
-    const stored = draft.keptAs(version)
+    const stored = draft.storedAs(version)
     entry.known = stored
     entry.knownAt = Math.max(version, stored.version)
     this.pinned.update(draft.rowKey, () => stored)
@@ -118,7 +118,7 @@ export class RowCache {
       known: undefined,
       knownAt: 0,
       isContended: false,
-      pace: new Pace(),
+      pace: new KeyClaimPolicy(),
     }
     this.#entries.delete(row)
     if (this.#entries.size >= this.#maxEntries) this.#evict()
@@ -136,6 +136,6 @@ export class RowCache {
   }
 }
 
-function foundOf(stored: Kept | undefined): Found | undefined {
+function foundOf(stored: StoredActor | undefined): Found | undefined {
   return stored && { value: (stored.row ?? null) as Found['value'], version: stored.version }
 }

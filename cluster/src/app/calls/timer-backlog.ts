@@ -1,7 +1,7 @@
 /** [WT18] Holds calls back while their actor fires more missed runs than fit in one commit. */
 import { Refused, Unavailable } from '../../client/errors.ts'
 import { awaitBacklog, type Draft } from '../model/actors/draft.ts'
-import type { Caller, Outside } from '../model/environment.ts'
+import type { Caller, Environment } from '../model/environment.ts'
 import type { ActorCalls } from './actor-calls.ts'
 
 const pauseMs = { first: 10, max: 200 } as const
@@ -32,16 +32,16 @@ export class BacklogGate {
 
   /** Repeats `commit` until the methods have run. Calls `onHeld` after each commit without them. */
   async run(
-    outside: Outside,
+    environment: Environment,
     caller: Caller,
     commit: () => Promise<void>,
     onHeld: () => void,
   ): Promise<void> {
-    let progressAt = outside.nowMs()
+    let progressAt = environment.nowMs()
     let minLagMs: number | undefined
     const stallMs = Math.max((caller.dueAt - progressAt) / 2, minStallMs)
     for (let waitMs: number = pauseMs.first; ; ) {
-      const startedAt = outside.nowMs()
+      const startedAt = environment.nowMs()
       try {
         await commit()
       } catch (error) {
@@ -53,7 +53,7 @@ export class BacklogGate {
       const draft = this.#behind
       if (draft === undefined) return
       onHeld()
-      const nowMs = outside.nowMs()
+      const nowMs = environment.nowMs()
       // A commit that is cut short would end in an indefinite error.
       if (nowMs + 2 * (nowMs - startedAt) + waitMs >= caller.dueAt) throw backlogError(draft)
       // A commit alone is no progress: runs may come due faster than they fire.
@@ -61,7 +61,7 @@ export class BacklogGate {
       if (draft.lagMs < minLagMs) [minLagMs, progressAt] = [draft.lagMs, nowMs]
       this.#isStalled = nowMs - progressAt > stallMs
       const mustPause = !draft.isChanged || draft.isOutboxBusy
-      if (mustPause) await outside.sleep(waitMs)
+      if (mustPause) await environment.sleep(waitMs)
       waitMs = mustPause ? Math.min(2 * waitMs, pauseMs.max) : pauseMs.first
     }
   }
@@ -89,10 +89,10 @@ export class TransactionBacklogs {
   }
 
   /** Resolves when the transaction can start again. Throws `error` unless a backlog has caused it. */
-  async catchUp(error: unknown, cells: Pick<ActorCalls, 'call'>, caller: Caller): Promise<void> {
+  async catchUp(error: unknown, actorCalls: Pick<ActorCalls, 'call'>, caller: Caller): Promise<void> {
     if (this.#behind.length === 0 || !(error instanceof Unavailable)) throw error
     const waits = this.#behind.splice(0).map(async ({ actor, key, rowKey }) => {
-      if (await cells.call(actor, key, awaitBacklog, caller)) this.#stalled.push(rowKey)
+      if (await actorCalls.call(actor, key, awaitBacklog, caller)) this.#stalled.push(rowKey)
     })
     await Promise.all(waits)
   }

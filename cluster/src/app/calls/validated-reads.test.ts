@@ -30,7 +30,7 @@ const actors = [Courier, Stock]
 const takeFree = (tx: Transaction, zone = 'north') => tx.take(Courier, 'free', zone, { validate: true })
 
 type Program = (
-  cluster: Pick<Cluster, 'outside'> & { apps: readonly [App, App, App, ...App[]] },
+  cluster: Pick<Cluster, 'environment'> & { apps: readonly [App, App, App, ...App[]] },
 ) => Promise<void>
 
 /** Runs `work` while each of `writers` is called in a loop. */
@@ -87,7 +87,7 @@ describe.each<[string, (program: Program) => Promise<void>]>([
     }))
 
   test('[VD2] [TX46] a slow reader commits while calls and transactions keep adding', () =>
-    run(async ({ apps: [a, b, c], outside }) => {
+    run(async ({ apps: [a, b, c], environment }) => {
       const add = async (tx: Transaction): Promise<void> => {
         await tx.get(Stock, keyIn(1)).add()
         await tx.get(Stock, keyIn(0)).add()
@@ -99,7 +99,7 @@ describe.each<[string, (program: Program) => Promise<void>]>([
           a.transaction(async tx => {
             expect(++attempts).toBeLessThan(5)
             await tx.get(Stock, keyIn(0)).next()
-            await outside.sleep(60)
+            await environment.sleep(60)
           }),
       )
       expect(attempts).toBeGreaterThan(1)
@@ -166,12 +166,12 @@ describe.each<[string, (program: Program) => Promise<void>]>([
 })
 
 test('[VD5] a retry takes a match of its snapshot that has since left the index', () =>
-  play(actors, async ({ apps: [a, b], outside }) => {
+  play(actors, async ({ apps: [a, b], environment }) => {
     const ann = b.get(Courier, 'ann')
     await ann.start({ zone: 'north' })
     const gates = [() => b.get(Stock, 'a').add(), () => ann.assign({ order: 'o' })].map(write => {
       const { promise, resolve } = Promise.withResolvers<void>()
-      const done = promise.then(write).then(() => outside.sleep(300))
+      const done = promise.then(write).then(() => environment.sleep(300))
       return (): Promise<void> => {
         resolve()
         return done
@@ -209,10 +209,11 @@ test('[VD6] below cluster version 4, only a validated take is rejected', () => {
   const sim = new Simulation({ seed: 1, nodes: ['n1'] })
   const commit = vi.spyOn(Store.prototype, 'commitAlone')
   let level = 3
-  return sim.play(async outside => {
+  return sim.play(async environment => {
     const [app] = sim.nodes.map(
       node =>
-        new Process({ sim, node, outside, asleepMs: () => 0 }, { actors, level: () => level }).application,
+        new Process({ sim, node, environment, asleepMs: () => 0 }, { actors, level: () => level })
+          .application,
     ) as unknown as [App]
     await app.get(Courier, 'ann').start({ zone: 'north' })
     expect(await app.transaction(tx => tx.get(Stock, 'a').next())).toBe(1)

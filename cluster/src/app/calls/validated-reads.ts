@@ -2,7 +2,7 @@
 import { hash32, type Operation, type Predicate, transactionLimits } from '@synod/actors'
 import { supports } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
-import { type Ahead, type OnKey, placeOf } from '../../client/optimistic-retry.ts'
+import { type OnKey, type PrefetchedRows, qualifiedKey } from '../../client/optimistic-retry.ts'
 import { nowhereIn } from '../groups/catch-up.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import type { Actor } from '../model/actors/definition.ts'
@@ -112,12 +112,12 @@ export function counterClaims(check: Operation): readonly OnKey[] {
 export function checksAtSnapshot(
   operations: readonly Operation[],
   previous: readonly Operation[],
-  snapshot: Ahead,
+  snapshot: PrefetchedRows,
 ): readonly Operation[] | undefined {
   if (previous.some(({ op }) => op !== 'check')) return undefined
   const checks: Operation[] = []
   for (const check of operations) {
-    const found = snapshot.get(placeOf(check))
+    const found = snapshot.get(qualifiedKey(check))
     if (check.op !== 'check' || found === undefined) return undefined
     const earlier = check.predicate && previous.find(({ key }) => key === check.key)
     if (earlier !== undefined) checks.push(earlier)

@@ -4,7 +4,7 @@ import { keyIn, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
 import { actor } from '../model/actors/definition.ts'
 import { Draft } from '../model/actors/draft.ts'
-import { type Kept, NewerState } from '../model/actors/row.ts'
+import { NewerState, type StoredActor } from '../model/actors/row.ts'
 import { Invalid } from '../model/actors/schema.ts'
 import { type Collection, collection } from '../model/collections/collection.ts'
 import { readEntries } from '../queries/entries.ts'
@@ -15,11 +15,11 @@ import { Chat, fill, numbers, readAll } from './chat.fixture.ts'
 const rowsIn = (app: Application) => app.wiring.groups.all[0].feed.snapshot().map(({ row }) => row)
 
 test('[CO1] an append writes two small rows, at 10 entries and at 20,000', () => {
-  let kept: Kept = { row: undefined, version: 0 }
+  let kept: StoredActor = { row: undefined, version: 0 }
   const write = (entries: unknown[]) => {
     const draft = new Draft(Chat, 'a', kept, () => ({ earliestMs: 0, latestMs: 0, wallMs: 0 }))
     draft.run({ name: 'postAll', args: entries })
-    kept = draft.keptAs(1)
+    kept = draft.storedAs(1)
     return draft.operations()
   }
   write(numbers(10))
@@ -52,16 +52,16 @@ test('[CO2] batched and conflicting calls and transactions get one index each; f
   }))
 
 test('[CO2] a timer appends once; a failing timer and the calls that it blocks append nothing', () =>
-  play([Chat], async ({ apps: [app], outside }) => {
+  play([Chat], async ({ apps: [app], environment }) => {
     const chat = app.get(Chat, 'a')
     await chat.arm('remind')
     await chat.arm('broken')
-    await outside.sleep(1_000)
+    await environment.sleep(1_000)
     await app.transaction(async tx => {
       await expect(tx.get(Chat, 'a').post('blocked')).rejects.toThrow('broken timer')
       await tx.get(Chat, 'a').repair()
     })
-    await outside.sleep(500)
+    await environment.sleep(500)
     expect(await readAll(app, 'a')).toEqual(['reminder'])
     expect(rowsIn(app)).toHaveLength(2)
   }))
@@ -121,7 +121,7 @@ test('[CO3] a read starts again if its generation is deleted meanwhile, and repo
 })
 
 test.each(['clear', 'remove'] as const)('[CO4] after %s, only the new generation remains', method =>
-  play([Chat], async ({ apps: [app], outside }) => {
+  play([Chat], async ({ apps: [app], environment }) => {
     await fill(app, 'a', 300)
     await fill(app, 'a/b', 1)
     const { next: after } = await app.entries(Chat, 'a', 'log')
@@ -133,7 +133,7 @@ test.each(['clear', 'remove'] as const)('[CO4] after %s, only the new generation
       await tx.get(Chat, 'a').post('third')
     })
     await expect(readAll(app, 'a', { after })).rejects.toThrow(RangeError)
-    await outside.sleep(2_000)
+    await environment.sleep(2_000)
     expect([await readAll(app, 'a'), await readAll(app, 'a/b')]).toEqual([['third'], [0]])
     expect(rowsIn(app)).toHaveLength(4)
   }),
@@ -142,16 +142,17 @@ test.each(['clear', 'remove'] as const)('[CO4] after %s, only the new generation
 test('[CO5] a new leader resumes garbage collection, without the definition', () =>
   playGroups(
     at => (at === 4 ? [Chat] : []),
-    async ({ sim, apps, processes, outside }) => {
+    async ({ sim, apps, processes, environment }) => {
       await fill(apps[4], keyIn(0), 1_500)
       const leader = processes.find(({ replicas }) => replicas[0]?.leads) as Process
       const follower = apps.find(app => app !== leader.application) as Application
       await apps[4].get(Chat, keyIn(0)).remove()
-      for (let ms = 0; ms < 2_000 && rowsIn(leader.application).length >= 1_500; ms++) await outside.sleep(1)
+      for (let ms = 0; ms < 2_000 && rowsIn(leader.application).length >= 1_500; ms++)
+        await environment.sleep(1)
       expect(rowsIn(leader.application).length).toBe(1_251)
       sim.crash(leader.node)
       await leader.application.wiring.end()
-      await outside.sleep(5_000)
+      await environment.sleep(5_000)
       expect(rowsIn(follower).length).toBe(0)
     },
   ))
@@ -165,21 +166,21 @@ const ArrayChat = actor({
 test('[CO6] an array of 10,001 entries becomes a collection with its next change', () =>
   play(
     [ArrayChat],
-    async ({ apps: [old, app], outside }) => {
+    async ({ apps: [old, app], environment }) => {
       await old.get(ArrayChat, 'a').set(numbers(10_001))
       const chat = app.get(Chat, 'a')
       expect((await chat.show()).log).toBe(10_001)
       expect((await app.read(Chat, 'a')).state.log).toBe(10_001)
       const { entries, next: after } = await app.entries(Chat, 'a', 'log', { limit: 1 })
       expect(entries).toEqual([{ index: 0, value: 0 }])
-      await outside.sleep(500)
+      await environment.sleep(500)
       expect(rowsIn(app)).toHaveLength(1)
       expect(await chat.post(10_001)).toBe(10_001)
       expect(await readAll(app, 'a', { after })).toEqual(numbers(10_001, 1))
       expect(await readAll(app, 'a', { reverse: true })).toEqual(numbers(10_002).reverse())
       await expect(old.get(ArrayChat, 'a').set([])).rejects.toThrow(NewerState)
       await chat.remove()
-      await outside.sleep(2_000)
+      await environment.sleep(2_000)
       expect(rowsIn(app)).toEqual([])
       await old.get(ArrayChat, 'a').set('text')
       await expect(chat.post(1)).rejects.toThrow('not an array')
@@ -217,12 +218,12 @@ test('[CO7] code without the field preserves the collection, and deletes it with
   })
   return play(
     [Chat],
-    async ({ apps: [app, old], outside }) => {
+    async ({ apps: [app, old], environment }) => {
       await fill(app, 'a', 3)
       for (const topic of ['x', '']) expect(await old.get(Old, 'a').rename(topic)).toEqual({ topic })
       expect(await readAll(app, 'a')).toEqual([0, 1, 2])
       await old.get(Old, 'a').remove()
-      await outside.sleep(2_000)
+      await environment.sleep(2_000)
       expect(rowsIn(app)).toEqual([])
     },
     [Old],
@@ -309,9 +310,9 @@ test('[CO9] timers that are too large together fire in separate commits', () => 
       },
     },
   })
-  return play([Meter], async ({ apps: [app], outside }) => {
+  return play([Meter], async ({ apps: [app], environment }) => {
     await app.get(Meter, 'a').arm()
-    await outside.sleep(3_000)
+    await environment.sleep(3_000)
     expect((await app.entries(Meter, 'a', 'log')).length).toBe(1_002)
   })
 })
@@ -319,7 +320,7 @@ test('[CO9] timers that are too large together fire in separate commits', () => 
 test('[CO10] an append waits for level 3, and is rejected alone without it', () =>
   playGroups(
     () => [Chat],
-    async ({ processes, outside }) => {
+    async ({ processes, environment }) => {
       let level = 2
       const [app, joining] = processes.map(one => one.startApplication(immortal, { level: () => level })) as [
         Application,
@@ -335,7 +336,7 @@ test('[CO10] an append waits for level 3, and is rejected alone without it', () 
         'cluster version 3',
       )
       const waiting = joining.get(Chat, 'a').post('first')
-      await outside.sleep(2_000)
+      await environment.sleep(2_000)
       level = 3
       expect(await waiting).toBe(0)
     },

@@ -6,7 +6,7 @@ import { GarbageCollector } from './garbage.ts'
 
 test('[CO5] long deletions leave half of the timer slots free', async () => {
   const collector = new GarbageCollector(
-    { outside: { nowMs: () => 0 } } as never,
+    { environment: { nowMs: () => 0 } } as never,
     () => new Promise(() => {}),
     applicationBudget().cleanup,
   )

@@ -29,7 +29,7 @@ export class GarbageCollector {
     this.#activity = activity
     this.#store = store
     this.#run = run
-    this.#queue = new CallQueue(() => store.outside.nowMs(), maxConcurrentBatches)
+    this.#queue = new CallQueue(() => store.environment.nowMs(), maxConcurrentBatches)
   }
 
   /** Works until the marker is gone, or `leads` is false. After an error, the marker's timer fires again. */

@@ -15,7 +15,7 @@ import { topUp, Wallet } from './wallets.fixture.ts'
 
 interface Cluster {
   sim: Simulation
-  outside: Outside
+  environment: Outside
   members: Process[]
   member: Application
   connect(code?: Partial<ProcessOptions>, life?: Mortal): Application
@@ -23,13 +23,13 @@ interface Cluster {
 
 function play(options: Partial<ProcessOptions>, program: (cluster: Cluster) => Promise<void>) {
   const sim = new Simulation({ seed: 1, nodes: nodesFor(options.replicas) })
-  return sim.play(outside => {
+  return sim.play(environment => {
     const code = { actors: [Wallet], clients: 1, ...options }
-    const members = sim.nodes.map(node => new Process({ sim, node, outside, asleepMs: () => 0 }, code))
+    const members = sim.nodes.map(node => new Process({ sim, node, environment, asleepMs: () => 0 }, code))
     const first = members[0] as Process
     const connect: Cluster['connect'] = (own, life = immortal) =>
       first.connect(members, life, () => false, { actors: [Wallet], ...own })
-    return program({ sim, outside, members, member: first.application, connect })
+    return program({ sim, environment, members, member: first.application, connect })
   })
 }
 
@@ -72,12 +72,12 @@ test('[CN1] a client uses its own indexes and versions', () =>
   }))
 
 test('[CN2] a call and a subscription continue when the leader freezes', () =>
-  play({}, async ({ sim, outside, connect, members }) => {
+  play({}, async ({ sim, environment, connect, members }) => {
     const app = connect()
     await app.get(Wallet, 'a').add()
     const updates = app.watch(Wallet, 'a')
     await next(updates)
-    await outside.sleep(1_500)
+    await environment.sleep(1_500)
     sim.pause(members.find(({ leads }) => leads)?.node ?? '', 600_000)
     expect(await app.get(Wallet, 'a').add()).toBe(2)
     await next(updates, ({ actors }) => actors[0]?.state.balance === 2)
@@ -89,32 +89,32 @@ test.each([
   ['are not workers', { sagas: [chargedBy('member')], worker: false }],
   ['have several groups', { replicas: 3 }],
 ])('[CN6] [CN7] a worker runs a saga at once if the members %s', (_, options) =>
-  play(options, async ({ sim, outside, connect }) => {
+  play(options, async ({ sim, environment, connect }) => {
     connect({ sagas: [chargedBy('worker')] })
     const TopUp = chargedBy('script')
     const script = connect({ sagas: [TopUp], worker: false })
-    await outside.sleep(2_000)
+    await environment.sleep(2_000)
     expect(await script.run(TopUp, 'a', {})).toEqual({ charge: 'worker', credit: 1 })
     expect(sim.now).toBeLessThan(2_500)
   }),
 )
 
 test('[CN6] a saga and a timer wait for a worker that connects much later', () =>
-  play({ actors: [] }, async ({ outside, connect }) => {
+  play({ actors: [] }, async ({ environment, connect }) => {
     const TopUp = chargedBy('script')
     const script = connect({ sagas: [TopUp], worker: false })
     await script.transaction(tx => tx.run(TopUp, 'a', {}))
     await script.get(Wallet, 'b').bonusIn({ ms: 1_000 })
     await script.wiring.end()
-    await outside.sleep(70_000)
+    await environment.sleep(70_000)
     const worker = connect({ sagas: [chargedBy('worker')] })
-    await outside.sleep(65_000)
+    await environment.sleep(65_000)
     expect((await worker.list(Wallet, '')).map(({ state }) => state.balance)).toEqual([1, 100])
   }))
 
 test('[CN6] members without the code do not park a saga that waits for a busy worker', () =>
-  play({ actors: [] }, async ({ outside, connect }) => {
-    const call = () => outside.sleep(22_000).then(() => 'sent')
+  play({ actors: [] }, async ({ environment, connect }) => {
+    const call = () => environment.sleep(22_000).then(() => 'sent')
     const Mail = saga({ type: 'mails', steps: { send: { call, concurrency: 1, irreversible: true } } })
     const app = connect({ sagas: [Mail] })
     const results = await Promise.all(['a', 'b', 'c', 'd'].map(key => app.run(Mail, key, {})))
@@ -125,7 +125,7 @@ test.each([
   ['no code', []],
   ['only the actors', plans.actors],
 ])('[CN6] dates, signals and timeouts reach a worker if the members have %s', (_, actors) =>
-  play({ actors }, async ({ outside, connect }) => {
+  play({ actors }, async ({ environment, connect }) => {
     const Checkout = saga({
       type: 'checkouts',
       steps: {
@@ -142,9 +142,9 @@ test.each([
     await web.transaction(tx => tx.signal(Checkout, 'early', 'paid', 'early'))
     for (const key of ['early', 'later', 'never'])
       await web.transaction(tx => tx.run(Checkout, key, {}, { at: 0 }))
-    await outside.sleep(1_000)
+    await environment.sleep(1_000)
     await web.transaction(tx => tx.signal(Checkout, 'later', 'paid', 'later'))
-    await outside.sleep(4_000)
+    await environment.sleep(4_000)
     expect(await web.get(Ledger, 'a').dates()).toEqual(['1970-01-01T00', 'early', 'later', 'unpaid'])
   }),
 )
@@ -153,7 +153,7 @@ test.each(['closes', 'crashes'])(
   '[CN6] a member finishes the saga of a client that %s during a step',
   how => {
     const TopUp = chargedBy('member')
-    return play({ sagas: [TopUp] }, async ({ outside, connect, member }) => {
+    return play({ sagas: [TopUp] }, async ({ environment, connect, member }) => {
       let isDead = false
       const Hanging = topUp(never)
       const script = connect(
@@ -161,7 +161,7 @@ test.each(['closes', 'crashes'])(
         { ...immortal, sending: send => (isDead ? never() : send()) },
       )
       await script.transaction(tx => tx.run(Hanging, 'a', {}))
-      await outside.sleep(100)
+      await environment.sleep(100)
       if (how === 'closes') await script.wiring.end()
       isDead = true
       expect(await member.run(TopUp, 'a', {})).toEqual({ charge: 'member', credit: 1 })

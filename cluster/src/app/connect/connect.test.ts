@@ -10,7 +10,7 @@ import { trace } from '@opentelemetry/api'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { request as inSpan, registerSdk } from '../../client/tracing.fixture.ts'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
-import { Edge } from '../../node/gateway/request-recorder.ts'
+import { RequestRecorder } from '../../node/gateway/request-recorder.ts'
 import { adminToken } from '../../node/http/auth/access.ts'
 import { next } from '../app.fixture.ts'
 import type { ClientRequest } from '../groups/remote/client-protocol.ts'
@@ -177,7 +177,7 @@ test('[CN5] a read-only client gets a snapshot for a cursor of other data', asyn
 
 test('[CN1] a trace continues in the member and in a worker', async () => {
   const { named } = registerSdk()
-  const begin = vi.spyOn(Edge.prototype, 'begin')
+  const begin = vi.spyOn(RequestRecorder.prototype, 'begin')
   onTestFinished(() => begin.mockRestore())
   const TopUp = topUp(async () => trace.getActiveSpan()?.spanContext().traceId ?? '')
   await open({ sagas: [TopUp] })

@@ -7,7 +7,7 @@ import type { Log } from '../../node/logging/log.ts'
 import { type App, Application } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { checkLogger, type Logger, type PinoLogger, warningsTo, withLogger } from '../application/logger.ts'
-import { releasableTimers, outside as system } from '../application/releasable-timers.ts'
+import { releasableTimers, environment as system } from '../application/releasable-timers.ts'
 import { checkWorker, path } from '../join/join-options.ts'
 import { type Actor, byType } from '../model/actors/definition.ts'
 import type { Saga } from '../model/sagas/definition.ts'
@@ -72,11 +72,11 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
   const urls = options.urls.map(mountUrl)
   const { deadlineMs } = checkedOptions(urls, { token, deadlineMs: options.deadlineMs ?? 10_000 })
   const ca = checkedCa(urls, { ca: options.ca })
-  const { outside, releaseTimers } = releasableTimers(system)
+  const { environment, releaseTimers } = releasableTimers(system)
   const log = withLogger(logger === undefined ? logToStandardError : () => undefined, 'client', () => logger)
   const pool = new MemberPool({
     urls,
-    outside,
+    environment,
     log,
     dial: (url, onReport) => new SocketLink(url, token, ca, onReport),
   })
@@ -88,7 +88,7 @@ async function openClient(options: ConnectionOptions): Promise<Connected> {
     const info = await pool.ready(deadlineMs)
     if (worker === true && !info.canWrite) throw new AccessDenied(readOnly)
     const app = new Application({
-      ...clientPorts(pool, info, outside),
+      ...clientPorts(pool, info, environment),
       actors,
       sagas,
       deadlineMs,

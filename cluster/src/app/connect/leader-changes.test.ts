@@ -2,7 +2,7 @@
 import { nodeId } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { LeaderReport } from '../../node/socket/leaders.ts'
-import { outside as system } from '../application/releasable-timers.ts'
+import { environment as system } from '../application/releasable-timers.ts'
 import type { ClientRequest, MemberResponse } from '../groups/remote/client-protocol.ts'
 import { idempotencyLimits } from '../model/idempotency/records.ts'
 import { Store } from '../store/store.ts'
@@ -12,7 +12,7 @@ import { clientPorts } from './remote-node.ts'
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
-const outside = { ...system, nowMs: () => Date.now(), random: () => 0 }
+const environment = { ...system, nowMs: () => Date.now(), random: () => 0 }
 const group = 'app.0'
 const names = ['n1', 'n2', 'n3'].map(nodeId)
 
@@ -39,7 +39,7 @@ class FakeMember implements Link {
 
   async request(request: ClientRequest, timeoutMs: number): Promise<MemberResponse> {
     if (request.type === 'transact') this.commits.push(request.id)
-    if (this.isBlocked) return outside.sleep(timeoutMs).then(() => ({ type: 'noAnswer', sent: true }))
+    if (this.isBlocked) return environment.sleep(timeoutMs).then(() => ({ type: 'noAnswer', sent: true }))
     if (request.type === 'app.hello') return this.#handshake()
     if (this.failure !== undefined) return { type: 'failed', status: this.failure, detail: this.#name }
     return { type: 'transacted', outcome: { status: 'committed', results: [] } }
@@ -72,8 +72,8 @@ async function start(prepare: (members: Members) => void) {
   prepare(members)
   const dial = (url: string, onReport: () => void): Link =>
     Object.assign(members[names.indexOf(nodeId(url))] as FakeMember, { onReport })
-  const pool = new MemberPool({ urls: names, outside, dial })
-  const store = new Store(clientPorts(pool, await pool.ready(1_000), outside).doors, outside)
+  const pool = new MemberPool({ urls: names, environment, dial })
+  const store = new Store(clientPorts(pool, await pool.ready(1_000), environment).sessionNodes, environment)
   const committed = vi.fn()
   const commit = async (): Promise<void> => {
     void store.commitAlone([], { dueAt: Date.now() + 10_000 }, false).then(committed)

@@ -7,7 +7,7 @@ import type { CallSpan } from '../../client/tracing.ts'
 import type { Log } from '../../node/logging/log.ts'
 import type { LeaderReport } from '../../node/socket/leaders.ts'
 import type { ClientRequest, MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import { StallDetector } from './stall-detector.ts'
 
@@ -30,7 +30,7 @@ export interface Link {
 
 export interface PoolPorts {
   readonly urls: readonly string[]
-  readonly outside: Outside
+  readonly environment: Environment
   readonly log?: Log
   /** `onReport` is called when `leaders` of the link has changed. */
   dial(url: string, onReport: () => void): Link
@@ -86,8 +86,8 @@ export class MemberPool {
   #level = 0
 
   constructor(ports: PoolPorts) {
-    const { urls, outside } = ports
-    const start = Math.floor(outside.random() * urls.length)
+    const { urls, environment } = ports
+    const start = Math.floor(environment.random() * urls.length)
     this.#ports = ports
     this.#endpoints = [...urls.slice(start), ...urls.slice(0, start)].map(url => ({ url }))
     for (const endpoint of this.#endpoints) void this.#maintain(endpoint)
@@ -95,7 +95,7 @@ export class MemberPool {
 
   /** Resolves to the first handshake. Throws `AccessDenied` or `Unavailable`. */
   async ready(timeoutMs: number): Promise<MemberInfo> {
-    await this.#ready.promise.finally(this.#ports.outside.schedule(timeoutMs, this.#ready.resolve))
+    await this.#ready.promise.finally(this.#ports.environment.schedule(timeoutMs, this.#ready.resolve))
     if (this.#first !== undefined) return this.#first
     if (this.#endpoints.some(({ problem }) => problem?.isDenied)) throw new AccessDenied(this.problems)
     throw new Unavailable(`cannot connect to a member within ${timeoutMs} ms (${this.problems})`)
@@ -156,7 +156,7 @@ export class MemberPool {
     const direct = this.#connected().find(({ info }) => info.node === node)
     if (direct !== undefined) return direct
     const healthy = this.#healthy(group)
-    return healthy[Math.floor(this.#ports.outside.random() * healthy.length)]
+    return healthy[Math.floor(this.#ports.environment.random() * healthy.length)]
   }
 
   /** [CN13, CN32] Whether a member is silent or outdated, while another replica of the group is not. */
@@ -173,7 +173,7 @@ export class MemberPool {
       member.failures = undefined
       return
     }
-    const lastMs = this.#ports.outside.nowMs()
+    const lastMs = this.#ports.environment.nowMs()
     member.failures = { firstMs: member.failures?.firstMs ?? lastMs, lastMs }
     if (lastMs - member.failures.firstMs > redialMs) member.link.close()
   }
@@ -194,7 +194,7 @@ export class MemberPool {
    * members count only if there are no others.
    */
   #healthy(group: string | undefined): Member[] {
-    const sinceMs = this.#ports.outside.nowMs() - avoidMs
+    const sinceMs = this.#ports.environment.nowMs() - avoidMs
     const failedMs = ({ failures }: Member): number => failures?.lastMs ?? sinceMs
     const responsive = prefer(this.#connected(), ({ stalls }) => !stalls.isSilent)
     const connected = prefer(
@@ -206,7 +206,7 @@ export class MemberPool {
   }
 
   async #maintain(endpoint: Endpoint): Promise<void> {
-    const { outside, dial } = this.#ports
+    const { environment, dial } = this.#ports
     for (let retryMs = firstRetryMs; !this.#isClosed; ) {
       if (endpoint.link?.isClosed !== false)
         endpoint.link = dial(endpoint.url, () => this.#onReport(endpoint))
@@ -215,7 +215,7 @@ export class MemberPool {
       const isUsable = endpoint.member !== undefined
       await new Promise<void>(resolve => {
         endpoint.wake = resolve
-        void outside.sleep(isUsable ? refreshMs : retryMs * (0.5 + outside.random())).then(resolve)
+        void environment.sleep(isUsable ? refreshMs : retryMs * (0.5 + environment.random())).then(resolve)
       })
       retryMs = isUsable ? firstRetryMs : Math.min(2 * retryMs, refreshMs)
     }
@@ -233,7 +233,7 @@ export class MemberPool {
       endpoint.node = response.node
       endpoint.member.isolations = response.isIsolated ? endpoint.member.isolations + 1 : 0
       if (endpoint.member.isolations * refreshMs >= redialMs) link.close()
-      this.#latest = { info: response, atMs: this.#ports.outside.nowMs() }
+      this.#latest = { info: response, atMs: this.#ports.environment.nowMs() }
       this.#first ??= response
       this.#level = Math.max(this.#level, response.level)
       this.#ready.resolve()
@@ -269,7 +269,7 @@ export class MemberPool {
 
   #stallDetector(endpoint: Endpoint): StallDetector {
     return new StallDetector({
-      outside: this.#ports.outside,
+      environment: this.#ports.environment,
       probe: () => {
         for (const { member, wake } of this.#endpoints) if (member !== undefined) wake?.()
       },
@@ -284,11 +284,11 @@ export class MemberPool {
 
   /** [CN11] */
   #logState(): void {
-    const { log, outside } = this.#ports
+    const { log, environment } = this.#ports
     if (log === undefined || this.#latest === undefined || this.#isClosed) return
     const isDown =
       this.#endpoints.every(({ problem }) => problem !== undefined) &&
-      outside.nowMs() - this.#latest.atMs > outageMs
+      environment.nowMs() - this.#latest.atMs > outageMs
     const connection = isDown ? 'disconnected' : 'connected'
     const state = this.access.aborted ? 'denied' : connection
     if (state === this.#logged) return

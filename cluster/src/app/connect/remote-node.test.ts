@@ -1,7 +1,7 @@
 /** A client against scripted members. */
 import { nodeId } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { outside as system } from '../application/releasable-timers.ts'
+import { environment as system } from '../application/releasable-timers.ts'
 import type { ClientRequest, MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
 import { WorkOffers, workLimits } from '../groups/work-offers.ts'
 import { ClientService, maxPendingQueries } from '../join/client-service.ts'
@@ -13,7 +13,7 @@ import { clientPorts } from './remote-node.ts'
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
-const outside = { ...system, nowMs: () => Date.now(), random: () => 0 }
+const environment = { ...system, nowMs: () => Date.now(), random: () => 0 }
 const info: MemberInfo = {
   type: 'member',
   node: nodeId('n1'),
@@ -43,16 +43,16 @@ function poolOf(urls: string[], respond: Respond, log = vi.fn()) {
       },
     }
   }
-  return new MemberPool({ urls, outside, dial, log })
+  return new MemberPool({ urls, environment, dial, log })
 }
 
 /** Returns how a commit ends. */
 async function commit(urls: string[], respond: Respond, stallsMs = 10_000) {
   const pool = poolOf(urls, respond)
   const run = async () => {
-    const { doors } = clientPorts(pool, await pool.ready(1_000), outside)
+    const { sessionNodes } = clientPorts(pool, await pool.ready(1_000), environment)
     const caller = { dueAt: Date.now() + 10_000 }
-    await new Store(doors, outside).commitAlone(
+    await new Store(sessionNodes, environment).commitAlone(
       [{ op: 'delete', keyspace: 'app', key: 'a' }],
       caller,
       false,
@@ -96,7 +96,7 @@ test('[CN3] a revocation does not make a lost commit definite', async () => {
 test.each([[['a', 'b']], [['balancer']]])('[CN2] a commit leaves a partitioned member (%j)', async urls => {
   const end = await commit(urls, ({ type }, connection, timeoutMs) => {
     if (type === 'app.hello') return info
-    return connection > 0 ? committed : outside.sleep(timeoutMs).then(() => failed('unknown'))
+    return connection > 0 ? committed : environment.sleep(timeoutMs).then(() => failed('unknown'))
   })
   expect(end).toBe('committed')
 })
@@ -104,7 +104,7 @@ test.each([[['a', 'b']], [['balancer']]])('[CN2] a commit leaves a partitioned m
 test('[CN2] [TB11] a shared commit that is in doubt at its early timeout moves to another member', async () => {
   const respond: Respond = ({ type }, connection, timeoutMs) => {
     if (type === 'app.hello') return info
-    return connection > 0 ? committed : outside.sleep(timeoutMs).then(() => lost)
+    return connection > 0 ? committed : environment.sleep(timeoutMs).then(() => lost)
   }
   expect(await commit(['a', 'b'], respond, 2_000)).toBe('committed')
 })
@@ -119,7 +119,7 @@ test('[CL18] a member stops at an expired outcome, and retries after overload', 
     .mockResolvedValueOnce(outcome('overloaded'))
     .mockResolvedValueOnce({ outcome: 'timeout' })
     .mockResolvedValue(outcome('expired'))
-  const end = new Store([{ ask } as never], outside)
+  const end = new Store([{ ask } as never], environment)
     .commitAlone([], { dueAt: Date.now() + 10_000 }, false)
     .catch(String)
   await vi.advanceTimersByTimeAsync(12_000)
@@ -129,7 +129,7 @@ test('[CL18] a member stops at an expired outcome, and retries after overload', 
 test('[CN1] a client learns of a finalized upgrade from any member', async () => {
   let newest = 3
   const pool = poolOf(['a', 'b'], (_, connection) => ({ ...info, level: connection === 0 ? newest : 3 }))
-  const { level } = clientPorts(pool, await pool.ready(1_000), outside)
+  const { level } = clientPorts(pool, await pool.ready(1_000), environment)
   expect(level?.()).toBe(3)
   newest = 4
   await vi.advanceTimersByTimeAsync(2_000)
@@ -143,11 +143,11 @@ async function withFaultyMember(fault: (request: ClientRequest) => object | unde
   const received: ClientRequest[][] = [[], []]
   const pool = poolOf(['a', 'b'], (request, at, ms) => {
     const count = received[at]?.push(request)
-    if (at === 0 && count !== 1) return fault(request) ?? outside.sleep(ms).then(() => lost)
+    if (at === 0 && count !== 1) return fault(request) ?? environment.sleep(ms).then(() => lost)
     if (request.type === 'app.hello') return { ...info, groups, node: nodes[at] }
     return request.type === 'read' ? { type: 'read', status: 'ok', values: [] } : committed
   })
-  const store = new Store(clientPorts(pool, await pool.ready(1_000), outside).doors, outside)
+  const store = new Store(clientPorts(pool, await pool.ready(1_000), environment).sessionNodes, environment)
   return { pool, store, received }
 }
 
@@ -163,7 +163,7 @@ test.each([
 
 test('[CN13] a request stays with a slow member that responds to handshakes', async () => {
   const { store, received } = await withFaultyMember(({ type }) =>
-    type === 'app.hello' ? info : outside.sleep(2_000).then(() => committed),
+    type === 'app.hello' ? info : environment.sleep(2_000).then(() => committed),
   )
   const end = store.commitAlone([], { dueAt: Date.now() + 10_000 }, false)
   await vi.advanceTimersByTimeAsync(3_000)
@@ -174,7 +174,7 @@ test('[CN13] a request stays with a slow member that responds to handshakes', as
 test('[CN30] a large commit is sent once while its connection makes progress', async () => {
   const { pool, store, received } = await withFaultyMember(request => {
     if (request.type !== 'transact') return undefined
-    return request.deadlineMs < 16_000 ? lost : outside.sleep(16_000).then(() => committed)
+    return request.deadlineMs < 16_000 ? lost : environment.sleep(16_000).then(() => committed)
   })
   Object.defineProperty(pool.forGroup('app.0')?.link, 'receivedBytes', { get: Date.now })
   const put = { op: 'put', keyspace: 'app', key: 'a', value: 'x'.repeat(1_000_000) } as const
@@ -218,7 +218,7 @@ test('[CN4] a commit is never repeated on another cluster', async () => {
 })
 
 test('[CN6] [CN8] offers are bounded, back off, and are dropped when the clients have gone', async () => {
-  const offers = new WorkOffers({ kept: () => ({ row: { state: {} } as never, version: 1 }) }, outside)
+  const offers = new WorkOffers({ kept: () => ({ row: { state: {} } as never, version: 1 }) }, environment)
   const poll = async () => {
     const polled = offers.poll({ type: 'work', types: ['t'], limit: 1_000 })
     await vi.runAllTimersAsync()

@@ -3,14 +3,14 @@ import type { SessionRequest } from '@synod/actors'
 import type { Answer } from '@synod/runtime/host'
 import { type Address, address, type NodeId, nodeId, nodeOf } from '@synod/runtime/protocol'
 import { DefiniteError } from '../../client/errors.ts'
-import type { CallAnswer } from '../../client/responses.ts'
+import type { CallResponse } from '../../client/responses.ts'
 import { type Denied, retryDecision } from '../../client/retry-decision.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { permissionFor } from '../../node/gateway/permissions.ts'
 import type { ApplicationPorts } from '../application/wiring.ts'
 import type { MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
-import type { Asked } from '../groups/remote/server.ts'
-import type { Outside } from '../model/environment.ts'
+import type { ServerRequest } from '../groups/remote/server.ts'
+import type { Environment } from '../model/environment.ts'
 import { Replica } from '../replica/replicas.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import type { AttemptOptions, SessionEndpoint } from '../store/session-client.ts'
@@ -22,21 +22,28 @@ const clientNode = '(client)' as NodeId
 
 type ClientPorts = Pick<
   ApplicationPorts,
-  'doors' | 'outside' | 'replicas' | 'isPartial' | 'memberLimits' | 'level' | 'clusterId' | 'access'
+  | 'sessionNodes'
+  | 'environment'
+  | 'replicas'
+  | 'isPartial'
+  | 'memberLimits'
+  | 'level'
+  | 'clusterId'
+  | 'access'
 >
 
 /** [CN1] The ports of an application that has no replica of any group. */
-export function clientPorts(pool: MemberPool, info: MemberInfo, outside: Outside): ClientPorts {
+export function clientPorts(pool: MemberPool, info: MemberInfo, environment: Environment): ClientPorts {
   const replica = {
     node: clientNode,
     state: () => undefined,
     members: (group: string) => pool.membersOf(group),
-    monotonicMs: () => outside.nowMs(),
+    monotonicMs: () => environment.nowMs(),
     wallMs: () => Number.NEGATIVE_INFINITY,
   }
   return {
-    doors: [new RemoteNode(pool)],
-    outside,
+    sessionNodes: [new RemoteNode(pool)],
+    environment,
     replicas: info.groups.map(({ name, shards }) => new Replica(name, shards, replica)),
     isPartial: true,
     memberLimits: () => (pool.latest ?? info).idempotency,
@@ -71,7 +78,7 @@ class RemoteNode implements SessionEndpoint {
   ): Promise<Answer> {
     if (to === this.session)
       return { outcome: 'answered', result: await this.#execute(message as SessionRequest, span, options) }
-    const response = await this.#forward(nodeOf(to), message as Asked, timeoutMs, options)
+    const response = await this.#forward(nodeOf(to), message as ServerRequest, timeoutMs, options)
     return response?.type === 'forwarded'
       ? { outcome: 'answered', result: response.portion }
       : { outcome: 'timeout' }
@@ -80,7 +87,7 @@ class RemoteNode implements SessionEndpoint {
   /** Undefined if the query was not sent. */
   async #forward(
     to: NodeId,
-    message: Asked,
+    message: ServerRequest,
     timeoutMs: number,
     { maxWaitMs }: AttemptOptions,
   ): Promise<MemberResponse | undefined> {
@@ -102,7 +109,7 @@ class RemoteNode implements SessionEndpoint {
     request: SessionRequest,
     span: CallSpan | undefined,
     { isRetry, maxWaitMs }: AttemptOptions,
-  ): Promise<CallAnswer | Denied> {
+  ): Promise<CallResponse | Denied> {
     const pool = this.#pool
     if (pool.access.aborted) return { type: 'denied', detail: pool.access.reason.message }
     const group = pool.groupOf(firstRow(request))
@@ -110,7 +117,7 @@ class RemoteNode implements SessionEndpoint {
     if (member === undefined) return { type: 'noAnswer', sent: false, trouble: pool.problems }
     if (!member.info.canWrite && isWrite(request)) return { type: 'denied', detail: readOnly }
     const pending = member.link.request(request, request.deadlineMs, span, maxWaitMs)
-    const response = (await member.stalls.race(pending, group, isRetry)) as CallAnswer | Denied
+    const response = (await member.stalls.race(pending, group, isRetry)) as CallResponse | Denied
     if (response !== deposed) pool.report(member, retryDecision(response, false) === 'final')
     if (response.type === 'noAnswer' && request.type === 'read' && request.claim && !request.claim.over) {
       // [CN14]

@@ -1,10 +1,10 @@
 /** [CN13, CN33] Ends the wait for a frozen, partitioned or deposed member, long before its requests time out. */
 
 import type { MemberResponse } from '../groups/remote/client-protocol.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 
 export interface StallPorts {
-  readonly outside: Pick<Outside, 'nowMs' | 'sleep'>
+  readonly environment: Pick<Environment, 'nowMs' | 'sleep'>
   /** Starts a handshake with every member. */
   probe(): void
   isIsolated(): boolean
@@ -38,7 +38,7 @@ export class StallDetector {
 
   onResponse({ type }: MemberResponse): void {
     if (type === 'noAnswer') return
-    this.heardMs = this.#ports.outside.nowMs()
+    this.heardMs = this.#ports.environment.nowMs()
     this.isSilent = false
   }
 
@@ -74,16 +74,16 @@ export class StallDetector {
   }
 
   async #watch(): Promise<void> {
-    const { outside, probe, isIsolated, hasAlternative, receivedBytes } = this.#ports
+    const { environment, probe, isIsolated, hasAlternative, receivedBytes } = this.#ports
     this.#isWatching = true
     while (this.#waiting.size > 0) {
       const { heardMs } = this
-      await outside.sleep(quietMs)
+      await environment.sleep(quietMs)
       if (this.heardMs > heardMs || this.#waiting.size === 0) continue
-      const probedMs = outside.nowMs()
+      const probedMs = environment.nowMs()
       const bytes = receivedBytes()
       probe()
-      await outside.sleep(probeMs)
+      await environment.sleep(probeMs)
       // Otherwise this process or its network may be the cause.
       if (!hasAlternative(probedMs)) continue
       this.isSilent = this.heardMs === heardMs && receivedBytes() === bytes

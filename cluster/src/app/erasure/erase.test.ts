@@ -169,13 +169,13 @@ test('[ER3] a requested saga on an earlier page is cancelled before any actor is
       order: (_user, _, { run }) => run(Order, 'acme/1', {}),
     },
   })
-  return play([Ledger, User], async ({ apps, outside }) => {
+  return play([Ledger, User], async ({ apps, environment }) => {
     const [app] = apps
     await fill(app, 260)
     await Promise.all(Array.from({ length: 260 }, (_, at) => app.get(User, `acme/${at}`).activate()))
     await app.get(User, 'acme/last').order()
     const erased = app.erase('acme/', { cancelSagas: true })
-    await outside.sleep(300)
+    await environment.sleep(300)
     for (const one of apps) one.wiring.define([], [Order])
     expect(await erased).toEqual({ rows: 521 })
     expect(seen.at(-1)).toEqual(['x'])
@@ -202,11 +202,11 @@ test('[ER4] a cron schedule that starts sagas ends with its tenant', () => {
   })
   return play(
     [Plan],
-    async ({ apps: [app], outside }) => {
+    async ({ apps: [app], environment }) => {
       await app.get(Plan, 'acme').start()
-      await outside.sleep(3_000)
+      await environment.sleep(3_000)
       expect((await app.erase('acme/', { cancelSagas: true })).rows).toBeGreaterThan(2)
-      await outside.sleep(3_000)
+      await environment.sleep(3_000)
       expect(await app.erase('acme/')).toEqual({ rows: 0 })
     },
     [Plan],
@@ -215,12 +215,12 @@ test('[ER4] a cron schedule that starts sagas ends with its tenant', () => {
 })
 
 test('[ER4] busy timers neither prevent the erasure nor bring their actors back', () =>
-  play([Account], async ({ apps: [first, second], outside }) => {
+  play([Account], async ({ apps: [first, second], environment }) => {
     const accounts = ['a', 'b', 'c'].map(name => first.get(Account, `acme/${name}`))
     for (const account of accounts) await account.tickIn(0)
-    await outside.sleep(300)
+    await environment.sleep(300)
     expect(await second.erase('acme/')).toEqual({ rows: 3 })
-    await outside.sleep(1_000)
+    await environment.sleep(1_000)
     for (const account of accounts) expect(await account.read()).toEqual(empty)
   }))
 

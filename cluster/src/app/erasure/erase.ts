@@ -197,7 +197,7 @@ export class Erasure {
 
   /** Resolves to a page without unfinished sagas. */
   async #awaitSagas(after: string | undefined, caller: Caller): Promise<Page> {
-    const resumedDueAt = this.#ports.store.outside.nowMs() + resumedWaitMs
+    const resumedDueAt = this.#ports.store.environment.nowMs() + resumedWaitMs
     const dueAt = this.#isResumed ? Math.min(caller.dueAt, resumedDueAt) : caller.dueAt
     for (;;) {
       await this.#marker.renew(caller)
@@ -294,9 +294,9 @@ export class Erasure {
 
   /** Resolves to false if too little time is left for another request. */
   async #pause({ dueAt }: Caller): Promise<boolean> {
-    const { outside } = this.#ports.store
-    await outside.sleep(pollMs)
-    return dueAt - outside.nowMs() > 5 * pollMs
+    const { environment } = this.#ports.store
+    await environment.sleep(pollMs)
+    return dueAt - environment.nowMs() > 5 * pollMs
   }
 
   #blocked(open: readonly TenantRow[]): ErasureBlocked {

@@ -85,7 +85,7 @@ export class ErasureMarker {
     if (this.#isStorageFull) return [{ op: 'check', ...target }]
     const state: MarkerState = {
       ...(this.state ?? {
-        id: store.outside.unique(),
+        id: store.environment.unique(),
         phase: 'cancelling',
         cancelSagas: false,
         resumptions: 0,
@@ -123,7 +123,7 @@ export class ErasureMarker {
       if (write?.op === 'put') {
         this.#row = write.value as ErasureRow
         this.#id = this.#row.state.id
-        this.#writtenMs = store.outside.nowMs()
+        this.#writtenMs = store.environment.nowMs()
       }
       return result
     } catch (error) {
@@ -147,7 +147,7 @@ export class ErasureMarker {
   async renew(caller: Caller): Promise<void> {
     if (
       this.#writtenMs === undefined ||
-      this.#ports.store.outside.nowMs() < this.#writtenMs + renewIntervalMs
+      this.#ports.store.environment.nowMs() < this.#writtenMs + renewIntervalMs
     )
       return
     await this.update(caller, () => this.put({}))

@@ -16,7 +16,7 @@ const Order: Saga = saga({
   steps: { charge: { call: () => 1, undo: { call: () => 1 } }, paid: { wait: 'paid' } },
 })
 
-function clusterOf(sim: Simulation, outside: Outside, options: Partial<ProcessOptions>) {
+function clusterOf(sim: Simulation, environment: Outside, options: Partial<ProcessOptions>) {
   const logs: string[] = []
   const code: ProcessOptions = {
     actors: [],
@@ -25,7 +25,7 @@ function clusterOf(sim: Simulation, outside: Outside, options: Partial<ProcessOp
     logger: (_, line) => void logs.push(line),
     ...options,
   }
-  const members = sim.nodes.map(node => new Process({ sim, node, outside, asleepMs: () => 0 }, code))
+  const members = sim.nodes.map(node => new Process({ sim, node, environment, asleepMs: () => 0 }, code))
   const connect = (own: Partial<ProcessOptions> = {}, life = immortal): Application =>
     (members[0] as Process).connect(members, life, () => false, own)
   const app = connect({ actors: [Ledger], worker: false, deadlineMs: 60_000 })
@@ -39,7 +39,7 @@ function clusterOf(sim: Simulation, outside: Outside, options: Partial<ProcessOp
     logs,
     connect,
     phase,
-    sleep: (ms: number) => outside.sleep(ms),
+    sleep: (ms: number) => environment.sleep(ms),
     count: async (prefix = 'acme/') => (await app.list(Ledger, prefix)).length,
     fill: (length: number, prefix = 'acme/') =>
       app.transaction(tx =>
@@ -77,7 +77,7 @@ function clusterOf(sim: Simulation, outside: Outside, options: Partial<ProcessOp
       }
     },
     async untilEnded(prefix = 'acme/'): Promise<void> {
-      while (phase(prefix) !== undefined) await outside.sleep(100)
+      while (phase(prefix) !== undefined) await environment.sleep(100)
     },
   }
 }
@@ -87,7 +87,7 @@ function play(
   program: (cluster: ReturnType<typeof clusterOf>) => Promise<void>,
 ) {
   const sim = new Simulation({ seed: 1, nodes: nodesFor(options.replicas) })
-  return sim.play(outside => program(clusterOf(sim, outside, options)), { maxMs: 120_000 })
+  return sim.play(environment => program(clusterOf(sim, environment, options)), { maxMs: 120_000 })
 }
 
 const cancel = { cancelSagas: true }

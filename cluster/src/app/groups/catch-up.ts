@@ -30,11 +30,11 @@ export async function catchUp(store: Store, groups: Groups, caller: Caller, pref
     const point = await mark(store, groups, group, caller)
     // A replica learns of a command with the next one, or a tenth of a second later.
     if (group.feed.point < point) await mark(store, groups, group, caller)
-    while (groups.asking === undefined && group.feed.point < point) {
-      if (store.outside.nowMs() > caller.dueAt) {
+    while (groups.remoteClient === undefined && group.feed.point < point) {
+      if (store.environment.nowMs() > caller.dueAt) {
         throw new Unavailable('the replica in this process is lagging: retry later, or on another process')
       }
-      await store.outside.sleep(catchUpMs)
+      await store.environment.sleep(catchUpMs)
     }
     return [group, point] as const
   }

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join as inFolder } from 'node:path'
 import { nodeId } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { keptMap } from '../../config/stored-layout.ts'
+import { readLayout } from '../../config/stored-layout.ts'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
 import { adminToken } from '../../node/http/auth/access.ts'
 import { keyIn } from '../app.fixture.ts'
@@ -117,7 +117,7 @@ test('[AP77] a sixth process takes its part, and another one leaves for good', a
   expect(await n6.find(Bell, 'free', true)).toHaveLength(keys.length)
   await n2.leave({ forGood: true })
   const membersOf = () =>
-    Object.values(keptMap(inFolder(folder, 'n1'))?.present?.groups ?? {}).map(one => one.members)
+    Object.values(readLayout(inFolder(folder, 'n1'))?.present?.groups ?? {}).map(one => one.members)
   await expect
     .poll(() => [...new Set(membersOf().flat())].sort(), patience)
     .toEqual(['n1', 'n3', 'n4', 'n5', 'n6'])
@@ -135,7 +135,7 @@ test('[AP70] [AP77] three processes become five under load, and each then has th
   const [n1] = await Promise.all([start(1, { members }), start(2, { members }), start(3, { members })])
   const { told, stop } = await follow(n1)
   const groups = () =>
-    Object.entries(keptMap(inFolder(folder, 'n1'))?.present?.groups ?? {})
+    Object.entries(readLayout(inFolder(folder, 'n1'))?.present?.groups ?? {})
       .filter(([name]) => name.startsWith('app.'))
       .map(([, group]) => group)
   const shares = () =>

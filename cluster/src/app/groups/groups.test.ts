@@ -30,11 +30,11 @@ afterEach(() => {
 })
 
 test('[AP70] every process calls every actor, and keeps those of three groups', () =>
-  play(async ({ apps, processes, outside }) => {
+  play(async ({ apps, processes, environment }) => {
     for (const [at, app] of apps.entries()) {
       for (const group of groups) expect(await app.get(Note, keyIn(group)).add()).toBe(at + 1)
     }
-    await outside.sleep(500)
+    await environment.sleep(500)
     const rows = processes.map(({ replicas }) => replicas.map(({ feed }) => feed.size).join(''))
     expect(rows).toEqual(['10011', '11001', '11100', '01110', '00111'])
   }))
@@ -80,12 +80,12 @@ test('[AP78] a method that changes actors begins with a guess, and an outdated o
   }))
 
 test('[AP70] a call after a transaction over groups of different ages sees what others have done since', () =>
-  play(async ({ apps: [app, other], outside }) => {
+  play(async ({ apps: [app, other], environment }) => {
     const [old, young] = [keyIn(4), keyIn(0)]
     for (let call = 0; call < 20; call++) await app.get(Note, old).add()
     await app.transaction(async tx => [await tx.get(Note, old).add(), await tx.get(Note, young).add()])
     await other.get(Note, young).add()
-    await outside.sleep(500)
+    await environment.sleep(500)
     const commits = vi.spyOn(Store.prototype, 'commitAlone')
     expect(await app.get(Note, young).add()).toBe(3)
     expect(commits).toHaveBeenCalledTimes(1)
@@ -179,37 +179,37 @@ test('[AP72] a subscription below a slash follows one group, tells a transaction
   }))
 
 test('[AP72] [AP31] a subscription whose changes no member remembers gets all states again', () =>
-  play(async ({ apps: [app], processes, outside }) => {
+  play(async ({ apps: [app], processes, environment }) => {
     await app.get(Note, keyIn(0)).add()
-    await outside.sleep(500)
+    await environment.sleep(500)
     const { cursor } = await next(app.watch(Note, ''))
     await app.get(Note, keyIn(1)).add()
-    await outside.sleep(500)
+    await environment.sleep(500)
     for (const { replicas } of processes) replicas[1]?.feed.skipped(replicas[1].feed.point + 1)
     const { isSnapshot, actors } = await next(app.watch(Note, '', { after: cursor }))
     expect([isSnapshot, keysOf(actors)]).toEqual([true, [keyIn(0), keyIn(1)]])
   }))
 
 test('[AP73] a timer follows the clock of its group, also if that has stood still and the caller has no replica', () =>
-  play(async ({ apps, sim, outside }) => {
+  play(async ({ apps, sim, environment }) => {
     const shelf = apps[0].get(Shelf, keyIn(1))
     await shelf.take({ by: 'ann' })
     const members = ['n2', 'n3', 'n4']
     for (const node of members) sim.crash(node)
-    await outside.sleep(60_000)
+    await environment.sleep(60_000)
     for (const node of members) sim.restart(node)
     const updates = apps[0].watch(Shelf, keyIn(1))
-    const armedMs = outside.nowMs()
+    const armedMs = environment.nowMs()
     await shelf.closeIn({ ms: 20_000 })
-    await outside.sleep(10_000)
+    await environment.sleep(10_000)
     expect((await shelf.look()).left).toBe(2)
     await next(updates, ({ actors }) => actors[0]?.state.left === 0)
-    expect(outside.nowMs() - armedMs).toBeGreaterThanOrEqual(20_000)
-    expect(outside.nowMs() - armedMs).toBeLessThan(28_000)
+    expect(environment.nowMs() - armedMs).toBeGreaterThanOrEqual(20_000)
+    expect(environment.nowMs() - armedMs).toBeLessThan(28_000)
   }))
 
 test('[AP73] a process without a replica lets no timer fire by an earlier answer', () =>
-  play(async ({ apps, processes, outside }) => {
+  play(async ({ apps, processes, environment }) => {
     const shelf = apps[0].get(Shelf, keyIn(1))
     await shelf.closeIn({ ms: 300 })
     // As after a restart of all members.
@@ -217,7 +217,7 @@ test('[AP73] a process without a replica lets no timer fire by an earlier answer
       const { time } = replica
       vi.spyOn(replica, 'time', 'get').mockReturnValue(time)
     }
-    await outside.sleep(400)
+    await environment.sleep(400)
     expect((await shelf.look()).left).toBe(3)
   }))
 
@@ -243,10 +243,10 @@ test('[AP74] callers in all processes take different couriers of all groups, and
   }))
 
 test('[AP74] a member gives different couriers to the callers of a process without a replica', () =>
-  play(async ({ apps: [app], outside }) => {
+  play(async ({ apps: [app], environment }) => {
     const keys = Array.from({ length: 10 }, (_, at) => keyIn(1, `${at}`))
     await Promise.all(keys.map(key => app.get(Courier, key).start({ zone: 'north' })))
-    await outside.sleep(500)
+    await environment.sleep(500)
     await app.find(Courier, 'free', 'north')
     const body = vi.fn(async (tx: Transaction) =>
       (await tx.take(Courier, 'free', 'north'))?.assign({ order: 'a' }),
@@ -291,14 +291,14 @@ test('[AP76] any process runs a saga once, and learns its end', () =>
   ))
 
 test('[AP77] a process whose replica is gone does not fire its timers any more', () =>
-  play(async ({ apps: [app], processes, outside }) => {
+  play(async ({ apps: [app], processes, environment }) => {
     await app.get(Shelf, keyIn(0)).closeIn({ ms: 2_000 })
-    await outside.sleep(500)
+    await environment.sleep(500)
     const feed = processes[1]?.replicas[0]?.feed as ChangeFeed
     vi.spyOn(feed, 'changed').mockReturnValue()
     vi.spyOn(feed, 'contents', 'get').mockReturnValue({})
     vi.spyOn(feed, 'storedIndex').mockReturnValue(undefined)
     const calls = vi.spyOn(ActorCalls.prototype, 'call')
-    await outside.sleep(15_000)
+    await environment.sleep(15_000)
     expect(calls).toHaveBeenCalledTimes(1)
   }))

@@ -1,7 +1,7 @@
 /** The replication groups of the actors. With the option `replicas`, a process queries those that it lacks (remote/). */
 import { placement } from '@synod/actors'
 import { firstDue, type Row } from '../model/actors/row.ts'
-import type { Caller, ClusterTime, Outside } from '../model/environment.ts'
+import type { Caller, ClusterTime, Environment } from '../model/environment.ts'
 import type { ChangeFeed } from '../replica/change-feed.ts'
 import { Choices, type Share } from '../replica/choices.ts'
 import { ClusterClock } from '../replica/cluster-clock.ts'
@@ -14,9 +14,9 @@ import type { RemoteClient } from './remote/client.ts'
 import { WorkOffers } from './work-offers.ts'
 
 export interface GroupPorts {
-  readonly outside: Outside
+  readonly environment: Environment
   /** Undefined if every process has a replica of every group. */
-  readonly asking: RemoteClient | undefined
+  readonly remoteClient: RemoteClient | undefined
   /** Whether the application defines an actor with this type. */
   isActorType(type: string): boolean
   /** Why the node of this process is not ready yet. */
@@ -46,28 +46,35 @@ export class Group {
     this.name = replica.group
     this.replica = replica
     this.feed = replica.feed
-    this.indexes = new Indexes(this.feed, ports.outside)
-    this.choices = new Choices(this.feed, () => shareOf(replica), ports.outside)
+    this.indexes = new Indexes(this.feed, ports.environment)
+    this.choices = new Choices(this.feed, () => shareOf(replica), ports.environment)
     this.journals = new JournalIndex(this.feed, ports.isActorType)
-    this.records = new RecordIndex(this.feed, this.journals, () => ports.outside.nowMs())
-    this.offers = new WorkOffers(this.feed, ports.outside)
-    this.clock = new ClusterClock(ports.outside, () => (this.isHere ? replica.time : undefined), ports.waits)
+    this.records = new RecordIndex(this.feed, this.journals, () => ports.environment.nowMs())
+    this.offers = new WorkOffers(this.feed, ports.environment)
+    this.clock = new ClusterClock(
+      ports.environment,
+      () => (this.isHere ? replica.time : undefined),
+      ports.waits,
+    )
     this.#ports = ports
   }
 
   /** Whether this process has a replica with the rows. It may lag. */
   get isHere(): boolean {
     const { replica } = this
-    return this.#ports.asking === undefined || (this.feed.point > 0 && replica.members.includes(replica.node))
+    return (
+      this.#ports.remoteClient === undefined ||
+      (this.feed.point > 0 && replica.members.includes(replica.node))
+    )
   }
 
   /** Whether the local replica has reached this log position, and knows the time. */
   has(point: number): boolean {
-    if (this.#ports.asking === undefined) return true
+    if (this.#ports.remoteClient === undefined) return true
     return this.isHere && this.feed.point >= point && this.replica.time !== undefined
   }
 
-  readonly unique = (): string => this.#ports.outside.unique()
+  readonly unique = (): string => this.#ports.environment.unique()
 
   /** By the clock of this group. */
   readonly now = (): ClusterTime => this.clock.now()
@@ -83,7 +90,7 @@ export class Group {
    */
   timeFor(row: Row | undefined, caller: Caller): Promise<void> | undefined {
     if (this.has(0)) return undefined
-    const nowMs = this.#ports.outside.nowMs()
+    const nowMs = this.#ports.environment.nowMs()
     const now = this.now()
     const since = firstDue(row, now) <= now.latestMs ? nowMs : nowMs - maxReadingAgeMs
     return this.#hasReadingSince(since) ? undefined : this.#refreshClock(since, caller)
@@ -94,7 +101,7 @@ export class Group {
   }
 
   async #refreshClock(since: number, caller: Caller): Promise<void> {
-    await this.#ports.asking?.until(this, caller, async () => {
+    await this.#ports.remoteClient?.until(this, caller, async () => {
       this.#timeQuery ??= this.#queryTime().finally(() => {
         this.#timeQuery = undefined
       })
@@ -104,23 +111,23 @@ export class Group {
   }
 
   async #queryTime(): Promise<void> {
-    const { outside, asking } = this.#ports
-    const response = await asking?.round(this, { type: 'time' })
+    const { environment, remoteClient } = this.#ports
+    const response = await remoteClient?.round(this, { type: 'time' })
     if (response === undefined) return
     // 0.2.0 sends no wall clock.
     const { askedAt, keyCount = 0, earliestMs, latestMs, wallMs = Number.NEGATIVE_INFINITY } = response
-    this.clock.set({ earliestMs, latestMs: latestMs + outside.nowMs() - askedAt, wallMs })
+    this.clock.set({ earliestMs, latestMs: latestMs + environment.nowMs() - askedAt, wallMs })
     this.#lastReading = { askedAt, keyCount }
   }
 }
 
 export class Groups {
   readonly all: readonly [Group, ...Group[]]
-  readonly asking: RemoteClient | undefined
+  readonly remoteClient: RemoteClient | undefined
 
   constructor(replicas: readonly Replica[], ports: GroupPorts) {
     this.all = replicas.map(replica => new Group(replica, ports)) as [Group, ...Group[]]
-    this.asking = ports.asking
+    this.remoteClient = ports.remoteClient
   }
 
   /** The group of a row, or of all rows with a prefix that has a `/`. */

@@ -1,7 +1,7 @@
 import { type GroupConfig, GroupCopy, initialMap, machineOf, shardsOf, valueAt } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import type { Copies } from '../../backup/group-states.ts'
+import type { GroupStates } from '../../backup/group-states.ts'
 import { regrouped } from '../../backup/regrouped.ts'
 import { keyIn } from '../app.fixture.ts'
 import { keyspace } from '../model/actors/keys.ts'
@@ -20,6 +20,6 @@ test('[AP75] a timer that gets into a group with another clock has as long to go
   other.apply({ type: 'assign', assignment: { epoch: 1, shards: [], groups: {}, moving } })
   other.apply({ type: 'adopt', since: 1, after: null, last: null, rows, position: 1, timeMs: 10_000 })
   const groups = new Map([home, other].map(copy => [copy.group, copy]))
-  Array.from(regrouped({ begin: { map }, groups, places: [moving] } as unknown as Copies, map, carried))
+  Array.from(regrouped({ begin: { map }, groups, places: [moving] } as unknown as GroupStates, map, carried))
   expect(valueAt(home.store, { keyspace, key })?.value).toEqual({ state: {}, timers: { ring: 95_000 } })
 })

@@ -2,7 +2,7 @@
 import { inspect } from 'node:util'
 import { defaultReplication, type ShardMap } from '@synod/actors'
 import { type Json, usageError } from '@synod/runtime/protocol'
-import { keptMap, settingsOf } from '../../config/stored-layout.ts'
+import { readLayout, settingsOf } from '../../config/stored-layout.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import { isRow } from '../model/actors/row.ts'
@@ -32,7 +32,7 @@ export function fewestThatShare(replicas: number): number {
 
 /** [AP75] Throws `Failure` if the folder was made with another option `replicas`. */
 export function refuseOtherLayout(data: string, map: ShardMap): void {
-  const kept = keptMap(data)
+  const kept = readLayout(data)
   if (kept === undefined) return
   const [was, would] = [kept, map].map(one => {
     const { groups, replicas } = settingsOf(one, keyspace)

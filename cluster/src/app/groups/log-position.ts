@@ -21,7 +21,7 @@ export async function markAsClient(
     if (!(error instanceof AccessDenied)) throw error
   }
   await store.readRows([nowhereIn(group, groups)], caller)
-  const remote = groups.asking as RemoteClient
+  const remote = groups.remoteClient as RemoteClient
   let highest = 0
   const askNext = ({ point }: { readonly point: number }): false => {
     highest = Math.max(highest, point)

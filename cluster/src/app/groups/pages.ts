@@ -8,14 +8,18 @@ import type { Caller } from '../model/environment.ts'
 import type { Points } from './catch-up.ts'
 import type { Group } from './groups.ts'
 import type { RangeName } from './range.ts'
-import type { RemoteClient, Told } from './remote/client.ts'
-import type { Of } from './remote/protocol.ts'
+import type { Received, RemoteClient } from './remote/client.ts'
+import type { QueryOf } from './remote/protocol.ts'
 
 /** Its response has only the position of the replica. */
 export const positionRequest = { type: 'snapshot', range: { type: '~', keys: '~' }, point: 0 } as const
 
 /** A member of 0.2.0 ignores `seek`, and sends no rows because of the limit. */
-export function seekRequest(type: string, seek: NonNullable<Of<'page'>['seek']>, point: number): Of<'page'> {
+export function seekRequest(
+  type: string,
+  seek: NonNullable<QueryOf<'page'>['seek']>,
+  point: number,
+): QueryOf<'page'> {
   return { type: 'page', of: type, index: undefined, after: undefined, limit: 0, point, seek }
 }
 
@@ -26,7 +30,7 @@ export function changesSince(
   range: RangeName,
   point: number,
   member: NodeId,
-): Promise<Told<Of<'changes'>> | undefined> {
+): Promise<Received<QueryOf<'changes'>> | undefined> {
   const request = { type: 'changes', range, after: { point, history: undefined }, waitMs: 0 } as const
   return members.round(group, request, { prefer: member, isGood: ({ status }) => status === 'ok' })
 }
@@ -39,7 +43,7 @@ export interface ReadTarget {
   readonly member?: NodeId | undefined
 }
 
-export type ScanRequest = Omit<Of<'page'>, 'type' | 'point'>
+export type ScanRequest = Omit<QueryOf<'page'>, 'type' | 'point'>
 
 export class GroupReader {
   readonly #members: RemoteClient
@@ -58,7 +62,7 @@ export class GroupReader {
     this.#member = member
   }
 
-  seek(seek: NonNullable<Of<'page'>['seek']>): Promise<Told<Of<'page'>>> {
+  seek(seek: NonNullable<QueryOf<'page'>['seek']>): Promise<Received<QueryOf<'page'>>> {
     return this.#ask(seekRequest(this.#range.type, seek, this.#point), ({ isOrdered }) => isOrdered === true)
   }
 
@@ -86,7 +90,7 @@ export class GroupReader {
   ): AsyncGenerator<{ readonly rows: readonly Change[]; readonly isFirst: boolean }, void, undefined> {
     for (let { after } = request; ; ) {
       const isFirst = after === request.after
-      const { items, more }: Told<Of<'page'>> = await this.#ask({
+      const { items, more }: Received<QueryOf<'page'>> = await this.#ask({
         ...request,
         type: 'page',
         after,
@@ -103,10 +107,10 @@ export class GroupReader {
     }
   }
 
-  async #ask<Request extends Of<'page' | 'snapshot'>>(
+  async #ask<Request extends QueryOf<'page' | 'snapshot'>>(
     request: Request,
-    isGood: (response: Told<Request>) => boolean = () => true,
-  ): Promise<Told<Request>> {
+    isGood: (response: Received<Request>) => boolean = () => true,
+  ): Promise<Received<Request>> {
     const options = { dueAt: this.#caller.dueAt, prefer: this.#member, isGood }
     const response = await this.#members.until(this.#group, this.#caller, () =>
       this.#members.round(this.#group, request, options),

@@ -4,13 +4,13 @@ import type { Log } from '../../node/logging/log.ts'
 import type { TimerFailure } from '../model/actors/draft.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import type { ChangeFeed } from '../replica/change-feed.ts'
 import type { Group } from './groups.ts'
 import type { RemoteClient } from './remote/client.ts'
-import type { WorkAnswer, WorkQuestion } from './remote/client-protocol.ts'
-import { mostWaitMs } from './remote/protocol.ts'
+import type { WorkQuery, WorkResponse } from './remote/client-protocol.ts'
+import { maxQueryWaitMs } from './remote/protocol.ts'
 
 export const workLimits = {
   /** Per group and type. The timer scheduler offers further rows again later. */
@@ -41,13 +41,13 @@ interface Queue {
 /** The offers of one group on a member. */
 export class WorkOffers {
   readonly #feed: Pick<ChangeFeed, 'kept'>
-  readonly #outside: Outside
+  readonly #environment: Environment
   /** By type, for the types that clients poll. */
   readonly #queues = new Map<string, Queue>()
 
-  constructor(feed: Pick<ChangeFeed, 'kept'>, outside: Outside) {
+  constructor(feed: Pick<ChangeFeed, 'kept'>, environment: Environment) {
     this.#feed = feed
-    this.#outside = outside
+    this.#environment = environment
   }
 
   /** Returns whether a client polls for the type. */
@@ -56,11 +56,11 @@ export class WorkOffers {
     if (queue === undefined) return false
     const sent = queue.sent.get(row)
     if (sent !== undefined && sent.version !== this.#feed.kept(row)?.version) queue.sent.delete(row)
-    else if (sent !== undefined && this.#outside.nowMs() < sent.resendAt) return true
+    else if (sent !== undefined && this.#environment.nowMs() < sent.resendAt) return true
     if (queue.rows.size < workLimits.offers) queue.rows.add(row)
     const polls = [...queue.polls]
     // At random, so that a client with outdated code does not receive every repetition.
-    polls[Math.floor(this.#outside.random() * polls.length)]?.()
+    polls[Math.floor(this.#environment.random() * polls.length)]?.()
     return true
   }
 
@@ -73,12 +73,12 @@ export class WorkOffers {
     for (const type of types) this.#queueOf(type)
   }
 
-  async poll({ types, limit }: WorkQuestion): Promise<WorkAnswer> {
+  async poll({ types, limit }: WorkQuery): Promise<WorkResponse> {
     const queues = types.flatMap(type => this.#queueOf(type) ?? [])
     if (queues.every(({ rows }) => rows.size === 0)) {
       const { promise, resolve } = Promise.withResolvers<void>()
       for (const { polls } of queues) polls.add(resolve)
-      await promise.finally(this.#outside.schedule(mostWaitMs, resolve))
+      await promise.finally(this.#environment.schedule(maxQueryWaitMs, resolve))
       for (const { polls } of queues) polls.delete(resolve)
     }
     const waiting = queues.filter(({ rows }) => rows.size > 0)
@@ -90,7 +90,7 @@ export class WorkOffers {
 
   /** [CN8] Forgets the types whose clients have gone. */
   expire(): void {
-    const sinceMs = this.#outside.nowMs() - presenceMs
+    const sinceMs = this.#environment.nowMs() - presenceMs
     for (const [type, { polledMs }] of this.#queues) if (polledMs < sinceMs) this.#queues.delete(type)
   }
 
@@ -102,7 +102,7 @@ export class WorkOffers {
       sent: new Map(),
       polls: new Set(),
     }
-    queue.polledMs = this.#outside.nowMs()
+    queue.polledMs = this.#environment.nowMs()
     this.#queues.set(type, queue)
     return queue
   }
@@ -117,7 +117,7 @@ export class WorkOffers {
       const { row: kept, version = 0 } = this.#feed.kept(row) ?? {}
       if (kept === undefined) continue
       const count = sent.get(row)?.count ?? 0
-      const resendAt = this.#outside.nowMs() + Math.min(resendMs.first * 2 ** count, resendMs.max)
+      const resendAt = this.#environment.nowMs() + Math.min(resendMs.first * 2 ** count, resendMs.max)
       sent.set(row, { version, count: count + 1, resendAt })
       bytes += heapSizeOf(kept)
       items.push({ row, kept })
@@ -128,7 +128,7 @@ export class WorkOffers {
 
 export interface WorkPollPorts {
   readonly remote: RemoteClient
-  readonly outside: Outside
+  readonly environment: Environment
   readonly log: Log
   types(): readonly string[]
   activeSagas(): number
@@ -137,7 +137,7 @@ export interface WorkPollPorts {
 
 /** The worker's side. Runs until the application ends or has no types, and never rejects. */
 export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<void> {
-  const { remote, outside, log } = ports
+  const { remote, environment, log } = ports
   let hasEnded = false
   const ended = (): void => {
     hasEnded = true
@@ -152,16 +152,16 @@ export async function pollForWork(group: Group, ports: WorkPollPorts): Promise<v
       key,
     })
   }
-  for (let announceAt = outside.nowMs(); !hasEnded; ) {
+  for (let announceAt = environment.nowMs(); !hasEnded; ) {
     const types = ports.types()
     if (types.length === 0) return unfollow()
-    if (outside.nowMs() >= announceAt) {
-      announceAt = outside.nowMs() + announceMs
+    if (environment.nowMs() >= announceAt) {
+      announceAt = environment.nowMs() + announceMs
       void remote.round(group, { type: 'work', types, limit: 0 })
     }
     const limit = Math.max(0, workLimits.activeSagas - ports.activeSagas())
     const work = limit === 0 ? undefined : await remote.round(group, { type: 'work', types, limit })
     if (hasEnded) return
-    await (work === undefined ? outside.sleep(pollPauseMs) : Promise.all(work.items.map(fire)))
+    await (work === undefined ? environment.sleep(pollPauseMs) : Promise.all(work.items.map(fire)))
   }
 }

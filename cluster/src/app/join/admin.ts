@@ -8,7 +8,7 @@ import {
   type SagaQuery,
   type SagaSummary,
 } from '../../node/admin/saga-messages.ts'
-import { BadInput } from '../../node/gateway/problem.ts'
+import { HttpProblem } from '../../node/gateway/problem.ts'
 import type { Served } from '../../node/serve.ts'
 import type { Application } from '../application/application.ts'
 import type { Group } from '../groups/groups.ts'
@@ -16,7 +16,7 @@ import { checkType } from '../model/actors/definition.ts'
 import { checkKey } from '../model/actors/keys.ts'
 import { SagaCommandRejected } from '../model/sagas/errors.ts'
 import type { OpenSaga } from '../replica/journal-index.ts'
-import { ifReadable } from '../replica/try-read.ts'
+import { tryRead } from '../replica/try-read.ts'
 import { applicationMetrics } from './metrics.ts'
 
 export function attachAdmin(calls: Served['calls'], app: Application): void {
@@ -24,7 +24,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
   const replicas = (query: SagaQuery): ReplicaSagas[] =>
     groups.all
       .filter(({ isHere, journals }) => isHere && journals.isReady)
-      .flatMap(group => ifReadable(() => matching(group, query)) ?? [])
+      .flatMap(group => tryRead(() => matching(group, query)) ?? [])
   calls.attach({
     stuck(limit) {
       const found = replicas({ state: 'stuck', limit })
@@ -37,7 +37,7 @@ export function attachAdmin(calls: Served['calls'], app: Application): void {
         count: sum(found.map(({ stuck }) => stuck)),
       }
     },
-    metrics: () => ifReadable(() => applicationMetrics(app.wiring)) ?? [],
+    metrics: () => tryRead(() => applicationMetrics(app.wiring)) ?? [],
     sagas: {
       list: query => ({
         groups: groups.all.map(({ name }) => name),
@@ -105,17 +105,17 @@ async function withHttpErrors<Result>(
     checkType(type)
     checkKey(type, key)
   } catch (error) {
-    throw error instanceof TypeError ? new BadInput(`invalid saga type or key: ${error.message}`) : error
+    throw error instanceof TypeError ? new HttpProblem(`invalid saga type or key: ${error.message}`) : error
   }
   try {
     return await call()
   } catch (error) {
-    if (error instanceof SagaCommandRejected) throw new BadInput(error.message, 409, 'refused')
+    if (error instanceof SagaCommandRejected) throw new HttpProblem(error.message, 409, 'refused')
     if (error instanceof IndefiniteError && access === 'write') {
-      throw new BadInput(error.message, 504, 'outcome-unknown')
+      throw new HttpProblem(error.message, 504, 'outcome-unknown')
     }
     if (error instanceof DefiniteError || error instanceof IndefiniteError)
-      throw new BadInput(error.message, 503, 'unavailable')
+      throw new HttpProblem(error.message, 503, 'unavailable')
     throw error
   }
 }

@@ -5,7 +5,7 @@ import { parse } from '../../node/gateway/parse.ts'
 import { hasPermission } from '../../node/gateway/permissions.ts'
 import { type Principal, scopeOf } from '../../node/gateway/principal.ts'
 import type { MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
-import { deskOf, type Portion } from '../groups/remote/server.ts'
+import { type ResponseChunk, serverAddress } from '../groups/remote/server.ts'
 import { keyspace } from '../model/actors/keys.ts'
 import type { SessionNode } from '../model/environment.ts'
 import type { IdempotencyLimits } from '../model/idempotency/records.ts'
@@ -54,7 +54,7 @@ export class ClientService {
     this.#ports = ports
   }
 
-  /** Throws `BadInput`. */
+  /** Throws `HttpProblem`. */
   async handle(input: unknown, principal: Principal | undefined): Promise<MemberResponse> {
     const request = parse(requestSchema, input)
     const token = scopeOf(principal)
@@ -81,10 +81,10 @@ export class ClientService {
     if (!replicas.some(({ members }) => members.includes(to))) return { type: 'forwarded', portion: null }
     this.#pending += 1
     try {
-      const reply = await ask(deskOf(to), message, timeoutMs)
+      const reply = await ask(serverAddress(to), message, timeoutMs)
       return {
         type: 'forwarded',
-        portion: reply.outcome === 'answered' ? (reply.result as Portion | null) : null,
+        portion: reply.outcome === 'answered' ? (reply.result as ResponseChunk | null) : null,
       }
     } finally {
       this.#pending -= 1

@@ -19,12 +19,12 @@ const Item = actor({
 
 const Order = saga({ type: 'orders', steps: { hold: append('hold') } as never }) as Saga
 
-async function workload({ apps: [app], outside }: Cluster) {
+async function workload({ apps: [app], environment }: Cluster) {
   await app.get(Item, 'a').add()
   await app.get(Item, 'b').addLater()
   await app.once('key', tx => tx.get(Item, 'c').add())
   await app.run(Order, 'a')
-  await outside.sleep(1_500)
+  await environment.sleep(1_500)
   await app.get(Item, 'a').add()
   await app.once('key', tx => tx.get(Item, 'c').add())
   await next(app.watch(Item, ''), ({ actors }) =>
@@ -47,9 +47,9 @@ function callSite() {
 
 function run(isCorrupt: () => boolean) {
   const program = async (cluster: Cluster) => {
-    const { sim, outside } = cluster
+    const { sim, environment } = cluster
     sim.setStateBudget('n1', { cacheBytes: 0, dirtyBytes: 500 })
-    await outside.sleep(500)
+    await environment.sleep(500)
     const { disk } = sim.storage('n1').files(actorId('learner', 'app.0'))
     disk.readError = () => (isCorrupt() ? new StateCorrupt('checksum mismatch') : undefined)
     await workload(cluster)

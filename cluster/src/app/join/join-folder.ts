@@ -2,7 +2,7 @@
 
 import type { ShardMap } from '@synod/actors'
 import { tryLockFolder } from '@synod/runtime/host'
-import { keptMap, nodesOf } from '../../config/stored-layout.ts'
+import { nodesOf, readLayout } from '../../config/stored-layout.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { isBuilding } from '../application/build-phase.ts'
 
@@ -28,7 +28,7 @@ function folderInUse(data: string): Failure {
 
 /** [AP116] */
 export function requireInitialMembers(data: string, map: ShardMap): void {
-  const kept = keptMap(data)
+  const kept = readLayout(data)
   if (kept === undefined) return
   const [initial, given] = [nodesOf(kept), nodesOf(map)]
   if (initial.join() === given.join()) return

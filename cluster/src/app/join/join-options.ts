@@ -6,7 +6,7 @@ import { join as inFolder } from 'node:path'
 import { Server as TlsServer } from 'node:tls'
 import { usageError } from '@synod/runtime/protocol'
 import type { Restore } from '../../backup/restore.ts'
-import { expectedTime, parseMoment } from '../../backup/time-format.ts'
+import { expectedTime, parseTimestamp } from '../../backup/time-format.ts'
 import type { BackupSettings, Member, NodeConfig } from '../../config/config.ts'
 import { endpointForm, splitEndpoint } from '../../config/endpoint.ts'
 import { pathFrom } from '../../config/path.ts'
@@ -211,7 +211,7 @@ export function checkWorker(worker: unknown = true): void {
 /** Throws a `TypeError` if `at` is no time. */
 export function restoreOf({ restore, at, timeline }: JoinOptions): Restore | undefined {
   if (restore === undefined) return undefined
-  const atMs = at instanceof Date ? at.getTime() : at && parseMoment(at, Date.now())
+  const atMs = at instanceof Date ? at.getTime() : at && parseTimestamp(at, Date.now())
   if (at !== undefined && !Number.isFinite(atMs))
     throw usageError(`at: ${JSON.stringify(at)} is not ${expectedTime(String(at), Date.now())}`)
   return { path: pathFrom(process.cwd(), restore), atMs: atMs || undefined, timeline, carried }

@@ -2,7 +2,7 @@
 
 import type { Server } from 'node:http'
 import { isDeepStrictEqual } from 'node:util'
-import { frontDoor, pendingRebuild } from '@synod/actors'
+import { pendingRebuild, replicaAddress } from '@synod/actors'
 import { monotonicMs } from '@synod/runtime/host'
 import { actorOf, address, nodeId, withCode } from '@synod/runtime/protocol'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
@@ -23,7 +23,7 @@ import { leaveToken } from '../../process/port-token.ts'
 import { type App, Application } from '../application/application.ts'
 import { startBackgroundWork } from '../application/build-phase.ts'
 import { warningsTo, withLogger } from '../application/logger.ts'
-import { outside, releasableTimers } from '../application/releasable-timers.ts'
+import { environment, releasableTimers } from '../application/releasable-timers.ts'
 import { CallLog } from '../calls/call-log.ts'
 import { refuseOtherLayout } from '../groups/layout.ts'
 import { remoteServer } from '../groups/remote/server.ts'
@@ -96,7 +96,7 @@ export class Member {
   readonly #resources: Resources
   readonly #settings: Settings
   readonly #hasPeers: boolean
-  readonly #timers = releasableTimers(outside)
+  readonly #timers = releasableTimers(environment)
   readonly #output: LogOutput
   readonly #log: Log
   readonly #warn: Warn
@@ -137,7 +137,7 @@ export class Member {
     const wallClock = new WallClock({ monotonicMs, localMs: () => Date.now(), offsetsMs })
     this.#replicas = replicasOf(initialMap, {
       node,
-      state: group => this.#hosted?.running.kernel?.state(actorOf(frontDoor(node, group))),
+      state: group => this.#hosted?.running.kernel?.state(actorOf(replicaAddress(node, group))),
       members: group => this.#hosted?.map().groups[group]?.members ?? [],
       monotonicMs,
       wallMs: () => wallClock.now(),
@@ -183,7 +183,7 @@ export class Member {
   }
 
   #createApplication(options: JoinOptions, hosted: HostedNode, started: Promise<void>): Application {
-    const { running, calls, noRoom, budget, part } = hosted
+    const { running, calls, capacityError, budget, part } = hosted
     const { actors, sagas, worker, deadlineMs, idempotency } = options
     const { node } = running
     const { host, port } = this.#config.listen
@@ -197,15 +197,15 @@ export class Member {
       worker,
       deadlineMs,
       idempotency,
-      noRoom,
+      capacityError,
       budget,
       started,
-      doors: [{ session: address(node, 'session', 'main'), ask }],
-      outside: this.#timers.outside,
+      sessionNodes: [{ session: address(node, 'session', 'main'), ask }],
+      environment: this.#timers.environment,
       isPartial: options.replicas !== undefined,
       waits: () => {
         const wait = running.waitsFor()
-        return wait === undefined ? part.lacks() : waitText(node, wait)
+        return wait === undefined ? part.notReadyReason() : waitText(node, wait)
       },
       log: new CallLog({ ...calls, url: () => urlOf(this.#config, this.#server) }),
       spanAttributes: {
@@ -259,7 +259,9 @@ export class Member {
     // Members cannot wait for each other here: their servers may not listen yet. A server that does needs `app` now.
     if (this.#hasPeers || this.#server?.listening === true) return
     const timeout = Promise.withResolvers<void>()
-    await Promise.race([checked, timeout.promise]).finally(outside.schedule(maxCheckWaitMs, timeout.resolve))
+    await Promise.race([checked, timeout.promise]).finally(
+      environment.schedule(maxCheckWaitMs, timeout.resolve),
+    )
   }
 
   /** One at a time, so that calls to a hanging share cannot fill libuv's thread pool. */
@@ -278,7 +280,7 @@ export class Member {
     if (forGood && this.#ending === undefined) await part.leave().catch(operationFailed)
     const end = async (): Promise<void> => {
       await this.#app?.wiring.end()
-      if (forGood) await part.given()
+      if (forGood) await part.whenDrained()
       await this.#resources.release()
     }
     this.#ending ??= end()
@@ -331,9 +333,9 @@ function requireSameSettings(settings: Settings, options: JoinOptions): void {
 async function whenRebuilt({ running, map }: HostedNode): Promise<void> {
   const deadline = monotonicMs() + maxCheckWaitMs
   const rebuildsAlone = (group: string): boolean =>
-    pendingRebuild(running.kernel?.state(actorOf(frontDoor(running.node, group))))?.hasPeers === false
+    pendingRebuild(running.kernel?.state(actorOf(replicaAddress(running.node, group))))?.hasPeers === false
   while (Object.keys(map().groups).some(rebuildsAlone) && monotonicMs() < deadline)
-    await outside.sleep(rebuildPollMs)
+    await environment.sleep(rebuildPollMs)
 }
 
 /** [AP82] Retries until the cluster is available. */
@@ -346,7 +348,7 @@ async function reportInitialStates(app: Application, warn: Warn, hasLeft: () => 
       if (!(error instanceof Unavailable || error instanceof IndefiniteError)) {
         return warn('SYNOD_INITIAL_STATE_UNCHECKED', `cannot check the initial states: ${messageOf(error)}`)
       }
-      await outside.sleep(checkRetryMs)
+      await environment.sleep(checkRetryMs)
     }
   }
 }

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { outside } from '../application/releasable-timers.ts'
+import { environment } from '../application/releasable-timers.ts'
 import { actor } from '../model/actors/definition.ts'
 import { saga } from '../model/sagas/definition.ts'
 import { join } from './join.ts'
@@ -89,8 +89,8 @@ test('[AP92] a failed join releases the folder and the server', async () => {
 
 test('[AP82] a changed initial state is reported at startup, also after a restore', async () => {
   // `join` would stop waiting for the check after 5 s.
-  const { schedule } = outside
-  vi.spyOn(outside, 'schedule').mockImplementation((ms, run) => schedule(ms === 5_000 ? 60_000 : ms, run))
+  const { schedule } = environment
+  vi.spyOn(environment, 'schedule').mockImplementation((ms, run) => schedule(ms === 5_000 ? 60_000 : ms, run))
   const restore = `${folder}/backup.synod`
   await (await start([counts(1, 100)])).backup(restore)
   await start([counts(1, 0)], { data: `${folder}/restored`, restore })

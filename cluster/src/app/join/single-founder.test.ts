@@ -5,7 +5,7 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join as inFolder } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { keptMap } from '../../config/stored-layout.ts'
+import { readLayout } from '../../config/stored-layout.ts'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
 import { actor } from '../model/actors/definition.ts'
 import { join } from './join.ts'
@@ -39,7 +39,7 @@ test('[ME12, ME15, BU32] the only founding member recovers from an empty disk', 
   const b = await start('b', { address: later.b })
   await start('c', { address: later.c })
   const replicas = () =>
-    Object.values(keptMap(inFolder(folder, 'b'))?.present?.groups ?? {}).map(group => group.members.length)
+    Object.values(readLayout(inFolder(folder, 'b'))?.present?.groups ?? {}).map(group => group.members.length)
   await expect.poll(() => Math.min(...replicas()), { timeout: 60_000 }).toBe(3)
   expect(await b.add()).toBe(2)
 

@@ -5,7 +5,7 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join as inFolder } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { keptMap } from '../../config/stored-layout.ts'
+import { readLayout } from '../../config/stored-layout.ts'
 import { freeBasePort } from '../../launcher/ports.fixture.ts'
 import { actor } from '../model/actors/definition.ts'
 import { join } from './join.ts'
@@ -14,7 +14,7 @@ import type { JoinOptions } from './join-options.ts'
 const Counter = actor({ type: 'counters', state: () => ({ count: 0 }), on: { add: state => ++state.count } })
 const running = new Map<string, () => Promise<void>>()
 const at = (name: string) => inFolder(folder, name)
-const timelineOf = (name: string) => keptMap(at(name))?.timeline
+const timelineOf = (name: string) => readLayout(at(name))?.timeline
 let folder: string
 let members: Record<string, string>
 

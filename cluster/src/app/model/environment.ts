@@ -4,7 +4,7 @@ import type { Address } from '@synod/runtime/protocol'
 import type { CallSpan } from '../../client/tracing.ts'
 import type { OpenRequest } from '../../node/gateway/request-recorder.ts'
 
-export interface Outside {
+export interface Environment {
   /** Monotonic, with an arbitrary origin. */
   nowMs(): number
   sleep(ms: number): Promise<void>
@@ -76,7 +76,7 @@ export interface ClusterTime {
 }
 
 /** Why the nodes lack the capacity for a change, if they do. `growth`: its class in ../../node/capacity/growth.ts. */
-export type NoRoom = (growth: number) => string | undefined
+export type CapacityCheck = (growth: number) => string | undefined
 
 export interface EventLoop {
   /** [TB1] Runs a function after the pending I/O callbacks. A simulation has none, and omits it. */

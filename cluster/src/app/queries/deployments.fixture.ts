@@ -22,7 +22,7 @@ export function accountWith(changes: object): typeof Account {
 
 export interface Deployment {
   readonly sim: Simulation
-  readonly outside: Outside
+  readonly environment: Outside
   readonly members: readonly [Application, Application, ...Application[]]
   connect(code?: Partial<ProcessOptions>): Application
 }
@@ -32,9 +32,9 @@ export function deploy(
   program: (deployment: Deployment) => Promise<void>,
 ): Promise<void> {
   const sim = new Simulation({ seed: 1, nodes: nodesFor(options.replicas) })
-  return sim.play(outside => {
+  return sim.play(environment => {
     const code = { actors: [Account], clients: 1, ...options }
-    const processes = sim.nodes.map(node => new Process({ sim, node, outside, asleepMs: () => 0 }, code))
+    const processes = sim.nodes.map(node => new Process({ sim, node, environment, asleepMs: () => 0 }, code))
     const connect: Deployment['connect'] = own =>
       (processes[0] as Process).connect(processes, immortal, () => false, {
         actors: [Account],
@@ -42,7 +42,7 @@ export function deploy(
         ...own,
       })
     const members = processes.map(({ application }) => application) as unknown as Deployment['members']
-    return program({ sim, outside, members, connect })
+    return program({ sim, environment, members, connect })
   })
 }
 

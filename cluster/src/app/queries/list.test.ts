@@ -45,11 +45,11 @@ describe('a list', () => {
     }))
 
   test('[AP38] of a whole type does not read the rows of others, whichever come and go', () =>
-    play([Shelf, Sheet], async ({ apps, outside }) => {
+    play([Shelf, Sheet], async ({ apps, environment }) => {
       const [one, other] = apps
       await Promise.all(Array.from({ length: 1_001 }, (_, at) => one.get(Sheet, `${at}`).fill()))
       // Now all processes know that there are many.
-      await outside.sleep(1_000)
+      await environment.sleep(1_000)
       const scans = vi.spyOn(Store.prototype, 'scan')
       const listed = async () => {
         const all = await Promise.all(apps.map(app => app.list(Shelf, '')))

@@ -3,8 +3,8 @@ import type { AgeBound } from '../../client/read-options.ts'
 import { mark, nowhereIn } from '../groups/catch-up.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { positionRequest, type ReadTarget } from '../groups/pages.ts'
-import type { RemoteClient, Told } from '../groups/remote/client.ts'
-import type { Barrier, Of } from '../groups/remote/protocol.ts'
+import type { Received, RemoteClient } from '../groups/remote/client.ts'
+import type { Barrier, QueryOf } from '../groups/remote/protocol.ts'
 import type { Caller } from '../model/environment.ts'
 import { AccessDenied } from '../store/access-errors.ts'
 import type { Store } from '../store/store.ts'
@@ -52,7 +52,7 @@ async function targetIn(
   const { dueAt } = caller
   const { node } = group.replica
   // Without `replicas`, the local replica has already failed to catch up.
-  const prefer = groups.asking ? undefined : group.replica.members.find(member => member !== node)
+  const prefer = groups.remoteClient ? undefined : group.replica.members.find(member => member !== node)
   const response = await members.round(
     group,
     { ...positionRequest, barrier },
@@ -68,7 +68,7 @@ async function targetIn(
   }
   // One of the members has served that scan as the leader.
   const points: number[] = []
-  const askNext = ({ point }: Told<Of<'snapshot'>>): false => {
+  const askNext = ({ point }: Received<QueryOf<'snapshot'>>): false => {
     points.push(point)
     return false
   }

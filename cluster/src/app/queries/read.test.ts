@@ -13,13 +13,13 @@ const Page = actor({
 })
 
 test('[AP95] an isolated process reads, lists and finds until the bound is exceeded', () =>
-  play([Courier], async ({ sim, outside, apps: [one, , isolated] }) => {
+  play([Courier], async ({ sim, environment, apps: [one, , isolated] }) => {
     await one.get(Courier, 'ann').start({ zone: 'north' })
     const { state } = await one.read(Courier, 'ann')
     expect(await isolated.read(Courier, 'ann', { maxAgeMs: 0 })).toEqual({ state, ageMs: 0 })
     sim.partition(sim.nodes.slice(0, 2), sim.nodes.slice(2))
     await one.get(Courier, 'ann').assign({ order: '1' })
-    await outside.sleep(2_000)
+    await environment.sleep(2_000)
     const bound = { maxAgeMs: 60_000 }
     const read = await isolated.read(Courier, 'ann', bound)
     const lists = [

@@ -22,7 +22,7 @@ const checkOptions = warnOnUnknownOptions<ReadOptions>('read', { maxAgeMs: true 
 
 export async function readState<On extends Methods, State extends object>(
   store: Store,
-  cells: ActorCalls,
+  actorCalls: ActorCalls,
   actor: Actor<On, State>,
   key: string,
   options: ReadOptions,
@@ -32,7 +32,7 @@ export async function readState<On extends Methods, State extends object>(
   checkOptions(options)
   const bound = ageBoundOf(options)
   const kind = (bound?.maxAgeMs ?? 0) === 0 ? 'linearizable' : 'stale'
-  const { row, counters, ageMs } = await cells.admitRead(rowKey(actor.type, key), kind, caller, () =>
+  const { row, counters, ageMs } = await actorCalls.admitRead(rowKey(actor.type, key), kind, caller, () =>
     store.readWithin(actor, key, bound, caller),
   )
   const values = [...firstState(actor).counters].map(([name, initial]) => {

@@ -1,6 +1,6 @@
 /** The states of several actors, as lists and subscriptions tell them. One that cannot be read hides no other. */
 
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 import type { Actor, WithoutCounters } from '../model/actors/definition.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import { type Change, stateOf } from '../model/actors/row.ts'

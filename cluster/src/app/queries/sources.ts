@@ -37,7 +37,7 @@ export async function select(ports: ListPorts, request: Request): Promise<Select
   const { query, limit, bound, caller } = request
   const { actor, index } = query
   const [group] = groups.all
-  const hasAllRows = groups.asking === undefined
+  const hasAllRows = groups.remoteClient === undefined
   // A process without replicas does not know the size of the store.
   const rows = groups.all.reduce((sum, { feed }) => sum + feed.size, 0)
   const isSmall =

@@ -3,7 +3,7 @@ import { afterEach, expect, test, vi } from 'vitest'
 import { Unavailable } from '../../client/errors.ts'
 import { keyIn, next, play, playGroups } from '../app.fixture.ts'
 import type { Application } from '../application/application.ts'
-import { answer } from '../groups/remote/handlers.ts'
+import { handleQuery } from '../groups/remote/handlers.ts'
 import { indexId, indexName } from '../groups/remote/protocol.ts'
 import { type Actor, actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
@@ -136,7 +136,7 @@ test.each([
 )
 
 test('[OQ10] beyond the sample, the background pass finds a changed constant', () =>
-  play([Item], async ({ apps: [app], outside }) => {
+  play([Item], async ({ apps: [app], environment }) => {
     validationLimits.actors = 100
     await fill(app, 300)
     app.wiring.define([above(280)])
@@ -144,32 +144,32 @@ test('[OQ10] beyond the sample, the background pass finds a changed constant', (
     Object.assign(validationLimits, { samples: 0, actorsPerStep: 0 })
     app.wiring.define([above(270)])
     expect(await app.find(Item, 'above', true)).toHaveLength(19)
-    await outside.sleep(3_000)
+    await environment.sleep(3_000)
     expect(await app.find(Item, 'above', true)).toHaveLength(29)
   }))
 
 test('[OQ10] the background pass also corrects an index that was built before its variable was set', () => {
   let limit = 280
   const Late = above(0, { index: { above: ({ n }: { n: number }) => n > limit } })
-  return play([Item], async ({ apps: [app], outside }) => {
+  return play([Item], async ({ apps: [app], environment }) => {
     Object.assign(validationLimits, { actors: 100, samples: 0, actorsPerStep: 0 })
     await fill(app, 300)
     app.wiring.define([Late])
     app.wiring.groups.all[0].feed.definitions.define(Late)
-    await outside.sleep(3_000)
+    await environment.sleep(3_000)
     limit = 270
     expect(await app.find(Item, 'above', true)).toHaveLength(19)
-    await outside.sleep(3_000)
+    await environment.sleep(3_000)
     expect(await app.find(Item, 'above', true)).toHaveLength(29)
   })
 })
 
 test('[OQ14] queries from before and after a reload both complete, each with its own definition', () =>
-  play([Item], async ({ apps: [app], outside }) => {
+  play([Item], async ({ apps: [app], environment }) => {
     validationLimits.actorsPerStep = 1
     await fill(app, 300)
     const before = app.find(Item, 'above', true)
-    await outside.sleep(50)
+    await environment.sleep(50)
     app.wiring.define([above(290)])
     const found = await Promise.all([before, app.find(Item, 'above', true)])
     expect(found.map(({ length }) => length)).toEqual([299, 9])
@@ -194,7 +194,7 @@ test('[AP74] a query does not use the index of a member with another revision of
 })
 
 test('[OQ11] queries wait for a local index, and report its progress at the deadline', () =>
-  play([Item], async ({ apps: [app], outside }) => {
+  play([Item], async ({ apps: [app], environment }) => {
     await fill(app, 2)
     stall([app])
     const first = next(app.watch(Item, ''))
@@ -204,18 +204,18 @@ test('[OQ11] queries wait for a local index, and report its progress at the dead
       expect(error.message).toContain('is being built (50%)')
     }
     const found = app.find(Item, 'above', true)
-    await outside.sleep(1_000)
+    await environment.sleep(1_000)
     vi.restoreAllMocks()
     expect(await found).toHaveLength(1)
     expect((await first).actors).toHaveLength(2)
   }))
 
 test('[OQ11] a replica that is being rebuilt gives no snapshot', () =>
-  play([Item], async ({ apps: [app], outside }) => {
+  play([Item], async ({ apps: [app], environment }) => {
     vi.spyOn(ChangeFeed.prototype, 'isRebuilding', 'get').mockReturnValue(true)
     const first = next(app.watch(Item, 'a/'))
     await fill(app, 2, 'a/')
-    await outside.sleep(500)
+    await environment.sleep(500)
     vi.restoreAllMocks()
     expect((await first).actors).toHaveLength(2)
   }))
@@ -223,7 +223,7 @@ test('[OQ11] a replica that is being rebuilt gives no snapshot', () =>
 test('[OQ11] with partitioned data, queries use a member whose index is ready', () =>
   playGroups(
     () => [Item],
-    async ({ apps, outside }) => {
+    async ({ apps, environment }) => {
       const [app] = apps
       await fill(app, 2, keyIn(0))
       stall(apps.slice(0, 2))
@@ -240,8 +240,8 @@ test('[OQ11] with partitioned data, queries use a member whose index is ready', 
         limit: 1,
         point: 0,
       } as const
-      const ports = { outside, retentionMs: 0, actors: new Map<string, Actor>([['items', Item]]) }
-      expect(await answer(app.wiring.groups.all[0], released, ports as never)).toBeUndefined()
+      const ports = { environment, retentionMs: 0, actors: new Map<string, Actor>([['items', Item]]) }
+      expect(await handleQuery(app.wiring.groups.all[0], released, ports as never)).toBeUndefined()
     },
   ))
 

@@ -14,7 +14,7 @@ import {
 import { StorageError } from '@synod/runtime/protocol'
 import type { Found } from '../../client/optimistic-retry.ts'
 import { keyspace } from '../model/actors/keys.ts'
-import type { Change, Kept, Row } from '../model/actors/row.ts'
+import type { Change, Row, StoredActor } from '../model/actors/row.ts'
 import type { LogPosition } from './cursor.ts'
 import { IndexDefinitions } from './index-definitions.ts'
 import { type ChangeHolder, RetainedChanges } from './retained-changes.ts'
@@ -156,7 +156,7 @@ export class ChangeFeed implements ChangeListener, ChangeHolder {
   }
 
   /** A row as this process knows it: perhaps a moment old. Undefined while the replica starts, or cannot be read. */
-  kept(row: string): Kept | undefined {
+  kept(row: string): StoredActor | undefined {
     const replica = this.#replica()
     if (replica === undefined) return undefined
     try {

@@ -5,7 +5,7 @@
  */
 import { hash32, type IndexScan } from '@synod/actors'
 import { rowKey } from '../model/actors/keys.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 import { firstKeys, randomKey } from '../model/indexes/key-ranges.ts'
 import type { ChangeFeed } from './change-feed.ts'
 
@@ -43,7 +43,7 @@ const maxRanked = 128
 export class Choices {
   readonly #feed: ChangeFeed
   readonly #share: () => Share
-  readonly #outside: Outside
+  readonly #environment: Environment
   /** Rows that transactions in progress have chosen. */
   readonly #chosen = new Set<string>()
   /** Row → the place from which on this replica shows that it was taken. */
@@ -51,10 +51,10 @@ export class Choices {
   /** Rows that are left out while they have this version, but not for long. The oldest come first. */
   readonly #lent = new Map<string, { readonly version: number; readonly untilMs: number }>()
 
-  constructor(feed: ChangeFeed, share: () => Share, outside: Outside) {
+  constructor(feed: ChangeFeed, share: () => Share, environment: Environment) {
     this.#feed = feed
     this.#share = share
-    this.#outside = outside
+    this.#environment = environment
   }
 
   /** Undefined if none is left, or only for the bold. */
@@ -85,7 +85,7 @@ export class Choices {
     if (isLater) {
       const version = this.#feed.kept(row)?.version ?? 0
       this.#lent.delete(row)
-      if (version < point) this.#lent.set(row, { version, untilMs: this.#outside.nowMs() + lentMs })
+      if (version < point) this.#lent.set(row, { version, untilMs: this.#environment.nowMs() + lentMs })
     } else if (point > this.#feed.point) this.#taken.set(row, point)
   }
 
@@ -96,7 +96,7 @@ export class Choices {
 
   #forget(): void {
     for (const [row, { untilMs }] of this.#lent) {
-      if (untilMs > this.#outside.nowMs()) break
+      if (untilMs > this.#environment.nowMs()) break
       this.#lent.delete(row)
     }
     const { point } = this.#feed
@@ -110,7 +110,7 @@ export class Choices {
     const head = firstKeys(keys({}), maxRanked + 1)
     if (head.length <= maxRanked) return this.#byRank(head.map(key => rowKey(type, key)))
     const [last = ''] = keys({ reverse: true })
-    const start = randomKey(head, last, () => this.#outside.random())
+    const start = randomKey(head, last, () => this.#environment.random())
     function* rowsIn({ at, of }: Share): Iterable<string> {
       for (const range of [{ from: start }, { to: start }]) {
         for (const key of keys(range)) if (hash32(`${key} share`) % of === at) yield rowKey(type, key)
@@ -123,7 +123,7 @@ export class Choices {
     const { at, of } = this.#share()
     const own = rows.slice(Math.floor((at * rows.length) / of), Math.floor(((at + 1) * rows.length) / of))
     const rotated = (some: readonly string[]): readonly string[] => {
-      const start = Math.floor(this.#outside.random() * some.length)
+      const start = Math.floor(this.#environment.random() * some.length)
       return [...some.slice(start), ...some.slice(0, start)]
     }
     return { own: () => rotated(own.length > 0 ? own : rows), all: () => rotated(rows) }

@@ -4,7 +4,7 @@
  */
 import type { ReplicaData } from '@synod/actors'
 import { Unavailable } from '../../client/errors.ts'
-import type { ClusterTime, Outside } from '../model/environment.ts'
+import type { ClusterTime, Environment } from '../model/environment.ts'
 
 /** The pause before this process looks again. */
 const pauseMs = 10
@@ -30,7 +30,7 @@ const unknown: ClusterTime = {
 }
 
 export class ClusterClock {
-  readonly #outside: Outside
+  readonly #environment: Environment
   /** The time by the replica in this process. */
   readonly #told: () => ClusterTime | undefined
   readonly #waits: () => string | undefined
@@ -41,11 +41,11 @@ export class ClusterClock {
 
   /** `waits`: the reason why the node of this process does not take part yet. */
   constructor(
-    outside: Outside,
+    environment: Environment,
     told: () => ClusterTime | undefined,
     waits: () => string | undefined = () => undefined,
   ) {
-    this.#outside = outside
+    this.#environment = environment
     this.#told = told
     this.#waits = waits
   }
@@ -53,14 +53,14 @@ export class ClusterClock {
   /** In milliseconds. Before every other time while it is unknown. */
   now(): ClusterTime {
     const told = this.#told()
-    const nowMs = this.#outside.nowMs()
+    const nowMs = this.#environment.nowMs()
     if (told !== undefined) this.#ahead = plus(told, -nowMs)
     return plus(this.#ahead, nowMs)
   }
 
   /** By the answer of a member, for a process that has no replica. */
   set(time: ClusterTime): void {
-    this.#ahead = plus(time, -this.#outside.nowMs())
+    this.#ahead = plus(time, -this.#environment.nowMs())
   }
 
   readonly #isKnown = (): boolean => this.now().earliestMs !== Number.NEGATIVE_INFINITY
@@ -71,13 +71,13 @@ export class ClusterClock {
    */
   async known(dueAt: number, isEnough = this.#isKnown): Promise<void> {
     while (!isEnough()) {
-      if (this.#outside.nowMs() > dueAt) {
+      if (this.#environment.nowMs() > dueAt) {
         throw new Unavailable(
           `${this.#waits() ?? 'no other member of the cluster could be reached in time'}; no changes were applied. ` +
             'If this persists, check that the servers of all members are listening, and see node.log in the data folder',
         )
       }
-      this.#pause ??= this.#outside.sleep(pauseMs).finally(() => {
+      this.#pause ??= this.#environment.sleep(pauseMs).finally(() => {
         this.#pause = undefined
       })
       await this.#pause

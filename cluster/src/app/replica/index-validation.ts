@@ -17,7 +17,7 @@ export const validationLimits = {
   bytesPerStep: 128 << 10,
 }
 
-export class Validation {
+export class IndexValidation {
   readonly #feed: ChangeFeed
   readonly #type: string
   #phase: 'unknown' | 'all' | 'sample' | 'done' = 'unknown'

@@ -1,8 +1,8 @@
-import { frontDoor, type ReplicaData, replicaData } from '@synod/actors'
+import { type ReplicaData, replicaAddress, replicaData } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { describe, expect, test } from 'vitest'
 import { play } from '../app.fixture.ts'
-import { outside } from '../application/releasable-timers.ts'
+import { environment } from '../application/releasable-timers.ts'
 import { actor } from '../model/actors/definition.ts'
 import { Courier } from '../queries/courier.fixture.ts'
 import { ChangeFeed } from './change-feed.ts'
@@ -60,12 +60,12 @@ describe('an index', () => {
     for (const key of ['ann', 'bob']) {
       await play([Courier], async ({ apps, sim }) => {
         await apps[0].get(Courier, key).start({ zone: 'north' })
-        replicas.push(replicaData(sim.state(frontDoor('n1' as NodeId, 'app.0'))))
+        replicas.push(replicaData(sim.state(replicaAddress('n1' as NodeId, 'app.0'))))
       })
     }
     let at = 0
     const feed = new ChangeFeed(() => replicas[at])
-    const indexes = new Indexes(feed, outside)
+    const indexes = new Indexes(feed, environment)
     const found = () =>
       [indexes.find(Courier, 'free', 'north'), indexes.ofType('couriers')].map(changes => [...changes])
     expect(found()).toMatchObject([[{ row: 'ann/couriers' }], [{ row: 'ann/couriers' }]])

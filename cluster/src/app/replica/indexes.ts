@@ -6,7 +6,7 @@ import type { Actor } from '../model/actors/definition.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
 import { inRowOrder } from '../model/compat/row-order.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 import { encode, type IndexKey, keyAt } from '../model/indexes/encoding.ts'
 import { keyOf } from '../model/indexes/index-values.ts'
 import { type Keys, keysUnder, mapped } from '../model/indexes/key-ranges.ts'
@@ -14,7 +14,7 @@ import { namePrefix } from '../model/indexes/row-index.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import type { Candidates } from './choices.ts'
 import { keyIndex, storedName, unknownPrefix } from './index-definitions.ts'
-import { Validation } from './index-validation.ts'
+import { IndexValidation } from './index-validation.ts'
 import {
   type Entry,
   firstRows,
@@ -49,17 +49,17 @@ const pollMs = 20
 const stepPauseMs = 1
 
 /** By `IndexReader.identity`. In a simulation, several applications share a replica. */
-const validations = new WeakMap<object, { readonly validation: Validation; nextStepMs: number }>()
+const validations = new WeakMap<object, { readonly validation: IndexValidation; nextStepMs: number }>()
 
 export class Indexes {
   readonly #feed: ChangeFeed
-  readonly #outside: Outside
+  readonly #environment: Environment
   /** [OQ14] By type: the queries that wait for an index, oldest first. */
   readonly #waiting = new Map<string, Set<Pick<NamedIndex, 'actor'>>>()
 
-  constructor(feed: ChangeFeed, outside: Outside) {
+  constructor(feed: ChangeFeed, environment: Environment) {
     this.#feed = feed
-    this.#outside = outside
+    this.#environment = environment
   }
 
   /**
@@ -80,12 +80,12 @@ export class Indexes {
     let outcome = attempt()
     const retry = async (): Promise<Result> => {
       for (; !('result' in outcome); outcome = attempt()) {
-        if (this.#outside.nowMs() >= dueAt) {
+        if (this.#environment.nowMs() >= dueAt) {
           throw new Unavailable(
             `${outcome.reason}; no changes were applied: retry later, or on another process`,
           )
         }
-        await this.#outside.sleep(outcome.retryMs)
+        await this.#environment.sleep(outcome.retryMs)
       }
       return outcome.result
     }
@@ -122,18 +122,18 @@ export class Indexes {
     const index = this.#index(actor, name)
     const subject = `the index ${name} of ${actor.type}`
     const state = validations.get(index.identity) ?? {
-      validation: new Validation(feed, actor.type),
+      validation: new IndexValidation(feed, actor.type),
       nextStepMs: Number.NEGATIVE_INFINITY,
     }
     const { validation } = state
-    if (!validation.isDone && this.#outside.nowMs() >= state.nextStepMs) {
+    if (!validation.isDone && this.#environment.nowMs() >= state.nextStepMs) {
       validations.set(index.identity, state)
-      if (!validation.step(index, keys, () => this.#outside.random())) {
+      if (!validation.step(index, keys, () => this.#environment.random())) {
         return index.isReady
           ? { reason: `${subject} is waiting for a checkpoint`, retryMs: pollMs }
           : building(subject, index)
       }
-      state.nextStepMs = this.#outside.nowMs() + stepPauseMs / 2
+      state.nextStepMs = this.#environment.nowMs() + stepPauseMs / 2
     }
     if (validation.isDone) return index.isReady ? undefined : building(subject, index)
     return {

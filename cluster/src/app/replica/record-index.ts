@@ -10,7 +10,7 @@ import { payloadBytes } from '../model/sagas/results.ts'
 import type { ChangeFeed } from './change-feed.ts'
 import type { JournalIndex } from './journal-index.ts'
 import { sortable, sortableLength } from './timer-index.ts'
-import { ifReadable } from './try-read.ts'
+import { tryRead } from './try-read.ts'
 
 const maxSmallResultBytes = 1_024
 const minResultAgeMs = 60_000
@@ -53,12 +53,12 @@ export class RecordIndex {
   }
 
   get keyCount(): number {
-    return ifReadable(() => this.#feed.index(recordIndex.name)?.count('keys')) ?? 0
+    return tryRead(() => this.#feed.index(recordIndex.name)?.count('keys')) ?? 0
   }
 
   /** Of the results that may expire early. */
   get resultBytes(): number {
-    return ifReadable(() => this.#feed.index(recordIndex.name)?.count('bytes')) ?? 0
+    return tryRead(() => this.#feed.index(recordIndex.name)?.count('bytes')) ?? 0
   }
 
   /** Call it regularly: records store no creation time, so their age follows from their version. */

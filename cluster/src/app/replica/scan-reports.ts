@@ -2,7 +2,7 @@
 import type { Log } from '../../node/logging/log.ts'
 import { counter, type Metric, type Sample } from '../../node/metrics/metric.ts'
 import type { Actor } from '../model/actors/definition.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 import { identityOf } from '../model/index-identity/identity.ts'
 
 const explanations = {
@@ -34,12 +34,12 @@ const maxLabelLength = 100
 
 export class ScanLog {
   readonly #log: Log
-  readonly #outside: Outside
+  readonly #environment: Environment
   readonly #recent = new Map<string, { nextLogMs: number; scans: number }>()
 
-  constructor(log: Log, outside: Outside) {
+  constructor(log: Log, environment: Environment) {
     this.#log = log
-    this.#outside = outside
+    this.#environment = environment
   }
 
   /** Returns the notice for the member. An earlier release gives no cause. */
@@ -47,7 +47,7 @@ export class ScanLog {
     const { type } = actor
     const notice = { index: index ?? '', cause }
     const key = `${type} ${cause} ${notice.index}`
-    const nowMs = this.#outside.nowMs()
+    const nowMs = this.#environment.nowMs()
     const recent = this.#recent.get(key) ?? { nextLogMs: nowMs, scans: 0 }
     recent.scans += 1
     if (nowMs < recent.nextLogMs) return notice

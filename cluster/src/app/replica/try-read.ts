@@ -1,7 +1,7 @@
 import { StorageError } from '@synod/runtime/protocol'
 
 /** Undefined if the replica's file cannot be read. The host has seen the error too, and restarts the replica or the node. */
-export function ifReadable<Result>(read: () => Result): Result | undefined {
+export function tryRead<Result>(read: () => Result): Result | undefined {
   try {
     return read()
   } catch (error) {

@@ -1,7 +1,7 @@
 /** [SG8, SG9] Limits how many tasks of a kind a process runs at once. Waiting workers are admitted in order. */
 import { type HeapAllowance, smallRowBytes } from '../budget/heap-allowance.ts'
 import { Overcommit } from '../budget/overcommit.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 import { type Saga, workOf } from '../model/sagas/definition.ts'
 import type { Task } from '../model/sagas/journal.ts'
 
@@ -41,8 +41,8 @@ export class ConcurrencyLimiter {
   readonly #allowance: HeapAllowance
   readonly #overcommit: Overcommit
 
-  constructor(allowance: HeapAllowance, outside: Pick<Outside, 'schedule'>) {
-    this.#overcommit = new Overcommit(outside, bytes => this.#admitMore(bytes))
+  constructor(allowance: HeapAllowance, environment: Pick<Environment, 'schedule'>) {
+    this.#overcommit = new Overcommit(environment, bytes => this.#admitMore(bytes))
     this.#allowance = allowance
   }
 

@@ -28,14 +28,14 @@ test('[SG34] saga code and timers see the context of neither a caller nor `join`
   await user.run('joiner', () =>
     play(
       [Tally],
-      async ({ apps: [app], outside }) => {
+      async ({ apps: [app], environment }) => {
         const request = async (name: string): Promise<void> => {
           const undone = expect(app.run(Order, name)).rejects.toThrow('sold out')
           for (let round = 0; round < 5; round++) await app.transaction(tx => tx.get(Tally, 'hot').add())
           await Promise.all([undone, app.get(Tally, name).arm()])
         }
         await Promise.all(['ann', 'bob', 'cat'].map(name => user.run(name, request, name)))
-        await outside.sleep(1_000)
+        await environment.sleep(1_000)
       },
       [Tally],
       () => [Order],

@@ -1,7 +1,7 @@
 /** [SG36–SG38] The start of a saga that commits with its first change, or else alone, and what its caller is told. */
 import type { CallResult } from '../../client/bodies.ts'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
-import type { Caller, Outside } from '../model/environment.ts'
+import type { Caller, Environment } from '../model/environment.ts'
 import { requireNotErased, requireSagaNotErased } from '../model/erasure/tombstones.ts'
 import { Fenced } from '../model/sagas/errors.ts'
 import type { Applied, EventBatch, StartRequest } from '../model/sagas/journal-actor.ts'
@@ -11,7 +11,7 @@ import type { JournalStore, SagaName } from './journal-store.ts'
 
 export interface StartPorts {
   readonly store: JournalStore
-  readonly outside: Outside
+  readonly environment: Environment
   /** Runs a transaction as part of an API call. */
   transact<Result>(
     body: (tx: Transaction) => Promise<Result>,
@@ -46,7 +46,7 @@ export class DeferredStart {
     this.#name = name
     this.#request = request
     this.#caller = caller
-    this.#sinceMs = ports.outside.nowMs()
+    this.#sinceMs = ports.environment.nowMs()
     this.flushAtMs = this.#sinceMs + Math.min(maxDeferredMs, (caller.dueAt - this.#sinceMs) / 2)
   }
 
@@ -57,11 +57,11 @@ export class DeferredStart {
 
   /** Applies the outcome of the first change, and the start if it is still deferred. Report the end of `tx` to `onEnded`. */
   async applyWith(batch: EventBatch, tx: Transaction): Promise<Applied> {
-    const { store, outside } = this.#ports
+    const { store, environment } = this.#ports
     if (!this.#isDeferred) return store.apply(this.#name, batch, tx)
     const start = this.#currentRequest()
     if (start.withinMs === 0) throw new Fenced('the saga missed its deadline during this step')
-    this.#shared ??= { ...Promise.withResolvers(), sinceMs: outside.nowMs() }
+    this.#shared ??= { ...Promise.withResolvers(), sinceMs: environment.nowMs() }
     try {
       await requireNotErased(tx, this.#name.type, this.#name.key)
       return await store.apply(this.#name, { ...batch, start }, tx)
@@ -93,11 +93,11 @@ export class DeferredStart {
   }
 
   async #commitAlone(): Promise<StoredJournal> {
-    const { store, outside, transact } = this.#ports
+    const { store, environment, transact } = this.#ports
     // A change that blocks or pauses the process must not use up the time that was left for this commit.
-    const timeoutMs = this.#caller.dueAt - Math.min(outside.nowMs(), this.flushAtMs)
+    const timeoutMs = this.#caller.dueAt - Math.min(environment.nowMs(), this.flushAtMs)
     const expiresMs = (this.#shared?.sinceMs ?? Number.POSITIVE_INFINITY) + store.retentionMs
-    const earlier = outside.nowMs() + timeoutMs >= expiresMs ? await this.#awaitShared() : undefined
+    const earlier = environment.nowMs() + timeoutMs >= expiresMs ? await this.#awaitShared() : undefined
     if (earlier !== undefined) return earlier
     const actor = store.actor(this.#name.type)
     const start = async (tx: Transaction): Promise<StoredJournal> => {
@@ -106,7 +106,7 @@ export class DeferredStart {
     }
     try {
       // The change may be queued for a contended actor, and the start would wait behind it.
-      return await transact(start, { ...this.#caller, dueAt: outside.nowMs() + timeoutMs }, true)
+      return await transact(start, { ...this.#caller, dueAt: environment.nowMs() + timeoutMs }, true)
     } catch (error) {
       const journal = await this.#awaitShared()
       if (journal === undefined) throw error
@@ -125,7 +125,7 @@ export class DeferredStart {
   #currentRequest(): StartRequest {
     const { withinMs } = this.#request
     if (withinMs === undefined) return this.#request
-    const elapsedMs = Math.floor(this.#ports.outside.nowMs() - this.#sinceMs)
+    const elapsedMs = Math.floor(this.#ports.environment.nowMs() - this.#sinceMs)
     return { ...this.#request, withinMs: Math.max(0, withinMs - elapsedMs) }
   }
 }

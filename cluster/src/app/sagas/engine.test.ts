@@ -70,9 +70,9 @@ describe('a saga', () => {
       if (keys.push(key) < 8) throw new Error('no connection')
       return text
     })
-    await playing([Sending], async ({ apps, outside }) => {
+    await playing([Sending], async ({ apps, environment }) => {
       const end = apps[1].run(Sending, 'a', { by: 'ann' })
-      await outside.sleep(1.5 * minuteMs)
+      await environment.sleep(1.5 * minuteMs)
       const [stuck] = apps[2].wiring.openSagas().filter(one => one.isStuck)
       expect(stuck).toMatchObject({ type: 'sendings', key: 'a', waitingFor: 'send: no connection' })
       expect(stuck?.stalledMs).toBeGreaterThan(minuteMs)
@@ -86,11 +86,11 @@ describe('a saga', () => {
     const sentAt: number[] = []
     let nowMs = () => 0
     const Sending = sendingBy(async () => `${sentAt.push(nowMs())}`)
-    await playing([Sending], async ({ apps, outside }) => {
-      nowMs = () => outside.nowMs()
+    await playing([Sending], async ({ apps, environment }) => {
+      nowMs = () => environment.nowMs()
       const began = nowMs()
       const ends = apps.map(app => app.run(Sending, 'a', { by: 'ann' }, { delayMs: 2 * minuteMs }))
-      await outside.sleep(1.9 * minuteMs)
+      await environment.sleep(1.9 * minuteMs)
       expect(apps[0].wiring.openSagas().filter(one => one.isStuck)).toEqual([])
       expect(await Promise.all(ends)).toEqual(Array(3).fill({ take: 2, send: '1' }))
       expect(Math.round(((sentAt[0] ?? 0) - began) / 1_000)).toBe(120)
@@ -100,7 +100,7 @@ describe('a saga', () => {
   test('[SG2] begins only if the transaction that decides on it commits', async () => {
     const sent: string[] = []
     const Sending = sendingBy(async text => `${sent.push(text)}`)
-    await playing([Sending], async ({ apps, outside }) => {
+    await playing([Sending], async ({ apps, environment }) => {
       const decide = (key: string, isSure: boolean) =>
         apps[0].transaction(async tx => {
           await tx.run(Sending, key, { by: key })
@@ -109,7 +109,7 @@ describe('a saga', () => {
       await expect(decide('ann', false)).rejects.toThrow('no')
       await decide('bob', true)
       await decide('bob', true)
-      await outside.sleep(2 * minuteMs)
+      await environment.sleep(2 * minuteMs)
       expect(sent).toEqual(['bob 2'])
     })
   })
@@ -117,15 +117,15 @@ describe('a saga', () => {
   test('[SG11] that does not end in time is undone, and a later end of its call changes nothing', async () => {
     const Sending = sendingBy(() => new Promise(() => {}))
     await playing([Sending], async cluster => {
-      const { apps, outside } = cluster
-      const began = outside.nowMs()
+      const { apps, environment } = cluster
+      const began = environment.nowMs()
       const end = apps[1].run(Sending, 'a', { by: 'ann' }, { withinMs: 5_000 })
       await expect(end).rejects.toMatchObject({
         name: 'Undone',
         step: 'send',
         message: 'it did not end in time',
       })
-      expect(outside.nowMs() - began).toBeLessThan(5_500)
+      expect(environment.nowMs() - began).toBeLessThan(5_500)
       expect((await look(cluster)).sold).toEqual([])
     })
   })

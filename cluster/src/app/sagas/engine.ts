@@ -13,7 +13,7 @@ import { type RescheduleOptions, type RunOptions, type Saga, workOf } from '../m
 import { messageOf } from '../model/sagas/errors.ts'
 import type { Start } from '../model/sagas/events.ts'
 import { awaitsReporter, hasIncident, sagaLimits, type Task } from '../model/sagas/journal.ts'
-import { needsLevel3, newJournal } from '../model/sagas/journal-actor.ts'
+import { needsLibraryRecords, newJournal } from '../model/sagas/journal-actor.ts'
 import { bufferedSignals, type StoredJournal, timerNames } from '../model/sagas/journal-format.ts'
 import { statusOf } from '../model/sagas/status.ts'
 import { type StepOrigin, spanContextOf, startStepSpan, storedTraceOf } from '../model/sagas/step-spans.ts'
@@ -85,8 +85,8 @@ export class SagaEngine implements SagaCommands {
   constructor(registry: Registry, ports: SagaEnginePorts) {
     this.#registry = registry
     this.#ports = ports
-    this.#limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.outside)
-    this.outcomes = new Outcomes(ports.store, ports.outside)
+    this.#limiter = new ConcurrencyLimiter(ports.budget.sagas, ports.environment)
+    this.outcomes = new Outcomes(ports.store, ports.environment)
     for (const type of registry.sagas.keys()) this.#countersOf(type)
   }
 
@@ -120,16 +120,16 @@ export class SagaEngine implements SagaCommands {
   }
 
   async #startAwaited(caller: Caller, saga: Saga, key: string, start: Start): Promise<StoredJournal> {
-    const { store, transact, outside } = this.#ports
+    const { store, transact, environment } = this.#ports
     const name = { type: saga.type, key }
     const unpin = store.pin(name)
     try {
-      const deferUntilMs = outside.nowMs() + maxDeferralMs
+      const deferUntilMs = environment.nowMs() + maxDeferralMs
       const isReady = (): boolean =>
-        outside.nowMs() <= deferUntilMs &&
+        environment.nowMs() <= deferUntilMs &&
         this.#canRunFirstStep(saga) &&
         !this.#workers.has(store.locate(name).row)
-      const mayDefer = isDeferrable(start) && !(needsLevel3(start) && store.writesLegacyFormat)
+      const mayDefer = isDeferrable(start) && !(needsLibraryRecords(start) && store.writesLegacyFormat)
       // Other sagas may take the last slot during the read.
       if (mayDefer && isReady() && (await store.isUnused(name, caller)) && isReady())
         return await this.#startWithFirstChange(caller, saga, key, start)
@@ -143,9 +143,9 @@ export class SagaEngine implements SagaCommands {
 
   /** [SG36] The worker takes its slot before this returns. */
   #startWithFirstChange(caller: Caller, saga: Saga, key: string, start: Start): Promise<StoredJournal> {
-    const { outside } = this.#ports
+    const { environment } = this.#ports
     const span = caller.spans?.[0]
-    const [owner, sinceMs] = [outside.unique(), outside.nowMs()]
+    const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
     const request = { ...start, id: owner, claim: claimFor(saga, owner), trace: span && storedTraceOf(span) }
     const deferred = new DeferredStart(this.#ports, { type: saga.type, key }, request, caller)
     const journal = newJournal(request, noEffects)
@@ -167,9 +167,9 @@ export class SagaEngine implements SagaCommands {
     start: Start,
     span?: CallSpan,
   ): Promise<Assignment> {
-    const { outside, store } = this.#ports
-    if (needsLevel3(start)) await this.#awaitVersion()
-    const [owner, sinceMs] = [outside.unique(), outside.nowMs()]
+    const { environment, store } = this.#ports
+    if (needsLibraryRecords(start)) await this.#awaitVersion()
+    const [owner, sinceMs] = [environment.unique(), environment.nowMs()]
     const claim = this.#canStartAtOnce(saga) ? claimFor(saga, owner) : undefined
     const request = { ...start, id: owner, claim, trace: span && storedTraceOf(span) }
     await requireSagaNotErased(tx, store.actor(saga.type), key)
@@ -179,13 +179,13 @@ export class SagaEngine implements SagaCommands {
 
   /** [SG23] */
   async signal(target: SagaTarget, name: string, value: unknown): Promise<SignalOutcome> {
-    const { store, outside } = this.#ports
+    const { store, environment } = this.#ports
     const { tx, key } = target
     const saga = this.#registry.require(target.saga)
     await this.#awaitVersion()
     const { outcome, journal } = await sendSignal({ tx, store, saga, key }, name, value)
     if (outcome !== 'accepted' || journal === undefined) return outcome
-    const assignment = { saga, key, journal, owner: outside.unique(), sinceMs: outside.nowMs() }
+    const assignment = { saga, key, journal, owner: environment.unique(), sinceMs: environment.nowMs() }
     target.afterCommit(() => this.assign(assignment))
     return outcome
   }
@@ -197,10 +197,10 @@ export class SagaEngine implements SagaCommands {
 
   /** [SG29] A new member needs a few seconds to learn the cluster version. Only the first calls wait for that. */
   async #awaitVersion(): Promise<void> {
-    const { store, outside } = this.#ports
-    this.#versionWaitEndsMs ??= outside.nowMs() + versionWait.timeoutMs
-    while (store.writesLegacyFormat && outside.nowMs() < this.#versionWaitEndsMs)
-      await outside.sleep(versionWait.pollMs)
+    const { store, environment } = this.#ports
+    this.#versionWaitEndsMs ??= environment.nowMs() + versionWait.timeoutMs
+    while (store.writesLegacyFormat && environment.nowMs() < this.#versionWaitEndsMs)
+      await environment.sleep(versionWait.pollMs)
   }
 
   /** [SG9] A slot cannot be reserved for a transaction that may not commit. So a step with a limit claims later. */
@@ -220,7 +220,7 @@ export class SagaEngine implements SagaCommands {
 
   /** Handles the due timers of a row. Returns false if it is not a journal. */
   async onTimer(name: SagaName, offered?: Row): Promise<boolean> {
-    const { store, outside } = this.#ports
+    const { store, environment } = this.#ports
     const { row, group } = store.locate(name)
     const kept = offered ?? group.feed.kept(row)?.row
     if (!group.journals.isJournal(row, kept)) return false
@@ -242,7 +242,7 @@ export class SagaEngine implements SagaCommands {
       (isLastResort && !awaitsReporter(journal) ? { type: name.type, steps: {}, specs: [] } : undefined)
     if (saga !== undefined) {
       this.assign(
-        { saga, key: name.key, journal, owner: outside.unique(), sinceMs: outside.nowMs() },
+        { saga, key: name.key, journal, owner: environment.unique(), sinceMs: environment.nowMs() },
         isLastResort,
       )
     }
@@ -262,7 +262,7 @@ export class SagaEngine implements SagaCommands {
   assign(assignment: Assignment, isLastResort = false): void {
     const { saga, key, journal, owner, sinceMs, context, isAwaited, deferred } = assignment
     if (this.#ports.isWorker === false && this.#registry.sagas.has(saga.type)) return
-    const { store, outside, log, traced, transaction, spanAttributes } = this.#ports
+    const { store, environment, log, traced, transaction, spanAttributes } = this.#ports
     const name = { type: saga.type, key }
     const { row, group } = store.locate(name)
     if (journal.lease?.owner !== owner && (!journal.isDue || this.#workers.has(row))) return
@@ -272,7 +272,7 @@ export class SagaEngine implements SagaCommands {
     }
     const client = new JournalClient(
       {
-        outside,
+        environment,
         apply: (batch, tx) => store.apply(name, batch, tx),
         transaction: (step, span, body) => inSpan(span, () => transaction(step, key, body, span)),
         onCommitted: committed => group.journals.publish(row, committed),
@@ -286,7 +286,7 @@ export class SagaEngine implements SagaCommands {
       deferred,
     )
     const worker = new Worker(saga, key, client, {
-      outside,
+      environment,
       log,
       limiter: this.#limiter,
       shutdownMs: () => this.#shutdownMs,
@@ -315,7 +315,7 @@ export class SagaEngine implements SagaCommands {
     const workers = (): Promise<void>[] => Array.from(this.#workers.values(), ({ ended }) => ended)
     await this.#waitAtMost(shutdown.drainMs, [...workers(), ...this.outcomes.pending])
     this.outcomes.close()
-    this.#shutdownMs = this.#ports.outside.nowMs() + shutdown.callsMs
+    this.#shutdownMs = this.#ports.environment.nowMs() + shutdown.callsMs
     for (const { client } of this.#workers.values()) client.wake()
     await this.#waitAtMost(shutdown.callsMs + shutdown.commitMs, workers())
     this.#hasStopped = true
@@ -325,7 +325,7 @@ export class SagaEngine implements SagaCommands {
   async #waitAtMost(timeoutMs: number, all: readonly Promise<unknown>[]): Promise<void> {
     if (all.length === 0) return
     const timeout = Promise.withResolvers<void>()
-    const cancel = this.#ports.outside.schedule(timeoutMs, timeout.resolve)
+    const cancel = this.#ports.environment.schedule(timeoutMs, timeout.resolve)
     await Promise.race([Promise.allSettled(all), timeout.promise])
     cancel()
   }

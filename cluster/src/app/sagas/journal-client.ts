@@ -3,7 +3,7 @@ import { heapSizeOf } from '@synod/actors'
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { isStorageFull, type StoragePause } from '../budget/storage-pause.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 import { Fenced } from '../model/sagas/errors.ts'
 import type { Fence, SagaEvent } from '../model/sagas/events.ts'
 import { sagaLimits } from '../model/sagas/journal.ts'
@@ -14,7 +14,7 @@ import type { Transaction } from '../model/transaction.ts'
 import type { DeferredStart } from './deferred-start.ts'
 
 export interface JournalPorts {
-  readonly outside: Outside
+  readonly environment: Environment
   readonly storage: StoragePause
   /** Within `tx`, or in a commit of its own. */
   apply(batch: EventBatch, tx?: Transaction): Promise<Applied>
@@ -150,11 +150,11 @@ export class JournalClient {
 
   /** Resolves at `wake`, which a newer journal also causes, or at `untilMs`. Only one caller may wait at a time. */
   async wait(untilMs = Number.POSITIVE_INFINITY): Promise<void> {
-    const { outside } = this.#ports
+    const { environment } = this.#ports
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#wake = resolve
     const cancel = Number.isFinite(untilMs)
-      ? outside.schedule(Math.max(1, untilMs - outside.nowMs()), resolve)
+      ? environment.schedule(Math.max(1, untilMs - environment.nowMs()), resolve)
       : undefined
     await promise
     cancel?.()
@@ -166,7 +166,7 @@ export class JournalClient {
     // [SG37] A renewal first commits the deferred write.
     const flushAtMs = this.#deferred?.start?.flushAtMs ?? Number.POSITIVE_INFINITY
     const renewMs = Math.min(this.#leaseFromMs + renewIntervalMs, flushAtMs)
-    if (this.#ports.outside.nowMs() < renewMs) return this.wait(Math.min(untilMs, renewMs))
+    if (this.#ports.environment.nowMs() < renewMs) return this.wait(Math.min(untilMs, renewMs))
     this.#isRenewing = true
     this.commit([{ type: 'renew', ...fence }]).then(
       () => {
@@ -187,26 +187,26 @@ export class JournalClient {
 
   /** Retries while the cluster is unavailable or full. That is safe because an event that was applied fences its own repetition. */
   async #send(events: readonly SagaEvent[]): Promise<void> {
-    const { outside, apply, hasStopped } = this.#ports
+    const { environment, apply, hasStopped } = this.#ports
     let rejections = 0
     while (!hasStopped()) {
-      const sentMs = outside.nowMs()
+      const sentMs = environment.nowMs()
       try {
         return this.#onResponse(await apply({ id: this.#journal.id, events }), events, sentMs)
       } catch (error) {
         if (isStorageFull(error)) await this.#awaitSpace(rejections++)
         else if (!(error instanceof Unavailable || error instanceof IndefiniteError)) throw error
       }
-      await outside.sleep(commitRetryMs)
+      await environment.sleep(commitRetryMs)
     }
     this.#detach()
   }
 
   /** [BW5] */
   async #awaitSpace(rejections: number): Promise<void> {
-    const { outside, storage, hasStopped } = this.#ports
-    if (!storage.isFull) await outside.sleep(Math.min(commitRetryMs * 2 ** rejections, maxFullRetryMs))
-    while (!hasStopped() && storage.pauses('sagas')) await outside.sleep(commitRetryMs)
+    const { environment, storage, hasStopped } = this.#ports
+    if (!storage.isFull) await environment.sleep(Math.min(commitRetryMs * 2 ** rejections, maxFullRetryMs))
+    while (!hasStopped() && storage.pauses('sagas')) await environment.sleep(commitRetryMs)
   }
 
   /**
@@ -218,11 +218,11 @@ export class JournalClient {
     span: CallSpan | undefined,
     body: (tx: Transaction) => Promise<readonly SagaEvent[]>,
   ): Promise<void> {
-    const { outside, apply, transaction } = this.#ports
+    const { environment, apply, transaction } = this.#ports
     const start = this.#deferred?.start
     const attempt = async (tx: Transaction): Promise<readonly [Applied, readonly SagaEvent[], number]> => {
       const events = await (this.#deferred === undefined ? body(tx) : this.#flushIfSlow(body(tx)))
-      const sentMs = outside.nowMs()
+      const sentMs = environment.nowMs()
       const batch = { id: this.#journal.id, events, deferred: this.#deferred?.events }
       const applied = await (start === undefined ? apply(batch, tx) : start.applyWith(batch, tx))
       if (!applied.isAccepted) throw new Fenced('the saga changed during this step')
@@ -239,8 +239,8 @@ export class JournalClient {
 
   /** [SG37] Only the function is timed: a second commit would make a slow one slower. */
   #flushIfSlow<Result>(running: Promise<Result>): Promise<Result> {
-    const { outside, onError } = this.#ports
-    return running.finally(outside.schedule(maxDeferralMs, () => void this.flush().catch(onError)))
+    const { environment, onError } = this.#ports
+    return running.finally(environment.schedule(maxDeferralMs, () => void this.flush().catch(onError)))
   }
 
   #onResponse({ journal, isAccepted }: Applied, events: readonly SagaEvent[], sentMs: number): void {

@@ -28,7 +28,7 @@ export interface SagaName {
 export interface JournalStorePorts {
   readonly groups: Groups
   readonly settings: Retention
-  readonly cells: Pick<ActorCalls, 'cache' | 'mayExist'>
+  readonly actorCalls: Pick<ActorCalls, 'cache' | 'mayExist'>
   /** The steps of a saga type in the code of this process. */
   definitionOf(type: string): readonly StepSpec[] | undefined
   get<On extends Methods>(actor: Actor<On>, key: string): Ref<On>
@@ -80,15 +80,15 @@ export class JournalStore {
 
   /** [SG36] Whether a start would probably create a journal. Only its commit can tell for certain. */
   async isUnused(name: SagaName, caller: Caller): Promise<boolean> {
-    const { cells, settings } = this.#ports
-    const found = await Promise.all(rowsOf(name).map(row => cells.mayExist(row, caller)))
+    const { actorCalls, settings } = this.#ports
+    const found = await Promise.all(rowsOf(name).map(row => actorCalls.mayExist(row, caller)))
     return !found.includes(true) && settings.hasCapacity(this.locate(name).group)
   }
 
   /** [SG39] Remembers what this process reads and writes of a saga. Returns the function that stops it. */
   pin(name: SagaName): () => void {
     const rows = this.locate(name).group.isHere ? [] : rowsOf(name)
-    const unpins = rows.map(row => this.#ports.cells.cache.pinned.pin(row))
+    const unpins = rows.map(row => this.#ports.actorCalls.cache.pinned.pin(row))
     return () => {
       for (const unpin of unpins) unpin()
     }

@@ -1,6 +1,6 @@
 /** The callers of `run`: each waits until its saga has an outcome, whichever process works on it. */
 import { IndefiniteError, Unavailable } from '../../client/errors.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 import { ResultExpired } from '../model/idempotency/records.ts'
 import { messageOf, SagaParked, Undone } from '../model/sagas/errors.ts'
 import { hasOutcome, isTerminal, outstanding } from '../model/sagas/journal.ts'
@@ -18,12 +18,12 @@ export interface LocalWorker {
 
 export class Outcomes {
   readonly #store: JournalStore
-  readonly #outside: Outside
+  readonly #environment: Environment
   readonly #waiters = new Set<PromiseWithResolvers<StoredJournal>>()
   #isClosed = false
 
-  constructor(store: JournalStore, outside: Outside) {
-    this.#outside = outside
+  constructor(store: JournalStore, environment: Environment) {
+    this.#environment = environment
     this.#store = store
   }
 
@@ -83,7 +83,7 @@ export class Outcomes {
     try {
       if (worker !== undefined && this.#store.needsFollowing) {
         const timeout = Promise.withResolvers<void>()
-        stops.push(this.#outside.schedule(worker.followAfterMs, timeout.resolve))
+        stops.push(this.#environment.schedule(worker.followAfterMs, timeout.resolve))
         const journal = await Promise.race([waiter.promise, worker.ended, timeout.promise])
         if (journal !== undefined) return journal
       }

@@ -130,12 +130,12 @@ export function withService(
 ): Promise<void> {
   const sim = new Simulation({ seed: 1, nodes: nodesFor(options.replicas) })
   return sim.play(
-    outside => {
+    environment => {
       const processes = sim.nodes.map(
         node =>
-          new Process({ sim, node, outside, asleepMs: () => 0 }, { actors: [Ledger], ...options }, false),
+          new Process({ sim, node, environment, asleepMs: () => 0 }, { actors: [Ledger], ...options }, false),
       )
-      return program(new Service(processes, outside))
+      return program(new Service(processes, environment))
     },
     { maxMs: 3_600_000 },
   )

@@ -215,7 +215,7 @@ test('[SG15, AP76] cancel reaches a worker that has no replica of its journal', 
 
 test('[SG18] a started saga records its calls while the cluster is full', () => {
   let isFull = false
-  const noRoom = (left: number) => (isFull && left > 1 ? 'full' : undefined)
+  const capacityError = (left: number) => (isFull && left > 1 ? 'full' : undefined)
   return withService(
     async service => {
       const call = vi.fn(() => {
@@ -227,7 +227,7 @@ test('[SG18] a started saga records its calls while the cluster is full', () => 
       expect(await service.run('b')).toMatchObject({ name: 'Refused' })
       expect(call).toHaveBeenCalledOnce()
     },
-    { noRoom },
+    { capacityError },
   )
 })
 

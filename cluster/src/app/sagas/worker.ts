@@ -10,7 +10,7 @@ import type { Log } from '../../node/logging/log.ts'
 import { smallRowBytes } from '../budget/heap-allowance.ts'
 import { isStorageFull } from '../budget/storage-pause.ts'
 import { NewerState } from '../model/actors/row.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 import { CapacityExceeded } from '../model/idempotency/records.ts'
 import { backoffMs, defaultTimeoutMs, type Saga, workOf } from '../model/sagas/definition.ts'
 import { Fenced, Impossible, messageOf, ResultUnavailable } from '../model/sagas/errors.ts'
@@ -37,7 +37,7 @@ import { Invocation } from './invocation.ts'
 import { type JournalClient, renewIntervalMs } from './journal-client.ts'
 
 export interface WorkerPorts {
-  readonly outside: Outside
+  readonly environment: Environment
   readonly limiter: ConcurrencyLimiter
   readonly log: Log
   /** [SG10] When running calls are abandoned. Infinite until the process leaves. */
@@ -138,7 +138,7 @@ export class Worker {
     const pools = this.#poolsFor(client.journal)
     this.#releaseExcept(pools)
     // [SG6] The claim may have been acknowledged late, for example after a pause.
-    while (!this.#acquire(pools) || client.leaseEndsMs - this.#ports.outside.nowMs() < renewIntervalMs) {
+    while (!this.#acquire(pools) || client.leaseEndsMs - this.#ports.environment.nowMs() < renewIntervalMs) {
       await this.#wait(fence, never)
       if (!client.holds(fence)) return
     }
@@ -262,12 +262,12 @@ export class Worker {
   /** Resolves when the call has returned, or must be abandoned. */
   async #supervise(call: Invocation, fence: Fence, timeoutMs: number, hasUndo: boolean): Promise<void> {
     const { client } = this
-    const { outside, shutdownMs } = this.#ports
-    const timeoutAtMs = outside.nowMs() + timeoutMs
+    const { environment, shutdownMs } = this.#ports
+    const timeoutAtMs = environment.nowMs() + timeoutMs
     const hadFailed = client.journal.failure !== null
     let rollback: Invocation | undefined
     while (call.end === undefined) {
-      const nowMs = outside.nowMs()
+      const nowMs = environment.nowMs()
       const graceEndsMs = nowMs + sagaLimits.leaseMs
       const leaveAtMs = shutdownMs() - shutdownGraceMs
       const { failure } = client.journal
@@ -292,7 +292,7 @@ export class Worker {
     if (steps.length === 0 || !this.client.holds(fence)) return undefined
     if (!steps.every(step => supports(this.#saga.specs, journal, step))) return undefined
     return new Invocation(this.client, async () => {
-      if (!steps.every(isRunnable)) await this.#ports.outside.sleep(renewIntervalMs)
+      if (!steps.every(isRunnable)) await this.#ports.environment.sleep(renewIntervalMs)
       await this.#change({ type: 'compensate', steps: steps.map(({ name }) => name) }, fence)
     })
   }
@@ -334,23 +334,24 @@ export class Worker {
       if (step.error !== message) this.#warn(`${what} failed: ${message}`)
     }
     const earlier = ((isForward ? step.failures : step.undoFailures) ?? 0) + (step.interruptions ?? 0)
-    const delayMs = backoffMs(workOf(this.#saga, task), earlier, this.#ports.outside.random())
+    const delayMs = backoffMs(workOf(this.#saga, task), earlier, this.#ports.environment.random())
     return { type: 'failed', steps: task.steps, kind, message, backoffMs: delayMs }
   }
 
   /** [SG14] A callback that hangs must not hold the lease forever. */
   async #report(task: Task, fence: Fence): Promise<void> {
-    const { outside, report } = this.#ports
+    const { environment, report } = this.#ports
     const isCompleted = sagaState(this.client.journal) === 'completed'
     const span = isCompleted ? undefined : this.#saga.onFailure && this.#ports.startSpan(task)
     const delivery = new Invocation(this.client, () => inSpan(span, () => report(this.client.journal, span)))
-    await this.#underLease(fence, delivery, outside.nowMs() + sagaLimits.leaseMs)
+    await this.#underLease(fence, delivery, environment.nowMs() + sagaLimits.leaseMs)
     span?.end()
     await this.client.commit(this.#eventsFor({ type: 'reported' }, fence))
   }
 
   async #underLease(fence: Fence, work: Invocation, untilMs = never): Promise<void> {
-    while (work.end === undefined && this.#ports.outside.nowMs() < untilMs) await this.#wait(fence, untilMs)
+    while (work.end === undefined && this.#ports.environment.nowMs() < untilMs)
+      await this.#wait(fence, untilMs)
     if (work.end !== undefined && 'error' in work.end) throw work.end.error
   }
 

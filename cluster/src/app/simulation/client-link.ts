@@ -2,11 +2,11 @@
 import { address } from '@synod/runtime/protocol'
 import type { Link } from '../connect/member-pool.ts'
 import type { ClientRequest, MemberInfo, MemberResponse } from '../groups/remote/client-protocol.ts'
-import { deskOf, type Portion } from '../groups/remote/server.ts'
-import type { Outside, SessionNode } from '../model/environment.ts'
+import { type ResponseChunk, serverAddress } from '../groups/remote/server.ts'
+import type { Environment, SessionNode } from '../model/environment.ts'
 
 export interface LinkPorts {
-  readonly outside: Outside
+  readonly environment: Environment
   /** Through the member's node. */
   readonly ask: SessionNode['ask']
   /** Undefined while the member is down. */
@@ -27,23 +27,23 @@ export class SimulatedLink implements Link {
   }
 
   async request(request: ClientRequest, timeoutMs: number): Promise<MemberResponse> {
-    const { outside, ask, losesResponse } = this.#ports
+    const { environment, ask, losesResponse } = this.#ports
     const info = this.#ports.info()
     if (info === undefined || this.isClosed) return this.#lost(false)
     if (request.type === 'app.hello') return info
     const sent =
       request.type === 'app.forward'
-        ? ask(deskOf(request.to), request.message, timeoutMs)
+        ? ask(serverAddress(request.to), request.message, timeoutMs)
         : ask(
             address(info.node, 'session', 'main'),
             { ...request, deadlineMs: timeoutMs * memberShare },
             timeoutMs,
           )
-    const answer = await Promise.race([sent, outside.sleep(timeoutMs)])
+    const answer = await Promise.race([sent, environment.sleep(timeoutMs)])
     if (this.isClosed || losesResponse()) return this.#lost(true)
     if (answer?.outcome !== 'answered') return { type: 'noAnswer', sent: answer?.outcome !== 'refused' }
     return request.type === 'app.forward'
-      ? { type: 'forwarded', portion: answer.result as Portion | null }
+      ? { type: 'forwarded', portion: answer.result as ResponseChunk | null }
       : (answer.result as MemberResponse)
   }
 

@@ -2,7 +2,7 @@
  * Takes away the disk of a process, as when its machine is replaced. The others must have their memory, and must know
  * that something was forgotten: otherwise more is lost than a majority can restore (runtime/src/membership).
  */
-import { frontDoor, replicaNow } from '@synod/actors'
+import { replicaAddress, replicaNow } from '@synod/actors'
 import { actorOf } from '@synod/runtime/protocol'
 import type { Random, Simulation } from '@synod/runtime/simulation'
 import type { Process } from './process.ts'
@@ -21,7 +21,7 @@ export function loseDisk(sim: Simulation, random: Random, processes: readonly Pr
 export function corruptStateFile(sim: Simulation, random: Random, processes: readonly Process[]): boolean {
   const { node, isUp, replicas } = random.pick(processes)
   const { group, members } = random.pick(replicas)
-  const replica = frontDoor(node, group)
+  const replica = replicaAddress(node, group)
   if (!isUp || members.length < 3 || !sim.storage(node).allFiles.get(actorOf(replica))?.names().length)
     return false
   sim.corruptStateFiles(replica, random.pick(['read', 'write', 'scrub']))
@@ -30,7 +30,7 @@ export function corruptStateFile(sim: Simulation, random: Random, processes: rea
 
 function votes(sim: Simulation, { node, groups }: Process): boolean {
   return groups.every(group => {
-    const state = sim.state(frontDoor(node, group))
+    const state = sim.state(replicaAddress(node, group))
     return state !== undefined && replicaNow(state).votes
   })
 }

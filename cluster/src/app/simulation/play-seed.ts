@@ -38,9 +38,9 @@ export async function playSeed(
   const nodes = faults || options.replicas !== undefined ? nodesFor(options.replicas) : ['n1']
   const sim = new Simulation({ seed, nodes, ...(recording && { recording }) })
   if (faults) drawStateBudgets(sim, sim.random.fork('budgets'))
-  const play = async (outside: Outside) => {
-    const user = new Program(outside)
-    const storms = new Storms(sim, outside.beside('storms'), user, faults)
+  const play = async (environment: Outside) => {
+    const user = new Program(environment)
+    const storms = new Storms(sim, environment.beside('storms'), user, faults)
     const asleepMs = () => storms.asleepMs
     const stepFaults =
       faults && options.sagas ? new StepFaults(options.sagas, user, sim.random.fork('steps')) : undefined
@@ -49,7 +49,8 @@ export async function playSeed(
     // The steps of sagas see the world of the program, too.
     const processes = await within(user, async () =>
       sim.nodes.map(
-        node => new Process({ sim, node, outside: outside.beside(node), asleepMs, stepFaults }, ofMembers),
+        node =>
+          new Process({ sim, node, environment: environment.beside(node), asleepMs, stepFaults }, ofMembers),
       ),
     )
     let hasFaults = faults

@@ -1,14 +1,14 @@
 /** One process of an application in the simulator, with its node, its replicas, and their timers. */
 import {
   type ChangeListener,
-  frontDoor,
   type GroupConfig,
   initialMap,
+  machinesWithListener,
   nodeActors,
+  replicaAddress,
   type ShardMap,
-  tellingMachines,
 } from '@synod/actors'
-import { newestLevel } from '@synod/runtime/host'
+import { newestClusterVersion } from '@synod/runtime/host'
 import { address, type NodeId, nodeOf } from '@synod/runtime/protocol'
 import { epochMs, type Application as Outside, type Simulation } from '@synod/runtime/simulation'
 import { Application } from '../application/application.ts'
@@ -32,7 +32,14 @@ import { type Mortal, PausableCode, type StepFaults } from './step-faults.ts'
 export interface ProcessOptions
   extends Pick<
     ApplicationPorts,
-    'budget' | 'clusterId' | 'idempotency' | 'level' | 'logger' | 'noRoom' | 'spanAttributes' | 'worker'
+    | 'budget'
+    | 'clusterId'
+    | 'idempotency'
+    | 'level'
+    | 'logger'
+    | 'capacityError'
+    | 'spanAttributes'
+    | 'worker'
   > {
   // biome-ignore lint/suspicious/noExplicitAny: methods and states are private to each type.
   readonly actors: readonly Actor<any, any>[]
@@ -46,7 +53,7 @@ export interface ProcessOptions
 export interface ProcessPorts {
   readonly sim: Simulation
   readonly node: NodeId
-  readonly outside: Outside
+  readonly environment: Outside
   /** How long the process still sleeps. */
   asleepMs(): number
   /** The cluster's wall clock; by default the `Date` of the program (WT11). */
@@ -75,7 +82,7 @@ export class Process {
   readonly #options: ProcessOptions
 
   constructor(ports: ProcessPorts, options: ProcessOptions, startsApplication = true) {
-    const { sim, node, outside } = ports
+    const { sim, node, environment } = ports
     this.node = node
     this.#sim = sim
     this.#ports = ports
@@ -83,16 +90,16 @@ export class Process {
     const map = initialMap({ nodes: sim.nodes, keyspaces: layoutFor(sim.nodes.length, options.replicas) })
     this.replicas = replicasOf(map, {
       node,
-      state: group => sim.state(frontDoor(node, group)),
+      state: group => sim.state(replicaAddress(node, group)),
       members: group => map.groups[group]?.members ?? [],
       monotonicMs: () => sim.monotonicMs(node),
-      wallMs: ports.wallMs ?? (() => epochMs + outside.nowMs()),
+      wallMs: ports.wallMs ?? (() => epochMs + environment.nowMs()),
     })
     this.groups = Object.values(map.groups)
       .filter(({ members }) => members.includes(node))
       .map(({ group }) => group)
     defineIndexes(this.replicas, options.actors)
-    this.#place(map, outside)
+    this.#place(map, environment)
     if (startsApplication) this.startApplication(immortal)
   }
 
@@ -120,24 +127,24 @@ export class Process {
     code: Partial<ProcessOptions> = {},
   ): Application {
     const ports = this.#portsFor(life, false, { worker: true, ...code })
-    const { outside, doors } = ports
+    const { environment, sessionNodes } = ports
     const dial = (node: string): SimulatedLink => {
       const member = members.find(one => one.node === node) as Process
-      const { ask } = doors.find(({ session }) => nodeOf(session) === node) as SessionNode
+      const { ask } = sessionNodes.find(({ session }) => nodeOf(session) === node) as SessionNode
       return new SimulatedLink({
-        outside,
+        environment,
         ask,
         losesResponse,
         info: () => (member.isUp ? member.#info() : undefined),
       })
     }
-    const pool = new MemberPool({ urls: members.map(({ node }) => node), outside, dial })
-    return new Application({ ...ports, ...clientPorts(pool, this.#info(), outside) })
+    const pool = new MemberPool({ urls: members.map(({ node }) => node), environment, dial })
+    return new Application({ ...ports, ...clientPorts(pool, this.#info(), environment) })
   }
 
   #info(): MemberInfo {
     const { node, replicas } = this
-    const { idempotency, level = () => newestLevel } = this.#options
+    const { idempotency, level = () => newestClusterVersion } = this.#options
     // Simulated clients connect to every member, so they need no report of partitions.
     const reachablePeers = (): NodeId[] => this.#sim.nodes.filter(peer => peer !== node)
     return memberInfo(
@@ -154,21 +161,21 @@ export class Process {
   }
 
   #portsFor(life: Mortal, mayLead: boolean, code: Partial<ProcessOptions> = {}): ApplicationPorts {
-    const { sim, node, outside, asleepMs, stepFaults } = this.#ports
+    const { sim, node, environment, asleepMs, stepFaults } = this.#ports
     const pausable = stepFaults && new PausableCode(stepFaults, life)
     const caller = pausable ?? life
     // A call goes on in another process if this one dies.
-    const doors = [node, ...sim.nodes.filter(other => other !== node)]
-    const sleep = (ms: number): Promise<void> => caller.hears(outside.sleep(Math.max(ms, asleepMs())))
+    const sessionNodes = [node, ...sim.nodes.filter(other => other !== node)]
+    const sleep = (ms: number): Promise<void> => caller.hears(environment.sleep(Math.max(ms, asleepMs())))
     return {
       ...this.#options,
       ...code,
       replicas: this.replicas,
       isPartial: this.#options.replicas !== undefined,
-      outside: {
-        nowMs: () => outside.nowMs(),
-        random: () => outside.random(),
-        unique: () => outside.unique(),
+      environment: {
+        nowMs: () => environment.nowMs(),
+        random: () => environment.random(),
+        unique: () => environment.unique(),
         sleep,
         schedule: (ms, run) => {
           const timeout = { atMs: sim.now + ms }
@@ -177,8 +184,8 @@ export class Process {
           return () => void this.#timeouts.delete(timeout)
         },
       },
-      doors: doors.map(door => {
-        const { ask } = outside.through(door)
+      sessionNodes: sessionNodes.map(door => {
+        const { ask } = environment.through(door)
         return {
           session: address(door, 'session', 'main'),
           ask: (to, message, timeoutMs) => caller.sending(() => ask(to, message, timeoutMs)),
@@ -209,14 +216,14 @@ export class Process {
     return nextMs - this.#sim.now
   }
 
-  #place(map: ShardMap, outside: Outside): void {
+  #place(map: ShardMap, environment: Outside): void {
     const machine = (group: GroupConfig) => {
       const feed = listenerFor(this.replicas, group.group)
-      return feed && tellingMachines(map, stirring(feed, outside))(group)
+      return feed && machinesWithListener(map, stirring(feed, environment))(group)
     }
     const server = remoteServer((...query) => {
       this.application.wiring.serve(...query)
-      outside.stir()
+      environment.stir()
     })
     const actors = nodeActors({ node: this.node, map, machine })
     for (const actor of [...actors, server]) this.#sim.place(this.node, actor)
@@ -234,16 +241,16 @@ function idleMs({ node, members, feed, time }: Replica): number {
   return timerIndex.nextDueMs(feed, time) - time.earliestMs
 }
 
-function stirring(feed: ChangeListener, outside: Outside): ChangeListener {
+function stirring(feed: ChangeListener, environment: Outside): ChangeListener {
   return {
     indexes: () => feed.indexes?.() ?? [],
     changed(changes, history) {
       feed.changed(changes, history)
-      outside.stir()
+      environment.stir()
     },
     skipped(index, history) {
       feed.skipped(index, history)
-      outside.stir()
+      environment.stir()
     },
   }
 }

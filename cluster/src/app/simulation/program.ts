@@ -3,7 +3,7 @@ import { epochMs, type Application as Outside } from '@synod/runtime/simulation'
 import type { VirtualWorld } from './virtual-globals.ts'
 
 export class Program implements VirtualWorld {
-  readonly #outside: Outside
+  readonly #environment: Outside
   /** Calls to actors that have not ended. */
   #calls = 0
   /** When its timers end. */
@@ -12,15 +12,15 @@ export class Program implements VirtualWorld {
   readonly failure: Promise<never>
   readonly failed: (error: unknown) => void
 
-  constructor(outside: Outside) {
-    this.#outside = outside
+  constructor(environment: Outside) {
+    this.#environment = environment
     const { promise, reject } = Promise.withResolvers<never>()
     this.failure = promise
     this.failed = reject
   }
 
   nowMs(): number {
-    return this.#outside.nowMs()
+    return this.#environment.nowMs()
   }
 
   dateMs(): number {
@@ -28,20 +28,20 @@ export class Program implements VirtualWorld {
   }
 
   random(): number {
-    return this.#outside.random()
+    return this.#environment.random()
   }
 
   async sleep(ms: number): Promise<void> {
     const wake = { atMs: this.nowMs() + ms }
     this.#wakes.add(wake)
-    await this.#outside.sleep(ms)
+    await this.#environment.sleep(ms)
     this.#wakes.delete(wake)
   }
 
   async calling<T>(call: Promise<T>): Promise<T> {
     this.#calls += 1
     try {
-      return await this.#outside.awaiting(call)
+      return await this.#environment.awaiting(call)
     } finally {
       this.#calls -= 1
     }
@@ -49,7 +49,7 @@ export class Program implements VirtualWorld {
 
   /** Awaits a change that others make. */
   watching<T>(change: Promise<T>): Promise<T> {
-    return this.#outside.awaiting(change)
+    return this.#environment.awaiting(change)
   }
 
   /** How long the program will do nothing by itself. */

@@ -30,7 +30,7 @@ const alone = { lookMs: 20, longWaitMs: 3_600_000, cleanupMs: 1_200 } as const
 
 export class Storms {
   readonly #sim: Simulation
-  readonly #outside: Outside
+  readonly #environment: Outside
   readonly #program: Program
   readonly #random: Random
   #isOver: boolean
@@ -38,10 +38,10 @@ export class Storms {
   #losesDisk: boolean
   #corruptsFile: boolean
 
-  constructor(sim: Simulation, outside: Outside, program: Program, hasFaults = true) {
+  constructor(sim: Simulation, environment: Outside, program: Program, hasFaults = true) {
     this.#isOver = !hasFaults
     this.#sim = sim
-    this.#outside = outside
+    this.#environment = environment
     this.#program = program
     this.#random = sim.random.fork('storms')
     this.#losesDisk = this.#random.chance(0.3)
@@ -68,7 +68,7 @@ export class Storms {
       this.#sim.nemesis({ ...drawMix(this.#random), stateFaults: drawStateFaults(forFiles) }, leader)
     storm()
     for (let busyMs = 0; busyMs < mostBusyMs; busyMs += lookMs) {
-      await this.#outside.sleep(lookMs)
+      await this.#environment.sleep(lookMs)
       if (this.#losesDisk && !this.#isOver && this.#random.chance(0.1)) {
         this.#losesDisk = !loseDisk(this.#sim, this.#random, processes)
       }
@@ -77,7 +77,7 @@ export class Storms {
       }
       if (this.#idleMs(processes.filter(({ isUp }) => isUp)) < quietMs) continue
       this.#sim.heal()
-      await this.#outside.sleep(calmMs)
+      await this.#environment.sleep(calmMs)
       const idleMs = this.#idleMs(processes)
       if (idleMs === Number.POSITIVE_INFINITY) throw failure(nothingComes)
       if (idleMs > earlierMs) await this.#sleep(idleMs - earlierMs, processes)
@@ -90,7 +90,7 @@ export class Storms {
   async runAlone(process: Process): Promise<never> {
     let [point, settledMs] = [0, 0]
     for (let busyMs = 0; busyMs < mostBusyMs; busyMs += alone.lookMs) {
-      await this.#outside.sleep(alone.lookMs)
+      await this.#environment.sleep(alone.lookMs)
       const latest = (process.replicas[0] as Replica).feed.point
       settledMs = latest === point ? settledMs + alone.lookMs : 0
       point = latest
@@ -99,7 +99,7 @@ export class Storms {
       if (settledMs < requiredMs || idleMs < 2 * alone.lookMs) continue
       if (idleMs === Number.POSITIVE_INFINITY) throw failure(nothingComes)
       this.#pause(idleMs - 1)
-      await this.#outside.sleep(idleMs - 1)
+      await this.#environment.sleep(idleMs - 1)
     }
     throw failure(neverEnds)
   }
@@ -123,11 +123,11 @@ export class Storms {
     const point = (replicas: readonly Replica[]) => Math.max(...replicas.map(({ feed }) => feed.point))
     const before = groups.map(point)
     this.#pause(sleepMs)
-    await this.#outside.sleep(sleepMs + calmMs)
+    await this.#environment.sleep(sleepMs + calmMs)
     // The processes write the time down if timers wait (../timers/timer-scheduler.ts). Before that, a restart of all would lose it.
     const haveTimers = groups.map(replicas => replicas.some(hasDelays))
     while (groups.some((replicas, at) => haveTimers[at] && point(replicas) === before[at]))
-      await this.#outside.sleep(lookMs)
+      await this.#environment.sleep(lookMs)
   }
 }
 

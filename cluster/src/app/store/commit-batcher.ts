@@ -3,7 +3,7 @@
  * operation in it (DeWitt and others, _Implementation Techniques for Main Memory Database Systems_, SIGMOD 1984).
  */
 import type { Operation, OperationResult } from '@synod/actors'
-import { isLongerThan } from '@synod/runtime/protocol'
+import { exceedsEncodedSize } from '@synod/runtime/protocol'
 import { DefiniteError, Refused } from '../../client/errors.ts'
 import { isConflict, isRejection, type OnKey } from '../../client/optimistic-retry.ts'
 import { copyOf } from '../model/actors/copy.ts'
@@ -46,7 +46,7 @@ export class CommitBatcher {
 
   /** As if the operations had a transaction of their own. */
   readonly commit: Commit = (operations, caller) => {
-    if (isLongerThan(batchLimits.length, operations)) return this.#commit(operations, caller)
+    if (exceedsEncodedSize(batchLimits.length, operations)) return this.#commit(operations, caller)
     return new Promise((resolve, reject) => {
       if (this.#parts.length === 0) this.#defer(this.#flush)
       this.#parts.push({ operations, caller, resolve, reject })
@@ -59,7 +59,7 @@ export class CommitBatcher {
     const groupOf = this.#groupOf
     // [AP70] Parts of several groups would need a two-phase commit.
     const groups = groupOf && Map.groupBy(parts, ({ operations }) => groupOf((operations[0] as OnKey).key))
-    for (const own of groups?.values() ?? [parts]) for (const batch of jointParts(own)) void this.#send(batch)
+    for (const own of groups?.values() ?? [parts]) for (const batch of batchesOf(own)) void this.#send(batch)
   }
 
   async #send(parts: readonly Part[]): Promise<void> {
@@ -114,7 +114,7 @@ export function splitOrReject<One extends Pick<Part, 'reject'>>(
 }
 
 /** Divides parts into batches of limited size with similar deadlines. */
-export function* jointParts<One extends Pick<Part, 'caller'>>(
+export function* batchesOf<One extends Pick<Part, 'caller'>>(
   parts: readonly One[],
 ): Iterable<readonly One[]> {
   for (const due of Map.groupBy(parts, ({ caller }) => dueSecond(caller)).values()) {

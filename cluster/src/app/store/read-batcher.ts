@@ -2,7 +2,7 @@
 import { type Found, isRejection, type OnKey } from '../../client/optimistic-retry.ts'
 import { copyOf } from '../model/actors/copy.ts'
 import { type Caller, callerOf, type Defer } from '../model/environment.ts'
-import { type GroupOf, jointParts } from './commit-batcher.ts'
+import { batchesOf, type GroupOf } from './commit-batcher.ts'
 
 export type Read = (rows: readonly OnKey[], caller: Caller, isShared?: boolean) => Promise<readonly Found[]>
 
@@ -31,7 +31,7 @@ export function batchedReads(read: Read, groupOf: GroupOf, defer: Defer): Read {
   const flush = () => {
     const groups = Map.groupBy(waiting, ({ rows }) => groupOf((rows[0] as OnKey).key))
     waiting = []
-    for (const own of groups.values()) for (const parts of jointParts(own)) void send(parts)
+    for (const own of groups.values()) for (const parts of batchesOf(own)) void send(parts)
   }
   return (rows, caller) => {
     const part = { ...Promise.withResolvers<readonly Found[]>(), rows, caller }

@@ -1,10 +1,10 @@
 /** Sends a read or commit until it has a result: the only retry loop for these, on members and in clients. */
 import type { SessionRequest } from '@synod/actors'
 import type { Answer } from '@synod/runtime/host'
-import { isLongerThan } from '@synod/runtime/protocol'
-import type { CallAnswer } from '../../client/responses.ts'
+import { exceedsEncodedSize } from '@synod/runtime/protocol'
+import type { CallResponse } from '../../client/responses.ts'
 import { type Denied, retryDecision, unknownOutcome } from '../../client/retry-decision.ts'
-import type { Caller, Outside, SessionNode } from '../model/environment.ts'
+import type { Caller, Environment, SessionNode } from '../model/environment.ts'
 import { AccessDenied } from './access-errors.ts'
 
 export interface AttemptOptions {
@@ -37,13 +37,13 @@ const slowestBytesPerMs = 40
 
 export class SessionClient {
   readonly #nodes: readonly SessionEndpoint[]
-  readonly #outside: Outside
+  readonly #environment: Environment
   #failovers = 0
 
   /** `nodes`: the first is that of this process. Each is used until it fails to respond. */
-  constructor(nodes: readonly SessionEndpoint[], outside: Outside) {
+  constructor(nodes: readonly SessionEndpoint[], environment: Environment) {
     this.#nodes = nodes
-    this.#outside = outside
+    this.#environment = environment
   }
 
   get isRemote(): boolean {
@@ -64,14 +64,14 @@ export class SessionClient {
     requestFor: (deadlineMs: number) => SessionRequest,
     { dueAt, open, spans }: Caller,
     stallsAt: number = dueAt,
-  ): Promise<CallAnswer> {
-    const outside = this.#outside
-    let sentAt = outside.nowMs()
+  ): Promise<CallResponse> {
+    const environment = this.#environment
+    let sentAt = environment.nowMs()
     let endsAt = stallsAt > sentAt ? stallsAt : dueAt
     let attemptMs = this.#node.firstAttemptMs ?? Number.POSITIVE_INFINITY
     let pauseMs: number = backoffMs.first
     let isInDoubt = false
-    let last: CallAnswer | Denied = notSent
+    let last: CallResponse | Denied = notSent
     while (sentAt < endsAt) {
       const node = this.#node
       let request = requestFor(Math.min(attemptMs, endsAt - sentAt))
@@ -88,14 +88,14 @@ export class SessionClient {
       if (answer.outcome !== 'answered') this.#failovers += 1
       isInDoubt = decision === 'retryInDoubt' && request.type === 'transact'
       if (isInDoubt) endsAt = dueAt
-      const nowMs = outside.nowMs()
+      const nowMs = environment.nowMs()
       const spareMs = endsAt - nowMs - minAttemptMs
       if (spareMs < backoffMs.first || node.isClosed) break
       if (nowMs - sentAt > attemptMs / 2) attemptMs *= 2
-      await outside.sleep(Math.min(pauseMs, spareMs))
+      await environment.sleep(Math.min(pauseMs, spareMs))
       pauseMs = Math.min(2 * pauseMs, backoffMs.max)
       for (const span of spans ?? []) span.retry('unavailable')
-      sentAt = outside.nowMs()
+      sentAt = environment.nowMs()
     }
     return resultOf(last, isInDoubt)
   }
@@ -105,22 +105,22 @@ export class SessionClient {
   }
 }
 
-const notSent: CallAnswer = { type: 'noAnswer', sent: false, trouble: 'deadline exceeded' }
+const notSent: CallResponse = { type: 'noAnswer', sent: false, trouble: 'deadline exceeded' }
 
 /** [CN30] The size is rounded up to a power of two. */
 function transferMsOf(request: SessionRequest): number {
   if (request.type !== 'transact') return 0
   let bytes = largeCommitBytes
-  while (bytes < maxMeasuredBytes && isLongerThan(bytes, request.operations)) bytes *= 2
+  while (bytes < maxMeasuredBytes && exceedsEncodedSize(bytes, request.operations)) bytes *= 2
   return bytes === largeCommitBytes ? 0 : Math.ceil(bytes / slowestBytesPerMs)
 }
 
-function responseOf(answer: Answer): CallAnswer | Denied {
-  if (answer.outcome === 'answered') return answer.result as CallAnswer | Denied
+function responseOf(answer: Answer): CallResponse | Denied {
+  if (answer.outcome === 'answered') return answer.result as CallResponse | Denied
   return { type: 'noAnswer', sent: answer.outcome === 'timeout', trouble: answer.reason }
 }
 
-function resultOf(last: CallAnswer | Denied, isInDoubt: boolean): CallAnswer {
+function resultOf(last: CallResponse | Denied, isInDoubt: boolean): CallResponse {
   if (isInDoubt && retryDecision(last, true) !== 'final') return unknownOutcome(last)
   if (last.type === 'denied') throw new AccessDenied(last.detail)
   if (last.type !== 'noAnswer') return last

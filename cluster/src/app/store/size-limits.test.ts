@@ -3,14 +3,14 @@ import type { Operation } from '@synod/actors'
 import { expect, test, vi } from 'vitest'
 import { Store } from './store.ts'
 
-const outside = { nowMs: () => 0, unique: () => 'test' }
+const environment = { nowMs: () => 0, unique: () => 'test' }
 const puts = (count: number, value: string): Operation[] =>
   Array.from({ length: count }, (_, at) => ({ op: 'put', keyspace: 'app', key: `${at}`, value }))
 
 async function commit(operations: Operation[], groups = 1) {
   const result = { type: 'transacted', outcome: { status: 'committed', results: [] } }
   const ask = vi.fn().mockResolvedValue({ outcome: 'answered', result })
-  const store = new Store([{ ask } as never], outside as never, undefined, row => Number(row) % groups)
+  const store = new Store([{ ask } as never], environment as never, undefined, row => Number(row) % groups)
   const error = await store.commitAlone(operations, { dueAt: 1 }, false).catch(String)
   return ask.mock.calls.length > 0 ? 'sent' : error
 }

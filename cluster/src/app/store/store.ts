@@ -1,25 +1,32 @@
 /** Reads and commits rows through a session, in batches. A commit takes effect once, however often it is sent. */
 
 import type { Operation, OperationResult, ScanAnswer, SessionRequest } from '@synod/actors'
-import { Paces } from '../../client/claim-policy.ts'
+import { ClaimPolicy } from '../../client/claim-policy.ts'
 import { Refused, Unavailable } from '../../client/errors.ts'
-import type { Ahead, Committer, Found, OnKey } from '../../client/optimistic-retry.ts'
+import type { Committer, Found, OnKey, PrefetchedRows } from '../../client/optimistic-retry.ts'
 import type { AgeBound } from '../../client/read-options.ts'
-import { type CallAnswer, readError, results } from '../../client/responses.ts'
+import { type CallResponse, readError, results } from '../../client/responses.ts'
 import { Session } from '../../client/session.ts'
 import { checkLogEntries, checkOperationCount, checkValueSizes } from '../../client/size-limits.ts'
 import type { RetryReason } from '../../client/tracing.ts'
-import { leaves } from '../../node/capacity/growth.ts'
+import { storageGrowth } from '../../node/capacity/growth.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { keyspace } from '../model/actors/keys.ts'
-import type { Kept } from '../model/actors/row.ts'
-import { foundIn, keptOf, rowsOf } from '../model/actors/stored-actor.ts'
-import type { Caller, Defer, EventLoop, NoRoom, Outside, SessionNode } from '../model/environment.ts'
+import type { StoredActor } from '../model/actors/row.ts'
+import { foundIn, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
+import type {
+  Caller,
+  CapacityCheck,
+  Defer,
+  Environment,
+  EventLoop,
+  SessionNode,
+} from '../model/environment.ts'
 import { CallQueue } from './call-queue.ts'
 import { CommitBatcher, type GroupOf, Stalled } from './commit-batcher.ts'
 import { batchedReads, type Read } from './read-batcher.ts'
 import { SessionClient } from './session-client.ts'
-import type { Admission } from './version-gate.ts'
+import type { VersionGate } from './version-gate.ts'
 
 /** A claim expires after this time anyway (TX31). */
 const releaseTimeoutMs = 1_000
@@ -35,25 +42,25 @@ type ReadMode = Pick<Extract<SessionRequest, { type: 'read' }>, 'claim' | 'fast'
 type Page = Extract<ScanAnswer, { status: 'ok' }>
 
 export class Store {
-  readonly outside: Outside
+  readonly environment: Environment
   readonly defer: Defer
   readonly hasOneGroup: boolean
   /** [AP19] Limits the concurrent calls and transactions. */
-  readonly line: CallQueue
+  readonly callQueue: CallQueue
   /** Separate, because a claim waits for calls that need a place in the call queue. */
   readonly #claimQueue: CallQueue
   readonly #client: SessionClient
   readonly #session: Session
   /** For commits with claims, because a claim ends with the next commit of its session. */
   readonly #claimSession: Session
-  readonly #capacityError: NoRoom
-  readonly #versionGate: Admission
+  readonly #capacityError: CapacityCheck
+  readonly #versionGate: VersionGate
   readonly #commitBatcher: CommitBatcher
   /** A batched, linearizable read of one actor's rows. */
   readonly readRows: Read
   /** The same from the leader, without a quorum round. The rows may be stale, so a commit must validate them. */
   readonly guessRows: Read
-  readonly paces = new Paces(() => this.outside.nowMs())
+  readonly paces = new ClaimPolicy(() => this.environment.nowMs())
   readonly #groupOf: GroupOf
   /** By group: when a quorum last served this process. */
   readonly #respondedMs = new Map<unknown, number>()
@@ -61,15 +68,15 @@ export class Store {
   #claims = 0
 
   constructor(
-    doors: readonly SessionNode[],
-    outside: Outside & EventLoop,
-    noRoom: NoRoom = () => undefined,
+    sessionNodes: readonly SessionNode[],
+    environment: Environment & EventLoop,
+    capacityError: CapacityCheck = () => undefined,
     groupOf?: GroupOf,
-    versionGate: Admission = () => undefined,
+    versionGate: VersionGate = () => undefined,
   ) {
     this.#versionGate = versionGate
     this.hasOneGroup = groupOf === undefined
-    this.defer = outside.defer ?? process.nextTick
+    this.defer = environment.defer ?? process.nextTick
     this.#groupOf = groupOf ?? (() => undefined)
     this.#commitBatcher = new CommitBatcher(
       (operations, caller, isShared) =>
@@ -90,21 +97,21 @@ export class Store {
       )
     this.readRows = batched()
     this.guessRows = batched(() => ({ fast: true }))
-    this.#capacityError = noRoom
-    this.#client = new SessionClient(doors, outside)
-    this.outside = outside
-    this.line = new CallQueue(outside.nowMs, maxRunningCalls)
-    this.#claimQueue = new CallQueue(outside.nowMs, maxRunningCalls)
-    const name = `a.${outside.unique()}`
+    this.#capacityError = capacityError
+    this.#client = new SessionClient(sessionNodes, environment)
+    this.environment = environment
+    this.callQueue = new CallQueue(environment.nowMs, maxRunningCalls)
+    this.#claimQueue = new CallQueue(environment.nowMs, maxRunningCalls)
+    const name = `a.${environment.unique()}`
     this.#session = new Session(name)
     this.#claimSession = new Session(`${name}.t`)
   }
 
   /** [AP16] Throws `Refused` if the nodes are full. A change that only deletes data is always accepted. */
-  requireRoom(isLarger: () => boolean, isSmaller: () => boolean = () => false): void {
-    const reason = this.#capacityError(leaves.rows)
+  requireCapacity(isLarger: () => boolean, isSmaller: () => boolean = () => false): void {
+    const reason = this.#capacityError(storageGrowth.rows)
     if (reason === undefined) return
-    if ((this.#capacityError(leaves.change) === undefined || isSmaller()) && !isLarger()) return
+    if ((this.#capacityError(storageGrowth.change) === undefined || isSmaller()) && !isLarger()) return
     throw new Refused('tooLarge', 0, `insufficient storage: ${reason}`)
   }
 
@@ -114,7 +121,7 @@ export class Store {
     process.nextTick(() => {
       this.#tickMs = undefined
     })
-    this.#tickMs = this.outside.nowMs()
+    this.#tickMs = this.environment.nowMs()
     return this.#tickMs
   }
 
@@ -125,12 +132,12 @@ export class Store {
   }
 
   #onResponse([first]: readonly OnKey[]): void {
-    if (first !== undefined) this.#respondedMs.set(this.#groupOf(first.key), this.outside.nowMs())
+    if (first !== undefined) this.#respondedMs.set(this.#groupOf(first.key), this.environment.nowMs())
   }
 
   /** [TB11] Gives a shared request an earlier deadline, and throws `Stalled` if it times out without effect. */
   async #untilStalled<T>({ dueAt }: Caller, request: (stallsAt: number) => Promise<T>): Promise<T> {
-    const sentMs = this.outside.nowMs()
+    const sentMs = this.environment.nowMs()
     const timeoutMs = Math.min(maxSharedMs, (dueAt - sentMs) / 2)
     try {
       return await request(sentMs + timeoutMs)
@@ -141,12 +148,12 @@ export class Store {
 
   /** For the attempts of one transaction. `hasFastClaims`: [TB12] claimed rows may be stale. */
   committer(caller: Caller, hasFastClaims = false): Committer {
-    const { outside } = this
-    const startedAt = outside.nowMs()
+    const { environment } = this
+    const startedAt = environment.nowMs()
     const number = ++this.#claims
     const claim = () => ({
       holder: `${this.#claimSession.name}/${number}`,
-      triedMs: outside.nowMs() - startedAt,
+      triedMs: environment.nowMs() - startedAt,
     })
     const mode = (keys: readonly OnKey[]): ReadMode => {
       const fast = hasFastClaims && keys.every(({ key }) => this.isResponsive(key))
@@ -160,12 +167,12 @@ export class Store {
       claim: keys => this.#claimQueue.run(caller, () => this.read(keys, caller, () => mode(keys))),
       giveUp: keys => {
         // If this request is lost, the claims expire.
-        this.read(keys, { dueAt: outside.nowMs() + releaseTimeoutMs }, () => ({
+        this.read(keys, { dueAt: environment.nowMs() + releaseTimeoutMs }, () => ({
           claim: { ...claim(), over: true },
         })).catch(() => undefined)
       },
       onConflict: caller.spans && (() => recordRetry(caller, 'conflict')),
-      leftMs: () => caller.dueAt - outside.nowMs(),
+      leftMs: () => caller.dueAt - environment.nowMs(),
     }
   }
 
@@ -179,14 +186,19 @@ export class Store {
   }
 
   /** Reads an actor and its counters atomically, unless they were prefetched. */
-  async readActor(actor: Actor, key: string, caller: Caller, prefetched: Ahead): Promise<Kept> {
+  async readActor(
+    actor: Actor,
+    key: string,
+    caller: Caller,
+    prefetched: PrefetchedRows,
+  ): Promise<StoredActor> {
     const rows = rowsOf(actor, key)
-    return keptOf(actor, foundIn(prefetched, rows) ?? (await this.readRows(rows, caller)))
+    return storedActorOf(actor, foundIn(prefetched, rows) ?? (await this.readRows(rows, caller)))
   }
 
   /** [AP78] Reads an actor with `guessRows`, so it may be stale. */
-  async guessActor(actor: Actor, key: string, caller: Caller): Promise<Kept> {
-    return keptOf(actor, await this.guessRows(rowsOf(actor, key), caller))
+  async guessActor(actor: Actor, key: string, caller: Caller): Promise<StoredActor> {
+    return storedActorOf(actor, await this.guessRows(rowsOf(actor, key), caller))
   }
 
   /** An actor with its counters, and their age. */
@@ -195,13 +207,13 @@ export class Store {
     key: string,
     bound: AgeBound | undefined,
     caller: Caller,
-  ): Promise<Kept & { readonly ageMs: number }> {
+  ): Promise<StoredActor & { readonly ageMs: number }> {
     const keys = rowsOf(actor, key)
-    if (bound === undefined) return { ...keptOf(actor, await this.readRows(keys, caller)), ageMs: 0 }
+    if (bound === undefined) return { ...storedActorOf(actor, await this.readRows(keys, caller)), ageMs: 0 }
     const request = (deadlineMs: number): SessionRequest => ({ type: 'read', keys, ...bound, deadlineMs })
     const response = await this.#client.send(request, caller)
     if (response.type !== 'read' || response.status !== 'ok') throw readError(response)
-    return { ...keptOf(actor, response.values), ageMs: response.ageMs ?? 0 }
+    return { ...storedActorOf(actor, response.values), ageMs: response.ageMs ?? 0 }
   }
 
   /** Waits until this process's replicas satisfy the bound, and returns their age. Undefined if they cannot. */
@@ -279,7 +291,7 @@ function recordRetry({ spans = [] }: Caller, reason: RetryReason): void {
 }
 
 /** A client's member rejects these before its session does. As on a member, they are `Refused`. */
-function commitResults(response: CallAnswer): readonly OperationResult[] {
+function commitResults(response: CallResponse): readonly OperationResult[] {
   if (response.type === 'failed' && response.status === 'insufficientStorage')
     throw new Refused('tooLarge', 0, `insufficient storage: ${response.detail}`, response.trace)
   if (response.type === 'failed' && response.status === 'invalid')

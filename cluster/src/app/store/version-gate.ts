@@ -3,34 +3,34 @@
  * throws `Refused`, so that a batch is split.
  */
 import { defaultSessionLimits, type Operation } from '@synod/actors'
-import { levels } from '@synod/runtime/host'
+import { clusterVersions } from '@synod/runtime/host'
 import { type Feature, featureVersions, supports } from '@synod/runtime/protocol'
 import { Refused } from '../../client/errors.ts'
 import { collectionLimits, jsonBytes, parseEntryKey } from '../model/collections/format.ts'
-import type { Caller, Outside } from '../model/environment.ts'
-import { needsLevelCheck } from '../model/schedules/timers.ts'
+import type { Caller, Environment } from '../model/environment.ts'
+import { needsVersionCheck } from '../model/schedules/timers.ts'
 
 /** Returns a promise only if the commit has to wait. */
-export type Admission = (operations: readonly Operation[], caller: Caller) => Promise<void> | undefined
+export type VersionGate = (operations: readonly Operation[], caller: Caller) => Promise<void> | undefined
 
 const versionWaitMs = 8_000
 const pollMs = 50
 
-export function entryAdmission(outside: Outside, version: () => number): Admission {
+export function versionGate(environment: Environment, version: () => number): VersionGate {
   let waitEndsAt: number | undefined
   const requireFeature = async ({ dueAt }: Caller, feature: Feature, description: string): Promise<void> => {
     const needed = featureVersions[feature]
-    waitEndsAt ??= outside.nowMs() + versionWaitMs
+    waitEndsAt ??= environment.nowMs() + versionWaitMs
     while (!supports(version(), feature)) {
-      if (outside.nowMs() + 2 * pollMs >= Math.min(waitEndsAt, dueAt)) {
+      if (environment.nowMs() + 2 * pollMs >= Math.min(waitEndsAt, dueAt)) {
         throw new Refused(
           'unsupported',
           0,
           `${description} need cluster version ${needed}; no changes were applied. If this member has just joined, or the upgrade was just finalized, retry. ` +
-            `Otherwise upgrade all members to ${levels.find(one => one.level === needed)?.release}, and run: synod upgrade --confirm`,
+            `Otherwise upgrade all members to ${clusterVersions.find(one => one.level === needed)?.release}, and run: synod upgrade --confirm`,
         )
       }
-      await outside.sleep(pollMs)
+      await environment.sleep(pollMs)
     }
   }
   return (operations, caller) => {
@@ -44,7 +44,7 @@ export function entryAdmission(outside: Outside, version: () => number): Admissi
     if (bytes === 0) {
       const isEarly =
         !supports(version(), 'schedules') &&
-        operations.some(one => one.op === 'put' && needsLevelCheck(one.value))
+        operations.some(one => one.op === 'put' && needsVersionCheck(one.value))
       return isEarly
         ? requireFeature(caller, 'schedules', 'dates, cron schedules and context.run')
         : undefined

@@ -4,19 +4,19 @@ import type { Application } from '../application/application.ts'
 import { immortal, nodesFor, Process, type ProcessOptions } from '../simulation/process.ts'
 import { Ledger, Plan, plans } from './plans.fixture.ts'
 
-function cluster(sim: Simulation, outside: Outside, code: Partial<ProcessOptions>) {
+function cluster(sim: Simulation, environment: Outside, code: Partial<ProcessOptions>) {
   let aheadMs = epochMs
   const log: string[] = []
-  const wallMs = () => aheadMs + outside.nowMs()
+  const wallMs = () => aheadMs + environment.nowMs()
   const options = { ...plans, logger: (_: string, line: string) => void log.push(line), ...code }
   const processes = sim.nodes.map(
-    node => new Process({ sim, node, outside, wallMs, asleepMs: () => 0 }, options),
+    node => new Process({ sim, node, environment, wallMs, asleepMs: () => 0 }, options),
   )
   const app = processes[0]?.application as Application
   /** Moves the wall clock, and then lets virtual time pass. */
   const jump = (ms: number, thenMs = 1_500) => {
     aheadMs += ms
-    return outside.sleep(thenMs)
+    return environment.sleep(thenMs)
   }
   const fired = async (key = 'a') => (await app.read(Plan, key)).state.fired
   return {
@@ -39,5 +39,5 @@ export function play(
   code: Partial<ProcessOptions> = {},
 ) {
   const sim = new Simulation({ seed: 1, nodes: nodesFor(code.replicas) })
-  return sim.play(outside => program(cluster(sim, outside, code)))
+  return sim.play(environment => program(cluster(sim, environment, code)))
 }

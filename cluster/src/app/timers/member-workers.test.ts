@@ -11,22 +11,22 @@ test.each([1, 3])('[CN15] a member runs a saga if %i replicas of its group are n
   const poll = vi.spyOn(WorkOffers.prototype, 'poll')
   onTestFinished(() => poll.mockRestore())
   const sim = new Simulation({ seed: 1, nodes: nodesFor(3) })
-  return sim.play(async outside => {
+  return sim.play(async environment => {
     const [first] = sim.nodes.map(
       (node, at) =>
         new Process(
-          { sim, node, outside, asleepMs: () => 0 },
+          { sim, node, environment, asleepMs: () => 0 },
           { actors: [], sagas: [Job], replicas: 3, worker: at >= count },
         ),
     )
     const app = (first as Process).application
     for (const key of [keyIn(0, 'first'), keyIn(0, 'after-idle')]) {
       await app.transaction(tx => tx.run(Job, key))
-      await outside.sleep(2_000)
+      await environment.sleep(2_000)
       expect(await app.sagas.status(Job, key)).toMatchObject({ state: 'completed' })
-      await outside.sleep(11_000)
+      await environment.sleep(11_000)
       poll.mockClear()
-      await outside.sleep(2_000)
+      await environment.sleep(2_000)
       expect(poll).not.toHaveBeenCalled()
     }
   })
@@ -35,9 +35,9 @@ test.each([1, 3])('[CN15] a member runs a saga if %i replicas of its group are n
 test('[CN15] a member runs a saga that the leader of the only group does not define', () =>
   play(
     [],
-    async ({ outside, apps: [, , app] }) => {
+    async ({ environment, apps: [, , app] }) => {
       await app.transaction(tx => tx.run(Job, 'a', {}, { delayMs: 100 }))
-      await outside.sleep(2_000)
+      await environment.sleep(2_000)
       expect(await app.sagas.status(Job, 'a')).toMatchObject({ state: 'completed' })
     },
     [],
@@ -47,9 +47,9 @@ test('[CN15] a member runs a saga that the leader of the only group does not def
 test('[CN15] a member fires the timer of an actor that no replica of its group defines', () =>
   playGroups(
     process => (process === 4 ? [Shelf] : []),
-    async ({ outside, apps: [, , , , app] }) => {
+    async ({ environment, apps: [, , , , app] }) => {
       await app.get(Shelf, keyIn(0)).closeIn({ ms: 100 })
-      await outside.sleep(5_000)
+      await environment.sleep(5_000)
       expect(await app.read(Shelf, keyIn(0))).toMatchObject({ state: { left: 0 } })
     },
   ))

@@ -1,8 +1,8 @@
 /** [CN15] Lets members poll for the sagas and timers that the leader of a group does not run, as clients do. */
 
 import type { Group, Groups } from '../groups/groups.ts'
-import { type Asked, deskOf } from '../groups/remote/server.ts'
-import type { Outside, SessionNode } from '../model/environment.ts'
+import { type ServerRequest, serverAddress } from '../groups/remote/server.ts'
+import type { Environment, SessionNode } from '../model/environment.ts'
 
 /** Per group and type. */
 const inviteIntervalMs = 3_000
@@ -12,7 +12,7 @@ const pollDurationMs = 10_000
 export interface MemberWorkerPorts {
   readonly node: SessionNode
   readonly groups: Groups
-  readonly outside: Outside
+  readonly environment: Environment
   /** Polls the group until `types` returns none. */
   poll(group: Group, types: () => readonly string[]): void
 }
@@ -30,29 +30,29 @@ export class MemberWorkers {
 
   /** On the leader. It is repeated while a row stays due, so an invitation may be lost. */
   invite(group: Group, type: string): void {
-    const { node, groups, outside } = this.#ports
-    if (outside.nowMs() >= this.#clearAtMs) {
+    const { node, groups, environment } = this.#ports
+    if (environment.nowMs() >= this.#clearAtMs) {
       this.#invited.clear()
-      this.#clearAtMs = outside.nowMs() + inviteIntervalMs
+      this.#clearAtMs = environment.nowMs() + inviteIntervalMs
     }
     const key = `${group.name} ${type}`
     if (this.#invited.has(key)) return
     this.#invited.add(key)
     const question = { type: 'work', types: [], limit: 0, wanted: type } as const
-    const message: Asked = { type: 'app.question', group: group.name, question }
+    const message: ServerRequest = { type: 'app.question', group: group.name, question }
     for (const member of new Set(groups.all.flatMap(({ replica }) => replica.members)))
-      if (member !== group.replica.node) void node.ask(deskOf(member), message, inviteIntervalMs)
+      if (member !== group.replica.node) void node.ask(serverAddress(member), message, inviteIntervalMs)
   }
 
   /** On a member that runs the type. */
   accept(group: Group, type: string): void {
-    const { outside, poll } = this.#ports
+    const { environment, poll } = this.#ports
     const types = this.#polls.get(group) ?? new Map<string, number>()
-    types.set(type, outside.nowMs() + pollDurationMs)
+    types.set(type, environment.nowMs() + pollDurationMs)
     if (this.#polls.has(group)) return
     this.#polls.set(group, types)
     poll(group, () => {
-      for (const [name, untilMs] of types) if (untilMs <= outside.nowMs()) types.delete(name)
+      for (const [name, untilMs] of types) if (untilMs <= environment.nowMs()) types.delete(name)
       if (types.size === 0) this.#polls.delete(group)
       return [...types.keys()]
     })

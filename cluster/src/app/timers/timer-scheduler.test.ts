@@ -71,7 +71,13 @@ async function drive(
   }
   await new TimerScheduler({
     feed: world as unknown as ChangeFeed,
-    outside: { nowMs: () => world.nowMs, sleep, schedule: () => () => {}, random: () => 0, unique: () => '' },
+    environment: {
+      nowMs: () => world.nowMs,
+      sleep,
+      schedule: () => () => {},
+      random: () => 0,
+      unique: () => '',
+    },
     now: () => ({ earliestMs: world.nowMs, latestMs: world.nowMs, wallMs: world.wallMs }),
     leads: () => true,
     fire(row) {

@@ -14,7 +14,7 @@ import { isStorageFull } from '../budget/storage-pause.ts'
 import type { TimerFailure } from '../model/actors/draft.ts'
 import { actorIn } from '../model/actors/keys.ts'
 import { type Change, isRow } from '../model/actors/row.ts'
-import type { ClusterTime, Outside } from '../model/environment.ts'
+import type { ClusterTime, Environment } from '../model/environment.ts'
 import { messageOf } from '../model/sagas/errors.ts'
 import { DateQueue } from '../model/schedules/date-queue.ts'
 import type { ChangeFeed } from '../replica/change-feed.ts'
@@ -52,7 +52,7 @@ const maxLogLinesPerMinute = 100
 
 export interface TimerSchedulerPorts {
   readonly feed: ChangeFeed
-  readonly outside: Outside
+  readonly environment: Environment
   now(): ClusterTime
   leads(): boolean
   /** Lets the timers of an actor fire that are due. */
@@ -118,7 +118,7 @@ export class TimerScheduler {
         if (!(error instanceof StorageError)) throw error
         this.#ports.log('error', 'timers could not be read, and will be retried', { err: error })
         this.#previous = undefined
-        await this.#ports.outside.sleep(longestSleepMs)
+        await this.#ports.environment.sleep(longestSleepMs)
       }
     }
   }
@@ -167,10 +167,10 @@ export class TimerScheduler {
   }
 
   async #pause(hasMore: boolean): Promise<void> {
-    const { outside, now } = this.#ports
+    const { environment, now } = this.#ports
     const { earliestMs: nowMs, wallMs } = now()
-    if (hasMore || this.#firing.size >= maxFiring) return await outside.sleep(saturatedPauseMs)
-    if (!Number.isFinite(nowMs)) return await outside.sleep(unknownTimePauseMs)
+    if (hasMore || this.#firing.size >= maxFiring) return await environment.sleep(saturatedPauseMs)
+    if (!Number.isFinite(nowMs)) return await environment.sleep(unknownTimePauseMs)
     const sleepMs = Math.max(
       Math.min(this.#heap.next - nowMs, this.#dates.nextMs - wallMs, longestSleepMs),
       1,
@@ -179,7 +179,7 @@ export class TimerScheduler {
     const woken = new Promise<void>(wake => {
       this.#wake = wake
     })
-    await Promise.race([outside.sleep(sleepMs), woken])
+    await Promise.race([environment.sleep(sleepMs), woken])
   }
 
   #onDue(waiting: Waiting, nowMs: number): void {
@@ -199,12 +199,12 @@ export class TimerScheduler {
   }
 
   async #fireLarge(waiting: Waiting): Promise<void> {
-    const { now, outside } = this.#ports
+    const { now, environment } = this.#ports
     const nowMs = now().earliestMs
     if (this.#isOver || waiting.dueMs > nowMs) return
     await this.#fire(waiting, nowMs)
     // An attempt may end without I/O, and a series of those would block the event loop.
-    await outside.sleep(1)
+    await environment.sleep(1)
   }
 
   async #fire(waiting: Waiting, nowMs: number): Promise<void> {
@@ -244,8 +244,8 @@ export class TimerScheduler {
   }
 
   #log(level: 'warn' | 'error', row: string, { timer, error }: TimerFailure): void {
-    const { outside, log } = this.#ports
-    const minute = Math.floor(outside.nowMs() / 60_000)
+    const { environment, log } = this.#ports
+    const minute = Math.floor(environment.nowMs() / 60_000)
     const lines = minute === this.#logged.minute ? this.#logged.lines + 1 : 1
     this.#logged = { minute, lines }
     if (this.#isOver || lines > maxLogLinesPerMinute) return

@@ -31,14 +31,14 @@ function ring(program: (cluster: Cluster) => Promise<unknown>) {
   return play([Bell], async cluster => {
     armed.clear()
     fired.clear()
-    nowMs = () => cluster.outside.nowMs()
+    nowMs = () => cluster.environment.nowMs()
     await program(cluster)
   })
 }
 
 /** How late each timer was, after its delay. */
-async function lateness({ outside }: Cluster, delayMs: number): Promise<readonly number[]> {
-  while (fired.size < armed.size) await outside.sleep(10)
+async function lateness({ environment }: Cluster, delayMs: number): Promise<readonly number[]> {
+  while (fired.size < armed.size) await environment.sleep(10)
   return Array.from(armed, ([key, atMs]) => (fired.get(key) ?? 0) - atMs - delayMs)
 }
 
@@ -63,19 +63,19 @@ describe('a timer never fires early', () => {
       await cluster.apps[0].get(Bell, 'a').look()
       for (const delayMs of [0, 1, 30, 1_500]) {
         expect(await expectRight(cluster, delayMs, idle)).toBeLessThan(50)
-        await cluster.outside.sleep(1_700)
+        await cluster.environment.sleep(1_700)
       }
     }))
 
   test('[AP20] whichever process has just started and was busy when the others told the time', () =>
     ring(async cluster => {
-      const { sim, outside, apps } = cluster
+      const { sim, environment, apps } = cluster
       await apps[0].get(Bell, 'a').ringIn({ ms: 1_000_000 })
       for (const node of ['n1', 'n2', 'n3']) {
         sim.crash(node)
-        await outside.sleep(3_000)
+        await environment.sleep(3_000)
         sim.restart(node)
-        await outside.sleep(12)
+        await environment.sleep(12)
         sim.pause(node, 2_500)
         armed.clear()
         await expectRight(cluster, 20_000, async () => {})
@@ -84,11 +84,11 @@ describe('a timer never fires early', () => {
 
   test('[AP20] when all processes were stopped, before they know the log again', () =>
     ring(async cluster => {
-      const { sim, outside, apps } = cluster
+      const { sim, environment, apps } = cluster
       await apps[0].get(Bell, 'a').ringIn({ ms: 1_000_000 })
-      await outside.sleep(9_500)
+      await environment.sleep(9_500)
       for (const node of sim.nodes) sim.crash(node)
-      await outside.sleep(500)
+      await environment.sleep(500)
       for (const node of sim.nodes) sim.restart(node)
       armed.clear()
       await expectRight(cluster, 10_000, async () => {})
@@ -96,12 +96,12 @@ describe('a timer never fires early', () => {
 
   test('[AP20] when another process leads, or one was asleep', () =>
     ring(async cluster => {
-      const { sim, outside } = cluster
+      const { sim, environment } = cluster
       for (const node of ['n1', 'n2', 'n3', 'n1']) {
         armed.clear()
         await expectRight(cluster, 6_000, async () => {
           sim.pause(node, 3_000)
-          await outside.sleep(4_000)
+          await environment.sleep(4_000)
         })
       }
     }))
@@ -110,7 +110,7 @@ describe('a timer never fires early', () => {
     ring(async cluster => {
       await cluster.apps[0].transaction(async tx => {
         await tx.get(Bell, 'a').look()
-        await cluster.outside.sleep(2_000)
+        await cluster.environment.sleep(2_000)
         await tx.get(Bell, 'a').ringIn({ ms: 1_000 })
       })
       expect((await lateness(cluster, 1_000))[0]).toBeGreaterThanOrEqual(0)

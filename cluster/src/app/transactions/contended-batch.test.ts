@@ -67,7 +67,7 @@ test('[TB4] a batch deletes and recreates an actor', () =>
   }))
 
 test('[TB4] a batch appends to a collection, clears it, and sets and cancels timers', () =>
-  play([Cell, Chat], async ({ apps: [app], outside }) => {
+  play([Cell, Chat], async ({ apps: [app], environment }) => {
     const chat = (tx: Transaction) => tx.get(Chat, 'a')
     await inBatch(app, [
       tx => chat(tx).post('cleared'),
@@ -82,7 +82,7 @@ test('[TB4] a batch appends to a collection, clears it, and sets and cancels tim
       tx => chat(tx).repair(),
       tx => chat(tx).post(2),
     ])
-    await outside.sleep(1_000)
+    await environment.sleep(1_000)
     expect(await readAll(app, 'a')).toEqual([1, 2, 'reminder'])
   }))
 
@@ -93,12 +93,12 @@ test('[TB4] a batch starts sagas once, and delivers their signals', () => {
   })
   return play(
     [Cell],
-    async ({ apps: [app], outside }) => {
+    async ({ apps: [app], environment }) => {
       const start = (key: string) => (tx: Transaction) => tx.run(Order, key)
       const pay = (key: string) => (tx: Transaction) => tx.signal(Order, key, 'paid')
       const results = await inBatch(app, [start('a'), start('a'), pay('a'), pay('a'), pay('b'), start('b')])
       expect(results.filter(result => result === 'duplicate')).toHaveLength(1)
-      await outside.sleep(500)
+      await environment.sleep(500)
       expect(await app.get(Cell, 'shipped').value()).toBe(2)
     },
     [Cell],
@@ -142,16 +142,16 @@ test('[TB1] read-only transactions that exceed the limits of a commit together s
   }))
 
 test('[TB8] bodies that wait on unrelated rows run in parallel', () =>
-  play([Cell], async ({ apps: [app], outside }) => {
+  play([Cell], async ({ apps: [app], environment }) => {
     await next(app, 'warm')
-    const startedMs = outside.nowMs()
+    const startedMs = environment.nowMs()
     const slow = (key: string) =>
       app.transaction(async tx => {
         await tx.get(Cell, key).next()
-        await outside.sleep(15)
+        await environment.sleep(15)
       })
     await Promise.all(numbers(90).map(at => slow(`${at % 30}`)))
-    expect(outside.nowMs() - startedMs).toBeLessThan(250)
+    expect(environment.nowMs() - startedMs).toBeLessThan(250)
   }))
 
 test('[TB8] the outage of a group does not fail the transactions of other groups', () =>
@@ -193,18 +193,18 @@ test('[TB10] a subscription gets the final states of a batch in one update', () 
 test('[TB11] a row that an outage keeps locked does not fail the requests for other rows', () =>
   playGroups(
     () => [Cell],
-    async ({ apps: [, , app, other], sim, outside }) => {
+    async ({ apps: [, , app, other], sim, environment }) => {
       const [locked, free] = [keyIn(2, 'locked'), keyIn(2, 'free')]
       loseFirstGroupAtCommit(sim)
       const stuck = other
         .transaction(async tx => [await tx.get(Cell, locked).next(), await tx.get(Cell, keyIn(0)).next()])
         .catch(String)
-      await outside.sleep(1_000)
+      await environment.sleep(1_000)
       await next(app, keyIn(2, 'warm'))
-      const startedMs = outside.nowMs()
+      const startedMs = environment.nowMs()
       const blocked = Promise.allSettled([next(app, locked), app.read(Cell, locked)])
       await Promise.all([next(app, free), app.read(Cell, free)])
-      expect(outside.nowMs() - startedMs).toBeLessThan(3_000)
+      expect(environment.nowMs() - startedMs).toBeLessThan(3_000)
       await Promise.all([stuck, blocked])
       expect(await app.get(Cell, free).value()).toBe(1)
     },
@@ -213,11 +213,11 @@ test('[TB11] a row that an outage keeps locked does not fail the requests for ot
 test('[TB11] a shared commit outlasts an outage that ends before its deadline', () =>
   playGroups(
     () => [Cell],
-    async ({ apps: [, , app], sim, outside }) => {
+    async ({ apps: [, , app], sim, environment }) => {
       await next(app, keyIn(2, 'warm'))
       for (const node of ['n4', 'n5']) sim.crash(node)
       const results = Promise.all(['a', 'b'].map(name => next(app, keyIn(2, name))))
-      await outside.sleep(4_000)
+      await environment.sleep(4_000)
       for (const node of ['n4', 'n5']) sim.restart(node)
       expect(await results).toEqual([1, 1])
     },
@@ -226,7 +226,7 @@ test('[TB11] a shared commit outlasts an outage that ends before its deadline', 
 test('[TB13] slow queries for the clock do not dissolve a batch', () =>
   playGroups(
     () => [Cell],
-    async ({ apps: [app], outside }) => {
+    async ({ apps: [app], environment }) => {
       const key = keyIn(1, 'hot')
       await app.read(Cell, key)
       const [{ round }, { read }] = [RemoteClient.prototype, Store.prototype]
@@ -234,12 +234,12 @@ test('[TB13] slow queries for the clock do not dissolve a batch', () =>
         this: RemoteClient,
         ...args
       ) {
-        await outside.sleep(50)
+        await environment.sleep(50)
         return round.apply(this, args)
       })
       // The clock goes stale while the claim waits.
       vi.spyOn(Store.prototype, 'read').mockImplementation(async function (this: Store, keys, caller, how) {
-        if (how !== undefined) await outside.sleep(1_100)
+        if (how !== undefined) await environment.sleep(1_100)
         return read.call(this, keys, caller, how)
       })
       const commits = vi.spyOn(Store.prototype, 'commitAlone')

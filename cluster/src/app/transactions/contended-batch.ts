@@ -15,7 +15,7 @@ export type Outcome =
   | { readonly contended: readonly OnKey[] }
 
 /** A transaction that waits for a batch. */
-export interface Member {
+export interface BatchMember {
   readonly caller: Caller
   /** The rows to claim. */
   readonly keys: string[]
@@ -29,7 +29,7 @@ export interface Member {
   reject(error: unknown): void
 }
 
-export interface RoundPorts {
+export interface ContendedBatchPorts {
   readonly store: Store
   /** [TB12] */
   readonly hasFastClaims: boolean
@@ -48,26 +48,26 @@ export const maxSharedWaitMs = 150
 /** Writers without a claim can abort a batch, but must claim within 50 ms (AP12). */
 const maxRetryMs = 500
 
-export class Round {
-  readonly #ports: RoundPorts
+export class ContendedBatch {
+  readonly #ports: ContendedBatchPorts
   readonly #committer: Committer
   readonly #keys: Set<string>
-  readonly #deferred: Member[] = []
-  #members: readonly Member[]
+  readonly #deferred: BatchMember[] = []
+  #members: readonly BatchMember[]
 
-  constructor(members: readonly Member[], ports: RoundPorts) {
+  constructor(members: readonly BatchMember[], ports: ContendedBatchPorts) {
     const { store } = ports
     this.#ports = ports
     this.#members = members
     this.#keys = new Set(members.flatMap(({ keys }) => keys))
     const caller = callerOf(members)
     const timeoutMs = ports.onStalled === undefined ? claimTimeoutMs : maxSharedWaitMs
-    const dueAt = Math.min(caller.dueAt, store.outside.nowMs() + timeoutMs)
+    const dueAt = Math.min(caller.dueAt, store.environment.nowMs() + timeoutMs)
     this.#committer = store.committer({ ...caller, dueAt }, ports.hasFastClaims)
   }
 
   /** Never rejects. Resolves to the members that need another batch, and settles the others. */
-  async run(): Promise<readonly Member[]> {
+  async run(): Promise<readonly BatchMember[]> {
     try {
       await this.#untilCommitted()
     } catch (error) {
@@ -78,12 +78,12 @@ export class Round {
   }
 
   async #untilCommitted(): Promise<void> {
-    const { outside } = this.#ports.store
+    const { environment } = this.#ports.store
     let retryUntilMs = Number.POSITIVE_INFINITY
-    while (outside.nowMs() < retryUntilMs) {
+    while (environment.nowMs() < retryUntilMs) {
       const batch = await this.#claim()
       if (batch === undefined) return
-      retryUntilMs = Math.min(retryUntilMs, outside.nowMs() + maxRetryMs)
+      retryUntilMs = Math.min(retryUntilMs, environment.nowMs() + maxRetryMs)
       const queries = this.#members.flatMap(({ refreshClocks }) => refreshClocks?.() ?? [])
       if (queries.length > 0) await this.#awaitClocks(queries)
       await this.#fill(batch)
@@ -114,25 +114,25 @@ export class Round {
   /** [TB13] A body that still lacks a clock afterwards runs alone, and reports the error. */
   async #awaitClocks(queries: readonly Promise<void>[]): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
-    const cancel = this.#ports.store.outside.schedule(maxSharedWaitMs, resolve)
+    const cancel = this.#ports.store.environment.schedule(maxSharedWaitMs, resolve)
     await Promise.race([Promise.allSettled(queries), promise])
     cancel()
   }
 
   /** Leaves in `#members` those that are part of the batch. */
   async #fill(batch: WriteBatch): Promise<void> {
-    const { outside } = this.#ports.store
-    const included: Member[] = []
+    const { environment } = this.#ports.store
+    const included: BatchMember[] = []
     const timeout = Promise.withResolvers<'timeout'>()
     let cancel: (() => void) | undefined
     let isClosed = false
     for (const member of this.#members) {
-      if (isClosed || member.caller.dueAt <= outside.nowMs()) {
+      if (isClosed || member.caller.dueAt <= environment.nowMs()) {
         this.#deferred.push(member)
         continue
       }
       if (!batch.isCurrent(member.operations)) {
-        cancel ??= outside.schedule(maxBodyWaitMs, () => timeout.resolve('timeout'))
+        cancel ??= environment.schedule(maxBodyWaitMs, () => timeout.resolve('timeout'))
         const status = await this.#rerun(member, batch, timeout.promise)
         isClosed = status === 'timeout'
         // [TB8] Bodies that wait must do so in parallel.
@@ -152,7 +152,7 @@ export class Round {
   }
 
   async #rerun(
-    member: Member,
+    member: BatchMember,
     batch: WriteBatch,
     timeout: Promise<'timeout'>,
   ): Promise<'current' | 'left' | 'timeout'> {
@@ -198,7 +198,7 @@ export class Round {
   }
 }
 
-function fail(member: Member, error: unknown): void {
+function fail(member: BatchMember, error: unknown): void {
   const isReadOnly = member.operations.every(({ op }) => op === 'check')
   if (isRejection(error)) runAlone(member)
   else if (error instanceof IndefiniteError && isReadOnly) {
@@ -208,7 +208,7 @@ function fail(member: Member, error: unknown): void {
   } else member.reject(copyOf(error))
 }
 
-function runAlone({ resolve, keys }: Member): void {
+function runAlone({ resolve, keys }: BatchMember): void {
   resolve({ contended: rowsAt(keys) })
 }
 

@@ -35,8 +35,8 @@ test('[AP12] transactions of 32 clients on six actors all get through, with few 
   }))
 
 test('[AP12] a caller whose method throws or changes nothing keeps nobody waiting', () =>
-  play([Account], async ({ apps, outside }) => {
-    const beganAt = outside.nowMs()
+  play([Account], async ({ apps, environment }) => {
+    const beganAt = environment.nowMs()
     const refuse = (app: (typeof apps)[number]) =>
       app.transaction(async tx => {
         if ((await tx.get(Account, 'a').add({ amount: 1 })) > 1) throw new Error('taken')
@@ -46,20 +46,20 @@ test('[AP12] a caller whose method throws or changes nothing keeps nobody waitin
     const answers = await Promise.all(apps.map(app => app.get(Account, 'a').balance()))
     expect(answers).toEqual([1, 1, 1])
     // Claims that are not given up last for half a second at least.
-    expect(outside.nowMs() - beganAt).toBeLessThan(500)
+    expect(environment.nowMs() - beganAt).toBeLessThan(500)
   }))
 
 test('[AP12] a process that calls without pause keeps no other process waiting for long', () =>
-  play([Account], async ({ apps, outside }) => {
+  play([Account], async ({ apps, environment }) => {
     // The first calls also wait for the start of the cluster.
     await Promise.all(apps.map(app => app.get(Account, 'a').balance()))
-    const endsAt = outside.nowMs() + 1_000
+    const endsAt = environment.nowMs() + 1_000
     const longest = async (app: (typeof apps)[number]) => {
       let longestMs = 0
-      while (outside.nowMs() < endsAt) {
-        const beganAt = outside.nowMs()
+      while (environment.nowMs() < endsAt) {
+        const beganAt = environment.nowMs()
         await app.get(Account, 'a').add({ amount: 1 })
-        longestMs = Math.max(longestMs, outside.nowMs() - beganAt)
+        longestMs = Math.max(longestMs, environment.nowMs() - beganAt)
       }
       return longestMs
     }

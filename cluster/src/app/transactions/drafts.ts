@@ -2,7 +2,7 @@
 
 import { defaultSessionLimits, type Operation, type Predicate } from '@synod/actors'
 import { assert, supports, usageError } from '@synod/runtime/protocol'
-import type { Ahead, Found, OnKey } from '../../client/optimistic-retry.ts'
+import type { Found, OnKey, PrefetchedRows } from '../../client/optimistic-retry.ts'
 import type { CallSpan } from '../../client/tracing.ts'
 import { warnOnUnknownOptions } from '../../config/unknown-options.ts'
 import type { TransactionBacklogs } from '../calls/timer-backlog.ts'
@@ -14,7 +14,7 @@ import { actorIn, checkKey, keyspace, rowKey } from '../model/actors/keys.ts'
 import { refTo } from '../model/actors/ref.ts'
 import type { Registry } from '../model/actors/registry.ts'
 import type { Row } from '../model/actors/row.ts'
-import { foundIn, keptOf, rowsOf } from '../model/actors/stored-actor.ts'
+import { foundIn, rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
 import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks } from '../model/erasure/tombstones.ts'
 import { encode, type IndexKey, sameValue } from '../model/indexes/encoding.ts'
@@ -59,7 +59,7 @@ export interface DraftPorts {
   readonly guess: ((actor: Actor, row: string) => Found | undefined) | undefined
   /** [CQ6] Returns a promise if the transaction must wait for memory, without holding the row. */
   readonly reserve: (row: string, found: Found | undefined) => Promise<void> | undefined
-  readonly ahead: Ahead
+  readonly ahead: PrefetchedRows
   readonly groups: Groups
   readonly taking: Taking
   readonly registry: Registry
@@ -165,7 +165,9 @@ export class Drafts implements Transaction {
       const row = place.slice(keyspace.length + 1)
       const name = actorIn(row)
       if (name?.type !== actor.type || this.#drafts.has(row)) continue
-      if (!positionIn(actor, index, { row, kept: keptOf(actor, [found]).row })?.startsWith(encode(value)))
+      if (
+        !positionIn(actor, index, { row, kept: storedActorOf(actor, [found]).row })?.startsWith(encode(value))
+      )
         continue
       const draft = await this.#draftOf(actor, name.key)
       if (this.#taken.has(row) || !sameValue(draft.valueIn(index), value)) continue
@@ -183,7 +185,13 @@ export class Drafts implements Transaction {
     const claimed = foundIn(ahead, rows)
     const isNewer = (claimed?.[0]?.version ?? 0) > (known[0]?.version ?? 0)
     const found = isNewer && claimed !== undefined ? claimed : known
-    const draft = new Draft(actor, key, keptOf(actor, found), groups.of(row).now, groups.of(row).unique)
+    const draft = new Draft(
+      actor,
+      key,
+      storedActorOf(actor, found),
+      groups.of(row).now,
+      groups.of(row).unique,
+    )
     this.#ports.backlogs.admit(draft)
     if (!sameValue(draft.valueIn(index), value)) return false
     this.#check(rows, found)
@@ -280,7 +288,7 @@ export class Drafts implements Transaction {
     const reserved = isReserved ? undefined : reserve((rows[0] as OnKey).key, found[0])
     if (reserved !== undefined) return reserved.then(() => this.#open(actor, key, true))
     this.#check(rows, found)
-    const stored = keptOf(actor, found)
+    const stored = storedActorOf(actor, found)
     const group = this.#ports.groups.of(rowKey(actor.type, key))
     // [AP17] Always yields, so that the body is awaiting the method, and appears in the stack of its error.
     await this.#ports.timeFor(group, stored.row)

@@ -3,11 +3,11 @@ import { heapSizeOf, type Operation, type OperationResult } from '@synod/actors'
 import { type Bodies, type CallResult, resultOf } from '../../client/bodies.ts'
 import { DefiniteError, Refused } from '../../client/errors.ts'
 import {
-  type Ahead,
   type Attempt,
   type Found,
   isConflict,
   type OnKey,
+  type PrefetchedRows,
   untilCommitted,
 } from '../../client/optimistic-retry.ts'
 import type { ActorCalls } from '../calls/actor-calls.ts'
@@ -29,16 +29,16 @@ import type { Caller } from '../model/environment.ts'
 import { foldTombstoneChecks, needsLeaderRead } from '../model/erasure/tombstones.ts'
 import type { Transaction } from '../model/transaction.ts'
 import type { Store } from '../store/store.ts'
-import { type Member, maxBodyWaitMs } from './contended-batch.ts'
+import { type BatchMember, maxBodyWaitMs } from './contended-batch.ts'
 import { type DraftPorts, Drafts } from './drafts.ts'
 import type { Sequencer } from './sequencer.ts'
 import { Taking } from './take.ts'
 import type { RowOperation, WriteBatch } from './write-batch.ts'
 
-export interface Parts extends Pick<DraftPorts, 'groups' | 'registry' | 'level' | 'sagas'> {
+export interface TransactionPorts extends Pick<DraftPorts, 'groups' | 'registry' | 'level' | 'sagas'> {
   readonly store: Store
   readonly sequencer: Sequencer
-  readonly cells: ActorCalls
+  readonly actorCalls: ActorCalls
   readonly drops?: DropRecorder
   readonly bodies: Bodies
   readonly largeStates: LargeStateQueues
@@ -62,22 +62,26 @@ interface Run<Result> extends Attempt<CallResult<Result>> {
   readonly waitedMs: number
 }
 
-const nothing: Ahead = new Map()
+const nothing: PrefetchedRows = new Map()
 
 /** Runs `body` until it commits without a conflict, or until the caller's deadline. */
-export async function transact<Result>(parts: Parts, body: Body<Result>, caller: Caller): Promise<Result> {
+export async function transact<Result>(
+  parts: TransactionPorts,
+  body: Body<Result>,
+  caller: Caller,
+): Promise<Result> {
   const backlogs = new TransactionBacklogs()
   for (;;) {
     try {
       return await new Execution(parts, body, caller, backlogs).run()
     } catch (error) {
-      await backlogs.catchUp(error, parts.cells, caller)
+      await backlogs.catchUp(error, parts.actorCalls, caller)
     }
   }
 }
 
 class Execution<Result> {
-  readonly #parts: Parts
+  readonly #parts: TransactionPorts
   readonly #body: Body<Result>
   readonly #backlogs: TransactionBacklogs
   readonly #caller: Caller
@@ -92,14 +96,19 @@ class Execution<Result> {
   /** Whether the last attempt has read a row that may be stale or uncommitted. */
   #hasGuessed = false
 
-  constructor(parts: Parts, body: Body<Result>, caller: Caller, backlogs: TransactionBacklogs) {
+  constructor(parts: TransactionPorts, body: Body<Result>, caller: Caller, backlogs: TransactionBacklogs) {
     const { groups, store, catchUp } = parts
     this.#parts = parts
     this.#body = body
     this.#backlogs = backlogs
     this.#caller = caller
     this.#reservation = new StateReservation(parts.largeStates, caller)
-    this.#taking = new Taking({ groups, outside: store.outside, caller, catchUp: () => catchUp(caller) })
+    this.#taking = new Taking({
+      groups,
+      environment: store.environment,
+      caller,
+      catchUp: () => catchUp(caller),
+    })
   }
 
   async run(): Promise<Result> {
@@ -121,7 +130,7 @@ class Execution<Result> {
 
   async #commitShared(operations: readonly RowOperation[]): Promise<void> {
     const { sequencer, groups } = this.#parts
-    const rerun: Member['rerun'] = async batch => {
+    const rerun: BatchMember['rerun'] = async batch => {
       this.#caller.spans?.[0]?.retry('conflict')
       return (await this.#speculate(batch))?.shareable
     }
@@ -129,7 +138,12 @@ class Execution<Result> {
       [...new Set(operations.map(({ key }) => groups.of(key)))].flatMap(
         group => group.timeFor(undefined, this.#caller) ?? [],
       )
-    const outcome = await sequencer.commit(operations, this.#caller, rerun, groups.asking && refreshClocks)
+    const outcome = await sequencer.commit(
+      operations,
+      this.#caller,
+      rerun,
+      groups.remoteClient && refreshClocks,
+    )
     if ('results' in outcome) this.#onCommitted(outcome.results)
     else await this.#commitAlone(outcome.contended)
   }
@@ -138,7 +152,7 @@ class Execution<Result> {
     const { store, groups } = this.#parts
     const caller = this.#caller
     let pending = first
-    const attempt = async (ahead: Ahead): Promise<Run<Result>> => {
+    const attempt = async (ahead: PrefetchedRows): Promise<Run<Result>> => {
       const run = pending ?? (await this.#attempt(ahead))
       pending = undefined
       return run
@@ -187,7 +201,7 @@ class Execution<Result> {
 
   /** Transactions that wait for this one's claims may occupy the whole queue. */
   #inTurn<T>(hasClaims: boolean, work: () => Promise<T>): Promise<T> {
-    return hasClaims ? work() : this.#parts.store.line.run(this.#caller, work)
+    return hasClaims ? work() : this.#parts.store.callQueue.run(this.#caller, work)
   }
 
   /** [TB2] Resolves to undefined if the attempt fails in a way that no commit can validate. */
@@ -206,19 +220,19 @@ class Execution<Result> {
   }
 
   get #isLate(): boolean {
-    return this.#parts.store.outside.nowMs() >= this.#caller.dueAt
+    return this.#parts.store.environment.nowMs() >= this.#caller.dueAt
   }
 
   /** [TB3] */
   #local(actor: Actor, row: string): Found | undefined {
-    return this.#mayGuess(actor, row) ? this.#parts.cells.cache.local(row) : undefined
+    return this.#mayGuess(actor, row) ? this.#parts.actorCalls.cache.local(row) : undefined
   }
 
   #mayGuess(actor: Actor, row: string): boolean {
     return !needsLeaderRead(actor) && this.#parts.store.isResponsive(row)
   }
 
-  async #attempt(ahead: Ahead, guess?: DraftPorts['guess']): Promise<Run<Result>> {
+  async #attempt(ahead: PrefetchedRows, guess?: DraftPorts['guess']): Promise<Run<Result>> {
     const { store, bodies, groups, sagas, registry, level } = this.#parts
     const [caller, taking] = [this.#caller, this.#taking]
     const claimed = this.#claimed
@@ -285,7 +299,7 @@ class Execution<Result> {
     backlogs.endAttempt()
     const changed = used.filter(draft => draft.isChanged)
     if (changed.length > 0)
-      store.requireRoom(
+      store.requireCapacity(
         () => used.some(draft => draft.isLarger),
         () => used.some(draft => draft.isSmaller),
       )
@@ -313,7 +327,7 @@ class Execution<Result> {
   }
 
   #onCommitted(results: readonly (OperationResult | undefined)[]): void {
-    const { groups, cells } = this.#parts
+    const { groups, actorCalls } = this.#parts
     const { operations, changed } = this.#last as Run<Result>
     const points = this.#points
     // The version of the commit belongs to the last write of a row. Caching an earlier one under it would lose updates.
@@ -328,7 +342,8 @@ class Execution<Result> {
     }
     for (const draft of changed) {
       this.#parts.drops?.record(draft)
-      if (!replaced.has(draft.rowKey)) cells.cache.changed(draft, points.get(groups.of(draft.rowKey)) ?? 0)
+      if (!replaced.has(draft.rowKey))
+        actorCalls.cache.changed(draft, points.get(groups.of(draft.rowKey)) ?? 0)
     }
   }
 }

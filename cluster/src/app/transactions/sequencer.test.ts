@@ -95,10 +95,10 @@ test('[TB3] counters and idempotency records are not read from a stale replica',
   }))
 
 test('[TB3] a transaction that starts during an outage has a definite outcome', () =>
-  play([Cell], async ({ apps: [app], sim, outside }) => {
+  play([Cell], async ({ apps: [app], sim, environment }) => {
     await next(app)
     for (const node of ['n2', 'n3']) sim.crash(node)
-    await outside.sleep(210)
+    await environment.sleep(210)
     const { commits } = spyOnRequests()
     await expect(next(app)).rejects.toThrow(Unavailable)
     expect(commits).not.toHaveBeenCalled()
@@ -126,33 +126,33 @@ test.each<[string, (tx: Transaction) => Promise<unknown>, string]>([
   ['is too large', tx => tx.get(Cell, 'hot').fill(2 << 20), 'the limit is 1048576'],
   ['never ends', () => new Promise(() => {}), 'exceeded its deadline'],
 ])('[TB5] a transaction that %s in a batch fails alone', (_, misbehave, message) =>
-  play([Cell], async ({ apps: [app], outside }) => {
+  play([Cell], async ({ apps: [app], environment }) => {
     await next(app, 'warm')
-    const startedMs = outside.nowMs()
+    const startedMs = environment.nowMs()
     const before = range(5).map(() => next(app))
     const failing = app
       .transaction(async tx => (await tx.get(Cell, 'hot').next()) > 1 && misbehave(tx))
       .catch(String)
     const numbers = await Promise.all([...before, ...range(5).map(() => next(app))])
     expect(new Set(numbers)).toEqual(new Set(range(10)))
-    expect(outside.nowMs() - startedMs).toBeLessThan(200)
+    expect(environment.nowMs() - startedMs).toBeLessThan(200)
     expect(await failing).toContain(message)
     expect(await app.get(Cell, 'hot').value()).toBe(10)
   }),
 )
 
 test('[TB5] a batch that waits for a claim does not delay other rows', () =>
-  play([Cell], async ({ apps: [app], outside }) => {
+  play([Cell], async ({ apps: [app], environment }) => {
     await next(app, 'warm')
     const { read } = Store.prototype
     vi.spyOn(Store.prototype, 'read').mockImplementation(async function (this: Store, ...args) {
-      if (args[0].some(({ key }) => key === 'hot/cells')) await outside.sleep(900)
+      if (args[0].some(({ key }) => key === 'hot/cells')) await environment.sleep(900)
       return read.apply(this, args)
     })
-    const startedMs = outside.nowMs()
+    const startedMs = environment.nowMs()
     const blocked = range(5).map(() => next(app))
     await Promise.all(range(5).map(() => next(app, 'other')))
-    expect(outside.nowMs() - startedMs).toBeLessThan(200)
+    expect(environment.nowMs() - startedMs).toBeLessThan(200)
     expect(new Set(await Promise.all(blocked))).toEqual(new Set(range(5)))
   }))
 
@@ -179,16 +179,16 @@ test('[TB6] a lost response is indefinite for writers, and confirms no error of 
   }))
 
 test('[TB8] under contention unrelated rows share a batch, until the claim of one of them stalls', () =>
-  play([Cell], async ({ apps: [app], outside }) => {
+  play([Cell], async ({ apps: [app], environment }) => {
     const { commits } = spyOnRequests()
     await Promise.all(range(90).map(at => next(app, `${at % 30}`)))
     expect(commits.mock.calls.length).toBeLessThan(6)
     const store = commits.mock.contexts[0] as Store
-    await store.committer({ dueAt: outside.nowMs() + 1_000 }).claim([{ keyspace: 'app', key: '0/cells' }])
-    const startedMs = outside.nowMs()
+    await store.committer({ dueAt: environment.nowMs() + 1_000 }).claim([{ keyspace: 'app', key: '0/cells' }])
+    const startedMs = environment.nowMs()
     const blocked = next(app, '0')
     for (const count of range(5)) expect(await next(app, '1')).toBe(3 + count)
-    expect(outside.nowMs() - startedMs).toBeLessThan(400)
+    expect(environment.nowMs() - startedMs).toBeLessThan(400)
     expect(await blocked).toBe(4)
   }))
 

@@ -5,7 +5,7 @@ import { Refused, Unavailable } from '../../client/errors.ts'
 import { isConflict } from '../../client/optimistic-retry.ts'
 import type { Caller } from '../model/environment.ts'
 import type { Store } from '../store/store.ts'
-import { type Member, maxSharedWaitMs, type Outcome, Round } from './contended-batch.ts'
+import { type BatchMember, ContendedBatch, maxSharedWaitMs, type Outcome } from './contended-batch.ts'
 import { type RowOperation, writtenKeys } from './write-batch.ts'
 
 const limits = {
@@ -43,7 +43,7 @@ export class Sequencer {
   /** The rows of this process's running commits and batches. */
   readonly #busy = new Map<string, Reservation>()
   readonly #hotUntilMs = new Map<string, number>()
-  readonly #queue: Member[] = []
+  readonly #queue: BatchMember[] = []
   #isScheduled = false
   #isPolling = false
   #version = 0
@@ -62,19 +62,19 @@ export class Sequencer {
   async commit(
     operations: readonly RowOperation[],
     caller: Caller,
-    rerun: Member['rerun'],
-    refreshClocks?: Member['refreshClocks'],
+    rerun: BatchMember['rerun'],
+    refreshClocks?: BatchMember['refreshClocks'],
   ): Promise<Outcome> {
     const store = this.#store
     const keys = writtenKeys(operations)
-    const nowMs = store.outside.nowMs()
+    const nowMs = store.environment.nowMs()
     const isContended = keys.some(key => this.#busy.has(key) || this.#isHot(key, nowMs))
     this.#contendedShare += (Number(isContended) - this.#contendedShare) / 64
     const joinsBatch = isContended || (this.#busy.has(anyRow) && this.#combines(nowMs))
     if (!joinsBatch && !store.paces.mustClaim(operations)) {
       const release = this.#reserve(keys)
       try {
-        return { results: await store.line.run(caller, () => store.commitAnywhere(operations, caller)) }
+        return { results: await store.callQueue.run(caller, () => store.commitAnywhere(operations, caller)) }
       } catch (error) {
         if (!(error instanceof Refused)) throw error
         const { key } = operations[error.operation] ?? {}
@@ -121,19 +121,19 @@ export class Sequencer {
   }
 
   readonly #separate = (): void => {
-    this.#separateUntilMs = this.#store.outside.nowMs() + limits.separateMs
+    this.#separateUntilMs = this.#store.environment.nowMs() + limits.separateMs
   }
 
   readonly #markHot = (key: string): void => {
     if (this.#hotUntilMs.size >= limits.hotRows) this.#hotUntilMs.clear()
     this.#hotUntilMs.set(
       key,
-      this.#store.outside.nowMs() + Math.min(limits.hotMs + 4 * this.#batchMs, limits.maxHotMs),
+      this.#store.environment.nowMs() + Math.min(limits.hotMs + 4 * this.#batchMs, limits.maxHotMs),
     )
   }
 
   #reserve(keys: readonly string[], forMs: number = limits.stalledMs): () => void {
-    const reservation = { untilMs: this.#store.outside.nowMs() + forMs }
+    const reservation = { untilMs: this.#store.environment.nowMs() + forMs }
     for (const key of keys) this.#busy.set(key, reservation)
     return () => {
       for (const key of keys) if (this.#busy.get(key) === reservation) this.#busy.delete(key)
@@ -151,8 +151,8 @@ export class Sequencer {
   }
 
   #dispatch(): void {
-    const { outside } = this.#store
-    const nowMs = outside.nowMs()
+    const { environment } = this.#store
+    const nowMs = environment.nowMs()
     const combines = this.#combines(nowMs)
     const window = this.#queue.splice(0, limits.window)
     const live = window.filter(({ caller, reject, keys }) => {
@@ -169,13 +169,13 @@ export class Sequencer {
     for (const members of batches) void this.#run(members, combines)
     if (this.#queue.length === 0 || this.#isPolling) return
     this.#isPolling = true
-    outside.schedule(limits.pollMs, () => {
+    environment.schedule(limits.pollMs, () => {
       this.#isPolling = false
       this.#schedule()
     })
   }
 
-  async #run(members: readonly Member[], isCombined: boolean): Promise<void> {
+  async #run(members: readonly BatchMember[], isCombined: boolean): Promise<void> {
     const release = this.#reserve(members.flatMap(({ keys }) => keys))
     const releaseAny = this.#reserve(isCombined ? [anyRow] : [], maxSharedWaitMs)
     const ports = {
@@ -185,9 +185,9 @@ export class Sequencer {
       onContended: this.#markHot,
       onStalled: isCombined ? this.#separate : undefined,
     }
-    const startedMs = this.#store.outside.nowMs()
-    this.#queue.unshift(...(await new Round(members, ports).run()))
-    this.#batchMs += (this.#store.outside.nowMs() - startedMs - this.#batchMs) / 4
+    const startedMs = this.#store.environment.nowMs()
+    this.#queue.unshift(...(await new ContendedBatch(members, ports).run()))
+    this.#batchMs += (this.#store.environment.nowMs() - startedMs - this.#batchMs) / 4
     releaseAny()
     release()
   }
@@ -195,14 +195,14 @@ export class Sequencer {
 
 /** Groups the transactions that are connected by common rows. None overtakes an earlier one on the same row. */
 function planBatches(
-  queue: readonly Member[],
+  queue: readonly BatchMember[],
   combines: boolean,
   isBusy: (key: string) => boolean,
-): { batches: Iterable<readonly Member[]>; waiting: readonly Member[] } {
-  const waiting: Member[] = []
+): { batches: Iterable<readonly BatchMember[]>; waiting: readonly BatchMember[] } {
+  const waiting: BatchMember[] = []
   const blocked = new Set<string>()
-  const batches = new Set<Member[]>()
-  const batchOf = new Map<string, Member[]>()
+  const batches = new Set<BatchMember[]>()
+  const batchOf = new Map<string, BatchMember[]>()
   for (const member of queue) {
     const keys = combines ? [anyRow, ...member.keys] : member.keys
     const isBlocked = keys.some(key => blocked.has(key) || isBusy(key))
@@ -226,7 +226,7 @@ function planBatches(
   return { batches, waiting }
 }
 
-function fits({ keys, caller }: Member, batches: readonly (readonly Member[])[]): boolean {
+function fits({ keys, caller }: BatchMember, batches: readonly (readonly BatchMember[])[]): boolean {
   let [members, rows] = [1, keys.length]
   for (const batch of batches) {
     for (const other of batch) {

@@ -7,9 +7,9 @@ import { Courier } from '../queries/courier.fixture.ts'
 const keysTo = (count: number) => Array.from({ length: count }, (_, at) => `c${at}`)
 
 /** As many free couriers, of whom all processes know. */
-async function withFree({ apps, outside }: Cluster, count: number) {
+async function withFree({ apps, environment }: Cluster, count: number) {
   await Promise.all(keysTo(count).map(key => apps[0].get(Courier, key).start({ zone: 'north' })))
-  await outside.sleep(1_000)
+  await environment.sleep(1_000)
 }
 
 /** Takes a courier for an order, and returns who it is. */
@@ -45,17 +45,17 @@ describe('a transaction that takes an actor', () => {
 
   test('[AP53] gets the last one that nobody else keeps, although others wanted it before', () =>
     play([Courier], async cluster => {
-      const { apps, outside } = cluster
+      const { apps, environment } = cluster
       await withFree(cluster, 1)
       const giveUp = (app: Application) =>
         app.transaction(async tx => {
           const courier = await tx.take(Courier, 'free', 'north')
-          await outside.sleep(200)
+          await environment.sleep(200)
           await courier?.assign({ order: 'none' })
           throw new Error('changed my mind')
         })
       const losers = Promise.allSettled(apps.map(giveUp))
-      await outside.sleep(10)
+      await environment.sleep(10)
       expect(await Promise.all(apps.map(app => send(app, 'x'))).then(all => all.filter(Boolean))).toEqual([
         'c0',
       ])
@@ -102,12 +102,12 @@ describe('a transaction that takes an actor', () => {
     play([Courier], async cluster => {
       const {
         apps: [app],
-        outside,
+        environment,
       } = cluster
       await withFree(cluster, 1)
       await app.get(Courier, 'c0').stopIn({ ms: 500 })
-      const until = outside.nowMs() + 600
-      while (outside.nowMs() < until) {
+      const until = environment.nowMs() + 600
+      while (environment.nowMs() < until) {
         await app.transaction(async tx => {
           const courier = await tx.take(Courier, 'free', 'north')
           if (courier !== undefined) expect((await courier.look()).isFree).toBe(true)

@@ -1,24 +1,24 @@
 /** Looks for any one of the actors that an index has with a value, for one transaction. */
 
 import { Unavailable } from '../../client/errors.ts'
-import type { Ahead, Found } from '../../client/optimistic-retry.ts'
+import type { Found, PrefetchedRows } from '../../client/optimistic-retry.ts'
 import type { Points } from '../groups/catch-up.ts'
 import type { Group, Groups } from '../groups/groups.ts'
 import { pagesIn } from '../groups/pages.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
-import { type Answers, indexName, type Of } from '../groups/remote/protocol.ts'
+import { indexName, type QueryOf, type QueryResponses } from '../groups/remote/protocol.ts'
 import type { Actor } from '../model/actors/definition.ts'
 import { actorIn, keyspace } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
-import { keptOf, rowsOf } from '../model/actors/stored-actor.ts'
-import type { Caller, Outside } from '../model/environment.ts'
+import { rowsOf, storedActorOf } from '../model/actors/stored-actor.ts'
+import type { Caller, Environment } from '../model/environment.ts'
 import { encode, type IndexKey, sameValue } from '../model/indexes/encoding.ts'
 import { positionIn, valueIn } from '../model/indexes/index-values.ts'
 import { otherIn } from '../replica/choices.ts'
 
 export interface TakingPorts {
   readonly groups: Groups
-  readonly outside: Outside
+  readonly environment: Environment
   readonly caller: Caller
   catchUp(): Promise<Points>
 }
@@ -28,7 +28,7 @@ export interface Wanted {
   readonly index: string
   readonly value: IndexKey
   /** What this attempt has claimed. */
-  readonly ahead: Ahead
+  readonly ahead: PrefetchedRows
   /** The actors that the transaction has already. */
   readonly opened: ReadonlyMap<string, unknown>
   /** Gives the actor to the transaction, if it still has the value. `found`: its rows. */
@@ -109,17 +109,17 @@ export class Taking {
 
   /** Those of this process come first, as they need no question. */
   #order(): readonly Group[] {
-    const { groups, outside } = this.#ports
+    const { groups, environment } = this.#ports
     const { all } = groups
     if (all.length === 1) return all
-    const first = Math.floor(outside.random() * all.length)
+    const first = Math.floor(environment.random() * all.length)
     const turned = [...all.slice(first), ...all.slice(0, first)]
     return turned.sort((one, other) => Number(other.isHere) - Number(one.isHere))
   }
 
   /** While the local index is being built, another member may have it. */
   #isNear(group: Group, { actor, index, points }: Search): boolean {
-    const isBuilding = this.#ports.groups.asking !== undefined && group.indexes.isBuilding(actor, index)
+    const isBuilding = this.#ports.groups.remoteClient !== undefined && group.indexes.isBuilding(actor, index)
     return group.has(points.get(group) ?? 0) && !isBuilding
   }
 
@@ -128,16 +128,16 @@ export class Taking {
   }
 
   async #here(group: Group, search: Search, isBold: boolean): Promise<string | undefined> {
-    const { outside, caller } = this.#ports
+    const { environment, caller } = this.#ports
     for (;;) {
       const row = await this.#read(group, search, () => this.#trySome(group, search, isBold))
       if (row !== null) return row
-      if (outside.nowMs() >= caller.dueAt) {
+      if (environment.nowMs() >= caller.dueAt) {
         throw new Unavailable(
           `take timed out after ${search.tried.size} ${search.actor.type} that no longer have their value in the index ${search.index}; no changes were applied`,
         )
       }
-      await outside.sleep(1)
+      await environment.sleep(1)
     }
   }
 
@@ -170,31 +170,33 @@ export class Taking {
       const choice = await this.#choice(group, search, isBold ? 'bold' : 'take')
       if (choice === undefined) return undefined
       const { row, found } = choice
-      await group.timeFor(keptOf(search.actor, found).row, this.#ports.caller)
+      await group.timeFor(storedActorOf(search.actor, found).row, this.#ports.caller)
       if (!search.opened.has(row) && opens(search, row, found)) return row
     }
   }
 
-  async #choice(group: Group, search: Search, how: Of<'choice'>['how']) {
+  async #choice(group: Group, search: Search, how: QueryOf<'choice'>['how']) {
     const { actor, index, value, failures, opened, tried, points } = search
     const { groups, caller } = this.#ports
-    const asking = groups.asking as RemoteClient
+    const remoteClient = groups.remoteClient as RemoteClient
     const known = [...failures.keys(), ...opened.keys(), ...tried].filter(row => groups.of(row) === group)
     const point = points.get(group) ?? 0
     const question = { type: 'choice', index: indexName(actor, index, value), known, how, point } as const
-    const isGood = ({ status }: Answers['choice']) => status !== 'otherCode'
-    const told = await asking.until(group, caller, () => asking.round(group, question, { ...caller, isGood }))
+    const isGood = ({ status }: QueryResponses['choice']) => status !== 'otherCode'
+    const told = await remoteClient.until(group, caller, () =>
+      remoteClient.round(group, question, { ...caller, isGood }),
+    )
     if (told.status === 'chosen') return told
     search.unknown.set(group, told.status === 'none' ? told.unknown : undefined)
     if (told.status === 'none') return undefined
     // No member has this index, so this process looks at all actors of the type.
-    const scan = asking.scans.report(actor, index, told.mismatch)
+    const scan = remoteClient.scans.report(actor, index, told.mismatch)
     const all = { of: actor.type, index: undefined, after: undefined, limit: rowsOnPage, scan }
-    for await (const page of pagesIn(asking, new Map([[group, point]]), all, caller)) {
+    for await (const page of pagesIn(remoteClient, new Map([[group, point]]), all, caller)) {
       const fitting = page.filter(
         change => !tried.has(change.row) && !isOver(search, change.row) && fits(search, change),
       )
-      const row = fitting[Math.floor(this.#ports.outside.random() * fitting.length)]?.row
+      const row = fitting[Math.floor(this.#ports.environment.random() * fitting.length)]?.row
       if (row !== undefined) return { row, found: await search.read(row) }
     }
     return undefined

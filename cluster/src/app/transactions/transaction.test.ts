@@ -90,7 +90,7 @@ test.each(Object.entries(outsideCalls))('[AP25] app.%s in the body of a transact
 )
 
 test('[AP25] a body may wait for calls of others, and what it starts may call once it has ended', () =>
-  play([Purse], async ({ apps: [app], outside }) => {
+  play([Purse], async ({ apps: [app], environment }) => {
     const [asked, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     const add = async (when: Promise<void>) => {
       await when
@@ -101,7 +101,7 @@ test('[AP25] a body may wait for calls of others, and what it starts may call on
     await app.transaction(async tx => {
       later ??= add(ended.promise)
       asked.resolve()
-      await outside.awaiting(other)
+      await environment.awaiting(other)
       await tx.get(Purse, 'a').add({ amount: 1 })
     })
     ended.resolve()
@@ -110,8 +110,8 @@ test('[AP25] a body may wait for calls of others, and what it starts may call on
   }))
 
 test('[AP18] a transaction whose body never ends fails at its deadline, and then its process can leave', () =>
-  play([Purse], async ({ apps: [app], outside }) => {
-    const beganAt = outside.nowMs()
+  play([Purse], async ({ apps: [app], environment }) => {
+    const beganAt = environment.nowMs()
     const hangs = app.transaction(async tx => {
       await tx.get(Purse, 'a').add({ amount: 1 })
       await new Promise(() => {})
@@ -122,14 +122,14 @@ test('[AP18] a transaction whose body never ends fails at its deadline, and then
     )
     await expect(hangs).rejects.toThrow('the body of the transaction exceeded its deadline of 10000 ms')
     await left
-    expect(outside.nowMs() - beganAt).toBeLessThan(11_000)
+    expect(environment.nowMs() - beganAt).toBeLessThan(11_000)
   }))
 
 test('[AP18] a body that is late hears so, whatever it does then', () =>
-  play([Purse], async ({ apps: [app], outside }) => {
+  play([Purse], async ({ apps: [app], environment }) => {
     const heard: unknown[] = []
     const slow = app.transaction(async tx => {
-      await outside.sleep(10_100)
+      await environment.sleep(10_100)
       await tx
         .get(Purse, 'a')
         .add({ amount: 1 })
@@ -147,20 +147,20 @@ test.each([
 ] as const)(
   '[AP12] slow transactions, each of which %s, get through beside busy loops of %s',
   (what, _, busy) =>
-    play([Purse], ({ apps, outside }) =>
+    play([Purse], ({ apps, environment }) =>
       whileMoving(
         apps[busy],
         Purse,
         async () => {
           for (let count = 0; count < 20; count++) {
-            const beganAt = outside.nowMs()
+            const beganAt = environment.nowMs()
             await apps[0].transaction(async tx => {
               for (const key of ['a', 'b']) await tx.get(Purse, key).credit()
-              await outside.sleep(30)
+              await environment.sleep(30)
               if (what === 'changes') await tx.get(Purse, 'a').add({ amount: 1 })
               if (what === 'changes') await tx.get(Purse, 'b').add({ amount: -1 })
             })
-            expect(outside.nowMs() - beganAt).toBeLessThan(400)
+            expect(environment.nowMs() - beganAt).toBeLessThan(400)
           }
         },
         2,

@@ -3,11 +3,11 @@
 import type { Group } from '../groups/groups.ts'
 import { type RangeName, snapshotRows } from '../groups/range.ts'
 import type { Change } from '../model/actors/row.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 import { cursorOf, placeOf } from '../replica/cursor.ts'
 import { keyIndex } from '../replica/index-definitions.ts'
 import type { RetainedChanges } from '../replica/retained-changes.ts'
-import { ifReadable } from '../replica/try-read.ts'
+import { tryRead } from '../replica/try-read.ts'
 import type { Backlog } from './backlog.ts'
 import type { Step } from './merge.ts'
 import type { Snapshot } from './snapshot.ts'
@@ -15,7 +15,7 @@ import type { Snapshot } from './snapshot.ts'
 export interface WatchPorts {
   readonly backlogs: RetainedChanges
   readonly group: Group
-  readonly outside: Outside
+  readonly environment: Environment
   /** Resolves when the replica in this process has every change that was acknowledged before. */
   catchUp(): Promise<unknown>
 }
@@ -53,7 +53,7 @@ export class LocalSource {
   }
 
   start(snapshot: Snapshot): Promise<void> | undefined {
-    const { group, outside } = this.#ports
+    const { group, environment } = this.#ports
     const { feed } = group
     // A node without contents is waiting for its peers. This is the state at point 0, and another snapshot follows.
     const isEmpty =
@@ -62,7 +62,7 @@ export class LocalSource {
     const rows = isEmpty
       ? []
       : this.#read(() => snapshotRows(group, this.#name, snapshot.batchBytes) ?? 'tooLarge')
-    if (rows === undefined) return outside.sleep(retryMs)
+    if (rows === undefined) return environment.sleep(retryMs)
     if (rows !== 'tooLarge') snapshot.addAll(0, rows)
     this.#backlog.goOn(feed.point)
     return undefined
@@ -77,7 +77,7 @@ export class LocalSource {
       ? this.#read(() => indexes.seekKeys(this.#name.type, snapshot.nextRead().seek))
       : undefined
     if (page !== undefined) snapshot.addBatch(0, page.entries, page.more)
-    if (!snapshot.hasPart) await this.#ports.outside.sleep(page === undefined ? retryMs : pauseMs)
+    if (!snapshot.hasPart) await this.#ports.environment.sleep(page === undefined ? retryMs : pauseMs)
   }
 
   step(changes: readonly Change[]): Step {
@@ -89,6 +89,6 @@ export class LocalSource {
   #read<Result>(read: () => Result): Result | undefined {
     const { feed } = this.#ports.group
     const isReady = !feed.isRebuilding && (this.#name.keys !== '' || feed.index(keyIndex.name) !== undefined)
-    return isReady ? ifReadable(read) : undefined
+    return isReady ? tryRead(read) : undefined
   }
 }

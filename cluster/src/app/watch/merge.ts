@@ -7,10 +7,10 @@ import type { Group, Groups } from '../groups/groups.ts'
 import { changesSince, seekRequest } from '../groups/pages.ts'
 import type { RangeName } from '../groups/range.ts'
 import type { RemoteClient } from '../groups/remote/client.ts'
-import { type Answers, mostWaitMs } from '../groups/remote/protocol.ts'
+import { maxQueryWaitMs, type QueryResponses } from '../groups/remote/protocol.ts'
 import { rowKey } from '../model/actors/keys.ts'
 import type { Change } from '../model/actors/row.ts'
-import type { Outside } from '../model/environment.ts'
+import type { Environment } from '../model/environment.ts'
 import type { Commit } from '../replica/change-feed.ts'
 import { cursorOf, type LogPosition, placesOf } from '../replica/cursor.ts'
 import type { RetainedChanges } from '../replica/retained-changes.ts'
@@ -21,8 +21,8 @@ import type { Snapshot } from './snapshot.ts'
 export interface MergePorts {
   readonly backlogs: RetainedChanges
   readonly groups: Groups
-  readonly asking: RemoteClient
-  readonly outside: Outside
+  readonly remoteClient: RemoteClient
+  readonly environment: Environment
   /** A point that the group has reached, later than all that was confirmed before. Throws `Unavailable`. */
   mark(group: Group): Promise<number>
 }
@@ -45,7 +45,7 @@ interface Position {
   follower?: object | undefined
 }
 
-type Changes = Answers['changes']
+type Changes = QueryResponses['changes']
 
 /** The least time between two questions that bring nothing. */
 const pauseMs = 100
@@ -108,7 +108,7 @@ export class Merge {
         maxBytes: snapshot.batchBytes,
         point: this.#positions[at]?.point ?? 0,
       } as const
-      const told = await this.#until(turn => this.#ports.asking.round(group, question, { turn }))
+      const told = await this.#until(turn => this.#ports.remoteClient.round(group, question, { turn }))
       return told && { ...told, group }
     }
     const all = (await Promise.all(this.#groups.map(ask))).filter(told => told !== undefined)
@@ -120,29 +120,29 @@ export class Merge {
 
   /** Adds a batch of rows to the snapshot, unless the members fail. */
   async extend(snapshot: Snapshot): Promise<void> {
-    const { asking, outside } = this.#ports
+    const { remoteClient, environment } = this.#ports
     const { at, seek } = snapshot.nextRead()
     const position = this.#positions[at] as Position
     const { group, point } = position
     // The snapshot would discard changes to the rows of this batch if they arrived before it.
     position.follower = undefined
     const request = seekRequest(this.#range.type, { ...seek, index: undefined }, point)
-    const page = await asking.round(group, request, { isGood: ({ isOrdered }) => isOrdered === true })
-    const changes = page && (await changesSince(asking, group, this.#range, point, page.member))
+    const page = await remoteClient.round(group, request, { isGood: ({ isOrdered }) => isOrdered === true })
+    const changes = page && (await changesSince(remoteClient, group, this.#range, point, page.member))
     if (!this.#isCurrent(position)) return
     const isUsable = page?.isOrdered && changes?.status === 'ok' && changes.member === page.member
     if (isUsable) snapshot.addBatch(at, page.items as readonly Entry[], page.more)
     // 0.2.0 cannot seek, but sends a whole snapshot.
     this.#take(position, page && !page.isOrdered ? { status: 'forgotten' } : changes)
     void this.#follow(position)
-    if (!isUsable) await outside.sleep(pauseMs)
+    if (!isUsable) await environment.sleep(pauseMs)
   }
 
   async #until<Result>(round: (turn: number) => Promise<Result | undefined>): Promise<Result | undefined> {
     for (let turn = 0; ; turn++) {
       const result = await round(turn)
       if (result !== undefined || this.#backlog.isClosed) return result
-      await this.#ports.outside.sleep(pauseMs)
+      await this.#ports.environment.sleep(pauseMs)
     }
   }
 
@@ -160,24 +160,29 @@ export class Merge {
   }
 
   async #follow(position: Position): Promise<void> {
-    const { outside } = this.#ports
+    const { environment } = this.#ports
     const goesOn = (): boolean => position.follower === goesOn && this.#isCurrent(position)
     position.follower = goesOn
     // A member that tells nothing may be cut off from the others.
     for (let turn = 0; goesOn(); ) {
-      const askedAt = outside.nowMs()
-      const told = await this.#changes(position.group, { ...position, history: undefined }, mostWaitMs, turn)
+      const askedAt = environment.nowMs()
+      const told = await this.#changes(
+        position.group,
+        { ...position, history: undefined },
+        maxQueryWaitMs,
+        turn,
+      )
       if (!goesOn()) return
       this.#take(position, told)
       turn = told?.status === 'ok' && told.items.length > 0 ? 0 : 1
-      if (turn > 0 && outside.nowMs() < askedAt + pauseMs) await outside.sleep(pauseMs)
+      if (turn > 0 && environment.nowMs() < askedAt + pauseMs) await environment.sleep(pauseMs)
     }
   }
 
   #changes(group: Group, { point, history }: LogPosition, waitMs: number, turn: number) {
     const question = { type: 'changes', range: this.#range, after: { point, history }, waitMs } as const
     // A member that has just started remembers nothing.
-    return this.#ports.asking.round(group, question, { turn, isGood: ({ status }) => status === 'ok' })
+    return this.#ports.remoteClient.round(group, question, { turn, isGood: ({ status }) => status === 'ok' })
   }
 
   #take(position: Position, told: Changes | undefined): void {

@@ -40,7 +40,7 @@ describe.each([
     deploy({ replicas }, async deployment => {
       const [member, writer] = deployment.members
       await open(writer, keys)
-      await deployment.outside.sleep(300)
+      await deployment.environment.sleep(300)
       await program(isClient ? deployment.connect() : member, writer, deployment)
     })
 
@@ -63,13 +63,13 @@ describe.each([
     }))
 
   test('[AP105] [AP107] completes a consistent snapshot while more commits pass than are retained', () =>
-    run(async (app, writer, { outside }) => {
+    run(async (app, writer, { environment }) => {
       Object.assign(mostKept, { changes: 10 })
       let commits = 0
       let isWriting = true
       const write = async (): Promise<void> => {
         for (; isWriting; commits++) {
-          const key = (): string => `${tenants[commits % 3]}${1_000 + Math.floor(25 * outside.random())}`
+          const key = (): string => `${tenants[commits % 3]}${1_000 + Math.floor(25 * environment.random())}`
           await transfer(writer, key(), key())
         }
       }
@@ -79,7 +79,7 @@ describe.each([
         expect(update.isSnapshot).toBe(view.size === 0)
         apply(view, update)
         if (!update.isPartial) break
-        for (const end = commits + 18; commits < end; ) await outside.sleep(10)
+        for (const end = commits + 18; commits < end; ) await environment.sleep(10)
       }
       isWriting = false
       await writing
@@ -87,13 +87,13 @@ describe.each([
     }))
 
   test('[AP106] resumes after each part, on another process', () =>
-    run(async (app, writer, { outside }) => {
+    run(async (app, writer, { environment }) => {
       const view: View = new Map()
       const first = await next(app.watch(Account, ''))
       apply(view, first)
       for (let update = first, at = 0; update.isPartial; at++) {
         await transfer(writer, keys[at] as string, keys.at(-1 - at) as string)
-        await outside.sleep(300)
+        await environment.sleep(300)
         update = await next((at % 2 ? app : writer).watch(Account, '', { after: update.cursor }))
         expect(update.isSnapshot).toBe(false)
         apply(view, update)
@@ -104,13 +104,13 @@ describe.each([
     }))
 
   test('[AP107] starts again if the changed states exceed their limit', () =>
-    run(async (app, writer, { outside }) => {
+    run(async (app, writer, { environment }) => {
       Object.assign(mostKept, { bytes: 5_000 })
       const updates = app.watch(Account, '')
       await next(updates)
       for (const key of keys.slice(0, 3)) {
         await open(writer, [key], 'x'.repeat(3_000))
-        await outside.sleep(200)
+        await environment.sleep(200)
       }
       expect(await next(updates)).toMatchObject({ isSnapshot: true, isPartial: true })
     }))

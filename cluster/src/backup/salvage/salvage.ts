@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { dataGroups, quorumReplicaType, type ShardMap, storedReplica } from '@synod/actors'
 import type { Identity } from '@synod/runtime/host'
-import { actorId, type NodeId, newestLevel } from '@synod/runtime/protocol'
-import { keptMap, type Learned } from '../../config/stored-layout.ts'
+import { actorId, type NodeId, newestClusterVersion } from '@synod/runtime/protocol'
+import { readLayout, type StoredFacts } from '../../config/stored-layout.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { type BackupFrame, backupFormat, encodeFrame, guardFrames, type Salvage } from '../format.ts'
 import { Scratch } from '../scratch.ts'
@@ -45,7 +45,7 @@ function salvageFolder(folder: string, model: KeyspaceModel | undefined, isStore
     return { ...found, pieces: pieces(frames) }
   } catch (error) {
     stopped?.close()
-    const isOfLaterRelease = (kept.written ?? 0) > newestLevel
+    const isOfLaterRelease = (kept.written ?? 0) > newestClusterVersion
     if (!isStoreDamaged && !isOfLaterRelease && isStoreDamage(error))
       return salvageFolder(folder, model, true)
     throw scratch.explain(error)
@@ -55,7 +55,7 @@ function salvageFolder(folder: string, model: KeyspaceModel | undefined, isStore
 function contentsOf(
   folder: string,
   stopped: StoppedNode,
-  { present: latest, timeline, ...first }: ShardMap & Learned,
+  { present: latest, timeline, ...first }: ShardMap & StoredFacts,
   model: KeyspaceModel | undefined,
 ): Omit<Salvaged, 'pieces'> & { readonly frames: Iterable<BackupFrame> } {
   const map = latest ?? first
@@ -126,7 +126,7 @@ function contentsOf(
       ...(timeline && { timeline }),
     }
     // [BU72] An earlier release would restore it without a warning.
-    yield* guardFrames(damage.length > 0 || level === undefined ? newestLevel : level)
+    yield* guardFrames(damage.length > 0 || level === undefined ? newestClusterVersion : level)
     for (const { copy, values } of copies) {
       const { group, position } = copy
       yield { type: 'group', group, ...position, cut: position.slot + values.length }
@@ -157,8 +157,8 @@ function guessedIdentity(folder: string, map: ShardMap): Identity {
   return { node, cluster: 'app' in map.keyspaces ? 'app' : 'synod', incarnation: '', amnesiac: false }
 }
 
-function mapIn(folder: string): ShardMap & Learned {
-  const map = keptMap(folder)
+function mapIn(folder: string): ShardMap & StoredFacts {
+  const map = readLayout(folder)
   if (map !== undefined) return map
   if (existsSync(join(folder, 'node.db')))
     throw new Failure(

@@ -1,6 +1,6 @@
 /** [BU7] Scheduled backups: runs the tasks that `schedule.ts` selects, and reports their status. */
 
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 import type { BackupSettings } from '../../config/config.ts'
 import { Failure } from '../../process/failure.ts'
 import { DiskShortage } from '../disk-space.ts'

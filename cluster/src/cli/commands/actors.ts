@@ -5,20 +5,20 @@ import { suggestion } from '../../config/suggestions.ts'
 import type { ActorRow } from '../../node/admin/purposes.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { table } from '../output.ts'
-import { type LookOptions, look } from '../query-command.ts'
+import { type QueryCommandOptions, queryCommand } from '../query-command.ts'
 
-interface Options extends LookOptions {
+interface Options extends QueryCommandOptions {
   readonly node?: string
   readonly type?: string
 }
 
-export const actors = look<Options, readonly NodeAnswer<readonly ActorRow[]>[]>({
+export const actors = queryCommand<Options, readonly NodeAnswer<readonly ActorRow[]>[]>({
   examples: ['actors', 'actors --type learner', 'actors --node n2 --json'],
   define: command =>
     command
       .option('--node <node>', 'only actors on this node')
       .option('--type <type>', 'only actors of this type'),
-  async see(found, { node, type }) {
+  async fetch(found, { node, type }) {
     const nodes = node === undefined ? found.nodes : [nodeNamed(found, node)]
     const told = await askAll<readonly ActorRow[]>({ ...found, nodes }, '/actors')
     if (type === undefined) return told

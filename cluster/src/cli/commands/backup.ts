@@ -3,11 +3,11 @@ import { resolve } from 'node:path'
 import { fetchBackup } from '../../admin-client/fetch-backup.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
 import type { Written } from '../../backup/file.ts'
-import { momentText } from '../../backup/time-format.ts'
+import { formatTimestamp } from '../../backup/time-format.ts'
 import { clusterLine } from '../../config/command.ts'
 import { exitCode, Failure, systemProblem } from '../../process/failure.ts'
 import { duration } from '../../text/format.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { interruptible, isStdout, writeToStdout } from '../data-output.ts'
 import { print, printError, printJson } from '../output.ts'
 
@@ -18,7 +18,7 @@ interface Options extends WhereOptions {
   readonly json?: true
 }
 
-export const backup: Verb = {
+export const backup: CommandDefinition = {
   examples: ['backup shop.synod', 'backup --list /backups', 'backup --from .synod/n3 last.synod'],
   define(command) {
     command.argument(
@@ -84,7 +84,7 @@ async function fromFolder({ file, write, report }: Target, folder: string, { jso
   const { lastMs, pieces, ...salvage } = salvaged(folder, applicationModel)
   const { bytes } = await write(pieces)
   if (json === true) return report(JSON.stringify({ file, bytes, lastMs, ...salvage }))
-  const until = lastMs === 0 ? '' : ` (last log entry: ${momentText(lastMs)})`
+  const until = lastMs === 0 ? '' : ` (last log entry: ${formatTimestamp(lastMs)})`
   report(`${file} has the data that ${salvage.node} stored${until}: ${(bytes / 1e6).toFixed(1)} MB`)
   for (const warning of salvageWarnings({ salvage })) report(`warning: ${warning}`)
 }
@@ -106,7 +106,7 @@ async function targetOf(name: string): Promise<Target> {
 }
 
 async function list(path: string, { json, timeline }: Options): Promise<void> {
-  const { byHistory, catalogOf, listed } = await import('../../backup/catalog.ts')
+  const { byHistory, catalogOf, formatRanges } = await import('../../backup/catalog.ts')
   const { ranges, errors, warnings } = await catalogOf(path, timeline)
   if (json === true) printJson(ranges)
   else if (ranges.length > 0) {
@@ -114,8 +114,10 @@ async function list(path: string, { json, timeline }: Options): Promise<void> {
     const selected = timeline === undefined ? [] : ['--timeline', timeline]
     // Only the operator knows whether the newest timeline is a recovery or a drill.
     const flags =
-      byHistory(ranges).length > 1 ? ['--timeline', 'NAME_OR_ID'] : [...selected, '--at', momentText(lastMs)]
-    print(`${listed(ranges)}\n`)
+      byHistory(ranges).length > 1
+        ? ['--timeline', 'NAME_OR_ID']
+        : [...selected, '--at', formatTimestamp(lastMs)]
+    print(`${formatRanges(ranges)}\n`)
     print(`Verify one   ${clusterLine('verify', path, ...flags)}`)
     print(`Restore one  ${clusterLine('start', '--restore', path, ...flags, '--data', 'restored')}`)
     print(configHint)

@@ -10,9 +10,9 @@ import type { Balance, BalanceOrder } from '../../node/shards/balance.ts'
 import { Failure } from '../../process/failure.ts'
 import { listed, size } from '../../text/format.ts'
 import { print, table } from '../output.ts'
-import { type LookOptions, look } from '../query-command.ts'
+import { type QueryCommandOptions, queryCommand } from '../query-command.ts'
 
-type Options = LookOptions & Partial<Record<BalanceOrder['mode'], true>>
+type Options = QueryCommandOptions & Partial<Record<BalanceOrder['mode'], true>>
 
 const modes = {
   now: 'rebalance immediately, even with little load or data',
@@ -23,7 +23,7 @@ const lookMs = 250
 /** The balancer waits for nodes that are away. */
 const patienceMs = 120_000
 
-export const balance = look<Options, Balance>({
+export const balance = queryCommand<Options, Balance>({
   examples: ['balance', 'balance --now', 'balance --off'],
   define(command) {
     for (const [mode, meaning] of Object.entries(modes))
@@ -31,7 +31,7 @@ export const balance = look<Options, Balance>({
         new Option(`--${mode}`, meaning).conflicts(Object.keys(modes).filter(other => other !== mode)),
       )
   },
-  async see(found, options) {
+  async fetch(found, options) {
     const mode = (['now', 'off', 'on'] as const).find(one => options[one])
     if (mode !== undefined) await orderAny(found, '/balance', { mode } satisfies BalanceOrder)
     if (mode === 'now') await follow(found, options.json === true ? () => undefined : print)

@@ -9,10 +9,10 @@ import { loadTls } from '../../config/tls-files.ts'
 import type { DashboardSettings } from '../../launcher/dashboard-settings.ts'
 import { dashboardFolder } from '../../launcher/data/data-folder.ts'
 import { tryPort } from '../../launcher/port.ts'
-import { refuseOpenDoor } from '../../node/http/auth/listen-check.ts'
+import { checkListenAddress } from '../../node/http/auth/listen-check.ts'
 import { writableFolder } from '../../process/failure.ts'
 import { within, withToken } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print } from '../output.ts'
 import { serveDashboard } from '../serve-dashboard.ts'
 import { type TlsOptions, tlsOptions, tlsSettingsOf } from '../tls-options.ts'
@@ -32,7 +32,7 @@ interface Options extends TlsOptions {
   readonly jaeger?: string
 }
 
-export const dashboard: Verb = {
+export const dashboard: CommandDefinition = {
   examples: ['dashboard --nodes 10.0.0.1:8001,10.0.0.2:8001 --secret-file secret'],
   define(command) {
     command
@@ -62,7 +62,7 @@ const nodesOf = (text: string, preferTls: boolean): DashboardSettings['nodes'] =
 async function act(options: Options, remedy: string): Promise<void> {
   const { host, otlpPort } = options
   const settings = settingsOf(options)
-  if (!settings.requireToken) refuseOpenDoor(host, settings.tokenFile, remedy)
+  if (!settings.requireToken) checkListenAddress(host, settings.tokenFile, remedy)
   writableFolder(options.data)
   if (otlpPort !== undefined) await tryPort(host, otlpPort, '--otlp-port')
   await serveDashboard({

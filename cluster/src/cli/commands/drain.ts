@@ -7,7 +7,7 @@ import { findCluster, type WhereOptions, whereOptions } from '../../admin-client
 import { followPlan, tellingSteps } from '../../admin-client/follow-plan.ts'
 import type { NodeOrder } from '../../node/members/nodes.ts'
 import { listed } from '../../text/format.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printJson } from '../output.ts'
 
 interface Options extends WhereOptions {
@@ -15,7 +15,7 @@ interface Options extends WhereOptions {
   readonly json?: true
 }
 
-export const drain: Verb = {
+export const drain: CommandDefinition = {
   examples: ['drain n2', 'drain n2 --back'],
   define(command) {
     command.argument('<node>', 'node to decommission')

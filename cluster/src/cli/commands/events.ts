@@ -1,7 +1,7 @@
 /** `cluster events`: the story of the cluster, from the tapes of its nodes and of the launcher. */
 import type { Block } from '@synod/runtime/host'
 import { nodeNamed } from '../../admin-client/ask-nodes.ts'
-import { fetchTapes, newestBlocks } from '../../admin-client/event-logs.ts'
+import { fetchEventLogs, newestBlocks } from '../../admin-client/event-logs.ts'
 import {
   type FoundCluster,
   findCluster,
@@ -10,9 +10,9 @@ import {
 } from '../../admin-client/find-cluster.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { type ClusterEvent, clusterEvents } from '../../recording/event-log/events.ts'
-import { tapeNotes } from '../../recording/event-log/notes.ts'
+import { eventLogNotes } from '../../recording/event-log/notes.ts'
 import { past, within } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { colour, print, printable, printJson, timeOfDay } from '../output.ts'
 
 interface Options extends WhereOptions {
@@ -31,7 +31,7 @@ const contextMs = 60_000
 const firstLooks = [600_000, 7_200_000]
 const mostEvents = 1000
 
-export const events: Verb = {
+export const events: CommandDefinition = {
   examples: [
     'events',
     'events --follow',
@@ -68,7 +68,7 @@ async function act(options: Options): Promise<void> {
 async function showFile(file: string, options: Options): Promise<void> {
   if (options.follow === true) throw new Failure('--follow cannot be used with --file', exitCode.usage)
   const { savedBlocks } = await import('../../admin-client/recorded-file.ts')
-  const events = clusterEvents(tapeNotes(savedBlocks(file)))
+  const events = clusterEvents(eventLogNotes(savedBlocks(file)))
   const fromMs = options.last === undefined ? 0 : (events.at(-1)?.atMs ?? 0) - options.last
   show(select(events, options, fromMs).slice(-options.limit), options)
 }
@@ -80,8 +80,8 @@ async function follow(first: FoundCluster, options: Options, told: Set<string>):
     await new Promise(resolve => setTimeout(resolve, pollMs))
     found = await findAgain(found, options)
     const nowMs = Date.now()
-    blocks = newestBlocks([...blocks, ...(await fetchTapes(found, nowMs - contextMs))], nowMs - contextMs)
-    const news = select(clusterEvents(tapeNotes(blocks)), options, nowMs - contextMs / 2)
+    blocks = newestBlocks([...blocks, ...(await fetchEventLogs(found, nowMs - contextMs))], nowMs - contextMs)
+    const news = select(clusterEvents(eventLogNotes(blocks)), options, nowMs - contextMs / 2)
     const settled = news.filter(({ id, atMs }) => atMs < nowMs - settleMs && !told.has(id))
     for (const { id } of settled) told.add(id)
     show(settled, options)
@@ -110,7 +110,7 @@ async function newest(found: FoundCluster, options: Options): Promise<ClusterEve
 }
 
 async function story(found: FoundCluster, options: Options, fromMs: number): Promise<ClusterEvent[]> {
-  const notes = tapeNotes(await fetchTapes(found, fromMs - contextMs))
+  const notes = eventLogNotes(await fetchEventLogs(found, fromMs - contextMs))
   return select(clusterEvents(notes), options, fromMs)
 }
 

@@ -4,11 +4,11 @@ import { resolve } from 'node:path'
 import { fetchBackup } from '../../admin-client/fetch-backup.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
 import { atHelp } from '../../admin-client/paths.ts'
-import { momentText } from '../../backup/time-format.ts'
+import { formatTimestamp } from '../../backup/time-format.ts'
 import type { ExportLine, ExportSummary } from '../../export/ndjson.ts'
 import { exitCode, Failure, systemProblem } from '../../process/failure.ts'
 import { moment } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { interruptible, isStdout, writeToStdout } from '../data-output.ts'
 import { print, printError } from '../output.ts'
 
@@ -19,7 +19,7 @@ interface Options extends WhereOptions {
   readonly timeline?: string
 }
 
-export const exportData: Verb = {
+export const exportData: CommandDefinition = {
   examples: ['export --output shop.ndjson', 'export --keyspace orders,payment', 'export /backups --at 10:01'],
   define(command) {
     command.argument(
@@ -49,7 +49,7 @@ async function act(backup: string | undefined, options: Options): Promise<void> 
   for (const warning of header.warnings) printError(`warning: ${warning}`)
   if (isStdout(output)) return
   const count = `${rows} ${rows === 1 ? 'row' : 'rows'}`
-  print(`exported ${count} to ${resolve(output)}, as of ${momentText(Date.parse(header.at))}`)
+  print(`exported ${count} to ${resolve(output)}, as of ${formatTimestamp(Date.parse(header.at))}`)
 }
 
 function checkSource(backup: string | undefined, { at, timeline, url, data }: Options): void {
@@ -67,7 +67,7 @@ function checkSource(backup: string | undefined, { at, timeline, url, data }: Op
 }
 
 async function* read(backup: string | undefined, options: Options): AsyncGenerator<ExportLine> {
-  const { copiesIn } = await import('../../backup/group-states.ts')
+  const { loadGroupStates } = await import('../../backup/group-states.ts')
   const { readBackup } = await import('../../backup/file.ts')
   const { readFrames } = await import('../../backup/format.ts')
   const { Scratch } = await import('../../backup/scratch.ts')
@@ -79,7 +79,7 @@ async function* read(backup: string | undefined, options: Options): AsyncGenerat
     const copies =
       file ??
       (await fetchBackup(await findCluster(options), 'export', pieces =>
-        copiesIn(readFrames('the snapshot', pieces), { scratch }),
+        loadGroupStates(readFrames('the snapshot', pieces), { scratch }),
       ))
     yield* exportLines(copies, { keyspaces: options.keyspace, warnings: file?.warnings ?? [] })
   } catch (cause) {

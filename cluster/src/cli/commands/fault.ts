@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander'
 import { handledTypeNames, messageTypeNames, unfitType } from '../../node/admin/message-type.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { fraction, wholeNumber, within } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { addFault as add, addOther, type Options } from './fault-command.ts'
 
 interface MessageOptions extends Options {
@@ -17,7 +17,7 @@ interface MessageOptions extends Options {
   readonly seed?: number
 }
 
-export const fault: Verb = {
+export const fault: CommandDefinition = {
   examples: [
     'fault kill n2',
     'fault restart n2',

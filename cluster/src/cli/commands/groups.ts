@@ -7,7 +7,7 @@ import type { Overview } from '../../overview/overview.ts'
 import { readReplicaLags } from '../../overview/read-replicas.ts'
 import { isView, termLabel } from '../../recording/event-log/term-label.ts'
 import { table } from '../output.ts'
-import { look } from '../query-command.ts'
+import { queryCommand } from '../query-command.ts'
 import { replicaSetTable, replicasOn } from '../replica-sets.ts'
 
 interface Group {
@@ -25,9 +25,9 @@ interface Seen {
   readonly overview: Overview
 }
 
-export const groups = look<object, Seen>({
+export const groups = queryCommand<object, Seen>({
   examples: ['groups', 'groups --json'],
-  async see(found) {
+  async fetch(found) {
     const [nodes, overview] = await Promise.all([
       askAll<readonly GroupRow[]>(found, '/groups'),
       overviewOf(found),

@@ -1,16 +1,16 @@
 /** All commands, in the order of the help. The summaries are here, so that only the command that runs is loaded. */
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 
 export const chapters = ['Administration', 'Monitoring', 'Applications and data', 'Testing'] as const
 
-export interface ListedVerb {
+export interface ListedCommand {
   readonly name: string
   readonly chapter: (typeof chapters)[number]
   readonly summary: string
-  load(): Promise<Verb>
+  load(): Promise<CommandDefinition>
 }
 
-export const verbs: readonly ListedVerb[] = [
+export const commands: readonly ListedCommand[] = [
   {
     name: 'start',
     chapter: 'Administration',

@@ -4,13 +4,13 @@ import { askOne, refuseUnknownGroup } from '../../admin-client/ask-nodes.ts'
 import type { FoundCluster } from '../../admin-client/find-cluster.ts'
 import { suggestion } from '../../config/suggestions.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
-import { look } from '../query-command.ts'
+import { queryCommand } from '../query-command.ts'
 import { refuseUnknownType } from './actors.ts'
 
-export const inspect = look<object, unknown>({
+export const inspect = queryCommand<object, unknown>({
   examples: ['inspect n2/acceptor/stock.0', 'inspect n1/session/main'],
   define: command => command.argument('<actor>', 'actor address (node/type/name), as listed by `actors`'),
-  async see(found, _options, [actor = '']) {
+  async fetch(found, _options, [actor = '']) {
     const [node, type, ...name] = actor.split('/')
     if (node === undefined || type === undefined || name.length === 0) {
       throw new Failure(`${actor} is not node/type/name, for example n2/acceptor/stock.0`, exitCode.usage)

@@ -3,7 +3,7 @@ import { findCluster, type WhereOptions, whereOptions } from '../../admin-client
 import { followPlan, tellingSteps } from '../../admin-client/follow-plan.ts'
 import { howToStart, joinNode, requireReadReplicas, whenCaughtUp } from '../../admin-client/join-node.ts'
 import { Failure } from '../../process/failure.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printJson } from '../output.ts'
 
 interface Options extends WhereOptions {
@@ -11,7 +11,7 @@ interface Options extends WhereOptions {
   readonly json?: true
 }
 
-export const join: Verb = {
+export const join: CommandDefinition = {
   examples: ['join', 'join --read-replica', 'join --data .synod'],
   define(command) {
     whereOptions(command)

@@ -5,7 +5,7 @@ import { askAny, orderAny } from '../../admin-client/ask-nodes.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
 import { keyspacesOf, settingsOf } from '../../config/stored-layout.ts'
 import type { KeyspaceEnd, KeyspaceNow, KeyspaceOrder } from '../../node/keyspaces/keyspaces.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printJson, table } from '../output.ts'
 
 interface Options extends WhereOptions {
@@ -14,7 +14,7 @@ interface Options extends WhereOptions {
   readonly json?: true
 }
 
-export const keyspace: Verb = {
+export const keyspace: CommandDefinition = {
   examples: [
     'keyspace add carts',
     'keyspace add carts --groups orders',

@@ -6,7 +6,7 @@ import { clusterLine } from '../../config/command.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { jsonArgument, requireUtf8Argument } from '../../process/text-input.ts'
 import { wholeNumber, within } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printJson, shellWord, table } from '../output.ts'
 
 interface Options extends WhereOptions {
@@ -24,7 +24,7 @@ const maxAgeOption = [
   within(0, Number.MAX_SAFE_INTEGER),
 ] as const
 
-export const kv: Verb = {
+export const kv: CommandDefinition = {
   examples: [
     'kv put greeting \'"hello"\'',
     'kv get greeting',

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { closeSync, constants, copyFileSync, openSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 import { clusterLine } from '../../config/command.ts'
 import { suggestion } from '../../config/suggestions.ts'
 import type { Lesson, Protocol } from '../../lab/lesson.ts'
@@ -13,7 +13,7 @@ import { sentenceOf, stepsText } from '../../lab/step-text.ts'
 import { columnsOf, type Row, rowOf } from '../../lab/table.ts'
 import { type Harm, passes, Unfit } from '../../lab/verdict.ts'
 import { codeOf, exitCode, Failure } from '../../process/failure.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { colour, endProgress, print, printJson, progress, table } from '../output.ts'
 
 interface Options {
@@ -26,7 +26,7 @@ interface Options {
 const root = fileURLToPath(new URL('../../../..', import.meta.url))
 const pageProgram = fileURLToPath(new URL('../../../../dashboard/server/pages/save-lab.ts', import.meta.url))
 
-export const lab: Verb = {
+export const lab: CommandDefinition = {
   examples: [
     'lab',
     'lab commit',

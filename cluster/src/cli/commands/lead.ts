@@ -8,13 +8,13 @@ import {
   type WhereOptions,
   whereOptions,
 } from '../../admin-client/find-cluster.ts'
-import type { Lead, LeadOrder } from '../../node/admin/leadership.ts'
+import type { LeadershipRequest, LeadershipResult } from '../../node/admin/leadership.ts'
 import { Failure } from '../../process/failure.ts'
 import { termLabel } from '../../recording/event-log/term-label.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printJson } from '../output.ts'
 
-export const lead: Verb = {
+export const lead: CommandDefinition = {
   examples: ['lead orders.0 n2', 'lead directory n1 --json'],
   define(command) {
     command
@@ -28,14 +28,17 @@ export const lead: Verb = {
   },
 }
 
-async function move(order: LeadOrder, options: WhereOptions & { readonly json?: true }): Promise<void> {
+async function move(
+  order: LeadershipRequest,
+  options: WhereOptions & { readonly json?: true },
+): Promise<void> {
   const found = await findCluster(options)
   const { id, url } = nodeNamed(found, order.node)
   const state = (await stoppedNodes(found)).get(id)
   if (state !== undefined) throw new Failure(`${id} is ${state} and cannot lead`)
   const path = `${url}/admin/leads`
   const answer = await request(path, { method: 'POST', body: order, token: found.token })
-  const { group, node, ballot } = (await answerOf(answer, path)) as Lead
+  const { group, node, ballot } = (await answerOf(answer, path)) as LeadershipResult
   if (options.json === true) printJson({ group, node, ballot })
   else print(`${node} leads ${group}, ${termLabel(ballot)}`)
 }

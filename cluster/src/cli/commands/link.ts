@@ -10,9 +10,9 @@ import { baseUrl } from '../../launcher/addresses.ts'
 import type { DashboardSettings } from '../../launcher/dashboard-settings.ts'
 import { dashboardFile } from '../../launcher/data/data-folder.ts'
 import { adminToken } from '../../node/http/auth/access.ts'
-import { lifeMs, linkTo, type Role, roles } from '../../node/http/auth/signed-sessions.ts'
+import { loginLink, type Role, roles, sessionLifetimeMs } from '../../node/http/auth/signed-sessions.ts'
 import { codeOf, exitCode, Failure } from '../../process/failure.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print } from '../output.ts'
 
 export interface TokenOptions {
@@ -32,7 +32,7 @@ const may: Readonly<Record<Role, string>> = {
 const roleHelp =
   'viewer: read-only administration, but can download backups and write through the data API; operator: full access'
 
-export const link: Verb = {
+export const link: CommandDefinition = {
   examples: ['link', 'link --role viewer', 'link --address https://synod.example.org'],
   define(command) {
     tokenOptions(command)
@@ -53,8 +53,8 @@ function act({ address, ...options }: Options): void {
   const base = address === undefined ? baseOf(options) : urlOf(address)
   // Whoever runs this on the machine of the cluster may do everything anyway.
   const role = options.role ?? (isLoopback(new URL(base).hostname) ? 'operator' : 'viewer')
-  print(linkTo(base, tokenFor(options), role))
-  const [minutes, days] = [lifeMs.link / 60_000, lifeMs.cookie / 86_400_000]
+  print(loginLink(base, tokenFor(options), role))
+  const [minutes, days] = [sessionLifetimeMs.link / 60_000, sessionLifetimeMs.cookie / 86_400_000]
   print(`This link expires in ${minutes} minutes. It grants ${may[role]} for ${days} days.`)
 }
 

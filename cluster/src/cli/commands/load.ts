@@ -1,6 +1,6 @@
 /** `cluster load`: runs simulated users on a cluster, and reports their results. */
 import { resolve } from 'node:path'
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 import {
   dataFolder,
   findCluster,
@@ -23,7 +23,7 @@ import { usualReads } from '../../workloads/presence.ts'
 import { type Report, reportOf, saveReport, stretchLine, summaryLines } from '../../workloads/report.ts'
 import { type WorkloadKind, workloads } from '../../workloads/workloads.ts'
 import { fraction, within } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { endProgress, print, printJson, progress } from '../output.ts'
 import { whenStuck } from '../stuck.ts'
 
@@ -48,7 +48,7 @@ const mostOrdersByDefault = 100_000
 
 const usual = 'shop'
 
-export const load: Verb = {
+export const load: CommandDefinition = {
   examples: [
     'load --users 200 --seconds 30',
     'load hot',

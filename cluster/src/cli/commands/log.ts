@@ -5,9 +5,9 @@ import type { FoundCluster } from '../../admin-client/find-cluster.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { within } from '../arguments.ts'
 import { colour } from '../output.ts'
-import { type LookOptions, look } from '../query-command.ts'
+import { type QueryCommandOptions, queryCommand } from '../query-command.ts'
 
-interface Options extends LookOptions {
+interface Options extends QueryCommandOptions {
   readonly from?: number
   readonly to?: number
   readonly limit?: number
@@ -17,7 +17,7 @@ interface Options extends LookOptions {
 /** The largest number of slots in one answer of a node. */
 const mostSlots = 1000
 
-export const log = look<Options, GroupLog>({
+export const log = queryCommand<Options, GroupLog>({
   examples: ['log kv.0', 'log orders.0 --from 100 --to 120', 'log directory --node n3 --json'],
   define: command =>
     command
@@ -26,7 +26,7 @@ export const log = look<Options, GroupLog>({
       .option('--to <slot>', 'last slot', within(1, Number.MAX_SAFE_INTEGER))
       .option('--limit <n>', 'number of most recent slots to show (default: 20)', within(1, mostSlots))
       .option('--node <node>', 'read from the replica on this node'),
-  async see(found, { from, to, limit, node }, [group = '']) {
+  async fetch(found, { from, to, limit, node }, [group = '']) {
     if (from !== undefined && to !== undefined && from > to)
       throw new Failure(`--from ${from} is after --to ${to}`, exitCode.usage)
     if (node !== undefined) nodeNamed(found, node)

@@ -2,16 +2,16 @@
 import { moveShard } from '../../admin-client/move-shard.ts'
 import { listed, size } from '../../text/format.ts'
 import { endProgress, progress } from '../output.ts'
-import { look } from '../query-command.ts'
+import { queryCommand } from '../query-command.ts'
 
-export const move = look({
+export const move = queryCommand({
   examples: ['move kv.2 new', 'move kv.2 kv.0', 'move orders.0 orders.2 --json'],
   define(command) {
     command
       .argument('<shard>', 'shard name, as listed by `shards`')
       .argument('<group>', 'target group; `new` creates one on the nodes with the fewest groups')
   },
-  see: (found, _, [shard = '', group = '']) =>
+  fetch: (found, _, [shard = '', group = '']) =>
     moveShard(found, { shard, group }, progress).finally(endProgress),
   show: ({ shard, group, members, bytes }) =>
     `shard ${shard} is now in group ${group} on ${listed(members)}: ${size(bytes)} moved`,

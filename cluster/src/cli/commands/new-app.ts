@@ -7,7 +7,7 @@ import { isSystemEntry } from '@synod/runtime/private-files'
 import { Option } from 'commander'
 import { isInstalled, quoted } from '../../config/command.ts'
 import { exitCode, Failure, writableFolder } from '../../process/failure.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print } from '../output.ts'
 import { pack } from '../pack.ts'
 
@@ -43,7 +43,7 @@ const build = fileURLToPath(new URL('../../../packages/build.ts', import.meta.ur
 /** The root of the installed package. */
 const installed = fileURLToPath(new URL('../../../../../..', import.meta.url))
 
-export const newApp: Verb = {
+export const newApp: CommandDefinition = {
   examples: ['new-app my-app', 'new-app my-app --example delivery'],
   define(command) {
     command

@@ -4,7 +4,7 @@ import { atHelp, beginHelp, restored, restoreHelp, timelineHelp } from '../../ad
 import { runNode } from '../../node/process.ts'
 import { moment } from '../arguments.ts'
 import { outliveReader } from '../closed-pipe.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 
 interface Options {
   readonly config: string
@@ -14,7 +14,7 @@ interface Options {
   readonly timeline?: string
 }
 
-export const node: Verb = {
+export const node: CommandDefinition = {
   examples: ['node --config node.yaml'],
   define(command) {
     command

@@ -3,7 +3,7 @@ import type { LinkStatus } from '@synod/runtime/host'
 import { askAll, type NodeAnswer, problems } from '../../admin-client/ask-nodes.ts'
 import { duration } from '../../text/format.ts'
 import { table } from '../output.ts'
-import { look } from '../query-command.ts'
+import { queryCommand } from '../query-command.ts'
 
 interface NodeView {
   readonly ready: boolean
@@ -20,9 +20,9 @@ interface Seen {
   readonly links: NodeAnswer<readonly LinkStatus[]>
 }
 
-export const nodes = look<object, readonly Seen[]>({
+export const nodes = queryCommand<object, readonly Seen[]>({
   examples: ['nodes', 'nodes --json'],
-  async see(found) {
+  async fetch(found) {
     const [statuses, links] = await Promise.all([
       askAll<NodeView>(found, '/status'),
       askAll<readonly LinkStatus[]>(found, '/links'),

@@ -9,7 +9,7 @@ import { dashboardFolder } from '../../launcher/data/data-folder.ts'
 import { tryPort } from '../../launcher/port.ts'
 import { Failure } from '../../process/failure.ts'
 import { within } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print } from '../output.ts'
 import { serveDashboard } from '../serve-dashboard.ts'
 
@@ -21,7 +21,7 @@ const host = '127.0.0.1'
 /** A cluster on this machine may have the first ones. */
 const triedPorts = 50
 
-export const open: Verb = {
+export const open: CommandDefinition = {
   examples: ['open slow.rec', 'open seed-7.rec --port 9000'],
   define(command) {
     command

@@ -11,12 +11,12 @@ import {
 import { clusterLine } from '../../config/command.ts'
 import { duration } from '../../text/format.ts'
 import { orderSomething, type Post } from '../../workloads/order-something.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { colour, print, printJson } from '../output.ts'
 
 type Options = WhereOptions & { readonly json?: true }
 
-export const order: Verb = {
+export const order: CommandDefinition = {
   examples: ['order demo', 'order demo --json'],
   define(command) {
     const demo = command

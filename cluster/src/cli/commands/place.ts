@@ -3,10 +3,10 @@ import { orderAny } from '../../admin-client/ask-nodes.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
 import type { PlacedGroup, PlaceOrder } from '../../node/members/place.ts'
 import { listed } from '../../text/format.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printJson } from '../output.ts'
 
-export const place: Verb = {
+export const place: CommandDefinition = {
   examples: ['place orders.0 n1,n3,n5', 'place directory n2,n3,n4 --json'],
   define(command) {
     command

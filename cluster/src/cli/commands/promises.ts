@@ -1,9 +1,9 @@
 /** `cluster promises`: the guarantees of each replication protocol, and of transactions. */
-import { promises as promiseTable } from '../../config/guarantees.ts'
-import type { Verb } from '../command.ts'
+import { guarantees as promiseTable } from '../../config/guarantees.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printJson, table } from '../output.ts'
 
-export const promises: Verb = {
+export const promises: CommandDefinition = {
   examples: ['promises', 'promises --json'],
   define(command) {
     command.option('--json', 'print JSON').action(({ json }: { json?: true }) => {

@@ -6,14 +6,14 @@ import { findCluster, type WhereOptions, whereOptions } from '../../admin-client
 import { followPlan, tellingSteps } from '../../admin-client/follow-plan.ts'
 import type { NodeOrder } from '../../node/members/nodes.ts'
 import { listed } from '../../text/format.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printJson } from '../output.ts'
 
 interface Options extends WhereOptions {
   readonly json?: true
 }
 
-export const promote: Verb = {
+export const promote: CommandDefinition = {
   examples: ['promote n4'],
   define(command) {
     command.argument('<node>', 'read replica to promote')

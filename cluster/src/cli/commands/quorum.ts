@@ -14,7 +14,7 @@ import {
 import { percent, type Recommendation, recommend, shareOf } from '../../quorum-advisor/recommend.ts'
 import { usualReads } from '../../workloads/presence.ts'
 import { fraction, within } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { onEnd } from '../on-end.ts'
 import { type Column, colour, endProgress, print, printJson, progress, table } from '../output.ts'
 
@@ -30,7 +30,7 @@ interface Options {
 
 const quorumLimits = { users: 2_000, seconds: 60, port: 65_529 }
 
-export const quorum: Verb = {
+export const quorum: CommandDefinition = {
   examples: ['quorum', 'quorum --reads 0.5 --users 400', 'quorum --nodes 5 --save quorum.json'],
   define(command) {
     command

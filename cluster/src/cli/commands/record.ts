@@ -10,8 +10,8 @@ import {
 import { exitCode, Failure } from '../../process/failure.ts'
 import { duration } from '../../text/format.ts'
 import { past } from '../arguments.ts'
-import type { Verb } from '../command.ts'
-import { sayMissing } from '../format/request.ts'
+import type { CommandDefinition } from '../command.ts'
+import { warnMissing } from '../format/request.ts'
 import { print, printJson, timeOfDay } from '../output.ts'
 
 interface Options extends WhereOptions {
@@ -21,7 +21,7 @@ interface Options extends WhereOptions {
   readonly json?: true
 }
 
-export const record: Verb = {
+export const record: CommandDefinition = {
   examples: ['record slow.rec', 'record --last 5m --anonymous slow.rec', 'traces --file slow.rec'],
   define(command) {
     command.argument('<file>', 'output file; overwritten if it exists')
@@ -62,7 +62,7 @@ async function act(file: string, options: Options): Promise<void> {
   for (const [node, atMs] of Object.entries(shortened)) {
     print(`${node}: all messages since ${timeOfDay(atMs)}; before that, only retained request traces`)
   }
-  sayMissing(missing)
+  warnMissing(missing)
 }
 
 async function valuesSince(found: FoundCluster, fromMs: number): Promise<readonly Uint8Array[]> {
@@ -73,8 +73,8 @@ async function valuesSince(found: FoundCluster, fromMs: number): Promise<readonl
 }
 
 async function hidingNames(): Promise<(block: Uint8Array) => Uint8Array> {
-  const { renamed } = await import('@synod/runtime/recording')
+  const { anonymizeBlock } = await import('@synod/runtime/recording')
   const { Pseudonyms } = await import('../pseudonyms.ts')
   const names = new Pseudonyms()
-  return block => renamed(block, names)
+  return block => anonymizeBlock(block, names)
 }

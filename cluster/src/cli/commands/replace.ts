@@ -20,7 +20,7 @@ import type { NodeOrder } from '../../node/members/nodes.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { listed } from '../../text/format.ts'
 import { within } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printError, printJson } from '../output.ts'
 
 interface Options extends WhereOptions {
@@ -28,7 +28,7 @@ interface Options extends WhereOptions {
   readonly json?: true
 }
 
-export const replace: Verb = {
+export const replace: CommandDefinition = {
   examples: ['replace n2', 'replace n2 n4 --url http://10.0.0.1:8001 --secret-file secret'],
   define(command) {
     command

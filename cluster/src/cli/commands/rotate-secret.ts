@@ -4,7 +4,7 @@ import { dataHelp } from '../../admin-client/paths.ts'
 import { rotateSecret as rotate } from '../../admin-client/rotate-secret.ts'
 import { clusterLine } from '../../config/command.ts'
 import { within } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print } from '../output.ts'
 
 interface Options {
@@ -12,7 +12,7 @@ interface Options {
   readonly step?: number
 }
 
-export const rotateSecret: Verb = {
+export const rotateSecret: CommandDefinition = {
   examples: ['rotate-secret', 'rotate-secret --step 1'],
   define(command) {
     command

@@ -16,11 +16,11 @@ import {
 import { exitCode, Failure } from '../../process/failure.ts'
 import { duration } from '../../text/format.ts'
 import { within } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printable, printJson, shellWord, table } from '../output.ts'
-import type { LookOptions } from '../query-command.ts'
+import type { QueryCommandOptions } from '../query-command.ts'
 
-interface Options extends LookOptions, SagaQuery {
+interface Options extends QueryCommandOptions, SagaQuery {
   readonly reason?: string
 }
 type Action = (options: Options, id: SagaId) => Promise<void>
@@ -39,7 +39,7 @@ Exit codes:
 const maxValueLength = 200
 const stateLabels: Readonly<Record<string, string>> = { inDoubt: 'in doubt', timedOut: 'timed out' }
 
-export const saga: Verb = {
+export const saga: CommandDefinition = {
   examples: [
     'saga list --state parked --url 3001/_synod',
     'saga status orders order-7 --url 3001/_synod',

@@ -3,13 +3,13 @@ import type { Shard, ShardMap } from '@synod/actors'
 import { askAny } from '../../admin-client/ask-nodes.ts'
 import { position } from '../../text/format.ts'
 import { table } from '../output.ts'
-import { look } from '../query-command.ts'
+import { queryCommand } from '../query-command.ts'
 
 type Seen = ShardMap & { readonly source: 'directory' | 'configuration' }
 
-export const shards = look<object, Seen>({
+export const shards = queryCommand<object, Seen>({
   examples: ['shards', 'shards --json'],
-  see: found => askAny(found, '/map'),
+  fetch: found => askAny(found, '/map'),
   show(map) {
     const rows = [...shardsWithLog(map), ...shardsWithVotes(map)]
     const from =

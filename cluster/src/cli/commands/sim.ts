@@ -7,7 +7,7 @@ import { Option } from 'commander'
 import { suggestion } from '../../config/suggestions.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { within } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 
 const suites = fileURLToPath(new URL('../../../../test/simulation/run.ts', import.meta.url))
 const models = fileURLToPath(new URL('../../../../test/simulation/search.ts', import.meta.url))
@@ -55,7 +55,7 @@ interface Options {
   readonly states?: number
 }
 
-export const sim: Verb = {
+export const sim: CommandDefinition = {
   examples: [
     'sim --suite paxos --seeds 1000 --jobs 2',
     'sim --suite paxos --seed 8123 --trace trace.jsonl',

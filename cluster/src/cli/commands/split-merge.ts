@@ -1,40 +1,40 @@
 /** `cluster split` and `cluster merge` change the boundaries of shards. No row moves. */
 import { measuredWithinMs, orderAny } from '../../admin-client/ask-nodes.ts'
-import type { MergeOrder, NewBounds, SplitOrder } from '../../node/shards/split-merge.ts'
+import type { MergeRequest, SplitMergeResult, SplitRequest } from '../../node/shards/split-merge.ts'
 import { position } from '../../text/format.ts'
-import { type LookOptions, look } from '../query-command.ts'
+import { type QueryCommandOptions, queryCommand } from '../query-command.ts'
 
-export const split = look<LookOptions & { readonly at?: string }, NewBounds>({
+export const split = queryCommand<QueryCommandOptions & { readonly at?: string }, SplitMergeResult>({
   examples: ['split kv.2', 'split kv.0 --at 20261224~'],
   define(command) {
     command
       .argument('<shard>', 'shard name, as listed by `shards`')
       .option('--at <key>', 'first key of the new shard (default: the midpoint by data size)')
   },
-  see: (found, { at }, [shard = '']) =>
+  fetch: (found, { at }, [shard = '']) =>
     orderAny(
       found,
       '/split',
-      { shard, ...(at !== undefined && { at }) } satisfies SplitOrder,
+      { shard, ...(at !== undefined && { at }) } satisfies SplitRequest,
       'POST',
       measuredWithinMs,
     ),
   show,
 })
 
-export const merge = look<LookOptions, NewBounds>({
+export const merge = queryCommand<QueryCommandOptions, SplitMergeResult>({
   examples: ['merge kv.2 kv.3'],
   define(command) {
     command
       .argument('<shard>', 'shard name, as listed by `shards`')
       .argument('<neighbour>', 'adjacent shard in the same replication group')
   },
-  see: (found, _, [shard = '', other = '']) =>
-    orderAny(found, '/merge', { shard, with: other } satisfies MergeOrder),
+  fetch: (found, _, [shard = '', other = '']) =>
+    orderAny(found, '/merge', { shard, with: other } satisfies MergeRequest),
   show,
 })
 
-function show({ shards }: NewBounds): string {
+function show({ shards }: SplitMergeResult): string {
   const lines = shards.map(
     ({ shard, from, to, group }) =>
       `shard ${shard} covers ${position(from)} to ${position(to)}, in group ${group}`,

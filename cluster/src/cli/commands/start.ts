@@ -16,7 +16,7 @@ import {
   usualData,
 } from '../../admin-client/paths.ts'
 import type { Restore } from '../../backup/restore.ts'
-import { momentText } from '../../backup/time-format.ts'
+import { formatTimestamp } from '../../backup/time-format.ts'
 import { clusterLine, quoted } from '../../config/command.ts'
 import { type ClusterConfig, loadClusterConfig } from '../../config/config.ts'
 import { ConfigError } from '../../config/config-error.ts'
@@ -29,13 +29,13 @@ import type { FromDetached, ToDetached } from '../../launcher/main.ts'
 import { openOutput } from '../../launcher/output-file.ts'
 import type { RunningCluster } from '../../launcher/running.ts'
 import { endedEarly, runUntil, untilSignal } from '../../launcher/signals.ts'
-import { refuseOpenDoor } from '../../node/http/auth/listen-check.ts'
-import { linkTo } from '../../node/http/auth/signed-sessions.ts'
+import { checkListenAddress } from '../../node/http/auth/listen-check.ts'
+import { loginLink } from '../../node/http/auth/signed-sessions.ts'
 import { exitCode, Failure, writableFolder } from '../../process/failure.ts'
 import { duration } from '../../text/format.ts'
 import { moment, wholeNumber, withToken } from '../arguments.ts'
 import { outliveReader } from '../closed-pipe.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { colour, print, printError, printJson } from '../output.ts'
 import { type TlsOptions, tlsOptions, tlsSettingsOf } from '../tls-options.ts'
 
@@ -61,7 +61,7 @@ interface Options extends TlsOptions {
   readonly json?: true
 }
 
-export const start: Verb = {
+export const start: CommandDefinition = {
   examples: [
     'start',
     'start --nodes 5 --port 9000 --faults',
@@ -103,7 +103,7 @@ export const start: Verb = {
 async function act(options: Options, remedy: string): Promise<void> {
   const begun = performance.now()
   const config = configOf(options)
-  if (!config.requireToken) refuseOpenDoor(config.host, config.tokenFile, remedy)
+  if (!config.requireToken) checkListenAddress(config.host, config.tokenFile, remedy)
   const { json } = options
   const how: StartOptions = {
     fresh: options.fresh === true,
@@ -132,13 +132,13 @@ async function act(options: Options, remedy: string): Promise<void> {
 /** Says which moment it will be. */
 async function chosen(restore: Restore | undefined): Promise<Restore | undefined> {
   if (restore === undefined) return undefined
-  const { momentIn } = await import('../../backup/catalog.ts')
+  const { findRestorePoint } = await import('../../backup/catalog.ts')
   const { isStream } = await import('../../backup/file.ts')
   // A pipe can be read only once.
   if (await isStream(restore.path)) return restore
-  const { file, atMs, warnings } = await momentIn(restore.path, restore.atMs, restore.timeline)
+  const { file, atMs, warnings } = await findRestorePoint(restore.path, restore.atMs, restore.timeline)
   for (const warning of warnings) printError(`warning: ${warning}`)
-  printError(`restoring ${momentText(atMs)}, from ${file}`)
+  printError(`restoring ${formatTimestamp(atMs)}, from ${file}`)
   return { path: file, atMs }
 }
 
@@ -194,7 +194,7 @@ function lastSecuritySettings(data: string): { tls?: unknown; access?: { require
 }
 
 /** Lets a browser in to the dashboard. */
-const linkOf = ({ dashboard, adminToken }: RunningCluster) => linkTo(dashboard, adminToken, 'operator')
+const linkOf = ({ dashboard, adminToken }: RunningCluster) => loginLink(dashboard, adminToken, 'operator')
 
 function summary(running: RunningCluster) {
   const { dashboard, dashboardProblem, nodes, data, trouble, caFile } = running

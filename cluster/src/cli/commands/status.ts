@@ -8,21 +8,21 @@ import type { ClusterView } from '../../launcher/http.ts'
 import type { StuckSaga } from '../../node/admin/admin.ts'
 import { activityTitle } from '../../node/capacity/activity-text.ts'
 import { inMb, ofLimit } from '../../node/capacity/messages.ts'
-import type { FullnessStatus } from '../../node/capacity/monitor.ts'
+import type { CapacityStatus } from '../../node/capacity/monitor.ts'
 import type { TlsStatus } from '../../node/metrics/tls-metrics.ts'
 import type { SecretStatus } from '../../node/secret-rotation.ts'
-import { verdictOf } from '../../overview/health/status.ts'
-import type { Overview, Verdict } from '../../overview/overview.ts'
+import { healthStatusOf } from '../../overview/health/status.ts'
+import type { HealthStatus, Overview } from '../../overview/overview.ts'
 import { type ReadReplicaLags, readReplicaLags, readReplicaText } from '../../overview/read-replicas.ts'
 import { Failure } from '../../process/failure.ts'
 import { duration } from '../../text/format.ts'
 import { clocksApart } from '../clocks.ts'
-import { verdictLines } from '../format/health-lines.ts'
+import { healthLines } from '../format/health-lines.ts'
 import { secretLines } from '../format/secret-lines.ts'
 import { tlsLines } from '../format/tls-lines.ts'
 import { checkCode, type Health, healthOf } from '../health-check.ts'
 import { printable, state, table } from '../output.ts'
-import { type LookOptions, look } from '../query-command.ts'
+import { type QueryCommandOptions, queryCommand } from '../query-command.ts'
 import { replicaSetLines } from '../replica-sets.ts'
 
 interface NodeLine {
@@ -34,7 +34,7 @@ interface NodeLine {
   readonly detail: string
 }
 interface Seen {
-  readonly verdict: Verdict
+  readonly verdict: HealthStatus
   readonly health: Health
   /** How nodes come in and leave, and groups move. Null if everything is in its place. */
   readonly progress: string | null
@@ -50,7 +50,7 @@ interface Seen {
   /** Absent if there are none. */
   readonly readReplicas?: ReadReplicaLags | undefined
   /** Node → how full it is. */
-  readonly fullness: Readonly<Record<string, FullnessStatus>>
+  readonly fullness: Readonly<Record<string, CapacityStatus>>
   /** The sagas of an application that are parked, or have made no progress for a minute. */
   readonly sagas: readonly string[]
   /** The last good backup that the cluster made by itself. Null if it makes none. */
@@ -88,7 +88,7 @@ type ToldByNodes =
   | 'unauthorized'
   | 'tls'
 
-export const status = look<LookOptions & { readonly check?: true }, Seen>({
+export const status = queryCommand<QueryCommandOptions & { readonly check?: true }, Seen>({
   examples: ['status', 'status --json', 'status --check', 'status --url http://127.0.0.1:8001'],
   define: command =>
     command.option(
@@ -96,7 +96,7 @@ export const status = look<LookOptions & { readonly check?: true }, Seen>({
       'exit with 0 if healthy, 1 unreachable, 3 unavailable, 4 degraded, 5 backups failing, stale or missing',
     ),
   exitCode: ({ health }, { check }) => checkCode[check === true ? health : 'healthy'],
-  async see(found, options) {
+  async fetch(found, options) {
     const [overview, violation, links, statuses, top] = await Promise.all([
       overviewOf(found),
       failedCheck(found, options),
@@ -161,7 +161,7 @@ export const status = look<LookOptions & { readonly check?: true }, Seen>({
       { title: 'state', value: node => state(node.state) + (node.detail === '' ? '' : ` (${node.detail})`) },
     ])
     const head = [
-      ...verdictLines(verdict, sameCluster(options), data !== null),
+      ...healthLines(verdict, sameCluster(options), data !== null),
       ...(seen.progress === null ? [] : [seen.progress]),
       '',
       `cluster  ${cluster}`,
@@ -207,8 +207,8 @@ const dashboardTimeoutMs = 3_000
 /** [OV30] Reads the dashboard's metric first, because reading its overview would start a consistency check. */
 async function failedCheck(
   { launcher, token }: FoundCluster,
-  options: LookOptions,
-): Promise<Verdict | undefined> {
+  options: QueryCommandOptions,
+): Promise<HealthStatus | undefined> {
   if (launcher === undefined) return undefined
   const get = (url: string): Promise<unknown> => getJson(url, token, dashboardTimeoutMs)
   try {
@@ -231,20 +231,20 @@ async function failedCheck(
 interface StatusAnswer {
   readonly secret?: SecretStatus
   readonly tls?: TlsStatus
-  readonly fullness?: FullnessStatus
+  readonly fullness?: CapacityStatus
   readonly stuck?: readonly StuckSaga[]
   /** Missing in the responses of 0.2.0, which has no saga administration. */
   readonly stuckCount?: number
 }
 
 /** The health rules run at intervals, and the headline must not contradict the sagas listed below it. */
-function withParkedSagas(overview: Overview, statuses: readonly NodeAnswer<StatusAnswer>[]): Verdict {
+function withParkedSagas(overview: Overview, statuses: readonly NodeAnswer<StatusAnswer>[]): HealthStatus {
   const parked = answered(statuses)
     .flatMap(({ answer }) => answer.stuck ?? [])
     .filter(({ isParked }) => isParked === true)
   if (parked.length === 0) return overview.verdict
   const subjects = [...new Set(parked.flatMap(({ saga }) => saga.split(' ', 1)))]
-  return verdictOf({ ...overview, alerts: { SagaParked: { nodes: [], subjects }, ...overview.alerts } })
+  return healthStatusOf({ ...overview, alerts: { SagaParked: { nodes: [], subjects }, ...overview.alerts } })
 }
 
 const maxSagas = 5
@@ -282,7 +282,7 @@ function lastBackup({ backup }: Overview): string | null {
   return `${failed}${duration(Math.max(0, Date.now() - atMs))} old, on ${node}: ${file}`
 }
 
-function orNone(told: FullnessStatus | undefined, say: (told: FullnessStatus) => string): string | null {
+function orNone(told: CapacityStatus | undefined, say: (told: CapacityStatus) => string): string | null {
   return told === undefined ? null : say(told)
 }
 

@@ -6,7 +6,7 @@ import { endLeftovers } from '../../launcher/leftovers.ts'
 import { forgetRunning, lockHolder, processesOf, readRunning } from '../../launcher/running.ts'
 import { Failure } from '../../process/failure.ts'
 import { allGone, isAlive, type ProcessId, signal } from '../../process/process-id.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printJson } from '../output.ts'
 
 interface Options {
@@ -16,7 +16,7 @@ interface Options {
 const stopWithinMs = 10_000
 const elsewhere = '; to stop a cluster in another folder, use --data <folder>'
 
-export const stop: Verb = {
+export const stop: CommandDefinition = {
   examples: ['stop', 'stop --data /tmp/shop'],
   define(command) {
     command

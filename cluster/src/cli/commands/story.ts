@@ -3,15 +3,15 @@
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
 import { suggestion } from '../../config/suggestions.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
-import { stories, told } from '../../scenarios/catalog.ts'
-import { LiveStage } from '../../scenarios/cluster-driver.ts'
-import type { Result, StoryLine } from '../../scenarios/line.ts'
-import { breakable } from '../../scenarios/preconditions.ts'
-import { play } from '../../scenarios/run.ts'
-import type { Story } from '../../scenarios/scenario.ts'
+import { describeScenario, scenarios } from '../../scenarios/catalog.ts'
+import { ClusterDriver } from '../../scenarios/cluster-driver.ts'
+import type { Result, ScenarioLine } from '../../scenarios/line.ts'
+import { checkPreconditions } from '../../scenarios/preconditions.ts'
+import { runScenario } from '../../scenarios/run.ts'
+import type { Scenario } from '../../scenarios/scenario.ts'
 import { duration } from '../../text/format.ts'
 import { within } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { onEnd } from '../on-end.ts'
 import { colour, endProgress, print, printJson, progress, table } from '../output.ts'
 
@@ -22,7 +22,7 @@ interface Options extends WhereOptions {
 
 const mostSeconds = 86_400
 
-export const story: Verb = {
+export const story: CommandDefinition = {
   examples: ['story', 'story leader-dies', 'story all-at-once --seconds 3600', 'story messages --json'],
   define(command) {
     whereOptions(command)
@@ -40,7 +40,7 @@ export const story: Verb = {
 }
 
 function list({ json }: Options): void {
-  const all = stories.map(one => told(one))
+  const all = scenarios.map(one => describeScenario(one))
   if (json === true) {
     printJson(all)
     return
@@ -54,10 +54,10 @@ function list({ json }: Options): void {
   )
 }
 
-function storyNamed(name: string, { seconds }: Options): Story {
-  const found = stories.find(one => one.name === name)
+function storyNamed(name: string, { seconds }: Options): Scenario {
+  const found = scenarios.find(one => one.name === name)
   if (found === undefined) {
-    const known = stories.map(one => one.name)
+    const known = scenarios.map(one => one.name)
     throw new Failure(`unknown scenario ${JSON.stringify(name)}; ${suggestion(name, known)}`, exitCode.usage)
   }
   if (seconds === undefined || found.seconds !== undefined) return found
@@ -70,13 +70,14 @@ const codes: Readonly<Record<Result, number>> = {
   stopped: exitCode.stopped,
 }
 
-async function perform(chosen: Story, options: Options): Promise<void> {
-  const cluster = await breakable(await findCluster(options))
+async function perform(chosen: Scenario, options: Options): Promise<void> {
+  const cluster = await checkPreconditions(await findCluster(options))
   const stop = new AbortController()
   const forget = onEnd(() => stop.abort())
-  const stage = new LiveStage(cluster, options.seconds ?? chosen.seconds ?? 0, stop.signal)
+  const stage = new ClusterDriver(cluster, options.seconds ?? chosen.seconds ?? 0, stop.signal)
   try {
-    process.exitCode = codes[await play(chosen, stage, options.json === true ? printJson : shower(chosen))]
+    process.exitCode =
+      codes[await runScenario(chosen, stage, options.json === true ? printJson : shower(chosen))]
   } finally {
     stage.close()
     forget()
@@ -91,8 +92,8 @@ const signs = {
 }
 
 /** Prints what is expected and what was seen in two columns. */
-function shower(chosen: Story): (line: StoryLine) => void {
-  const { title, question, steps } = told(chosen)
+function shower(chosen: Scenario): (line: ScenarioLine) => void {
+  const { title, question, steps } = describeScenario(chosen)
   const width = Math.max(...steps.map(step => step.length))
   print(`${colour.bold(title)}\n${question}\n`)
   return ({ expected, seen, state, tookMs, result }) => {

@@ -12,7 +12,7 @@ import { viewerToken } from '../../node/http/auth/access.ts'
 import { generateToken, hashToken, tokenFormat } from '../../node/http/auth/token-verifier.ts'
 import type { Propagation, TokenInfo, TokenList, TokenRequest } from '../../node/tokens/routes.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printError, printJson, table } from '../output.ts'
 import { type TokenOptions, tokenFor, tokenOptions } from './link.ts'
 
@@ -22,7 +22,7 @@ interface Options extends WhereOptions, Pick<TokenRequest, 'role' | 'read' | 'wr
   readonly json?: true
 }
 
-export const token: Verb = {
+export const token: CommandDefinition = {
   examples: [
     'token create web --write kv --read stock --expires 90d',
     'token create prometheus --role metrics',

@@ -6,10 +6,10 @@ import { recordedName } from '../../admin-client/request-id.ts'
 import type { FoundRequest } from '../../recording/find-requests.ts'
 import type { Trace } from '../../recording/index.ts'
 import { duration, preciseDuration } from '../../text/format.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import type { Followed } from '../follow-request.ts'
 import { changeLines } from '../format/change-lines.ts'
-import { outcomeOf, sayMissing, titleOf } from '../format/request.ts'
+import { outcomeOf, titleOf, warnMissing } from '../format/request.ts'
 import { colour, print, printable, printJson, timeOfDay } from '../output.ts'
 
 /** Where there is no terminal. */
@@ -19,7 +19,7 @@ interface Options extends RecordedOptions {
   readonly json?: true
 }
 
-export const trace: Verb = {
+export const trace: CommandDefinition = {
   examples: [
     'trace 4bf92f3577b34da6a3ce929d0e0e4736',
     'trace c26015ee~1r4lvh8csyf-1',
@@ -57,7 +57,7 @@ async function act(id: string, options: Options): Promise<void> {
   print(storyOf(trace))
   if (trace.changes.length > 0) print(`\n${colour.bold('Changed')}\n${changeLines(trace.changes).join('\n')}`)
   if (followed.others.length > 0) print(`\n${colour.dim(othersOf(followed))}`)
-  sayMissing(missing)
+  warnMissing(missing)
 }
 
 /** Without the records that the trace was made from. */

@@ -5,8 +5,8 @@ import { openRecorded, type RecordedOptions } from '../../admin-client/recorded.
 import type { FoundRequest } from '../../recording/find-requests.ts'
 import { duration } from '../../text/format.ts'
 import { past, within } from '../arguments.ts'
-import type { Verb } from '../command.ts'
-import { outcomeOf, sayMissing, titleOf } from '../format/request.ts'
+import type { CommandDefinition } from '../command.ts'
+import { outcomeOf, titleOf, warnMissing } from '../format/request.ts'
 import { type Column, colour, print, printJson, table, timeOfDay } from '../output.ts'
 
 const slowMs = 100
@@ -19,7 +19,7 @@ interface Options extends RecordedOptions {
   readonly json?: true
 }
 
-export const traces: Verb = {
+export const traces: CommandDefinition = {
   examples: [
     'traces',
     'traces --slow --failed --last 5m',
@@ -60,7 +60,7 @@ async function act(options: Options): Promise<void> {
     if (found > requests.length)
       print(colour.dim(`${found - requests.length} faster requests omitted (see --limit)`))
   }
-  sayMissing(missing)
+  warnMissing(missing)
 }
 
 const columns: readonly Column<FoundRequest>[] = [

@@ -1,15 +1,15 @@
 /** `cluster tx`: one transaction, all or nothing. */
 import type { Operation } from '@synod/actors'
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 import { callAny } from '../../admin-client/call-node.ts'
 import { findCluster, type WhereOptions, whereOptions } from '../../admin-client/find-cluster.ts'
 import { unfitText } from '../../node/gateway/plain-json.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { jsonArgument, readStandardInput } from '../../process/text-input.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printable, printJson } from '../output.ts'
 
-export const tx: Verb = {
+export const tx: CommandDefinition = {
   examples: [
     `tx '[{"op":"add","keyspace":"kv","key":"a","amount":-5,"min":0,"initial":10},{"op":"add","keyspace":"kv","key":"b","amount":5,"initial":0}]'`,
     'tx --json - < operations.json',

@@ -6,13 +6,13 @@ import type { GroupRow } from '../../node/admin/admin.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { duration } from '../../text/format.ts'
 import { colour, printable } from '../output.ts'
-import { look } from '../query-command.ts'
+import { queryCommand } from '../query-command.ts'
 import { summarize } from './groups.ts'
 
-export const txns = look<object, readonly GroupTransactions[]>({
+export const txns = queryCommand<object, readonly GroupTransactions[]>({
   examples: ['txns', 'txns orders.0', 'txns --json'],
   define: command => command.argument('[group]', 'only transactions of this group'),
-  async see(found, _options, [group]) {
+  async fetch(found, _options, [group]) {
     const told = await askAll<readonly GroupRow[]>(found, '/groups')
     if (answered(told).length === 0) throw new Failure(problems(told).trimEnd())
     if (group === 'directory')

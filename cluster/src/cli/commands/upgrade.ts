@@ -13,11 +13,11 @@ import {
 } from '../../admin-client/find-cluster.ts'
 import { clusterLine } from '../../config/command.ts'
 import { release } from '../../config/release.ts'
-import type { LevelOrder } from '../../node/admin/cluster-version.ts'
-import type { LevelNow } from '../../node/status/node-status.ts'
+import type { VersionRequest } from '../../node/admin/cluster-version.ts'
+import type { VersionStatus } from '../../node/status/node-status.ts'
 import { exitCode, Failure } from '../../process/failure.ts'
 import { duration } from '../../text/format.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { print, printJson, table } from '../output.ts'
 
 interface Options extends WhereOptions {
@@ -27,7 +27,7 @@ interface Options extends WhereOptions {
   readonly json?: true
 }
 
-export const upgrade: Verb = {
+export const upgrade: CommandDefinition = {
   examples: ['upgrade', 'upgrade --restart', 'upgrade --confirm'],
   define(command) {
     whereOptions(command)
@@ -45,7 +45,7 @@ async function act(options: Options): Promise<void> {
   if (options.confirm === true) await order(found, 'confirm')
   else if (options.hold === true) await order(found, 'hold')
   const nodes = await releasesOf(found)
-  const [level] = answered(await askAll<LevelNow>(found, '/level')).map(({ answer }) => answer)
+  const [level] = answered(await askAll<VersionStatus>(found, '/level')).map(({ answer }) => answer)
   if (options.json === true) {
     printJson({ installed: release, nodes, ...(level && { level }) })
     return
@@ -66,7 +66,7 @@ async function act(options: Options): Promise<void> {
 }
 
 /** Whether the nodes may still return to the release before. */
-function wayBack({ since, next }: LevelNow, again: readonly string[]): string {
+function wayBack({ since, next }: VersionStatus, again: readonly string[]): string {
   if (next === undefined) return `The cluster version requires release ${since} or later.`
   const confirm = clusterLine('upgrade', '--confirm', ...again)
   if (next.missing.length > 0) return 'The upgrade is not finalized: nodes can still run an earlier release.'
@@ -74,8 +74,8 @@ function wayBack({ since, next }: LevelNow, again: readonly string[]): string {
   return `You can roll back${until} until you finalize the upgrade: ${confirm}`
 }
 
-async function order(found: FoundCluster, way: LevelOrder['way']): Promise<void> {
-  await orderAny(found, '/level', { way } satisfies LevelOrder)
+async function order(found: FoundCluster, way: VersionRequest['way']): Promise<void> {
+  await orderAny(found, '/level', { way } satisfies VersionRequest)
 }
 
 const manualRestart =
@@ -103,8 +103,8 @@ async function restart(found: FoundCluster, options: Options): Promise<void> {
       exitCode.usage,
     )
   }
-  const { restartInTurn } = await import('../../admin-client/rolling-restart.ts')
-  await restartInTurn(found, dataFolder(options), line => options.json === true || print(line))
+  const { rollingRestart } = await import('../../admin-client/rolling-restart.ts')
+  await rollingRestart(found, dataFolder(options), line => options.json === true || print(line))
 }
 
 /** The first releases do not tell theirs. */

@@ -10,15 +10,15 @@ import {
   whereOptions,
 } from '../../admin-client/find-cluster.ts'
 import { atHelp } from '../../admin-client/paths.ts'
-import { momentText } from '../../backup/time-format.ts'
-import type { NodeNow } from '../../node/status/node-status.ts'
+import { formatTimestamp } from '../../backup/time-format.ts'
+import type { NodeStatusReport } from '../../node/status/node-status.ts'
 import { codeOf, exitCode, Failure } from '../../process/failure.ts'
 import { duration } from '../../text/format.ts'
 import { type CheckVerdict, type Finding, worst } from '../../verify/finding.ts'
 import { mismatchRemedy, recordComparison, type Send } from '../../verify/mismatch.ts'
 import { verifyCluster } from '../../verify/verify.ts'
 import { moment, within } from '../arguments.ts'
-import type { Verb } from '../command.ts'
+import type { CommandDefinition } from '../command.ts'
 import { colour, errorColour, print, printable, printError, printJson } from '../output.ts'
 
 interface Options extends WhereOptions {
@@ -32,7 +32,7 @@ interface Options extends WhereOptions {
 
 const mostWaitS = 86_400
 
-export const verify: Verb = {
+export const verify: CommandDefinition = {
   examples: ['verify', 'verify shop.synod', 'verify /backups --at 10:01', 'verify --history history.jsonl'],
   define(command) {
     command.argument(
@@ -57,7 +57,7 @@ async function act(backup: string | undefined, options: Options): Promise<void> 
   if (options.json === true) printJson({ verdict, findings, tookMs: Math.round(tookMs), ...source })
   else {
     if (source !== undefined) {
-      print(`As of ${momentText(source.atMs)}`)
+      print(`As of ${formatTimestamp(source.atMs)}`)
       print(`Cluster ${source.cluster}, timeline ${source.timeline}, from ${source.file}\n`)
     }
     print(report(findings, verdict, tookMs))
@@ -120,7 +120,7 @@ async function ofBackup(path: string, { at, timeline }: Options): Promise<Judged
 async function data(options: Options): Promise<Judged> {
   const found = await findCluster(options)
   const { nodes, token } = found
-  const before = (await askAll<NodeNow>(found, '/now')).map(node => ({
+  const before = (await askAll<NodeStatusReport>(found, '/now')).map(node => ({
     ...node,
     mismatchId: 'answer' in node ? node.answer.mismatch?.id : undefined,
   }))
@@ -153,13 +153,13 @@ async function data(options: Options): Promise<Judged> {
 
 async function judgeCut(found: FoundCluster): Promise<readonly Finding[]> {
   const { fetchBackup } = await import('../../admin-client/fetch-backup.ts')
-  const { copiesIn } = await import('../../backup/group-states.ts')
+  const { loadGroupStates } = await import('../../backup/group-states.ts')
   const { readFrames } = await import('../../backup/format.ts')
   const { judgeBackup } = await import('../../verify/backup.ts')
   const { withScratch } = await import('../../backup/scratch.ts')
   return withScratch(scratch =>
     fetchBackup(found, 'snapshot download', async pieces =>
-      judgeBackup(await copiesIn(readFrames('the backup', pieces), { scratch })),
+      judgeBackup(await loadGroupStates(readFrames('the backup', pieces), { scratch })),
     ),
   )
 }

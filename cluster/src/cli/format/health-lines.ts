@@ -1,13 +1,13 @@
 /** Formats the health status: the headline and cause, the effect on requests, and remedies as commands to copy. */
 import { clusterLine } from '../../config/command.ts'
-import type { Verdict } from '../../overview/overview.ts'
+import type { HealthStatus } from '../../overview/overview.ts'
 import { colour } from '../output.ts'
 
 const paint = { fine: colour.green, warn: colour.yellow, bad: colour.red }
 
 /** `where`: the options with which a command finds the same cluster. */
-export function verdictLines(
-  { level, headline, reason, requests, wayOut, also }: Verdict,
+export function healthLines(
+  { level, headline, reason, requests, wayOut, also }: HealthStatus,
   where: readonly string[],
   hasLauncher = true,
 ): string[] {

@@ -12,7 +12,7 @@ export function outcomeOf({ status, outcome }: FoundRequest): string {
   return outcome === 'ok' ? String(status) : `${status} ${outcome}`
 }
 
-export function sayMissing(missing: readonly string[]): void {
+export function warnMissing(missing: readonly string[]): void {
   if (missing.length === 0) return
   process.stderr.write(`${missing.join(' and ')} did not respond: that part of the recording is missing\n`)
 }

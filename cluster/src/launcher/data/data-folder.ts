@@ -17,7 +17,7 @@ import { randomBytes } from 'node:crypto'
 import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { shopKeyspaces } from '@synod/actors'
-import { Tape } from '@synod/runtime/host'
+import { EventLog } from '@synod/runtime/host'
 import { isSystemEntry, restrictFolder } from '@synod/runtime/private-files'
 import { clusterLine } from '../../config/command.ts'
 import type { ClusterConfig, KeyspaceSettings } from '../../config/config.ts'
@@ -275,9 +275,9 @@ export function dashboardFolder(data: string): string {
 export function dashboardFile(data: string): string {
   return join(dashboardFolder(data), 'dashboard.json')
 }
-export function openTape(data: string): Tape {
+export function openTape(data: string): EventLog {
   const process = randomBytes(8).toString('hex')
-  return new Tape(join(data, ownTape), 'launcher', () => ({ node: '', process }))
+  return new EventLog(join(data, ownTape), 'launcher', () => ({ node: '', process }))
 }
 export function launcherLog(data: string): string {
   return join(data, logFile)

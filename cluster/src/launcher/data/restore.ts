@@ -5,7 +5,7 @@ import { openSqlite } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import { readBackup } from '../../backup/file.ts'
 import type { Begin } from '../../backup/format.ts'
-import type { Copies } from '../../backup/group-states.ts'
+import type { GroupStates } from '../../backup/group-states.ts'
 import {
   copyStaged,
   layoutOf,
@@ -173,7 +173,7 @@ function restoredKeyspaces(begin: Begin, config: ClusterConfig): ClusterConfig['
 
 async function stage(
   config: ClusterConfig,
-  copies: Copies,
+  copies: GroupStates,
   scratch: Scratch,
   replacement: Replacement,
 ): Promise<void> {

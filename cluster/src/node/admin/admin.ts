@@ -3,12 +3,12 @@
  * of a node that was started with them. Access is checked earlier (http/auth/access.ts).
  */
 import {
-  frontDoor,
   type GroupLog,
   type GroupStatus,
   hostsReplica,
   quorumReplicaType,
   quorumVersions,
+  replicaAddress,
   replicaAudit,
   replicaType,
   type ShardMap,
@@ -19,11 +19,11 @@ import { type Context, Hono } from 'hono'
 import type { BackupSource } from '../../backup/source.ts'
 import { release } from '../../config/release.ts'
 import { Failure } from '../../process/failure.ts'
-import type { FullnessStatus } from '../capacity/monitor.ts'
-import type { ClusterLevel } from '../cluster-version/cluster-version.ts'
+import type { CapacityStatus } from '../capacity/monitor.ts'
+import type { ClusterVersion } from '../cluster-version/cluster-version.ts'
 import type { DashboardAddress } from '../gateway/dashboard-address.ts'
 import type { GatewayNode } from '../gateway/node.ts'
-import { BadInput, problem } from '../gateway/problem.ts'
+import { HttpProblem, problem } from '../gateway/problem.ts'
 import { deleteKeyspace, putKeyspace } from '../keyspaces/keyspaces.ts'
 import type { LogLine } from '../logging/recent-lines.ts'
 import { currentMap } from '../members/directory.ts'
@@ -36,19 +36,19 @@ import { moveShard } from '../shards/move.ts'
 import type { ShardsPorts } from '../shards/ports.ts'
 import { mergeShards, splitShard } from '../shards/split-merge.ts'
 import type { MismatchRecord } from '../status/mismatch-record.ts'
-import type { NodeNow } from '../status/node-status.ts'
+import type { NodeStatusReport } from '../status/node-status.ts'
 import { type TokenPorts, tokenRoutes } from '../tokens/routes.ts'
 import { auditActions } from './audit-log.ts'
-import { changeLevel } from './cluster-version.ts'
+import { changeClusterVersion } from './cluster-version.ts'
 import { askedEvents, type EventSource, wholeOr } from './event-query.ts'
 import { faultRoutes } from './faults.ts'
 import { toJson } from './json.ts'
-import { moveLead } from './leadership.ts'
+import { serveLeadershipTransfer } from './leadership.ts'
 import { mismatchRoutes } from './mismatch.ts'
 import { actorRows } from './purposes.ts'
 import { findRequests } from './recorded-requests.ts'
 import { type RecordingSource, sendBlocks, sendRecording, switchRecording } from './recording.ts'
-import { Audits, auditAtSlot } from './replica-audit.ts'
+import { auditAtSlot, ReplicaAudits } from './replica-audit.ts'
 import { type SagaRoutePorts, sagaRoutes } from './sagas.ts'
 
 export interface AdminNode extends Omit<GatewayNode, 'request' | 'memory' | 'edge'> {
@@ -89,7 +89,7 @@ export interface AdminOptions
   /** See `KeyspacesPorts`. */
   readonly anchors: string
   /** From memory: for those who ask several times a second. */
-  readonly now: () => NodeNow
+  readonly now: () => NodeStatusReport
   /** The next change of members, as far as this node knows. */
   readonly next: () => Step | undefined
   /** The node's step in a rotation of the cluster secret. */
@@ -97,12 +97,12 @@ export interface AdminOptions
   readonly mismatch: Pick<MismatchRecord, 'set' | 'clear'>
   readonly events: EventSource
   readonly logLines: () => Promise<readonly LogLine[]>
-  readonly fullness: () => FullnessStatus
+  readonly fullness: () => CapacityStatus
   readonly residentBytes: () => number
   /** The most urgent first. */
   readonly stuck: (limit: number) => { readonly sagas: readonly StuckSaga[]; readonly count: number }
   readonly level: Pick<
-    ClusterLevel,
+    ClusterVersion,
     'status' | 'report' | 'absentFounders' | 'incarnations' | 'storedMapEpochs' | 'confirm' | 'hold'
   >
   readonly backups: Pick<BackupSource, 'begin'>
@@ -146,13 +146,13 @@ export function adminApp(options: AdminOptions): Hono {
   app.get('/backup', c => sendBackup(c, options))
   app.get('/groups', async c => json(c, await groupStatuses(options)))
   app.get('/versions/:set', c => versions(c, options))
-  const audits = new Audits()
+  const audits = new ReplicaAudits()
   app.get('/audit/:group', c => auditGroup(c, options, audits))
   app.route('/mismatch', mismatchRoutes(options.mismatch))
   app.get('/log/:group', c => log(c, options))
   // Only a leader knows the transactions in flight. Another member answers `notLeader` with the leader it knows.
   app.get('/txns/:group', c => askGroup(c, options, { type: 'transactions' }))
-  app.post('/leads', c => moveLead(c, options))
+  app.post('/leads', c => serveLeadershipTransfer(c, options))
   app.get('/plan', async c => {
     const isOver = areWitnessesSettled(options) && (await isQuiet(options))
     return json(c, { next: options.next() ?? null, isQuiet: isOver })
@@ -167,12 +167,12 @@ export function adminApp(options: AdminOptions): Hono {
   app.put('/keyspaces/:name', c => putKeyspace(c, options))
   app.delete('/keyspaces/:name', c => deleteKeyspace(c, options))
   app.get('/level', c => json(c, options.level.status()))
-  app.post('/level', c => changeLevel(c, options.level))
+  app.post('/level', c => changeClusterVersion(c, options.level))
   app.route('/', tokenRoutes(options))
   app.route('/sagas', sagaRoutes(options))
   app.route('/faults', faultRoutes(node, options.monotonicMs))
   app.onError((error, c) => {
-    if (error instanceof BadInput) return problem(c, error.status, error.type, error.message)
+    if (error instanceof HttpProblem) return problem(c, error.status, error.type, error.message)
     options.onDefect(error, c.req.path)
     return problem(c, 500, 'internal-error', `the request failed with an internal error: ${error.message}`)
   })
@@ -260,7 +260,7 @@ function versions(c: Context, { node }: AdminOptions): Response {
     : json(c, quorumVersions(state, shownVersions))
 }
 
-async function auditGroup(c: Context, options: AdminOptions, audits: Audits): Promise<Response> {
+async function auditGroup(c: Context, options: AdminOptions, audits: ReplicaAudits): Promise<Response> {
   const group = c.req.param('group') ?? ''
   const missing = missingGroup(c, options, group)
   if (missing !== undefined) return missing
@@ -339,7 +339,7 @@ async function shardMap(c: Context, options: AdminOptions): Promise<Response> {
 }
 
 function askLearner(node: Pick<GatewayNode, 'node' | 'ask'>, group: string, query: unknown): Promise<Answer> {
-  return node.ask(frontDoor(node.node, group), query, askMs)
+  return node.ask(replicaAddress(node.node, group), query, askMs)
 }
 
 function whyNot(answer: Exclude<Answer, { outcome: 'answered' }>): string {

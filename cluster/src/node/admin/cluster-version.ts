@@ -2,17 +2,17 @@
 import type { Context } from 'hono'
 import { z } from 'zod'
 import { Failure } from '../../process/failure.ts'
-import type { ClusterLevel } from '../cluster-version/cluster-version.ts'
+import type { ClusterVersion } from '../cluster-version/cluster-version.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
 import { problem } from '../gateway/problem.ts'
 
 const schema = z.strictObject({ way: z.enum(['confirm', 'hold']) })
-export type LevelOrder = z.output<typeof schema>
+export type VersionRequest = z.output<typeof schema>
 
-export async function changeLevel(
+export async function changeClusterVersion(
   c: Context,
-  level: Pick<ClusterLevel, 'status' | 'confirm' | 'hold'>,
+  level: Pick<ClusterVersion, 'status' | 'confirm' | 'hold'>,
 ): Promise<Response> {
   const { way } = parse(schema, await jsonBody(c))
   try {

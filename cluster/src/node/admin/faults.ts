@@ -5,7 +5,7 @@ import { Hono } from 'hono'
 import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
-import { BadInput, problem } from '../gateway/problem.ts'
+import { HttpProblem, problem } from '../gateway/problem.ts'
 import { handledTypeSchema, messageTypeSchema } from './message-type.ts'
 
 const node = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/, 'is not a node name')
@@ -108,7 +108,7 @@ function explained(change: () => void): void {
     change()
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
-    throw new BadInput(error.message)
+    throw new HttpProblem(error.message)
   }
 }
 

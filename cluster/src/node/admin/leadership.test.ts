@@ -1,7 +1,7 @@
 import { initialMap } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
-import { handOver } from './leadership.ts'
+import { transferLeadership } from './leadership.ts'
 
 test.each([
   ['was never requested had no effect', 0, 503],
@@ -17,5 +17,7 @@ test.each([
     return { outcome: 'answered', result: { leader: 'n1', role: 'follower', chosen: 500, applied } } as const
   }
   const options = { node: { ask }, map: () => map, monotonicMs: () => nowMs }
-  await expect(handOver({ group: 'directory', node: 'n2' }, options)).rejects.toMatchObject({ status })
+  await expect(transferLeadership({ group: 'directory', node: 'n2' }, options)).rejects.toMatchObject({
+    status,
+  })
 })

@@ -1,18 +1,18 @@
 /** `POST /admin/leads`, on any node: transfers a group's leadership to a member, until that member fails (PX29). */
 import { setTimeout as pause } from 'node:timers/promises'
-import { frontDoor, type GroupQuery, type GroupStatus, type ShardMap } from '@synod/actors'
+import { type GroupQuery, type GroupStatus, replicaAddress, type ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import type { Context } from 'hono'
 import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'
 import type { GatewayNode } from '../gateway/node.ts'
 import { parse } from '../gateway/parse.ts'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import { outcomeUnknown, requestDeadline, withDeadline } from '../members/directory.ts'
 
 const schema = z.strictObject({ group: z.string(), node: z.string() })
-export type LeadOrder = z.output<typeof schema>
-export type Lead = Pick<GroupStatus, 'group' | 'node' | 'ballot'>
+export type LeadershipRequest = z.output<typeof schema>
+export type LeadershipResult = Pick<GroupStatus, 'group' | 'node' | 'ballot'>
 
 /** An up-to-date member becomes leader within milliseconds. */
 const transferTimeoutMs = 3_000
@@ -26,19 +26,22 @@ interface Options {
   readonly monotonicMs: () => number
 }
 
-export async function moveLead(c: Context, options: Options): Promise<Response> {
-  return c.json(await handOver(parse(schema, await jsonBody(c)), options))
+export async function serveLeadershipTransfer(c: Context, options: Options): Promise<Response> {
+  return c.json(await transferLeadership(parse(schema, await jsonBody(c)), options))
 }
 
-const unavailable = (detail: string) => new BadInput(detail, 503, 'unavailable')
+const unavailable = (detail: string) => new HttpProblem(detail, 503, 'unavailable')
 
 /** Resolves when the node is the leader. Otherwise throws `HttpProblem` with the cause. */
-export async function handOver(request: LeadOrder, { node, map, monotonicMs }: Options): Promise<Lead> {
+export async function transferLeadership(
+  request: LeadershipRequest,
+  { node, map, monotonicMs }: Options,
+): Promise<LeadershipResult> {
   const { group } = request
   const to = memberIn(request, map())
   const bounded = withDeadline(node, requestDeadline())
   const ask = async (member: NodeId, query: GroupQuery) => {
-    const response = await bounded.ask(frontDoor(member, group), query, transferTimeoutMs)
+    const response = await bounded.ask(replicaAddress(member, group), query, transferTimeoutMs)
     return response.outcome === 'answered' ? (response.result as GroupStatus) : undefined
   }
   const statusOf = (member: NodeId) => ask(member, { type: 'group.status' })
@@ -70,12 +73,16 @@ export async function handOver(request: LeadOrder, { node, map, monotonicMs }: O
   return { group, node: to, ballot: leading.ballot }
 }
 
-function memberIn({ group, node }: LeadOrder, { groups }: ShardMap): NodeId {
+function memberIn({ group, node }: LeadershipRequest, { groups }: ShardMap): NodeId {
   const members = groups[group]?.members
   if (members === undefined) {
-    throw new BadInput(`there is no group ${group}; known groups: ${Object.keys(groups).sort().join(', ')}`)
+    throw new HttpProblem(
+      `there is no group ${group}; known groups: ${Object.keys(groups).sort().join(', ')}`,
+    )
   }
   const member = members.find(one => one === node)
   if (member !== undefined) return member
-  throw new BadInput(`${node} is not a member of ${group}; its members are ${members.toSorted().join(', ')}`)
+  throw new HttpProblem(
+    `${node} is not a member of ${group}; its members are ${members.toSorted().join(', ')}`,
+  )
 }

@@ -5,7 +5,7 @@ import type { Context } from 'hono'
 import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import { wholeOr } from './event-query.ts'
 
 /** As `Response` takes it, in Node.js and in browsers. */
@@ -47,13 +47,13 @@ export function positionOf(text: string | undefined): Position | undefined {
   if (text === undefined) return undefined
   const [, sequence, words] = /^(\d{1,15}):(\d{1,9})$/.exec(text) ?? []
   if (sequence !== undefined) return { sequence: Number(sequence), words: Number(words) }
-  throw new BadInput('after must be a block sequence number and a word count, such as 12:4500')
+  throw new HttpProblem('after must be a block sequence number and a word count, such as 12:4500')
 }
 
 export function recordingName(name: string): RecordingName {
   const found = recordingNames.find(known => known === name)
   if (found === undefined) {
-    throw new BadInput(
+    throw new HttpProblem(
       `there is no recording ${JSON.stringify(name)}: file is one of ${recordingNames.join(', ')}`,
     )
   }

@@ -1,6 +1,6 @@
 import type { GroupAudit, Walk } from '@synod/actors'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Audits } from './replica-audit.ts'
+import { ReplicaAudits } from './replica-audit.ts'
 
 test('[VF12] a paused audit continues with its cursor, and ends when it is abandoned', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
@@ -15,7 +15,7 @@ test('[VF12] a paused audit continues with its cursor, and ends when it is aband
       open--
     }
   }
-  const audits = new Audits()
+  const audits = new ReplicaAudits()
   const { signal } = new AbortController()
   const { cursor } = (await audits.run(walk(1), 0, signal)) as { cursor: string }
   expect(await audits.run(audits.resume(cursor) ?? walk(), 0, signal)).toEqual({ stateHash: 'aa' })

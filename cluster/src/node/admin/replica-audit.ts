@@ -30,7 +30,7 @@ export async function auditAtSlot(
   return audit?.walk
 }
 
-export class Audits {
+export class ReplicaAudits {
   readonly #paused = new Map<string, { readonly walk: AuditWalk; readonly timer: NodeJS.Timeout }>()
 
   /** Returns a cursor for `resume` if the audit takes longer than `maxMs`, and undefined after an abort. */

@@ -3,7 +3,7 @@ import { Hono } from 'hono'
 import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import type { Log } from '../logging/log.ts'
 import {
   listLimits,
@@ -43,13 +43,13 @@ export function sagaRoutes({ sagas, log }: SagaRoutePorts): Hono {
     const found = sagas()
     if (found !== undefined) return found
     const detail = 'this cluster has no sagas: they run in applications, whose URL ends in /_synod'
-    throw new BadInput(detail, 404, 'not-found')
+    throw new HttpProblem(detail, 404, 'not-found')
   }
   const status = async ({ type, key }: SagaId): Promise<SagaDetails> => {
     const found = await admin().status({ type, key })
     if (found !== undefined) return found
     const detail = `there is no saga ${type} ${key}: it has not started, or its key has expired`
-    throw new BadInput(detail, 404, 'not-found')
+    throw new HttpProblem(detail, 404, 'not-found')
   }
   const app = new Hono()
   app.get('/', c => c.json(admin().list(parse(querySchema, c.req.query()))))

@@ -1,5 +1,5 @@
 /** Queues large HTTP bodies until they fit their budget (GW23). A queued body is unread, so TCP slows its client. */
-import type { Pace, Room } from './byte-budget.ts'
+import type { ByteBudget, ByteThrottle } from './byte-budget.ts'
 
 interface Waiting {
   readonly bytes: number
@@ -7,15 +7,15 @@ interface Waiting {
   readonly enter: (isAdmitted: boolean) => void
 }
 
-export class Gate {
-  readonly #budget: Room
-  readonly #throttle: Pace
+export class BodyQueue {
+  readonly #budget: ByteBudget
+  readonly #throttle: ByteThrottle
   readonly #waitMs: number
   #waiting: Waiting[] = []
   #timer: NodeJS.Timeout | undefined
 
   /** After `waitMs`, a queued request is rejected. */
-  constructor(budget: Room, throttle: Pace, waitMs: number) {
+  constructor(budget: ByteBudget, throttle: ByteThrottle, waitMs: number) {
     this.#budget = budget
     this.#throttle = throttle
     this.#waitMs = waitMs

@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest'
-import { Pace, Room, smallBytes } from './byte-budget.ts'
+import { ByteBudget, ByteThrottle, smallBytes } from './byte-budget.ts'
 
 const mebibyte = 1024 * 1024
 
 test('[GW24] only a few large values continue in one round of the event loop', async () => {
-  const pace = new Pace()
+  const pace = new ByteThrottle()
   let written = 0
   const write = () => {
     if (pace.take(mebibyte, write)) written++
@@ -17,7 +17,7 @@ test('[GW24] only a few large values continue in one round of the event loop', a
 })
 
 test('[GW22] small values, and a value that is alone, always find room', () => {
-  const room = new Room(mebibyte)
+  const room = new ByteBudget(mebibyte)
   expect(room.take(2 * mebibyte)).toBe(true)
   expect(room.take(smallBytes + 1)).toBe(false)
   expect(room.take(smallBytes)).toBe(true)

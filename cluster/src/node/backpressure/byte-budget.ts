@@ -3,7 +3,7 @@
 /** Values up to this size never wait for larger ones. Their number bounds them. */
 export const smallBytes = 16 * 1024
 
-export class Room {
+export class ByteBudget {
   readonly bytes: number
   #taken = 0
   readonly #waiting = new Set<() => void>()
@@ -48,7 +48,7 @@ export class Room {
 /** [GW24] Handling this much takes about 10 ms, so that votes and small requests can run in between. */
 const roundBytes = 4 * 1024 * 1024
 
-export class Pace {
+export class ByteThrottle {
   #left = roundBytes
   #waiting: (() => void)[] = []
 

@@ -1,28 +1,28 @@
 /** How many bytes a node may hold in memory for its clients, over all connections (gateway/SPEC.md, GW20, GW22, GW23). */
 import { getHeapStatistics } from 'node:v8'
 import { gauge, type Metric } from '../metrics/metric.ts'
-import { Gate } from './body-queue.ts'
-import { Pace, Room } from './byte-budget.ts'
+import { BodyQueue } from './body-queue.ts'
+import { ByteBudget, ByteThrottle } from './byte-budget.ts'
 
 const mebibyte = 1024 * 1024
 
-export class Memory {
+export class ClientMemory {
   /** `requests`: for requests with large values. `answers`: for large responses that are still unread. */
-  readonly requests: Room
-  readonly answers: Room
-  readonly pace = new Pace()
+  readonly requests: ByteBudget
+  readonly answers: ByteBudget
+  readonly pace = new ByteThrottle()
   /** The queues for HTTP. */
-  readonly bodies: Gate
-  readonly replies: Gate
+  readonly bodies: BodyQueue
+  readonly replies: BodyQueue
 
   /** A value takes several times its size: it is parsed, proposed, written, and sent to the other nodes. */
   constructor(heapBytes: number = getHeapStatistics().heap_size_limit, waitMs = 5_000) {
     const share = Math.max(16 * mebibyte, heapBytes / 32)
     // Matches the send buffer of a mesh link (MS11), which a value crosses if another node is the leader.
-    this.requests = new Room(Math.min(share, 32 * mebibyte))
-    this.answers = new Room(share)
-    this.bodies = new Gate(this.requests, this.pace, waitMs)
-    this.replies = new Gate(this.answers, this.pace, waitMs)
+    this.requests = new ByteBudget(Math.min(share, 32 * mebibyte))
+    this.answers = new ByteBudget(share)
+    this.bodies = new BodyQueue(this.requests, this.pace, waitMs)
+    this.replies = new BodyQueue(this.answers, this.pace, waitMs)
   }
 
   metrics(): readonly Metric[] {

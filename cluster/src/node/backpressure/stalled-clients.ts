@@ -1,7 +1,7 @@
 /** Finds clients with unread responses or incomplete frames (GW21). Periodic checks cost active clients nothing. */
-import type { Room } from './byte-budget.ts'
+import type { ByteBudget } from './byte-budget.ts'
 
-export const lookMs = 1_000
+export const stallCheckMs = 1_000
 /** Checks before a stalled client is disconnected: `max` in any case, `min` under memory pressure. */
 const stallLimit = { max: 60, min: 5 } as const
 
@@ -21,10 +21,10 @@ export class Flow {
 }
 
 /** The clients to disconnect. Under memory pressure, those that have stalled longest go first. */
-export function stuck<Client>(
+export function stalledClients<Client>(
   clients: readonly Client[],
   flowOf: (client: Client) => Flow,
-  budget: Pick<Room, 'bytes' | 'isWanted'>,
+  budget: Pick<ByteBudget, 'bytes' | 'isWanted'>,
 ): Client[] {
   let bytes = 0
   let longest = 0

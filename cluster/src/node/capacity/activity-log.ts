@@ -1,7 +1,8 @@
 /** [FU21] Logs the start, progress, pauses and end of long background activities. */
 import type { ActivityStatus } from '@synod/runtime/protocol'
+import { secondsText } from '../../text/format.ts'
 import type { Level, Log } from '../logging/log.ts'
-import { activityDetail, activityTitle, secondsText } from './activity-text.ts'
+import { activityDetail, activityTitle } from './activity-text.ts'
 
 const longMs = 3_000
 /** The interval between progress lines is the activity's age, within these bounds. */

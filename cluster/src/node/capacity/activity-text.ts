@@ -1,5 +1,6 @@
 /** Describes a background activity for the log, `synod status` and the dashboard. */
 import type { ActivityPause, ActivityProgress, ActivityStatus } from '@synod/runtime/protocol'
+import { secondsText } from '../../text/format.ts'
 
 export interface DescribedActivity extends ActivityStatus {
   /** Its state and progress; if it is paused, also the cause and the remedy. */
@@ -24,10 +25,6 @@ export function activityTitle({ name, owner }: ActivityStatus): string {
 export function activityDetail({ elapsedMs, progress, paused }: ActivityStatus): string {
   if (paused === null) return `running for ${secondsText(elapsedMs)}${progressText(progress)}`
   return `paused for ${secondsText(paused.forMs)}${progressText(progress)}: ${pauseText(paused)}`
-}
-
-export function secondsText(ms: number): string {
-  return `${Math.round(ms / 1_000)} s`
 }
 
 function progressText(progress: ActivityProgress | null): string {

@@ -1,6 +1,6 @@
 import type { Operation } from '@synod/actors'
 import { expect, test } from 'vitest'
-import { DeletionAllowance, isDeletion, leaves } from './growth.ts'
+import { DeletionAllowance, isDeletion, storageGrowth } from './growth.ts'
 
 const at = { keyspace: 'actors', key: 'a' }
 const deletion: Operation = { op: 'delete', ...at }
@@ -24,11 +24,11 @@ test('[FU33] a limited number of deletions with an idempotency key is accepted d
   const admits = (operation: Operation): boolean =>
     allowance.admits({ type: 'transact', operations: [operation], deadlineMs: 1, retainMs: 1 })
   for (const _ of [1, 2]) {
-    allowance.observe(leaves.answer)
+    allowance.observe(storageGrowth.answer)
     expect(admits(deletion)).toBe(false)
-    allowance.observe(leaves.change)
+    allowance.observe(storageGrowth.change)
     expect([row, marker, deletion, deletion].map(admits)).toEqual([false, false, true, true])
-    allowance.observe(leaves.change)
+    allowance.observe(storageGrowth.change)
     expect(admits(deletion)).toBe(false)
   }
 })

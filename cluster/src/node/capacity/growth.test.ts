@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { nodeWhere, problemOf } from '../gateway.fixture.ts'
 import { createGateway } from '../routes/app.ts'
-import { type ClientRequest, leaves, leftBy, rowsOfBatch } from './growth.ts'
+import { type ClientRequest, growthOf, rowsOfBatch, storageGrowth } from './growth.ts'
 
 const at = { keyspace: 'kv', key: 'a' }
 const transact = (...operations: Extract<ClientRequest, { type: 'transact' }>['operations'][number][]) =>
@@ -10,7 +10,7 @@ const asked = { deadlineMs: 1, order: 'o', user: 'u', item: 'i', amount: 1, quan
 
 const key = { retainMs: 1, fingerprint: 'f', id: { session: 's', sequence: 1 } }
 
-test.each<[ClientRequest, keyof typeof leaves]>([
+test.each<[ClientRequest, keyof typeof storageGrowth]>([
   [transact({ op: 'delete', ...at }, { op: 'put', ...at, value: 1 }), 'rows'],
   [transact({ op: 'append', ...at, value: 1 }), 'rows'],
   [transact({ op: 'add', ...at, amount: 1, initial: 0 }), 'rows'],
@@ -29,7 +29,7 @@ test.each<[ClientRequest, keyof typeof leaves]>([
   [{ type: 'find', order: 'o', deadlineMs: 1 }, 'nothing'],
   [{ type: 'batchInit', users: 9, money: 1, deadlineMs: 1 }, 'rows'],
 ])('[FU2] %j leaves %s', (request, most) => {
-  expect(leftBy(request)).toBe(leaves[most])
+  expect(growthOf(request)).toBe(storageGrowth[most])
 })
 
 test('[FU5] the rows of a batch are counted', () => {
@@ -49,7 +49,7 @@ test('[FU1] a request without room for its data is refused with 507, and reaches
   const app = createGateway({
     node: {
       ...node,
-      capacityErrorFor: request => (leftBy(request) === leaves.rows ? 'n1 is full' : undefined),
+      capacityErrorFor: request => (growthOf(request) === storageGrowth.rows ? 'n1 is full' : undefined),
     },
     cluster: 'test',
     statusPage: undefined,

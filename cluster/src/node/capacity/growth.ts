@@ -3,7 +3,7 @@ import type { Operation, OrdersRequest, PaymentRequest, SessionRequest, StockReq
 
 export type ClientRequest = SessionRequest | OrdersRequest | StockRequest | PaymentRequest
 
-export const leaves = {
+export const storageGrowth = {
   nothing: 0,
   /** Changes numbers or removes rows. Allowed at full capacity, so that users can free space. */
   change: 1,
@@ -12,9 +12,9 @@ export const leaves = {
   rows: 3,
 } as const
 
-export function leftBy(request: ClientRequest): number {
+export function growthOf(request: ClientRequest): number {
   const own = growthWithoutResult(request)
-  return 'retainMs' in request && own < leaves.answer ? leaves.answer : own
+  return 'retainMs' in request && own < storageGrowth.answer ? storageGrowth.answer : own
 }
 
 function growthWithoutResult(request: ClientRequest): number {
@@ -25,16 +25,16 @@ function growthWithoutResult(request: ClientRequest): number {
     case 'addItem':
     case 'batchInit':
     case 'bulk':
-      return leaves.rows
+      return storageGrowth.rows
     case 'read':
     case 'scan':
     case 'lookup':
     case 'routes':
     case 'find':
     case 'status':
-      return leaves.nothing
+      return storageGrowth.nothing
     default:
-      return leaves.change
+      return storageGrowth.change
   }
 }
 
@@ -42,18 +42,18 @@ function growthOfOperation(operation: Operation): number {
   switch (operation.op) {
     case 'put':
     case 'append':
-      return leaves.rows
+      return storageGrowth.rows
     case 'add':
       // It creates a row only if it gives an initial value.
-      return operation.initial === undefined ? leaves.change : leaves.rows
+      return operation.initial === undefined ? storageGrowth.change : storageGrowth.rows
     case 'get':
     case 'scan':
-      return leaves.answer
+      return storageGrowth.answer
     case 'delete':
     case 'plan':
-      return leaves.change
+      return storageGrowth.change
     case 'check':
-      return leaves.nothing
+      return storageGrowth.nothing
   }
 }
 
@@ -100,7 +100,7 @@ export class DeletionAllowance {
 
   /** `refuses`: the lowest `storageGrowth` that is rejected. */
   observe(refuses: number): void {
-    this.#remaining = refuses === leaves.change ? (this.#remaining ?? this.#maxOperations) : undefined
+    this.#remaining = refuses === storageGrowth.change ? (this.#remaining ?? this.#maxOperations) : undefined
   }
 
   admits(request: ClientRequest): boolean {

@@ -1,11 +1,11 @@
 /** The messages of capacity errors: which node lacks which resource, and the remedy. */
 import type { NodeId } from '@synod/runtime/protocol'
 import type { CapacityReport, HeapUse } from '../gossip/messages.ts'
-import { capacityOf, heapOfRows, isLimitedByRollback, mostShare } from './policy.ts'
+import { capacityOf, heapOfRows, isLimitedByRollback, maxHeapShare } from './policy.ts'
 
 type NodeReport = readonly [node: NodeId, report: CapacityReport]
 
-export function refusal(reports: ReadonlyMap<NodeId, CapacityReport>): string {
+export function capacityErrorText(reports: ReadonlyMap<NodeId, CapacityReport>): string {
   const lacking = (what: CapacityReport['lacks']) =>
     [...reports].filter(([, { lacks }]) => lacks === what).sort()
   return [
@@ -26,7 +26,7 @@ function rollbackText(full: readonly NodeReport[]): string[] {
   )
   const smallest = Math.min(...full.map(([, { heap }]) => heap.limitBytes))
   return [
-    `after a rollback to the earlier release, ${usage.join(', ')}, and the limit for data is ${Math.round(100 * mostShare)} %`,
+    `after a rollback to the earlier release, ${usage.join(', ')}, and the limit for data is ${Math.round(100 * maxHeapShare)} %`,
     `Delete data, ${finalize}, or restart the nodes with a larger heap: ${withHeap(2 * smallest)}`,
   ]
 }
@@ -36,7 +36,7 @@ function heapText(full: readonly NodeReport[]): string[] {
   const usage = full.map(([node, { heap }]) => `${node} uses ${ofLimit(heap)} of its heap`)
   const smallest = Math.min(...full.map(([, { heap }]) => heap.limitBytes))
   return [
-    `${usage.join(', ')}, and the limit for data is ${Math.round(100 * mostShare)} %`,
+    `${usage.join(', ')}, and the limit for data is ${Math.round(100 * maxHeapShare)} %`,
     `Delete data of quorum keyspaces, if any, or restart the nodes with a larger heap: ${withHeap(2 * smallest)}`,
   ]
 }
@@ -57,7 +57,7 @@ const rowBytes = 400
 const maxShareWithBatch = 0.8
 
 /** A batch is one request of up to a million rows, so its size is checked beforehand. */
-export function noRoomForBatch(rows: number, { heap, disk }: CapacityReport): string | undefined {
+export function batchCapacityError(rows: number, { heap, disk }: CapacityReport): string | undefined {
   const bytes = rows * rowBytes
   if (rows === 0 || bytes <= capacityOf({ heap, disk }, maxShareWithBatch)) return undefined
   const problem = `not enough capacity for ${rows} rows, which need up to ${inMb(bytes)} MB`

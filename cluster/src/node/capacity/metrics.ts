@@ -3,7 +3,7 @@ import type { ActivityStatus } from '@synod/runtime/protocol'
 import type { CapacityReport } from '../gossip/messages.ts'
 import { counter, gauge, type Metric, type Sample } from '../metrics/metric.ts'
 
-export function fullnessMetrics(
+export function capacityMetrics(
   { heap, disk }: CapacityReport,
   isRejecting: boolean,
   rejected: number,

@@ -1,5 +1,5 @@
 /** Monitors the heap and disk of this node and its peers, and rejects requests for which capacity is lacking. */
-import { directoryGroup, frontDoor, type GroupConfig, type GroupFigures } from '@synod/actors'
+import { directoryGroup, type GroupConfig, type GroupFigures, replicaAddress } from '@synod/actors'
 import type { RunningNode, StoreSpace } from '@synod/runtime/host'
 import { Budget, type Figures, heapShares, type NodeId } from '@synod/runtime/protocol'
 import type { GossipSubscriber } from '../gossip/gossip.ts'
@@ -11,17 +11,24 @@ import type { Metric } from '../metrics/metric.ts'
 import { ActivityLog } from './activity-log.ts'
 import { type DescribedActivity, listedActivities } from './activity-text.ts'
 import { DiskGauge, noData } from './disk-gauge.ts'
-import { type ClientRequest, DeletionAllowance, isDeletion, leaves, leftBy, rowsOfBatch } from './growth.ts'
+import {
+  type ClientRequest,
+  DeletionAllowance,
+  growthOf,
+  isDeletion,
+  rowsOfBatch,
+  storageGrowth,
+} from './growth.ts'
 import { HeapGauge } from './heap-gauge.ts'
-import { noRoomForBatch, refusal } from './messages.ts'
-import { activityMetrics, fullnessMetrics } from './metrics.ts'
+import { batchCapacityError, capacityErrorText } from './messages.ts'
+import { activityMetrics, capacityMetrics } from './metrics.ts'
 import {
   capacityOf,
+  decideCapacity,
   majorityHasDiskSpace,
-  refusedByAll,
-  refusesNone,
+  rejectedByAll,
+  rejectsNone,
   residentHeap,
-  verdictOn,
 } from './policy.ts'
 
 const activityLogMs = 1_000
@@ -30,7 +37,7 @@ const settleTicks = 3
 /** Between two forced collections of an idle, full node. Each may pause it for a second. */
 const maxBackoffTicks = 64
 
-export interface WatchedNode {
+export interface CapacityPorts {
   readonly node: NodeId
   readonly folder: string
   /** How many nodes share this machine, and so its disk. */
@@ -45,14 +52,14 @@ export interface WatchedNode {
 
 type Running = Pick<RunningNode, 'tell' | 'turn' | 'space' | 'kernel'>
 
-export interface FullnessStatus extends CapacityReport {
+export interface CapacityStatus extends CapacityReport {
   /** The capacity error, or null if all requests are accepted. */
   readonly refusal: string | null
   /** Missing before 0.4.0. */
   readonly activities?: readonly DescribedActivity[]
 }
 
-export class FullnessWatch implements GossipSubscriber {
+export class CapacityMonitor implements GossipSubscriber {
   readonly budget: Budget = new Budget({
     heapBytes: () => heapShares(this.#heap.limitBytes).backgroundBytes,
     diskBytes: priority => this.#disk.availableBytes(priority),
@@ -63,14 +70,14 @@ export class FullnessWatch implements GossipSubscriber {
   readonly #activityLog: ActivityLog
   /** It also runs while the node recovers. */
   readonly #activityTimer: NodeJS.Timeout
-  readonly #ports: WatchedNode
+  readonly #ports: CapacityPorts
   readonly #heap = new HeapGauge(() => totalOf(this.#figures(), 'cacheBytes', 'dirtyBytes'))
   readonly #disk: DiskGauge
   readonly #reports = new Map<NodeId, CapacityReport>()
   readonly #keyedDeletions = new DeletionAllowance()
   #running: Running | undefined
   #own: CapacityReport
-  #rejectedGrowth: number = refusesNone
+  #rejectedGrowth: number = rejectsNone
   #error: string | undefined
   #rejectedCount = 0
   /** Consecutive ticks that found too little disk space for new data. */
@@ -82,13 +89,13 @@ export class FullnessWatch implements GossipSubscriber {
   #ticksLeft = 0
 
   /** The folder must exist. */
-  constructor(ports: WatchedNode) {
+  constructor(ports: CapacityPorts) {
     this.#ports = ports
     this.#disk = new DiskGauge(ports.folder, ports.onThisMachine)
     this.#own = {
       heap: this.#heap.use(),
       disk: this.#disk.use(noData),
-      refuses: refusesNone,
+      refuses: rejectsNone,
       lacks: null,
     }
     this.#activityLog = new ActivityLog(ports.log)
@@ -104,10 +111,12 @@ export class FullnessWatch implements GossipSubscriber {
 
   /** Why the request is rejected, or undefined if it is accepted. */
   readonly capacityErrorFor = (request: ClientRequest): string | undefined => {
-    if (this.#rejectedGrowth === refusesNone && request.type !== 'batchInit') return undefined
+    if (this.#rejectedGrowth === rejectsNone && request.type !== 'batchInit') return undefined
     const isRejected =
-      leftBy(request) >= this.#rejectedGrowth && !isDeletion(request) && !this.#keyedDeletions.admits(request)
-    const why = isRejected ? this.#error : noRoomForBatch(rowsOfBatch(request), this.#own)
+      growthOf(request) >= this.#rejectedGrowth &&
+      !isDeletion(request) &&
+      !this.#keyedDeletions.admits(request)
+    const why = isRejected ? this.#error : batchCapacityError(rowsOfBatch(request), this.#own)
     if (why !== undefined) this.#rejectedCount += 1
     return why
   }
@@ -126,7 +135,7 @@ export class FullnessWatch implements GossipSubscriber {
     return this.#own
   }
 
-  status(): FullnessStatus {
+  status(): CapacityStatus {
     return {
       ...this.#own,
       refusal: this.#error ?? null,
@@ -136,7 +145,7 @@ export class FullnessWatch implements GossipSubscriber {
 
   metrics(): readonly Metric[] {
     return [
-      ...fullnessMetrics(this.#own, this.#error !== undefined, this.#rejectedCount),
+      ...capacityMetrics(this.#own, this.#error !== undefined, this.#rejectedCount),
       ...activityMetrics(this.budget.activities()),
     ]
   }
@@ -153,9 +162,10 @@ export class FullnessWatch implements GossipSubscriber {
       segmentBytes: totalOf(figures, 'segmentBytes'),
     })
     // The last measurement may include garbage, such as deleted data and evicted rows.
-    if (verdictOn(this.#heapUse(figures), disk, before).lacks === 'heap') this.#collectGarbage(running.turn())
+    if (decideCapacity(this.#heapUse(figures), disk, before).lacks === 'heap')
+      this.#collectGarbage(running.turn())
     const heap = this.#heapUse(figures)
-    this.#own = { heap, disk, ...verdictOn(heap, disk, before) }
+    this.#own = { heap, disk, ...decideCapacity(heap, disk, before) }
     this.#reports.set(this.#ports.node, this.#own)
     if (disk.freeBytes < disk.sweepBytes) this.#holdSweeps(running)
     this.#lowDiskTicks = disk.freeBytes < disk.lowBytes ? this.#lowDiskTicks + 1 : 0
@@ -191,7 +201,7 @@ export class FullnessWatch implements GossipSubscriber {
     const { node, groups, isReadReplica } = this.#ports
     for (const { group, members } of groups()) {
       if (members.includes(node) || isReadReplica?.())
-        running.tell(frontDoor(node, group), { type: 'replica.noSweep' })
+        running.tell(replicaAddress(node, group), { type: 'replica.noSweep' })
     }
   }
 
@@ -206,7 +216,7 @@ export class FullnessWatch implements GossipSubscriber {
         this.#lowDiskTicks > settleTicks ||
         (isNeeded && members.every(member => this.#reports.has(member)))
       )
-        running.tell(frontDoor(node, group), { type: 'replica.diskLow', isNeeded })
+        running.tell(replicaAddress(node, group), { type: 'replica.diskLow', isNeeded })
     }
   }
 
@@ -216,7 +226,7 @@ export class FullnessWatch implements GossipSubscriber {
 
   /** Keeps the report of a full node, which may be down for that reason. */
   onUnreachable(peer: NodeId): void {
-    if (this.#reports.get(peer)?.refuses === refusesNone) this.#reports.delete(peer)
+    if (this.#reports.get(peer)?.refuses === rejectsNone) this.#reports.delete(peer)
   }
 
   /** [FU3] Decides from all reports which requests to reject. */
@@ -224,12 +234,12 @@ export class FullnessWatch implements GossipSubscriber {
     const current = this.#ports.members()
     for (const id of this.#reports.keys()) if (!current.includes(id)) this.#reports.delete(id)
     const previous = this.#rejectedGrowth
-    this.#rejectedGrowth = refusedByAll(
+    this.#rejectedGrowth = rejectedByAll(
       this.#ports.groups().map(({ members }) => members),
       this.#reports,
     )
     this.#keyedDeletions.observe(this.#rejectedGrowth)
-    this.#error = this.#rejectedGrowth === refusesNone ? undefined : refusal(this.#reports)
+    this.#error = this.#rejectedGrowth === rejectsNone ? undefined : capacityErrorText(this.#reports)
     if (previous === this.#rejectedGrowth) return
     const { log, events, node } = this.#ports
     const message = transitionText(this.#rejectedGrowth)
@@ -248,11 +258,11 @@ function totalOf(actors: readonly Figures[], ...names: readonly (keyof GroupFigu
 
 function transitionText(growth: number): string {
   switch (growth) {
-    case refusesNone:
+    case rejectsNone:
       return 'storage capacity is available again'
-    case leaves.rows:
+    case storageGrowth.rows:
       return 'storage capacity is exhausted: requests that would store more data are rejected'
-    case leaves.answer:
+    case storageGrowth.answer:
       return 'capacity for stored results is also exhausted: requests with an Idempotency-Key are rejected'
     default:
       return 'the disk is almost full: all writes except deletions are rejected'

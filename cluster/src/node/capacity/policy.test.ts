@@ -1,9 +1,9 @@
 import { type NodeId, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import type { CapacityReport } from '../gossip/messages.ts'
-import { leaves } from './growth.ts'
-import { noRoomForBatch, refusal } from './messages.ts'
-import { capacityOf, refusedByAll, refusesNone, verdictOn } from './policy.ts'
+import { storageGrowth } from './growth.ts'
+import { batchCapacityError, capacityErrorText } from './messages.ts'
+import { capacityOf, decideCapacity, rejectedByAll, rejectsNone } from './policy.ts'
 
 const mb = 1 << 20
 const heap = (percent: number) => ({ usedBytes: percent * mb, limitBytes: 100 * mb })
@@ -13,13 +13,13 @@ const disk = (freeMb: number) => ({
   untouchedBytes: 100 * mb,
   sweepBytes: 0,
 })
-const { rows, answer, change } = leaves
+const { rows, answer, change } = storageGrowth
 
 /** The requests that are refused as this node goes through these steps. */
 function refusedAlong(steps: readonly Pick<CapacityReport, 'heap' | 'disk'>[]): number[] {
-  let before: number = refusesNone
+  let before: number = rejectsNone
   return steps.map(one => {
-    before = verdictOn(one.heap, one.disk, before).refuses
+    before = decideCapacity(one.heap, one.disk, before).refuses
     return before
   })
 }
@@ -28,17 +28,17 @@ test('[FU1] rows are refused from 60 % of the heap, kept answers from 75 %, unti
   const percents = [10, 59, 60, 56, 54, 59, 74, 75, 71, 69, 54]
   expect(refusedAlong(percents.map(percent => ({ heap: heap(percent), disk: disk(10_000) })))).toEqual([
     ...[
-      refusesNone,
-      refusesNone,
+      rejectsNone,
+      rejectsNone,
       rows,
       rows,
-      refusesNone,
-      refusesNone,
+      rejectsNone,
+      rejectsNone,
       rows,
       answer,
       answer,
       rows,
-      refusesNone,
+      rejectsNone,
     ],
   ])
 })
@@ -46,7 +46,7 @@ test('[FU1] rows are refused from 60 % of the heap, kept answers from 75 %, unti
 test('[FU6] rows are refused on a nearly full disk, and all writes if a start would need the rest', () => {
   const free = [500, 399, 450, 501, 101, 99, 120, 130, 600]
   expect(refusedAlong(free.map(freeMb => ({ heap: heap(10), disk: disk(freeMb) })))).toEqual([
-    ...[refusesNone, rows, rows, refusesNone, rows, change, change, rows, refusesNone],
+    ...[rejectsNone, rows, rows, rejectsNone, rows, change, change, rows, rejectsNone],
   ])
 })
 
@@ -59,7 +59,7 @@ function heard(told: Readonly<Record<string, number>>): Map<NodeId, CapacityRepo
   return new Map(
     Object.entries(told).map(([node, refuses]) => [
       nodeId(node),
-      refuses === refusesNone
+      refuses === rejectsNone
         ? { heap: none, disk: disk(900), refuses, lacks: null }
         : { heap: full, disk: disk(900), refuses, lacks: 'heap' },
     ]),
@@ -67,33 +67,33 @@ function heard(told: Readonly<Record<string, number>>): Map<NodeId, CapacityRepo
 }
 
 test.each([
-  [{ n1: refusesNone, n2: refusesNone, n3: refusesNone }, refusesNone],
-  [{ n1: rows, n2: refusesNone, n3: refusesNone }, refusesNone],
-  [{ n1: rows, n2: rows, n3: refusesNone }, rows],
-  [{ n1: change, n2: rows, n3: refusesNone }, rows],
-  [{ n1: change, n2: change, n3: refusesNone }, change],
-  [{ n1: rows, n2: refusesNone }, rows],
-  [{ n1: refusesNone }, refusesNone],
+  [{ n1: rejectsNone, n2: rejectsNone, n3: rejectsNone }, rejectsNone],
+  [{ n1: rows, n2: rejectsNone, n3: rejectsNone }, rejectsNone],
+  [{ n1: rows, n2: rows, n3: rejectsNone }, rows],
+  [{ n1: change, n2: rows, n3: rejectsNone }, rows],
+  [{ n1: change, n2: change, n3: rejectsNone }, change],
+  [{ n1: rows, n2: rejectsNone }, rows],
+  [{ n1: rejectsNone }, rejectsNone],
 ])('[FU3] of a group of three: %j', (told, refused) => {
-  expect(refusedByAll([[n1, n2, n3]], heard(told))).toBe(refused)
+  expect(rejectedByAll([[n1, n2, n3]], heard(told))).toBe(refused)
 })
 
 test('[FU3] every group counts, even one with a single member', () => {
-  const told = heard({ n1: rows, n2: refusesNone, n3: refusesNone, n4: refusesNone, n5: rows })
-  const refused = (...groups: NodeId[][]) => refusedByAll(groups, told)
-  expect(refused([n1, n2, n3], [n3, n4, n5])).toBe(refusesNone)
+  const told = heard({ n1: rows, n2: rejectsNone, n3: rejectsNone, n4: rejectsNone, n5: rows })
+  const refused = (...groups: NodeId[][]) => rejectedByAll(groups, told)
+  expect(refused([n1, n2, n3], [n3, n4, n5])).toBe(rejectsNone)
   expect(refused([n1, n2, n3], [n1, n4, n5])).toBe(rows)
   expect(refused([n1])).toBe(rows)
 })
 
 test('[FU1, FU6] a refusal names the full node, what it lacks, and the remedy', () => {
-  const told = heard({ n1: rows, n2: refusesNone }).set(n3, {
+  const told = heard({ n1: rows, n2: rejectsNone }).set(n3, {
     heap: heap(20),
     disk: disk(300),
     refuses: rows,
     lacks: 'disk',
   })
-  expect(refusal(told)).toBe(
+  expect(capacityErrorText(told)).toBe(
     'n1 uses 70 of 100 MB of its heap, and the limit for data is 60 %. ' +
       'Delete data of quorum keyspaces, if any, or restart the nodes with a larger heap: NODE_OPTIONS=--max-old-space-size=200. ' +
       'the disk of n3 has 300 MB left, and 400 MB are reserved. Free some space on the disks of the data folders, or delete data',
@@ -107,12 +107,12 @@ test('[FU5] a batch must fit the heap and the disk; other requests are let throu
     refuses: rows,
     lacks: null,
   })
-  expect(noRoomForBatch(50_000, node(50, 900))).toBeUndefined()
-  expect(noRoomForBatch(100_000, node(50, 900))).toMatch(
+  expect(batchCapacityError(50_000, node(50, 900))).toBeUndefined()
+  expect(batchCapacityError(100_000, node(50, 900))).toMatch(
     /^not enough capacity for 100000 rows, which need up to 38 MB: 50 of 100 MB/,
   )
-  expect(noRoomForBatch(50_000, node(50, 410))).toMatch(/^not enough capacity/)
-  expect(noRoomForBatch(0, node(90, 300))).toBeUndefined()
+  expect(batchCapacityError(50_000, node(50, 410))).toMatch(/^not enough capacity/)
+  expect(batchCapacityError(0, node(90, 300))).toBeUndefined()
 })
 
 const withState = { ...disk(10_400), state: { usedBytes: 5_000 * mb, spareBytes: 0 } }
@@ -122,22 +122,22 @@ test('[FU8] full buffers reject nothing, but resident data cannot take their spa
     heap: { ...heap(percent), bufferBytes: 40 * mb },
     disk: withState,
   }))
-  expect(refusedAlong(steps)).toEqual([refusesNone, refusesNone, rows, answer])
+  expect(refusedAlong(steps)).toEqual([rejectsNone, rejectsNone, rows, answer])
 })
 
 test('[FU5, FU9] the heap limits replicated rows only while rollback is possible', () => {
-  const finalized: CapacityReport = { heap: heap(20), disk: withState, refuses: refusesNone, lacks: null }
+  const finalized: CapacityReport = { heap: heap(20), disk: withState, refuses: rejectsNone, lacks: null }
   const upgrading = (usedMb: number) => ({ ...finalized, heap: { ...heap(20), rollbackBytes: usedMb * mb } })
   expect(refusedAlong([upgrading(59), upgrading(61), upgrading(76), finalized])).toEqual([
-    refusesNone,
+    rejectsNone,
     rows,
     answer,
-    refusesNone,
+    rejectsNone,
   ])
   expect([finalized, upgrading(50)].map(node => capacityOf(node) / mb)).toEqual([10_000, 10])
-  expect(noRoomForBatch(1_000_000, finalized)).toBeUndefined()
-  expect(noRoomForBatch(1_000_000, upgrading(50))).toContain('synod upgrade --confirm')
-  expect(refusal(new Map([[n1, { ...upgrading(61), lacks: 'heap' }]]))).toMatch(
+  expect(batchCapacityError(1_000_000, finalized)).toBeUndefined()
+  expect(batchCapacityError(1_000_000, upgrading(50))).toContain('synod upgrade --confirm')
+  expect(capacityErrorText(new Map([[n1, { ...upgrading(61), lacks: 'heap' }]]))).toMatch(
     /^after a rollback .* n1 would use about 61 of 100 MB .*synod upgrade --confirm/,
   )
 })

@@ -2,15 +2,15 @@
 
 import type { NodeId } from '@synod/runtime/protocol'
 import type { CapacityReport, DiskUse, HeapUse } from '../gossip/messages.ts'
-import { leaves } from './growth.ts'
+import { storageGrowth } from './growth.ts'
 
 type CapacityDecision = Pick<CapacityReport, 'refuses' | 'lacks'>
 
 /** Above the growth of any request. */
-export const refusesNone = leaves.rows + 1
+export const rejectsNone = storageGrowth.rows + 1
 
 /** [FU1] The share of the heap that rows may fill. Usage may reach 80% before V8 measures it. */
-export const mostShare = 0.6
+export const maxHeapShare = 0.6
 /** Stored results are accepted for longer, because payments use idempotency keys. */
 const maxShareWithResults = 0.75
 /** How far a node must recover before it accepts requests again, so that it does not flap. */
@@ -35,13 +35,16 @@ export function heapOfRows({ heap, disk }: Pick<CapacityReport, 'heap' | 'disk'>
 }
 
 /** The bytes of further rows that a node can store, if they may fill this share of a heap that limits them. */
-export function capacityOf({ heap, disk }: Pick<CapacityReport, 'heap' | 'disk'>, share = mostShare): number {
+export function capacityOf(
+  { heap, disk }: Pick<CapacityReport, 'heap' | 'disk'>,
+  share = maxHeapShare,
+): number {
   const onDisk = disk.freeBytes - disk.lowBytes
   const inHeap = heapOfRows({ heap, disk })
   return inHeap === undefined ? onDisk : Math.min(onDisk, share * heap.limitBytes - inHeap)
 }
 
-export function verdictOn(heap: HeapUse, disk: DiskUse, before: number): CapacityDecision {
+export function decideCapacity(heap: HeapUse, disk: DiskUse, before: number): CapacityDecision {
   const { usedBytes, limitBytes } = isLimitedByRollback(heap)
     ? { ...heap, usedBytes: heap.rollbackBytes ?? 0 }
     : residentHeap(heap)
@@ -50,15 +53,17 @@ export function verdictOn(heap: HeapUse, disk: DiskUse, before: number): Capacit
     usedBytes >= (share - (before <= growth ? hysteresis.heap : 0)) * limitBytes
   const isLow = (bytes: number, minBytes: number, growth: number) =>
     bytes < (before <= growth ? hysteresis.disk : 1) * minBytes
-  if (isLow(freeBytes, untouchedBytes, leaves.change)) return { refuses: leaves.change, lacks: 'disk' }
-  if (isFilled(maxShareWithResults, leaves.answer)) return { refuses: leaves.answer, lacks: 'heap' }
-  if (isFilled(mostShare, leaves.rows)) return { refuses: leaves.rows, lacks: 'heap' }
-  if (isLow(freeBytes, lowBytes, leaves.rows)) return { refuses: leaves.rows, lacks: 'disk' }
-  return { refuses: refusesNone, lacks: null }
+  if (isLow(freeBytes, untouchedBytes, storageGrowth.change))
+    return { refuses: storageGrowth.change, lacks: 'disk' }
+  if (isFilled(maxShareWithResults, storageGrowth.answer))
+    return { refuses: storageGrowth.answer, lacks: 'heap' }
+  if (isFilled(maxHeapShare, storageGrowth.rows)) return { refuses: storageGrowth.rows, lacks: 'heap' }
+  if (isLow(freeBytes, lowBytes, storageGrowth.rows)) return { refuses: storageGrowth.rows, lacks: 'disk' }
+  return { refuses: rejectsNone, lacks: null }
 }
 
 /** [FU3] The lowest growth that all nodes reject, because another full node would cost a group its majority. */
-export function refusedByAll(
+export function rejectedByAll(
   groups: readonly (readonly NodeId[])[],
   reports: ReadonlyMap<NodeId, CapacityReport>,
 ): number {
@@ -68,7 +73,7 @@ export function refusedByAll(
       const accepting = reported.filter(({ refuses }) => refuses > growth)
       return accepting.length < reported.length && 2 * accepting.length <= members.length
     })
-  return [leaves.change, leaves.answer, leaves.rows].find(isAtRisk) ?? refusesNone
+  return [storageGrowth.change, storageGrowth.answer, storageGrowth.rows].find(isAtRisk) ?? rejectsNone
 }
 
 /** [FU31] Whether a majority of these members is reachable, and has disk space for new data. */

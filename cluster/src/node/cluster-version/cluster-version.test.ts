@@ -1,9 +1,9 @@
-import { newestLevel, type RunningNode } from '@synod/runtime/host'
+import { newestClusterVersion, type RunningNode } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { ClusterId } from '../gossip/messages.ts'
-import { ClusterLevel, type LevelPorts } from './cluster-version.ts'
+import { ClusterVersion, type VersionPorts } from './cluster-version.ts'
 
 const ids = ['n1', 'n2', 'n3'].map(nodeId)
 const secondMs = 1_000
@@ -17,7 +17,7 @@ class Nodes {
   isDiskFull = false
   finalizesUpgrade = false
   readonly running = ids.map(() => this.#run())
-  readonly levels: ClusterLevel[]
+  readonly levels: ClusterVersion[]
   readonly notes: string[] = []
   readonly finalized: string[] = []
   readonly kept: number[] = []
@@ -48,7 +48,7 @@ class Nodes {
     }
   }
 
-  #start(at: number, isNew: boolean, held = 0): ClusterLevel {
+  #start(at: number, isNew: boolean, held = 0): ClusterVersion {
     const node = ids[at] ?? nodeId('n0')
     const ports = {
       node,
@@ -66,7 +66,7 @@ class Nodes {
       onFinalized: () => void this.finalized.push(node),
       nowMs: () => this.nowMs,
     }
-    const save: LevelPorts['save'] = facts => {
+    const save: VersionPorts['save'] = facts => {
       if (this.isDiskFull) throw Object.assign(new Error('no space'), { code: 'ENOSPC' })
       if ('held' in facts) this.kept.push(facts.held)
       else if ('written' in facts) this.keptWritten.set(at, facts.written)
@@ -74,7 +74,7 @@ class Nodes {
       else if ('proposedId' in facts) this.proposedIds.set(at, facts.proposedId)
       else this.ids.set(at, facts)
     }
-    const level = new ClusterLevel({ ...ports, save })
+    const level = new ClusterVersion({ ...ports, save })
     level.start(this.running[at] as Nodes['running'][number])
     return level
   }
@@ -126,8 +126,12 @@ describe('the cluster version', () => {
     expect(nodes.stored).toEqual(all(1))
     nodes.silent.clear()
     nodes.seconds(3)
-    expect([nodes.stored, nodes.written, nodes.notes]).toEqual([all(newestLevel), all(newestLevel), []])
-    expect(nodes.levels[0]?.status()).toEqual({ level: newestLevel, since: '0.4.0' })
+    expect([nodes.stored, nodes.written, nodes.notes]).toEqual([
+      all(newestClusterVersion),
+      all(newestClusterVersion),
+      [],
+    ])
+    expect(nodes.levels[0]?.status()).toEqual({ level: newestClusterVersion, since: '0.4.0' })
   })
 
   test.each([
@@ -171,16 +175,16 @@ describe('the cluster version', () => {
     nodes.silent.add(2)
     nodes.levels[0]?.confirm()
     nodes.seconds(10)
-    expect([nodes.stored, nodes.written]).toEqual([[newestLevel, newestLevel, 1], all(1)])
+    expect([nodes.stored, nodes.written]).toEqual([[newestClusterVersion, newestClusterVersion, 1], all(1)])
     nodes.restart(2, true, 1)
     Object.assign(nodes.running[2] ?? {}, { identity: { amnesiac: true } })
     nodes.silent.clear()
     nodes.seconds(3)
-    expect(nodes.written).toEqual(all(newestLevel))
+    expect(nodes.written).toEqual(all(newestClusterVersion))
   })
 
   test.each([
-    { absence: 'silent', level: newestLevel },
+    { absence: 'silent', level: newestClusterVersion },
     { absence: 'old', level: 1 },
   ] as const)(
     '[LV6] a restart resumes a bootstrap, unless a node ran an earlier release: %o',
@@ -201,17 +205,17 @@ describe('the cluster version', () => {
     nodes.levels[0]?.onReport(nodeId('n3'), { level: nodes.levels[2]?.report() })
     nodes.silent.add(2)
     nodes.seconds(3)
-    expect(nodes.written).toEqual([newestLevel, newestLevel, 1])
+    expect(nodes.written).toEqual([newestClusterVersion, newestClusterVersion, 1])
     nodes.silent.clear()
     nodes.seconds(1)
-    expect(nodes.written).toEqual(all(newestLevel))
+    expect(nodes.written).toEqual(all(newestClusterVersion))
   })
 
   test('[LV6] a new single node writes the newest level after its first check', () => {
     const nodes = new Nodes(true)
     nodes.members = ids.slice(0, 1)
     nodes.levels[0]?.tick()
-    expect(nodes.written[0]).toBe(newestLevel)
+    expect(nodes.written[0]).toBe(newestClusterVersion)
   })
 
   test.each([
@@ -230,7 +234,7 @@ describe('the cluster version', () => {
     expect(nodes.levels[0]?.status().next).toMatchObject({ missing: [] })
     nodes.levels[0]?.confirm()
     nodes.seconds(3)
-    expect([nodes.written, nodes.notes]).toEqual([all(newestLevel), ['confirmed']])
+    expect([nodes.written, nodes.notes]).toEqual([all(newestClusterVersion), ['confirmed']])
   })
 
   test('[LV2] an upgrade waits for its confirmation, with a daily reminder', () => {
@@ -240,7 +244,7 @@ describe('the cluster version', () => {
     expect(nodes.levels[0]?.status().next).toEqual({ release: '0.4.0', missing: [], held: true })
     nodes.levels[2]?.confirm()
     nodes.seconds(3)
-    expect([nodes.written, nodes.notes]).toEqual([all(newestLevel), ['confirmed']])
+    expect([nodes.written, nodes.notes]).toEqual([all(newestClusterVersion), ['confirmed']])
   })
 
   test('[LV2] a confirmation in advance waits for the last node', () => {
@@ -252,7 +256,7 @@ describe('the cluster version', () => {
     expect(nodes.stored).toEqual(all(1))
     nodes.old.clear()
     nodes.seconds(3)
-    expect(nodes.written).toEqual(all(newestLevel))
+    expect(nodes.written).toEqual(all(newestClusterVersion))
   })
 
   test('[LV2] a hold is passed on for nodes of 0.2.0, also after a restart', () => {
@@ -260,7 +264,7 @@ describe('the cluster version', () => {
     nodes.levels[0]?.hold()
     nodes.seconds(2)
     nodes.restart(0, false)
-    expect(nodes.levels.map(level => level.report().held)).toEqual(all(newestLevel))
+    expect(nodes.levels.map(level => level.report().held)).toEqual(all(newestClusterVersion))
   })
 
   test('[LV2] it needs the word of every node', () => {
@@ -286,7 +290,7 @@ describe('the cluster version', () => {
     nodes.silent.add(2)
     nodes.levels[0]?.confirm()
     nodes.seconds(5)
-    expect(nodes.stored).toEqual([newestLevel, newestLevel, 1])
+    expect(nodes.stored).toEqual([newestClusterVersion, newestClusterVersion, 1])
   })
 
   test('[LV1, LV3] a newer level is written once every node has stored it, and those that were away follow', () => {
@@ -295,14 +299,14 @@ describe('the cluster version', () => {
     nodes.levels[0]?.confirm()
     nodes.silent.add(2)
     nodes.seconds(60)
-    expect([nodes.stored, nodes.written]).toEqual([[newestLevel, newestLevel, 1], all(1)])
+    expect([nodes.stored, nodes.written]).toEqual([[newestClusterVersion, newestClusterVersion, 1], all(1)])
     nodes.silent.clear()
     nodes.seconds(3)
-    expect([nodes.stored, nodes.written]).toEqual([all(newestLevel), all(newestLevel)])
+    expect([nodes.stored, nodes.written]).toEqual([all(newestClusterVersion), all(newestClusterVersion)])
     // With an empty disk.
     nodes.restart(1, true, 1)
     nodes.seconds(3)
-    expect([nodes.stored, nodes.written]).toEqual([all(newestLevel), all(newestLevel)])
+    expect([nodes.stored, nodes.written]).toEqual([all(newestClusterVersion), all(newestClusterVersion)])
   })
 
   test('[LV1] it still is when all restart, and one of them never comes back', () => {
@@ -310,7 +314,7 @@ describe('the cluster version', () => {
     nodes.seconds(5)
     nodes.silent.add(2)
     for (const at of [0, 1]) nodes.restart(at, false)
-    expect(nodes.written.slice(0, 2)).toEqual([newestLevel, newestLevel])
+    expect(nodes.written.slice(0, 2)).toEqual([newestClusterVersion, newestClusterVersion])
   })
 
   test('[LV8] all members keep one id, whoever of them restarts or loses its disk', () => {
@@ -347,13 +351,13 @@ describe('the cluster version', () => {
         const nodes = new Nodes(true)
         for (const level of nodes.levels) level.tick()
         for (const [step, from, to] of schedule) {
-          const peer = nodes.levels[from] as ClusterLevel
+          const peer = nodes.levels[from] as ClusterVersion
           if (step === 'tick') nodes.levels[to]?.tick()
           else if (step === 'restart') nodes.restart(to, false)
           else if (step === 'handshake')
             nodes.levels[to]?.onHandshake(peer.report(), peer.clusterId.generated())
           else if (from !== to) nodes.report(from, to)
-          if (nodes.written[to] === newestLevel) expect(nodes.ids.has(to)).toBe(true)
+          if (nodes.written[to] === newestClusterVersion) expect(nodes.ids.has(to)).toBe(true)
         }
         nodes.seconds(3)
         expect([nodes.ids.size, nodes.distinctIds]).toEqual([3, 1])
@@ -392,13 +396,13 @@ describe('the cluster version', () => {
     expect([nodes.ids.get(0), emptied?.stored]).toEqual([undefined, 1])
     expect(() => nodes.levels[0]?.confirm()).toThrow('n1 has lost its durable state: wait until it is ready')
     // As if its folder had been put back from a time before the id.
-    emptied?.raiseStore(newestLevel)
+    emptied?.raiseStore(newestClusterVersion)
     nodes.seconds(5)
-    expect([nodes.ids.get(0), emptied?.writtenLevel]).toEqual([undefined, newestLevel])
+    expect([nodes.ids.get(0), emptied?.writtenLevel]).toEqual([undefined, newestClusterVersion])
     nodes.members = ids
     nodes.areConfirmed = true
     nodes.seconds(5)
-    expect([nodes.ids.get(0), emptied?.stored]).toEqual([id, newestLevel])
+    expect([nodes.ids.get(0), emptied?.stored]).toEqual([id, newestClusterVersion])
   })
 
   test('[LV8] until all nodes write level 2, a cluster has no id', () => {
@@ -415,7 +419,7 @@ describe('the cluster version', () => {
     const restored = { id: 'of the backup' }
     for (const at of [0, 2]) {
       nodes.ids.set(at, restored)
-      nodes.restart(at, false, newestLevel)
+      nodes.restart(at, false, newestClusterVersion)
     }
     nodes.seconds(5)
     expect(nodes.ids.get(1)).toEqual(restored)
@@ -433,7 +437,7 @@ test.each([2, 3])('[GW39] an emptied node learns from a peer that the level is %
 })
 
 test('[GW39] a new cluster has the newest level from its first request', () => {
-  expect(new Nodes(true).levels[0]?.hasReached(newestLevel)).toBe(true)
+  expect(new Nodes(true).levels[0]?.hasReached(newestClusterVersion)).toBe(true)
 })
 
 test('[FU32] on a full disk, a node uses a new level only after it could store it', () => {
@@ -442,9 +446,12 @@ test('[FU32] on a full disk, a node uses a new level only after it could store i
   nodes.restart(0, false)
   nodes.isDiskFull = true
   nodes.seconds(3)
-  nodes.levels[0]?.onHandshake({ stored: newestLevel, written: newestLevel })
+  nodes.levels[0]?.onHandshake({ stored: newestClusterVersion, written: newestClusterVersion })
   expect(nodes.running[0]?.writtenLevel).toBe(1)
   nodes.isDiskFull = false
   nodes.seconds(1)
-  expect([nodes.running[0]?.writtenLevel, nodes.keptWritten.get(0)]).toEqual([newestLevel, newestLevel])
+  expect([nodes.running[0]?.writtenLevel, nodes.keptWritten.get(0)]).toEqual([
+    newestClusterVersion,
+    newestClusterVersion,
+  ])
 })

@@ -1,15 +1,21 @@
 /** One node's view of the cluster version (SPEC.md). It only rises, so each node adopts the highest, without consensus. */
 import { isOutOfSpace } from '@synod/runtime/disk-space'
-import { type Level, levels, newestLevel, oldestLevel, type RunningNode } from '@synod/runtime/host'
+import {
+  type ClusterVersionInfo,
+  clusterVersions,
+  newestClusterVersion,
+  oldestClusterVersion,
+  type RunningNode,
+} from '@synod/runtime/host'
 import { type NodeId, supports } from '@synod/runtime/protocol'
 import { release } from '../../config/release.ts'
 import { Failure } from '../../process/failure.ts'
 import type { GossipSubscriber } from '../gossip/gossip.ts'
 import type { ClusterId, VersionReport } from '../gossip/messages.ts'
-import type { LevelNow } from '../status/node-status.ts'
+import type { VersionStatus } from '../status/node-status.ts'
 import { ClusterIdentity, type IdentityPorts } from './cluster-id.ts'
 
-export interface LevelPorts extends IdentityPorts {
+export interface VersionPorts extends IdentityPorts {
   /** Whether the directory has confirmed the members since the process started. */
   readonly areConfirmed: () => boolean
   readonly isNew: boolean
@@ -45,16 +51,16 @@ const freshMs = 5_000
 
 const firstReleaseReport: VersionReport = {
   release: 'an earlier release',
-  knows: oldestLevel,
-  stored: oldestLevel,
-  written: oldestLevel,
+  knows: oldestClusterVersion,
+  stored: oldestClusterVersion,
+  written: oldestClusterVersion,
   held: 0,
   isNew: false,
 }
 
-export class ClusterLevel implements GossipSubscriber {
+export class ClusterVersion implements GossipSubscriber {
   readonly clusterId: ClusterIdentity
-  readonly #ports: LevelPorts
+  readonly #ports: VersionPorts
   readonly #reports = new Map<NodeId, { readonly report: VersionReport; readonly atMs: number }>()
   #node: Running | undefined
   #held: number
@@ -62,7 +68,7 @@ export class ClusterLevel implements GossipSubscriber {
   #resumesBootstrap: boolean
   #remindedMs = Number.NEGATIVE_INFINITY
 
-  constructor(ports: LevelPorts) {
+  constructor(ports: VersionPorts) {
     this.#ports = ports
     this.#held = ports.held
     this.#resumesBootstrap = ports.wasBootstrapping === true
@@ -79,7 +85,7 @@ export class ClusterLevel implements GossipSubscriber {
   }
 
   get #stored(): number {
-    return this.#node?.storedLevel() ?? oldestLevel
+    return this.#node?.storedLevel() ?? oldestClusterVersion
   }
 
   get #isNew(): boolean {
@@ -93,7 +99,7 @@ export class ClusterLevel implements GossipSubscriber {
 
   /** [LV6] An empty disk is not enough: the node may have lost its data, or joined a cluster of an earlier release. */
   get #isBootstrapping(): boolean {
-    return this.#isNew && this.#node?.identity?.amnesiac !== true && this.#stored === oldestLevel
+    return this.#isNew && this.#node?.identity?.amnesiac !== true && this.#stored === oldestClusterVersion
   }
 
   get #areAllNew(): boolean {
@@ -111,9 +117,9 @@ export class ClusterLevel implements GossipSubscriber {
     const { current: identity, proposedId } = this.clusterId
     return {
       release,
-      knows: newestLevel,
+      knows: newestClusterVersion,
       stored: this.#stored,
-      written: this.#node?.writtenLevel ?? oldestLevel,
+      written: this.#node?.writtenLevel ?? oldestClusterVersion,
       held: this.#held,
       isNew: this.#isNew,
       map: this.#ports.map(),
@@ -126,12 +132,12 @@ export class ClusterLevel implements GossipSubscriber {
   /** The running node has restored a backup, whose rows may be of the newest version. */
   restored(id: string): void {
     this.clusterId.adoptRestored(id)
-    if (this.#node !== undefined) this.#write(this.#node, newestLevel)
+    if (this.#node !== undefined) this.#write(this.#node, newestClusterVersion)
   }
 
   /** Whether nodes of 0.1.0 may be members, now or after a rollback. */
   mayRunFirstRelease(): boolean {
-    return this.report().stored === oldestLevel && !this.#isBootstrapping
+    return this.report().stored === oldestClusterVersion && !this.#isBootstrapping
   }
 
   /** Whether releases below this version are ruled out. Undefined until an emptied or joining node has a report. */
@@ -140,7 +146,7 @@ export class ClusterLevel implements GossipSubscriber {
     if (own >= version) return true
     const peers = this.#peerReports
     if (this.#isBootstrapping) return peers.every(({ knows }) => knows >= version)
-    if (this.#ports.isNew && own === oldestLevel && peers.length === 0) return undefined
+    if (this.#ports.isNew && own === oldestClusterVersion && peers.length === 0) return undefined
     return peers.some(({ stored }) => stored >= version)
   }
 
@@ -199,7 +205,7 @@ export class ClusterLevel implements GossipSubscriber {
     this.#finalizeWhenDue(node)
     this.#recordBootstrap(this.#areAllNew)
     const everywhere = Math.min(
-      ...this.#peers.map(one => this.#reports.get(one)?.report.stored ?? oldestLevel),
+      ...this.#peers.map(one => this.#reports.get(one)?.report.stored ?? oldestClusterVersion),
     )
     const written = Math.max(everywhere, ...all.map(one => one.written))
     this.#write(node, Math.min(written, node.storedLevel()))
@@ -254,18 +260,18 @@ export class ClusterLevel implements GossipSubscriber {
     this.#hold(this.#next()?.level ?? 0)
   }
 
-  status(): LevelNow {
+  status(): VersionStatus {
     const { stored } = this.report()
     const next = this.#next()
-    const since = levels.find(({ level }) => level === stored)?.release ?? release
+    const since = clusterVersions.find(({ level }) => level === stored)?.release ?? release
     if (next === undefined || this.#isBootstrapping) return { level: stored, since }
     const missing = this.missing()
     return { level: stored, since, next: { release: next.release, missing, held: true } }
   }
 
   /** [LV2] An upgrade goes directly to the newest version. */
-  #next(): Level | undefined {
-    return this.report().stored < newestLevel ? levels.at(-1) : undefined
+  #next(): ClusterVersionInfo | undefined {
+    return this.report().stored < newestClusterVersion ? clusterVersions.at(-1) : undefined
   }
 
   #hold(version: number): void {
@@ -276,14 +282,14 @@ export class ClusterLevel implements GossipSubscriber {
 
   /** [LV3] */
   #follow(node: Running, highest: number): void {
-    const version = Math.min(highest, newestLevel)
+    const version = Math.min(highest, newestClusterVersion)
     if (version > node.storedLevel()) this.#store(node, version)
   }
 
   #store(node: Running, version: number): void {
     node.raiseStore(version)
     // A failed write stops the node without throwing.
-    if (node.storedLevel() === newestLevel && !this.#isNew) this.#ports.onFinalized()
+    if (node.storedLevel() === newestClusterVersion && !this.#isNew) this.#ports.onFinalized()
   }
 
   /** [LV2, LV6] */
@@ -298,7 +304,7 @@ export class ClusterLevel implements GossipSubscriber {
     }
   }
 
-  #finalize(node: Running, { level: version, release: since }: Level): void {
+  #finalize(node: Running, { level: version, release: since }: ClusterVersionInfo): void {
     const isUpgrade = !this.#isBootstrapping
     const isNewCluster = this.#areAllNew
     if (isNewCluster) this.clusterId.adoptProposal()

@@ -4,11 +4,11 @@
  * rejects the rest. A request counts until its response, so the bottleneck may be the CPU, the disk or a remote leader.
  */
 
-import { Memory } from '../backpressure/memory.ts'
+import { ClientMemory } from '../backpressure/memory.ts'
 import { type Latencies, outcomeOfAnswer } from '../metrics/latencies.ts'
 import { counter, gauge, type Metric } from '../metrics/metric.ts'
 import type { GatewayNode } from './node.ts'
-import type { Edge } from './request-recorder.ts'
+import type { RequestRecorder } from './request-recorder.ts'
 
 export interface AdmissionLimits {
   /** How long a request may have to wait, in milliseconds. */
@@ -277,10 +277,10 @@ function sum(numbers: readonly number[]): number {
 }
 
 interface AdmittingOptions {
-  readonly edge: Edge
+  readonly edge: RequestRecorder
   readonly quorums?: ReadonlySet<string> | undefined
   readonly capacityErrorFor?: NonNullable<GatewayNode['capacityErrorFor']>
-  readonly memory?: Memory
+  readonly memory?: ClientMemory
   /** To record how long requests take, by the type of their message. */
   readonly latencies?: Latencies
 }
@@ -289,7 +289,13 @@ interface AdmittingOptions {
 export function admitting(
   node: Omit<GatewayNode, 'memory' | 'edge'>,
   admission: Admission,
-  { edge, quorums, capacityErrorFor = () => undefined, memory = new Memory(), latencies }: AdmittingOptions,
+  {
+    edge,
+    quorums,
+    capacityErrorFor = () => undefined,
+    memory = new ClientMemory(),
+    latencies,
+  }: AdmittingOptions,
 ): GatewayNode {
   return {
     node: node.node,

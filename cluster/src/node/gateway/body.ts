@@ -1,13 +1,13 @@
 /** Request bodies: JSON with a size limit, and errors that explain the problem. */
 import { ReadableStream } from 'node:stream/web'
 import type { Context } from 'hono'
-import type { Gate } from '../backpressure/body-queue.ts'
+import type { BodyQueue } from '../backpressure/body-queue.ts'
 import { smallBytes } from '../backpressure/byte-budget.ts'
 import { discard } from '../backpressure/discard.ts'
-import { withRoom } from './buffer-limits.ts'
+import { withBufferSpace } from './buffer-limits.ts'
 import { failure } from './outcome.ts'
 import { unfitText } from './plain-json.ts'
-import { BadInput, problem } from './problem.ts'
+import { HttpProblem, problem } from './problem.ts'
 
 /** The largest body that is read, in bytes. */
 export const maxBodyBytes = 1024 * 1024
@@ -19,7 +19,7 @@ type Reader = ReadableStreamDefaultReader<Uint8Array>
  * Handles a request unless its body is too large. Prefers the headers, because accessing the body builds a stream,
  * which costs more than the rest of the gateway. No length and no transfer coding mean no body (RFC 9112 §6.3).
  */
-export function boundBody(c: Context, queue: Gate, handle: Handle): Promise<Response> | Response {
+export function boundBody(c: Context, queue: BodyQueue, handle: Handle): Promise<Response> | Response {
   if (c.req.method === 'GET') return handle()
   const { headers } = c.req.raw
   const length = headers.get('content-length')
@@ -27,7 +27,7 @@ export function boundBody(c: Context, queue: Gate, handle: Handle): Promise<Resp
     const bytes = Number(length)
     if (bytes <= smallBytes) return handle()
     if (bytes > maxBodyBytes) return tooLarge(c, c.req.raw.body?.getReader())
-    return withRoom(c, queue, bytes, handle, () => overloaded(c, c.req.raw.body?.getReader()))
+    return withBufferSpace(c, queue, bytes, handle, () => overloaded(c, c.req.raw.body?.getReader()))
   }
   const fromNode = (c.env as { incoming?: unknown } | undefined)?.incoming !== undefined
   return fromNode && length === null && !headers.has('transfer-encoding')
@@ -36,7 +36,7 @@ export function boundBody(c: Context, queue: Gate, handle: Handle): Promise<Resp
 }
 
 /** Reads the body here, up to the limit, and hands it to the handler. */
-async function boundUnsized(c: Context, queue: Gate, handle: Handle): Promise<Response> {
+async function boundUnsized(c: Context, queue: BodyQueue, handle: Handle): Promise<Response> {
   const reader = c.req.raw.body?.getReader()
   if (reader === undefined) return handle()
   const body = new BodyBuffer()
@@ -48,7 +48,7 @@ async function boundUnsized(c: Context, queue: Gate, handle: Handle): Promise<Re
   }
   if (await body.collect(reader, smallBytes)) return answer()
   const finish = async () => ((await body.collect(reader, maxBodyBytes)) ? answer() : tooLarge(c, reader))
-  return withRoom(c, queue, maxBodyBytes, finish, () => overloaded(c, reader))
+  return withBufferSpace(c, queue, maxBodyBytes, finish, () => overloaded(c, reader))
 }
 
 /** One contiguous buffer: a chunk may be a single byte, and an object per chunk would take 100 times as much. */
@@ -116,10 +116,10 @@ async function beforeRest(answer: Response, rest: Reader | undefined): Promise<R
 export async function jsonBody(c: Context): Promise<unknown> {
   rejectEncoded(c.req.header('content-encoding'))
   const text = decoded(await c.req.arrayBuffer())
-  if (text === '') throw new BadInput('the body is empty: send a JSON value')
+  if (text === '') throw new HttpProblem('the body is empty: send a JSON value')
   const value = parsed(text)
   const why = unfitText('body', text, value)
-  if (why !== undefined) throw new BadInput(why)
+  if (why !== undefined) throw new HttpProblem(why)
   return value
 }
 
@@ -131,7 +131,7 @@ function decoded(body: ArrayBuffer): string {
   try {
     return utf8.decode(body)
   } catch {
-    throw new BadInput(notUtf8)
+    throw new HttpProblem(notUtf8)
   }
 }
 
@@ -139,7 +139,7 @@ function decoded(body: ArrayBuffer): string {
 function rejectEncoded(encoding: string | undefined): void {
   if (encoding === undefined || encoding.toLowerCase() === 'identity') return
   const detail = `Content-Encoding ${JSON.stringify(encoding.slice(0, 40))}: send the body uncompressed`
-  throw new BadInput(detail, 415, 'unsupported-encoding')
+  throw new HttpProblem(detail, 415, 'unsupported-encoding')
 }
 
 function parsed(text: string): unknown {
@@ -147,7 +147,7 @@ function parsed(text: string): unknown {
     return JSON.parse(text)
   } catch (error) {
     // Without a byte order mark, ASCII text in UTF-16 is also valid UTF-8.
-    if (text.slice(0, 2).includes('\0')) throw new BadInput(notUtf8)
-    throw new BadInput(`the body is not JSON: ${(error as Error).message}`)
+    if (text.slice(0, 2).includes('\0')) throw new HttpProblem(notUtf8)
+    throw new HttpProblem(`the body is not JSON: ${(error as Error).message}`)
   }
 }

@@ -1,7 +1,7 @@
 /** Reserves buffer space for large HTTP bodies until the response is sent or the client is gone (SPEC.md, GW23). */
 import type { ServerResponse } from 'node:http'
 import type { Context } from 'hono'
-import type { Gate } from '../backpressure/body-queue.ts'
+import type { BodyQueue } from '../backpressure/body-queue.ts'
 import { smallBytes } from '../backpressure/byte-budget.ts'
 import type { GatewayNode } from './node.ts'
 import { failure } from './outcome.ts'
@@ -12,9 +12,9 @@ export const unreadMs = 10_000
 type HandlerResult = Response | Promise<Response>
 
 /** `reject` responds if the space does not become available in time. */
-export async function withRoom(
+export async function withBufferSpace(
   c: Context,
-  queue: Gate,
+  queue: BodyQueue,
   bytes: number,
   respond: () => HandlerResult,
   reject: () => HandlerResult,
@@ -39,5 +39,5 @@ export function readResponse(
 ): HandlerResult {
   if (bytes <= smallBytes) return respond()
   const detail = 'too many large responses are buffered at this node: request fewer at once'
-  return withRoom(c, node.memory.replies, bytes, respond, () => failure(c, 'overloaded', detail))
+  return withBufferSpace(c, node.memory.replies, bytes, respond, () => failure(c, 'overloaded', detail))
 }

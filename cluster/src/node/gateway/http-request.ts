@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Context } from 'hono'
 import { type Principal, principalOf } from './principal.ts'
 import { recordedPath } from './recorded-path.ts'
-import { clientOf, type Edge, type OpenRequest } from './request-recorder.ts'
+import { clientOf, type OpenRequest, type RequestRecorder } from './request-recorder.ts'
 import { traceparentOf } from './trace-context.ts'
 
 const name = 'request'
@@ -22,7 +22,7 @@ type Answer = Promise<Response> | Response
 /** `route`: its method and pattern. `failed` gives the response if `handle` throws. */
 export async function recorded(
   c: Context,
-  recorder: Edge,
+  recorder: RequestRecorder,
   route: string,
   handle: (c: Context) => Answer,
   failed: (error: unknown, c: Context) => Response,
@@ -44,7 +44,7 @@ export async function recorded(
 
 /** The request ends with this status. */
 export function conclude(
-  recorder: Edge,
+  recorder: RequestRecorder,
   request: OpenRequest,
   status: number,
   outgoing: ServerResponse | undefined,

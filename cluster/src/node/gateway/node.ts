@@ -3,13 +3,13 @@
 import { coordinatorType, type SessionAnswer, type SessionRequest, session } from '@synod/actors'
 import type { Answer } from '@synod/runtime/host'
 import { type Address, address, type NodeId } from '@synod/runtime/protocol'
-import type { Memory } from '../backpressure/memory.ts'
+import type { ClientMemory } from '../backpressure/memory.ts'
 import type { ClientRequest } from '../capacity/growth.ts'
 import type { DashboardAddress } from './dashboard-address.ts'
 import { missingPermission } from './permissions.ts'
 import { scopeOf } from './principal.ts'
-import { BadInput } from './problem.ts'
-import type { Edge, OpenRequest } from './request-recorder.ts'
+import { HttpProblem } from './problem.ts'
+import type { OpenRequest, RequestRecorder } from './request-recorder.ts'
 
 export interface GatewayNode {
   readonly node: NodeId
@@ -23,9 +23,9 @@ export interface GatewayNode {
   /** The quorum keyspaces. A coordinator serves them, and a session serves all others. */
   readonly quorums?: ReadonlySet<string> | undefined
   /** The memory that the node has for its clients. */
-  readonly memory: Memory
+  readonly memory: ClientMemory
   /** Records the requests of clients. */
-  readonly edge: Edge
+  readonly edge: RequestRecorder
   readonly dashboard?: Pick<DashboardAddress, 'url'> | undefined
 }
 
@@ -69,7 +69,7 @@ export function requestOfActor<Result>(
 ): void {
   const scope = scopeOf(open?.principal)
   const missing = scope && missingPermission(scope, type, request)
-  if (missing !== undefined) throw new BadInput(missing, 403, 'forbidden')
+  if (missing !== undefined) throw new HttpProblem(missing, 403, 'forbidden')
   const rejection = rejectionOf(node, request as unknown as ClientRequest)
   if (rejection !== undefined) {
     done(rejection)
@@ -93,12 +93,12 @@ export function askActor<Result>(
   open: OpenRequest | undefined,
 ): Promise<ServiceReply<Result>> {
   return new Promise(resolve =>
-    requestOfActor<Result>(node, type, request, open, reply => resolve(heard(open, reply))),
+    requestOfActor<Result>(node, type, request, open, reply => resolve(unrecordIfOverloaded(open, reply))),
   )
 }
 
 /** Excludes a request from the recording if admission control rejected it. */
-export function heard<Reply extends { readonly status: string }>(
+export function unrecordIfOverloaded<Reply extends { readonly status: string }>(
   open: OpenRequest | undefined,
   reply: Reply,
 ): Reply {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { requestSchema } from '../socket/socket-frame.ts'
 import { parseTransaction } from './operations.ts'
 import { parse } from './parse.ts'
-import { BadInput } from './problem.ts'
+import { HttpProblem } from './problem.ts'
 
 const all = 'get, scan, put, delete, add, append, check'
 
@@ -41,15 +41,15 @@ test.each<[unknown[], string]>([
 ])(
   '[GW10] an unknown key in %j is named with a suggestion, over HTTP and on the client socket',
   (operations, problem) => {
-    expect(() => parseTransaction({ operations })).toThrow(new BadInput(problem))
+    expect(() => parseTransaction({ operations })).toThrow(new HttpProblem(problem))
     const id = { session: 's', sequence: 1 }
     const request = { type: 'transact', operations, id, firstIncomplete: 0, deadlineMs: 1_000 }
-    expect(() => parse(requestSchema, request)).toThrow(new BadInput(problem))
+    expect(() => parse(requestSchema, request)).toThrow(new HttpProblem(problem))
   },
 )
 
 test('[GW10] an unknown key beside the operations is named too', () => {
   expect(() => parseTransaction({ operations: [put], opertions: [] })).toThrow(
-    new BadInput('body: unknown key "opertions"; did you mean "operations"?'),
+    new HttpProblem('body: unknown key "opertions"; did you mean "operations"?'),
   )
 })

@@ -3,7 +3,7 @@ import { type Operation, shopKeyspaces, transactionLimits } from '@synod/actors'
 import { flawOf, isPlainJson, withoutUndefined } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import { parse, unknownName } from './parse.ts'
-import { BadInput } from './problem.ts'
+import { HttpProblem } from './problem.ts'
 
 const name = z
   .string()
@@ -131,22 +131,22 @@ export const transactionJsonSchema: object = z.toJSONSchema(transactionSchema, {
 /** The body of `POST /tx`: `{"operations": […]}`. */
 export function parseTransaction(input: unknown): readonly Operation[] {
   if (typeof input !== 'object' || input === null || Array.isArray(input)) {
-    throw new BadInput('the body is not an object: send {"operations": [...]}')
+    throw new HttpProblem('the body is not an object: send {"operations": [...]}')
   }
   // Zod omits absent optional members, which exactOptionalPropertyTypes cannot see.
   const operations = parse(transactionSchema, input).operations as readonly Operation[]
-  refuseShopWrites(operations)
+  rejectShopWrites(operations)
   return operations
 }
 
 /** Throws `HttpProblem` for raw writes to the shop's keyspaces: only its services keep its totals consistent. */
-export function refuseShopWrites(operations: readonly { op: string; keyspace: string }[]): void {
+export function rejectShopWrites(operations: readonly { op: string; keyspace: string }[]): void {
   const write = operations.find(
     ({ op, keyspace }) => shopKeyspaces.includes(keyspace) && op !== 'get' && op !== 'scan' && op !== 'check',
   )
   if (write === undefined) return
   const { keyspace } = write
-  throw new BadInput(
+  throw new HttpProblem(
     `keyspace ${keyspace} belongs to the shop: write to it through the routes of /${keyspace}`,
     403,
     'forbidden',
@@ -156,12 +156,12 @@ export function refuseShopWrites(operations: readonly { op: string; keyspace: st
 export function parseName(what: string, text: string): string {
   const parsed = name.safeParse(text)
   if (!parsed.success)
-    throw new BadInput(`${what} ${JSON.stringify(text)}: ${parsed.error.issues[0]?.message}`)
+    throw new HttpProblem(`${what} ${JSON.stringify(text)}: ${parsed.error.issues[0]?.message}`)
   return text
 }
 
 export function parseKey(text: string): string {
   const parsed = key.safeParse(text)
-  if (!parsed.success) throw new BadInput(`key: ${parsed.error.issues[0]?.message}`)
+  if (!parsed.success) throw new HttpProblem(`key: ${parsed.error.issues[0]?.message}`)
   return text
 }

@@ -3,7 +3,7 @@ import type { Outcome } from '@synod/actors'
 import type { Context } from 'hono'
 import { requestOf } from './http-request.ts'
 import type { ServiceReply } from './node.ts'
-import { type ProblemExtra, problemAnswer, responseOf, type ServerAnswer } from './problem.ts'
+import { type PlainResponse, type ProblemExtra, problemResponse, responseOf } from './problem.ts'
 import type { OpenRequest } from './request-recorder.ts'
 
 /** How many seconds a client should wait before it tries again. */
@@ -37,24 +37,24 @@ export function failureAnswer(
   status: Failure,
   detail: string,
   transaction?: string,
-): ServerAnswer {
+): PlainResponse {
   const extra: ProblemExtra = transaction === undefined ? {} : { members: { transaction } }
   switch (status) {
     case 'unavailable':
     case 'overloaded':
-      return problemAnswer(open, 503, status, detail, { ...extra, headers: retryAfter })
+      return problemResponse(open, 503, status, detail, { ...extra, headers: retryAfter })
     case 'insufficientStorage':
-      return problemAnswer(open, 507, 'insufficient-storage', detail, extra)
+      return problemResponse(open, 507, 'insufficient-storage', detail, extra)
     case 'conflictingRequest':
-      return problemAnswer(open, 422, 'conflicting-request', detail, extra)
+      return problemResponse(open, 422, 'conflicting-request', detail, extra)
     case 'expired':
-      return problemAnswer(open, 410, 'expired', tooOld, extra)
+      return problemResponse(open, 410, 'expired', tooOld, extra)
     case 'resultExpired':
-      return problemAnswer(open, 410, 'result-expired', resultExpired, {
+      return problemResponse(open, 410, 'result-expired', resultExpired, {
         members: { ...extra.members, outcome: 'committed' },
       })
     case 'unknown':
-      return problemAnswer(open, 504, 'outcome-unknown', detail, extra)
+      return problemResponse(open, 504, 'outcome-unknown', detail, extra)
   }
 }
 

@@ -2,7 +2,7 @@
 import { placeAt } from '@synod/runtime/protocol'
 import { z } from 'zod'
 import { nearest, suggestion } from '../../config/suggestions.ts'
-import { BadInput } from './problem.ts'
+import { HttpProblem } from './problem.ts'
 
 /** Throws a `HttpProblem` that names the place: `operations[2].amount: must be an integer …`. */
 export function parse<Output>(schema: z.ZodType<Output>, input: unknown): Output {
@@ -10,9 +10,9 @@ export function parse<Output>(schema: z.ZodType<Output>, input: unknown): Output
   if (parsed.success) return parsed.data
   const { issues } = parsed.error
   const [issue] = issues
-  if (issue === undefined) throw new BadInput('the body does not have the expected form')
+  if (issue === undefined) throw new HttpProblem('the body does not have the expected form')
   const place = issue.path.length === 0 ? 'body' : placeAt(issue.path)
-  throw new BadInput(
+  throw new HttpProblem(
     issue.message === isMissing
       ? `${place} is missing${mistaken(issue.path, issues)}`
       : `${place}: ${issue.message}`,

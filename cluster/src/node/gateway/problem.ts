@@ -69,20 +69,20 @@ export function problemText(
 }
 
 /** A response that any server can send. */
-export interface ServerAnswer {
+export interface PlainResponse {
   readonly status: ContentfulStatusCode
   readonly headers: Readonly<Record<string, string>>
   readonly body: string
 }
 
 /** `open`: the request, if it is recorded. */
-export function problemAnswer(
+export function problemResponse(
   open: OpenRequest | undefined,
   status: ContentfulStatusCode,
   type: ProblemType,
   detail: string,
   extra: ProblemExtra = {},
-): ServerAnswer {
+): PlainResponse {
   const { reason } = extra.members ?? {}
   const trace = failedWith(open, typeof reason === 'string' ? reason : type)
   const members = trace === undefined ? extra.members : { ...extra.members, trace }
@@ -97,16 +97,16 @@ export function problem(
   detail: string,
   extra: ProblemExtra = {},
 ): Response {
-  return responseOf(c, problemAnswer(requestOf(c), status, type, detail, extra))
+  return responseOf(c, problemResponse(requestOf(c), status, type, detail, extra))
 }
 
-export function responseOf(c: Context, { status, headers, body }: ServerAnswer): Response {
+export function responseOf(c: Context, { status, headers, body }: PlainResponse): Response {
   return c.body(body, status, headers)
 }
 
 /** The response after a bug, which the log explains. */
-export function internalError(open: OpenRequest | undefined): ServerAnswer {
-  return problemAnswer(
+export function internalError(open: OpenRequest | undefined): PlainResponse {
+  return problemResponse(
     open,
     500,
     'internal-error',
@@ -115,7 +115,7 @@ export function internalError(open: OpenRequest | undefined): ServerAnswer {
 }
 
 /** Thrown anywhere in a handler to respond with a problem document. Its `name` is released, and stays. */
-export class BadInput extends Error {
+export class HttpProblem extends Error {
   override readonly name = 'BadInput'
   readonly status: ContentfulStatusCode
   readonly type: ProblemType

@@ -14,7 +14,7 @@ export type OpenRequest = { -readonly [Field in keyof EdgeRequest]: EdgeRequest[
 
 type Numbers = Pick<Recorder, 'event' | 'number' | 'clock'>
 
-export class Edge {
+export class RequestRecorder {
   readonly #recorder: Numbers
   readonly #ended: (request: EdgeRequest) => void
   readonly #ids = new TraceIds()

@@ -1,8 +1,8 @@
 /** Checks a URL before its route reads it. A search for two characters is enough for common URLs. */
-import { BadInput } from './problem.ts'
+import { HttpProblem } from './problem.ts'
 
 /** [GW7, GW10] Throws `HttpProblem` for parts that would be misread or ignored. Without `query`, any parameter passes. */
-export function refuseStrange(url: string, query: readonly string[] | undefined): void {
+export function validateUrl(url: string, query: readonly string[] | undefined): void {
   const begin = url.indexOf('?')
   const read = query === undefined && begin >= 0 ? url.slice(0, begin) : url
   if (read.includes('%')) refuseBadEncoding(read)
@@ -14,7 +14,7 @@ function refuseBadEncoding(url: string): void {
   try {
     decodeURIComponent(url)
   } catch {
-    throw new BadInput(
+    throw new HttpProblem(
       'bad percent-encoding in the URL: each % must start a UTF-8 octet; write a literal % as %25',
     )
   }
@@ -24,5 +24,5 @@ function refuseUnknown(given: URLSearchParams, known: readonly string[]): void {
   const unknown = [...given.keys()].find(name => !known.includes(name))
   if (unknown === undefined) return
   const hint = known.length === 0 ? 'this route has none' : `known: ${known.join(', ')}`
-  throw new BadInput(`unknown query parameter ${JSON.stringify(unknown.slice(0, 40))}; ${hint}`)
+  throw new HttpProblem(`unknown query parameter ${JSON.stringify(unknown.slice(0, 40))}; ${hint}`)
 }

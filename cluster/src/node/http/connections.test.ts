@@ -2,7 +2,7 @@
 import type { Server, ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { byFiles } from '../../process/connection-limit.ts'
+import { limitForFiles } from '../../process/connection-limit.ts'
 import { createHttpServer } from './http-server.ts'
 import { answersIn, exchange, open } from './raw-client.fixture.ts'
 
@@ -79,5 +79,7 @@ test('[GW25] if all connections are busy, a new one is told to try again', async
 })
 
 test('[GW25] some descriptors are reserved for files and links to other nodes', () => {
-  expect([256, 1_024, 20_000, Number.POSITIVE_INFINITY].map(byFiles)).toEqual([128, 768, 16_384, 16_384])
+  expect([256, 1_024, 20_000, Number.POSITIVE_INFINITY].map(limitForFiles)).toEqual([
+    128, 768, 16_384, 16_384,
+  ])
 })

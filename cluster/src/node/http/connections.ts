@@ -5,16 +5,16 @@
  */
 import type { Server } from 'node:http'
 import type { Socket } from 'node:net'
-import { mostConnections } from '../../process/connection-limit.ts'
-import { refuseConnection } from './malformed-input.ts'
-import { answeringAt } from './pipelining.ts'
+import { connectionLimit } from '../../process/connection-limit.ts'
+import { rejectConnection } from './malformed-input.ts'
+import { pendingResponse } from './pipelining.ts'
 
 /** How many connections are looked at for a new one. For the next one, the look continues behind them. */
 const looks = 64
 
 const byServer = new WeakMap<Server, Connections>()
 
-export function boundConnections(server: Server, most: number = mostConnections()): void {
+export function boundConnections(server: Server, most: number = connectionLimit()): void {
   const connections = new Connections(most)
   byServer.set(server, connections)
   server.on('connection', (socket: Socket) => connections.enter(socket))
@@ -41,7 +41,7 @@ class Connections {
     this.#most = most
   }
 
-  enter(socket: Socket, refuse: (socket: Socket) => void = refuseConnection): void {
+  enter(socket: Socket, refuse: (socket: Socket) => void = rejectConnection): void {
     // An upgrade that nobody took is read again as a request.
     if (this.#open.has(socket)) return
     if (this.#open.size + this.#upgraded >= this.#most && !this.#makeRoom()) {
@@ -85,5 +85,5 @@ class Connections {
 
 /** An incomplete request does not count as work yet. */
 function isAnswering(socket: Socket): boolean {
-  return answeringAt(socket)?.req.complete === true
+  return pendingResponse(socket)?.req.complete === true
 }

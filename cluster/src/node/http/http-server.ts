@@ -1,8 +1,8 @@
 /** An HTTP server for old and odd clients (gateway/SPEC.md, GW6 and from GW13 on). Nodes and launchers use it. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { boundConnections } from './connections.ts'
-import { answerGarbage, refuseTunnel } from './malformed-input.ts'
-import { answeringAt, inTurn } from './pipelining.ts'
+import { rejectMalformedInput, rejectTunnel } from './malformed-input.ts'
+import { pendingResponse, servePipelined } from './pipelining.ts'
 import { settleTarget } from './request-form.ts'
 import { judgeUpgrades } from './upgrades.ts'
 
@@ -41,7 +41,7 @@ export function createHttpServer({
     // The `serve` function refuses a missing host itself, with a problem document.
     requireHostHeader: false,
   }
-  const listener = inTurn(serve, refuse)
+  const listener = servePipelined(serve, refuse)
   const server = createServer(options, (request, response) => {
     settleTarget(request)
     listener(request, response)
@@ -50,10 +50,10 @@ export function createHttpServer({
   server.on('checkExpectation', (request, response) => server.emit('request', request, response))
   server.setTimeout(untakenMs, socket => {
     // An answer in preparation has its own deadline.
-    if (answeringAt(socket)?.writableEnded !== false) socket.destroy()
+    if (pendingResponse(socket)?.writableEnded !== false) socket.destroy()
   })
-  server.on('clientError', answerGarbage)
-  server.on('connect', refuseTunnel)
+  server.on('clientError', rejectMalformedInput)
+  server.on('connect', rejectTunnel)
   judgeUpgrades(server, request => {
     settleTarget(request)
     return takesUpgrade(request) ? server : undefined

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { type Broken, brokenRequest, notHttp } from '../gateway/broken-request.ts'
 import { problemText } from '../gateway/problem.ts'
-import { answeringAt } from './pipelining.ts'
+import { pendingResponse } from './pipelining.ts'
 
 /** How long the client has to read the reason. */
 const lingerMs = 1_000
@@ -12,7 +12,7 @@ const lingerMs = 1_000
 const closing = new WeakSet<Duplex>()
 
 /** The handler for `clientError`. */
-export function answerGarbage(error: NodeJS.ErrnoException, socket: Duplex): void {
+export function rejectMalformedInput(error: NodeJS.ErrnoException, socket: Duplex): void {
   if (!socket.writable || error.code === 'ECONNRESET') {
     socket.destroy()
     return
@@ -27,7 +27,7 @@ export function answerGarbage(error: NodeJS.ErrnoException, socket: Duplex): voi
 }
 
 /** The handler for `connect`, after which Node no longer manages the connection. */
-export function refuseTunnel(_request: IncomingMessage, socket: Duplex): void {
+export function rejectTunnel(_request: IncomingMessage, socket: Duplex): void {
   socket.on('error', () => socket.destroy())
   endAfterResponses(
     socket,
@@ -36,12 +36,12 @@ export function refuseTunnel(_request: IncomingMessage, socket: Duplex): void {
 }
 
 /** The connection limit is reached, and all connections are busy. */
-export function refuseConnection(socket: Duplex): void {
+export function rejectConnection(socket: Duplex): void {
   const detail = 'this node has reached its connection limit: try again later, or use another node'
   endAfterResponses(socket, textOf({ status: 503, type: 'overloaded', detail }, 'Retry-After: 1\r\n'))
 }
 
-export function refusePlaintext(socket: Duplex): void {
+export function rejectPlaintext(socket: Duplex): void {
   const detail =
     'TLS is required on this port, but the request was plaintext: use https://, or on a node, set tls.mode to prefer or require'
   endAfterResponses(socket, textOf({ ...notHttp, detail }))
@@ -64,7 +64,7 @@ function abortBody(request: IncomingMessage, error: Error): void {
 
 /** Waits for pending responses, so that the client cannot mistake the error for one of them. */
 function endAfterResponses(socket: Duplex, finalText: string): void {
-  const pending = answeringAt(socket)
+  const pending = pendingResponse(socket)
   if (pending !== undefined) {
     pending.once('finish', () => endAfterResponses(socket, finalText))
     return

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { inTurn } from './pipelining.ts'
+import { servePipelined } from './pipelining.ts'
 import { answersIn, exchange, open } from './raw-client.fixture.ts'
 
 let server: Server | undefined
@@ -15,7 +15,7 @@ const last = 'GET /last HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n'
 
 async function serving(serve: (request: IncomingMessage, response: ServerResponse) => void): Promise<number> {
   const refuse = (error: Error, response: ServerResponse) => response.end(error.message)
-  const made = createServer(inTurn(serve, refuse))
+  const made = createServer(servePipelined(serve, refuse))
   server = made
   await new Promise<void>(resolve => made.listen(0, '127.0.0.1', resolve))
   return (made.address() as AddressInfo).port

@@ -10,7 +10,7 @@ import type { Duplex } from 'node:stream'
 const maxWaiting = 64
 
 /** `reject` gets requests that were aborted while they waited. */
-export function inTurn(
+export function servePipelined(
   serve: (request: IncomingMessage, response: ServerResponse) => void,
   reject: (error: Error, response: ServerResponse) => void,
 ): RequestListener {
@@ -37,7 +37,7 @@ export function inTurn(
 }
 
 /** The first response that a connection has yet to send. Uses an undocumented property of Node. */
-export function answeringAt(socket: Duplex): ServerResponse | undefined {
+export function pendingResponse(socket: Duplex): ServerResponse | undefined {
   return (socket as Duplex & { readonly _httpMessage?: ServerResponse | null })._httpMessage ?? undefined
 }
 

@@ -1,7 +1,7 @@
 /** The only port of a node: HTTP for clients and operators, and the upgrades of mesh links and client sockets. */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import { getRequestListener } from '@hono/node-server'
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 import { brokenRequest, notHttp } from '../gateway/broken-request.ts'
 import { type ProblemType, problemText } from '../gateway/problem.ts'
 import type { NoteRequestEnd } from '../metrics/node-metrics.ts'

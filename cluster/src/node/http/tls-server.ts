@@ -5,7 +5,7 @@ import { createServer, TLSSocket } from 'node:tls'
 import { describeTlsError } from '@synod/runtime/host'
 import { reserveConnection } from './connections.ts'
 import { intercept } from './intercept.ts'
-import { refusePlaintext } from './malformed-input.ts'
+import { rejectPlaintext } from './malformed-input.ts'
 import type { TlsCredentials } from './tls-credentials.ts'
 
 /** The content type of a TLS handshake record (RFC 8446 §5.1). No HTTP request begins with it. */
@@ -40,7 +40,7 @@ export function serveTls(server: Server, credentials: TlsCredentials, { requestC
       return
     }
     credentials.countPlaintext()
-    if (credentials.settings.mode === 'require') refusePlaintext(socket)
+    if (credentials.settings.mode === 'require') rejectPlaintext(socket)
     else accept(socket)
     socket.resume()
   }

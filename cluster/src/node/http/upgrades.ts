@@ -7,7 +7,7 @@ import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { Server as TlsServer } from 'node:tls'
 import { intercept } from './intercept.ts'
-import { answeringAt } from './pipelining.ts'
+import { pendingResponse } from './pipelining.ts'
 
 /**
  * `takerOf` returns the server whose `upgrade` listeners get the socket, or undefined. Returns a function that ends the
@@ -38,7 +38,7 @@ export function judgeUpgrades(
 
 /** Earlier requests on this connection may still be waiting for their answers. */
 function afterAnswers(socket: Duplex, then: () => void): void {
-  const answering = answeringAt(socket)
+  const answering = pendingResponse(socket)
   if (answering === undefined) then()
   else answering.once('finish', () => afterAnswers(socket, then))
 }

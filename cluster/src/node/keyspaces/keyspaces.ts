@@ -2,12 +2,12 @@
 import { hasShop, type MapKeyspace, type ShardMap, shardsOf, shopKeyspaces } from '@synod/actors'
 import type { Context } from 'hono'
 import { z } from 'zod'
-import { lesson } from '../../config/scenario-keyspace.ts'
+import { scenarioKeyspace } from '../../config/scenario-keyspace.ts'
 import { keyspaceName } from '../../config/schema.ts'
 import { settingsOf } from '../../config/stored-layout.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import { changeMap } from '../members/directory.ts'
 import type { MembersPorts } from '../members/place.ts'
 import { whenOnLevel } from '../members/place.ts'
@@ -100,7 +100,7 @@ export async function endKeyspace(
     if (keyspaceIn(last, name) !== undefined) {
       const cause = `another request has created ${name} again`
       throw withData
-        ? new BadInput(`${cause}; its earlier rows have been deleted`, 504, 'outcome-unknown')
+        ? new HttpProblem(`${cause}; its earlier rows have been deleted`, 504, 'outcome-unknown')
         : refused(cause)
     }
     await afterEffect(`${name} has been removed`, () => whenKept(last, ports))
@@ -113,7 +113,7 @@ export async function endKeyspace(
   return afterEffect(partlyRemoved(name, withData), () => remove(ending))
 }
 
-const hasRows = (name: string): BadInput =>
+const hasRows = (name: string): HttpProblem =>
   refused(`${name} has rows: add --with-data (?data=true) to delete them`)
 
 function partlyRemoved(name: string, withData: boolean): string {
@@ -126,8 +126,8 @@ async function afterEffect<Result>(effect: string, steps: () => Promise<Result>)
   try {
     return await steps()
   } catch (error) {
-    if (!(error instanceof BadInput) || error.status !== 503) throw error
-    throw new BadInput(`${error.message}; ${effect}`, 504, 'outcome-unknown')
+    if (!(error instanceof HttpProblem) || error.status !== 503) throw error
+    throw new HttpProblem(`${error.message}; ${effect}`, 504, 'outcome-unknown')
   }
 }
 
@@ -136,9 +136,9 @@ async function check(name: string, { level, isEverywhere, isApplication }: Keysp
   if (isEverywhere || isApplication)
     throw refused('an application stores actors, and does not support keyspace changes')
   const { error } = keyspaceName.safeParse(name)
-  if (error !== undefined) throw new BadInput(`${JSON.stringify(name)}: ${error.issues[0]?.message}`)
+  if (error !== undefined) throw new HttpProblem(`${JSON.stringify(name)}: ${error.issues[0]?.message}`)
   if (shopKeyspaces.includes(name)) throw refused(`${name} belongs to the shop`)
-  if (name === lesson) throw refused(`${name} is reserved for a fault scenario`)
+  if (name === scenarioKeyspace) throw refused(`${name} is reserved for a fault scenario`)
   await whenOnLevel(level)
 }
 
@@ -160,7 +160,7 @@ function begun(map: ShardMap, name: string, groups: string | undefined, anchors:
   const shards = shardsOf(map, host)
   if (shards === undefined) {
     const known = Object.keys(map.keyspaces).sort().join(', ')
-    throw new BadInput(`${host} has no groups to share; keyspaces with groups: ${known}`)
+    throw new HttpProblem(`${host} has no groups to share; keyspaces with groups: ${known}`)
   }
   const home = ownerOf(map, host)
   const isSame = home === ownerOf(map, anchors) && shards.length === shardsOf(map, anchors)?.length

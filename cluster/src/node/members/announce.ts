@@ -2,7 +2,7 @@
 
 import type { Agent } from 'node:https'
 import { setTimeout as pause } from 'node:timers/promises'
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 import type { Member, NodeConfig } from '../../config/config.ts'
 import { urlOfMember } from '../../config/endpoint.ts'
 import { adminToken } from '../http/auth/access.ts'

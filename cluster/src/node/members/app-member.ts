@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { directoryGroup } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import { currentMap } from './directory.ts'
 import { mostMembers } from './next-step.ts'
 import { type NodesPorts, orderNode } from './nodes.ts'
@@ -11,7 +11,7 @@ import { areWitnessesSettled } from './witnesses.ts'
 
 const retryMs = 200
 
-export class Part {
+export class AppMember {
   readonly #id: NodeId
   readonly #ports: NodesPorts
   /** Resolves when this process is a member, even if it was decommissioned before. */
@@ -56,13 +56,13 @@ export class Part {
       await orderNode({ node: this.#id, leaves }, this.#ports)
       return true
     } catch (error) {
-      if (error instanceof BadInput && [503, 504].includes(error.status)) return false
+      if (error instanceof HttpProblem && [503, 504].includes(error.status)) return false
       throw error
     }
   }
 
   /** Resolves when all replicas of this process have moved to other members. */
-  async given(): Promise<void> {
+  async whenDrained(): Promise<void> {
     const hasGroup = () =>
       Object.values(this.#ports.map().groups).some(({ members }) => members.includes(this.#id))
     const isSettled = async () => areWitnessesSettled(this.#ports) && (await isQuiet(this.#ports))
@@ -70,7 +70,7 @@ export class Part {
   }
 
   /** The reason why this process cannot serve its application. Undefined in other clusters. */
-  lacks(): string | undefined {
+  notReadyReason(): string | undefined {
     const { isEverywhere, map } = this.#ports
     const data = Object.values(map().groups).find(({ group }) => group !== directoryGroup)
     if (!isEverywhere || data === undefined || data.members.includes(this.#id)) return undefined

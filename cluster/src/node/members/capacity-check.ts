@@ -3,7 +3,7 @@ import type { ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { listed } from '../../text/format.ts'
 import { inMb } from '../capacity/messages.ts'
-import { heapOfRows, mostShare } from '../capacity/policy.ts'
+import { heapOfRows, maxHeapShare } from '../capacity/policy.ts'
 import { type CapacityReport, gossipPoll } from '../gossip/messages.ts'
 import { gossipAddress } from '../gossip/responder.ts'
 import type { Asking } from './directory.ts'
@@ -24,14 +24,14 @@ interface Usage {
 }
 
 /** Undefined if the groups fit, or if no node that could take them responds. */
-export async function whyNoRoom(
+export async function drainCapacityError(
   leaving: NodeId,
   { node, map, ids }: ClusterView,
 ): Promise<string | undefined> {
   const reports = await reportsOf(node, ids)
   const heaps = reports.map(({ id, heap, disk }): Usage => {
     const usedBytes = heapOfRows({ heap, disk }) ?? 0
-    return { id, usedBytes, freeBytes: mostShare * heap.limitBytes - usedBytes }
+    return { id, usedBytes, freeBytes: maxHeapShare * heap.limitBytes - usedBytes }
   })
   const disks = reports.map(
     ({ id, disk }): Usage => ({

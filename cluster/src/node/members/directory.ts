@@ -6,10 +6,10 @@ import {
   type Changed,
   type DirectoryMessage,
   directoryGroup,
-  frontDoor,
   type GroupConfig,
   type MapAnswer,
   type NotLeader,
+  replicaAddress,
   replicaNow,
   replicaType,
   type ShardMap,
@@ -17,7 +17,7 @@ import {
 import type { RunningNode } from '@synod/runtime/host'
 import { actorId, type NodeId } from '@synod/runtime/protocol'
 import type { GatewayNode } from '../gateway/node.ts'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 
 const askMs = 3000
 /** For a whole request of an operator. Below the 15 s that the CLI waits for a response. */
@@ -70,7 +70,7 @@ export async function askLeader<Result extends { readonly type: string }>(
 ): Promise<Result | undefined> {
   let next: NodeId | undefined = members[0]
   for (let tries = 0; tries < 2 * members.length && next !== undefined; tries++) {
-    const answer = await node.ask(frontDoor(next, group), message, askMs)
+    const answer = await node.ask(replicaAddress(next, group), message, askMs)
     const result = answer.outcome === 'answered' ? (answer.result as Result | NotLeader) : undefined
     if (result !== undefined && result.type !== 'notLeader') return result as Result
     const leader = (result as NotLeader | undefined)?.leader
@@ -96,7 +96,7 @@ export async function changeMap(
 ): Promise<ShardMap> {
   const first = await currentMap(withDeadline(node, deadlineMs), known)
   if (first.source !== 'directory')
-    throw new BadInput('the directory currently has no leader', 503, 'unavailable')
+    throw new HttpProblem('the directory currently has no leader', 503, 'unavailable')
   let { map } = first
   const confirmByMs = Math.min(deadlineMs, performance.now() + confirmTimeoutMs)
   const bounded = withDeadline(node, confirmByMs)
@@ -120,7 +120,7 @@ async function mapAfterChange(node: Asking, known: ShardMap, deadlineMs: number)
 }
 
 /** The error for a change that was sent but not confirmed. */
-export function outcomeUnknown(cause: string): BadInput {
+export function outcomeUnknown(cause: string): HttpProblem {
   const detail = `${cause}; the change may have taken effect, so check \`synod status\` before you repeat it`
-  return new BadInput(detail, 504, 'outcome-unknown')
+  return new HttpProblem(detail, 504, 'outcome-unknown')
 }

@@ -2,7 +2,7 @@ import { initialMap, type ShardMap } from '@synod/actors'
 import { nodeId } from '@synod/runtime/protocol'
 import { beforeEach, expect, test, vi } from 'vitest'
 import { Discovery } from './discovery.ts'
-import { PresentMap } from './map-cache.ts'
+import { MapCache } from './map-cache.ts'
 
 const host = '127.0.0.1'
 const founders = ['n1', 'n2', 'n3']
@@ -17,7 +17,7 @@ async function start(id: string, port: number, cluster?: string, map = cluster ?
   const self = { id, host, port }
   const members = founders.map((name, at) => (name === id ? self : { id: name, host, port: at + 1 }))
   const spies = { store: vi.fn(), recordAddress: vi.fn(async () => true), onDuplicate: vi.fn(), log: vi.fn() }
-  const present = new PresentMap({ node: id, members, later: [self] }, map, spies.store, spies.log)
+  const present = new MapCache({ node: id, members, later: [self] }, map, spies.store, spies.log)
   const agreement = { terms: '', differs: () => undefined }
   const clusterId = () => (cluster === undefined ? undefined : { id: cluster })
   const discovery = new Discovery({ self, present, agreement, clusterId, ...spies })

@@ -4,13 +4,13 @@
  * its previous address.
  */
 import type { NodeAddress, ShardMap } from '@synod/actors'
-import type { Agreement, ExchangeMessage, RunningNode } from '@synod/runtime/host'
+import type { ConfigCheck, ExchangeMessage, RunningNode } from '@synod/runtime/host'
 import { z } from 'zod'
 import type { Member } from '../../config/config.ts'
 import { urlOfMember } from '../../config/endpoint.ts'
 import type { ClusterId } from '../gossip/messages.ts'
 import type { Log } from '../logging/log.ts'
-import type { PresentMap } from './map-cache.ts'
+import type { MapCache } from './map-cache.ts'
 import { addressSchema } from './nodes.ts'
 
 /** Both request and response. */
@@ -36,8 +36,8 @@ export interface DiscoveryPorts {
   readonly self: Member
   /** [ME19] The names under `later` in this node's configuration, unless a launcher maintains it. */
   readonly later?: readonly string[] | undefined
-  readonly present: Pick<PresentMap, 'now' | 'nodes' | 'configured' | 'adopt'>
-  readonly agreement: Agreement
+  readonly present: Pick<MapCache, 'now' | 'nodes' | 'configured' | 'adopt'>
+  readonly agreement: ConfigCheck
   clusterId(): ClusterId | undefined
   /** Writes a verified address to the shard map. Resolves to false if that is not possible yet. */
   recordAddress(member: Member): Promise<boolean>
@@ -248,7 +248,7 @@ export class Discovery {
     this.#ports.onDuplicate(message)
   }
 
-  #member(id: string): ReturnType<PresentMap['nodes']>[number] | undefined {
+  #member(id: string): ReturnType<MapCache['nodes']>[number] | undefined {
     return this.#ports.present.nodes().find(member => member.id === id)
   }
 }

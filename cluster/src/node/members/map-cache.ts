@@ -5,10 +5,10 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import {
   directoryGroup,
-  frontDoor,
   hasLeft,
   isReadReplica,
   type MapAnswer,
+  replicaAddress,
   replicaType,
   type ShardMap,
   sessionMap,
@@ -44,7 +44,7 @@ export function hasMembershipChanged({ nodes }: Pick<ShardMap, 'nodes'>): boolea
   )
 }
 
-export class PresentMap {
+export class MapCache {
   readonly #config: Pick<NodeConfig, 'node' | 'members' | 'later' | 'readReplica'>
   readonly #save: (map: ShardMap) => void
   readonly #log: Log
@@ -164,7 +164,7 @@ export class PresentMap {
     const isVoter = map.nodes[node].readReplica !== true
     this.#tracksNothing = isVoter && tracked.size === 0 && this.isConfirmed
     for (const [group, voters] of trackingChanges(map, node, tracked, isVoter && mayReceiveGroups()))
-      running.tell(frontDoor(node, group), { type: 'replica.track', voters })
+      running.tell(replicaAddress(node, group), { type: 'replica.track', voters })
   }
 
   /** [ME12] Adopts a peer's map if it is newer. */
@@ -188,14 +188,14 @@ export class PresentMap {
   }
 
   /** [ME5] Sends the map to the nodes whose epoch is older. */
-  tellLate(epochs: ReadonlyMap<NodeId, number>): void {
+  updateStalePeers(epochs: ReadonlyMap<NodeId, number>): void {
     const map = this.now
     for (const [node, epoch] of epochs)
       if (epoch < map.epoch) this.#node?.tell(address(node, 'session', 'main'), { type: 'map', map })
   }
 
   /** [ME6] The witness lists. Undefined while the witnesses are the initial members. */
-  get asked(): WitnessLists | undefined {
+  get witnessLists(): WitnessLists | undefined {
     const { epoch, witnesses: lists } = this.now
     return lists && { epoch, lists }
   }

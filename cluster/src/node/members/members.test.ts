@@ -1,7 +1,7 @@
 import type { GroupConfig, ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { PresentMap } from './map-cache.ts'
+import { MapCache } from './map-cache.ts'
 import { nextStep, whyNotLeave } from './next-step.ts'
 
 const ids = (text: string) => text.split(' ') as NodeId[]
@@ -63,7 +63,7 @@ test('[ME5] a node keeps the latest map, and links to the nodes in it, and to th
   const kept: ShardMap[] = []
   const met = new Set<string>()
   const session = { map: mapOf({ a: 'n1' }) }
-  const present = new PresentMap(
+  const present = new MapCache(
     { node: 'n1', members: [member('n1')], later: [{ ...member('n2'), port: 9 }] },
     session.map,
     map => kept.push(map),
@@ -88,7 +88,7 @@ test('[ME5] a node that knows an older map is told the latest', () => {
   const told: string[] = []
   const config = { node: 'n1', members: [member('n1'), member('n2'), member('n3')] }
   const map = { ...mapOf({ a: 'n1' }), epoch: 5 }
-  const present = new PresentMap(
+  const present = new MapCache(
     config,
     map,
     () => undefined,
@@ -102,14 +102,14 @@ test('[ME5] a node that knows an older map is told the latest', () => {
     whenReady: new Promise(() => undefined),
     meet: () => undefined,
   })
-  present.tellLate(new Map(ids('n1 n2 n3').map((id, at) => [id, at === 1 ? 1 : 5])))
+  present.updateStalePeers(new Map(ids('n1 n2 n3').map((id, at) => [id, at === 1 ? 1 : 5])))
   expect(told).toEqual(['n2/session/main 5'])
 })
 
 test('[ME5] a node with an emptied disk finds a directory that has moved, once that has a leader', async () => {
   const config = { node: 'n1', members: [member('n1')], later: [member('n2'), member('n3')] }
   const latest = { ...mapOf({ directory: 'n3' }), epoch: 5 }
-  const present = new PresentMap(
+  const present = new MapCache(
     config,
     mapOf({ directory: 'n1' }),
     () => undefined,
@@ -138,7 +138,7 @@ test('[ME8] a node that has left is met as such, and one that the map forgets is
   const met = new Map<string, boolean>()
   const logged: string[] = []
   const config = { node: 'n2', members: [member('n1')], later: [member('n2'), member('n3')] }
-  const present = new PresentMap(
+  const present = new MapCache(
     config,
     session.map,
     () => undefined,
@@ -168,7 +168,7 @@ test('[FU32] on a full disk, a new map is used, and reported as stored only afte
   const keep = vi.fn().mockImplementationOnce(() => {
     throw Object.assign(new Error('no space'), { code: 'ENOSPC' })
   })
-  const present = new PresentMap({ node: 'n1', members: [member('n1')] }, session.map, keep, vi.fn())
+  const present = new MapCache({ node: 'n1', members: [member('n1')] }, session.map, keep, vi.fn())
   const kernel = { state: () => session }
   present.begin({ kernel, meet: vi.fn(), whenReady: new Promise(() => undefined) } as never)
   session.map = { ...session.map, epoch: 6 }

@@ -3,7 +3,7 @@ import { type NodeId, nodeId } from '@synod/runtime/protocol'
 import { Hono } from 'hono'
 import { expect, test } from 'vitest'
 import { gossipPoll } from '../gossip/messages.ts'
-import { hasMembershipChanged, PresentMap } from './map-cache.ts'
+import { hasMembershipChanged, MapCache } from './map-cache.ts'
 import { changeNode, type NodeOrder, type NodesPorts, orderNode, recordAddress } from './nodes.ts'
 
 const member = (id: string) => ({ id, host: '10.0.0.1', port: 8_000 + Number(id.slice(1)) })
@@ -24,7 +24,7 @@ class Cluster {
   }
 
   ports(): NodesPorts {
-    const present = new PresentMap(
+    const present = new MapCache(
       { node: 'n1', members },
       this.map,
       () => undefined,

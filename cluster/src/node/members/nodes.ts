@@ -7,8 +7,8 @@ import { z } from 'zod'
 import type { Member } from '../../config/config.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
-import { BadInput } from '../gateway/problem.ts'
-import { whyNoRoom } from './capacity-check.ts'
+import { HttpProblem } from '../gateway/problem.ts'
+import { drainCapacityError } from './capacity-check.ts'
 import { changeMap, currentMap, requestDeadline, withDeadline } from './directory.ts'
 import { nodesIn } from './map-cache.ts'
 import { whyNotLeave } from './next-step.ts'
@@ -49,7 +49,7 @@ type Receiver = NodesPorts & { readonly cluster: string }
 export async function changeNode(c: Context, options: Receiver): Promise<Response> {
   const order = parse(schema, await jsonBody(c))
   const refusal = whyStranger(order, options)
-  if (refusal !== undefined) throw new BadInput(refusal, 409, 'refused')
+  if (refusal !== undefined) throw new HttpProblem(refusal, 409, 'refused')
   return c.json({ node: order.node, ...(await orderNode(order, options)) })
 }
 
@@ -71,23 +71,28 @@ export async function orderNode(
   const deadlineMs = requestDeadline()
   const node = withDeadline(unbounded, deadlineMs)
   if (readReplica && order.at === undefined)
-    throw new BadInput('only a new node can become a read replica: synod join --read-replica')
+    throw new HttpProblem('only a new node can become a read replica: synod join --read-replica')
   await whenOnLevel(level, readReplica && 'readReplicas')
   // This node may have been away, or have an emptied disk.
   const { map: known } = await currentMap(node, kept())
   const ids = nodesIn(known, first)
   if (order.at === undefined && !ids.includes(id as NodeId) && !Object.hasOwn(known.nodes ?? {}, id)) {
-    throw new BadInput(`there is no node ${id}; known nodes: ${ids.toSorted().join(', ')}`, 404, 'not-found')
+    throw new HttpProblem(
+      `there is no node ${id}; known nodes: ${ids.toSorted().join(', ')}`,
+      404,
+      'not-found',
+    )
   }
-  const lack = order.leaves === true ? await whyNoRoom(id as NodeId, { node, map: known, ids }) : undefined
-  if (lack !== undefined) throw new BadInput(lack, 507, 'insufficient-storage')
+  const lack =
+    order.leaves === true ? await drainCapacityError(id as NodeId, { node, map: known, ids }) : undefined
+  if (lack !== undefined) throw new HttpProblem(lack, 507, 'insufficient-storage')
   const { nodes } = await changeMap(
     node,
     known,
     map => {
       const present = map.nodes?.[id as NodeId]
       const refusal = order.at && whyNotIn(id, order.at, present, first, level)
-      if (refusal !== undefined) throw new BadInput(refusal, 409, 'refused')
+      if (refusal !== undefined) throw new HttpProblem(refusal, 409, 'refused')
       const role = withRole(map, id as NodeId, { readReplica, promote }, { level, isApplication })
       const next: MapNode = { ...role, ...order }
       if (isDeepStrictEqual({ ...present }, next)) return undefined
@@ -97,7 +102,7 @@ export async function orderNode(
           ? whyNotLeave(ids, stays, isEverywhere)
           : whyNoMore(id, next, ids)
       const both = order.leaves === true && !isEverywhere ? `, or do both with: synod replace ${id}` : ''
-      if (problem !== undefined) throw new BadInput(`${problem}${both}`, 409, 'refused')
+      if (problem !== undefined) throw new HttpProblem(`${problem}${both}`, 409, 'refused')
       return { nodes: { ...leftLongAgo(map), [id]: next } }
     },
     deadlineMs,
@@ -121,7 +126,7 @@ export async function recordAddress(
     })
     return true
   } catch (error) {
-    if (error instanceof BadInput && [503, 504].includes(error.status)) return false
+    if (error instanceof HttpProblem && [503, 504].includes(error.status)) return false
     throw error
   }
 }

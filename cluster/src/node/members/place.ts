@@ -1,9 +1,9 @@
 /** `POST /admin/place`: a group goes on under other members, while it serves. Any node can be asked. */
 import { setTimeout as pause } from 'node:timers/promises'
 import {
-  frontDoor,
   type GroupConfig,
   type GroupStatus,
+  replicaAddress,
   type ShardMap,
   successionOf,
   successorOf,
@@ -12,12 +12,12 @@ import { type Feature, type NodeId, supports } from '@synod/runtime/protocol'
 import type { Context } from 'hono'
 import { z } from 'zod'
 import { listed } from '../../text/format.ts'
-import type { ClusterLevel } from '../cluster-version/cluster-version.ts'
+import type { ClusterVersion } from '../cluster-version/cluster-version.ts'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import { type Asking, changeMap, outcomeUnknown, requestDeadline, withDeadline } from './directory.ts'
-import { type LevelView, requireLevel } from './require-version.ts'
+import { requireVersion, type VersionView } from './require-version.ts'
 
 const schema = z.strictObject({ group: z.string(), members: z.array(z.string()).min(1).max(7) })
 export interface PlaceOrder {
@@ -39,7 +39,7 @@ export interface MembersPorts {
   readonly node: Asking
   /** The latest map that this node knows. */
   readonly map: () => ShardMap
-  readonly level: LevelView & Pick<ClusterLevel, 'incarnations' | 'storedMapEpochs'>
+  readonly level: VersionView & Pick<ClusterVersion, 'incarnations' | 'storedMapEpochs'>
   /** The nodes with which the cluster began. */
   readonly first: readonly NodeId[]
   /** Whether each node is to have all groups, as the processes of an application do. */
@@ -75,12 +75,12 @@ export async function place(order: PlaceOrder, ports: MembersPorts): Promise<Pla
 }
 
 /** Nodes of the first level do not know groups that change their members. */
-export function mayChange(level: Pick<ClusterLevel, 'report'>): boolean {
+export function mayChange(level: Pick<ClusterVersion, 'report'>): boolean {
   return supports(level.report().written, 'reconfiguration')
 }
 
-export function whenOnLevel(level: LevelView, feature: Feature = 'reconfiguration'): Promise<void> {
-  return requireLevel(level, {
+export function whenOnLevel(level: VersionView, feature: Feature = 'reconfiguration'): Promise<void> {
+  return requireVersion(level, {
     feature,
     deadlineMs: performance.now() + levelWithinMs,
     notFinalized: 'finalize the upgrade first (this disables rollback): synod upgrade --confirm',
@@ -96,15 +96,17 @@ function successor(
   const incarnations = level.incarnations()
   const config = Object.hasOwn(groups, group) ? groups[group] : undefined
   if (config === undefined) {
-    throw new BadInput(`there is no group ${group}; known groups: ${Object.keys(groups).sort().join(', ')}`)
+    throw new HttpProblem(
+      `there is no group ${group}; known groups: ${Object.keys(groups).sort().join(', ')}`,
+    )
   }
-  if (phases?.[group] === 'begins') throw new BadInput(`${group} has not started yet`, 409, 'refused')
+  if (phases?.[group] === 'begins') throw new HttpProblem(`${group} has not started yet`, 409, 'refused')
   const chosen = [...new Set(members)] as NodeId[]
   const learner = chosen.find(node => nodes?.[node]?.readReplica)
   if (learner !== undefined)
-    throw new BadInput(`${learner} is a read replica: first run synod promote ${learner}`, 409, 'refused')
+    throw new HttpProblem(`${learner} is a read replica: first run synod promote ${learner}`, 409, 'refused')
   if (chosen.length % 2 === 0 && !isEverywhere) {
-    throw new BadInput(
+    throw new HttpProblem(
       `${group}: choose 1, 3, 5 or 7 members; ${chosen.length} tolerate no more failures than one fewer`,
     )
   }
@@ -113,13 +115,13 @@ function successor(
   // A member that is away may stay. Without its incarnation, it counts as one that may have lost its disk.
   const away = chosen.filter(node => !incarnations.has(node) && !config.members.includes(node))
   if (away.length > 0) {
-    throw new BadInput(
+    throw new HttpProblem(
       `${listed(away)}: unknown or unreachable node; the reachable nodes are ${[...incarnations.keys()].sort().join(', ')}`,
     )
   }
   if (!chosen.some(node => config.members.includes(node))) {
     const present = config.members.toSorted().join(', ')
-    throw new BadInput(`${group}: keep at least one of its members, which has the data: ${present}`)
+    throw new HttpProblem(`${group}: keep at least one of its members, which has the data: ${present}`)
   }
   return successorOf(
     config,
@@ -131,7 +133,7 @@ function successor(
 
 async function leaderOf(node: Asking, config: GroupConfig): Promise<NodeId | undefined> {
   for (const member of config.members) {
-    const answer = await node.ask(frontDoor(member, config.group), { type: 'group.status' }, askMs)
+    const answer = await node.ask(replicaAddress(member, config.group), { type: 'group.status' }, askMs)
     if (answer.outcome !== 'answered') continue
     const { succession = 0, role } = answer.result as GroupStatus
     if (role === 'leader' && succession >= successionOf(config)) return member
@@ -144,7 +146,7 @@ export async function isQuiet({ node, map }: Pick<MembersPorts, 'node' | 'map'>)
   const changed = Object.values(map().groups).filter(config => successionOf(config) > 0)
   const asked = changed.flatMap(({ group, members }) =>
     members.map(async member => {
-      const answer = await node.ask(frontDoor(member, group), { type: 'group.status' }, askMs)
+      const answer = await node.ask(replicaAddress(member, group), { type: 'group.status' }, askMs)
       // A member that is away may be the one that is to be replaced.
       return answer.outcome !== 'answered' || (answer.result as GroupStatus).changes !== true
     }),

@@ -2,7 +2,7 @@
 import type { ShardMap } from '@synod/actors'
 import { errorMessage, type NodeId } from '@synod/runtime/protocol'
 import type { Log } from '../logging/log.ts'
-import type { PlanNow } from '../status/node-status.ts'
+import type { PlanStatus } from '../status/node-status.ts'
 import { hasMembershipChanged } from './map-cache.ts'
 import { type NodeFacts, nextStep, type Step, stepsLeft } from './next-step.ts'
 
@@ -55,7 +55,7 @@ export class Planner {
   }
 
   /** For people who watch. Undefined if nobody joined or left, or if another node leads the directory. */
-  now(): PlanNow | undefined {
+  now(): PlanStatus | undefined {
     const { map, leads, replicas } = this.#ports
     if (!hasMembershipChanged(map()) || !leads()) return undefined
     const steps = stepsLeft(map(), this.#facts(), replicas)

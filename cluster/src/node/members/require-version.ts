@@ -1,12 +1,12 @@
 /** Guards requests that need a cluster version. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Feature, supports } from '@synod/runtime/protocol'
-import type { ClusterLevel } from '../cluster-version/cluster-version.ts'
-import { BadInput } from '../gateway/problem.ts'
+import type { ClusterVersion } from '../cluster-version/cluster-version.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 
-export type LevelView = Pick<ClusterLevel, 'report' | 'absentFounders'>
+export type VersionView = Pick<ClusterVersion, 'report' | 'absentFounders'>
 
-export interface LevelRequirement {
+export interface VersionRequirement {
   readonly feature: Feature
   /** On the clock of `performance.now()`. */
   readonly deadlineMs: number
@@ -17,9 +17,9 @@ export interface LevelRequirement {
 const pollMs = 25
 
 /** [LV6] Waits while a new or just finalized cluster raises its version. Throws `HttpProblem` if it stays too low. */
-export async function requireLevel(
-  cluster: LevelView,
-  { feature, deadlineMs, notFinalized }: LevelRequirement,
+export async function requireVersion(
+  cluster: VersionView,
+  { feature, deadlineMs, notFinalized }: VersionRequirement,
 ): Promise<void> {
   for (;;) {
     const { isNew, stored, written } = cluster.report()
@@ -28,16 +28,16 @@ export async function requireLevel(
     if ((isNew || isFinalized) && performance.now() < deadlineMs)
       await sleep(pollMs, undefined, { ref: false })
     else if (isFinalized)
-      throw new BadInput(
+      throw new HttpProblem(
         'a node has not adopted the new cluster version yet: start all nodes; use an empty data folder only for a node whose disk is lost',
         503,
         'unavailable',
       )
-    else throw new BadInput(incompleteBootstrap(cluster) ?? notFinalized, 409, 'refused')
+    else throw new HttpProblem(incompleteBootstrap(cluster) ?? notFinalized, 409, 'refused')
   }
 }
 
-function incompleteBootstrap(cluster: LevelView): string | undefined {
+function incompleteBootstrap(cluster: VersionView): string | undefined {
   const absent = cluster.absentFounders()
   if (absent.length === 0) return undefined
   return `the cluster bootstrap is incomplete until all initial members are running: no response from ${absent.join(', ')}`

@@ -1,7 +1,7 @@
 /** How a request changes a node's role: voter or read replica (SPEC.md, ME16 and ME18). */
 import type { MapNode, ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import type { MembersPorts } from './place.ts'
 
 interface RoleRequest {
@@ -33,6 +33,6 @@ export function withRole(
   return { readReplica }
 }
 
-function rejected(detail: string): BadInput {
-  return new BadInput(detail, 409, 'refused')
+function rejected(detail: string): HttpProblem {
+  return new HttpProblem(detail, 409, 'refused')
 }

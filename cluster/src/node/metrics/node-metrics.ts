@@ -3,7 +3,7 @@ import type { EventEmitter } from 'node:events'
 import type { Socket } from 'node:net'
 import type { RunningNode } from '@synod/runtime/host'
 import type { Hono } from 'hono'
-import { mostConnections } from '../../process/connection-limit.ts'
+import { connectionLimit } from '../../process/connection-limit.ts'
 import { type BackupFigures, backupMetrics } from './backup-metrics.ts'
 import { groupMetrics } from './group-metrics.ts'
 import { KernelMetrics } from './kernel-metrics.ts'
@@ -70,7 +70,7 @@ export class NodeMetrics {
       ),
       ...this.#callMetrics(),
       gauge('synod_connections', 'Open connections to this node', this.#connections),
-      gauge('synod_connections_limit', 'Maximum number of open connections', mostConnections()),
+      gauge('synod_connections_limit', 'Maximum number of open connections', connectionLimit()),
       ...groupMetrics(node.kernel?.figures() ?? new Map()),
       this.roundTrips.metric(),
       ...processMetrics(),

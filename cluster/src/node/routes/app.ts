@@ -4,9 +4,9 @@ import { boundBody } from '../gateway/body.ts'
 import { brokenRequest } from '../gateway/broken-request.ts'
 import { principalIn, recorded, requestOf } from '../gateway/http-request.ts'
 import type { TransactingNode } from '../gateway/node.ts'
-import { BadInput, internalError, problem, responseOf } from '../gateway/problem.ts'
+import { HttpProblem, internalError, problem, responseOf } from '../gateway/problem.ts'
 import { honoPath, methods, type Route } from '../gateway/route.ts'
-import { refuseStrange } from '../gateway/url.ts'
+import { validateUrl } from '../gateway/url.ts'
 import type { Metric } from '../metrics/metric.ts'
 import { healthRoutes } from './health.ts'
 import { type Home, homeRoute } from './home.ts'
@@ -54,7 +54,7 @@ export function createGateway(options: GatewayOptions): Hono {
     const isMetrics = route.path === '/metrics'
     const handle = (c: Context) => {
       if (isMetrics) rejectClientToken(c)
-      refuseStrange(c.req.raw.url, takesQuery ? query : undefined)
+      validateUrl(c.req.raw.url, takesQuery ? query : undefined)
       return boundBody(c, node.memory.bodies, () => route.handle(c))
     }
     const path = honoPath(route.path)
@@ -73,11 +73,11 @@ export function createGateway(options: GatewayOptions): Hono {
 function rejectClientToken(c: Context): void {
   const token = principalIn(c)?.token
   if (token?.role === 'client')
-    throw new BadInput(`token ${token.name} lacks the metrics role`, 403, 'forbidden')
+    throw new HttpProblem(`token ${token.name} lacks the metrics role`, 403, 'forbidden')
 }
 
 function problemOf(error: unknown, c: Context, onDefect: GatewayOptions['onDefect']): Response {
-  if (error instanceof BadInput) return problem(c, error.status, error.type, error.message)
+  if (error instanceof HttpProblem) return problem(c, error.status, error.type, error.message)
   const known = error instanceof Error ? error : new Error(String(error))
   const broken = brokenRequest(known)
   if (broken !== undefined) return problem(c, broken.status, broken.type, broken.detail)

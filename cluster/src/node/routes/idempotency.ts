@@ -9,7 +9,7 @@ import { anchorKey, type TxId } from '@synod/actors'
 import type { Context } from 'hono'
 import { principalIn, requestOf } from '../gateway/http-request.ts'
 import { askSession, type GatewayNode, type ServiceReply, type TransactingNode } from '../gateway/node.ts'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 
 /** The default of `idempotency.retentionMs`. */
 export const retentionMs = 24 * 60 * 60 * 1_000
@@ -148,12 +148,12 @@ const quoted = /^"((?:[^"\\]|\\["\\])*)"(?:;.*)?$/
 function keyIn(text: string): string {
   const key = text.startsWith('"') ? quoted.exec(text)?.[1]?.replace(/\\(.)/g, '$1') : text
   if (key === undefined) {
-    throw new BadInput(
+    throw new HttpProblem(
       'Idempotency-Key begins with a quote, but is not a valid quoted string such as "8e03978e" (RFC 9651)',
     )
   }
   if (key.length < 1 || key.length > 255) {
-    throw new BadInput(`Idempotency-Key has ${key.length} characters: use 1 to 255`)
+    throw new HttpProblem(`Idempotency-Key has ${key.length} characters: use 1 to 255`)
   }
   return key
 }
@@ -162,7 +162,7 @@ function keyIn(text: string): string {
 function refuseSeveral(c: Context): void {
   const { incoming } = (c.env ?? {}) as { readonly incoming?: Partial<IncomingMessage> }
   const count = incoming?.headersDistinct?.[name]?.length ?? 1
-  if (count > 1) throw new BadInput(`the request has ${count} Idempotency-Key headers: send only one`)
+  if (count > 1) throw new HttpProblem(`the request has ${count} Idempotency-Key headers: send only one`)
 }
 
 export function idOf(...parts: readonly string[]): TxId {

@@ -7,10 +7,10 @@ import { jsonBody } from '../gateway/body.ts'
 import { readResponse } from '../gateway/buffer-limits.ts'
 import { requestOf } from '../gateway/http-request.ts'
 import { askSession, type TransactingNode } from '../gateway/node.ts'
-import { parseKey, parseName, refuseShopWrites } from '../gateway/operations.ts'
+import { parseKey, parseName, rejectShopWrites } from '../gateway/operations.ts'
 import { failure, failureOf, readFailure } from '../gateway/outcome.ts'
 import { parse } from '../gateway/parse.ts'
-import { BadInput, problem } from '../gateway/problem.ts'
+import { HttpProblem, problem } from '../gateway/problem.ts'
 import { parameter, type Route } from '../gateway/route.ts'
 import { responses } from './schemas.ts'
 import { transact } from './transact.ts'
@@ -130,7 +130,9 @@ function maxAgeOf(c: Context): { readonly maxAgeMs: number } | undefined {
   const text = c.req.query('maxAgeMs')
   if (text === undefined) return undefined
   if (!/^\d{1,16}$/.test(text))
-    throw new BadInput(`maxAgeMs ${JSON.stringify(text)}: must be a whole number of milliseconds, 0 or more`)
+    throw new HttpProblem(
+      `maxAgeMs ${JSON.stringify(text)}: must be a whole number of milliseconds, 0 or more`,
+    )
   return { maxAgeMs: Number(text) }
 }
 
@@ -156,7 +158,9 @@ async function scan(c: Context, node: TransactingNode, deadlineMs: number): Prom
   const keyspace = parseName('keyspace', parameter(c, 'keyspace'))
   const limit = Number(c.req.query('limit') ?? '100')
   if (!Number.isInteger(limit) || limit < 1 || limit > 1_000)
-    throw new BadInput(`limit ${JSON.stringify(c.req.query('limit'))}: must be a whole number from 1 to 1000`)
+    throw new HttpProblem(
+      `limit ${JSON.stringify(c.req.query('limit'))}: must be a whole number from 1 to 1000`,
+    )
   const after = c.req.query('after')
   const request = {
     type: 'scan',
@@ -171,7 +175,7 @@ async function scan(c: Context, node: TransactingNode, deadlineMs: number): Prom
   if (asked.status !== 'answered') return readFailure(c, asked)
   const answer = asked.result
   if (answer.type !== 'scanned') throw new Error(`the session answered a scan with ${answer.type}`)
-  if (answer.status === 'refused' && node.quorums?.has(keyspace)) throw new BadInput(answer.detail)
+  if (answer.status === 'refused' && node.quorums?.has(keyspace)) throw new HttpProblem(answer.detail)
   if (answer.status !== 'ok')
     return answer.status === 'refused'
       ? noKeyspace(c, answer.detail)
@@ -184,7 +188,7 @@ async function scan(c: Context, node: TransactingNode, deadlineMs: number): Prom
 async function put(c: Context, node: TransactingNode, deadlineMs: number): Promise<Response> {
   const at = place(c)
   const value = await jsonBody(c)
-  if (value === null) throw new BadInput('the value is null: DELETE the key instead')
+  if (value === null) throw new HttpProblem('the value is null: DELETE the key instead')
   return run(c, node, deadlineMs, [{ op: 'put', ...at, value: value as never }], ([written]) =>
     c.json({ value, version: written !== undefined && 'version' in written ? written.version : null }),
   )
@@ -233,7 +237,7 @@ async function run(
   onCommitted: (results: Committed['results']) => Response,
   onCheckFailed?: () => Response,
 ): Promise<Response> {
-  refuseShopWrites(operations)
+  rejectShopWrites(operations)
   const asked = await transact(c, node, deadlineMs, operations)
   if (asked.status !== 'answered') return failure(c, asked.status, asked.detail)
   const { outcome, id } = asked.result

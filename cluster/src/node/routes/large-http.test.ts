@@ -4,7 +4,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import { getRequestListener } from '@hono/node-server'
 import type { Answer } from '@synod/runtime/host'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { Memory } from '../backpressure/memory.ts'
+import { ClientMemory } from '../backpressure/memory.ts'
 import { unreadMs } from '../gateway/buffer-limits.ts'
 import { nodeWhere } from '../gateway.fixture.ts'
 import { createGateway } from './app.ts'
@@ -16,7 +16,7 @@ const huge = 'x'.repeat(8_000_000)
 const waits = { interval: 5 }
 
 let server: Server
-let memory: Memory
+let memory: ClientMemory
 /** Answers the waiting writes. */
 let writes: ((answer: Answer) => void)[] = []
 const connections = new Set<Socket>()
@@ -25,7 +25,7 @@ const requests: { destroy(): unknown }[] = []
 beforeEach(async () => {
   writes = []
   // Room for 16 MiB in each direction.
-  memory = new Memory(0, 300)
+  memory = new ClientMemory(0, 300)
   const node = nodeWhere((_, message) => {
     const { type } = message as { readonly type: string }
     if (type === 'find') {

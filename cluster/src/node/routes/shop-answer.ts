@@ -6,7 +6,7 @@ import { readResponse } from '../gateway/buffer-limits.ts'
 import { requestOf } from '../gateway/http-request.ts'
 import { askActor, type ServiceReply, type TransactingNode } from '../gateway/node.ts'
 import { failureAnswer, failureOf } from '../gateway/outcome.ts'
-import { problemAnswer, responseOf, type ServerAnswer } from '../gateway/problem.ts'
+import { type PlainResponse, problemResponse, responseOf } from '../gateway/problem.ts'
 import type { OpenRequest } from '../gateway/request-recorder.ts'
 import { admitRetries, recordedIdempotency } from './idempotency.ts'
 import type { ShopRoute } from './shop.ts'
@@ -45,7 +45,7 @@ const textHeaders = { 'Content-Type': 'text/plain; charset=UTF-8' }
 const jsonHeaders = { 'Content-Type': 'application/json' }
 
 /** Notes the transaction and the problem in `open`, if there are any. */
-export function shopAnswer(asked: ServiceReply<ServiceAnswer>, open: OpenRequest | undefined): ServerAnswer {
+export function shopAnswer(asked: ServiceReply<ServiceAnswer>, open: OpenRequest | undefined): PlainResponse {
   if (asked.status !== 'answered') return failureAnswer(open, asked.status, asked.detail)
   const answer = asked.result
   if (open !== undefined && 'transaction' in answer) open.transaction = answer.transaction?.id
@@ -55,7 +55,7 @@ export function shopAnswer(asked: ServiceReply<ServiceAnswer>, open: OpenRequest
         ? { status: 200, headers: textHeaders, body: answer.body }
         : { status: 200, headers: jsonHeaders, body: JSON.stringify(answer.body) }
     case 'refused':
-      return problemAnswer(open, 400, 'refused', answer.detail, { members: { reason: answer.code } })
+      return problemResponse(open, 400, 'refused', answer.detail, { members: { reason: answer.code } })
     default: {
       const { transaction } = answer
       return failureAnswer(

@@ -6,9 +6,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { ServiceAnswer } from '@synod/actors'
 import { conclude } from '../gateway/http-request.ts'
-import { type GatewayNode, heard, requestOfActor } from '../gateway/node.ts'
+import { type GatewayNode, requestOfActor, unrecordIfOverloaded } from '../gateway/node.ts'
 import { principalOf } from '../gateway/principal.ts'
-import { BadInput, internalError, problemAnswer, type ServerAnswer } from '../gateway/problem.ts'
+import { HttpProblem, internalError, type PlainResponse, problemResponse } from '../gateway/problem.ts'
 import { recordedPath } from '../gateway/recorded-path.ts'
 import { clientOf, type OpenRequest } from '../gateway/request-recorder.ts'
 import { honoPath } from '../gateway/route.ts'
@@ -90,7 +90,7 @@ function serve(
     principalOf({ headers }),
   )
   open.path = recordedPath(name, url)
-  const end = (answer: ServerAnswer) => {
+  const end = (answer: PlainResponse) => {
     conclude(node.edge, open, answer.status, outgoing)
     send(outgoing, answer, open)
   }
@@ -98,7 +98,8 @@ function serve(
     try {
       step()
     } catch (error) {
-      if (error instanceof BadInput) return end(problemAnswer(open, error.status, error.type, error.message))
+      if (error instanceof HttpProblem)
+        return end(problemResponse(open, error.status, error.type, error.message))
       onDefect(error instanceof Error ? error : new Error(String(error)), url)
       if (!outgoing.headersSent) end(internalError(open))
     }
@@ -106,12 +107,12 @@ function serve(
   const { tag, deadlineMs } = route
   orDefect(() =>
     requestOfActor<ServiceAnswer>(node, tag, { ...request, deadlineMs }, open, reply =>
-      orDefect(() => end(shopAnswer(heard(open, reply), open))),
+      orDefect(() => end(shopAnswer(unrecordIfOverloaded(open, reply), open))),
     ),
   )
 }
 
-function send(outgoing: ServerResponse, { status, headers, body }: ServerAnswer, open: OpenRequest): void {
+function send(outgoing: ServerResponse, { status, headers, body }: PlainResponse, open: OpenRequest): void {
   const { trace, span, isSampled, isRecorded } = open
   // Node writes a list unchanged.
   const list = ['Content-Length', String(Buffer.byteLength(body))]

@@ -1,6 +1,6 @@
 /** The parameters in the shop's paths, checked and documented here, and the schemas of the answers. */
 import { mostIdLength, mostPrefixLength, mostRows } from '@synod/actors'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import { boolean, integer, record, string } from './schemas.ts'
 
 interface Whole {
@@ -46,7 +46,7 @@ export interface PathValues {
 export function id(path: PathValues, name: string): string {
   const given = path.param(name) ?? ''
   if (idPattern.test(given)) return given
-  throw new BadInput(
+  throw new HttpProblem(
     `${name} ${JSON.stringify(given.slice(0, 80))}: an id has 1 to ${mostIdLength} letters, digits, or . _ ~ : -`,
   )
 }
@@ -56,7 +56,7 @@ export function prefix(path: PathValues): { prefix?: string } {
   if (path.param('prefix') === undefined) return {}
   const given = id(path, 'prefix')
   if (given.length <= mostPrefixLength) return { prefix: given }
-  throw new BadInput(`prefix ${JSON.stringify(given)}: at most ${mostPrefixLength} characters`)
+  throw new HttpProblem(`prefix ${JSON.stringify(given)}: at most ${mostPrefixLength} characters`)
 }
 
 /**
@@ -68,7 +68,7 @@ export function amount(path: PathValues, name: keyof typeof wholes): number {
   const given = path.param(name) ?? ''
   const value = /^\d{1,16}$/.test(given) ? Number(given) : Number.NaN
   if (value >= minimum && value <= maximum) return value
-  throw new BadInput(
+  throw new HttpProblem(
     `${name} ${JSON.stringify(given.slice(0, 80))}: must be an integer from ${minimum} to ${maximum}`,
   )
 }

@@ -7,7 +7,7 @@ import type { Context } from 'hono'
 import { requestOf } from '../gateway/http-request.ts'
 import { askSession, type ServiceReply, type TransactingNode } from '../gateway/node.ts'
 import { mostOperations } from '../gateway/operations.ts'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import { admitRetries, recordedIdempotency } from './idempotency.ts'
 import { writeHandle } from './tx-id.ts'
 
@@ -32,7 +32,7 @@ export async function transact(
   const under = keyed.result
   if (under !== undefined && operations.length === mostOperations) {
     const most = mostOperations - 1
-    throw new BadInput(
+    throw new HttpProblem(
       `${operations.length} operations: at most ${most} fit in a transaction with an Idempotency-Key`,
     )
   }
@@ -73,7 +73,7 @@ function refuseConditions(c: Context): void {
     name => c.req.header(name) !== undefined,
   )
   if (condition === undefined) return
-  throw new BadInput(
+  throw new HttpProblem(
     `${condition}: conditional headers are not supported; use POST /kv/{keyspace}/{key}/cas, or a check in POST /tx`,
   )
 }

@@ -4,7 +4,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { TxId } from '@synod/actors'
 import { z } from 'zod'
 import { type Principal, scopeOf } from '../gateway/principal.ts'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 
 export interface Handle {
   readonly id: TxId
@@ -36,7 +36,7 @@ export function readHandle(handle: string, principal?: Principal): Handle {
     const [given, expected] = [Buffer.from(handle), Buffer.from(signed(text, principal))]
     if (given.length !== expected.length || !timingSafeEqual(given, expected)) {
       const detail = `this transaction ID was not issued to token ${scope.name}; use the token that ran the transaction, or a viewer token`
-      throw new BadInput(detail, 403, 'forbidden')
+      throw new HttpProblem(detail, 403, 'forbidden')
     }
   }
   try {
@@ -45,6 +45,6 @@ export function readHandle(handle: string, principal?: Principal): Handle {
     )
     return { id: { session, sequence }, keyspace, key }
   } catch {
-    throw new BadInput(`${JSON.stringify(handle.slice(0, 80))} is not a transaction id of this cluster`)
+    throw new HttpProblem(`${JSON.stringify(handle.slice(0, 80))} is not a transaction id of this cluster`)
   }
 }

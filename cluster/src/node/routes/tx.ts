@@ -4,7 +4,7 @@ import type { Context } from 'hono'
 import { smallBytes } from '../backpressure/byte-budget.ts'
 import { bytesOfResults } from '../backpressure/value-bytes.ts'
 import { jsonBody } from '../gateway/body.ts'
-import { withRoom } from '../gateway/buffer-limits.ts'
+import { withBufferSpace } from '../gateway/buffer-limits.ts'
 import { requestOf } from '../gateway/http-request.ts'
 import { askSession, type TransactingNode } from '../gateway/node.ts'
 import { parseTransaction, transactionJsonSchema } from '../gateway/operations.ts'
@@ -114,5 +114,5 @@ function committed(
   if (bytes <= smallBytes) return answer()
   const detail =
     'the transaction committed, but too many large responses are queued on this node; fetch its results later with GET /tx/{id}'
-  return withRoom(c, node.memory.replies, bytes, answer, () => failure(c, 'unknown', detail, id))
+  return withBufferSpace(c, node.memory.replies, bytes, answer, () => failure(c, 'unknown', detail, id))
 }

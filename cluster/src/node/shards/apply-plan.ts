@@ -9,7 +9,7 @@ import {
   splitAt,
 } from '@synod/actors'
 import { listed } from '../../text/format.ts'
-import type { Shift } from './plan.ts'
+import type { RebalanceStep } from './plan.ts'
 
 /** [BL4] A keyspace with more shards than this has its neighbours merged. */
 const mergeThreshold = 32
@@ -39,7 +39,7 @@ function withMergedShards(keyspace: MapKeyspace): MapKeyspace {
 }
 
 /** `shard kv.1 moves to a new group on n4, n5 and n1` */
-export function shiftText(map: ShardMap, step: Shift): string {
+export function rebalanceStepText(map: ShardMap, step: RebalanceStep): string {
   if (step.type === 'lead') return `${step.node} leads ${step.group}`
   const { parts, to } = step
   const isWhole = (part: NamedShard) =>

@@ -7,9 +7,9 @@ import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
 import { changeMap, currentMap } from '../members/directory.ts'
 import { whenOnLevel } from '../members/place.ts'
-import { shiftText } from './apply-plan.ts'
-import { type Burden, burdenOf } from './node-load.ts'
-import { type Judgement, nextShift } from './plan.ts'
+import { rebalanceStepText } from './apply-plan.ts'
+import { loadOfShards, type NodeLoad } from './node-load.ts'
+import { planRebalancing, type RebalancePlan } from './plan.ts'
 import { refuseFixed, type ShardsPorts, stayingNodes } from './ports.ts'
 import type { Survey } from './survey.ts'
 
@@ -19,7 +19,7 @@ export type BalanceOrder = z.output<typeof schema>
 export interface Balance extends BalanceOrder {
   readonly nodes: readonly NodeBalance[]
   /** A shard that moves has several. */
-  readonly shards: readonly (NamedShard & Burden)[]
+  readonly shards: readonly (NamedShard & NodeLoad)[]
   /** What the balancer would do, or null. */
   readonly next: string | null
   /** Whether the nodes are equal, and if nothing helps, why. */
@@ -27,7 +27,7 @@ export interface Balance extends BalanceOrder {
   /** A sentence for each key that gets most changes of its group. */
   readonly hot: readonly string[]
 }
-export interface NodeBalance extends Burden {
+export interface NodeBalance extends NodeLoad {
   readonly node: string
   readonly groups: readonly string[]
   readonly leads: readonly string[]
@@ -37,7 +37,7 @@ export interface NodeBalance extends Burden {
 const least = {
   on: { work: 500, bytes: 32e6 },
   now: { work: 10, bytes: 1e5 },
-} as const satisfies Record<string, Burden>
+} as const satisfies Record<string, NodeLoad>
 /** With two, each group is on one node. */
 const fewestNodes = 3
 /** Of the changes of a group. */
@@ -63,8 +63,8 @@ export async function tellBalance(c: Context, ports: ShardsPorts): Promise<Respo
   return c.json({
     mode: map.balance ?? 'on',
     nodes,
-    shards: allShards(map).map(shard => ({ ...shard, ...rounded(burdenOf([shard], survey)) })),
-    next: judgement.step === undefined ? null : shiftText(map, judgement.step),
+    shards: allShards(map).map(shard => ({ ...shard, ...rounded(loadOfShards([shard], survey)) })),
+    next: judgement.step === undefined ? null : rebalanceStepText(map, judgement.step),
     says: verdictOn(judgement, map),
     hot: hotKeys(survey),
   } satisfies Balance)
@@ -88,10 +88,10 @@ export async function setMode(
   )
 }
 
-export function judge(survey: Survey, ports: ShardsPorts): Judgement {
+export function judge(survey: Survey, ports: ShardsPorts): RebalancePlan {
   const { map } = survey
   const nodes = stayingNodes(map, ports)
-  const judgement = nextShift({
+  const judgement = planRebalancing({
     survey,
     nodes,
     room: ports.room,
@@ -106,7 +106,7 @@ export function allHaveAll(map: ShardMap, nodes: number): boolean {
   return dataGroups(map).every(({ members }) => members.length >= nodes)
 }
 
-function verdictOn({ loads, unequal, step }: Judgement, map: ShardMap): string {
+function verdictOn({ loads, unequal, step }: RebalancePlan, map: ShardMap): string {
   const [move] = map.moves ?? []
   if (move !== undefined) return `Shard ${move.shard} is moving to group ${move.group}.`
   if (unequal.length === 0)
@@ -126,4 +126,7 @@ function hotKeys({ map, heat }: Survey): string[] {
   })
 }
 
-const rounded = ({ work, bytes }: Burden): Burden => ({ work: Math.round(work), bytes: Math.round(bytes) })
+const rounded = ({ work, bytes }: NodeLoad): NodeLoad => ({
+  work: Math.round(work),
+  bytes: Math.round(bytes),
+})

@@ -2,9 +2,9 @@
 import type { GroupConfig, ShardMap } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { changeMap } from '../members/directory.ts'
-import { movesOf, shiftText } from './apply-plan.ts'
+import { movesOf, rebalanceStepText } from './apply-plan.ts'
 import { allHaveAll, judge, setMode } from './balance.ts'
-import type { Shift } from './plan.ts'
+import type { RebalanceStep } from './plan.ts'
 import { newGroup, type ShardsPorts, stayingNodes } from './ports.ts'
 
 export interface BalancerPorts extends ShardsPorts {
@@ -62,7 +62,7 @@ export class Balancer {
     this.#sinceMs ??= nowMs
     if (!isAsked && nowMs - this.#sinceMs < balancing.patienceMs) return
     this.#shifts++
-    this.#ports.note('balances', { step: shiftText(map, next) })
+    this.#ports.note('balances', { step: rebalanceStepText(map, next) })
     await this.#take(map, next)
     this.#lookAtMs = performance.now() + balancing.settleMs
   }
@@ -79,7 +79,7 @@ export class Balancer {
     return !hasPlan() && stayingNodes(map, this.#ports).every(node => level.incarnations().has(node))
   }
 
-  async #take(map: ShardMap, next: Shift): Promise<void> {
+  async #take(map: ShardMap, next: RebalanceStep): Promise<void> {
     if (next.type === 'lead') {
       await this.#ports.lead(next.group, next.node)
       return

@@ -5,7 +5,7 @@ import { size } from '../../text/format.ts'
 import type { ShardsPorts } from './ports.ts'
 import type { Sizes } from './survey.ts'
 
-export interface Obstacle {
+export interface MoveError {
   readonly why: string
   readonly lacksCapacity?: true
 }
@@ -16,12 +16,12 @@ const maxPieceBytes = 64e6
 const storageOverhead = 2
 
 /** Undefined if these parts can go to a group with these members. */
-export function obstacleTo(
+export function checkMove(
   members: readonly NodeId[],
   parts: readonly NamedShard[],
   { map, bytes, tooLarge }: Sizes & { readonly map: ShardMap },
   freeBytesOn: ShardsPorts['room'],
-): Obstacle | undefined {
+): MoveError | undefined {
   for (const part of parts) {
     if (tooLarge.sum(part) > 0) return { why: `shard ${part.shard} has a value that is too large to move` }
     if (bytes.sum(part) > maxPieceBytes && bytes.peak(part) > maxPieceBytes)

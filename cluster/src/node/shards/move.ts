@@ -13,9 +13,9 @@ import type { Context } from 'hono'
 import { z } from 'zod'
 import { jsonBody } from '../gateway/body.ts'
 import { parse } from '../gateway/parse.ts'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import { changeMap, currentMap } from '../members/directory.ts'
-import { obstacleTo } from './move-check.ts'
+import { checkMove } from './move-check.ts'
 import { newGroup, partsNamed, refused, refuseFixed, type ShardsPorts, stayingNodes } from './ports.ts'
 import { type Sizes, sizesIn } from './survey.ts'
 
@@ -71,7 +71,7 @@ function targetOf(map: ShardMap, { shard, group }: MoveOrder, ports: ShardsPorts
   if (takesShards(map, group)) return map.groups[group] as GroupConfig
   const known = Object.keys(map.groups).filter(one => takesShards(map, one))
   const detail = `there is no group ${group} for data; known groups: ${known.sort().join(', ')}, or specify ${aNewGroup}`
-  throw new BadInput(detail, 404, 'not-found')
+  throw new HttpProblem(detail, 404, 'not-found')
 }
 
 /** As many nodes as this group has: those with the fewest groups of its name, and then of all. */
@@ -98,8 +98,8 @@ function changeFor(
 ): Omit<Change, 'type' | 'epoch'> {
   const { group, members } = target
   const parts = partsNamed(map, shard).filter(part => part.group !== group)
-  const obstacle = obstacleTo(members, parts, { ...sizes, map }, room)
-  if (obstacle?.lacksCapacity) throw new BadInput(obstacle.why, 507, 'insufficient-storage')
+  const obstacle = checkMove(members, parts, { ...sizes, map }, room)
+  if (obstacle?.lacksCapacity) throw new HttpProblem(obstacle.why, 507, 'insufficient-storage')
   if (obstacle !== undefined) throw refused(obstacle.why)
   const moves = new Map((map.moves ?? []).map(move => [move.shard, move])).set(shard, { shard, group })
   return { moves: [...moves.values()], ...(!(group in map.groups) && { groups: { [group]: target } }) }

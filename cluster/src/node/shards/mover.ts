@@ -4,18 +4,18 @@ import {
   type GroupConfig,
   type Move,
   type NamedShard,
-  needlessGroups,
   nextPart,
   type ShardMap,
   takesShards,
+  unusedGroups,
 } from '@synod/actors'
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 import type { Log } from '../logging/log.ts'
 import { changeMap } from '../members/directory.ts'
 import { mayChange } from '../members/place.ts'
 import { lookEveryMs } from '../members/planner.ts'
 import { Balancer, type BalancerPorts } from './balancer.ts'
-import { obstacleTo } from './move-check.ts'
+import { checkMove } from './move-check.ts'
 import { outgoingRows, type Sizes, sizesIn } from './survey.ts'
 
 export interface MoverPorts extends BalancerPorts {
@@ -73,7 +73,7 @@ export class Mover {
   }
 
   async #step(map: ShardMap): Promise<void> {
-    const [needless] = needlessGroups(map)
+    const [needless] = unusedGroups(map)
     if (needless !== undefined)
       return this.#change(map, { ends: needless }, 'group ends', { group: needless })
     const [move] = map.moves ?? []
@@ -95,7 +95,7 @@ export class Mover {
     const sizes = await this.#sizesOf(map, part)
     const { members } = map.groups[move.group] as GroupConfig
     const upTo = Math.min(sizes.bytes.cut(part, pieceBytes) ?? part.to, rows.cut(part, pieceRows) ?? part.to)
-    const { why } = obstacleTo(members, [{ ...part, to: upTo }], { ...sizes, map }, this.#ports.room) ?? {}
+    const { why } = checkMove(members, [{ ...part, to: upTo }], { ...sizes, map }, this.#ports.room) ?? {}
     if (why !== undefined)
       return this.#change(map, { moves: map.moves?.slice(1) ?? [] }, 'shard stays', { ...move, why })
     return this.#change(map, { piece: { ...move, upTo } }, isFirst ? 'shard moves' : undefined, { ...move })

@@ -4,12 +4,12 @@ import type { NodeId } from '@synod/runtime/protocol'
 import type { Survey } from './survey.ts'
 
 /** `work`: changes per second. */
-export interface Burden {
+export interface NodeLoad {
   readonly work: number
   readonly bytes: number
 }
-export type Burdens = ReadonlyMap<NodeId, Burden>
-export type Kind = keyof Burden
+export type NodeLoads = ReadonlyMap<NodeId, NodeLoad>
+export type LoadKind = keyof NodeLoad
 
 /** The nodes that replicate a key range. */
 export interface Holders {
@@ -21,7 +21,7 @@ export interface Holders {
 const leaderFactor = 2
 const kinds = ['work', 'bytes'] as const
 
-export function burdenOf(parts: readonly NamedShard[], { heat, bytes }: Survey): Burden {
+export function loadOfShards(parts: readonly NamedShard[], { heat, bytes }: Survey): NodeLoad {
   return { work: heat.sum(...parts), bytes: bytes.sum(...parts) }
 }
 
@@ -29,19 +29,19 @@ export function holdersOf({ group, members }: GroupConfig, { leaders }: Survey):
   return { members, leader: leaders.get(group) }
 }
 
-export function burdensOf(nodes: readonly NodeId[], survey: Survey): Burdens {
+export function loadsOfNodes(nodes: readonly NodeId[], survey: Survey): NodeLoads {
   const shards = allShards(survey.map)
   return Object.values(survey.map.groups).reduce(
     (loads, config) => {
       const own = shards.filter(({ group }) => group === config.group)
-      return added(loads, holdersOf(config, survey), burdenOf(own, survey))
+      return addLoad(loads, holdersOf(config, survey), loadOfShards(own, survey))
     },
-    new Map(nodes.map(node => [node, { work: 0, bytes: 0 }])) as Burdens,
+    new Map(nodes.map(node => [node, { work: 0, bytes: 0 }])) as NodeLoads,
   )
 }
 
 /** A `sign` of -1 subtracts the load. */
-export function added(loads: Burdens, { members, leader }: Holders, more: Burden, sign = 1): Burdens {
+export function addLoad(loads: NodeLoads, { members, leader }: Holders, more: NodeLoad, sign = 1): NodeLoads {
   return new Map(
     Array.from(loads, ([node, own]) => {
       if (!members.includes(node)) return [node, own]
@@ -52,28 +52,28 @@ export function added(loads: Burdens, { members, leader }: Holders, more: Burden
 }
 
 /** Compares loads in units of the average node. */
-export class Scale {
+export class LoadScale {
   /** Only for the relevant kinds of load. */
-  readonly #averages: readonly (readonly [Kind, number])[]
+  readonly #averages: readonly (readonly [LoadKind, number])[]
 
   /** A kind of load is relevant if a node exceeds its `threshold`. */
-  constructor(loads: Burdens, threshold: Burden) {
+  constructor(loads: NodeLoads, threshold: NodeLoad) {
     const all = [...loads.values()]
     this.#averages = kinds
       .filter(kind => all.some(own => own[kind] > threshold[kind]))
       .map(kind => [kind, all.reduce((sum, own) => sum + own[kind], 0) / all.length])
   }
 
-  get kinds(): readonly Kind[] {
+  get kinds(): readonly LoadKind[] {
     return this.#averages.map(([kind]) => kind)
   }
 
-  weight(load: Burden): number {
+  weight(load: NodeLoad): number {
     return this.#averages.reduce((sum, [kind, average]) => sum + load[kind] / average, 0)
   }
 
   /** The sum of squares, which is minimal when all loads are equal. */
-  cost(loads: Burdens): number {
+  cost(loads: NodeLoads): number {
     let cost = 0
     for (const own of loads.values())
       for (const [kind, average] of this.#averages) cost += (own[kind] / average) ** 2
@@ -81,7 +81,7 @@ export class Scale {
   }
 
   /** The kinds in which two nodes differ by more than a third of the average. */
-  unequal(loads: Burdens): readonly Kind[] {
+  unequal(loads: NodeLoads): readonly LoadKind[] {
     return this.#averages.flatMap(([kind, average]) => {
       const all = Array.from(loads.values(), own => own[kind])
       return Math.max(...all) - Math.min(...all) > average / 3 ? [kind] : []

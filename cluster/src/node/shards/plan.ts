@@ -5,21 +5,21 @@
 import { allShards, familyOf, type GroupConfig, type NamedShard, takesShards } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
 import { mostGroups } from './move.ts'
-import { obstacleTo } from './move-check.ts'
+import { checkMove } from './move-check.ts'
 import {
-  added,
-  type Burden,
-  type Burdens,
-  burdenOf,
-  burdensOf,
+  addLoad,
   holdersOf,
-  type Kind,
-  Scale,
+  type LoadKind,
+  LoadScale,
+  loadOfShards,
+  loadsOfNodes,
+  type NodeLoad,
+  type NodeLoads,
 } from './node-load.ts'
 import { mostShards, type ShardsPorts } from './ports.ts'
 import type { Survey } from './survey.ts'
 
-export type Shift =
+export type RebalanceStep =
   | { readonly type: 'lead'; readonly group: string; readonly node: NodeId }
   | {
       readonly type: 'move'
@@ -29,19 +29,19 @@ export type Shift =
       readonly to: string | readonly NodeId[]
     }
 
-export interface Judgement {
-  readonly loads: Burdens
+export interface RebalancePlan {
+  readonly loads: NodeLoads
   /** The kinds of load that are imbalanced. */
-  readonly unequal: readonly Kind[]
-  readonly step: Shift | undefined
+  readonly unequal: readonly LoadKind[]
+  readonly step: RebalanceStep | undefined
 }
 
-export interface Situation extends Pick<ShardsPorts, 'room'> {
+export interface PlanInput extends Pick<ShardsPorts, 'room'> {
   readonly survey: Survey
   /** Without those being decommissioned. */
   readonly nodes: readonly NodeId[]
   /** The cluster counts as balanced while all nodes are below this load. */
-  readonly least: Burden
+  readonly least: NodeLoad
 }
 
 /** Half of the gain from equalizing two nodes that differ by a third. */
@@ -50,16 +50,16 @@ const minGain = 1 / 36
 const price = { lead: 0.5, split: 1.2, newGroup: 1.2 } as const
 
 interface Candidate {
-  readonly step: Shift
+  readonly step: RebalanceStep
   readonly gain: number
   readonly price: number
 }
-type PlanContext = Situation & { readonly loads: Burdens; readonly scale: Scale }
+type PlanContext = PlanInput & { readonly loads: NodeLoads; readonly scale: LoadScale }
 
-export function nextShift(input: Situation): Judgement {
+export function planRebalancing(input: PlanInput): RebalancePlan {
   const { survey, nodes, least } = input
-  const loads = burdensOf(nodes, survey)
-  const context = { ...input, loads, scale: new Scale(loads, least) }
+  const loads = loadsOfNodes(nodes, survey)
+  const context = { ...input, loads, scale: new LoadScale(loads, least) }
   const unequal = context.scale.unequal(loads)
   const groups = Object.values(survey.map.groups).filter(({ group }) => takesShards(survey.map, group))
   const surplus = groups.filter(group => isSurplus(group, groups, nodes))
@@ -73,10 +73,10 @@ export function nextShift(input: Situation): Judgement {
   return { loads, unequal, step: best(all.filter(({ gain }) => gain >= minGain)) }
 }
 
-function best(candidates: readonly Candidate[]): Shift | undefined {
+function best(candidates: readonly Candidate[]): RebalanceStep | undefined {
   const worth = (candidate: Candidate) => candidate.gain / candidate.price
   return candidates.reduce<Candidate | undefined>((a, b) => (a && worth(a) >= worth(b) ? a : b), undefined)
-    ?.shift
+    ?.step
 }
 
 const siblingsOf = ({ group }: GroupConfig, groups: readonly GroupConfig[]) =>
@@ -95,10 +95,10 @@ function isSurplus(group: GroupConfig, groups: readonly GroupConfig[], nodes: re
 function leaderTransfers(config: GroupConfig, { survey, loads, scale }: PlanContext): Candidate[] {
   const { group, members } = config
   const own = allShards(survey.map).filter(shard => shard.group === group)
-  const load = burdenOf(own, survey)
-  const without = added(loads, holdersOf(config, survey), load, -1)
+  const load = loadOfShards(own, survey)
+  const without = addLoad(loads, holdersOf(config, survey), load, -1)
   return members.map(node => {
-    const gain = scale.cost(loads) - scale.cost(added(without, { members, leader: node }, load))
+    const gain = scale.cost(loads) - scale.cost(addLoad(without, { members, leader: node }, load))
     return { step: { type: 'lead', group, node }, gain, price: price.lead }
   })
 }
@@ -121,8 +121,8 @@ function moves(
   const ranges = own.flatMap(shard => [shard, ...(maySplit ? partsOf(shard, context) : [])])
   return ranges.flatMap(range => {
     const parts = within(own, range)
-    const load = burdenOf(parts, survey)
-    const without = added(loads, holdersOf(source, survey), load, -1)
+    const load = loadOfShards(parts, survey)
+    const without = addLoad(loads, holdersOf(source, survey), load, -1)
     const leastLoaded = [...without]
       .sort(([, one], [, other]) => scale.weight(one) - scale.weight(other))
       .slice(0, source.members.length)
@@ -135,10 +135,10 @@ function moves(
       ...(mayCreateGroup ? [{ members: leastLoaded, leader: leastLoaded[0], to: leastLoaded }] : []),
     ]
     return targets
-      .filter(({ members }) => obstacleTo(members, parts, survey, room) === undefined)
+      .filter(({ members }) => checkMove(members, parts, survey, room) === undefined)
       .map(({ to, ...holders }) => ({
         step: { type: 'move', parts, to },
-        gain: scale.cost(loads) - scale.cost(added(without, holders, load)),
+        gain: scale.cost(loads) - scale.cost(addLoad(without, holders, load)),
         price: (own.includes(range) ? 1 : price.split) * (typeof to === 'string' ? 1 : price.newGroup),
       }))
   })

@@ -1,14 +1,14 @@
 /** What orders for shards need of their node, and what all of them check first. */
 import {
   allShards,
+  dynamicGroup,
   type GroupConfig,
-  laterGroup,
   type NamedShard,
   partsOf,
   type ShardMap,
 } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import { type MembersPorts, whenOnLevel } from '../members/place.ts'
 import type { Surveyor } from './survey.ts'
 
@@ -24,7 +24,7 @@ export interface ShardsPorts extends Pick<MembersPorts, 'node' | 'map' | 'level'
 /** Each operation looks through the shards of its group. */
 export const mostShards = 512
 
-export const refused = (detail: string): BadInput => new BadInput(detail, 409, 'refused')
+export const refused = (detail: string): HttpProblem => new HttpProblem(detail, 409, 'refused')
 
 /** Throws `HttpProblem` if the shards of this cluster stay as they are. */
 export async function refuseFixed({ level, isApplication }: ShardsPorts): Promise<void> {
@@ -37,7 +37,7 @@ export function partsNamed(map: ShardMap, name: string): readonly [NamedShard, .
   const [first, ...others] = partsOf(map, name)
   if (first === undefined) {
     const known = [...new Set(allShards(map).map(({ shard }) => shard))].sort().join(', ')
-    throw new BadInput(`there is no shard ${name}; known shards: ${known}`, 404, 'not-found')
+    throw new HttpProblem(`there is no shard ${name}; known shards: ${known}`, 404, 'not-found')
   }
   if (map.keyspaces[first.keyspace]?.ends) throw refused(`${first.keyspace} is being removed`)
   return [first, ...others]
@@ -58,6 +58,6 @@ export function newGroup(
   const born = [...level.incarnations()].filter(([node]) => members.includes(node))
   const [first, ...others] = members
   if (first === undefined || born.length < members.length)
-    throw new BadInput(`a new group needs ${members.length} reachable nodes`, 503, 'unavailable')
-  return laterGroup(map, map.groups[like] as GroupConfig, [first, ...others], Object.fromEntries(born))
+    throw new HttpProblem(`a new group needs ${members.length} reachable nodes`, 503, 'unavailable')
+  return dynamicGroup(map, map.groups[like] as GroupConfig, [first, ...others], Object.fromEntries(born))
 }

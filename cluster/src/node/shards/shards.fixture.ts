@@ -2,7 +2,6 @@
 import {
   type Change,
   directoryMachine,
-  frontDoor,
   type GroupConfig,
   type Heated,
   initialMap,
@@ -11,13 +10,14 @@ import {
   type Mark,
   type Measured,
   movingShard,
+  replicaAddress,
   type ShardMap,
   type Store,
 } from '@synod/actors'
 import { type NodeId, nodeId } from '@synod/runtime/protocol'
 import { type Context, Hono } from 'hono'
 import { position } from '../../text/format.ts'
-import { BadInput, problem } from '../gateway/problem.ts'
+import { HttpProblem, problem } from '../gateway/problem.ts'
 import type { MoverPorts } from './mover.ts'
 import { Surveyor } from './survey.ts'
 
@@ -93,7 +93,7 @@ export class FakeCluster {
   ): Promise<[number, unknown]> {
     const app = new Hono().post('/', c => route(c, this.ports))
     app.onError((error, c) => {
-      if (error instanceof BadInput) return problem(c, error.status, error.type, error.message)
+      if (error instanceof HttpProblem) return problem(c, error.status, error.type, error.message)
       throw error
     })
     const headers = { 'Content-Type': 'application/json' }
@@ -103,7 +103,7 @@ export class FakeCluster {
 
   #answer(to: string, message: Change | { readonly type: 'getMap' | 'measure' | 'heat' }): object {
     const { group, preferred } = Object.values(this.map.groups).find(one =>
-      one.members.some(member => frontDoor(member, one.group) === to),
+      one.members.some(member => replicaAddress(member, one.group) === to),
     ) as GroupConfig
     const own = (marks: readonly Mark[]) =>
       marks.filter(([keyspace, at]) => locate(this.map, keyspace, `${position(at)}~`)?.group === group)

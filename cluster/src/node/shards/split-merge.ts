@@ -2,11 +2,11 @@
 import {
   allShards,
   type GroupConfig,
+  isStationary,
   type MapKeyspace,
   mergeAt,
   type NamedShard,
   placement,
-  rests,
   type Shard,
   type ShardMap,
   splitAt,
@@ -22,10 +22,10 @@ import { sizesIn } from './survey.ts'
 
 /** `at`: the first key of the new shard. Without it, each half gets half of the bytes. */
 const splitSchema = z.strictObject({ shard: z.string(), at: z.string().exactOptional() })
-export type SplitOrder = z.output<typeof splitSchema>
+export type SplitRequest = z.output<typeof splitSchema>
 const mergeSchema = z.strictObject({ shard: z.string(), with: z.string() })
-export type MergeOrder = z.output<typeof mergeSchema>
-export interface NewBounds {
+export type MergeRequest = z.output<typeof mergeSchema>
+export interface SplitMergeResult {
   /** In the order of their ranges. */
   readonly shards: readonly Shard[]
 }
@@ -71,7 +71,7 @@ async function changeBoundaries(
   { keyspace: name, from, to }: NamedShard,
   { node }: ShardsPorts,
   change: (map: ShardMap, keyspace: MapKeyspace) => MapKeyspace,
-): Promise<NewBounds> {
+): Promise<SplitMergeResult> {
   const { keyspaces } = await changeMap(node, known, map => {
     const before = map.keyspaces[name]
     const after = before && change(map, before)
@@ -83,13 +83,13 @@ async function changeBoundaries(
 function stationaryShard(map: ShardMap, name: string): NamedShard {
   const [shard] = partsNamed(map, name)
   const keyspace = map.keyspaces[shard.keyspace] as MapKeyspace
-  if (rests(keyspace, name) && !map.moves?.some(move => move.shard === name)) return shard
+  if (isStationary(keyspace, name) && !map.moves?.some(move => move.shard === name)) return shard
   throw refused(
     `shard ${name} is moving between groups: wait for the move to finish, or move it to one of them`,
   )
 }
 
-function neighbours(map: ShardMap, request: MergeOrder): readonly [lower: NamedShard, upper: NamedShard] {
+function neighbours(map: ShardMap, request: MergeRequest): readonly [lower: NamedShard, upper: NamedShard] {
   const [one, other] = [stationaryShard(map, request.shard), stationaryShard(map, request.with)]
   const [lower, upper] = one.from < other.from ? [one, other] : [other, one]
   if (lower.keyspace !== upper.keyspace || lower.to !== upper.from)

@@ -11,7 +11,7 @@ import {
   type ShardMap,
 } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import { type Asking, askLeader } from '../members/directory.ts'
 import { Amounts } from './amounts.ts'
 
@@ -104,12 +104,12 @@ export async function sizesIn(
     let after: string | null = null
     do {
       const found: Measured = await ask<Measured>(node, group, { type: 'measure', after })
-      if (signal?.aborted) throw new BadInput('the client disconnected', 503, 'unavailable')
+      if (signal?.aborted) throw new HttpProblem('the client disconnected', 503, 'unavailable')
       if (found.counting !== undefined && found.counting.values > maxValuesWhileCounting) {
         // Rounded, because the mover logs each distinct message.
         const percent = 10 * Math.floor(10 * found.counting.progress)
         const detail = `group ${group.group} is still computing its shard sizes (${percent}%)`
-        throw new BadInput(detail, 503, 'unavailable')
+        throw new HttpProblem(detail, 503, 'unavailable')
       }
       marks.push(...found.marks)
       tooLarge.push(...found.tooLarge)
@@ -125,6 +125,7 @@ async function ask<Answer extends Heated | Measured>(
   message: AskHeat | MeasureValues,
 ): Promise<Answer> {
   const answer = await askLeader<Answer>(node, group, message)
-  if (answer === undefined) throw new BadInput(`${group.group} currently has no leader`, 503, 'unavailable')
+  if (answer === undefined)
+    throw new HttpProblem(`${group.group} currently has no leader`, 503, 'unavailable')
   return answer
 }

@@ -2,7 +2,7 @@ import { decode } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import type { WebSocket } from 'ws'
 import { smallBytes } from '../backpressure/byte-budget.ts'
-import { Memory } from '../backpressure/memory.ts'
+import { ClientMemory } from '../backpressure/memory.ts'
 import { AnswerFrames } from './answer-frames.ts'
 
 test.each([
@@ -17,7 +17,7 @@ test.each([
       readyState: 1,
       send: (frame: Uint8Array) => sent.push(decode(frame) as [number][]),
     }
-    const frames = new AnswerFrames(socket as unknown as WebSocket, new Memory().pace, () => undefined)
+    const frames = new AnswerFrames(socket as unknown as WebSocket, new ClientMemory().pace, () => undefined)
     const numbers = Array.from({ length: 300 }, (_, number) => number)
     for (const number of numbers) frames.add(number, 'answer', bytes)
     await Promise.resolve()

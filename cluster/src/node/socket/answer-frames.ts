@@ -4,7 +4,7 @@
  */
 import { encode } from '@synod/runtime/protocol'
 import type { WebSocket } from 'ws'
-import type { Pace } from '../backpressure/byte-budget.ts'
+import type { ByteThrottle } from '../backpressure/byte-budget.ts'
 
 /**
  * Each frame costs a call of the system. With more answers, the client could not read some while the others are encoded.
@@ -21,13 +21,13 @@ export class AnswerFrames {
   readonly #onLeft: () => void
   #small: Pair[] = []
   #smallBytes = 0
-  readonly #pace: Pace
+  readonly #pace: ByteThrottle
   readonly #large: { readonly pair: Pair; readonly bytes: number; readonly left: () => void }[] = []
   /** How many frames the kernel has taken. */
   left = 0
 
   /** `onLeft` is called for each frame that the kernel has taken. */
-  constructor(socket: WebSocket, pace: Pace, onLeft: () => void) {
+  constructor(socket: WebSocket, pace: ByteThrottle, onLeft: () => void) {
     this.#socket = socket
     this.#pace = pace
     this.#onLeft = onLeft

@@ -7,11 +7,11 @@ import type { WebSocket } from 'ws'
 import { smallBytes } from '../backpressure/byte-budget.ts'
 import { Flow } from '../backpressure/stalled-clients.ts'
 import { bytesOfOperations, bytesRead, readsValues } from '../backpressure/value-bytes.ts'
-import { type GatewayNode, heard, requestOfSession } from '../gateway/node.ts'
-import { refuseShopWrites } from '../gateway/operations.ts'
+import { type GatewayNode, requestOfSession, unrecordIfOverloaded } from '../gateway/node.ts'
+import { rejectShopWrites } from '../gateway/operations.ts'
 import { parse } from '../gateway/parse.ts'
 import { type Principal, principalOf, scopeOf } from '../gateway/principal.ts'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import { clientOf, type OpenRequest } from '../gateway/request-recorder.ts'
 import { AnswerFrames } from './answer-frames.ts'
 import type { LeaderReport, LocalLeaders } from './leaders.ts'
@@ -181,9 +181,9 @@ export class ClientSocket {
       if (request.type === 'lookup') this.#shareSession(request.id)
       if (request.type === 'transact') {
         if (request.id !== undefined) this.#shareSession(request.id)
-        refuseShopWrites(request.operations)
+        rejectShopWrites(request.operations)
         if (!hasRoom && bytesOfOperations(request.operations) > smallBytes) {
-          this.#answer(number, heard(open, tooMuchReceived), open)
+          this.#answer(number, unrecordIfOverloaded(open, tooMuchReceived), open)
           return
         }
       }
@@ -236,7 +236,7 @@ export class ClientSocket {
   #ask(number: number, request: SessionRequest, open: OpenRequest): void {
     requestOfSession(this.#door.node, request, open, reply => {
       if (reply.status === 'answered') this.#onAnswer(number, reply.result, open)
-      else this.#answer(number, { type: 'failed', ...heard(open, reply) }, open)
+      else this.#answer(number, { type: 'failed', ...unrecordIfOverloaded(open, reply) }, open)
     })
   }
 
@@ -278,7 +278,7 @@ export class ClientSocket {
   }
 
   #failure(error: unknown): SocketFailure {
-    if (error instanceof BadInput) return { type: 'failed', status: 'invalid', detail: error.message }
+    if (error instanceof HttpProblem) return { type: 'failed', status: 'invalid', detail: error.message }
     this.#door.onDefect(error instanceof Error ? error : new Error(String(error)), clientPath)
     const detail = 'the request failed with an internal error; the server log has the details'
     return { type: 'failed', status: 'unknown', detail }

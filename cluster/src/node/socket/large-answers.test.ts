@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net'
 import { decode, encode } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
-import { Room } from '../backpressure/byte-budget.ts'
-import { Memory } from '../backpressure/memory.ts'
-import { lookMs } from '../backpressure/stalled-clients.ts'
+import { ByteBudget } from '../backpressure/byte-budget.ts'
+import { ClientMemory } from '../backpressure/memory.ts'
+import { stallCheckMs } from '../backpressure/stalled-clients.ts'
 import { nodeWhere } from '../gateway.fixture.ts'
 import { windowBytes } from './read-queue.ts'
 import { serveClients } from './socket.ts'
@@ -19,7 +19,7 @@ const small = { type: 'read', keys: [{ keyspace: 'kv', key: 'small' }], deadline
 
 let server: Server
 let stop: () => void
-let answers: Room
+let answers: ByteBudget
 /** How many large values the node was asked for. */
 let asked = 0
 /** How many requests the node takes at a time, and how many it is running. */
@@ -30,9 +30,9 @@ beforeEach(async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
   asked = 0
   most = Number.POSITIVE_INFINITY
-  answers = new Room(4 * windowBytes)
+  answers = new ByteBudget(4 * windowBytes)
   server = createServer()
-  const memory = Object.assign(new Memory(), { requests: new Room(valueBytes), answers })
+  const memory = Object.assign(new ClientMemory(), { requests: new ByteBudget(valueBytes), answers })
   const node = nodeWhere(async (_, message) => {
     if ((message as { readonly type: string }).type === 'transact') return never
     const isLarge = (message as typeof large).keys[0]?.key === 'large'
@@ -124,7 +124,7 @@ test('[GW21] clients that never read are disconnected when others need the room'
   const reader = await client()
   reader.socket.send(requests(100, large))
   await vi.waitFor(() => {
-    vi.advanceTimersByTime(lookMs)
+    vi.advanceTimersByTime(stallCheckMs)
     expect(reader.heard.size).toBe(100)
   }, waits)
   expect(close.mock.calls).toContainEqual([closeCodes.answersNotRead, expect.any(String)])
@@ -145,7 +145,7 @@ test('[GW21] the bytes of an incomplete frame are acknowledged, but not kept for
   half.socket.on('pong', onPong)
   connection.write(frame)
   await vi.waitFor(() => {
-    vi.advanceTimersByTime(lookMs)
+    vi.advanceTimersByTime(stallCheckMs)
     expect(half.closed).toBe(closeCodes.frameNotSent)
   }, waits)
   expect(onPong).toHaveBeenCalled()
@@ -158,7 +158,7 @@ test('[GW21] an idle client may stay connected forever', async () => {
   for (let at = 0; at < 100; at++) {
     idle.socket.ping('x'.repeat(at))
     await vi.waitFor(() => expect(pongs).toBe(at + 1), waits)
-    vi.advanceTimersByTime(lookMs)
+    vi.advanceTimersByTime(stallCheckMs)
   }
   idle.socket.send(requests(1, small))
   await vi.waitFor(() => expect(idle.heard.size).toBe(1), waits)

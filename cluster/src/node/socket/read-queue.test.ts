@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { Room } from '../backpressure/byte-budget.ts'
+import { ByteBudget } from '../backpressure/byte-budget.ts'
 import type { OpenRequest } from '../gateway/request-recorder.ts'
 import { type Read, ReadQueue } from './read-queue.ts'
 
@@ -10,7 +10,7 @@ afterEach(() => void vi.useRealTimers())
 function burst() {
   const started: Read[] = []
   const queue = new ReadQueue({
-    room: new Room(16 << 20),
+    room: new ByteBudget(16 << 20),
     ask: read => started.push(read),
     overdue: () => expect.unreachable(),
     buffered: () => 0,

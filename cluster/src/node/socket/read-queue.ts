@@ -5,7 +5,7 @@
  * with a known id does not run again.
  */
 import type { SessionRequest } from '@synod/actors'
-import { type Room, smallBytes } from '../backpressure/byte-budget.ts'
+import { type ByteBudget, smallBytes } from '../backpressure/byte-budget.ts'
 import type { OpenRequest } from '../gateway/request-recorder.ts'
 
 export interface Read {
@@ -32,7 +32,7 @@ const slowStart = { keys: 64, waitMs: 20 } as const
 export interface ReadPorts {
   /** For an application, whose clients batch the reads of actors of any size. */
   readonly hasSlowStart?: boolean
-  readonly room: Room
+  readonly room: ByteBudget
   ask(read: Read, deadlineMs: number): void
   /** Called when the deadline passed before there was room. */
   overdue(read: Read): void

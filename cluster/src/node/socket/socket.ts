@@ -6,9 +6,9 @@
 import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { WebSocketServer } from 'ws'
-import { mostConnections } from '../../process/connection-limit.ts'
-import type { Memory } from '../backpressure/memory.ts'
-import { lookMs, stuck } from '../backpressure/stalled-clients.ts'
+import { connectionLimit } from '../../process/connection-limit.ts'
+import type { ClientMemory } from '../backpressure/memory.ts'
+import { stallCheckMs, stalledClients } from '../backpressure/stalled-clients.ts'
 import { ClientSocket, clientPath, type SocketDeps, type SocketNode } from './client-socket.ts'
 import { socketLimits } from './socket-codes.ts'
 
@@ -23,7 +23,7 @@ export function serveClients(
   server: Server,
   node: SocketNode,
   onDefect: (error: Error, path: string) => void,
-  mostClients: number = mostConnections() / 2,
+  mostClients: number = connectionLimit() / 2,
 ): () => void {
   const sockets = new WebSocketServer({
     noServer: true,
@@ -45,7 +45,7 @@ export function serveClients(
     })
   }
   server.on('upgrade', onUpgrade)
-  const watch = setInterval(() => letGo([...clients], node.memory), lookMs).unref()
+  const watch = setInterval(() => letGo([...clients], node.memory), stallCheckMs).unref()
   return () => {
     clearInterval(watch)
     server.off('upgrade', onUpgrade)
@@ -55,12 +55,12 @@ export function serveClients(
 }
 
 /** [GW21] */
-function letGo(clients: readonly ClientSocket[], { requests, answers }: Memory): void {
+function letGo(clients: readonly ClientSocket[], { requests, answers }: ClientMemory): void {
   for (const client of clients) client.look()
-  for (const client of stuck(clients, ({ unread }) => unread, answers)) {
+  for (const client of stalledClients(clients, ({ unread }) => unread, answers)) {
     client.close('answersNotRead', 'the client is not reading its responses')
   }
-  for (const client of stuck(clients, ({ arriving }) => arriving, requests)) {
+  for (const client of stalledClients(clients, ({ arriving }) => arriving, requests)) {
     client.close('frameNotSent', 'timed out waiting for the rest of a frame')
   }
 }

@@ -1,5 +1,5 @@
 /** Decides when the replicas of a node that has just started have caught up (ND21). */
-import type { GroupNow, MemberNow } from './node-status.ts'
+import type { GroupStatusReport, MemberStatusReport } from './node-status.ts'
 
 /** Under load, a follower never has the newest slot, so lag is measured in time. */
 const maxLagMs = 2_000
@@ -23,7 +23,7 @@ export class CatchUp {
   }
 
   /** Describes what is missing. Once it has returned undefined, it always does. */
-  pending(groups: readonly GroupNow[], nowMs: number): string | undefined {
+  pending(groups: readonly GroupStatusReport[], nowMs: number): string | undefined {
     if (this.#isComplete) return undefined
     this.#startMs ??= nowMs
     const reasons: string[] = []
@@ -41,13 +41,17 @@ export class CatchUp {
     return this.#isComplete ? undefined : `this node is catching up: ${reasons.join(', ')}`
   }
 
-  #wasBehind(group: string, member: MemberNow | undefined, nowMs: number): boolean {
+  #wasBehind(group: string, member: MemberStatusReport | undefined, nowMs: number): boolean {
     const missing = this.#missing.get(group)
     if (missing === undefined || nowMs - missing.atMs > restartTimeoutMs) return false
     return member === undefined || member.chosen < missing.slot
   }
 
-  #keepsPace(group: string, { applied, chosen, leaderlessForMs }: MemberNow, nowMs: number): boolean {
+  #keepsPace(
+    group: string,
+    { applied, chosen, leaderlessForMs }: MemberStatusReport,
+    nowMs: number,
+  ): boolean {
     const target = this.#targets.get(group)
     if (target !== undefined && nowMs - target.atMs <= maxLagMs) return applied >= target.slot
     // Without a leader, `chosen` may be as old as the replica's state.

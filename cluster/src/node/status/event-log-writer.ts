@@ -1,10 +1,10 @@
 /** Writes a node's event log: its notes, and a record of statistics for each second. */
-import type { RunningNode, Tape } from '@synod/runtime/host'
+import type { EventLog, RunningNode } from '@synod/runtime/host'
 import type { Json } from '@synod/runtime/protocol'
 import type { NoteTaker } from '../logging/event-ring.ts'
 import type { NodeMetrics } from '../metrics/node-metrics.ts'
 import type { ResourceUsage } from './resources.ts'
-import { type Clients, type Second, Seconds, waitsOf } from './second-stats.ts'
+import { type AdmissionCounts, type SecondStats, StatsSampler, waitsOf } from './second-stats.ts'
 
 const intervalMs = 1_000
 /** A record that covers more time includes its duration. */
@@ -18,8 +18,8 @@ const maxNoteLength = 1_800
 
 type Attributes = Readonly<Record<string, Json>>
 
-export class NodeTape implements NoteTaker {
-  readonly #eventLog: Pick<Tape, 'note' | 'block'>
+export class EventLogWriter implements NoteTaker {
+  readonly #eventLog: Pick<EventLog, 'note' | 'block'>
   #timer: NodeJS.Timeout | undefined
   #notes = 0
   #count = 0
@@ -28,9 +28,9 @@ export class NodeTape implements NoteTaker {
   #atMs = 0
   #sampleResources: (() => ResourceUsage) | undefined
   /** The statistics of the last second, even if the node was idle. */
-  latest: Second = {}
+  latest: SecondStats = {}
 
-  constructor(eventLog: Pick<Tape, 'note' | 'block'>) {
+  constructor(eventLog: Pick<EventLog, 'note' | 'block'>) {
     this.#eventLog = eventLog
   }
 
@@ -38,8 +38,8 @@ export class NodeTape implements NoteTaker {
     if (++this.#notes <= maxNotes) this.#eventLog.note(actor, name, attributes)
   }
 
-  begin(node: RunningNode, metrics: NodeMetrics, clients: Clients, onSecond: () => void): void {
-    const sampler = new Seconds(node, metrics, clients)
+  begin(node: RunningNode, metrics: NodeMetrics, clients: AdmissionCounts, onSecond: () => void): void {
+    const sampler = new StatsSampler(node, metrics, clients)
     this.#atMs = performance.now()
     this.#timer = setInterval(() => {
       this.#recordSecond(node, sampler)
@@ -56,7 +56,7 @@ export class NodeTape implements NoteTaker {
     clearInterval(this.#timer)
   }
 
-  #recordSecond(node: RunningNode, sampler: Seconds): void {
+  #recordSecond(node: RunningNode, sampler: StatsSampler): void {
     if (this.#notes > maxNotes) this.#eventLog.note('', 'more notes', { count: this.#notes - maxNotes })
     this.#notes = 0
     const tookMs = Math.round(performance.now() - this.#atMs)
@@ -82,8 +82,8 @@ export class NodeTape implements NoteTaker {
     this.#isQuerying = false
   }
 
-  #write(stats: Second, isMore = false): void {
-    const [first = {}, ...others] = pieces(stats)
+  #write(stats: SecondStats, isMore = false): void {
+    const [first = {}, ...others] = splitIntoNotes(stats)
     if (!isMore || Object.keys(first).length > 0) this.#eventLog.note('', isMore ? 'more' : 'second', first)
     for (const piece of others) this.#eventLog.note('', 'more', piece)
   }
@@ -98,7 +98,7 @@ function hasWaiting(group: Json): boolean {
 const shortDoubtMs = 500
 
 /** Splits the statistics into parts that each fit one note. */
-export function pieces(stats: Second): Second[] {
+export function splitIntoNotes(stats: SecondStats): SecondStats[] {
   const found: Record<string, Record<string, Json>>[] = []
   let length = maxNoteLength
   for (const [section, entries] of Object.entries(stats)) {

@@ -11,7 +11,7 @@ import {
   type HealthRule,
   healthRules,
 } from './health-rules.ts'
-import type { NodeNow } from './node-status.ts'
+import type { NodeStatusReport } from './node-status.ts'
 
 /** By subject; see `ActiveAlert`. */
 type Values = ReadonlyMap<string, number>
@@ -81,7 +81,7 @@ export class HealthMonitor {
   }
 
   /** Call once a second. */
-  tick(now: NodeNow): void {
+  tick(now: NodeStatusReport): void {
     this.#countLeaderChanges(now)
     const atMs = performance.now()
     if (atMs < this.#nextMs) return
@@ -107,7 +107,7 @@ export class HealthMonitor {
   }
 
   /** The inputs of the health status that no other metric has. */
-  metrics({ node, ready, groups, second }: NodeNow): readonly Metric[] {
+  metrics({ node, ready, groups, second }: NodeStatusReport): readonly Metric[] {
     const own = groups.filter(({ members, isReadReplica }) => isReadReplica || members.includes(node))
     const figures = (second.node ?? {}) as Readonly<Record<string, number>>
     const { waitMs = 0, diskMs = 0, loopMs = 0, overloaded = 0, late = 0 } = figures
@@ -151,7 +151,7 @@ export class HealthMonitor {
     ]
   }
 
-  #countLeaderChanges({ groups }: NodeNow): void {
+  #countLeaderChanges({ groups }: NodeStatusReport): void {
     const entries = groups.map(({ group, member }) => {
       const { leader: before, changes = 0 } = this.#leaders.get(group) ?? {}
       // With the ballot, the re-election of the same node counts too.

@@ -1,6 +1,6 @@
 /** Stores the result of a consistency check that found different replicas (../../verify/SPEC.md, VF13). */
 import { nanoid } from 'nanoid'
-import { keptMap, learn } from '../../config/stored-layout.ts'
+import { readLayout, storeFacts } from '../../config/stored-layout.ts'
 import type { Log } from '../logging/log.ts'
 import { gauge, type Metric } from '../metrics/metric.ts'
 import type { Mismatch } from './node-status.ts'
@@ -15,7 +15,7 @@ export class MismatchRecord {
   constructor(folder: string, log: Log) {
     this.#folder = folder
     this.#log = log
-    this.#current = keptMap(folder)?.mismatch
+    this.#current = readLayout(folder)?.mismatch
   }
 
   get current(): Mismatch | undefined {
@@ -28,13 +28,13 @@ export class MismatchRecord {
     if (this.#current === undefined)
       this.#log('error', 'replicas differ; see synod status before you delete or replace any', { detail })
     this.#current = { id: nanoid(), detail, sinceMs: this.#current?.sinceMs ?? Date.now() }
-    learn(this.#folder, { mismatch: this.#current })
+    storeFacts(this.#folder, { mismatch: this.#current })
   }
 
   /** Returns false if a later report has replaced `id`. */
   clear(id: string): boolean {
     if (this.#current?.id !== id) return this.#current === undefined
-    learn(this.#folder, {}, ['mismatch'])
+    storeFacts(this.#folder, {}, ['mismatch'])
     this.#current = undefined
     this.#log('info', 'the replicas are equal again', {})
     return true

@@ -1,7 +1,7 @@
 /** The progress of the current shard move, according to the map. */
 import { type Move, partsOf, type ShardMap } from '@synod/actors'
 
-export interface MoveNow extends Move {
+export interface MoveProgress extends Move {
   /** The share of its range that has arrived, from 0 to 1. */
   readonly done: number
   /** How many moves follow. */
@@ -11,7 +11,7 @@ export interface MoveNow extends Move {
 }
 
 /** Undefined if no shard moves. */
-export function moveNow(map: ShardMap): MoveNow | undefined {
+export function moveProgress(map: ShardMap): MoveProgress | undefined {
   const [move, ...others] = map.moves ?? []
   if (move === undefined) return undefined
   const parts = partsOf(map, move.shard)

@@ -1,19 +1,19 @@
 /** Answers of the nodes n1, n2 and n3, which all take part in one group. */
 import type { ClusterAnswers, NodeTold } from '../../overview/assemble.ts'
-import type { MemberNow, NodeNow } from './node-status.ts'
+import type { MemberStatusReport, NodeStatusReport } from './node-status.ts'
 
 const ids = ['n1', 'n2', 'n3']
 const urlOf = (id: string) => `http://${id}`
 
 interface Changes {
-  readonly member?: Partial<MemberNow>
-  readonly now?: Partial<NodeNow>
+  readonly member?: Partial<MemberStatusReport>
+  readonly now?: Partial<NodeStatusReport>
 }
 
 /** n1 leads. */
-export function nodeNow(node: string, { member = {}, now = {} }: Changes = {}): NodeNow {
+export function nodeNow(node: string, { member = {}, now = {} }: Changes = {}): NodeStatusReport {
   const isLeader = node === 'n1'
-  const own: MemberNow = {
+  const own: MemberStatusReport = {
     role: isLeader ? 'leader' : 'follower',
     leader: 'n1',
     ballot: '1.n1.1-a',
@@ -25,7 +25,7 @@ export function nodeNow(node: string, { member = {}, now = {} }: Changes = {}): 
     inDoubt: 0,
     oldestDoubtMs: 0,
     ...member,
-  } as MemberNow
+  } as MemberStatusReport
   return {
     cluster: 'shop',
     node,
@@ -41,7 +41,7 @@ export function nodeNow(node: string, { member = {}, now = {} }: Changes = {}): 
 
 /** `nodes`: the answers; undefined for a node that does not answer. */
 export function toldBy(
-  nodes: Readonly<Record<string, NodeNow | undefined>>,
+  nodes: Readonly<Record<string, NodeStatusReport | undefined>>,
   more: Partial<ClusterAnswers> = {},
 ): ClusterAnswers {
   const told = Object.entries(nodes).map(([id, now]): NodeTold => {

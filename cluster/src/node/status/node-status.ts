@@ -4,17 +4,17 @@ import type { Json } from '@synod/runtime/protocol'
 import type { BackupStatus } from '../../backup/scheduled/scheduler.ts'
 import type { TlsStatus } from '../metrics/tls-metrics.ts'
 import type { ActiveAlert } from './health-rules.ts'
-import type { MoveNow } from './move-progress.ts'
+import type { MoveProgress } from './move-progress.ts'
 
 /** A queue wait above this is highlighted in the list of actors. */
 export const longWaitMs = 10
 
-export interface NodeNow {
+export interface NodeStatusReport {
   readonly cluster: string
   readonly node: string
   readonly release?: string
   /** The cluster version. Absent in the first releases. */
-  readonly level?: LevelNow
+  readonly level?: VersionStatus
   /** The last good backup in its folder. Absent without scheduled backups. */
   readonly backup?: BackupStatus
   /** The capacity error, with its remedy. */
@@ -30,18 +30,18 @@ export interface NodeNow {
   /** The nodes that replicate all groups without a vote. Absent if there are none. */
   readonly readReplicas?: readonly string[]
   /** The remaining reconfigurations (members/SPEC.md). Only the directory's leader reports them. */
-  readonly plan?: PlanNow
-  readonly move?: MoveNow
+  readonly plan?: PlanStatus
+  readonly move?: MoveProgress
   /** All groups in order of creation, except those being created or removed. */
-  readonly groups: readonly GroupNow[]
+  readonly groups: readonly GroupStatusReport[]
   /** The replica sets of quorum keyspaces. Absent if there are none. */
-  readonly replicaSets?: readonly ReplicaSetNow[]
+  readonly replicaSets?: readonly ReplicaSetStatus[]
   /** By peer. */
-  readonly links: Readonly<Record<string, LinkNow>>
+  readonly links: Readonly<Record<string, LinkStatusReport>>
   /** The health rules whose condition holds on this node. Absent before 0.3.0. */
   readonly alerts?: readonly ActiveAlert[]
   readonly mismatch?: Mismatch | undefined
-  readonly unlisted?: UnlistedNow | undefined
+  readonly unlisted?: UnlistedStatus | undefined
   /** For how long a delay has been above `slowAboveMs`. */
   readonly slowForMs?: number
   /** The statistics of the last second, by section (recording/NOTES.md). */
@@ -58,7 +58,7 @@ export interface Mismatch {
 }
 
 /** [ME19] The only founding member can create a second cluster, because its configuration omits `members`. */
-export interface UnlistedNow {
+export interface UnlistedStatus {
   readonly founder: string
   readonly members: readonly string[]
   readonly remedy: string
@@ -71,7 +71,7 @@ export interface KnownNode {
   readonly leaves?: true
 }
 
-export interface PlanNow {
+export interface PlanStatus {
   /** The next group that changes its members, if that is possible now. */
   readonly next?: { readonly group: string; readonly members: readonly string[] }
   /** The remaining changes, including the next one. 0 if every group is placed, or no node can host it. */
@@ -81,7 +81,7 @@ export interface PlanNow {
 }
 
 /** The cluster version and the state of an upgrade (cluster-version/SPEC.md). */
-export interface LevelNow {
+export interface VersionStatus {
   readonly level: number
   /** The first release that supports the version. Earlier ones can no longer join. */
   readonly since: string
@@ -98,13 +98,13 @@ export interface LevelNow {
   }
 }
 
-export interface GroupNow {
+export interface GroupStatusReport {
   readonly group: string
   readonly members: readonly string[]
   /** This node is a read replica of the group, and `member` describes its copy. */
   readonly isReadReplica?: true
   /** Absent if the node has no running replica. */
-  readonly member?: MemberNow
+  readonly member?: MemberStatusReport
 }
 
 type Status = Pick<
@@ -112,7 +112,7 @@ type Status = Pick<
   'role' | 'leader' | 'ballot' | 'chosen' | 'applied' | 'commands' | 'keys' | 'digests' | 'changes'
 >
 
-export interface MemberNow extends Status {
+export interface MemberStatusReport extends Status {
   /** For how long it has had no reachable leader. */
   readonly leaderlessForMs?: number
   /** For how long it has lacked a slot that it knew to be chosen. On a read replica: its lag (RR7). */
@@ -121,7 +121,7 @@ export interface MemberNow extends Status {
   readonly oldestDoubtMs: number
 }
 
-export interface LinkNow {
+export interface LinkStatusReport {
   /** Absent before the first response to a heartbeat. */
   readonly rttMs?: number
   /** For how long the peer has not been heard. */
@@ -152,7 +152,7 @@ export interface ReplicaView {
   readonly recovering?: true
 }
 
-export interface ReplicaSetNow extends Pick<ReplicaSetView, 'read' | 'write' | 'eventual'> {
+export interface ReplicaSetStatus extends Pick<ReplicaSetView, 'read' | 'write' | 'eventual'> {
   readonly set: string
   readonly votes: Readonly<Record<string, number>>
   /** Absent if the node has no replica that runs. */

@@ -2,7 +2,7 @@ import type { ShardMap } from '@synod/actors'
 import type { RunningNode, Wait } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import type { GroupNow, MemberNow } from './node-status.ts'
+import type { GroupStatusReport, MemberStatusReport } from './node-status.ts'
 import { Readiness, waitText } from './readiness.ts'
 
 const place = (group: string, succession?: number) => ({ group, members: ['n1'], succession })
@@ -23,12 +23,12 @@ function readinessOf(amnesiac: boolean, replicas: Record<string, object> = {}, p
   return { readiness: new Readiness(node as unknown as RunningNode, present), present, identity }
 }
 
-function group(leaderlessForMs?: number, applied = 1, chosen = 1): GroupNow {
+function group(leaderlessForMs?: number, applied = 1, chosen = 1): GroupStatusReport {
   const member = { applied, chosen, leaderlessForMs }
   return {
     group: leaderlessForMs === undefined ? 'kv.0' : 'kv.1',
     members: ['n1'],
-    member: member as MemberNow,
+    member: member as MemberStatusReport,
   }
 }
 const led = [group()]
@@ -93,7 +93,7 @@ function prober() {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   const { readiness } = readinessOf(false)
-  return (ms: number, ...groups: GroupNow[]) => {
+  return (ms: number, ...groups: GroupStatusReport[]) => {
     vi.advanceTimersByTime(ms)
     return readiness.whyNot(groups)
   }

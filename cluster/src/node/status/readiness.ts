@@ -14,7 +14,7 @@ import type { RunningNode, Wait } from '@synod/runtime/host'
 import { actorId, type NodeId, salvageRemedy } from '@synod/runtime/protocol'
 import { have, inWords, listed, putBack } from '../../text/format.ts'
 import { CatchUp } from './catch-up.ts'
-import type { GroupNow } from './node-status.ts'
+import type { GroupStatusReport } from './node-status.ts'
 
 export interface Waits {
   /** Includes the remedy. */
@@ -64,7 +64,7 @@ export class Readiness {
   }
 
   /** The reason why the node is not ready, or undefined if it is. `groups`: as the node sees them now. */
-  whyNot(groups: readonly GroupNow[]): string | undefined {
+  whyNot(groups: readonly GroupStatusReport[]): string | undefined {
     const why = this.waits()?.why
     if (why !== undefined) return why
     if (this.hasHeardLeader(groups))
@@ -73,7 +73,7 @@ export class Readiness {
   }
 
   /** [OQ11] A rolling deployment must leave a process that can serve queries. Later rebuilds do not revoke readiness. */
-  #indexing(groups: readonly GroupNow[]): string | undefined {
+  #indexing(groups: readonly GroupStatusReport[]): string | undefined {
     if (this.#hasIndexes) return undefined
     // Only the requests of an application wait for indexes.
     for (const { group } of groups.filter(one => familyOf(one.group) === 'app')) {
@@ -86,7 +86,7 @@ export class Readiness {
   }
 
   /** Whether a group of this node has had a leader since this process started. */
-  hasHeardLeader(groups: readonly GroupNow[]): boolean {
+  hasHeardLeader(groups: readonly GroupStatusReport[]): boolean {
     const own = groups.filter(
       ({ members, isReadReplica }) => isReadReplica || members.includes(this.#node.node),
     )

@@ -2,20 +2,20 @@
 import { isStrict, quorumReplicaNow, quorumReplicaType, type ShardMap } from '@synod/actors'
 import type { Kernel } from '@synod/runtime/host'
 import { actorId } from '@synod/runtime/protocol'
-import { lessonSet } from '../../config/scenario-keyspace.ts'
-import type { ReplicaSetNow } from './node-status.ts'
+import { scenarioReplicaSet } from '../../config/scenario-keyspace.ts'
+import type { ReplicaSetStatus } from './node-status.ts'
 
-export function replicaSetsNow(
+export function replicaSetStatuses(
   kernel: Pick<Kernel, 'state'> | undefined,
   registers: ShardMap['registers'] = {},
-): readonly ReplicaSetNow[] {
+): readonly ReplicaSetStatus[] {
   return Object.values(registers)
     .flat()
-    .flatMap(({ set, votes, read, write }): ReplicaSetNow[] => {
+    .flatMap(({ set, votes, read, write }): ReplicaSetStatus[] => {
       const state = kernel?.state(actorId(quorumReplicaType, set))
       const replica = state === undefined ? undefined : quorumReplicaNow(state)
       // Hidden until its fault scenario has run.
-      if (set === lessonSet && (replica?.keys ?? 0) === 0) return []
+      if (set === scenarioReplicaSet && (replica?.keys ?? 0) === 0) return []
       const weak = isStrict({ votes, read, write }) ? {} : { eventual: true as const }
       return [{ set, votes, read, write, ...weak, ...(replica && { replica: replicaOf(replica) }) }]
     })

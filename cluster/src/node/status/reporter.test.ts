@@ -3,8 +3,8 @@ import type { RunningNode } from '@synod/runtime/host'
 import { nodeId } from '@synod/runtime/protocol'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { Waits } from './readiness.ts'
-import { Now } from './reporter.ts'
-import type { Second } from './second-stats.ts'
+import { StatusReporter } from './reporter.ts'
+import type { SecondStats } from './second-stats.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
@@ -24,7 +24,7 @@ function watched() {
     digests: new Map([3, 4, 5].map(slot => [slot, slot * 11])),
   }
   const figures = { inDoubt: 0, longestDoubtMs: 0 }
-  const told = { second: {} as Second, waits: undefined as Waits | undefined }
+  const told = { second: {} as SecondStats, waits: undefined as Waits | undefined }
   const node = {
     node: nodeId('n1'),
     ready: () => true,
@@ -35,7 +35,7 @@ function watched() {
       state: (id: string) => (id === 'learner/kv.0' ? replica : undefined),
     },
   } as unknown as RunningNode
-  const now = new Now(
+  const now = new StatusReporter(
     node,
     { waits: () => told.waits },
     {
@@ -49,7 +49,14 @@ function watched() {
       second: () => told.second,
     },
   )
-  return { link, replica, figures, told, member: () => now.look().groups[0]?.member, look: () => now.look() }
+  return {
+    link,
+    replica,
+    figures,
+    told,
+    member: () => now.report().groups[0]?.member,
+    look: () => now.report(),
+  }
 }
 
 test('a node tells its members from memory, and groups without one by name', () => {

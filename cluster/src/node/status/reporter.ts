@@ -8,42 +8,48 @@ import { actorId } from '@synod/runtime/protocol'
 import type { BackupStatus } from '../../backup/scheduled/scheduler.ts'
 import { release } from '../../config/release.ts'
 import { longDelays } from './health-rules.ts'
-import { moveNow } from './move-progress.ts'
-import type { GroupNow, LevelNow, LinkNow, MemberNow, NodeNow } from './node-status.ts'
+import { moveProgress } from './move-progress.ts'
+import type {
+  GroupStatusReport,
+  LinkStatusReport,
+  MemberStatusReport,
+  NodeStatusReport,
+  VersionStatus,
+} from './node-status.ts'
 import type { Readiness } from './readiness.ts'
-import { replicaSetsNow } from './replica-sets.ts'
-import type { Second } from './second-stats.ts'
+import { replicaSetStatuses } from './replica-sets.ts'
+import type { SecondStats } from './second-stats.ts'
 
-export interface NodeNowSources extends Pick<NodeNow, 'cluster'> {
-  readonly nodes: () => NodeNow['nodes']
+export interface StatusSources extends Pick<NodeStatusReport, 'cluster'> {
+  readonly nodes: () => NodeStatusReport['nodes']
   readonly map: () => ShardMap
   readonly isReadReplica?: () => boolean
-  readonly plan: () => NodeNow['plan']
+  readonly plan: () => NodeStatusReport['plan']
   /** The replica sets that the node serves. */
   readonly registers?: ShardMap['registers'] | undefined
   readonly lastBackup: () => BackupStatus | undefined
-  readonly level: () => LevelNow
+  readonly level: () => VersionStatus
   /** The capacity error. */
   readonly refusal: () => string | null
   /** The latest statistics. */
-  readonly second: () => Second
+  readonly second: () => SecondStats
 }
 
-export class Now {
+export class StatusReporter {
   readonly #node: RunningNode
   readonly #readiness: Pick<Readiness, 'waits'>
-  readonly #sources: NodeNowSources
+  readonly #sources: StatusSources
   readonly #since = new Map<string, number>()
   /** Group → the slot that its member here has yet to apply. */
   readonly #awaitedSlots = new Map<string, number>()
 
-  constructor(node: RunningNode, readiness: Pick<Readiness, 'waits'>, sources: NodeNowSources) {
+  constructor(node: RunningNode, readiness: Pick<Readiness, 'waits'>, sources: StatusSources) {
     this.#node = node
     this.#readiness = readiness
     this.#sources = sources
   }
 
-  look(): NodeNow {
+  report(): NodeStatusReport {
     const {
       cluster,
       nodes,
@@ -65,17 +71,17 @@ export class Now {
     const { groups: all, phases } = map()
     const isReadReplica = this.#sources.isReadReplica?.() === true
     const readReplicas = readReplicasIn(map())
-    const move = moveNow(map())
+    const move = moveProgress(map())
     const groups = Object.values(all)
       .filter(({ group }) => phases?.[group] === undefined)
-      .map(({ group, members }): GroupNow => {
+      .map(({ group, members }): GroupStatusReport => {
         const own = isReadReplica || members.includes(this.#node.node)
         const figuresOf = figures?.get(actorId(replicaType, group)) as GroupFigures
         const member = own ? this.#member(group, links, figuresOf) : undefined
         return { group, members, ...(isReadReplica && { isReadReplica }), ...(member && { member }) }
       })
     const waits = this.#readiness.waits()
-    const replicaSets = replicaSetsNow(this.#node.kernel, registers)
+    const replicaSets = replicaSetStatuses(this.#node.kernel, registers)
     return {
       cluster,
       node: this.#node.node,
@@ -102,7 +108,7 @@ export class Now {
     group: string,
     links: ReadonlyMap<string, LinkStatus>,
     figures: GroupFigures | undefined,
-  ): MemberNow | undefined {
+  ): MemberStatusReport | undefined {
     const state = this.#node.kernel?.state(actorId(replicaType, group))
     // An actor that has failed has no figures until it runs again.
     if (state === undefined || figures === undefined) return undefined
@@ -144,7 +150,7 @@ export class Now {
     return this.#forMs(`slot ${group}`, applied < chosen)
   }
 
-  #link({ peer, reachable, rttMs }: LinkStatus): LinkNow {
+  #link({ peer, reachable, rttMs }: LinkStatus): LinkStatusReport {
     const silentForMs = this.#forMs(`link ${peer}`, !reachable)
     return {
       ...(rttMs === undefined ? {} : { rttMs: Math.round(rttMs * 100) / 100 }),

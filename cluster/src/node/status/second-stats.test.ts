@@ -3,7 +3,7 @@ import type { RunningNode } from '@synod/runtime/host'
 import { type Delays, nodeId } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { NodeMetrics } from '../metrics/node-metrics.ts'
-import { Seconds, waitsOf } from './second-stats.ts'
+import { StatsSampler, waitsOf } from './second-stats.ts'
 
 interface State {
   handled: number
@@ -38,7 +38,7 @@ function nodeWith(state: State, answers: Readonly<Record<string, unknown>> = {})
 test('a second tells what was done since the last one; an idle one tells nothing', () => {
   const state: State = { handled: 10, figures: { leads: 1, chosen: 5, 'changes kv.0': 2 }, sent: 7 }
   const metrics = new NodeMetrics(new EventEmitter())
-  const seconds = new Seconds(nodeWith(state), metrics, clients)
+  const seconds = new StatsSampler(nodeWith(state), metrics, clients)
   seconds.take(true)
   expect(seconds.take(false)).toEqual({})
   Object.assign(state, { handled: 15, figures: { leads: 1, chosen: 8, 'changes kv.0': 6 }, sent: 9 })
@@ -60,7 +60,7 @@ test('a second tells what was done since the last one; an idle one tells nothing
 
 test('requests that no route counts are told, too: refused at the door, or still waiting', () => {
   const waiting = { rejectedEarly: 5, late: () => 0 }
-  const seconds = new Seconds(
+  const seconds = new StatsSampler(
     nodeWith({ handled: 0, figures: {}, sent: 0 }),
     new NodeMetrics(new EventEmitter()),
     waiting,
@@ -74,7 +74,7 @@ test('requests that no route counts are told, too: refused at the door, or still
 
 test('[OV23] what operators order and look at is no request of a client, whatever they are answered', () => {
   const metrics = new NodeMetrics(new EventEmitter())
-  const seconds = new Seconds(nodeWith({ handled: 0, figures: {}, sent: 0 }), metrics, clients)
+  const seconds = new StatsSampler(nodeWith({ handled: 0, figures: {}, sent: 0 }), metrics, clients)
   seconds.take(true)
   const ended = metrics.ended({ routes: [{ path: '/kv/:keyspace/:key' }] as never })
   for (const status of [200, 409, 503, 500]) ended('POST', '/admin/nodes', status, 1)
@@ -87,7 +87,7 @@ test('[OV23] what operators order and look at is no request of a client, whateve
 
 test('[OV33] an otherwise idle second reports the current delays while they are above normal', () => {
   const state: State = { handled: 0, figures: {}, sent: 0, delays: { diskMs: 200, loopMs: 900 } }
-  const seconds = new Seconds(nodeWith(state), new NodeMetrics(new EventEmitter()), clients)
+  const seconds = new StatsSampler(nodeWith(state), new NodeMetrics(new EventEmitter()), clients)
   expect(seconds.take(false).node).toMatchObject({ diskMs: 200, loopMs: 900 })
   state.delays = { diskMs: 0, loopMs: 0 }
   expect(seconds.take(false)).toEqual({})
@@ -96,7 +96,7 @@ test('[OV33] an otherwise idle second reports the current delays while they are 
 test('[OV34] a long commit is reported while it runs, and in the second of its end', () => {
   const state: State = { handled: 0, figures: {}, sent: 0, commitAgeMs: 7_000 }
   const [node, metrics] = [nodeWith(state), new NodeMetrics(new EventEmitter())]
-  const seconds = new Seconds(node, metrics, clients)
+  const seconds = new StatsSampler(node, metrics, clients)
   expect(seconds.take(false).node).toMatchObject({ diskMs: 7_000, commitAgeMs: 7_000 })
   const gauge = metrics.kernel.metrics(node).find(({ name }) => name === 'synod_commit_age_seconds')
   expect(gauge?.samples).toMatchObject([{ value: 7 }])
@@ -108,7 +108,7 @@ test('[OV34] a long commit is reported while it runs, and in the second of its e
 
 test('a whole second says how far the clocks of peers are off', () => {
   const state = { handled: 0, figures: {}, sent: 0, clock: { offsetMs: 12.345, errorMs: 1 } }
-  const seconds = new Seconds(nodeWith(state), new NodeMetrics(new EventEmitter()), clients)
+  const seconds = new StatsSampler(nodeWith(state), new NodeMetrics(new EventEmitter()), clients)
   expect(seconds.take(true)).toMatchObject({ links: { n2: { offsetMs: 12.3 } } })
 })
 

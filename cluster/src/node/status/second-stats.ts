@@ -1,5 +1,5 @@
 /** Samples a node's per-second statistics, for its event log (recording/NOTES.md). */
-import { frontDoor, replicaType, type TransactionsStatus } from '@synod/actors'
+import { replicaAddress, replicaType, type TransactionsStatus } from '@synod/actors'
 import type { RunningNode } from '@synod/runtime/host'
 import { actorId, type Delays, type Figures, isSlow, type Json } from '@synod/runtime/protocol'
 import type { Durations } from '../metrics/histogram.ts'
@@ -7,7 +7,7 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts'
 
 type Entries = Readonly<Record<string, Json>>
 /** By section. Empty sections are omitted. */
-export type Second = Readonly<Record<string, Entries>>
+export type SecondStats = Readonly<Record<string, Entries>>
 
 /** Monotonic counters that may be reset. */
 class Counters {
@@ -22,29 +22,29 @@ class Counters {
 }
 
 /** The counts of admission control, for requests that the routes cannot count. */
-export interface Clients {
+export interface AdmissionCounts {
   /** How many requests were rejected before a route saw them. */
   readonly rejectedEarly: number
   /** How many have waited for more than a second, and still do. */
   late(): number
 }
 
-export class Seconds {
+export class StatsSampler {
   readonly #node: RunningNode
   readonly #metrics: NodeMetrics
-  readonly #clients: Clients
+  readonly #clients: AdmissionCounts
   readonly #counters = new Counters()
   #loop = performance.eventLoopUtilization()
   #atMs = performance.now()
 
-  constructor(node: RunningNode, metrics: NodeMetrics, clients: Clients) {
+  constructor(node: RunningNode, metrics: NodeMetrics, clients: AdmissionCounts) {
     this.#node = node
     this.#metrics = metrics
     this.#clients = clients
   }
 
   /** The statistics since the last call. `isComplete`: includes unchanged values. */
-  take(isComplete: boolean): Second {
+  take(isComplete: boolean): SecondStats {
     const requests = Object.fromEntries(
       Array.from(this.#metrics.requestsLately())
         .filter(([kind]) => !operatorRoutes.test(kind))
@@ -168,12 +168,16 @@ export class Seconds {
 }
 
 /** The lock waits, escrow reservations and in-doubt transactions of groups that this node leads. */
-export async function waitsOf(node: RunningNode, groups: readonly string[]): Promise<Second> {
+export async function waitsOf(node: RunningNode, groups: readonly string[]): Promise<SecondStats> {
   const waits: Record<string, Json> = {}
   const promised: Record<string, Json> = {}
   const inDoubt: Record<string, Json> = {}
   for (const group of groups) {
-    const response = await node.ask(frontDoor(node.node, group), { type: 'transactions' }, queryTimeoutMs)
+    const response = await node.ask(
+      replicaAddress(node.node, group),
+      { type: 'transactions' },
+      queryTimeoutMs,
+    )
     const status = response.outcome === 'answered' ? (response.result as TransactionsStatus) : undefined
     if (status?.type !== 'transactions') continue
     for (const { tx, items, holders, waitedMs } of status.waiting.slice(0, waitsPerGroup)) {
@@ -223,7 +227,7 @@ function groupOf(figures: Figures, handled: number, slots: number): GroupSecond 
 /** A key may have a kilobyte. */
 const truncated = (item: string) => item.slice(0, 100)
 
-function section(name: string, entries: Entries): Second {
+function section(name: string, entries: Entries): SecondStats {
   return Object.keys(entries).length === 0 ? {} : { [name]: entries }
 }
 

@@ -5,7 +5,7 @@ import type { NodeConfig } from '../../config/config.ts'
 import { joinEndpoint } from '../../config/endpoint.ts'
 import type { Log } from '../logging/log.ts'
 import { gauge, type Metric } from '../metrics/metric.ts'
-import type { UnlistedNow } from './node-status.ts'
+import type { UnlistedStatus } from './node-status.ts'
 
 type Config = Pick<NodeConfig, 'node' | 'members' | 'isApplication'>
 
@@ -27,7 +27,7 @@ export class UnlistedMembers {
   }
 
   /** Undefined if the configuration is safe. Logs each change. */
-  check(): UnlistedNow | undefined {
+  check(): UnlistedStatus | undefined {
     const found = findUnlisted(this.#config, this.#ports)
     if (found !== undefined && found.remedy !== this.#loggedRemedy)
       this.#ports.log('warn', `${found.founder} can create a second cluster after a disk loss`, { ...found })
@@ -47,7 +47,7 @@ export class UnlistedMembers {
 function findUnlisted(
   { node, members, isApplication }: Config,
   ports: UnlistedPorts,
-): UnlistedNow | undefined {
+): UnlistedStatus | undefined {
   const founder = members.length === 1 ? members[0]?.id : undefined
   if (founder === undefined) return undefined
   const [later, map] = [ports.laterOf(founder), ports.map()]

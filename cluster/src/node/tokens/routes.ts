@@ -10,16 +10,16 @@ import { jsonBody } from '../gateway/body.ts'
 import { parseName } from '../gateway/operations.ts'
 import { parse } from '../gateway/parse.ts'
 import { builtInNames } from '../gateway/principal.ts'
-import { BadInput } from '../gateway/problem.ts'
+import { HttpProblem } from '../gateway/problem.ts'
 import { generateToken, hasExpired, hashToken, tokenFormat } from '../http/auth/token-verifier.ts'
 import { type Asking, askLeader, withDeadline } from '../members/directory.ts'
-import { type LevelView, requireLevel } from '../members/require-version.ts'
+import { requireVersion, type VersionView } from '../members/require-version.ts'
 import type { TokenService } from './token-service.ts'
 
 export interface TokenPorts {
   readonly node: Asking & { readonly node: string }
   readonly map: () => ShardMap
-  readonly level: LevelView
+  readonly level: VersionView
   readonly tokens: Pick<TokenService, 'local' | 'publish'>
 }
 
@@ -88,14 +88,14 @@ export async function createToken(
   const deadlineMs = performance.now() + changeTimeoutMs
   const { ttlMs, hash, ...scope } = parse(schema, body)
   parseName('token name', name)
-  if (builtInNames.includes(name)) throw new BadInput(`the token name ${name} is reserved; choose another`)
+  if (builtInNames.includes(name)) throw new HttpProblem(`the token name ${name} is reserved; choose another`)
   const named = [...scope.read, ...scope.write]
   if (scope.role === 'client' && named.length === 0)
-    throw new BadInput('the token has no permissions: name keyspaces to read or write, or choose a role')
+    throw new HttpProblem('the token has no permissions: name keyspaces to read or write, or choose a role')
   if (scope.role !== 'client' && named.length > 0)
-    throw new BadInput(`the ${scope.role} role cannot be combined with keyspace permissions`)
+    throw new HttpProblem(`the ${scope.role} role cannot be combined with keyspace permissions`)
   // [TK2]
-  await requireLevel(ports.level, {
+  await requireVersion(ports.level, {
     feature: 'tokens',
     deadlineMs,
     notFinalized:
@@ -124,7 +124,7 @@ export async function createToken(
     const known = keyspacesOf(map)
     const unknown = named.find(keyspace => keyspace !== '*' && !known.includes(keyspace))
     if (unknown !== undefined)
-      throw new BadInput(
+      throw new HttpProblem(
         `there is no keyspace ${JSON.stringify(unknown)}; keyspaces: ${known.sort().join(', ')}`,
       )
     if (tokens.length >= maxTokens)
@@ -141,7 +141,7 @@ export function revokeToken(name: string, ports: TokenPorts): Promise<Propagatio
   let target: TokenRecord | undefined
   return changeTokens(ports, performance.now() + changeTimeoutMs, tokens => {
     target ??= tokens.find(token => token.name === name)
-    if (target === undefined) throw new BadInput(describeUnknownName(name, tokens), 404, 'not-found')
+    if (target === undefined) throw new HttpProblem(describeUnknownName(name, tokens), 404, 'not-found')
     const remaining = tokens.filter(token => token.signingKey !== target?.signingKey)
     return remaining.length < tokens.length ? remaining : undefined
   })
@@ -184,12 +184,12 @@ async function changeTokens(
     await sleep(Math.random() * 2 * pollMs, undefined, { ref: false })
   }
   throw isInDoubt
-    ? new BadInput(
+    ? new HttpProblem(
         'the change was not confirmed, and may have taken effect; see: synod token list',
         504,
         'outcome-unknown',
       )
-    : new BadInput(
+    : new HttpProblem(
         'the directory has no leader, so no token was changed; see: synod status',
         503,
         'unavailable',
@@ -220,7 +220,7 @@ function newest(stored: TokenTable | undefined, { tokens }: TokenPorts): TokenTa
   return stored !== undefined && stored.version >= table.version ? stored : table
 }
 
-const conflict = (detail: string): BadInput => new BadInput(detail, 409, 'refused')
+const conflict = (detail: string): HttpProblem => new HttpProblem(detail, 409, 'refused')
 
 function settingsOf({ name, hash, role, read, write, createdMs, expiresMs }: TokenRecord): string {
   return JSON.stringify([name, hash, role, read, write, expiresMs && expiresMs - createdMs])

@@ -6,11 +6,11 @@ import type { RunningNode } from '@synod/runtime/host'
 import type { ActorType, NodeId } from '@synod/runtime/protocol'
 import { writeDurably } from '../../process/durable-file.ts'
 import { codeOf } from '../../process/failure.ts'
-import type { ClusterLevel } from '../cluster-version/cluster-version.ts'
+import type { ClusterVersion } from '../cluster-version/cluster-version.ts'
 import type { NodeTokens } from '../http/auth/remote-tokens.ts'
 import type { TokenVerifier } from '../http/auth/token-verifier.ts'
 import type { Log } from '../logging/log.ts'
-import type { PresentMap } from '../members/map-cache.ts'
+import type { MapCache } from '../members/map-cache.ts'
 import { TokenSync, tickMs } from './token-sync.ts'
 
 type Timeline = { readonly id: string } | undefined
@@ -23,8 +23,8 @@ interface DataFolder {
 
 interface StartedNode {
   readonly running: Pick<RunningNode, 'node' | 'ask' | 'ready' | 'links'>
-  readonly present: Pick<PresentMap, 'now' | 'nodes'>
-  readonly level: Pick<ClusterLevel, 'report'>
+  readonly present: Pick<MapCache, 'now' | 'nodes'>
+  readonly level: Pick<ClusterVersion, 'report'>
   timeline(): Timeline
 }
 

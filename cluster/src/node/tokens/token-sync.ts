@@ -1,9 +1,9 @@
 /** Keeps a node's copy of the token table current, and passes it on to peers that lack it (SPEC.md, TK6 and TK7). */
 import {
   directoryGroup,
-  frontDoor,
   type MapAnswer,
   type NotLeader,
+  replicaAddress,
   type ShardMap,
   type TokenTable,
   type TokenUpdate,
@@ -90,7 +90,7 @@ export class TokenSync {
     await Promise.all(
       members.map(async member => {
         const answer = await node.ask(
-          frontDoor(member, directoryGroup),
+          replicaAddress(member, directoryGroup),
           { type: 'getMap', withTokens: true },
           timeoutMs,
         )

@@ -28,8 +28,8 @@ import {
   replicaSet,
   silent,
 } from '../overview.fixture.ts'
-import { type Judged, troubles } from '../overview.ts'
-import { verdictOf } from './status.ts'
+import { type HealthInput, troubles } from '../overview.ts'
+import { healthStatusOf } from './status.ts'
 
 beforeEach(() => void vi.useFakeTimers({ now: 1_800_000_000_000 }))
 afterEach(() => void vi.useRealTimers())
@@ -207,7 +207,7 @@ test('[OV28] the metric of the delays has the values that the status uses', () =
 
 const checks = { 'replicas equal': 'violated', money: 'ok', goods: 'ok', locks: 'ok', reads: 'ok' } as const
 /** Clusters in which the remaining alerts fire. */
-const observed: Record<Exclude<AlertName, MonitoredAlert | keyof typeof measured>, Judged[]> = {
+const observed: Record<Exclude<AlertName, MonitoredAlert | keyof typeof measured>, HealthInput[]> = {
   ConsistencyCheckFailed: [overviewWith(3, proved({ checks }))],
   NodeDown: [
     overviewWith(3, down('n1')),
@@ -228,7 +228,7 @@ test('[OV28] every alert leads to a problem in the status, and every kind of pro
     shipped.map(({ alert }) => alert).sort(),
   )
   const verdicts = [
-    ...Object.values(observed).flat().map(verdictOf),
+    ...Object.values(observed).flat().map(healthStatusOf),
     ...measuredNames.map(name => withN1(measured[name](9)).verdict),
     monitoring('BackupFailing')(1, 600),
   ]

@@ -1,10 +1,10 @@
 /** The problems that follow from the health rules of the nodes (../SPEC.md, OV28 and OV29). */
 import type { MonitoredAlert } from '../../node/status/health-monitor.ts'
 import { type ActiveAlert, backupGraceSeconds, healthRules } from '../../node/status/health-rules.ts'
-import type { NodeNow } from '../../node/status/node-status.ts'
+import type { NodeStatusReport } from '../../node/status/node-status.ts'
 import { are, capitalized, listed } from '../../text/format.ts'
 import { inPlace } from '../majority.ts'
-import type { AlertView, BackupView, Judged, Verdict } from '../overview.ts'
+import type { AlertView, BackupView, HealthInput, HealthStatus } from '../overview.ts'
 
 const backupProblems = {
   BackupFailing: 'a backup or a restore point has failed recently',
@@ -100,13 +100,13 @@ const warnings: Readonly<Record<Warning, Describe>> = {
 }
 const warningNames = Object.keys(warnings) as readonly Warning[]
 
-function firing({ alerts = [] }: NodeNow, rule: MonitoredAlert): readonly ActiveAlert[] {
+function firing({ alerts = [] }: NodeStatusReport, rule: MonitoredAlert): readonly ActiveAlert[] {
   // A parked saga is never transient.
   const minMs = rule === 'SagaParked' ? 0 : healthRules[rule].forSeconds * 1_000
   return alerts.filter(({ name, forMs }) => name === rule && forMs >= minMs)
 }
 
-export function alertsOf(answers: readonly NodeNow[]): Pick<Judged, 'alerts'> {
+export function alertsOf(answers: readonly NodeStatusReport[]): Pick<HealthInput, 'alerts'> {
   const entries = warningNames.flatMap((name): [string, AlertView][] => {
     const nodes = answers.filter(now => firing(now, name).length > 0).map(({ node }) => node)
     const subjects = new Set(
@@ -118,7 +118,10 @@ export function alertsOf(answers: readonly NodeNow[]): Pick<Judged, 'alerts'> {
 }
 
 /** [BU7, BU26] The newest backup counts, on whichever node it is. */
-export function backupOf(answers: readonly NodeNow[], nowMs: number): { readonly backup?: BackupView } {
+export function backupOf(
+  answers: readonly NodeStatusReport[],
+  nowMs: number,
+): { readonly backup?: BackupView } {
   const own = answers.flatMap(({ node, backup }) => (backup === undefined ? [] : [{ node, ...backup }]))
   const [last] = own.toSorted((a, b) => (b.atMs ?? 0) - (a.atMs ?? 0))
   if (last === undefined) return {}
@@ -133,7 +136,7 @@ export function backupOf(answers: readonly NodeNow[], nowMs: number): { readonly
 }
 
 /** One node writes the backups, so they are stale only if they are stale on every node. */
-function backupAlert(answers: readonly NodeNow[]): keyof typeof backupProblems | undefined {
+function backupAlert(answers: readonly NodeStatusReport[]): keyof typeof backupProblems | undefined {
   const fires = (rule: MonitoredAlert): boolean => answers.some(now => firing(now, rule).length > 0)
   if (fires('BackupFailing')) return 'BackupFailing'
   return (['BackupStale', 'RestorePointStale'] as const).find(
@@ -141,14 +144,14 @@ function backupAlert(answers: readonly NodeNow[]): keyof typeof backupProblems |
   )
 }
 
-export function failingBackups({ backup }: Judged): Verdict | undefined {
+export function failingBackups({ backup }: HealthInput): HealthStatus | undefined {
   if (backup?.problem === undefined) return undefined
   const remedy = 'All requests are served. Backups resume automatically once the cause is fixed.'
   return { ...warning('Backups are failing.', capitalized(`${backup.problem}.`), remedy), trouble: 'backups' }
 }
 
 /** The most severe first. */
-export function alertVerdicts({ alerts = {} }: Judged): readonly Verdict[] {
+export function alertStatuses({ alerts = {} }: HealthInput): readonly HealthStatus[] {
   return warningNames.flatMap(name => {
     const alert = alerts[name]
     return alert === undefined
@@ -158,7 +161,7 @@ export function alertVerdicts({ alerts = {} }: Judged): readonly Verdict[] {
 }
 
 /** `NodeDown` also fires for a node that responds only to its peers. */
-export function unreachableNodes({ nodes, atMs }: Judged): Verdict | undefined {
+export function unreachableNodes({ nodes, atMs }: HealthInput): HealthStatus | undefined {
   const silent = inPlace(nodes).flatMap(([id, { state, sinceMs = atMs }]) =>
     state === 'silent' && atMs - sinceMs >= NodeDown.forSeconds * 1_000 ? [id] : [],
   )
@@ -170,6 +173,6 @@ export function unreachableNodes({ nodes, atMs }: Judged): Verdict | undefined {
   )
 }
 
-function warning(headline: string, reason: string, requests: string): Verdict {
+function warning(headline: string, reason: string, requests: string): HealthStatus {
   return { trouble: 'alert', level: 'warn', headline, reason, requests, wayOut: [] }
 }

@@ -1,19 +1,19 @@
 import { expect, test } from 'vitest'
 import { down, leaderless, overviewWith } from '../overview.fixture.ts'
-import type { Verdict } from '../overview.ts'
-import { type Steady, steady } from './debounce.ts'
-import { verdictOf } from './status.ts'
+import type { HealthStatus } from '../overview.ts'
+import { type DebouncedStatus, debounceStatus } from './debounce.ts'
+import { healthStatusOf } from './status.ts'
 
-const fine = verdictOf(overviewWith(3))
-const oneDown = verdictOf(overviewWith(3, down('n1')))
+const fine = healthStatusOf(overviewWith(3))
+const oneDown = healthStatusOf(overviewWith(3, down('n1')))
 const otherDown = { ...oneDown, headline: 'n2 is isolated.' }
-const noLeader = verdictOf(overviewWith(3, leaderless('kv.0', 0)))
+const noLeader = healthStatusOf(overviewWith(3, leaderless('kv.0', 0)))
 
 /** The headlines that a watcher sees, one for each moment. */
-function seen(...moments: readonly (readonly [atMs: number, newest: Verdict])[]): string[] {
-  let state: Steady | undefined
+function seen(...moments: readonly (readonly [atMs: number, newest: HealthStatus])[]): string[] {
+  let state: DebouncedStatus | undefined
   return moments.map(([atMs, newest]) => {
-    state = steady(state, newest, atMs)
+    state = debounceStatus(state, newest, atMs)
     return state.shown.headline
   })
 }
@@ -47,7 +47,9 @@ test('[OV9] a headline gets milder only after two seconds without the worse trou
 })
 
 test('[OV9] the text below the headline is the newest that belongs to it', () => {
-  const first = steady(undefined, oneDown, 0)
-  expect(steady(first, { ...oneDown, reason: 'n1 is paused.' }, 10).shown.reason).toBe('n1 is paused.')
-  expect(steady(first, fine, 10).shown).toEqual(oneDown)
+  const first = debounceStatus(undefined, oneDown, 0)
+  expect(debounceStatus(first, { ...oneDown, reason: 'n1 is paused.' }, 10).shown.reason).toBe(
+    'n1 is paused.',
+  )
+  expect(debounceStatus(first, fine, 10).shown).toEqual(oneDown)
 })

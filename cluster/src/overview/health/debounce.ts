@@ -1,13 +1,13 @@
 /** [OV9] Debounces the headline of the health status. A pure state machine. */
-import { troubles, type Verdict } from '../overview.ts'
+import { type HealthStatus, troubles } from '../overview.ts'
 
 /** The headline changes at most this often. */
 const minIntervalMs = 1_000
 /** It improves only after this time without the more severe problem. */
 const recoveryMs = 2_000
 
-export interface Steady {
-  readonly shown: Verdict
+export interface DebouncedStatus {
+  readonly shown: HealthStatus
   /** When the headline last changed. */
   readonly changedMs: number
   /** When the actual status was last as severe as the one shown. */
@@ -15,7 +15,11 @@ export interface Steady {
 }
 
 /** `atMs` must be monotonic. */
-export function steady(before: Steady | undefined, newest: Verdict, atMs: number): Steady {
+export function debounceStatus(
+  before: DebouncedStatus | undefined,
+  newest: HealthStatus,
+  atMs: number,
+): DebouncedStatus {
   if (before === undefined) return { shown: newest, changedMs: atMs, badMs: atMs }
   const { shown, changedMs } = before
   const badMs = rank(newest) <= rank(shown) ? atMs : before.badMs
@@ -25,6 +29,6 @@ export function steady(before: Steady | undefined, newest: Verdict, atMs: number
 }
 
 /** 0 is the most severe. */
-function rank({ trouble }: Verdict): number {
+function rank({ trouble }: HealthStatus): number {
   return troubles.indexOf(trouble)
 }

@@ -1,15 +1,15 @@
 /** [OV7] Remedies for injected faults, each as a label, a command line and a fault request. */
 import type { FaultOrderInput } from '../../launcher/faults/fault-requests.ts'
 import { faultLine } from '../fault-line.ts'
-import type { Judged, LinkView, NodeView, WayOut } from '../overview.ts'
+import type { HealthInput, LinkView, NodeView, Remedy } from '../overview.ts'
 
-const resetAll: WayOut = {
+const resetAll: Remedy = {
   words: 'Clear injected faults',
   command: 'cluster fault reset',
   order: { kind: 'reset' },
 }
 
-function remedy(words: string, order: FaultOrderInput): WayOut {
+function remedy(words: string, order: FaultOrderInput): Remedy {
   return { words, command: faultLine(order), order }
 }
 
@@ -23,7 +23,7 @@ const names = {
 } as const
 
 /** `id`: as in `cluster fault list`. */
-export function undoOf(id: string, order: FaultOrderInput): WayOut {
+export function undoOf(id: string, order: FaultOrderInput): Remedy {
   switch (order.kind) {
     case 'kill':
       return remedy(`Restart ${order.node}`, { kind: 'restart', node: order.node })
@@ -42,7 +42,10 @@ export function undoOf(id: string, order: FaultOrderInput): WayOut {
 }
 
 /** The remedies that each resolve the problem alone. If none does, the remedy is to clear all active faults. */
-export function waysOut(overview: Judged, isResolved: (after: Judged) => boolean): readonly WayOut[] {
+export function remediesFor(
+  overview: HealthInput,
+  isResolved: (after: HealthInput) => boolean,
+): readonly Remedy[] {
   const undone = Object.values(overview.faults).map(({ undo }) => undo ?? resetAll)
   const distinct = [...new Map(undone.map(remedy => [remedy.command, remedy])).values()]
   const sufficient = distinct.filter(remedy => remedy !== resetAll && isResolved(after(overview, remedy)))
@@ -51,7 +54,7 @@ export function waysOut(overview: Judged, isResolved: (after: Judged) => boolean
 }
 
 /** Predicts the overview after a remedy. */
-function after(overview: Judged, { order }: WayOut): Judged {
+function after(overview: HealthInput, { order }: Remedy): HealthInput {
   if (order?.kind === 'heal')
     return { ...overview, links: relinked(overview, ({ cut }) => cut !== undefined) }
   if (order?.kind !== 'restart' && order?.kind !== 'resume') return overview
@@ -63,7 +66,7 @@ function after(overview: Judged, { order }: WayOut): Judged {
   return { ...overview, nodes, links }
 }
 
-function relinked({ links }: Judged, isRestored: (link: LinkView) => boolean): Judged['links'] {
+function relinked({ links }: HealthInput, isRestored: (link: LinkView) => boolean): HealthInput['links'] {
   const all = Object.entries(links).map(([name, link]): [string, LinkView] => {
     if (!isRestored(link)) return [name, link]
     const { cut, silent, sinceMs, ...restored } = link

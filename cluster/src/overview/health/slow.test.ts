@@ -2,18 +2,18 @@ import { slowerBy } from '@synod/runtime/protocol'
 import { expect, test } from 'vitest'
 import { slowAboveMs } from '../../node/status/health-rules.ts'
 import { nodeNow, toldBy } from '../../node/status/node-status.fixture.ts'
-import type { Second } from '../../node/status/second-stats.ts'
+import type { SecondStats } from '../../node/status/second-stats.ts'
 import { overviewOf } from '../assemble.ts'
 import { down, node, overviewWith } from '../overview.fixture.ts'
-import type { Verdict } from '../overview.ts'
-import { verdictOf } from './status.ts'
+import type { HealthStatus } from '../overview.ts'
+import { healthStatusOf } from './status.ts'
 
 const older = { waitMs: 0.1, commits: { medianMs: 2 } }
 const normal = { ...older, diskMs: 0, loopMs: 0 }
 const stalled = { ...normal, diskMs: 7_300, commitAgeMs: 7_300 }
 
 /** The figures of n1, which leads, and of the following nodes. */
-function verdictWith(...figures: readonly Second[string][]): Verdict {
+function verdictWith(...figures: readonly SecondStats[string][]): HealthStatus {
   const nodes = figures.map((own, index) => {
     const id = `n${index + 1}`
     const now = nodeNow(id, { now: { slowForMs: 3_000, second: { node: own } } })
@@ -56,7 +56,7 @@ test('[OV33] older nodes are compared by their commits, and their event loop is 
 
 test('[OV33] a slow node is also named below a worse headline', () => {
   const slow = node('n2', { slowSinceMs: 0, slowCause: 'disk' })
-  expect(verdictOf(overviewWith(3, slow, down('n1')))).toMatchObject({
+  expect(healthStatusOf(overviewWith(3, slow, down('n1')))).toMatchObject({
     trouble: 'down',
     also: ['n2 has a slow disk.'],
   })

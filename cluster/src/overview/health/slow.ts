@@ -2,11 +2,11 @@
 
 import type { DelayCause } from '@synod/runtime/protocol'
 import { type Delay, healthRules, longDelays, slowFactor } from '../../node/status/health-rules.ts'
-import type { NodeNow } from '../../node/status/node-status.ts'
+import type { NodeStatusReport } from '../../node/status/node-status.ts'
 import { compactDuration, counted, listed } from '../../text/format.ts'
 import { delaysOf } from '../figures.ts'
 import { inPlace } from '../majority.ts'
-import type { Judged, NodeView } from '../overview.ts'
+import type { HealthInput, NodeView } from '../overview.ts'
 
 const lastingMs = 2_000
 
@@ -31,8 +31,8 @@ const remedies: Readonly<Record<DelayCause, string>> = {
 
 /** Undefined unless the node is slow. `others`: the other nodes that respond. */
 export function slownessOf(
-  now: NodeNow,
-  others: readonly NodeNow[],
+  now: NodeStatusReport,
+  others: readonly NodeStatusReport[],
   atMs: number,
 ): Pick<NodeView, 'slowSinceMs' | 'slowCause' | 'slowReason'> | undefined {
   if (now.slowForMs === undefined) return undefined
@@ -57,12 +57,12 @@ export function slownessOf(
 }
 
 /** Whether the verdict calls this node slow. */
-export function isSlow({ atMs, nodes }: Pick<Judged, 'atMs' | 'nodes'>, node: string): boolean {
+export function isSlow({ atMs, nodes }: Pick<HealthInput, 'atMs' | 'nodes'>, node: string): boolean {
   const sinceMs = nodes[node]?.slowSinceMs
   return sinceMs !== undefined && atMs - sinceMs >= lastingMs
 }
 
-export function slowNodes(overview: Judged): readonly Slow[] {
+export function slowNodes(overview: HealthInput): readonly Slow[] {
   return inPlace(overview.nodes)
     .filter(([id]) => isSlow(overview, id))
     .map(([id, { slowSinceMs = overview.atMs, slowCause, slowReason = '' }]) => {
@@ -77,11 +77,11 @@ export function slowNodes(overview: Judged): readonly Slow[] {
 }
 
 /** The first node that is slow, or else the first that lags. */
-export function slowNode(overview: Judged): Slow | undefined {
+export function slowNode(overview: HealthInput): Slow | undefined {
   return slowNodes(overview)[0] ?? laggingNode(overview)
 }
 
-function laggingNode({ atMs, nodes, groups }: Judged): Slow | undefined {
+function laggingNode({ atMs, nodes, groups }: HealthInput): Slow | undefined {
   for (const [id, { behindSinceMs = atMs }] of inPlace(nodes)) {
     if (atMs - behindSinceMs <= healthRules.ReplicaLagging.threshold * 1_000) continue
     const lacks = inPlace(groups).flatMap(([group, { behind }]) =>

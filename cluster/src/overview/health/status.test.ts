@@ -10,42 +10,42 @@ import {
   proved,
   silent,
 } from '../overview.fixture.ts'
-import type { Judged, ProofView } from '../overview.ts'
+import type { ChecksView, HealthInput } from '../overview.ts'
 import { missing } from './missing.ts'
 import { undoOf } from './remedies.ts'
-import { verdictOf } from './status.ts'
+import { healthStatusOf } from './status.ts'
 
-const commands = (overview: Judged) => verdictOf(overview).wayOut.map(({ command }) => command)
-const failed = (check: string): ProofView => ({
+const commands = (overview: HealthInput) => healthStatusOf(overview).wayOut.map(({ command }) => command)
+const failed = (check: string): ChecksView => ({
   checks: { 'replicas equal': 'ok', money: 'ok', goods: 'ok', locks: 'ok', reads: 'ok', [check]: 'violated' },
   violatedMs: nowMs - 5_000,
   detail: 'money: 100 in − 0 out = 100, but 90 held (10 missing)',
 })
 
 test('[OV8] a cluster without trouble is fine, whatever its size', () => {
-  expect(verdictOf(overviewWith(3))).toEqual({
+  expect(healthStatusOf(overviewWith(3))).toEqual({
     trouble: 'none',
     level: 'fine',
     headline: 'Healthy.',
     reason: '3 of 3 nodes are ready, all 4 groups have a leader, no transaction is stuck.',
     wayOut: [],
   })
-  expect(verdictOf(overviewWith(1)).reason).toMatch(/^The only node is ready, all 4 groups/)
-  expect(verdictOf(overviewWith(5)).reason).toMatch(/^5 of 5 nodes are ready/)
+  expect(healthStatusOf(overviewWith(1)).reason).toMatch(/^The only node is ready, all 4 groups/)
+  expect(healthStatusOf(overviewWith(5)).reason).toMatch(/^5 of 5 nodes are ready/)
 })
 
 test('[OV1] a violation names the check, the counterexample and the moment, before all else', () => {
-  const verdict = verdictOf(overviewWith(3, down('n1'), down('n2'), proved(failed('money'))))
+  const verdict = healthStatusOf(overviewWith(3, down('n1'), down('n2'), proved(failed('money'))))
   expect(verdict).toMatchObject({ trouble: 'violated', level: 'bad', headline: 'Money is not conserved.' })
   expect(verdict.reason).toBe('Money: 100 in − 0 out = 100, but 90 held (10 missing).')
   expect(verdict.atMs).toBe(nowMs - 5_000)
-  expect(verdictOf(overviewWith(3, proved(failed('replicas equal')))).headline).toBe('Replicas differ.')
-  expect(verdictOf(overviewWith(3, proved(failed('locks')))).headline).toBe('Orphaned locks were found.')
+  expect(healthStatusOf(overviewWith(3, proved(failed('replicas equal')))).headline).toBe('Replicas differ.')
+  expect(healthStatusOf(overviewWith(3, proved(failed('locks')))).headline).toBe('Orphaned locks were found.')
 })
 
 test('[OV2, OV7] without any majority nothing is served, and either remedy is enough', () => {
   const overview = overviewWith(3, partition(['n1', 'n2'], ['n3']), down('n1'))
-  const verdict = verdictOf(overview)
+  const verdict = healthStatusOf(overview)
   expect(verdict).toMatchObject({
     trouble: 'unavailable',
     level: 'bad',
@@ -61,7 +61,7 @@ test('[OV2, OV7] without any majority nothing is served, and either remedy is en
 })
 
 test('[OV2] the reason counts the nodes that are left', () => {
-  const reason = (overview: Judged) => verdictOf(overview).reason
+  const reason = (overview: HealthInput) => healthStatusOf(overview).reason
   expect(reason(overviewWith(3, down('n1'), down('n3')))).toBe(
     'n1 and n3 were killed, so one of three nodes is available, but a quorum requires two.',
   )
@@ -76,11 +76,11 @@ test('[OV2] the reason counts the nodes that are left', () => {
 
 test('[OV20] nodes that lost their data are missing, and their folders are the remedy', () => {
   const lost = (id: string) => node(id, { state: 'starting', hasLostData: true })
-  expect(verdictOf(overviewWith(3, lost('n1'))).reason).toBe(
+  expect(healthStatusOf(overviewWith(3, lost('n1'))).reason).toBe(
     'n1 has lost its data. All 4 groups have a leader; one more node failure could cause an outage.',
   )
   const all = ['orders.0', 'stock.0', 'kv.0', 'directory'].map(name => leaderless(name, 0))
-  expect(verdictOf(overviewWith(3, lost('n1'), lost('n2'), ...all))).toMatchObject({
+  expect(healthStatusOf(overviewWith(3, lost('n1'), lost('n2'), ...all))).toMatchObject({
     headline: 'The cluster is unavailable.',
     reason: 'n1 and n2 have lost their data, so one of three nodes is available, but a quorum requires two.',
     requests:
@@ -103,13 +103,13 @@ test('[OV7] a fault of messages can be ended alone', () => {
 })
 
 test('[OV3] a group without a leader is never healthy, and is an outage after a second', () => {
-  const young = verdictOf(overviewWith(3, leaderless('orders.0', nowMs - 900)))
+  const young = healthStatusOf(overviewWith(3, leaderless('orders.0', nowMs - 900)))
   expect(young).toMatchObject({
     trouble: 'electing',
     level: 'warn',
     reason: 'orders.0 has no leader at the moment.',
   })
-  const old = verdictOf(overviewWith(3, leaderless('orders.0', nowMs - 1_100)))
+  const old = healthStatusOf(overviewWith(3, leaderless('orders.0', nowMs - 1_100)))
   expect(old).toMatchObject({
     trouble: 'leaderless',
     headline: 'orders.0 has no leader.',
@@ -117,7 +117,7 @@ test('[OV3] a group without a leader is never healthy, and is an outage after a 
   })
   expect(old.reason).toBe('n1, n2 and n3 can vote, which is enough to elect a leader.')
   const headline = (...names: readonly string[]) =>
-    verdictOf(overviewWith(3, ...names.map(name => leaderless(name, 0)))).headline
+    healthStatusOf(overviewWith(3, ...names.map(name => leaderless(name, 0)))).headline
   expect(headline('kv.0', 'orders.0')).toBe('orders.0 and kv.0 have no leader.')
   expect(headline('kv.0', 'orders.0', 'stock.0')).toBe('3 groups have no leader.')
   expect(headline('kv.0', 'orders.0', 'stock.0', 'directory')).toBe('The cluster is unavailable.')
@@ -131,7 +131,7 @@ test('[OV3] the status says who votes in a group that lacks members', () => {
     down('n2'),
     leaderless('orders.0', 0),
   )
-  expect(verdictOf(overview).reason).toBe(
+  expect(healthStatusOf(overview).reason).toBe(
     'n1 and n2 were killed, so only n3 can vote, but a quorum requires two of three.',
   )
   expect(commands(overview)).toEqual(['cluster fault restart n1', 'cluster fault restart n2'])
@@ -140,7 +140,7 @@ test('[OV3] the status says who votes in a group that lacks members', () => {
 test('[OV21] a cluster that refuses to store more is not fine', () => {
   const full =
     'the disk of n2 has 12 MB left, and 384 MB are kept free. Free some space on the disks of the data folders'
-  expect(verdictOf({ ...overviewWith(3), full })).toEqual({
+  expect(healthStatusOf({ ...overviewWith(3), full })).toEqual({
     trouble: 'full',
     level: 'bad',
     headline: 'Storage is full.',
@@ -152,7 +152,7 @@ test('[OV21] a cluster that refuses to store more is not fine', () => {
 
 test('[OV4] transactions in doubt count once the oldest has waited for a second', () => {
   const doubt = (inDoubt: number, oldestDoubtMs: number) =>
-    verdictOf(overviewWith(3, group('stock.0', { inDoubt, oldestDoubtMs })))
+    healthStatusOf(overviewWith(3, group('stock.0', { inDoubt, oldestDoubtMs })))
   expect(doubt(200, 900).trouble).toBe('none')
   expect(doubt(1, 1_500).headline).toBe('One transaction is in doubt.')
   expect(doubt(3, 4_000)).toMatchObject({
@@ -163,25 +163,25 @@ test('[OV4] transactions in doubt count once the oldest has waited for a second'
 })
 
 test('[OV5] while all groups are led, the status says how many more nodes may fail', () => {
-  expect(verdictOf(overviewWith(3, down('n1')))).toMatchObject({
+  expect(healthStatusOf(overviewWith(3, down('n1')))).toMatchObject({
     trouble: 'down',
     headline: 'One node is down.',
     reason: 'n1 was killed. All 4 groups have a leader; one more node failure could cause an outage.',
     wayOut: [{ command: 'cluster fault restart n1' }],
   })
-  expect(verdictOf(overviewWith(5, down('n2'))).reason).toMatch(
+  expect(healthStatusOf(overviewWith(5, down('n2'))).reason).toMatch(
     /the cluster tolerates one more node failure\.$/,
   )
-  expect(verdictOf(overviewWith(5, down('n2'), down('n3', 'paused')))).toMatchObject({
+  expect(healthStatusOf(overviewWith(5, down('n2'), down('n3', 'paused')))).toMatchObject({
     headline: 'Two nodes are down.',
     wayOut: [{ command: 'cluster fault reset' }],
   })
 })
 
 test('[OV5] links that are cut or silent are named', () => {
-  const cut = verdictOf(overviewWith(3, partition(['n1', 'n2'], ['n3'])))
+  const cut = healthStatusOf(overviewWith(3, partition(['n1', 'n2'], ['n3'])))
   expect(cut).toMatchObject({ headline: 'n3 is isolated.', wayOut: [{ command: 'cluster fault heal' }] })
-  const pair = verdictOf(overviewWith(3, silent('n1', 'n2')))
+  const pair = healthStatusOf(overviewWith(3, silent('n1', 'n2')))
   expect(pair).toMatchObject({
     trouble: 'cutOff',
     headline: 'n1 and n2 cannot reach each other.',
@@ -189,23 +189,23 @@ test('[OV5] links that are cut or silent are named', () => {
   })
   // If n3 failed, no two nodes would hear each other.
   expect(pair.reason).toContain('one more node failure could cause an outage')
-  expect(verdictOf(overviewWith(5, partition(['n1', 'n2'], ['n3', 'n4', 'n5']))).headline).toBe(
+  expect(healthStatusOf(overviewWith(5, partition(['n1', 'n2'], ['n3', 'n4', 'n5']))).headline).toBe(
     'n1 and n2 are isolated.',
   )
 })
 
 test('[OV5] a node that answers its peers is not down, even if it does not answer us', () => {
-  const unheard = verdictOf(overviewWith(3, node('n2', { state: 'silent' })))
+  const unheard = healthStatusOf(overviewWith(3, node('n2', { state: 'silent' })))
   expect(unheard.trouble).toBe('none')
   expect(unheard.reason).toMatch(/n2 is reachable from the other nodes, but not from here\.$/)
-  expect(verdictOf(overviewWith(3, down('n2', 'silent'))).reason).toMatch(/^n2 does not respond\./)
+  expect(healthStatusOf(overviewWith(3, down('n2', 'silent'))).reason).toMatch(/^n2 does not respond\./)
 })
 
 test('[OV22] the status says what the clients of each node get', () => {
   const told = (
     ...changes: Parameters<typeof overviewWith> extends [number, ...infer Rest] ? Rest : never
   ) => {
-    const { reason, requests } = verdictOf(overviewWith(3, ...changes))
+    const { reason, requests } = healthStatusOf(overviewWith(3, ...changes))
     return `${reason} ${requests}`
   }
   // n1 leads orders.0 and directory, n2 stock.0, and n3 kv.0.
@@ -216,7 +216,7 @@ test('[OV22] the status says what the clients of each node get', () => {
     ['n1', 'n4'],
     ['n2', 'n3'],
   ].map(([one = '', other = '']) => silent(one, other))
-  expect(verdictOf(overviewWith(4, ...apart)).reason).toBe(
+  expect(healthStatusOf(overviewWith(4, ...apart)).reason).toBe(
     'n1 serves all groups except kv.0; n2 and n4 serve all requests; n3 serves all groups except orders.0.',
   )
   expect(told(partition(['n1', 'n2'], ['n3']), group('kv.0', { leader: 'n1' }))).toContain(
@@ -232,7 +232,7 @@ test('[OV22] the status says what the clients of each node get', () => {
 
 test('[OV23] clients that were refused or wait are counted before anything is fine', () => {
   const busy = node('n1', { clients: { served: 800, overloaded: 120, late: 3 } })
-  expect(verdictOf(overviewWith(3, busy))).toMatchObject({
+  expect(healthStatusOf(overviewWith(3, busy))).toMatchObject({
     trouble: 'refusing',
     level: 'warn',
     headline: 'Some requests are rejected.',
@@ -240,33 +240,35 @@ test('[OV23] clients that were refused or wait are counted before anything is fi
       'Requests in the last second on n1: 120 rejected due to overload, 3 pending for more than a second.',
   })
   const late = node('n2', { clients: { late: 1 } })
-  expect(verdictOf(overviewWith(3, late)).headline).toBe('Some requests are delayed.')
-  const unknown = verdictOf(overviewWith(3, node('n2', { clients: { unknown: 2 } })))
+  expect(healthStatusOf(overviewWith(3, late)).headline).toBe('Some requests are delayed.')
+  const unknown = healthStatusOf(overviewWith(3, node('n2', { clients: { unknown: 2 } })))
   expect(unknown.headline).toBe('Some requests have an unknown outcome.')
   expect(unknown.requests).toContain('A request with an unknown outcome may have been applied')
-  expect(verdictOf(overviewWith(3, node('n2', { clients: { served: 5 } }))).trouble).toBe('none')
+  expect(healthStatusOf(overviewWith(3, node('n2', { clients: { served: 5 } }))).trouble).toBe('none')
 })
 
 test('[OV24] the silence of all nodes is no outage, unless too many are known to be down', () => {
   const silence = ['n1', 'n2', 'n3'].map(id => down(id, 'silent'))
-  expect(verdictOf(overviewWith(3, ...silence))).toMatchObject({
+  expect(healthStatusOf(overviewWith(3, ...silence))).toMatchObject({
     trouble: 'unheard',
     level: 'warn',
     headline: 'No node is reachable from here.',
   })
-  expect(verdictOf(overviewWith(3, down('n1'), ...silence.slice(1))).trouble).toBe('unheard')
-  expect(verdictOf(overviewWith(3, down('n1'), down('n2'), down('n3', 'silent'))).trouble).toBe('unavailable')
+  expect(healthStatusOf(overviewWith(3, down('n1'), ...silence.slice(1))).trouble).toBe('unheard')
+  expect(healthStatusOf(overviewWith(3, down('n1'), down('n2'), down('n3', 'silent'))).trouble).toBe(
+    'unavailable',
+  )
 })
 
 test('[OV6] a node is slow or behind after two seconds', () => {
   const slow = (forMs: number) => node('n3', { slowSinceMs: nowMs - forMs })
-  expect(verdictOf(overviewWith(3, slow(1_900))).trouble).toBe('none')
-  expect(verdictOf(overviewWith(3, slow(2_100)))).toMatchObject({
+  expect(healthStatusOf(overviewWith(3, slow(1_900))).trouble).toBe('none')
+  expect(healthStatusOf(overviewWith(3, slow(2_100)))).toMatchObject({
     level: 'warn',
     headline: 'n3 is slow.',
   })
   const behind = node('n2', { behindSinceMs: nowMs - 3_000 })
-  expect(verdictOf(overviewWith(3, behind, group('kv.0', { behind: { n2: 1 } })))).toMatchObject({
+  expect(healthStatusOf(overviewWith(3, behind, group('kv.0', { behind: { n2: 1 } })))).toMatchObject({
     headline: 'n2 is lagging.',
     reason: 'It is missing 1 slot of kv.0.',
   })
@@ -281,7 +283,7 @@ test('[OV8] of several troubles, the worst gives the headline', () => {
     leaderless('kv.0', 0),
     proved(failed('goods')),
   ]
-  const found = troubles.map((_, at) => verdictOf(overviewWith(5, ...troubles.slice(0, at + 1))).trouble)
+  const found = troubles.map((_, at) => healthStatusOf(overviewWith(5, ...troubles.slice(0, at + 1))).trouble)
   expect(found).toEqual(['slow', 'cutOff', 'down', 'inDoubt', 'leaderless', 'violated'])
 })
 

@@ -5,31 +5,31 @@ import type { ReplicaSetView } from '../../node/status/node-status.ts'
 import { are, capitalized, have, inWords, listed, putBack, roundedDuration } from '../../text/format.ts'
 import { isPartial, whatClientsMiss, whatNodesServe } from '../clients.ts'
 import { hasMajority, inPlace, isAside, largestPart, majorityOf, mayFail, takesPart } from '../majority.ts'
-import type { GroupView, Judged, NodeView, Verdict } from '../overview.ts'
+import type { GroupView, HealthInput, HealthStatus, NodeView } from '../overview.ts'
 import { canRead, canWrite, spareIn, sumOfVotes, votesFor } from '../replica-sets.ts'
 import { unlistedMembers } from '../unlisted.ts'
-import { alertVerdicts, failingBackups, unreachableNodes } from './alerts.ts'
+import { alertStatuses, failingBackups, unreachableNodes } from './alerts.ts'
 import { downNodes, missing, separationOf } from './missing.ts'
-import { waysOut } from './remedies.ts'
+import { remediesFor } from './remedies.ts'
 import { slowNode, slowNodes } from './slow.ts'
 import { violated } from './violations.ts'
 
-type Rule = (overview: Judged) => Verdict | undefined
+type Rule = (overview: HealthInput) => HealthStatus | undefined
 
 /** A shorter time without a leader is an election rather than an outage. */
 const maxElectionMs = 1_000
 const maxDoubtMs = healthRules.TransactionInDoubt.threshold * 1_000
 
-export function verdictOf(all: Judged): Verdict {
+export function healthStatusOf(all: HealthInput): HealthStatus {
   const overview = withoutUnusedNodes(all)
   for (const rule of rules) {
     const status = rule(overview)
     if (status === undefined) continue
-    const independent: (Pick<Verdict, 'headline'> | undefined)[] = [
+    const independent: (Pick<HealthStatus, 'headline'> | undefined)[] = [
       full(overview),
       failingBackups(overview),
       ...slowNodes(overview),
-      ...alertVerdicts(overview),
+      ...alertStatuses(overview),
       unlistedMembers(overview),
     ]
     // A violation can last for days, and must not hide an outage.
@@ -44,7 +44,7 @@ export function verdictOf(all: Judged): Verdict {
 }
 
 /** [OV25] Ignores nodes that are joining or have left, unless a quorum keyspace needs their votes. */
-function withoutUnusedNodes(overview: Judged): Judged {
+function withoutUnusedNodes(overview: HealthInput): HealthInput {
   const lacking = Object.values(overview.replicaSets ?? {}).filter(set => !canWrite(overview, set))
   const isLeftOut = (id: string) => {
     const node = overview.nodes[id]
@@ -65,14 +65,14 @@ function withoutUnusedNodes(overview: Judged): Judged {
 
 const unavailable: Rule = overview => {
   const groups = Object.values(overview.groups)
-  const isResolved = (after: Judged) => groups.every(group => hasMajority(after, group))
+  const isResolved = (after: HealthInput) => groups.every(group => hasMajority(after, group))
   const withQuorum = groups.filter(group => hasMajority(overview, group)).length
   if (withQuorum > 0 && !groups.every(group => isLeaderless(overview, group))) return undefined
   if (Object.values(overview.replicaSets ?? {}).some(set => canRead(overview, set))) return undefined
   // Groups are unknown until a node has responded.
   if (groups.length === 0 && Object.keys(overview.nodes).some(id => takesPart(overview, id))) return undefined
   if (unheard(overview) !== undefined) return undefined
-  const wayOut = waysOut(overview, isResolved)
+  const wayOut = remediesFor(overview, isResolved)
   const enough =
     ['', '', ' Either action restores service:'][wayOut.length] ??
     ' Any one of these actions restores service:'
@@ -91,7 +91,7 @@ const unavailable: Rule = overview => {
 }
 
 /** The remedy is not a command, because only the operator knows where the data is. */
-function dataLossText({ nodes }: Judged): string {
+function dataLossText({ nodes }: HealthInput): string {
   const lost = inPlace(nodes).flatMap(([id, { hasLostData }]) => (hasLostData ? [id] : []))
   if (lost.length === 0) return 'Committed data is not affected. '
   const restore = 'restore a new cluster from a backup of a surviving node (synod backup --from FOLDER FILE)'
@@ -113,12 +113,12 @@ const unheard: Rule = overview => {
     headline: 'No node is reachable from here.',
     reason: `${missing(overview)}. The cause may be overload, or a network problem on this machine.`,
     requests: 'The effect on clients is unknown. To check, send a request to any node.',
-    wayOut: waysOut(overview, () => false),
+    wayOut: remediesFor(overview, () => false),
     ...since(silent.map(([, { sinceMs }]) => sinceMs)),
   }
 }
 
-function outageReason(overview: Judged): string {
+function outageReason(overview: HealthInput): string {
   const { nodes, groups } = overview
   const all = Object.keys(nodes)
   const why = missing(overview)
@@ -136,7 +136,7 @@ function outageReason(overview: Judged): string {
   return `${why}, so ${left}, but a quorum requires ${inWords(needed)}.`
 }
 
-function isLeaderless({ atMs }: Judged, { leader, leaderlessSinceMs }: GroupView): boolean {
+function isLeaderless({ atMs }: HealthInput, { leader, leaderlessSinceMs }: GroupView): boolean {
   return leader === undefined && leaderlessSinceMs !== undefined && atMs - leaderlessSinceMs > maxElectionMs
 }
 
@@ -146,14 +146,14 @@ const leaderless: Rule = overview => {
   if (first === undefined) return undefined
   const names = without.map(([name]) => name)
   const who = names.length < 3 ? listed(names) : `${names.length} groups`
-  const isResolved = (after: Judged) => without.every(([, group]) => hasMajority(after, group))
+  const isResolved = (after: HealthInput) => without.every(([, group]) => hasMajority(after, group))
   return {
     trouble: 'leaderless',
     level: 'bad',
     headline: `${who} ${have(names.length)} no leader.`,
     reason: leaderlessReason(overview, first[1]),
     requests: `${dataLossText(overview)}Requests that need ${listed(names)} are rejected with 503 and have no effect. Other requests are served.`,
-    wayOut: waysOut(overview, isResolved),
+    wayOut: remediesFor(overview, isResolved),
     ...since(without.map(([, group]) => group.leaderlessSinceMs)),
   }
 }
@@ -173,7 +173,7 @@ const electing: Rule = overview => {
   }
 }
 
-function leaderlessReason(overview: Judged, group: GroupView): string {
+function leaderlessReason(overview: HealthInput, group: GroupView): string {
   const voters = largestPart(overview, group)
   const needed = majorityOf(group)
   const { length } = voters
@@ -200,12 +200,12 @@ const voteless: Rule = overview => {
     headline: `${names} cannot be ${isRead ? 'written' : 'read or written'}.`,
     reason: votelessReason(overview, first[1]),
     requests: `${isRead ? 'Writes to' : 'Requests for'} ${names} wait for a quorum and then fail. ${others}`,
-    wayOut: waysOut(overview, after => without.every(([, set]) => canWrite(after, set))),
+    wayOut: remediesFor(overview, after => without.every(([, set]) => canWrite(after, set))),
     ...since(downNodes(overview).map(([, { sinceMs }]) => sinceMs)),
   }
 }
 
-function votelessReason(overview: Judged, set: ReplicaSetView): string {
+function votelessReason(overview: HealthInput, set: ReplicaSetView): string {
   const recovering = Object.entries(set.members).flatMap(([id, view]) => (view.recovering ? [id] : []))
   const lost = `${listed(recovering)} ${have(recovering.length)} lost ${recovering.length === 1 ? 'its' : 'their'} durable state`
   const why = [missing(overview), ...(recovering.length === 0 ? [] : [lost])].filter(Boolean).join(', and ')
@@ -238,7 +238,7 @@ const inDoubt: Rule = overview => {
     headline: count === 1 ? 'One transaction is in doubt.' : `${count} transactions are in doubt.`,
     reason: `${names} ${are(waiting.length)} waiting for a commit decision. The longest wait so far is ${roundedDuration(oldestMs)}.`,
     requests: 'The affected rows stay locked until the decision arrives. Other requests are served.',
-    wayOut: waysOut(overview, after => missing(after) === ''),
+    wayOut: remediesFor(overview, after => missing(after) === ''),
     atMs: overview.atMs - oldestMs,
   }
 }
@@ -252,7 +252,7 @@ const down: Rule = overview => {
     headline: `${capitalized(inWords(nodes.length))} ${nodes.length === 1 ? 'node is' : 'nodes are'} down.`,
     reason: `${missing(overview)}. ${toleranceText(overview)}`,
     requests: `${whatNodesServe(overview)}.${recoveryAdvice(nodes)}${replacementAdvice(overview, nodes)}`,
-    wayOut: waysOut(overview, after => downNodes(after).length === 0),
+    wayOut: remediesFor(overview, after => downNodes(after).length === 0),
     ...since(nodes.map(([, { sinceMs }]) => sinceMs)),
   }
 }
@@ -269,7 +269,7 @@ function recoveryAdvice(nodes: readonly [string, NodeView][]): string {
 }
 
 /** [OV27] Only the operator knows whether a node comes back. */
-function replacementAdvice({ nodes, groups }: Judged, down: readonly [string, NodeView][]): string {
+function replacementAdvice({ nodes, groups }: HealthInput, down: readonly [string, NodeView][]): string {
   const staying = Object.keys(nodes).filter(id => nodes[id]?.change === undefined)
   const others = staying.filter(id => !nodes[id]?.readReplica && !down.some(([one]) => one === id))
   const mayShrink = Object.values(groups).every(({ members }) => members.length <= others.length)
@@ -291,7 +291,7 @@ const cutOff: Rule = overview => {
     pairs.length === 1
       ? `${pair?.join(' and ')} cannot reach each other`
       : 'Some nodes cannot reach each other'
-  const wayOut = waysOut(overview, after => missing(after) === '')
+  const wayOut = remediesFor(overview, after => missing(after) === '')
   const network =
     wayOut.length > 0 ? '' : ' Check the network between the nodes. They reconnect automatically.'
   const isWhole = cutOff.length === 0 && !isPartial(overview)
@@ -309,7 +309,7 @@ const cutOff: Rule = overview => {
 }
 
 /** How many groups have a leader, and how many more nodes may fail. */
-function toleranceText(overview: Judged): string {
+function toleranceText(overview: HealthInput): string {
   const sets = Object.values(overview.replicaSets ?? {})
   const more = Math.min(mayFail(overview), ...sets.map(set => spareIn(overview, set)))
   const rest =
@@ -319,7 +319,7 @@ function toleranceText(overview: Judged): string {
   return `${capitalized(leadersText(overview))}; ${rest}.`
 }
 
-function leadersText({ groups }: Judged): string {
+function leadersText({ groups }: HealthInput): string {
   const all = Object.values(groups)
   const count = all.filter(({ leader }) => leader !== undefined).length
   if (all.length === 1)
@@ -350,7 +350,7 @@ const refusing: Rule = overview => {
     requests: `Other requests are served. Rejected requests had no effect and are safe to retry.${
       isUnknown ? ' A request with an unknown outcome may have been applied: check before you retry it.' : ''
     }`,
-    wayOut: waysOut(overview, () => false),
+    wayOut: remediesFor(overview, () => false),
   }
 }
 
@@ -364,12 +364,12 @@ const slow: Rule = overview => {
     headline,
     reason,
     ...(remedy !== undefined && { requests: remedy }),
-    wayOut: waysOut(overview, () => false),
+    wayOut: remediesFor(overview, () => false),
     atMs: sinceMs,
   }
 }
 
-function healthy(overview: Judged): Verdict {
+function healthy(overview: HealthInput): HealthStatus {
   const all = Object.values(overview.nodes)
   const ready = all.filter(({ state }) => state === 'ready').length
   const silent = inPlace(overview.nodes).flatMap(([id, { state }]) => (state === 'silent' ? [id] : []))
@@ -398,7 +398,7 @@ const rules: readonly Rule[] = [
   electing,
   slow,
   unreachableNodes,
-  overview => alertVerdicts(overview)[0],
+  overview => alertStatuses(overview)[0],
   unlistedMembers,
 ]
 

@@ -1,9 +1,9 @@
 /** The health status after a failed consistency check (../SPEC.md, OV1). */
 
-import type { NodeNow } from '../../node/status/node-status.ts'
+import type { NodeStatusReport } from '../../node/status/node-status.ts'
 import { capitalized } from '../../text/format.ts'
 import { mismatchRemedy } from '../../verify/mismatch.ts'
-import type { Check, Judged, ProofView, Verdict } from '../overview.ts'
+import type { Check, ChecksView, HealthInput, HealthStatus } from '../overview.ts'
 
 const failures: Readonly<Record<Check, string>> = {
   'replicas equal': 'Replicas differ.',
@@ -16,14 +16,17 @@ const failures: Readonly<Record<Check, string>> = {
 const unchecked = { money: 'unknown', goods: 'unknown', locks: 'unknown', reads: 'unknown' } as const
 
 /** [VF13] Adds a mismatch that the nodes have recorded to the observer's own results. */
-export function proofOf(answers: readonly NodeNow[], own: ProofView | undefined): Pick<Judged, 'proof'> {
+export function proofOf(
+  answers: readonly NodeStatusReport[],
+  own: ChecksView | undefined,
+): Pick<HealthInput, 'proof'> {
   const [mismatch] = answers.flatMap(answer => answer.mismatch ?? [])
   if (mismatch === undefined) return own === undefined ? {} : { proof: own }
   const checks = { ...unchecked, ...own?.checks, 'replicas equal': 'violated' } as const
   return { proof: { ...own, checks, detail: mismatch.detail, violatedMs: mismatch.sinceMs } }
 }
 
-export function violated({ proof }: Judged): Verdict | undefined {
+export function violated({ proof }: HealthInput): HealthStatus | undefined {
   const failed = (Object.keys(failures) as Check[]).find(check => proof?.checks[check] === 'violated')
   if (proof === undefined || failed === undefined) return undefined
   const isMismatch = failed === 'replicas equal'

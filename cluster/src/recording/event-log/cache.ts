@@ -1,7 +1,7 @@
 /** A bounded cache of event logs: events, a day of statistics, and the samples that show a new leader or process. */
-import { ledIn } from './leadership.ts'
-import type { TapeNote } from './notes.ts'
-import { figuresIn, Seconds } from './seconds.ts'
+import { ledGroups } from './leadership.ts'
+import type { EventLogNote } from './notes.ts'
+import { StatsRing, statsIn } from './seconds.ts'
 
 const maxNotes = 5_000
 /** Keeps a leader known after its election has been evicted. */
@@ -15,19 +15,19 @@ interface RetainedSample {
   readonly atMs: number
 }
 
-export class TapeMemory {
+export class EventLogCache {
   /** By node. */
-  readonly seconds = new Map<string, Seconds>()
+  readonly seconds = new Map<string, StatsRing>()
   /** Events up to this time have been dropped to stay within the limit. */
   horizonMs = 0
-  #notes: TapeNote[] = []
+  #notes: EventLogNote[] = []
   /** By node. If no sample follows, the process ended there. */
-  readonly #lastSamples = new Map<string, TapeNote>()
+  readonly #lastSamples = new Map<string, EventLogNote>()
   readonly #retained = new Map<string, RetainedSample>()
   #count = 0
 
   /** Adds newly read notes. Returns whether anything but the statistics has changed. */
-  take(notes: readonly TapeNote[]): boolean {
+  take(notes: readonly EventLogNote[]): boolean {
     const before = this.#count
     for (const note of notes) {
       if (note.name === 'second' || note.name === 'more') this.#addSample(note)
@@ -41,12 +41,12 @@ export class TapeMemory {
   }
 
   /** Sorted by time. */
-  notes(): readonly TapeNote[] {
+  notes(): readonly EventLogNote[] {
     return [...this.#notes, ...this.#lastSamples.values()].sort((one, other) => one.atMs - other.atMs)
   }
 
   /** Skips duplicates, which come from rotated files and from reading a file through two sources. */
-  #retain(note: TapeNote): void {
+  #retain(note: EventLogNote): void {
     const { process, actor, name, atMs } = note
     const isKnown = this.#notes.some(one => {
       return one.atMs === atMs && one.process === process && one.actor === actor && one.name === name
@@ -57,14 +57,14 @@ export class TapeMemory {
     this.#notes.push({ ...note, id: String(this.#count) })
   }
 
-  #addSample(note: TapeNote): void {
+  #addSample(note: EventLogNote): void {
     const { node, process, name, atMs, attributes } = note
-    const seconds = this.seconds.get(node) ?? new Seconds()
+    const seconds = this.seconds.get(node) ?? new StatsRing()
     this.seconds.set(node, seconds)
     const ms = Number((attributes.node as { readonly ms?: number } | undefined)?.ms ?? 0)
-    if (ms <= maxSampleMs) seconds.add(atMs, figuresIn(attributes))
+    if (ms <= maxSampleMs) seconds.add(atMs, statsIn(attributes))
     if (name === 'more') return
-    const leads = ledIn(attributes).join()
+    const leads = ledGroups(attributes).join()
     const retained = this.#retained.get(node)
     const hasChanged = retained?.process !== process || (leads !== '' && leads !== retained.leads)
     if (hasChanged || ms > maxSampleMs || atMs > retained.atMs + retainEveryMs) {

@@ -1,12 +1,12 @@
 /** Derives the periods in which nodes were down. */
-import { type Open, subjectNode, type TapeNote } from './notes.ts'
+import { type EventLogNote, type Open, subjectNode } from './notes.ts'
 
 /** `killed`: by an injected fault. `died`: crashed. `paused`: suspended or stalled. `starting`: not ready yet. */
-export type DownKind = 'killed' | 'paused' | 'stopped' | 'died' | 'starting'
+export type DowntimeKind = 'killed' | 'paused' | 'stopped' | 'died' | 'starting'
 
-export interface Down {
+export interface Downtime {
   readonly node: string
-  readonly kind: DownKind
+  readonly kind: DowntimeKind
   readonly fromMs: number
   /** Absent while the node is down. */
   readonly toMs?: number
@@ -15,15 +15,15 @@ export interface Down {
 export const killedByFault = 'killed by a fault'
 
 /** `notes`: the result of `withImplied`. */
-export function downsOf(notes: readonly TapeNote[]): Down[] {
-  const all: Open<Down>[] = []
-  const current = new Map<string, Open<Down>>()
+export function downtimesOf(notes: readonly EventLogNote[]): Downtime[] {
+  const all: Open<Downtime>[] = []
+  const current = new Map<string, Open<Downtime>>()
   const end = (node: string, atMs: number) => {
     const downtime = current.get(node)
     if (downtime !== undefined) downtime.toMs = atMs
     current.delete(node)
   }
-  const start = (node: string, kind: DownKind, fromMs: number) => {
+  const start = (node: string, kind: DowntimeKind, fromMs: number) => {
     const known = current.get(node)
     if (known?.kind === kind) return
     // A node logs its shutdown first, and its launcher then logs the cause.
@@ -32,14 +32,14 @@ export function downsOf(notes: readonly TapeNote[]): Down[] {
       return
     }
     end(node, fromMs)
-    const downtime: Open<Down> = { node, kind, fromMs }
+    const downtime: Open<Downtime> = { node, kind, fromMs }
     all.push(downtime)
     current.set(node, downtime)
   }
   for (const note of notes) {
     const { name, atMs, attributes } = note
     const subject = subjectNode(note)
-    const kind = downKindOf(note)
+    const kind = downtimeKindOf(note)
     if (kind !== undefined) start(subject, kind, atMs)
     else if (name === 'takes part' || name === 'ready' || name === 'resumed') end(subject, atMs)
     else if (name === 'stood still') {
@@ -50,10 +50,10 @@ export function downsOf(notes: readonly TapeNote[]): Down[] {
 }
 
 /** Undefined if the note starts no downtime. `stopped` is a requested shutdown, not a failure. */
-export function downKindOf({
+export function downtimeKindOf({
   name,
   attributes: { why, how },
-}: Pick<TapeNote, 'name' | 'attributes'>): DownKind | undefined {
+}: Pick<EventLogNote, 'name' | 'attributes'>): DowntimeKind | undefined {
   switch (name) {
     case 'ended':
       if (why === killedByFault) return 'killed'

@@ -1,11 +1,11 @@
 /** The text of each event. ../NOTES.md lists the names and attributes of the notes. */
 import type { Json } from '@synod/runtime/protocol'
 import { inSeconds } from '../../text/format.ts'
-import { faultWords } from './fault-text.ts'
-import { subjectNode, type TapeNote } from './notes.ts'
+import { faultText } from './fault-text.ts'
+import { type EventLogNote, subjectNode } from './notes.ts'
 import { termLabel } from './term-label.ts'
 
-export interface Words {
+export interface EventText {
   readonly text: string
   readonly why?: string
 }
@@ -107,8 +107,8 @@ const templates: Readonly<Record<string, Template>> = {
   'more notes': ({ count }, node) => ({
     text: `${node} exceeded the rate limit of its event log (events dropped: ${count})`,
   }),
-  fault: order => ({ text: faultWords(order, false), why: 'injected fault' }),
-  'fault over': order => ({ text: faultWords(order, true) }),
+  fault: order => ({ text: faultText(order, false), why: 'injected fault' }),
+  'fault over': order => ({ text: faultText(order, true) }),
   failed: ({ error }, actor) => ({ text: `${actor} failed and is restarting`, why: error }),
   groupRestarted: ({ error }, actor) => ({
     text: `${actor} exceeded its restart limit: its group restarts on this node`,
@@ -127,9 +127,9 @@ const templates: Readonly<Record<string, Template>> = {
 /** These notes are about an actor, and all others about a node. */
 const actorEvents: ReadonlySet<string> = new Set(['failed', 'groupRestarted', 'groupStopped', 'nodeEnds'])
 
-type Note = Pick<TapeNote, 'node' | 'actor' | 'name' | 'attributes'>
+type Note = Pick<EventLogNote, 'node' | 'actor' | 'name' | 'attributes'>
 
-export function wordsOf(note: Note): Words {
+export function eventText(note: Note): EventText {
   const subject = actorEvents.has(note.name) ? note.actor : subjectNode(note)
   const { text, why = '' } = templates[note.name]?.(note.attributes, subject) ?? genericText(note)
   return why === '' ? { text } : { text, why: String(why) }

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { clusterEvents } from './events.ts'
-import type { TapeNote } from './notes.ts'
+import type { EventLogNote } from './notes.ts'
 
 type Line = readonly [atMs: number, node: string, name: string, attributes?: object, actor?: string]
 
 /** The launcher's notes have no node, and name it as their actor. */
 function reported(...lines: Line[]): string[] {
   const notes = lines.map(([atMs, node, name, attributes = {}, actor = node]) => {
-    return { node, process: `of ${node}`, atMs, actor, name, attributes } as TapeNote
+    return { node, process: `of ${node}`, atMs, actor, name, attributes } as EventLogNote
   })
   return clusterEvents(notes).map(({ text, why }) => (why === undefined ? text : `${text}: ${why}`))
 }
@@ -127,7 +127,7 @@ test('[EV3] a process that vanished is missed when the next one begins, and one 
     ),
     ...life('third', [99_000, 'n1', 'takes part', { memory: 'lost' }]),
   ].map(({ process, line: [atMs, node, name, attributes = {}] }) => {
-    return { node, process, atMs, actor: node, name, attributes } as TapeNote
+    return { node, process, atMs, actor: node, name, attributes } as EventLogNote
   })
   expect(clusterEvents(notes).map(({ atMs, text }) => [atMs, text])).toEqual([
     [0, 'n1 is an active member'],

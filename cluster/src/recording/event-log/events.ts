@@ -1,10 +1,10 @@
 /** [EV1, EV2] The events of a cluster, without duplicates and without the effects of other events. */
 import type { Json } from '@synod/runtime/protocol'
-import { wordsOf } from './event-text.ts'
+import { eventText } from './event-text.ts'
 import { withImplied } from './implied.ts'
-import { subjectNode, type TapeNote } from './notes.ts'
+import { type EventLogNote, subjectNode } from './notes.ts'
 
-export interface ClusterEvent extends TapeNote {
+export interface ClusterEvent extends EventLogNote {
   /** The node that the event is about; empty if it is about several. */
   readonly of: string
   readonly text: string
@@ -42,21 +42,21 @@ const hidden: ReadonlySet<string> = new Set([
 ])
 
 /** `logged` must be sorted by time. */
-export function clusterEvents(logged: readonly TapeNote[]): ClusterEvent[] {
+export function clusterEvents(logged: readonly EventLogNote[]): ClusterEvent[] {
   const notes = withImplied(logged)
   const filter = new EventFilter(notes)
   const reported = notes.map(note => filter.report(note)).filter(note => note !== undefined)
   return mergeGroups(reported).map(note => ({
     ...note,
     of: note.actor === 'fault' ? '' : subjectNode(note),
-    ...wordsOf(note),
+    ...eventText(note),
   }))
 }
 
 /** Merges notes that differ only in their group. */
-function mergeGroups(notes: readonly TapeNote[]): TapeNote[] {
+function mergeGroups(notes: readonly EventLogNote[]): EventLogNote[] {
   const last = new Map<string, number>()
-  const all: TapeNote[] = []
+  const all: EventLogNote[] = []
   for (const note of notes) {
     const key = `${note.node} ${note.name}`
     const at = perGroup.has(note.name) ? last.get(key) : undefined
@@ -70,8 +70,8 @@ function mergeGroups(notes: readonly TapeNote[]): TapeNote[] {
 }
 
 class EventFilter {
-  readonly #lifecycle: readonly TapeNote[]
-  readonly #startupProgress: readonly TapeNote[]
+  readonly #lifecycle: readonly EventLogNote[]
+  readonly #startupProgress: readonly EventLogNote[]
   readonly #links = new Set<string>()
   readonly #launcherFaults: ReadonlySet<string>
   /** By fault ID. A partition explains disconnections until `untilMs`. */
@@ -80,7 +80,7 @@ class EventFilter {
   readonly #brokenLinks = new Set<string>()
   readonly #started = new Map<string, number>()
 
-  constructor(notes: readonly TapeNote[]) {
+  constructor(notes: readonly EventLogNote[]) {
     this.#lifecycle = notes.filter(({ name }) => interruptions.has(name) || name === 'starts')
     this.#startupProgress = notes.filter(({ name }) => name === 'waits' || name === 'ready')
     const orders = notes.filter(({ node, name }) => node === '' && name === 'fault')
@@ -88,7 +88,7 @@ class EventFilter {
   }
 
   /** Returns undefined if the note is redundant. */
-  report(note: TapeNote): TapeNote | undefined {
+  report(note: EventLogNote): EventLogNote | undefined {
     if (hidden.has(note.name) && note.attributes.slow === undefined) return undefined
     this.#trackPartitions(note)
     switch (note.name) {
@@ -119,7 +119,7 @@ class EventFilter {
     }
   }
 
-  #link(note: TapeNote): TapeNote | undefined {
+  #link(note: EventLogNote): EventLogNote | undefined {
     const { node, name, atMs, attributes } = note
     const key = `${name} ${attributes.link}`
     const pair = [node, String(attributes.peer)].sort()
@@ -134,7 +134,7 @@ class EventFilter {
     return note
   }
 
-  #election(note: TapeNote): TapeNote {
+  #election(note: EventLogNote): EventLogNote {
     const { why, from } = note.attributes
     const isGone = why === 'link closed' || why === 'silence'
     const hasEnded = isGone && this.#wasInterrupted(String(from), note.atMs, exits)
@@ -150,7 +150,7 @@ class EventFilter {
   }
 
   /** Whether a launcher logged this start. */
-  #isStarted({ node, atMs }: TapeNote): boolean {
+  #isStarted({ node, atMs }: EventLogNote): boolean {
     return this.#lifecycle.some(event => {
       return (
         event.actor === node &&
@@ -161,20 +161,20 @@ class EventFilter {
     })
   }
 
-  #isStopping({ process, atMs }: TapeNote): boolean {
+  #isStopping({ process, atMs }: EventLogNote): boolean {
     return this.#lifecycle.some(
       event => event.process === process && event.name === 'stops' && event.atMs <= atMs,
     )
   }
 
-  #isEnded({ node, atMs }: TapeNote): boolean {
+  #isEnded({ node, atMs }: EventLogNote): boolean {
     return this.#lifecycle.some(event => {
       const laterMs = event.atMs - atMs
       return event.actor === node && event.name === 'ended' && laterMs > -maxSkewMs && laterMs < linkTimeoutMs
     })
   }
 
-  #isBrief(wait: TapeNote): boolean {
+  #isBrief(wait: EventLogNote): boolean {
     return this.#startupProgress.some(one => {
       const laterMs = one.atMs - wait.atMs
       return one !== wait && subjectNode(one) === subjectNode(wait) && laterMs >= 0 && laterMs < briefWaitMs
@@ -190,7 +190,7 @@ class EventFilter {
   }
 
   /** Faults end with the launcher that injected them. */
-  #trackPartitions({ node, process, name, atMs, attributes: { id, sides } }: TapeNote): void {
+  #trackPartitions({ node, process, name, atMs, attributes: { id, sides } }: EventLogNote): void {
     if (node !== '') return
     if (process !== this.#launcher) this.#partitions.clear()
     this.#launcher = process
@@ -200,12 +200,12 @@ class EventFilter {
   }
 
   /** Omits the nodes' parts (`partition-1/n1-n2`) of a fault that the launcher logged. */
-  #fault(note: TapeNote): TapeNote | undefined {
+  #fault(note: EventLogNote): EventLogNote | undefined {
     const [order = ''] = String(note.attributes.id).split('/')
     return note.node === '' || !this.#launcherFaults.has(order) ? note : undefined
   }
 
-  #ready(note: TapeNote): TapeNote {
+  #ready(note: EventLogNote): EventLogNote {
     const startedAt = this.#started.get(note.actor)
     return startedAt === undefined
       ? note

@@ -10,7 +10,7 @@ const actions: Readonly<Record<string, string>> = {
   reorder: 'reordered',
 }
 
-export function faultWords(fault: FaultRequest, isOver: boolean): string {
+export function faultText(fault: FaultRequest, isOver: boolean): string {
   const lasting = typeof fault.durationMs === 'number' && !isOver ? ` for ${fault.durationMs / 1_000} s` : ''
   if (Array.isArray(fault.sides)) return partition(fault.sides, fault.oneWay === true, isOver) + lasting
   if (fault.kind === 'slow-disk') return slowDisk(fault, isOver) + lasting

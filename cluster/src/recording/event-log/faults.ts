@@ -1,7 +1,7 @@
 /** Derives the periods of injected faults, and of the isolation that partitions cause. */
 import type { Json } from '@synod/runtime/protocol'
 import { killedByFault } from './downtime.ts'
-import type { Open, TapeNote } from './notes.ts'
+import type { EventLogNote, Open } from './notes.ts'
 
 export interface Fault {
   /** As in `cluster fault list`. */
@@ -10,11 +10,11 @@ export interface Fault {
   /** Absent while it is active. */
   readonly toMs?: number
   /** The fault request. */
-  readonly order: TapeNote['attributes']
+  readonly order: EventLogNote['attributes']
 }
 
 /** `notes`: the result of `withImplied`. */
-export function faultsOf(notes: readonly TapeNote[]): Fault[] {
+export function faultsOf(notes: readonly EventLogNote[]): Fault[] {
   const faults = new FaultTracker()
   for (const note of notes) faults.add(note)
   return faults.all
@@ -23,9 +23,9 @@ export function faultsOf(notes: readonly TapeNote[]): Fault[] {
 class FaultTracker {
   readonly all: Open<Fault>[] = []
   readonly #active = new Map<string, Open<Fault>>()
-  #launcher: TapeNote | undefined
+  #launcher: EventLogNote | undefined
 
-  add(note: TapeNote): void {
+  add(note: EventLogNote): void {
     const { node, process, actor, name, atMs, attributes } = note
     if (node === '') {
       if (this.#launcher !== undefined && this.#launcher.process !== process) this.#endAll()
@@ -41,7 +41,7 @@ class FaultTracker {
   }
 
   /** The launcher logs a fault, and each node logs its part. Without a launcher, the first part stands for it. */
-  #inject(note: TapeNote): void {
+  #inject(note: EventLogNote): void {
     const id = idOf(note)
     const text = String(note.attributes.text ?? id)
     const known = this.#active.get(id)
@@ -49,7 +49,7 @@ class FaultTracker {
     else if (note.node === '') Object.assign(known, { text, order: note.attributes })
   }
 
-  #start(id: string, text: string, { atMs, attributes }: TapeNote): void {
+  #start(id: string, text: string, { atMs, attributes }: EventLogNote): void {
     const fault: Open<Fault> = { text, fromMs: atMs, order: attributes }
     this.all.push(fault)
     this.#active.set(id, fault)
@@ -68,11 +68,11 @@ class FaultTracker {
 }
 
 /** `partition-1/n1-n2` is a part of `partition-1`. */
-function idOf({ attributes }: TapeNote): string {
+function idOf({ attributes }: EventLogNote): string {
   return String(attributes.id).replace(/\/.*/, '')
 }
 
-export interface Cut {
+export interface Isolation {
   readonly node: string
   readonly fromMs: number
   /** Absent while the node is isolated. */
@@ -80,12 +80,12 @@ export interface Cut {
 }
 
 /** The periods in which partitions kept a node from receiving from a majority. */
-export function cutsOf(faults: readonly Fault[], nodes: readonly string[]): Cut[] {
+export function isolationsOf(faults: readonly Fault[], nodes: readonly string[]): Isolation[] {
   const partitions = faults.filter(({ order }) => Array.isArray(order.sides))
   const times = partitions.flatMap(({ fromMs, toMs }) => (toMs === undefined ? [fromMs] : [fromMs, toMs]))
   const steps = [...new Set(times)].sort((one, other) => one - other)
   return nodes.flatMap(node => {
-    const isolations: Open<Cut>[] = []
+    const isolations: Open<Isolation>[] = []
     let isIsolated = false
     for (const atMs of steps) {
       const active = partitions.filter(({ fromMs, toMs = Number.POSITIVE_INFINITY }) => {

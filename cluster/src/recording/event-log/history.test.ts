@@ -1,8 +1,8 @@
 import type { Block, Noted } from '@synod/runtime/host'
 import { expect, test } from 'vitest'
-import { TapeMemory } from './cache.ts'
-import { pastOf } from './history.ts'
-import { tapeNotes } from './notes.ts'
+import { EventLogCache } from './cache.ts'
+import { clusterHistoryOf } from './history.ts'
+import { eventLogNotes } from './notes.ts'
 
 type Line = readonly [atMs: number, name: string, attributes?: object, actor?: string]
 
@@ -16,12 +16,12 @@ function tape(node: string, process: string, lines: readonly Line[]): Block {
 }
 const lead = (ballot: string) => ({ group: 'g', ballot, why: 'silence', from: 'n1', silentMs: 600 })
 const leading = { groups: { g: { leads: 1 } } }
-const readPast = (tapes: readonly Block[]) => pastOf(tapeNotes(tapes))
+const readPast = (tapes: readonly Block[]) => clusterHistoryOf(eventLogNotes(tapes))
 
 test('[EV4] a second without a line of a node is a gap, also if the node slept through it', () => {
-  const memory = new TapeMemory()
+  const memory = new EventLogCache()
   memory.take(
-    tapeNotes([
+    eventLogNotes([
       tape('n1', 'a', [
         [1_010, 'second', { node: { waitMs: 2 } }],
         [1_020, 'more', { groups: { g: { inDoubt: 3 } } }],
@@ -161,16 +161,16 @@ test('a reader that follows the event logs in parts knows the same as one that r
     tape('n1', 'b', [[9_000, 'takes part', { memory: 'kept' }]]),
     tape('n2', 'c', [[9_500, 'leads', lead('2.n2.1-a')]]),
   ]
-  const memory = new TapeMemory()
-  for (const part of parts) memory.take(tapeNotes([part]))
-  const anonymous = ({ leads, downs, events }: ReturnType<typeof pastOf>) => ({
+  const memory = new EventLogCache()
+  for (const part of parts) memory.take(eventLogNotes([part]))
+  const anonymous = ({ leads, downs, events }: ReturnType<typeof clusterHistoryOf>) => ({
     leads,
     downs,
     events: events.map(({ id, ...event }) => event),
   })
   const all = readPast(parts)
   expect(all.downs).toEqual([{ node: 'n1', kind: 'died', fromMs: 3_000, toMs: 9_000 }])
-  expect(anonymous(pastOf(memory.notes()))).toEqual(anonymous(all))
+  expect(anonymous(clusterHistoryOf(memory.notes()))).toEqual(anonymous(all))
 })
 
 test('a note that stands in several recordings counts once, and none is taken for another', () => {

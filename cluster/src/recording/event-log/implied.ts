@@ -1,5 +1,5 @@
 /** Infers the events that no process could log: sudden exits, stalls, and the expiry of faults. */
-import type { TapeNote } from './notes.ts'
+import type { EventLogNote } from './notes.ts'
 
 const exitNotes: ReadonlySet<string> = new Set(['stops', 'fails'])
 /** A launcher may log an exit this long before the node's last note. */
@@ -8,7 +8,7 @@ const slackMs = 2_000
 const minStallMs = 3_000
 
 /** `logged` and the result are sorted by time. */
-export function withImplied(logged: readonly TapeNote[]): TapeNote[] {
+export function withImplied(logged: readonly EventLogNote[]): EventLogNote[] {
   const notes = logged.map((note, at) => {
     return note.node === '' && note.name === 'ended'
       ? { ...note, atMs: exitTime(note, logged.slice(0, at)) }
@@ -23,22 +23,22 @@ export function withImplied(logged: readonly TapeNote[]): TapeNote[] {
  * A busy launcher may log an exit after the peers have reacted, so the time at which they saw the connections close
  * takes precedence. Missed heartbeats are no evidence: a process keeps running after its last one.
  */
-function exitTime({ actor, atMs }: TapeNote, before: readonly TapeNote[]): number {
+function exitTime({ actor, atMs }: EventLogNote, before: readonly EventLogNote[]): number {
   const near = before.slice(before.findLastIndex(note => note.atMs < atMs - slackMs) + 1)
   if (near.some(({ node, name, actor: of }) => node === '' && name === 'paused' && of === actor)) return atMs
   const lastNoteMs = Math.max(...near.filter(({ node }) => node === actor).map(note => note.atMs))
   return Math.max(lastNoteMs, Math.min(atMs, ...near.flatMap(note => noticedMs(note, actor))))
 }
 
-function noticedMs({ name, atMs, attributes }: TapeNote, ended: string): readonly number[] {
+function noticedMs({ name, atMs, attributes }: EventLogNote, ended: string): readonly number[] {
   const { peer, why } = attributes
   return name === 'link down' && peer === ended && String(why).startsWith('the peer closed') ? [atMs] : []
 }
 
-function unloggedExits(notes: readonly TapeNote[]): TapeNote[] {
-  const last = new Map<string, TapeNote>()
+function unloggedExits(notes: readonly EventLogNote[]): EventLogNote[] {
+  const last = new Map<string, EventLogNote>()
   const exited = new Set<string>()
-  const found: TapeNote[] = []
+  const found: EventLogNote[] = []
   const ends = notes.filter(({ node, name }) => node === '' && name === 'ended')
   for (const note of notes) {
     const { node, process, name, atMs } = note
@@ -57,7 +57,7 @@ function unloggedExits(notes: readonly TapeNote[]): TapeNote[] {
 }
 
 /** A node logs a sample every second unless it is stalled. */
-function stalls(notes: readonly TapeNote[]): TapeNote[] {
+function stalls(notes: readonly EventLogNote[]): EventLogNote[] {
   const pauses = notes.filter(({ node, name }) => node === '' && name === 'paused')
   return notes.flatMap(note => {
     const ms = note.name === 'second' ? Number((note.attributes.node as { ms?: number } | undefined)?.ms) : 0
@@ -71,7 +71,7 @@ function stalls(notes: readonly TapeNote[]): TapeNote[] {
   })
 }
 
-function expiredFaults(notes: readonly TapeNote[]): TapeNote[] {
+function expiredFaults(notes: readonly EventLogNote[]): EventLogNote[] {
   const nowMs = notes.at(-1)?.atMs ?? 0
   const over = notes.filter(({ name }) => name === 'fault over')
   return notes.flatMap(note => {

@@ -1,11 +1,11 @@
 /** Derives which node led each group, and how its leadership ended. */
-import { downKindOf } from './downtime.ts'
-import type { Open, TapeNote } from './notes.ts'
+import { downtimeKindOf } from './downtime.ts'
+import type { EventLogNote, Open } from './notes.ts'
 
 /** `moved`: another node took over. `stopped`, `died`: the leader exited. `no majority`: it stepped down. */
-export type LeadEnd = 'moved' | 'stopped' | 'died' | 'no majority'
+export type LeadershipEnd = 'moved' | 'stopped' | 'died' | 'no majority'
 
-export interface Lead {
+export interface Leadership {
   readonly group: string
   readonly node: string
   /** Absent if the election precedes the event log. */
@@ -13,28 +13,28 @@ export interface Lead {
   readonly fromMs: number
   /** Absent for the current leader, like `end`. */
   readonly toMs?: number
-  readonly end?: LeadEnd
+  readonly end?: LeadershipEnd
 }
 
 /** `notes`: the result of `withImplied`. */
-export function leadsOf(notes: readonly TapeNote[]): Lead[] {
+export function leadershipsOf(notes: readonly EventLogNote[]): Leadership[] {
   const tracker = new LeadershipTracker()
   for (const note of notes) tracker.add(note)
   return tracker.all
 }
 
 class LeadershipTracker {
-  readonly all: Open<Lead>[] = []
-  readonly #current = new Map<string, Open<Lead>>()
+  readonly all: Open<Leadership>[] = []
+  readonly #current = new Map<string, Open<Leadership>>()
   readonly #processes = new Map<string, string>()
   /** Processes that have logged their shutdown. */
   readonly #stopping = new Set<string>()
 
-  add(note: TapeNote): void {
+  add(note: EventLogNote): void {
     const { node, process, actor, name, atMs, attributes } = note
     const group = String(attributes.group)
     if (name === 'vanished' || (node === '' && name === 'ended')) {
-      this.#endAll(actor, atMs, downKindOf(note) === 'stopped' ? 'stopped' : 'died')
+      this.#endAll(actor, atMs, downtimeKindOf(note) === 'stopped' ? 'stopped' : 'died')
       return
     }
     const before = this.#processes.get(node) ?? process
@@ -48,13 +48,13 @@ class LeadershipTracker {
       const stepDown = this.#stopping.has(process) ? 'stopped' : 'no majority'
       this.#end(group, atMs, attributes.why === 'preempted' ? 'moved' : stepDown)
     } else if (name === 'second' && !this.#stopping.has(process)) {
-      for (const led of ledIn(attributes)) {
+      for (const led of ledGroups(attributes)) {
         if (!this.#current.has(led)) this.#start({ group: led, node, fromMs: atMs })
       }
     }
   }
 
-  #start(term: Open<Lead>): void {
+  #start(term: Open<Leadership>): void {
     const before = this.#current.get(term.group)
     // A saved recording also contains the node's own note of the same election.
     if (before !== undefined && before.node === term.node && before.ballot === term.ballot) return
@@ -63,7 +63,7 @@ class LeadershipTracker {
     this.#current.set(term.group, term)
   }
 
-  #end(group: string, atMs: number, end: LeadEnd): void {
+  #end(group: string, atMs: number, end: LeadershipEnd): void {
     const term = this.#current.get(group)
     if (term === undefined) return
     this.#current.delete(group)
@@ -71,7 +71,7 @@ class LeadershipTracker {
     term.end = end
   }
 
-  #endAll(node: string, atMs: number, end: LeadEnd): void {
+  #endAll(node: string, atMs: number, end: LeadershipEnd): void {
     for (const term of [...this.#current.values()]) {
       if (term.node === node) this.#end(term.group, atMs, end)
     }
@@ -79,7 +79,7 @@ class LeadershipTracker {
 }
 
 /** The groups that a node leads according to a sample. This reveals leaders elected before the event log starts. */
-export function ledIn({ groups }: TapeNote['attributes']): string[] {
+export function ledGroups({ groups }: EventLogNote['attributes']): string[] {
   return Object.entries((groups ?? {}) as Record<string, { leads?: number }>).flatMap(([group, { leads }]) =>
     leads === 1 ? [group] : [],
   )

@@ -2,7 +2,7 @@
 import type { Block } from '@synod/runtime/host'
 import type { Json } from '@synod/runtime/protocol'
 
-export interface TapeNote {
+export interface EventLogNote {
   /** Stable across reads of the event log. */
   readonly id: string
   /** The node that wrote it; empty for the launcher. */
@@ -21,7 +21,7 @@ export interface TapeNote {
 export type Open<Period> = { -readonly [Name in keyof Period]: Period[Name] }
 
 /** The node that a note is about. The launcher names it in `actor`. */
-export function subjectNode({ node, actor }: Pick<TapeNote, 'node' | 'actor'>): string {
+export function subjectNode({ node, actor }: Pick<EventLogNote, 'node' | 'actor'>): string {
   return node === '' ? actor : node
 }
 
@@ -31,13 +31,13 @@ const duplicateWithinMs = 5
 /** Times are by the node's own clock. */
 interface BlockNotes {
   readonly process: string
-  readonly notes: readonly TapeNote[]
+  readonly notes: readonly EventLogNote[]
   /** How far the clocks of the peers were ahead. */
   readonly offsets: readonly number[]
 }
 
 /** Accepts blocks of any recordings and nodes, in any order. */
-export function tapeNotes(recordings: Iterable<Block>): TapeNote[] {
+export function eventLogNotes(recordings: Iterable<Block>): EventLogNote[] {
   const blocks = new Map<string, BlockNotes>()
   const measured = new Map<string, readonly number[]>()
   for (const block of recordings) {
@@ -62,7 +62,7 @@ export function keyOf({ process, sequence, monotonicMs }: Block): string {
   return `${process}/${sequence}/${monotonicMs}`
 }
 
-function isNew({ process, actor, name, atMs, attributes }: TapeNote, seen: Set<string>): boolean {
+function isNew({ process, actor, name, atMs, attributes }: EventLogNote, seen: Set<string>): boolean {
   if (name === 'second' || name === 'more') return true
   const key = JSON.stringify([process, actor, name, attributes])
   const bucket = Math.floor(atMs / duplicateWithinMs)
@@ -73,7 +73,7 @@ function isNew({ process, actor, name, atMs, attributes }: TapeNote, seen: Set<s
 
 function readNotes(block: Block, key: string): BlockNotes {
   const { node, process, about } = block
-  const notes: TapeNote[] = []
+  const notes: EventLogNote[] = []
   let offsets = offsetsIn(about.clocks)
   for (const entry of block.entries()) {
     if (entry.kind !== 'note') continue

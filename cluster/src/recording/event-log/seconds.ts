@@ -1,15 +1,15 @@
 /** A ring buffer with one day of a node's per-second statistics. */
-import type { TapeNote } from './notes.ts'
+import type { EventLogNote } from './notes.ts'
 
 const statNames = ['requests', 'checkouts', 'refused', 'p99Ms', 'waitMs', 'inDoubt'] as const
-export type FigureName = (typeof statNames)[number]
+export type StatName = (typeof statNames)[number]
 /** Counts are per second. `p99Ms` is the checkout latency, or 0 without checkouts. */
-type Stats = Readonly<Record<FigureName, number>>
+type Stats = Readonly<Record<StatName, number>>
 
 const retainedSeconds = 86_400
 const secondMs = 1_000
 
-export class Seconds {
+export class StatsRing {
   readonly #stats = new Float32Array(retainedSeconds * statNames.length)
   /** The second that each row holds. */
   readonly #seconds = new Uint32Array(retainedSeconds)
@@ -30,7 +30,7 @@ export class Seconds {
   }
 
   /** Undefined in a gap: the node was down, paused or unreachable. */
-  at(second: number, name: FigureName): number | undefined {
+  at(second: number, name: StatName): number | undefined {
     const row = second % retainedSeconds
     return this.#seconds[row] === second
       ? this.#stats[row * statNames.length + statNames.indexOf(name)]
@@ -60,7 +60,7 @@ interface Requests {
 }
 
 /** Reads the sections of a sample (../NOTES.md). */
-export function figuresIn({ requests, node, groups }: TapeNote['attributes']): Stats {
+export function statsIn({ requests, node, groups }: EventLogNote['attributes']): Stats {
   const routes = (requests ?? {}) as Readonly<Record<string, Requests>>
   const kinds = Object.values(routes)
   const checkout = routes['POST /orders/checkout']

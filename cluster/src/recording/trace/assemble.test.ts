@@ -4,7 +4,7 @@ import { assemble, Recording, rootsOf, spansOf, type Trace } from '../index.ts'
 import { messagesOf } from '../messages.ts'
 import { putsInOneSlot, Tape } from '../recording.fixture.ts'
 import { criticalPathOf } from './critical-path.ts'
-import { storyOf } from './request-records.ts'
+import { requestRecordsOf } from './request-records.ts'
 import { SpanMaker } from './spans.ts'
 
 function tracesOf(entries: ConstructorParameters<typeof Recording>[0]): readonly Trace[] {
@@ -150,7 +150,7 @@ test('[TR6] entries may come twice, and in any order', () => {
 test('[TR6] two requests of one trace share no span ID', () => {
   const recording = new Recording(putsInOneSlot(2).entries, {})
   const ids = rootsOf(recording).flatMap(root => {
-    const records = storyOf(recording, root)
+    const records = requestRecordsOf(recording, root)
     const maker = new SpanMaker(recording, records, criticalPathOf(recording, records), 'a'.repeat(32))
     maker.root([])
     for (const call of callsOf(messagesOf(recording, records))) maker.call(call)

@@ -10,9 +10,9 @@ import { messagesOf, type Passage, passagesOf } from '../messages.ts'
 import type { Recording } from '../recording.ts'
 import type { Span } from '../span.ts'
 import { criticalPathOf, type Segment } from './critical-path.ts'
-import { type Line, leadersIn, tell } from './narrative.ts'
+import { type Line, leadershipLines, narrativeOf } from './narrative.ts'
 import { type Phase, phasesOf } from './phases.ts'
-import { type Root, storyOf } from './request-records.ts'
+import { type Root, requestRecordsOf } from './request-records.ts'
 import { SpanMaker } from './spans.ts'
 
 export interface Trace {
@@ -62,13 +62,13 @@ export function assemble(recording: Recording, root: Root): Trace {
     choices,
     changes: changesOf(recording, story.transactions),
     phases,
-    lines: tell({
+    lines: narrativeOf({
       spans,
       choices,
       phases,
       path: path.segments,
       ...(story.isAnswered && { answeredMs: endMs }),
-      changes: leadersIn(recording, story),
+      changes: leadershipLines(recording, story),
     }),
     ...(committed && { committedMs: committed.chosenMs }),
   }
@@ -81,7 +81,7 @@ export function spansOf(recording: Recording, root: Root): Pick<Trace, 'spans' |
 }
 
 function follow(recording: Recording, root: Root) {
-  const story = storyOf(recording, root)
+  const story = requestRecordsOf(recording, root)
   const messages = messagesOf(recording, story)
   const path = criticalPathOf(recording, story, messages)
   const traceId = root.kind === 'request' ? root.traceId : idOf(`${root.process} ${root.event}`, 4)

@@ -9,8 +9,8 @@ import { withDisk } from '../disk-time.ts'
 import { type Message, messagesOf } from '../messages.ts'
 import { groupOf, isAccept, isAccepted, isRequester, nodeOf } from '../names.ts'
 import { push, type Recording } from '../recording.ts'
-import type { Slot, Story } from './request-records.ts'
-import { Repeats } from './retries.ts'
+import type { RequestRecords, Slot } from './request-records.ts'
+import { Retries } from './retries.ts'
 import { isHeld, unknownReason, type Wait, waitForResponse, waitOf, withCause } from './waits.ts'
 
 export type Spent = 'network' | 'disk' | 'code' | 'waiting'
@@ -46,7 +46,7 @@ const everywhere = ''
 
 export function criticalPathOf(
   recording: Recording,
-  story: Story,
+  story: RequestRecords,
   messages: readonly Message[] = messagesOf(recording, story),
 ): CriticalPath {
   return new Walk(recording, story, messages).run()
@@ -54,11 +54,11 @@ export function criticalPathOf(
 
 class Walk {
   readonly #recording: Recording
-  readonly #story: Story
+  readonly #story: RequestRecords
   readonly #own: ReadonlySet<Handled>
   readonly #slots: ReadonlyMap<Handled, Slot>
   readonly #messages: readonly Message[]
-  readonly #repeats: Repeats
+  readonly #repeats: Retries
   readonly #segments: Segment[] = []
   /** Of the events with which segments begin. */
   readonly #actors = new Map<Segment, string>()
@@ -69,8 +69,8 @@ class Walk {
   /** The path is known from here to the end. */
   #knownMs: number
 
-  constructor(recording: Recording, story: Story, messages: readonly Message[]) {
-    const repeats = new Repeats(recording, story, messages)
+  constructor(recording: Recording, story: RequestRecords, messages: readonly Message[]) {
+    const repeats = new Retries(recording, story, messages)
     this.#messages = messages
     this.#repeats = repeats
     this.#recording = recording

@@ -2,13 +2,13 @@
 
 import { timeOf } from '../causes.ts'
 import type { Choice } from '../choices.ts'
-import { wordsOf } from '../event-log/event-text.ts'
+import { eventText } from '../event-log/event-text.ts'
 import { groupOf } from '../names.ts'
 import type { Recording } from '../recording.ts'
 import type { Span } from '../span.ts'
 import type { Segment } from './critical-path.ts'
 import type { Phase } from './phases.ts'
-import type { Story } from './request-records.ts'
+import type { RequestRecords } from './request-records.ts'
 
 export interface Line {
   readonly atMs: number
@@ -27,7 +27,7 @@ interface NarrativeInput {
 }
 
 /** Sorted by time. */
-export function tell({
+export function narrativeOf({
   spans,
   choices,
   phases,
@@ -58,14 +58,17 @@ export function tell({
 }
 
 /** The elections in the request's groups, and the node exits, while it ran. */
-export function leadersIn(recording: Recording, { events, beganMs, endedMs }: Story): readonly Line[] {
+export function leadershipLines(
+  recording: Recording,
+  { events, beganMs, endedMs }: RequestRecords,
+): readonly Line[] {
   const groups = new Set(events.map(({ actor }) => groupOf(actor)))
   return recording.notes.flatMap(note => {
     const atMs = timeOf(recording, note)
     const isOurs =
       note.name === 'ended' || (note.name === 'leads' && groups.has(String(note.attributes.group)))
     if (!isOurs || atMs < beganMs || atMs > endedMs) return []
-    const { text, why } = wordsOf(note)
+    const { text, why } = eventText(note)
     return [
       { atMs, text: `${text.replace(/, (ballot|view) \d+/, '')}${why === undefined ? '' : `: ${why}`}.` },
     ]

@@ -2,7 +2,7 @@
 import type { Choice } from '../choices.ts'
 import { groupOf, transactionKey } from '../names.ts'
 import type { Recording } from '../recording.ts'
-import type { Story } from './request-records.ts'
+import type { RequestRecords } from './request-records.ts'
 
 export interface Phase {
   /** `session:sequence` */
@@ -27,7 +27,11 @@ interface Mark {
 }
 
 /** In the order of time; first the groups that began first. */
-export function phasesOf(recording: Recording, story: Story, choices: readonly Choice[]): readonly Phase[] {
+export function phasesOf(
+  recording: Recording,
+  story: RequestRecords,
+  choices: readonly Choice[],
+): readonly Phase[] {
   const marks = new Map<
     string,
     { readonly key: readonly [string, string]; isCoordinator: boolean; list: Mark[] }

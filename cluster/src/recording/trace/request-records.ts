@@ -26,7 +26,7 @@ export interface Slot {
   readonly isRecovered: boolean
 }
 
-export interface Story {
+export interface RequestRecords {
   readonly root: Root
   readonly transactions: readonly string[]
   readonly beganMs: number
@@ -44,7 +44,7 @@ export interface Story {
 
 const maxEntries = 20_000
 
-export function storyOf(recording: Recording, root: Root): Story {
+export function requestRecordsOf(recording: Recording, root: Root): RequestRecords {
   const { keys, entries, left } = follow(recording, root)
   const own = new Set<Handled>(root.kind === 'handled' ? [root] : [])
   for (const entry of entries) if (entry.kind === 'handled') own.add(entry)

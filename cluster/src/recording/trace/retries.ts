@@ -6,13 +6,13 @@ import { refusals } from '../calls.ts'
 import type { Message } from '../messages.ts'
 import { groupOf, isRequester } from '../names.ts'
 import type { Recording } from '../recording.ts'
-import type { Slot, Story } from './request-records.ts'
+import type { RequestRecords, Slot } from './request-records.ts'
 
 const requestTypes: ReadonlySet<string> = new Set(['submit', 'prepare', 'readKeys', 'scanKeys', 'lookup'])
 /** A replica recognises retries of these, and responds to them together. */
 const joinableTypes: ReadonlySet<string> = new Set(['submit', 'prepare'])
 
-export class Repeats {
+export class Retries {
   readonly #recording: Recording
   readonly #own: ReadonlySet<Handled>
   readonly #slots: readonly Slot[]
@@ -20,7 +20,7 @@ export class Repeats {
   readonly #series = new Map<string, Message[]>()
   readonly #joined = new Set<Handled>()
 
-  constructor(recording: Recording, records: Story, messages: readonly Message[]) {
+  constructor(recording: Recording, records: RequestRecords, messages: readonly Message[]) {
     this.#recording = recording
     this.#own = new Set(records.events)
     this.#slots = records.slots
@@ -62,7 +62,7 @@ export class Repeats {
     return last === undefined ? Number.NEGATIVE_INFINITY : this.#recording.at(last.applied)
   }
 
-  #findJoined({ events, slots }: Story, messages: readonly Message[]): void {
+  #findJoined({ events, slots }: RequestRecords, messages: readonly Message[]): void {
     const applied = new Set(slots.map(slot => slot.applied))
     const rejections = messages.filter(({ type }) => refusals.has(type)).reverse()
     /** By actor. */

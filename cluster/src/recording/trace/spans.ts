@@ -10,7 +10,7 @@ import { groupOf, isRequester, nodeOf, replicaType, serviceOf } from '../names.t
 import type { Recording } from '../recording.ts'
 import type { Attributes, Span, SpanEvent } from '../span.ts'
 import type { CriticalPath, Segment } from './critical-path.ts'
-import type { Story } from './request-records.ts'
+import type { RequestRecords } from './request-records.ts'
 import { unknownReason } from './waits.ts'
 
 /** A trace has no more spans than this. */
@@ -51,7 +51,7 @@ export class SpanMaker {
   /** The spans that were left out. */
   left = 0
   readonly #recording: Recording
-  readonly #story: Story
+  readonly #story: RequestRecords
   readonly #path: CriticalPath
   readonly #traceId: string
   readonly #spans: Span[] = []
@@ -59,7 +59,7 @@ export class SpanMaker {
   readonly #working = new Map<string, Span[]>()
   #rootId = ''
 
-  constructor(recording: Recording, story: Story, path: CriticalPath, traceId: string) {
+  constructor(recording: Recording, story: RequestRecords, path: CriticalPath, traceId: string) {
     this.#recording = recording
     this.#story = story
     this.#path = path

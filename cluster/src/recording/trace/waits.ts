@@ -3,12 +3,12 @@ import type { Handled, Noted } from '@synod/runtime/host'
 import type { Json } from '@synod/runtime/protocol'
 import { refusals } from '../calls.ts'
 import { describe, quorumLossOf } from '../causes.ts'
-import { wordsOf } from '../event-log/event-text.ts'
+import { eventText } from '../event-log/event-text.ts'
 import type { Message } from '../messages.ts'
 import { actorTypeOf, groupOf, isAccept, isRequester, nodeOf, replicaType, transactionKey } from '../names.ts'
 import type { Recording } from '../recording.ts'
 import type { Segment } from './critical-path.ts'
-import type { Story } from './request-records.ts'
+import type { RequestRecords } from './request-records.ts'
 
 export interface Wait {
   /** For example `a lock`, after "wait for". */
@@ -63,7 +63,7 @@ function holderOf(recording: Recording, own: Handled, trigger: Handled): string 
 /** Adds the recorded cause to a wait for a group. The time in which the group had no leader becomes its own segment. */
 export function withCause(
   recording: Recording,
-  story: Story,
+  story: RequestRecords,
   messages: readonly Message[],
   segment: Segment,
 ): readonly Segment[] {
@@ -127,7 +127,7 @@ export function vacancyBefore(
   const otherwiseMs = why === 'silence' || from === undefined ? heardMs : electedMs
   return {
     sinceMs: times.length > 0 ? Math.min(...times) : otherwiseMs,
-    because: stop === undefined ? wordsOf(election).why : describe(stop),
+    because: stop === undefined ? eventText(election).why : describe(stop),
   }
 }
 

@@ -8,13 +8,13 @@ import type { ContentfulStatusCode } from 'hono/utils/http-status'
 import { clean } from '../clean.ts'
 import { limits } from '../limits.ts'
 import { merge } from '../merge.ts'
-import { portionsOf } from '../otlp/batch-decoder.ts'
+import { batchesOf } from '../otlp/batch-decoder.ts'
 import { UnservedRequest, withBody } from '../otlp/body.ts'
 import { jsonFormat } from '../otlp/json-format.ts'
 import type { FoundTrace } from '../read.ts'
 import { SearchTooSlow, type TraceQuery, wholeTraces } from '../search.ts'
 import type { TraceStore } from '../store.ts'
-import { breather } from '../yield.ts'
+import { createYielder } from '../yield.ts'
 import {
   BadParameter,
   duration_us,
@@ -25,11 +25,11 @@ import {
   traceIdOf,
   wholeNumber,
 } from './parameters.ts'
-import { type LegacyTrace, legacyTrace } from './trace-v1.ts'
+import { type TraceV1, traceV1 } from './trace-v1.ts'
 
 const day_ms = 86_400_000
 
-export function routesLegacy(store: TraceStore): Hono {
+export function routesV1(store: TraceStore): Hono {
   const app = new Hono()
   app.onError((error, context) => {
     if (error instanceof BadParameter) return respondError(context, 400, error.message)
@@ -99,12 +99,12 @@ function traces(app: Hono, store: TraceStore): void {
   // The UI's file upload: converts an OTLP message to the v1 format.
   app.post('/transform', async context => {
     const given = await withBody(context.req.raw, limits.uploadBytes, body =>
-      portionsOf(body, jsonFormat).flatMap(read => read()),
+      batchesOf(body, jsonFormat).flatMap(read => read()),
     )
     const { traces, drops } = clean(given)
     return respond(
       context,
-      [...traces].map(([traceId, parts]) => legacyTrace(traceId, merge(parts))),
+      [...traces].map(([traceId, parts]) => traceV1(traceId, merge(parts))),
       [...drops].map(([reason, spans]) => ({ msg: `spans omitted: ${spans} (${reason})` })),
     )
   })
@@ -113,7 +113,7 @@ function traces(app: Hono, store: TraceStore): void {
 /** Lists omitted traces as errors: the UI waits for each trace, and identifies it by the ID as requested. */
 async function tracesById(context: Context, store: TraceStore, ids: readonly string[]): Promise<Response> {
   const reasons = new Map(ids.map(id => [traceIdOf(id), 'the response would be too large']))
-  const yieldIfDue = breather()
+  const yieldIfDue = createYielder()
   async function* traces(): AsyncGenerator<FoundTrace> {
     for (const traceId of reasons.keys()) {
       const trace = store.trace(traceId)
@@ -131,8 +131,8 @@ async function tracesById(context: Context, store: TraceStore, ids: readonly str
   return respond(context, toV1(found), errors)
 }
 
-function toV1(traces: readonly FoundTrace[]): LegacyTrace[] {
-  return traces.map(({ traceId, resourceSpans }) => legacyTrace(traceId, resourceSpans))
+function toV1(traces: readonly FoundTrace[]): TraceV1[] {
+  return traces.map(({ traceId, resourceSpans }) => traceV1(traceId, resourceSpans))
 }
 
 function searchOf(query: URLSearchParams): TraceQuery {

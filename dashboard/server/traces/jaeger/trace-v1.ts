@@ -11,18 +11,18 @@ import {
 import { eventTags, resourceTags, spanTags, type Tag } from '../tags.ts'
 import { closingReferences } from './reference-cycles.ts'
 
-export interface LegacyReference {
+export interface ReferenceV1 {
   readonly refType: 'CHILD_OF' | 'FOLLOWS_FROM'
   readonly traceID: string
   readonly spanID: string
 }
 
-export interface LegacySpan {
+export interface SpanV1 {
   readonly traceID: string
   readonly spanID: string
   readonly flags: number
   readonly operationName: string
-  readonly references: readonly LegacyReference[]
+  readonly references: readonly ReferenceV1[]
   /** Microseconds since 1970. */
   readonly startTime: number
   /** Microseconds. */
@@ -33,16 +33,16 @@ export interface LegacySpan {
   readonly warnings: readonly string[] | null
 }
 
-export interface LegacyTrace {
+export interface TraceV1 {
   readonly traceID: string
-  readonly spans: readonly LegacySpan[]
+  readonly spans: readonly SpanV1[]
   readonly processes: Readonly<
     Record<string, { readonly serviceName: string; readonly tags: readonly Tag[] }>
   >
   readonly warnings: null
 }
 
-export function legacyTrace(traceId: string, trace: readonly ResourceSpans[]): LegacyTrace {
+export function traceV1(traceId: string, trace: readonly ResourceSpans[]): TraceV1 {
   const processIds = new Map(trace.map((resource, index) => [resource, `p${index + 1}`]))
   const spans = placedSpans(trace)
     .map(each => spanV1(each, processIds.get(each.resource) ?? ''))
@@ -59,7 +59,7 @@ export function legacyTrace(traceId: string, trace: readonly ResourceSpans[]): L
   }
 }
 
-function withoutCycles(spans: readonly LegacySpan[]): readonly LegacySpan[] {
+function withoutCycles(spans: readonly SpanV1[]): readonly SpanV1[] {
   const closing = closingReferences(spans)
   if (closing.size === 0) return spans
   return spans.map(span => {
@@ -76,7 +76,7 @@ function withoutCycles(spans: readonly LegacySpan[]): readonly LegacySpan[] {
   })
 }
 
-function spanV1({ scope, span }: PlacedSpan, processID: string): LegacySpan {
+function spanV1({ scope, span }: PlacedSpan, processID: string): SpanV1 {
   const startTime = micros(span.startTimeUnixNano)
   return {
     traceID: span.traceId,
@@ -96,7 +96,7 @@ function spanV1({ scope, span }: PlacedSpan, processID: string): LegacySpan {
   }
 }
 
-function referencesOf(span: OtlpSpan): LegacyReference[] {
+function referencesOf(span: OtlpSpan): ReferenceV1[] {
   const parent = span.parentSpanId
   return [
     ...(parent === undefined

@@ -5,14 +5,14 @@ import { limits } from '../limits.ts'
 import { merge } from '../merge.ts'
 import { traceRoutes } from '../routes.ts'
 import { attributes, cleanUp, from, newStore, span, traceId } from '../traces.fixture.ts'
-import { type Format, portionsOf } from './batch-decoder.ts'
+import { batchesOf, type Format } from './batch-decoder.ts'
 import { jsonFormat } from './json-format.ts'
 import type { ResourceSpans } from './otlp.ts'
 import { protobufFormat, requestType } from './protobuf.ts'
 
 afterEach(cleanUp)
 
-const readAll = (text: string) => portionsOf(Buffer.from(text), jsonFormat).flatMap(read => read())
+const readAll = (text: string) => batchesOf(Buffer.from(text), jsonFormat).flatMap(read => read())
 const json = (resourceSpans: unknown) => Buffer.from(JSON.stringify({ resourceSpans }, undefined, 1))
 function protobuf(resourceSpans: readonly ResourceSpans[]) {
   const message = JSON.parse(JSON.stringify({ resourceSpans }), (key, value) =>
@@ -35,7 +35,7 @@ describe.each<[string, Format, typeof protobuf]>([
       from('b', ...many(1_001, 1_900)),
       from('c', span(1, 9_001)),
     ]
-    const portions = portionsOf(encode(sent), format).map(read => read())
+    const portions = batchesOf(encode(sent), format).map(read => read())
     expect(portions).toHaveLength(3)
     const [[, read] = []] = [...clean(portions.flat()).traces]
     expect(merge(read ?? [])).toEqual(sent.filter(part => part !== odd))

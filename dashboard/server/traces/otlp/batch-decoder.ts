@@ -16,13 +16,13 @@ export interface Format {
 }
 
 /** Decodes a part of the field `resourceSpans`. Throws `UnservedRequest` if a span is malformed. */
-export type Portion = () => readonly object[]
+export type Batch = () => readonly object[]
 
 const spansPerBatch = 1_000
 
 /** Throws `UnservedRequest` if the structure around the spans is malformed. */
-export function portionsOf(body: Buffer, format: Format): Portion[] {
-  const batches: Portion[][] = [[]]
+export function batchesOf(body: Buffer, format: Format): Batch[] {
+  const batches: Batch[][] = [[]]
   let capacity = spansPerBatch
   for (const resource of splitMessage(body, 'ExportTraceServiceRequest', 'resourceSpans', format).elements) {
     const scopes = splitMessage(resource, 'ResourceSpans', 'scopeSpans', format)

@@ -2,8 +2,8 @@
 import { type Context, Hono } from 'hono'
 import { countDrop, type Drops, sumOfDrops } from '../clean.ts'
 import type { TraceStore } from '../store.ts'
-import { breather } from '../yield.ts'
-import { type Format, portionsOf } from './batch-decoder.ts'
+import { createYielder } from '../yield.ts'
+import { batchesOf, type Format } from './batch-decoder.ts'
 import { UnservedRequest, withBody } from './body.ts'
 import { jsonFormat } from './json-format.ts'
 
@@ -55,8 +55,8 @@ export function intake(store: TraceStore, mostBytes: number): Hono {
 
 /** Others are served meanwhile. Throws `UnservedRequest` if nothing, or not everything, can be stored now. */
 async function add(store: TraceStore, body: Buffer, format: Format): Promise<Drops> {
-  const pause = breather()
-  const portions = portionsOf(body, format)
+  const pause = createYielder()
+  const portions = batchesOf(body, format)
   // Nothing is stored of a message that ends in nonsense.
   for (const read of portions) {
     read()

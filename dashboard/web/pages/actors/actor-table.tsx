@@ -6,7 +6,7 @@ import { digits } from '../../components/numbers.ts'
 import { Empty } from '../../components/panel.tsx'
 import { type Column, Table } from '../../components/table.tsx'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 
 export interface Row extends ActorRow {
   readonly id: string
@@ -21,7 +21,7 @@ interface Props {
 }
 
 export function ActorTable({ rows, chosen, choose }: Props): ReactNode {
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   const mostMs = Math.max(longWaitMs, ...rows.map(({ longestWaitMs }) => longestWaitMs))
   if (rows.length === 0) return <Empty title="No matching actors." />
   return (

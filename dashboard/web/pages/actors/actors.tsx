@@ -6,10 +6,10 @@ import type { ActorsView } from '../../../server/actors/actors.view.ts'
 import { LiveOnly } from '../../components/live-only.tsx'
 import { counted } from '../../components/numbers.ts'
 import { Empty } from '../../components/panel.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 import { ActorTable, type Row } from './actor-table.tsx'
 import { Inspector } from './inspector.tsx'
 import { Instances } from './instances.tsx'
@@ -24,7 +24,7 @@ const sections = {
 /** An application shows its own actors first. */
 export function Actors(): ReactNode {
   const { node } = useParams({ strict: false })
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   const { value: overview } = useView('overview')
   const [{ of }] = useFilters<'of'>()
   if (overview === undefined || !isApplication(overview)) return <NodesActors />
@@ -75,7 +75,7 @@ function longestWait(view: ActorsView | undefined, node: string | undefined): Op
 
 function NodesActors(): ReactNode {
   const { node, type, name } = useParams({ strict: false })
-  const { query } = useMoment()
+  const { query } = useTimeSelection()
   const news = useView('actors', query)
   const [first, setFirst] = useState<Opened>()
   const longest = useMemo(() => longestWait(news.value, node), [news.value, node])
@@ -99,11 +99,11 @@ function NodesActors(): ReactNode {
   return (
     <div className="grid min-h-full grid-cols-1 min-[1100px]:grid-cols-[minmax(0,1fr)_448px]">
       <div className="px-6 pt-3 pb-4">
-        <Seen news={news} reading="Loading actors" lines={16}>
+        <ViewBoundary news={news} reading="Loading actors" lines={16}>
           {view => (
             <List view={view} node={type === undefined ? node : undefined} chosen={open && idOf(open)} />
           )}
-        </Seen>
+        </ViewBoundary>
       </div>
       <aside className="border-rule2 px-5 pt-3 pb-4 min-[1100px]:border-l">
         {open !== undefined && <Inspector key={idOf(open)} {...open} close={close} />}
@@ -125,7 +125,7 @@ interface Props {
 function List({ view, node, chosen }: Props): ReactNode {
   const navigate = useNavigate()
   const [{ find = '' }, choose] = useFilters<'find'>()
-  const { query } = useMoment()
+  const { query } = useTimeSelection()
   const { value: overview } = useView('overview', query)
   // A single long wait is usual on a busy machine. The verdict says which nodes are slow.
   const slow = Object.keys(overview?.nodes ?? {}).filter(one => overview && isSlow(overview, one))
@@ -186,7 +186,7 @@ const textOf = ({ id, status, lastError = '', purpose = '' }: Row) =>
   `${id} ${status} ${lastError} ${purpose}`.toLowerCase()
 
 function Summary({ all }: { readonly all: readonly Row[] }): ReactNode {
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   const nodes = new Set(all.map(({ node }) => node))
   const late = all.filter(({ isLate }) => isLate)
   const [first, ...others] = new Set(late.map(({ node }) => node))

@@ -5,10 +5,10 @@ import type { ActorDetail, Message } from '../../../server/actors/actor.view.ts'
 import { LiveOnly } from '../../components/live-only.tsx'
 import { counted, digits, durationText } from '../../components/numbers.ts'
 import { Empty, Head } from '../../components/panel.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useKeys } from '../../keys/keys.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 
 interface Props {
   readonly node: string
@@ -19,7 +19,7 @@ interface Props {
 export function Inspector({ close, ...props }: Props & { readonly close: () => void }): ReactNode {
   const { node, type, name } = props
   useKeys([{ key: 'Escape', words: 'close the inspector', act: close }])
-  const { isLive, query } = useMoment()
+  const { isLive, query } = useTimeSelection()
   const news = useView('actor', { node, type, name, ...query })
   return (
     <section aria-label={`${type}/${name} on ${node}`} className="sticky top-3 flex flex-col gap-5">
@@ -41,7 +41,7 @@ export function Inspector({ close, ...props }: Props & { readonly close: () => v
         {news.value?.purpose !== undefined && <p>Responsible for {news.value.purpose}.</p>}
         {news.value !== undefined && <Sentence actor={news.value} />}
       </div>
-      <Seen news={news} reading={`Loading from ${node}`} lines={12}>
+      <ViewBoundary news={news} reading={`Loading from ${node}`} lines={12}>
         {actor => (
           <>
             <Messages actor={actor} />
@@ -56,7 +56,7 @@ export function Inspector({ close, ...props }: Props & { readonly close: () => v
             )}
           </>
         )}
-      </Seen>
+      </ViewBoundary>
     </section>
   )
 }

@@ -4,7 +4,7 @@ import type { Instance } from '../../../server/actors/instances.view.ts'
 import { digits } from '../../components/numbers.ts'
 import { Empty } from '../../components/panel.tsx'
 import { type Column, Table } from '../../components/table.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
 import { Saga } from './saga.tsx'
@@ -59,11 +59,11 @@ export function Instances(): ReactNode {
           onChange={({ target }) => choose({ find: target.value === '' ? undefined : target.value })}
         />
       </label>
-      <Seen news={news} reading="Loading actors" lines={12}>
+      <ViewBoundary news={news} reading="Loading actors" lines={12}>
         {({ instances, more }) => (
           <List instances={instances} more={more} chosen={chosen} choose={actor => choose({ actor })} />
         )}
-      </Seen>
+      </ViewBoundary>
     </>
   )
 }

@@ -4,7 +4,7 @@ import type { ValueOf } from '../../../server/views/index.ts'
 import { digits, durationText } from '../../components/numbers.ts'
 import { Empty, Problem } from '../../components/panel.tsx'
 import { type Column, Table } from '../../components/table.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
 import { Saga } from './saga.tsx'
@@ -59,7 +59,7 @@ export function Sagas(): ReactNode {
   return (
     <div className="grid grid-cols-1 gap-9 min-[1100px]:grid-cols-[minmax(0,1fr)_460px]">
       <div className="overflow-x-auto">
-        <Seen news={news} reading="Loading sagas" lines={12}>
+        <ViewBoundary news={news} reading="Loading sagas" lines={12}>
           {({ sagas, total, isComplete, warnings }) => (
             <>
               {!isComplete && <Problem title="The list is incomplete.">{warnings.join('; ')}</Problem>}
@@ -83,7 +83,7 @@ export function Sagas(): ReactNode {
               )}
             </>
           )}
-        </Seen>
+        </ViewBoundary>
       </div>
       {selected !== undefined && <Selected key={selected} id={String(selected)} />}
     </div>
@@ -99,9 +99,9 @@ function Selected({ id }: { readonly id: string }): ReactNode {
       <h2 className="font-semibold text-sentence">
         {type} <span className="font-code font-normal">{key}</span>
       </h2>
-      <Seen news={news} reading="Loading the saga">
+      <ViewBoundary news={news} reading="Loading the saga">
         {saga => <Saga saga={saga} />}
-      </Seen>
+      </ViewBoundary>
     </section>
   )
 }

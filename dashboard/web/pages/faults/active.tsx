@@ -1,5 +1,5 @@
 /** What is broken now, since when, and what ends it. */
-import { type FaultView, faultWords, type Overview } from '@synod/cluster/overview'
+import { type FaultView, faultText, type Overview } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
 import { Button } from '../../components/button.tsx'
 import { useCommandLine } from '../../components/command.tsx'
@@ -7,7 +7,7 @@ import { durationText, timeOfDay } from '../../components/numbers.ts'
 import { Empty, Head } from '../../components/panel.tsx'
 import { useReport } from '../../components/report.tsx'
 import { act } from '../../feed/index.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 
 interface Props {
   readonly overview: Overview
@@ -16,7 +16,7 @@ interface Props {
 }
 
 export function ActiveFaults({ overview, why }: Props): ReactNode {
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   const report = useReport()
   const lineOf = useCommandLine()
   const faults = Object.entries(overview.faults).toSorted(([, one], [, other]) => one.sinceMs - other.sinceMs)
@@ -55,7 +55,7 @@ function wordsOf({ order }: FaultView): string {
   if (order.kind === 'pause') return `${order.node} is paused`
   // The time stands below.
   const { durationMs: _, ...lasting } = { durationMs: 0, ...order }
-  const words = faultWords(lasting as Parameters<typeof faultWords>[0], false)
+  const words = faultText(lasting as Parameters<typeof faultText>[0], false)
   return words.replace(/^(messages|each) /, first => `${first.slice(0, 1).toUpperCase()}${first.slice(1)}`)
 }
 

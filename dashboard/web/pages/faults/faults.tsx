@@ -5,14 +5,14 @@ import { Head, Loading, Unavailable } from '../../components/panel.tsx'
 import { onlyRecorded, useWhyNoFault } from '../../feed/access.ts'
 import { useAnswer } from '../../feed/answer.ts'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 import { ClusterMap } from '../live/map/map.tsx'
 import { ActiveFaults } from './active.tsx'
 import { BreakSomething } from './break-something.tsx'
-import { Stories } from './scenarios.tsx'
+import { Scenarios } from './scenarios.tsx'
 
 export function Faults(): ReactNode {
-  const { query } = useMoment()
+  const { query } = useTimeSelection()
   const { value: overview } = useView('overview', query)
   const why = useWhyNoFault(overview?.faultsAllowed)
   if (overview === undefined) {
@@ -32,7 +32,7 @@ export function Faults(): ReactNode {
         !overview.faultsAllowed && <NotAllowed />
       )}
       <div className="grid grid-cols-1 gap-9 pt-5 min-[1100px]:grid-cols-[minmax(0,1fr)_368px]">
-        <Stories overview={overview} why={why} />
+        <Scenarios overview={overview} why={why} />
         <div className="relative flex flex-col gap-6 before:absolute before:inset-y-0 before:-left-[18px] before:border-rule min-[1100px]:before:border-l">
           <ActiveFaults overview={overview} why={why} />
           <section>

@@ -7,16 +7,16 @@ import { durationText, timeOfDay } from '../../components/numbers.ts'
 import { Head } from '../../components/panel.tsx'
 import { useKeys } from '../../keys/keys.ts'
 
-export type StoriesView = ValueOf<'stories'>
-export type StoryView = StoriesView['stories'][string]
+export type ScenariosView = ValueOf<'stories'>
+export type ScenarioView = ScenariosView['stories'][string]
 
 interface Props {
-  readonly scenarios: StoriesView['stories']
+  readonly scenarios: ScenariosView['stories']
   readonly chosen: string
   readonly atMs: number
 }
 
-export function StoryList({ scenarios, chosen, atMs }: Props): ReactNode {
+export function ScenarioList({ scenarios, chosen, atMs }: Props): ReactNode {
   const names = inDisplayOrder(scenarios)
   useScenarioKeys(names, chosen)
   return (
@@ -57,7 +57,7 @@ function useScenarioKeys(names: readonly string[], chosen: string): void {
   ])
 }
 
-function LastRun({ run, atMs }: { readonly run: StoryView['run']; readonly atMs: number }): ReactNode {
+function LastRun({ run, atMs }: { readonly run: ScenarioView['run']; readonly atMs: number }): ReactNode {
   if (run === undefined) return <span className="block font-normal text-ink3">not run yet</span>
   if (run.endedMs === undefined) {
     const seconds = Math.max(0, Math.floor((atMs - run.sinceMs) / 1_000))

@@ -10,16 +10,16 @@ import { type Step, Steps } from '../../components/steps.tsx'
 import { useWhyNot } from '../../feed/access.ts'
 import { act, useView } from '../../feed/index.ts'
 import { closeTo, deathsIn } from '../live/takeover/deaths.ts'
-import type { StoryView } from './scenario-list.tsx'
+import type { ScenarioView } from './scenario-list.tsx'
 
 interface Props {
   readonly name: string
-  readonly scenario: StoryView
+  readonly scenario: ScenarioView
   /** Why the scenario cannot run now. */
   readonly why: string | undefined
 }
 
-export function StoryPanel({ name, scenario, why }: Props): ReactNode {
+export function ScenarioPanel({ name, scenario, why }: Props): ReactNode {
   const { title, question, run } = scenario
   const [seconds, setSeconds] = useState(scenario.seconds)
   const report = useReport()
@@ -75,7 +75,7 @@ const states = {
   stopped: 'stopped',
 } as const
 
-function stepsOf({ steps, run }: StoryView): readonly Step[] {
+function stepsOf({ steps, run }: ScenarioView): readonly Step[] {
   return Object.entries(steps)
     .toSorted(([one], [other]) => Number(one) - Number(other))
     .map(([id, step]): Step => {
@@ -85,7 +85,7 @@ function stepsOf({ steps, run }: StoryView): readonly Step[] {
     })
 }
 
-type Run = NonNullable<StoryView['run']>
+type Run = NonNullable<ScenarioView['run']>
 
 function RunResult({ run }: { readonly run: Run | undefined }): ReactNode {
   if (run?.endedMs === undefined) return null

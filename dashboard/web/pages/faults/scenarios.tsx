@@ -4,10 +4,10 @@ import { useParams } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { inDisplayOrder } from '../../components/display-order.ts'
 import { Empty } from '../../components/panel.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
-import { StoryPanel } from './scenario.tsx'
-import { type StoriesView, StoryList } from './scenario-list.tsx'
+import { ScenarioPanel } from './scenario.tsx'
+import { ScenarioList, type ScenariosView } from './scenario-list.tsx'
 
 interface Props {
   readonly overview: Overview
@@ -15,32 +15,37 @@ interface Props {
   readonly why: string | undefined
 }
 
-export function Stories({ overview, why }: Props): ReactNode {
+export function Scenarios({ overview, why }: Props): ReactNode {
   const news = useView('stories')
   const { story } = useParams({ strict: false }) as { readonly story?: string }
   return (
-    <Seen news={news} reading="Loading fault scenarios" lines={9}>
+    <ViewBoundary news={news} reading="Loading fault scenarios" lines={9}>
       {view => {
         const chosen = story ?? view.running ?? inDisplayOrder(view.stories)[0] ?? ''
         const shown = view.stories[chosen]
         return (
           <div className="grid grid-cols-1 gap-9 min-[900px]:grid-cols-[244px_minmax(0,1fr)]">
-            <StoryList scenarios={view.stories} chosen={chosen} atMs={overview.atMs} />
+            <ScenarioList scenarios={view.stories} chosen={chosen} atMs={overview.atMs} />
             {shown === undefined ? (
               <Empty title={`Unknown fault scenario: ${chosen}.`} />
             ) : (
-              <StoryPanel key={chosen} name={chosen} scenario={shown} why={why ?? whyNot(overview, view)} />
+              <ScenarioPanel
+                key={chosen}
+                name={chosen}
+                scenario={shown}
+                why={why ?? whyNot(overview, view)}
+              />
             )}
           </div>
         )
       }}
-    </Seen>
+    </ViewBoundary>
   )
 }
 
 const minNodes = 3
 
-function whyNot(overview: Overview, { running, stories }: StoriesView): string | undefined {
+function whyNot(overview: Overview, { running, stories }: ScenariosView): string | undefined {
   const { nodes, faults } = overview
   if (!hasShop(overview)) return 'Fault scenarios need the example shop, which is disabled in this cluster.'
   if (running !== undefined) return `“${stories[running]?.title}” is running.`

@@ -7,9 +7,9 @@ import { Explained } from '../../components/explained.tsx'
 import { lookOf } from '../../components/groups.tsx'
 import { counted } from '../../components/numbers.ts'
 import { Unavailable } from '../../components/panel.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 import { GroupList } from './group-list.tsx'
 import { HandOver } from './hand-over.tsx'
 import { HeatMap } from './heat-map.tsx'
@@ -20,13 +20,13 @@ import { ReplicaSet } from './versions.tsx'
 
 export function Groups(): ReactNode {
   const { group, slot } = useParams({ strict: false })
-  const { query } = useMoment()
+  const { query } = useTimeSelection()
   const news = useView('overview', query)
   return (
     <div className="px-6 pt-3 pb-4">
-      <Seen news={news} reading="Loading replication groups">
+      <ViewBoundary news={news} reading="Loading replication groups">
         {overview => <Chosen overview={overview} group={group} slot={slot} />}
-      </Seen>
+      </ViewBoundary>
     </div>
   )
 }
@@ -75,7 +75,7 @@ interface OneProps {
 }
 
 function OneGroup({ name, view, overview: { nodes, groups }, slot }: OneProps): ReactNode {
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   return (
     <div className="min-w-0">
       <div className="flex flex-wrap items-center gap-x-4 gap-y-1">

@@ -4,9 +4,9 @@ import type { HeatView } from '../../../server/groups/heat.view.ts'
 import { lookOf } from '../../components/groups.tsx'
 import { digits, timeOfDay } from '../../components/numbers.ts'
 import { Empty } from '../../components/panel.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 
 interface Props {
   readonly group: string
@@ -14,7 +14,7 @@ interface Props {
 }
 
 export function HeatMap({ group, place }: Props): ReactNode {
-  const { query } = useMoment()
+  const { query } = useTimeSelection()
   const news = useView('heat', { group, ...query })
   return (
     <section aria-label="Shard activity" className="mt-6">
@@ -24,9 +24,9 @@ export function HeatMap({ group, place }: Props): ReactNode {
       {news.value === undefined && news.problem !== undefined ? (
         <p className="mt-2 text-ink3">{news.problem}</p>
       ) : (
-        <Seen news={news} reading="Loading recordings" lines={3}>
+        <ViewBoundary news={news} reading="Loading recordings" lines={3}>
           {heat => <Heat heat={heat} colour={lookOf(place).colour} />}
-        </Seen>
+        </ViewBoundary>
       )}
     </section>
   )

@@ -4,14 +4,14 @@ import type { PastView } from '../../../server/history/past.view.ts'
 import { lookOf } from '../../components/groups.tsx'
 import { timeOfDay } from '../../components/numbers.ts'
 import { Empty, Loading } from '../../components/panel.tsx'
-import { useScore } from '../../timeline/context.tsx'
+import { useTimeline } from '../../timeline/context.tsx'
 
 const shown = 8
 /** An event is noted within this time of the lead that it tells. */
 const sameMs = 1_500
 
 export function Leaders({ group }: { readonly group: string }): ReactNode {
-  const { past, selection } = useScore()
+  const { past, selection } = useTimeline()
   const { at: shownMs = Number.POSITIVE_INFINITY } = selection.query
   const leads = Object.values(past?.leads ?? {})
     .filter(lead => lead.group === group && lead.fromMs <= shownMs)

@@ -4,7 +4,7 @@ import type { KeyboardEvent, ReactNode } from 'react'
 import type { Cell, LogView } from '../../../server/groups/log.view.ts'
 import { lookOf } from '../../components/groups.tsx'
 import { digits } from '../../components/numbers.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 
 interface Props {
   readonly group: string
@@ -152,7 +152,7 @@ interface RowProps {
 }
 
 function Row({ node, row, replica, columns, colour, chosen }: RowProps): ReactNode {
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   const behind = replica === undefined ? 0 : Math.max(0, chosen - replica.applied)
   const end = (column: number) => ({ gridRow: row, gridColumn: columns + column })
   return (

@@ -2,9 +2,9 @@
 import type { GroupView } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
 import { LiveOnly } from '../../components/live-only.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 import { LogGrid } from './log-grid.tsx'
 import { SlotDetail } from './slot-detail.tsx'
 
@@ -15,11 +15,11 @@ interface Props {
 }
 
 export function Log({ group, view, slot }: Props): ReactNode {
-  const { query } = useMoment()
+  const { query } = useTimeSelection()
   const news = useView('log', { group, ...query, ...(slot !== undefined && { slot }) })
   return (
     <section aria-label={`Log of ${group}`} className="@container mt-5 min-h-60">
-      <Seen news={news} reading={`Loading the log of ${group}`} lines={6}>
+      <ViewBoundary news={news} reading={`Loading the log of ${group}`} lines={6}>
         {log =>
           Object.keys(log.replicas).length === 0 ? (
             <LiveOnly title="No log state was recorded at this time." />
@@ -32,7 +32,7 @@ export function Log({ group, view, slot }: Props): ReactNode {
             </>
           )
         }
-      </Seen>
+      </ViewBoundary>
     </section>
   )
 }

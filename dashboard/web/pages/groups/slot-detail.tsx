@@ -5,7 +5,7 @@ import type { SlotView } from '../../../server/groups/slot.view.ts'
 import { Button } from '../../components/button.tsx'
 import { durationText, exactTime } from '../../components/numbers.ts'
 import { Loading } from '../../components/panel.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 
 interface Props {
@@ -19,7 +19,7 @@ export function SlotDetail({ group, slot, log, members }: Props): ReactNode {
   const news = useView('slot', { group, slot })
   return (
     <section aria-label={`Slot ${slot}`} className="mt-4 min-h-28 border-ink border-t-[1.5px] pt-2.5">
-      <Seen news={news} reading={`Loading slot ${slot}`} lines={3}>
+      <ViewBoundary news={news} reading={`Loading slot ${slot}`} lines={3}>
         {view => (
           <>
             <h3 className="flex items-baseline gap-4">
@@ -47,7 +47,7 @@ export function SlotDetail({ group, slot, log, members }: Props): ReactNode {
             </div>
           </>
         )}
-      </Seen>
+      </ViewBoundary>
     </section>
   )
 }

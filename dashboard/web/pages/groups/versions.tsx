@@ -7,9 +7,9 @@ import { lookOf } from '../../components/groups.tsx'
 import { LiveOnly } from '../../components/live-only.tsx'
 import { counted, digits } from '../../components/numbers.ts'
 import { Empty } from '../../components/panel.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 
 interface Props {
   readonly overview: Overview
@@ -18,7 +18,7 @@ interface Props {
 }
 
 export function ReplicaSet({ overview, name, set }: Props): ReactNode {
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   return (
     <div className="min-w-0">
       <div className="flex flex-wrap items-center gap-x-4">
@@ -58,9 +58,9 @@ function Versions({ overview, name, set }: Props): ReactNode {
   const news = useView('versions', { set: name })
   return (
     <section aria-label={`Versions in ${name}`} className="mt-5 min-h-60">
-      <Seen news={news} reading={`Loading the replicas of ${name}`} lines={6}>
+      <ViewBoundary news={news} reading={`Loading the replicas of ${name}`} lines={6}>
         {versions => <Grid overview={overview} set={set} versions={versions} />}
-      </Seen>
+      </ViewBoundary>
     </section>
   )
 }

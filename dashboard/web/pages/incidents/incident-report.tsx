@@ -4,7 +4,7 @@ import type { ReactNode } from 'react'
 import type { Entry, FailureCounts, Incident } from '../../../server/incidents/incident.ts'
 import type { IncidentSummary } from '../../../server/incidents/incidents.view.ts'
 import { digits, durationText, timeOfDay } from '../../components/numbers.ts'
-import { longestWindowMs } from '../../time-selection/selection.ts'
+import { maxWindowMs } from '../../time-selection/selection.ts'
 
 const marginMs = 2_000
 const link = 'underline underline-offset-2'
@@ -94,7 +94,7 @@ export function IncidentReport({ incident }: { readonly incident: Incident & Inc
 
 function rangeOf(fromMs: number, toMs: number): { readonly from: number; readonly to: number } {
   const from = Math.floor(fromMs - marginMs)
-  return { from, to: Math.min(Math.ceil(toMs + marginMs), from + longestWindowMs) }
+  return { from, to: Math.min(Math.ceil(toMs + marginMs), from + maxWindowMs) }
 }
 
 function Groups({ incident: { groups, isUnconfirmed } }: { readonly incident: Incident }): ReactNode {

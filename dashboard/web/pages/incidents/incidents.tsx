@@ -4,7 +4,7 @@ import type { ReactNode } from 'react'
 import type { IncidentsView } from '../../../server/incidents/incidents.view.ts'
 import { Empty, Head } from '../../components/panel.tsx'
 import { Sign } from '../../components/sign.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
 import { dateTime, IncidentReport } from './incident-report.tsx'
@@ -16,7 +16,7 @@ export function Incidents(): ReactNode {
   return (
     <div className="px-6 pt-3 pb-4 [overflow-wrap:anywhere]">
       <h1 className="sr-only">Incidents</h1>
-      <Seen news={news} reading="Loading incidents">
+      <ViewBoundary news={news} reading="Loading incidents">
         {view => (
           <>
             {view.warning !== undefined && (
@@ -34,7 +34,7 @@ export function Incidents(): ReactNode {
             </div>
           </>
         )}
-      </Seen>
+      </ViewBoundary>
     </div>
   )
 }

@@ -1,5 +1,5 @@
 /** All that can happen next, each beside the machine that it happens to. */
-import { type Choice, capital, nameOf as messageName, spokenOf } from '@synod/cluster/lab'
+import { type Choice, capital, machineText, nameOf as messageName } from '@synod/cluster/lab'
 import type { ReactNode } from 'react'
 import { barHeight, type Geometry, rowY } from './diagram/geometry.ts'
 import { isOpen, type Message, type Scene } from './diagram/scene.ts'
@@ -55,12 +55,12 @@ export function Choices({ scene, geometry, choices, next, take }: Props): ReactN
 const actionLabels = { 'waits no longer': 'times out', dies: 'crashes' } as const
 
 function senderOf({ from }: Message, { lanes }: Scene): string {
-  return spokenOf(lanes[from]?.machine ?? 'customer')
+  return machineText(lanes[from]?.machine ?? 'customer')
 }
 
 /** In full, for screen readers. */
 export function nameOf(choice: Choice, scene: Scene, message?: Message): string {
-  const machine = spokenOf(choice.machine)
+  const machine = machineText(choice.machine)
   if (choice.kind !== 'arrives') return capital(`${machine} ${actionLabels[choice.kind]}`)
   if (message === undefined) return `A customer asks ${machine}: “${messageName(choice.flight)}”`
   const ago = scene.columns - message.sent

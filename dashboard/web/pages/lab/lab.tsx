@@ -1,7 +1,7 @@
 /** The lab: questions with their tables, and the shortest way to each trouble. The part after `#` says where one is. */
 import type { ReactNode } from 'react'
 import { usePlace } from './address.ts'
-import { Heads } from './diagram/thumbnail.tsx'
+import { ArrowheadMarkers } from './diagram/thumbnail.tsx'
 import { OverTime } from './over-time.tsx'
 import { Questions } from './questions.tsx'
 import { Steps } from './steps.tsx'
@@ -10,7 +10,7 @@ export function Lab(): ReactNode {
   const place = usePlace()
   return (
     <>
-      <Heads />
+      <ArrowheadMarkers />
       {place.page === 'questions' && <Questions {...place} />}
       {place.page === 'time' && <OverTime lesson={place.lesson} />}
       {place.page === 'steps' && (

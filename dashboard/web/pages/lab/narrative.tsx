@@ -8,7 +8,7 @@ interface Props {
   readonly harm: string | undefined
 }
 
-export function Telling({ way, steps, harm }: Props): ReactNode {
+export function Narrative({ way, steps, harm }: Props): ReactNode {
   if (way.length === 0) return <p className="text-ink2">Nothing has happened yet. Choose the next event.</p>
   return (
     <ol aria-label="Steps" className="text-ink2">

@@ -17,7 +17,7 @@ import { goTo, hashOf } from './address.ts'
 import { BriefTable } from './brief-table.tsx'
 import { Copy } from './copy.tsx'
 import { sceneOf } from './diagram/scene.ts'
-import { SmallScore } from './diagram/thumbnail.tsx'
+import { Thumbnail } from './diagram/thumbnail.tsx'
 import { type Cell, type Findings, HostContext, useFindings } from './findings.ts'
 import { ForReal } from './for-real.tsx'
 import { Cross, ResultSign } from './signs.tsx'
@@ -203,7 +203,7 @@ function Well({ lesson, protocol, costs: { way, messages, diskWrites } }: WellPr
     <div>
       <span className="text-ink2 min-[1000px]:hidden">Without faults: </span>
       <div className="max-[1000px]:my-2">
-        <SmallScore scene={scene} width={190} />
+        <Thumbnail scene={scene} width={190} />
       </div>
       {hasFaults(lesson) && (
         <p className="mt-2 text-ink2">
@@ -274,7 +274,7 @@ function Door({ lesson, name, trouble, harm, isFirst }: DoorProps): ReactNode {
   const look = isFirst ? 'bg-ink border-ink text-paper' : 'border-edge hover:border-ink'
   return (
     <>
-      {scene && <SmallScore scene={scene} width={260} />}
+      {scene && <Thumbnail scene={scene} width={260} />}
       <p className="mt-2 flex items-baseline gap-2 font-semibold">
         <Cross /> {capital(harm.words)}
       </p>

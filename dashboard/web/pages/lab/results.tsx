@@ -1,11 +1,11 @@
 /** When it is over: what the reader broke, what would have saved it, and why it held. */
 import {
   type Lesson,
+  machineText,
   nameOf,
   type Position,
   type Protocol,
   type Rescue,
-  spokenOf,
   stepsText,
 } from '@synod/cluster/lab'
 import type { ReactNode } from 'react'
@@ -64,7 +64,7 @@ export function Results({
               <p key={choice.flight.hash} className="flex border-rule border-b py-1.5">
                 <span className="text-ink2">
                   <b className="font-semibold text-ink">{nameOf(choice.flight)}</b> from{' '}
-                  {spokenOf(choice.flight.from.split('/')[0] ?? '')}
+                  {machineText(choice.flight.from.split('/')[0] ?? '')}
                 </span>
                 <button type="button" className="ml-auto underline" onClick={() => letArrive(taken)}>
                   deliver it

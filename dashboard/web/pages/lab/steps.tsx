@@ -3,12 +3,12 @@ import {
   hasFaults,
   isBrief,
   type Lesson,
+  machineText,
   nameOf as messageName,
   Play,
   type Position,
   type Protocol,
   rescues,
-  spokenOf,
   stepOn,
   stepsText,
 } from '@synod/cluster/lab'
@@ -20,12 +20,12 @@ import { goTo, hashOf, type Place } from './address.ts'
 import { BriefTable } from './brief-table.tsx'
 import { nameOf } from './choices.tsx'
 import { Code } from './code.tsx'
-import { Picture } from './diagram/diagram.tsx'
+import { Diagram } from './diagram/diagram.tsx'
 import { Legend } from './diagram/legend.tsx'
 import { sceneOf } from './diagram/scene.ts'
 import { type Findings, useFindings } from './findings.ts'
 import { Knows } from './knows.tsx'
-import { Telling } from './narrative.tsx'
+import { Narrative } from './narrative.tsx'
 import { remember } from './record.ts'
 import { Results } from './results.tsx'
 
@@ -158,7 +158,7 @@ function Stepped({ place, protocol, play, position, findings, isOld }: SteppedPr
       {story !== undefined && <p className="mt-1 text-ink2">{story}</p>}
       <div className="mt-2 grid grid-cols-1 gap-x-12 min-[1100px]:grid-cols-[minmax(0,804px)_minmax(0,1fr)]">
         <div className="min-w-0">
-          <Picture
+          <Diagram
             {...{
               lesson,
               scene,
@@ -173,7 +173,7 @@ function Stepped({ place, protocol, play, position, findings, isOld }: SteppedPr
             harm={position.harm}
           />
           <div className="mt-5 grid gap-x-8 gap-y-6 min-[700px]:grid-cols-[minmax(0,1fr)_250px]">
-            <Telling way={way} steps={steps} harm={position.harm} />
+            <Narrative way={way} steps={steps} harm={position.harm} />
             {hasFaults(lesson) && protocol.file !== undefined && (
               <Knows lesson={lesson} type={protocol.type} world={position.world} />
             )}
@@ -203,7 +203,7 @@ function Stepped({ place, protocol, play, position, findings, isOld }: SteppedPr
                   onClick={() => take(number)}
                 >
                   {choice.kind === 'arrives'
-                    ? `“${messageName(choice.flight)}” arrives at ${spokenOf(choice.machine)}`
+                    ? `“${messageName(choice.flight)}” arrives at ${machineText(choice.machine)}`
                     : nameOf(choice, scene)}
                 </button>
               </li>

@@ -8,7 +8,7 @@ import { Empty, Head, Loading } from '../../components/panel.tsx'
 import type { Option } from '../../components/sentence.tsx'
 import { Sign } from '../../components/sign.tsx'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 import { DeathLine } from './takeover/death-line.tsx'
 import { type Death, deathsIn } from './takeover/deaths.ts'
 
@@ -30,8 +30,8 @@ function isPartOfTakeover({ mark, atMs, text }: EventView, { heirs, fromMs, toMs
 }
 
 /** The events of the last hour, or of the hour before the selected time, newest first. */
-export function Happened(): ReactNode {
-  const { at, from, to } = useMoment()
+export function EventHistory(): ReactNode {
+  const { at, from, to } = useTimeSelection()
   const untilMs = at ?? from
   // The range includes the selected time.
   const query =

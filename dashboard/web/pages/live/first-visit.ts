@@ -1,5 +1,5 @@
 /** The first visit in five steps. */
-import type { Judged, Overview } from '@synod/cluster/overview'
+import type { HealthInput, Overview } from '@synod/cluster/overview'
 import { useEffect, useState } from 'react'
 import { type Taken, type TourStep, useVisited, visited } from '../../hooks/visited.ts'
 
@@ -15,7 +15,7 @@ export const steps: readonly { readonly name: TourStep; readonly words: string }
  * The steps that a reader of this page has seen: a leader that stays dead, and a proof after it. All others are taken by
  * what a reader opens.
  */
-export function doneWith(done: Taken, overview: Judged): readonly TourStep[] {
+export function doneWith(done: Taken, overview: HealthInput): readonly TourStep[] {
   const isDown = Object.values(overview.nodes).some(({ state }) => state === 'killed')
   const news: TourStep[] = []
   if (isDown) news.push('kill')
@@ -24,7 +24,7 @@ export function doneWith(done: Taken, overview: Judged): readonly TourStep[] {
 }
 
 /** And nothing is broken any more. */
-function isProvedSince(atMs: number, { faults, nodes, proof }: Judged): boolean {
+function isProvedSince(atMs: number, { faults, nodes, proof }: HealthInput): boolean {
   const isWhole = Object.values(nodes).every(({ state }) => state === 'ready')
   return isWhole && Object.keys(faults).length === 0 && (proof?.atMs ?? 0) > atMs
 }

@@ -5,20 +5,20 @@ import { type ReactNode, useState } from 'react'
 import { Loading } from '../../components/panel.tsx'
 import { useSilence, useView } from '../../feed/index.ts'
 import { useKeys } from '../../keys/keys.ts'
-import { useMoment } from '../../time-selection/selection.ts'
-import { Happened } from './events.tsx'
+import { useTimeSelection } from '../../time-selection/selection.ts'
+import { EventHistory } from './events.tsx'
 import { maxDetailedNodes } from './map/geometry.ts'
 import { ClusterMap } from './map/map.tsx'
 import { Matrix } from './map/matrix.tsx'
 import { Placement } from './map/placement.tsx'
 import { Proof } from './proof.tsx'
-import { WaysOut } from './remedies.tsx'
+import { Remedies } from './remedies.tsx'
 import { StartAgain } from './start-again.tsx'
 import { TryIt } from './try-it.tsx'
 import { VerdictHead } from './verdict-head.tsx'
 
 export function Live(): ReactNode {
-  const { query } = useMoment()
+  const { query } = useTimeSelection()
   const { value: overview, problem } = useView('overview', query)
   const silence = useSilence()
   // Read now, because nobody answers when it is needed.
@@ -46,7 +46,7 @@ export function Live(): ReactNode {
         ) : verdict.level === 'fine' ? (
           <Proof overview={overview} />
         ) : (
-          <WaysOut verdict={verdict} />
+          <Remedies verdict={verdict} />
         )}
       </div>
       <div
@@ -66,7 +66,7 @@ export function Live(): ReactNode {
           )
         )}
       </div>
-      <Happened />
+      <EventHistory />
     </div>
   )
 }

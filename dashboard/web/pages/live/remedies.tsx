@@ -1,4 +1,4 @@
-import type { Verdict, WayOut } from '@synod/cluster/overview'
+import type { HealthStatus, Remedy } from '@synod/cluster/overview'
 import type { ReactNode } from 'react'
 import { Button } from '../../components/button.tsx'
 import { Command } from '../../components/command.tsx'
@@ -7,7 +7,7 @@ import { useWhyNot } from '../../feed/access.ts'
 import { act } from '../../feed/index.ts'
 
 /** The effect of a failure on requests, and its remedies. */
-export function WaysOut({ verdict: { requests, wayOut } }: { readonly verdict: Verdict }): ReactNode {
+export function Remedies({ verdict: { requests, wayOut } }: { readonly verdict: HealthStatus }): ReactNode {
   const report = useReport()
   const why = useWhyNot()
   return (
@@ -33,5 +33,5 @@ export function WaysOut({ verdict: { requests, wayOut } }: { readonly verdict: V
   )
 }
 
-const applyRemedy = (order: WayOut['order']) =>
+const applyRemedy = (order: Remedy['order']) =>
   order?.kind === 'reset' ? act('DELETE', '/api/faults') : act('POST', '/api/faults', order)

@@ -4,7 +4,7 @@ import { Explained } from '../../components/explained.tsx'
 import { timeOfDay } from '../../components/numbers.ts'
 import { Sign } from '../../components/sign.tsx'
 import { useSilence } from '../../feed/index.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 import { useIsFirstVisit } from './first-visit.ts'
 
 /** The headline of the cluster, and its reason. */
@@ -13,7 +13,7 @@ export function VerdictHead({
 }: {
   readonly overview: Overview
 }): ReactNode {
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   const silence = useSilence()
   const isFirstVisit = useIsFirstVisit()
   const isLost = silence !== undefined

@@ -3,12 +3,12 @@ import type { Overview } from '@synod/cluster/overview'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 
 const maxNames = 3
 
 export function GroupLink({ group }: { readonly group: string }): ReactNode {
-  const { query } = useMoment()
+  const { query } = useTimeSelection()
   return (
     <Link
       to="/groups/{-$group}/{-$slot}"
@@ -28,7 +28,7 @@ export function ShardsOf({
   readonly group: string
   readonly overview: Overview
 }): ReactNode {
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   const { value, problem } = useView('shards')
   if (group === 'directory') return 'the shard map'
   if (overview.groups[group] === undefined) return 'quorum keys'

@@ -4,10 +4,10 @@ import type { NodeHistory } from '../../../server/nodes/nodes.view.ts'
 import { Button } from '../../components/button.tsx'
 import { digits, durationText } from '../../components/numbers.ts'
 import { Head } from '../../components/panel.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 import { Chart } from './chart.tsx'
 import { bytesText, percentText, timeZone } from './format.ts'
 
@@ -19,7 +19,7 @@ const ranges = [
 ] as const
 
 export function History({ node }: { readonly node: string }): ReactNode {
-  const { query, to } = useMoment()
+  const { query, to } = useTimeSelection()
   const [{ range }, choose] = useFilters<'range'>()
   const selected = ranges.find(({ name }) => name === range) ?? ranges[0]
   const news = useView('nodeHistory', { node, lastMs: selected.lastMs, at: to ?? query.at })
@@ -37,9 +37,9 @@ export function History({ node }: { readonly node: string }): ReactNode {
   return (
     <section aria-label="History">
       <Head title="History" aside={buttons} />
-      <Seen news={news} reading="Loading history" lines={10}>
+      <ViewBoundary news={news} reading="Loading history" lines={10}>
         {history => <Charts history={history} />}
-      </Seen>
+      </ViewBoundary>
     </section>
   )
 }

@@ -9,10 +9,10 @@ import { LiveOnly } from '../../components/live-only.tsx'
 import { Empty, Head, Unavailable } from '../../components/panel.tsx'
 import { useReport } from '../../components/report.tsx'
 import { Sign } from '../../components/sign.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useWhyNoFault } from '../../feed/access.ts'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 import { nodeItems } from '../live/map/items.ts'
 import { Condition, othersIn } from '../live/map/node-box.tsx'
 import { Activities } from './activities.tsx'
@@ -22,7 +22,7 @@ import { Links, type NodeProps, Replicas } from './replication.tsx'
 
 export function NodePage(props: NodeProps): ReactNode {
   const { id, node, overview } = props
-  const { isLive, query } = useMoment()
+  const { isLive, query } = useTimeSelection()
   const processes = useView('nodes')
   const log = useView('nodeLog', { node: id })
   return (
@@ -43,9 +43,9 @@ export function NodePage(props: NodeProps): ReactNode {
         </div>
         {node.detail && node.state !== 'silent' && <p className="text-ink2 wrap-anywhere">{node.detail}</p>}
         {isLive ? (
-          <Seen news={processes} reading="Loading resource usage" lines={1}>
+          <ViewBoundary news={processes} reading="Loading resource usage" lines={1}>
             {all => all[id] && <Summary process={all[id]} />}
-          </Seen>
+          </ViewBoundary>
         ) : (
           <LiveOnly title="Version and uptime are shown only for the present." />
         )}
@@ -58,9 +58,9 @@ export function NodePage(props: NodeProps): ReactNode {
       </div>
       <section aria-label="Recent log lines">
         <Head title="Recent log lines" aside={isLive ? 'newest first' : 'as of now, newest first'} />
-        <Seen news={log} reading="Loading the log">
+        <ViewBoundary news={log} reading="Loading the log">
           {value => <LogLines {...value} />}
-        </Seen>
+        </ViewBoundary>
       </section>
       <Faults {...props} />
     </div>

@@ -6,9 +6,9 @@ import type { NodeProcess } from '../../../server/nodes/nodes.view.ts'
 import { LiveOnly } from '../../components/live-only.tsx'
 import { Problem } from '../../components/panel.tsx'
 import { type Column, Table } from '../../components/table.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 import { Placement } from '../live/map/placement.tsx'
 import { Activities } from './activities.tsx'
 import { bytesText, percentText, unknown, uptimeText } from './format.ts'
@@ -17,10 +17,10 @@ import { NodeLink } from './replication.tsx'
 
 export function Nodes(): ReactNode {
   const { node: id } = useParams({ strict: false })
-  const news = useView('overview', useMoment().query)
+  const news = useView('overview', useTimeSelection().query)
   return (
     <div className="px-6 pt-3 pb-6">
-      <Seen news={news} reading="Loading nodes">
+      <ViewBoundary news={news} reading="Loading nodes">
         {overview => {
           const node = Object.entries(overview.nodes).find(([member]) => member === id)?.[1]
           if (id !== undefined && node !== undefined)
@@ -32,7 +32,7 @@ export function Nodes(): ReactNode {
             </>
           )
         }}
-      </Seen>
+      </ViewBoundary>
     </div>
   )
 }
@@ -51,7 +51,7 @@ const roleColumn: Column<Row> = {
 }
 
 function NodeList({ overview }: { readonly overview: Overview }): ReactNode {
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   const news = useView('nodes')
   const columns: readonly Column<Row>[] = [
     { head: 'Node', cell: ({ id }) => <NodeLink node={id} /> },
@@ -71,9 +71,9 @@ function NodeList({ overview }: { readonly overview: Overview }): ReactNode {
     <>
       <h1 className="text-title">Nodes</h1>
       {!isLive && <LiveOnly title="Select a node to see its resource usage at this time." />}
-      <Seen news={news} reading="Loading resource usage">
+      <ViewBoundary news={news} reading="Loading resource usage">
         {() => <Table label="Nodes" columns={columns} sections={[{ rows }]} idOf={({ id }) => id} />}
-      </Seen>
+      </ViewBoundary>
       <Activities nodes={rows} />
       <h2 className="mt-8 mb-2 font-semibold">Replica placement</h2>
       <Placement overview={overview} />

@@ -1,7 +1,7 @@
 /** The outcome of a coordinator crash at each crash point. A click injects that crash into a new order. */
 import type { ReactNode } from 'react'
-import type { CrashMoment } from '../../../shared/request-trace/crash-points.ts'
-import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { CrashPoint } from '../../../shared/request-trace/crash-points.ts'
+import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { Figure, gutter } from '../../marks/figure.tsx'
 import { fitting } from '../../marks/labels.ts'
 import type { TimeScale } from '../../marks/time-scale.ts'
@@ -14,12 +14,18 @@ const styles = {
   committed: 'bg-wash text-ink2',
 } as const
 
-export function Crash({ trace, scale }: { readonly trace: Story; readonly scale: TimeScale }): ReactNode {
+export function Crash({
+  trace,
+  scale,
+}: {
+  readonly trace: RequestTrace
+  readonly scale: TimeScale
+}): ReactNode {
   const { crash } = trace
   const { node: leader, why, runAgain } = useRunAgain(trace)
   if (crash === undefined) return null
   const { node, moments } = crash
-  const labelOf = ({ words }: CrashMoment) => words[0] ?? ''
+  const labelOf = ({ words }: CrashPoint) => words[0] ?? ''
   return (
     <Figure
       caption={`If ${node} had crashed: ${moments.map(labelOf).join('; then ')}`}

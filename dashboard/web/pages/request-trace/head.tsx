@@ -1,7 +1,7 @@
 /** The header of a request trace: its outcome, links to adjacent traces, and the repeat menu. */
 import { Link, useNavigate } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
-import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { Button } from '../../components/button.tsx'
 import { useReport } from '../../components/report.tsx'
 import { readView } from '../../feed/index.ts'
@@ -9,7 +9,7 @@ import { RunAgainMenu } from './run-again.tsx'
 import { remarksOf, titleOf } from './title.ts'
 
 interface Props {
-  readonly trace: Story
+  readonly trace: RequestTrace
   /** Why the trace cannot be updated. */
   readonly problem: string | undefined
 }
@@ -48,7 +48,7 @@ export function Head({ trace, problem }: Props): ReactNode {
 }
 
 interface AdjacentProps {
-  readonly trace: Story
+  readonly trace: RequestTrace
   readonly to: 'previous' | 'next'
   readonly label: string
 }

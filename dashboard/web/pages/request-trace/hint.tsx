@@ -3,7 +3,7 @@ import type { ReactNode } from 'react'
 import type { MessageMark } from '../../../shared/request-trace/marks.ts'
 import { withUnit } from './times.ts'
 
-export interface Said {
+export interface HoveredMessage {
   /** Plot coordinates. */
   readonly x: number
   readonly y: number
@@ -12,7 +12,13 @@ export interface Said {
 
 const width = 260
 
-export function Hint({ hint, within }: { readonly hint: Said; readonly within: number }): ReactNode {
+export function Hint({
+  hint,
+  within,
+}: {
+  readonly hint: HoveredMessage
+  readonly within: number
+}): ReactNode {
   const { x, y, message } = hint
   const { words, type, sentMs, arrivedMs, isCritical } = message
   const left = Math.min(Math.max(0, x - width / 2), within - width)

@@ -1,24 +1,24 @@
 /** The lanes of a request trace: thick and coloured where a node led the group. */
 import type { ReactNode } from 'react'
 import type { Lane } from '../../../shared/request-trace/marks.ts'
-import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { Arrow, Cross } from '../../marks/arrow.tsx'
 import type { PlacedLanes } from '../../marks/lanes.ts'
 import type { TimeScale } from '../../marks/time-scale.ts'
-import { useScore } from '../../timeline/context.tsx'
+import { useTimeline } from '../../timeline/context.tsx'
 import { hatch } from '../../timeline/hatch.tsx'
-import { downsIn, ledIn } from './leadership.ts'
+import { downtimeIn, leadershipIn } from './leadership.ts'
 import { clientLength } from './message-labels.ts'
 import { OfGroup, useColours } from './of-group.tsx'
 
 interface Props {
-  readonly trace: Story
+  readonly trace: RequestTrace
   readonly placed: PlacedLanes
   readonly scale: TimeScale
 }
 
 export function Lanes({ trace, placed, scale }: Props): ReactNode {
-  const { past } = useScore()
+  const { past } = useTimeline()
   const colourOf = useColours()
   const yOf = ({ id }: Lane) => placed.ys[id] ?? 0
   return (
@@ -26,7 +26,7 @@ export function Lanes({ trace, placed, scale }: Props): ReactNode {
       {trace.lanes.map(lane => (
         <OfGroup key={lane.id} group={lane.group}>
           <path d={`M0 ${yOf(lane)}H${scale.width}`} stroke="var(--rule2)" />
-          {ledIn(past, trace, lane).map(({ fromMs, toMs }) => (
+          {leadershipIn(past, trace, lane).map(({ fromMs, toMs }) => (
             <path
               key={fromMs}
               d={`M${scale.xOf(fromMs)} ${yOf(lane)}H${scale.xOf(toMs)}`}
@@ -36,7 +36,7 @@ export function Lanes({ trace, placed, scale }: Props): ReactNode {
           ))}
         </OfGroup>
       ))}
-      {downsIn(past, trace).map(({ node, fromMs, toMs }) => {
+      {downtimeIn(past, trace).map(({ node, fromMs, toMs }) => {
         const own = trace.lanes.filter(lane => lane.node === node).map(yOf)
         if (own.length === 0) return null
         const [x, y] = [scale.xOf(fromMs), Math.min(...own)]

@@ -1,12 +1,12 @@
 /** Leadership and downtime during a request trace, in milliseconds since its start. */
 import type { PastView } from '../../../server/history/past.view.ts'
 import type { Lane } from '../../../shared/request-trace/marks.ts'
-import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import type { OpenSpan, Span } from '../../timeline/spans.ts'
 
-type TraceRange = Pick<Story, 'beganAt' | 'endMs'>
+type TraceRange = Pick<RequestTrace, 'beganAt' | 'endMs'>
 
-export function ledIn(
+export function leadershipIn(
   past: PastView | undefined,
   trace: TraceRange,
   { group, node, leads }: Lane,
@@ -18,7 +18,7 @@ export function ledIn(
   return leads ? [{ fromMs: 0, toMs: Number.POSITIVE_INFINITY }] : []
 }
 
-export function downsIn(
+export function downtimeIn(
   past: PastView | undefined,
   trace: TraceRange,
 ): readonly (Span & { readonly node: string })[] {

@@ -1,5 +1,5 @@
 /** Chooses and places the labels of a request trace. */
-import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { type Box, type Label, type LabelPosition, placeLabels } from '../../marks/labels.ts'
 import type { PlacedLanes } from '../../marks/lanes.ts'
 import type { TimeScale } from '../../marks/time-scale.ts'
@@ -16,7 +16,7 @@ export const clientLength = 18
 const strong: ReadonlySet<string> = new Set(['vote yes', 'vote no', 'prepare', 'finish'])
 
 export function labelsOf(
-  trace: Story,
+  trace: RequestTrace,
   { ys, height }: PlacedLanes,
   { xOf, width }: TimeScale,
 ): readonly (MarkLabel & LabelPosition)[] {

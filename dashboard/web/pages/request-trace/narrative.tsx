@@ -1,13 +1,13 @@
 /** The narrative of a request trace, its latency breakdown, and its changes. */
 import type { ReactNode } from 'react'
-import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { GroupDot } from '../../components/groups.tsx'
 import { hoversGroup } from '../../components/hovered-group.ts'
-import { useScore } from '../../timeline/context.tsx'
+import { useTimeline } from '../../timeline/context.tsx'
 import { inMs, withUnit } from './times.ts'
 import { valueText } from './value-text.ts'
 
-export function Telling({ trace }: { readonly trace: Story }): ReactNode {
+export function Narrative({ trace }: { readonly trace: RequestTrace }): ReactNode {
   return (
     <div className="flex flex-col gap-5">
       <Lines lines={trace.lines} />
@@ -19,7 +19,7 @@ export function Telling({ trace }: { readonly trace: Story }): ReactNode {
 
 const commitKeywords = /(Committed\.|Rejected|prepare\b|votes yes|votes no|proposes|fails)/
 
-function Lines({ lines }: Pick<Story, 'lines'>): ReactNode {
+function Lines({ lines }: Pick<RequestTrace, 'lines'>): ReactNode {
   return (
     <ol className="flex flex-col gap-1.5" aria-label="Request summary">
       {lines.map(({ atMs, text }) => (
@@ -39,7 +39,7 @@ function Lines({ lines }: Pick<Story, 'lines'>): ReactNode {
 
 const shades = { network: 'bg-ink', disk: 'bg-ink3', code: 'bg-rule2', waiting: 'bg-warn' } as const
 
-function LatencyBreakdown({ trace: { spent, tookMs } }: { readonly trace: Story }): ReactNode {
+function LatencyBreakdown({ trace: { spent, tookMs } }: { readonly trace: RequestTrace }): ReactNode {
   if (spent.length === 0) return null
   return (
     <section aria-labelledby="spent">
@@ -71,8 +71,8 @@ function LatencyBreakdown({ trace: { spent, tookMs } }: { readonly trace: Story 
   )
 }
 
-function Changes({ trace: { changes, unkept, isComplete } }: { readonly trace: Story }): ReactNode {
-  const { past } = useScore()
+function Changes({ trace: { changes, unkept, isComplete } }: { readonly trace: RequestTrace }): ReactNode {
+  const { past } = useTimeline()
   const isPartial = isComplete && unkept.length > 0
   if (changes.length === 0 && !isPartial) return null
   return (

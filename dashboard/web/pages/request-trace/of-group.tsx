@@ -1,7 +1,7 @@
 import { type ReactNode, useMemo } from 'react'
 import { coloursOf } from '../../components/groups.tsx'
 import { hoversGroup, useIsFaded } from '../../components/hovered-group.ts'
-import { useScore } from '../../timeline/context.tsx'
+import { useTimeline } from '../../timeline/context.tsx'
 
 interface Props {
   readonly group: string | undefined
@@ -18,7 +18,7 @@ export function OfGroup({ group, children }: Props): ReactNode {
 }
 
 export function useColours(): (group: string | undefined) => string {
-  const { past } = useScore()
+  const { past } = useTimeline()
   const groups = past?.groups
   return useMemo(() => coloursOf(groups), [groups])
 }

@@ -1,4 +1,4 @@
-import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 
 export interface ShownOutcome {
   readonly word: 'committed' | 'rejected'
@@ -9,7 +9,7 @@ export interface ShownOutcome {
 export function outcomeOf({
   committedMs,
   phases,
-}: Pick<Story, 'committedMs' | 'phases'>): ShownOutcome | undefined {
+}: Pick<RequestTrace, 'committedMs' | 'phases'>): ShownOutcome | undefined {
   if (committedMs !== undefined) return { word: 'committed', atMs: committedMs }
   const refused = phases.find(({ name, role }) => name === 'refused' && role === 'coordinates')
   return refused && { word: 'rejected', atMs: refused.fromMs }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { PastView } from '../../../server/history/past.view.ts'
-import { downsIn, ledIn } from './leadership.ts'
+import { downtimeIn, leadershipIn } from './leadership.ts'
 import { outcomeOf } from './outcome.ts'
 import { inMs } from './times.ts'
 import { remarksOf, titleOf } from './title.ts'
@@ -60,14 +60,14 @@ describe('who led, and who was down', () => {
   } as unknown as PastView
 
   test('is shown for the time of the story', () => {
-    expect(ledIn(past, story, lane)).toMatchObject([{ fromMs: 0, toMs: 20 }])
-    expect(ledIn(past, story, { ...lane, node: 'n2' })).toMatchObject([{ fromMs: 60 }])
-    expect(downsIn(past, story)).toEqual([{ node: 'n1', fromMs: 20, toMs: Number.POSITIVE_INFINITY }])
+    expect(leadershipIn(past, story, lane)).toMatchObject([{ fromMs: 0, toMs: 20 }])
+    expect(leadershipIn(past, story, { ...lane, node: 'n2' })).toMatchObject([{ fromMs: 60 }])
+    expect(downtimeIn(past, story)).toEqual([{ node: 'n1', fromMs: 20, toMs: Number.POSITIVE_INFINITY }])
   })
 
   test('without a tape, the trace says who led', () => {
-    expect(ledIn(undefined, story, lane)).toHaveLength(1)
-    expect(ledIn(undefined, story, { ...lane, leads: false })).toEqual([])
+    expect(leadershipIn(undefined, story, lane)).toHaveLength(1)
+    expect(leadershipIn(undefined, story, { ...lane, leads: false })).toEqual([])
   })
 })
 

@@ -1,16 +1,16 @@
 /** `/transactions/:id`: a request trace, from the request's arrival until the last group has the decision. */
 import { useNavigate, useParams } from '@tanstack/react-router'
 import { type ReactNode, useEffect, useRef, useState } from 'react'
-import type { Story as TraceView } from '../../../shared/request-trace/request-trace.ts'
+import type { RequestTrace as TraceView } from '../../../shared/request-trace/request-trace.ts'
 import { Loading, Problem } from '../../components/panel.tsx'
 import { useView } from '../../feed/index.ts'
 import { visited } from '../../hooks/visited.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 import { Head } from './head.tsx'
-import { Telling } from './narrative.tsx'
+import { Narrative } from './narrative.tsx'
 import { Picture } from './picture.tsx'
 
-export function Story(): ReactNode {
+export function RequestTracePage(): ReactNode {
   const { id = '' } = useParams({ strict: false })
   const near = useInitialTime(id)
   const { value, problem } = useView('story', near === undefined ? { id } : { id, near })
@@ -38,7 +38,7 @@ export function Story(): ReactNode {
       <div className="mt-1 grid grid-cols-1 gap-x-9 gap-y-6 min-[1100px]:grid-cols-[minmax(0,1fr)_284px]">
         <Picture trace={trace} />
         <div className="relative pt-3 min-[1100px]:before:absolute min-[1100px]:before:inset-y-0 min-[1100px]:before:-left-[18px] min-[1100px]:before:border-rule min-[1100px]:before:border-l">
-          <Telling trace={trace} />
+          <Narrative trace={trace} />
         </div>
       </div>
     </div>
@@ -67,7 +67,7 @@ function useLast(id: string, value: TraceView | undefined): TraceView | undefine
 
 /** The time in the URL when the trace was opened. Selecting another time does not reload the trace. */
 function useInitialTime(id: string): number | undefined {
-  const { at } = useMoment()
+  const { at } = useTimeSelection()
   const [first, keep] = useState({ id, at })
   if (first.id !== id) keep({ id, at })
   return first.id === id ? first.at : at
@@ -75,7 +75,7 @@ function useInitialTime(id: string): number | undefined {
 
 /** Selects the trace's time, unless the URL has one. The user did not choose it, so other pages go live again. */
 function useTraceTime(id: string, beganAt: number | undefined): void {
-  const { isLive } = useMoment()
+  const { isLive } = useTimeSelection()
   const navigate = useNavigate()
   const shown = useRef('')
   useEffect(() => {

@@ -1,7 +1,7 @@
 /** The phases of each group. Outlined: working; dashed: holding locks; filled: committed; struck through: aborted. */
 import type { ReactNode } from 'react'
 import type { PhaseBar } from '../../../shared/request-trace/phase-bars.ts'
-import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { hoversGroup } from '../../components/hovered-group.ts'
 import { Figure, Plot } from '../../marks/figure.tsx'
 import { fitting, textWidth } from '../../marks/labels.ts'
@@ -17,7 +17,13 @@ const roleLabels: Readonly<Record<PhaseBar['role'], string>> = {
   'takes part': 'participant',
 }
 
-export function Phases({ trace, scale }: { readonly trace: Story; readonly scale: TimeScale }): ReactNode {
+export function Phases({
+  trace,
+  scale,
+}: {
+  readonly trace: RequestTrace
+  readonly scale: TimeScale
+}): ReactNode {
   const { phases } = trace
   const colourOf = useColours()
   const cursorX = scale.xOf(outcomeOf(trace)?.atMs ?? Number.POSITIVE_INFINITY)

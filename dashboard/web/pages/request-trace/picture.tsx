@@ -1,6 +1,6 @@
 /** The diagram of a request trace: all its parts on one time axis, with the commit point. */
 import { type PointerEvent, type ReactNode, useMemo, useState } from 'react'
-import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { useSize } from '../../hooks/size.ts'
 import { Axis } from '../../marks/axis.tsx'
 import { gutter } from '../../marks/figure.tsx'
@@ -8,7 +8,7 @@ import { type TimeScale, timeScale } from '../../marks/time-scale.ts'
 import { hoverTime, useHoveredTime } from '../../time-selection/hover.ts'
 import { Wedge } from '../../timeline/wedge.tsx'
 import { Crash } from './crash.tsx'
-import { Hint, type Said } from './hint.tsx'
+import { Hint, type HoveredMessage } from './hint.tsx'
 import { Messages } from './messages.tsx'
 import { outcomeOf } from './outcome.ts'
 import { Phases } from './phases.tsx'
@@ -22,11 +22,11 @@ const cursorClearance = 62
 /** Leaves space for the phase that starts with the last event. */
 const endPadding = 1.07
 
-export function Picture({ trace }: { readonly trace: Story }): ReactNode {
+export function Picture({ trace }: { readonly trace: RequestTrace }): ReactNode {
   const [ref, { width }] = useSize()
-  const [hint, setHint] = useState<Said>()
+  const [hint, setHint] = useState<HoveredMessage>()
   const plot = width - gutter
-  const scale = useMemo(() => timeScale(momentsOf(trace), Math.max(1, plot)), [trace, plot])
+  const scale = useMemo(() => timeScale(timestampsOf(trace), Math.max(1, plot)), [trace, plot])
   const outcome = outcomeOf(trace)
   const hasRoom = (x: number) =>
     outcome === undefined || Math.abs(x - scale.xOf(outcome.atMs)) > cursorClearance
@@ -74,7 +74,7 @@ export function Picture({ trace }: { readonly trace: Story }): ReactNode {
 }
 
 /** The start and end of each mark. The time between them may be folded. */
-export function momentsOf({
+export function timestampsOf({
   endMs,
   tookMs,
   messages,
@@ -82,7 +82,7 @@ export function momentsOf({
   choices,
   phases,
   work,
-}: Story): readonly number[] {
+}: RequestTrace): readonly number[] {
   const lastMs = endMs * endPadding
   const all = [
     ...messages.flatMap(({ sentMs, arrivedMs = sentMs }) => [sentMs, arrivedMs]),
@@ -94,7 +94,7 @@ export function momentsOf({
   return [0, tookMs, ...all.filter(atMs => atMs > 0 && atMs < lastMs), lastMs]
 }
 
-function Cursors({ trace, scale }: { readonly trace: Story; readonly scale: TimeScale }): ReactNode {
+function Cursors({ trace, scale }: { readonly trace: RequestTrace; readonly scale: TimeScale }): ReactNode {
   const { beganAt, endMs } = trace
   const outcome = outcomeOf(trace)
   const hovered = useHoveredTime()

@@ -3,15 +3,15 @@
 import type { OrderOutcome } from '@synod/cluster/workloads'
 import { useRouter } from '@tanstack/react-router'
 import { type ReactNode, useState } from 'react'
-import type { CrashMoment } from '../../../shared/request-trace/crash-points.ts'
-import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { CrashPoint } from '../../../shared/request-trace/crash-points.ts'
+import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { Menu } from '../../components/menu.tsx'
 import { useReport } from '../../components/report.tsx'
 import { needsFaults, onlyLooks, useMayAct } from '../../feed/access.ts'
 import { act, useView } from '../../feed/index.ts'
 import { visited } from '../../hooks/visited.ts'
 
-type Outcome = CrashMoment['outcome']
+type Outcome = CrashPoint['outcome']
 
 /** Messages that only checkouts have. */
 const steps: Readonly<
@@ -23,7 +23,7 @@ const steps: Readonly<
 }
 
 /** A new order would take the same steps. */
-function isCheckout({ asked, phases }: Pick<Story, 'asked' | 'phases'>): boolean {
+function isCheckout({ asked, phases }: Pick<RequestTrace, 'asked' | 'phases'>): boolean {
   return asked.startsWith('Checkout') && phases.some(({ role }) => role === 'takes part')
 }
 
@@ -67,7 +67,7 @@ export function useOrderAndKill() {
   return { isRunning, orderAndKill }
 }
 
-export function useRunAgain(trace: Story): RunAgain {
+export function useRunAgain(trace: RequestTrace): RunAgain {
   const { crash, phases } = trace
   const { value } = useView('overview')
   const mayAct = useMayAct()
@@ -81,13 +81,17 @@ export function useRunAgain(trace: Story): RunAgain {
   return { node, why, isRunning, runAgain }
 }
 
-function whyNot(trace: Story, faultsAllowed: boolean | undefined, isRunning: boolean): string | undefined {
+function whyNot(
+  trace: RequestTrace,
+  faultsAllowed: boolean | undefined,
+  isRunning: boolean,
+): string | undefined {
   if (faultsAllowed === false) return needsFaults
   if (!isCheckout(trace)) return 'Only checkouts can be repeated from this page.'
   return isRunning ? 'An order is in progress.' : undefined
 }
 
-export function RunAgainMenu({ trace }: { readonly trace: Story }): ReactNode {
+export function RunAgainMenu({ trace }: { readonly trace: RequestTrace }): ReactNode {
   const { node, why, isRunning, runAgain } = useRunAgain(trace)
   if (trace.crash === undefined || !isCheckout(trace)) return null
   return (

@@ -1,8 +1,8 @@
 /** The page title, which states the request's outcome. */
-import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import { withUnit } from './times.ts'
 
-type Summary = Pick<Story, 'asked' | 'ending' | 'because' | 'tookMs' | 'committedMs'>
+type Summary = Pick<RequestTrace, 'asked' | 'ending' | 'because' | 'tookMs' | 'committedMs'>
 
 /** `Checkout of order 7 committed in 10.4 ms` */
 export function titleOf({ asked, ending, because, tookMs, committedMs }: Summary): string {
@@ -33,7 +33,7 @@ export function remarksOf({
   attempts,
   lockedMs,
   waited,
-}: Pick<Story, 'attempts' | 'lockedMs' | 'waited'>): string {
+}: Pick<RequestTrace, 'attempts' | 'lockedMs' | 'waited'>): string {
   const conflict = lockedMs === 0 ? 'no conflict' : `waited ${withUnit(lockedMs)} for locks`
   return `${ordinals[attempts - 1] ?? `${attempts}th`} attempt, ${waited ?? conflict}`
 }

@@ -1,6 +1,6 @@
 /** The duration of each operation. Solid: self time; thin: waiting for other operations. */
 import type { ReactNode } from 'react'
-import type { Story } from '../../../shared/request-trace/request-trace.ts'
+import type { RequestTrace } from '../../../shared/request-trace/request-trace.ts'
 import type { TimedWork } from '../../../shared/request-trace/time-spent.ts'
 import { counted } from '../../components/numbers.ts'
 import { Figure, Plot } from '../../marks/figure.tsx'
@@ -13,7 +13,13 @@ import { fromColumn, inMs, withUnit } from './times.ts'
 const rowHeight = 17
 const barHeight = 8
 
-export function Work({ trace, scale }: { readonly trace: Story; readonly scale: TimeScale }): ReactNode {
+export function Work({
+  trace,
+  scale,
+}: {
+  readonly trace: RequestTrace
+  readonly scale: TimeScale
+}): ReactNode {
   const { work, moreWork } = trace
   const colourOf = useColours()
   const cursorX = scale.xOf(outcomeOf(trace)?.atMs ?? Number.POSITIVE_INFINITY)

@@ -3,17 +3,17 @@ import type { ReactNode } from 'react'
 import { textWidth } from '../../marks/labels.ts'
 import { useHoveredTime } from '../../time-selection/hover.ts'
 import type { Span } from '../../timeline/spans.ts'
-import type { NamedMoment } from './landmarks.ts'
+import type { Landmark } from './landmarks.ts'
 
 interface LandmarkProps {
-  readonly landmarks: readonly NamedMoment[]
+  readonly landmarks: readonly Landmark[]
   readonly xOf: (atMs: number) => number
   readonly width: number
   readonly height: number
 }
 
 /** A label that does not fit is omitted. */
-export function Names({ landmarks, xOf, width, height }: LandmarkProps): ReactNode {
+export function LandmarkCursors({ landmarks, xOf, width, height }: LandmarkProps): ReactNode {
   const xs = landmarks.map(({ atMs }) => xOf(atMs))
   const sides = sidesOf(
     landmarks.map(({ text, why = '' }, place) => {
@@ -70,7 +70,7 @@ interface HoverProps {
   readonly height: number
 }
 
-export function Hovered({ range, xOf, top, height }: HoverProps): ReactNode {
+export function HoverCursor({ range, xOf, top, height }: HoverProps): ReactNode {
   const hovered = useHoveredTime()
   if (hovered === undefined || hovered < range.fromMs || hovered > range.toMs) return null
   return <div className="absolute border-ink3 border-l" style={{ left: xOf(hovered), top, height }} />

@@ -1,5 +1,5 @@
 /** The lanes and the time scale of the diagram. */
-import { type Closeup, isAsker, nodeOf, outlineOf } from '@synod/cluster/recording'
+import { isAsker, nodeOf, outlineOf, type TimeSlice } from '@synod/cluster/recording'
 import type { PastView } from '../../../server/history/past.view.ts'
 import { inDisplayOrder } from '../../components/display-order.ts'
 import { type PlacedLanes, placeLanes } from '../../marks/lanes.ts'
@@ -14,7 +14,7 @@ const steps = { min: 26, max: 40 }
 /** `groups`: the groups to show, in order. */
 export function placedLanes(
   { nodes, groups: known }: Pick<PastView, 'nodes' | 'groups'>,
-  { messages }: Pick<Closeup, 'messages'>,
+  { messages }: Pick<TimeSlice, 'messages'>,
   groups: readonly string[],
 ): PlacedLanes {
   const gateways = new Set(messages.flatMap(({ from, to }) => [from, to].filter(isAtGateway).map(nodeOf)))
@@ -72,7 +72,7 @@ export function outlineIn({
   fsyncs,
   choices,
   quorums,
-}: Pick<Closeup, 'messages' | 'fsyncs' | 'choices' | 'quorums'>): readonly number[] {
+}: Pick<TimeSlice, 'messages' | 'fsyncs' | 'choices' | 'quorums'>): readonly number[] {
   return outlineOf([
     ...messages.flatMap(({ sentMs, arrivedMs = sentMs }) => [sentMs, arrivedMs]),
     ...fsyncs.flatMap(({ fromMs, toMs }) => [fromMs, toMs]),

@@ -1,11 +1,11 @@
 /** Landmarks: the labelled events of a range, and the takeover that gives the page its title. */
 
-import type { Closeup } from '@synod/cluster/recording'
+import type { TimeSlice } from '@synod/cluster/recording'
 import type { PastView } from '../../../server/history/past.view.ts'
 import { inDisplayOrder } from '../../components/display-order.ts'
 import type { Span } from '../../timeline/spans.ts'
 
-export interface NamedMoment {
+export interface Landmark {
   readonly atMs: number
   readonly text: string
   readonly why?: string
@@ -21,14 +21,14 @@ const elections: Readonly<Record<string, string>> = {
 const failureMarks: ReadonlySet<string> = new Set(['ended', 'gave up', 'cut', 'fault', 'paused'])
 
 /** Oldest first. */
-export function momentsIn(
+export function landmarksIn(
   { events }: Pick<PastView, 'events'>,
-  { messages }: Pick<Closeup, 'messages'>,
+  { messages }: Pick<TimeSlice, 'messages'>,
   { fromMs, toMs }: Span,
-): readonly NamedMoment[] {
+): readonly Landmark[] {
   const noted = Object.values(events).filter(({ atMs }) => atMs >= fromMs && atMs <= toMs)
   const candidates = new Set<string>()
-  const votes = messages.flatMap(({ type, from, sentMs }): NamedMoment[] => {
+  const votes = messages.flatMap(({ type, from, sentMs }): Landmark[] => {
     const started = elections[type]
     if (started === undefined || sentMs < fromMs) return []
     const [node = ''] = from.split('/', 1)
@@ -87,6 +87,6 @@ export function takeOverIn(all: readonly TakeOver[], fromMs: number, toMs: numbe
   return within.findLast(({ isDeath }) => isDeath) ?? within.at(-1)
 }
 
-export function takeOverWords({ node, from, groups }: TakeOver): string {
+export function takeOverText({ node, from, groups }: TakeOver): string {
   return `${node} takes over ${groups.join(' and ')} from ${from}`
 }

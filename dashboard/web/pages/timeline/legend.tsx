@@ -5,8 +5,8 @@ import { timeOfDay } from '../../components/numbers.ts'
 import { Arrow } from '../../marks/arrow.tsx'
 import { Chosen, Fsync } from '../../marks/disk.tsx'
 import type { Span } from '../../timeline/spans.ts'
-import { type TakeOver, takeOverWords } from './landmarks.ts'
-import { longestMs } from './range.ts'
+import { type TakeOver, takeOverText } from './landmarks.ts'
+import { maxRangeMs } from './range.ts'
 
 interface Props {
   /** The groups that are shown. */
@@ -68,7 +68,7 @@ export function Legend({ groups, vrGroups, hasVotes, takeOvers, show }: Props): 
             className="underline underline-offset-2 hover:text-ink"
             onClick={() => show(withMargin(takeOver))}
           >
-            {timeOfDay(takeOver.toMs)} {takeOverWords(takeOver)}
+            {timeOfDay(takeOver.toMs)} {takeOverText(takeOver)}
           </button>
         ))}
       </span>
@@ -77,5 +77,5 @@ export function Legend({ groups, vrGroups, hasVotes, takeOvers, show }: Props): 
 }
 
 function withMargin({ fromMs, toMs }: Span): Span {
-  return { fromMs: Math.max(fromMs - 20, toMs - longestMs + 40), toMs: toMs + 40 }
+  return { fromMs: Math.max(fromMs - 20, toMs - maxRangeMs + 40), toMs: toMs + 40 }
 }

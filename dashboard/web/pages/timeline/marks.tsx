@@ -1,7 +1,7 @@
 /** The canvas of messages, fsyncs and chosen slots, and the tooltip of the hovered message. */
 import { termLabel } from '@synod/cluster/recording'
 import { type ReactNode, useEffect, useMemo, useRef, useState } from 'react'
-import { messageWords } from '../../../shared/request-trace/message-text.ts'
+import { messageText } from '../../../shared/request-trace/message-text.ts'
 import { durationText } from '../../components/numbers.ts'
 import { Arrow } from '../../marks/arrow.tsx'
 import { type Palette, paint } from './paint.ts'
@@ -87,7 +87,7 @@ function Hint({ arrow, within }: { readonly arrow: ArrowMark; readonly within: n
       className="pointer-events-none absolute z-20 rounded-node border border-ink bg-paper px-3 py-2"
       style={{ left, top: (from.y + to.y) / 2 + 12, width: hintWidth }}
     >
-      {messageWords(message)}
+      {messageText(message)}
       <div className="mt-1 flex justify-between gap-3 text-ink2 text-label">
         <span>{arrivedMs === undefined ? 'never arrived' : `took ${durationText(arrivedMs - sentMs)}`}</span>
         <span>{about}</span>

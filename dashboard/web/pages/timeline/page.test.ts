@@ -1,20 +1,14 @@
-import type { CloseupMessage } from '@synod/cluster/recording'
+import type { SliceMessage } from '@synod/cluster/recording'
 import { describe, expect, test } from 'vitest'
 import type { PastView } from '../../../server/history/past.view.ts'
 import { placeLanes } from '../../marks/lanes.ts'
 import { sidesOf } from './cursors.tsx'
 import { outlineIn, scaleFor } from './drawing.ts'
-import { momentsIn, takeOverIn, takeOversIn, takeOverWords } from './landmarks.ts'
-import { askedAround, longestMs, quietRange, rangeOf, zoomedRange } from './range.ts'
-import { arrowAt, notationOf, sceneOf, usualLanes } from './scene.ts'
+import { landmarksIn, takeOverIn, takeOversIn, takeOverText } from './landmarks.ts'
+import { idleRange, maxRangeMs, rangeOf, sliceQueryFor, zoomedRange } from './range.ts'
+import { arrowAt, defaultLanes, laneMarksOf, sceneOf } from './scene.ts'
 
-const message = (
-  type: string,
-  from: string,
-  to: string,
-  sentMs: number,
-  arrivedMs: number,
-): CloseupMessage => {
+const message = (type: string, from: string, to: string, sentMs: number, arrivedMs: number): SliceMessage => {
   return { kind: 'replication', type, from, to, sentMs, arrivedMs }
 }
 
@@ -45,22 +39,22 @@ describe('the range', () => {
       return { stepMs: 1_000, chunkSteps: 5, chunks: { 2: chunk } }
     }
     const now = { fromMs: 14_100, toMs: 14_500 }
-    expect(quietRange(served([0, 7, 0, 0, 3]), now)).toBeUndefined()
-    expect(quietRange(served([0, 7, 0, 0, 0]), now)).toEqual({ fromMs: 10_000, toMs: 12_000 })
+    expect(idleRange(served([0, 7, 0, 0, 3]), now)).toBeUndefined()
+    expect(idleRange(served([0, 7, 0, 0, 0]), now)).toEqual({ fromMs: 10_000, toMs: 12_000 })
     // Proofs read the data of a quiet cluster, which is little to see.
-    expect(quietRange(served([0, 7, 0, 2, 0], [0, 1, 0, 0, 0]), now)?.toMs).toBe(12_000)
-    expect(quietRange(served([0, 0, 0, 0, 0]), now)).toEqual(now)
+    expect(idleRange(served([0, 7, 0, 2, 0], [0, 1, 0, 0, 0]), now)?.toMs).toBe(12_000)
+    expect(idleRange(served([0, 0, 0, 0, 0]), now)).toEqual(now)
   })
 
   test('zooms at the pointer, and never shows more than can be read', () => {
     const range = { fromMs: 1_000, toMs: 1_100 }
     expect(zoomedRange(range, 1_025, 0.5)).toEqual({ fromMs: 1_012.5, toMs: 1_062.5 })
     const widest = zoomedRange(range, 1_050, 1e9)
-    expect(widest.toMs - widest.fromMs).toBe(longestMs)
-    const asked = askedAround(widest)
+    expect(widest.toMs - widest.fromMs).toBe(maxRangeMs)
+    const asked = sliceQueryFor(widest)
     expect(asked?.from).toBeLessThanOrEqual(widest.fromMs)
     expect(asked?.to).toBeGreaterThanOrEqual(widest.toMs)
-    expect(askedAround({ fromMs: 0, toMs: longestMs + 1 })).toBeUndefined()
+    expect(sliceQueryFor({ fromMs: 0, toMs: maxRangeMs + 1 })).toBeUndefined()
   })
 })
 
@@ -69,8 +63,8 @@ test('of many groups, only those that did something have a lane', () => {
   const messages = [message('accept', 'n1/proposer/kv.7', 'n2/acceptor/kv.7', 0, 10)]
   const fsyncs = [{ node: 'n2', group: 'kv.3', fromMs: 2, toMs: 3, count: 1 }]
   const closeup = { ...quiet, messages, fsyncs }
-  expect(usualLanes(closeup, groups)).toEqual(['kv.3', 'kv.7'])
-  expect(usualLanes(closeup, groups.slice(0, 4))).toHaveLength(4)
+  expect(defaultLanes(closeup, groups)).toEqual(['kv.3', 'kv.7'])
+  expect(defaultLanes(closeup, groups.slice(0, 4))).toHaveLength(4)
 })
 
 test('messages go from lane to lane; the nearest one is under the pointer', () => {
@@ -80,7 +74,7 @@ test('messages go from lane to lane; the nearest one is under the pointer', () =
     message('submit', 'n1/session/main', 'n2/learner/kv.0', 50, 60),
   ]
   const closeup = { ...quiet, messages }
-  const { arrows } = sceneOf(notationOf(closeup, placed), atMs => 10 * atMs, { fromMs: 0, toMs: 60 })
+  const { arrows } = sceneOf(laneMarksOf(closeup, placed), atMs => 10 * atMs, { fromMs: 0, toMs: 60 })
   // A session without a lane of its own is not drawn.
   expect(arrows).toHaveLength(1)
   const [accept] = arrows
@@ -112,7 +106,7 @@ describe('take-overs', () => {
 
   test('of several groups at once are one', () => {
     const found = takeOversIn({ leads, groups })
-    expect(found.map(takeOverWords)).toEqual(['n3 takes over orders.0 and directory from n1'])
+    expect(found.map(takeOverText)).toEqual(['n3 takes over orders.0 and directory from n1'])
     expect(found[0]).toMatchObject({ fromMs: 5_000, toMs: 7_100 })
   })
 
@@ -137,7 +131,7 @@ describe('take-overs', () => {
     const votes = [6_900, 6_950].map(sentMs =>
       message('preVote', 'n3/proposer/orders.0', 'n2/acceptor/orders.0', sentMs, 7_000),
     )
-    const moments = momentsIn(past, { messages: votes }, { fromMs: 6_000, toMs: 8_000 })
+    const moments = landmarksIn(past, { messages: votes }, { fromMs: 6_000, toMs: 8_000 })
     expect(moments.map(({ atMs, text }) => [atMs, text])).toEqual([
       [6_900, 'n3 starts an election'],
       [7_000, 'n3 leads orders.0'],

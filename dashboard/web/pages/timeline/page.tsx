@@ -1,30 +1,30 @@
 /** `/score`: a time slice of the timeline, with the nodes' messages and fsyncs. */
-import { type Closeup, type MessageKind, messageKinds } from '@synod/cluster/recording'
+import { type MessageKind, messageKinds, type TimeSlice } from '@synod/cluster/recording'
 import { type ReactNode, useEffect, useMemo, useRef } from 'react'
 import type { PastView } from '../../../server/history/past.view.ts'
-import type { CloseupView } from '../../../server/history/time-slice.view.ts'
+import type { TimeSliceView } from '../../../server/history/time-slice.view.ts'
 import { inDisplayOrder } from '../../components/display-order.ts'
 import { durationText, exactTime, timeOfDay } from '../../components/numbers.ts'
 import { OrderButton } from '../../components/order-button.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
 import { visited } from '../../hooks/visited.ts'
-import { useScore } from '../../timeline/context.tsx'
+import { useTimeline } from '../../timeline/context.tsx'
 import { Filters } from './filters.tsx'
-import { takeOverIn, takeOversIn, takeOverWords } from './landmarks.ts'
+import { takeOverIn, takeOversIn, takeOverText } from './landmarks.ts'
 import { Legend } from './legend.tsx'
 import { Picture } from './picture.tsx'
-import { askedAround, type RangeQuery } from './range.ts'
-import { usualLanes } from './scene.ts'
+import { type RangeQuery, sliceQueryFor } from './range.ts'
+import { defaultLanes } from './scene.ts'
 import { type Range, useRange } from './use-range.ts'
 
 const defaultKinds: readonly MessageKind[] = ['replication', 'elections', 'groups']
 /** A longer range shows only the groups of its takeover by default. */
 const longRangeMs = 300
 
-export function ScorePage(): ReactNode {
-  const { selection } = useScore()
+export function TimelinePage(): ReactNode {
+  const { selection } = useTimeline()
   const past = usePast()
   const range = useRange()
   const [filters, choose] = useFilters<'groups' | 'kinds'>()
@@ -36,7 +36,7 @@ export function ScorePage(): ReactNode {
     if (isDeath) visited('takeover')
   }, [isDeath])
   const all = useMemo(() => inDisplayOrder(past?.groups ?? {}), [past?.groups])
-  const query = askedAround(range)
+  const query = sliceQueryFor(range)
   const isLong = toMs - fromMs > longRangeMs
   const defaultGroups = shown !== undefined && isLong && query !== undefined ? shown.groups : all
   const chosen = filters.groups?.split(',')
@@ -46,9 +46,7 @@ export function ScorePage(): ReactNode {
   return (
     <div className="px-6 pt-3">
       <div className="flex flex-wrap items-baseline gap-x-4">
-        <h1 className="text-title">
-          {shown === undefined ? 'Messages between nodes' : takeOverWords(shown)}
-        </h1>
+        <h1 className="text-title">{shown === undefined ? 'Messages between nodes' : takeOverText(shown)}</h1>
         <span className="whitespace-nowrap text-ink2 text-lead">
           {selection.isLive && !range.isQuiet
             ? 'just now'
@@ -98,7 +96,7 @@ export function ScorePage(): ReactNode {
 
 /** The replica sets of quorum keyspaces get lanes, as groups do. */
 function usePast(): PastView | undefined {
-  const { past } = useScore()
+  const { past } = useTimeline()
   return useMemo(() => {
     if (past?.replicaSets === undefined) return past
     return { ...past, groups: { ...past.groups, ...past.replicaSets } }
@@ -112,7 +110,7 @@ function kindsIn(text: string | undefined): readonly MessageKind[] {
 }
 
 /** A long range shows only leadership and events. */
-function emptySlice({ nodes }: PastView): Closeup {
+function emptySlice({ nodes }: PastView): TimeSlice {
   return {
     messages: [],
     fsyncs: [],
@@ -127,7 +125,7 @@ function emptySlice({ nodes }: PastView): Closeup {
 }
 
 interface Shown {
-  readonly slice: CloseupView
+  readonly slice: TimeSliceView
   readonly range: Range
 }
 
@@ -141,7 +139,7 @@ interface MessagesProps {
 }
 
 function Messages({ query, kinds, groups, isChosen, range }: MessagesProps): ReactNode {
-  const { selection } = useScore()
+  const { selection } = useTimeline()
   const past = usePast()
   const news = useView('closeup', { ...query, kinds: [...kinds], groups: [...groups] })
   const last = useRef<Shown>(undefined)
@@ -150,11 +148,15 @@ function Messages({ query, kinds, groups, isChosen, range }: MessagesProps): Rea
   const kept = news.value === undefined && news.problem === undefined ? last.current : undefined
   const shown = kept?.slice ?? news.value
   const lanes = useMemo(
-    () => (isChosen || shown === undefined ? groups : usualLanes(shown, groups)),
+    () => (isChosen || shown === undefined ? groups : defaultLanes(shown, groups)),
     [isChosen, shown, groups],
   )
   return (
-    <Seen news={kept === undefined ? news : { value: kept.slice }} reading="Loading recordings" lines={12}>
+    <ViewBoundary
+      news={kept === undefined ? news : { value: kept.slice }}
+      reading="Loading recordings"
+      lines={12}
+    >
       {slice =>
         past !== undefined && (
           <Picture
@@ -165,6 +167,6 @@ function Messages({ query, kinds, groups, isChosen, range }: MessagesProps): Rea
           />
         )
       }
-    </Seen>
+    </ViewBoundary>
   )
 }

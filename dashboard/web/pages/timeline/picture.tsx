@@ -1,6 +1,6 @@
 /** The diagram of a time slice: a lane for each node and group, and the messages between them. */
 
-import type { Closeup, CloseupMessage } from '@synod/cluster/recording'
+import type { SliceMessage, TimeSlice } from '@synod/cluster/recording'
 import { type ReactNode, useMemo } from 'react'
 import type { PastView } from '../../../server/history/past.view.ts'
 import { coloursOf } from '../../components/groups.tsx'
@@ -10,19 +10,19 @@ import { Figure, gutter } from '../../marks/figure.tsx'
 import { LaneNames } from '../../marks/lane-names.tsx'
 import { Wedge } from '../../timeline/wedge.tsx'
 import { Axis, axisHeight } from './axis.tsx'
-import { Hovered, Names } from './cursors.tsx'
+import { HoverCursor, LandmarkCursors } from './cursors.tsx'
 import { outlineIn, placedLanes, scaleFor } from './drawing.ts'
-import { momentsIn } from './landmarks.ts'
+import { landmarksIn } from './landmarks.ts'
 import { Lines } from './lines.tsx'
 import { Marks } from './marks.tsx'
 import { Plane } from './plane.tsx'
-import { longestMs } from './range.ts'
-import { notationOf, sceneOf } from './scene.ts'
+import { maxRangeMs } from './range.ts'
+import { laneMarksOf, sceneOf } from './scene.ts'
 import type { Range } from './use-range.ts'
 
 interface Props {
   readonly past: PastView
-  readonly slice: Closeup
+  readonly slice: TimeSlice
   readonly range: Range
   /** The groups to show, in order. */
   readonly groups: readonly string[]
@@ -60,13 +60,13 @@ export function Picture({ past, slice, range, groups }: Props): ReactNode {
                   <Lines past={past} placed={placed} range={range} recorded={recorded} xOf={xOf} />
                 </svg>
                 <Marks scene={scene} colourOf={colourOf} width={width} height={height} />
-                {scene.arrows.length === 0 && <EmptyNotice isLong={range.toMs - range.fromMs > longestMs} />}
+                {scene.arrows.length === 0 && <EmptyNotice isLong={range.toMs - range.fromMs > maxRangeMs} />}
               </Plane>
             </div>
             <div className="pointer-events-none absolute inset-y-0" style={{ left: gutter, width }}>
-              <Names landmarks={landmarks} xOf={xOf} width={width} height={top + height} />
+              <LandmarkCursors landmarks={landmarks} xOf={xOf} width={width} height={top + height} />
               <Axis scale={scale} zeroMs={zeroMs} top={top + height} errorMs={errorMs} />
-              <Hovered range={range} xOf={xOf} top={top} height={height} />
+              <HoverCursor range={range} xOf={xOf} top={top} height={height} />
             </div>
           </Figure>
           {(oneIn > 1 || unsent > 0 || lacking.length > 0) && (
@@ -102,7 +102,7 @@ function useDrawing({ past, slice, range, groups }: Props, width: number) {
     [nodes, known, slice, groups],
   )
   const landmarks = useMemo(
-    () => momentsIn({ events }, slice, { fromMs, toMs }),
+    () => landmarksIn({ events }, slice, { fromMs, toMs }),
     [events, slice, fromMs, toMs],
   )
   const zeroMs = landmarks[0]?.atMs ?? fromMs
@@ -116,7 +116,7 @@ function useDrawing({ past, slice, range, groups }: Props, width: number) {
       width,
     )
   }, [outline, landmarks, fromMs, toMs, zeroMs, width])
-  const notation = useMemo(() => notationOf(slice, placed), [slice, placed])
+  const notation = useMemo(() => laneMarksOf(slice, placed), [slice, placed])
   const scene = useMemo(() => sceneOf(notation, xOf, { fromMs, toMs }), [notation, xOf, fromMs, toMs])
   const colourOf = useMemo(() => coloursOf(known), [known])
   return { zeroMs, placed, landmarks, scale, xOf, scene, colourOf }
@@ -127,7 +127,7 @@ function EmptyNotice({ isLong }: { readonly isLong: boolean }): ReactNode {
     <p className="pointer-events-none absolute inset-x-0 top-1/2 text-center text-ink3">
       <span className="bg-paper px-2">
         {isLong
-          ? `Messages are shown for ranges of up to ${durationText(longestMs)}. Scroll to zoom in, or drag to select a shorter range.`
+          ? `Messages are shown for ranges of up to ${durationText(maxRangeMs)}. Scroll to zoom in, or drag to select a shorter range.`
           : 'No matching messages. Heartbeats are hidden by default.'}
       </span>
     </p>
@@ -137,16 +137,16 @@ function EmptyNotice({ isLong }: { readonly isLong: boolean }): ReactNode {
 const columns = [
   {
     head: 'sent',
-    cell: ({ sentMs }: CloseupMessage) => exactTime(sentMs),
-    by: ({ sentMs }: CloseupMessage) => sentMs,
+    cell: ({ sentMs }: SliceMessage) => exactTime(sentMs),
+    by: ({ sentMs }: SliceMessage) => sentMs,
     className: 'w-28',
   },
-  { head: 'message', cell: ({ type }: CloseupMessage) => type },
-  { head: 'from', cell: ({ from }: CloseupMessage) => from },
-  { head: 'to', cell: ({ to }: CloseupMessage) => to },
+  { head: 'message', cell: ({ type }: SliceMessage) => type },
+  { head: 'from', cell: ({ from }: SliceMessage) => from },
+  { head: 'to', cell: ({ to }: SliceMessage) => to },
   {
     head: 'latency',
-    cell: ({ sentMs, arrivedMs, lost }: CloseupMessage) =>
+    cell: ({ sentMs, arrivedMs, lost }: SliceMessage) =>
       arrivedMs === undefined ? (lost ?? 'unknown') : durationText(arrivedMs - sentMs),
     align: 'right',
   },

@@ -1,5 +1,5 @@
 /** Positions the marks of a time slice. */
-import type { Choosing, Closeup, CloseupMessage, Fsync } from '@synod/cluster/recording'
+import type { ChosenSlot, Fsync, SliceMessage, TimeSlice } from '@synod/cluster/recording'
 import { laneOf } from '../../../shared/request-trace/marks.ts'
 import type { Point } from '../../marks/arrow.tsx'
 import type { PlacedLanes } from '../../marks/lanes.ts'
@@ -8,7 +8,7 @@ import type { Span } from '../../timeline/spans.ts'
 export interface ArrowMark {
   readonly from: Point
   readonly to: Point
-  readonly message: CloseupMessage
+  readonly message: SliceMessage
   /** Absent between groups. */
   readonly group?: string
 }
@@ -31,20 +31,23 @@ export interface Scene {
 }
 
 /** Marks on their lanes, without a time scale, so that zooming and panning can reuse them. */
-export interface Notation {
+export interface LaneMarks {
   readonly messages: readonly {
-    readonly message: CloseupMessage
+    readonly message: SliceMessage
     readonly fromY: number
     readonly toY: number
     readonly group?: string
   }[]
   readonly fsyncs: readonly (Fsync & { readonly y: number })[]
   /** Includes completed quorums. */
-  readonly choices: readonly Pick<Diamond & Choosing, 'atMs' | 'y' | 'group'>[]
+  readonly choices: readonly Pick<Diamond & ChosenSlot, 'atMs' | 'y' | 'group'>[]
 }
 
 /** Omits marks that have no lane. */
-export function notationOf({ messages, fsyncs, choices, quorums }: Closeup, { ys }: PlacedLanes): Notation {
+export function laneMarksOf(
+  { messages, fsyncs, choices, quorums }: TimeSlice,
+  { ys }: PlacedLanes,
+): LaneMarks {
   const lineOf = (address: string) => ys[laneOf(address)] ?? ys[`${address.split('/', 1)[0]} gateway`]
   const placed = <Mark extends { readonly node: string }>(mark: Mark, lane: string) => {
     const y = ys[`${mark.node} ${lane}`]
@@ -68,7 +71,7 @@ export function notationOf({ messages, fsyncs, choices, quorums }: Closeup, { ys
 
 /** The visible marks. */
 export function sceneOf(
-  { messages, fsyncs, choices }: Notation,
+  { messages, fsyncs, choices }: LaneMarks,
   xOf: (atMs: number) => number,
   { fromMs, toMs }: Span,
 ): Scene {
@@ -98,7 +101,7 @@ export function sceneOf(
 }
 
 /** Undefined between groups. In a quorum keyspace, the gateway replicates, because there is no leader. */
-function groupOf({ from, to, kind }: CloseupMessage): string | undefined {
+function groupOf({ from, to, kind }: SliceMessage): string | undefined {
   const ends = [groupIn(from), groupIn(to)].filter(group => group !== 'main')
   return kind === 'replication' || (ends.length === 2 && ends[0] === ends[1]) ? ends[0] : undefined
 }
@@ -107,8 +110,8 @@ function groupOf({ from, to, kind }: CloseupMessage): string | undefined {
 const maxLanesPerNode = 6
 
 /** The groups to show without a filter: if there are too many, only the active ones. */
-export function usualLanes(
-  { messages, fsyncs, choices }: Closeup,
+export function defaultLanes(
+  { messages, fsyncs, choices }: TimeSlice,
   groups: readonly string[],
 ): readonly string[] {
   if (groups.length <= maxLanesPerNode) return groups

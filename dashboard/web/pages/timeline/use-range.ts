@@ -1,8 +1,8 @@
 import { useEffect, useState } from 'react'
-import { useScore } from '../../timeline/context.tsx'
+import { useTimeline } from '../../timeline/context.tsx'
 import type { Span } from '../../timeline/spans.ts'
 import { closeTo, deathsIn } from '../live/takeover/deaths.ts'
-import { quietRange, type RangeQuery, rangeOf, zoomedRange } from './range.ts'
+import { idleRange, type RangeQuery, rangeOf, zoomedRange } from './range.ts'
 
 export interface Range extends Span {
   /** The page is live, and the cluster is idle. */
@@ -18,7 +18,7 @@ const spanOf = ({ from, to }: RangeQuery): Span => ({ fromMs: from, toMs: to })
 const exact = (ms: number) => Math.round(ms * 1_000) / 1_000
 
 export function useRange(): Range {
-  const { selection, edgeMs, past } = useScore()
+  const { selection, edgeMs, past } = useTimeline()
   const { at, from, to, show } = selection
   const [pending, setPending] = useState<Span>()
   const key = `${at} ${from} ${to}`
@@ -33,7 +33,7 @@ export function useRange(): Range {
     return () => clearTimeout(timer)
   }, [pending, show])
   const selected = rangeOf(selection, edgeMs())
-  const quiet = selection.isLive && past !== undefined ? quietRange(past, selected) : undefined
+  const quiet = selection.isLive && past !== undefined ? idleRange(past, selected) : undefined
   const death = past && deathsIn(past).at(-1)
   // An idle cluster shows its last activity or crash.
   const last =

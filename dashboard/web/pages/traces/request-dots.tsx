@@ -2,9 +2,9 @@
 import type { ReactNode } from 'react'
 import type { RequestRow } from '../../../server/requests/requests.view.ts'
 import { useView } from '../../feed/index.ts'
-import { useMoment } from '../../time-selection/selection.ts'
-import { useScore } from '../../timeline/context.tsx'
-import { ScoreRow } from '../../timeline/row.tsx'
+import { useTimeSelection } from '../../time-selection/selection.ts'
+import { useTimeline } from '../../timeline/context.tsx'
+import { TimelineRow } from '../../timeline/row.tsx'
 
 const height = 92
 const lines = [
@@ -28,12 +28,12 @@ interface Props {
 }
 
 export function RequestDots({ rows, chosen }: Props): ReactNode {
-  const { query } = useMoment()
-  const { axis } = useScore()
+  const { query } = useTimeSelection()
+  const { axis } = useTimeline()
   const { value, problem } = useView('dots', { ...query, lastMs: axis.windowMs })
   const marked = rows.find(({ trace }) => trace === chosen)
   return (
-    <ScoreRow height={height} aside={<Scale oneIn={value?.oneIn ?? 1} problem={problem} />}>
+    <TimelineRow height={height} aside={<Scale oneIn={value?.oneIn ?? 1} problem={problem} />}>
       {x => {
         const path = (isSlow: boolean) =>
           value?.atMs
@@ -58,7 +58,7 @@ export function RequestDots({ rows, chosen }: Props): ReactNode {
           </g>
         )
       }}
-    </ScoreRow>
+    </TimelineRow>
   )
 }
 

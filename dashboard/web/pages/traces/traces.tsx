@@ -3,10 +3,10 @@ import { useParams } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { counted, durationText, timeOfDay } from '../../components/numbers.ts'
 import { Choice, Sentence } from '../../components/sentence.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
-import { longestWindowMs, useMoment } from '../../time-selection/selection.ts'
+import { maxWindowMs, useTimeSelection } from '../../time-selection/selection.ts'
 import { RequestDots } from './request-dots.tsx'
 import { RequestList } from './request-list.tsx'
 import { Waterfall } from './waterfall.tsx'
@@ -28,14 +28,14 @@ function numberOf(text: string | undefined, known: readonly number[], fallback: 
 
 export function Traces(): ReactNode {
   const { trace } = useParams({ strict: false })
-  const { isLive, query, from, to } = useMoment()
+  const { isLive, query, from, to } = useTimeSelection()
   const [{ only, last, over, near }, choose] = useFilters<'only' | 'last' | 'over' | 'near'>()
   const isFailed = only === 'failed'
   const lastMs = numberOf(last, times, usual.last)
   const slowerThanMs = isFailed ? 0 : numberOf(over, durations, usual.over)
   const isRange = from !== undefined && to !== undefined
   const time = isRange
-    ? { at: to, lastMs: Math.min(Math.max(to - from, 1_000), longestWindowMs) }
+    ? { at: to, lastMs: Math.min(Math.max(to - from, 1_000), maxWindowMs) }
     : { ...query, lastMs }
   const news = useView('requests', { ...time, slowerThanMs, ...(isFailed && { only: 'failed' }) })
   const rows = Object.values(news.value?.requests ?? {}).sort((one, other) => other.tookMs - one.tookMs)
@@ -87,9 +87,9 @@ export function Traces(): ReactNode {
       </div>
       <div className="grid grid-cols-1 gap-x-11 gap-y-6 min-[1100px]:grid-cols-[464px_minmax(0,1fr)]">
         <div className="relative min-w-0 overflow-x-auto">
-          <Seen news={news} reading="Loading requests" lines={14}>
+          <ViewBoundary news={news} reading="Loading requests" lines={14}>
             {view => <RequestList view={view} chosen={shown} opened={trace} />}
-          </Seen>
+          </ViewBoundary>
         </div>
         <div className="min-w-0 border-rule min-[1100px]:-ml-5 min-[1100px]:border-l min-[1100px]:pl-5">
           {shown !== undefined && (

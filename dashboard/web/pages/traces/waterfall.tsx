@@ -4,7 +4,7 @@ import { type CSSProperties, type ReactNode, useMemo } from 'react'
 import type { TraceLine, TraceView } from '../../../server/requests/trace.view.ts'
 import { lookOf } from '../../components/groups.tsx'
 import { durationText } from '../../components/numbers.ts'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useSize } from '../../hooks/size.ts'
 import { Axis } from '../../marks/axis.tsx'
@@ -21,7 +21,7 @@ export function Waterfall({ id, near }: Props): ReactNode {
   const news = useView('trace', { id, ...(near !== undefined && { near }) })
   return (
     <section aria-label="Trace">
-      <Seen news={news} reading="Loading the trace" lines={8}>
+      <ViewBoundary news={news} reading="Loading the trace" lines={8}>
         {trace => (
           <>
             <Head trace={trace} />
@@ -31,7 +31,7 @@ export function Waterfall({ id, near }: Props): ReactNode {
             <Meanwhile fromMs={trace.startMs} toMs={trace.endMs} />
           </>
         )}
-      </Seen>
+      </ViewBoundary>
     </section>
   )
 }

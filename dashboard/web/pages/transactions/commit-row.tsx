@@ -1,9 +1,9 @@
 /** Above the score: the checkouts of each second, those in doubt, and the seconds in which something was not possible. */
 import type { ReactNode } from 'react'
 import { digits } from '../../components/numbers.ts'
-import { useScore } from '../../timeline/context.tsx'
+import { useTimeline } from '../../timeline/context.tsx'
 import { type FigurePoint, pointsOf, type RowName, valueAt } from '../../timeline/figures.ts'
-import { ScoreRow } from '../../timeline/row.tsx'
+import { TimelineRow } from '../../timeline/row.tsx'
 
 const height = 84
 const bottom = 70
@@ -11,7 +11,7 @@ const tallest = 58
 
 /** `isShop`: its checkouts are counted, and otherwise all requests. */
 export function CommitRow({ isShop }: { readonly isShop: boolean }): ReactNode {
-  const { past, edgeMs } = useScore()
+  const { past, edgeMs } = useTimeline()
   if (past === undefined) return null
   const { stepMs } = past
   const kind = isShop ? 'checkouts' : 'requests'
@@ -21,7 +21,7 @@ export function CommitRow({ isShop }: { readonly isShop: boolean }): ReactNode {
   const most = Math.max(5, ...[...done, ...inDoubt].map(({ value }) => value))
   const now = (points: readonly FigurePoint[]) => valueAt(points, stepMs, edgeMs()) ?? 0
   return (
-    <ScoreRow
+    <TimelineRow
       height={height}
       aside={<Now {...{ [kind]: now(done), inDoubt: now(inDoubt), refused: now(refused) }} />}
     >
@@ -49,7 +49,7 @@ export function CommitRow({ isShop }: { readonly isShop: boolean }): ReactNode {
           </>
         )
       }}
-    </ScoreRow>
+    </TimelineRow>
   )
 }
 

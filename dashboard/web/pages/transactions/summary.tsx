@@ -4,7 +4,7 @@ import { type ReactNode, useState } from 'react'
 import type { TransactionsView } from '../../../server/transactions/transactions.view.ts'
 import { Head, Loading } from '../../components/panel.tsx'
 import { useView } from '../../feed/index.ts'
-import { Telling } from '../request-trace/narrative.tsx'
+import { Narrative } from '../request-trace/narrative.tsx'
 
 interface Props {
   readonly rows: TransactionsView['rows']
@@ -12,7 +12,7 @@ interface Props {
   readonly chosen: string | undefined
 }
 
-export function Told({ rows, chosen }: Props): ReactNode {
+export function TransactionSummary({ rows, chosen }: Props): ReactNode {
   const newest = Object.values(rows)
     .filter(({ trace }) => trace !== undefined)
     .toSorted((one, other) => other.beganMs - one.beganMs)[0]
@@ -43,7 +43,7 @@ export function Told({ rows, chosen }: Props): ReactNode {
 
 function TraceNarrative(query: { readonly id: string; readonly near: number }): ReactNode {
   const { value, problem } = useView('story', query)
-  if (value !== undefined) return <Telling trace={value} />
+  if (value !== undefined) return <Narrative trace={value} />
   if (problem === undefined) return <Loading reading="Loading recordings" />
   return <p className="text-ink3">Details are unavailable: {problem}</p>
 }

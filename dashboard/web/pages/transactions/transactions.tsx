@@ -6,12 +6,12 @@ import { timeOfDay } from '../../components/numbers.ts'
 import { OrderButton } from '../../components/order-button.tsx'
 import { Empty } from '../../components/panel.tsx'
 import { Choice, Sentence } from '../../components/sentence.tsx'
-import { Seen } from '../../components/view-boundary.tsx'
+import { ViewBoundary } from '../../components/view-boundary.tsx'
 import { useView } from '../../feed/index.ts'
 import { useFilters } from '../../hooks/filters.ts'
-import { useMoment } from '../../time-selection/selection.ts'
+import { useTimeSelection } from '../../time-selection/selection.ts'
 import { CommitRow } from './commit-row.tsx'
-import { Told } from './summary.tsx'
+import { TransactionSummary } from './summary.tsx'
 import { TransactionTable } from './transaction-table.tsx'
 import { Waits } from './waits.tsx'
 
@@ -23,7 +23,7 @@ const kinds = [
 ] as const
 
 export function Transactions(): ReactNode {
-  const { isLive, query } = useMoment()
+  const { isLive, query } = useTimeSelection()
   const [{ group, only }, choose] = useFilters<'group' | 'only'>()
   const { value: overview } = useView('overview')
   const [row, chooseRow] = useState<string>()
@@ -77,7 +77,7 @@ export function Transactions(): ReactNode {
         </div>
       </div>
       <div className="min-w-0">
-        <Seen news={news} reading="Loading transactions" lines={12}>
+        <ViewBoundary news={news} reading="Loading transactions" lines={12}>
           {value =>
             before !== undefined && Object.keys(value.rows).length === 0 ? (
               <Empty
@@ -98,7 +98,7 @@ export function Transactions(): ReactNode {
               </div>
             )
           }
-        </Seen>
+        </ViewBoundary>
         {news.value !== undefined && news.value.silent.length > 0 && (
           <p className="pt-2 text-warntext">
             The list is incomplete: no response from {news.value.silent.join(' and ')}.
@@ -115,7 +115,7 @@ export function Transactions(): ReactNode {
           (before === undefined ? (
             <Waits view={news.value} isLive={isLive} chosen={row} />
           ) : (
-            <Told key={before} rows={news.value.rows} chosen={row} />
+            <TransactionSummary key={before} rows={news.value.rows} chosen={row} />
           ))}
       </aside>
       <CommitRow isShop={isShop} />

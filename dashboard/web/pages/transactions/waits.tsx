@@ -6,7 +6,7 @@ import { LiveOnly } from '../../components/live-only.tsx'
 import { counted, digits, durationText } from '../../components/numbers.ts'
 import { Empty, Head } from '../../components/panel.tsx'
 import { useView } from '../../feed/index.ts'
-import { Told } from './summary.tsx'
+import { TransactionSummary } from './summary.tsx'
 
 interface Props {
   readonly view: TransactionsView
@@ -22,7 +22,7 @@ export function Waits({ view, isLive, chosen }: Props): ReactNode {
     return (
       <div className="flex flex-col gap-7">
         <Doubt count={0} />
-        <Told rows={view.rows} chosen={chosen} />
+        <TransactionSummary rows={view.rows} chosen={chosen} />
       </div>
     )
   }

@@ -1,7 +1,7 @@
 /** Caches the last string of one record field, with its number in the current block. Most records repeat it. */
 import type { BlockWriter } from './block-writer.ts'
 
-export class LastText {
+export class StringCache {
   readonly #block: BlockWriter
   #sequence = -1
   #text = ''

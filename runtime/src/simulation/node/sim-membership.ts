@@ -4,7 +4,7 @@
  * only of earlier lives, and is compared with the disk as it was when this life began.
  */
 import type { NodeId } from '../../address.ts'
-import { provesLossLater, type Standing, settle } from '../../membership/data-loss-detection.ts'
+import { type DataLossResult, detectDataLoss, provesLossLater } from '../../membership/data-loss-detection.ts'
 import type { Life } from '../../membership/witnesses.ts'
 import type { MemoryStorage } from '../../storage/memory.ts'
 import type { Sighting } from '../../storage/storage.ts'
@@ -13,7 +13,7 @@ import { PeersSeen } from '../peers-seen.ts'
 import type { Random } from '../random.ts'
 import type { World } from '../world.ts'
 
-type Settled = Extract<Standing, { settled: true }>
+type Settled = Extract<DataLossResult, { settled: true }>
 
 /** The node that this membership belongs to. */
 export interface Candidate {
@@ -79,7 +79,7 @@ export class SimMembership {
   }
 
   news(): ReadonlyMap<NodeId, Sighting> | undefined {
-    return this.#seen.sightings.takeNews()
+    return this.#seen.sightings.takeUnsaved()
   }
 
   onHello(from: NodeId, { boot, askedMs }: HelloFrame): void {
@@ -140,7 +140,7 @@ export class SimMembership {
   #settle(): void {
     const { id, storage, status } = this.#node
     const { witnesses, sightings } = this.#seen
-    const standing = settle({
+    const standing = detectDataLoss({
       cluster: 'simulated',
       node: id,
       own: storage.identity(),

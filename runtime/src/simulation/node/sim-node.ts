@@ -6,15 +6,15 @@
  */
 import type { Now, Placement } from '../../actor.ts'
 import type { ActorId, NodeId } from '../../address.ts'
-import { newestLevel } from '../../cluster-version.ts'
+import { newestClusterVersion } from '../../cluster-version.ts'
 import { errorMessage } from '../../errors.ts'
 import { Kernel } from '../../kernel/kernel.ts'
 import type { Envelope, KernelPorts } from '../../kernel/ports.ts'
-import type { Standing } from '../../membership/data-loss-detection.ts'
+import type { DataLossResult } from '../../membership/data-loss-detection.ts'
 import { DamagedRow } from '../../storage/corruption.ts'
 import { MemoryStorage } from '../../storage/memory.ts'
 import type { Identity, Sighting } from '../../storage/storage.ts'
-import { endNamed, type PlannedEnd, SimulatedCrash } from '../crash-points.ts'
+import { crashCause, type PlannedCrash, SimulatedCrash } from '../crash-points.ts'
 import type { SimulatedFrame, TurnFrame } from '../network.ts'
 import { PausedInbox } from '../paused-inbox.ts'
 import { type PendingAsk, PendingAsks } from '../pending-asks.ts'
@@ -42,14 +42,14 @@ export class SimNode {
   slowTurnMs = 0
   wallSkewMs = 0
   /** What its actors write and say (../../cluster-version.ts). */
-  level = newestLevel
+  level = newestClusterVersion
   /** The time that the wall clock shows while it stands still. */
   stoppedWallMs: number | undefined
   /** No commit succeeds. */
   diskFull = false
   /** The damaged row that the store reported. The node cannot start until its disk is replaced. */
   damage: DamagedRow | undefined
-  plannedEnd: PlannedEnd | undefined
+  plannedEnd: PlannedCrash | undefined
   /** Actors that run here after every boot. */
   readonly placed: Placement[] = []
   readonly #world: World
@@ -238,7 +238,10 @@ export class SimNode {
     else this.kernel.receive(from, frame.envelopes)
   }
 
-  settled(standing: Extract<Standing, { settled: true }>, learnt?: ReadonlyMap<NodeId, Sighting>): void {
+  settled(
+    standing: Extract<DataLossResult, { settled: true }>,
+    learnt?: ReadonlyMap<NodeId, Sighting>,
+  ): void {
     this.#commits.finish()
     if (this.status === 'down') return
     if (standing.how !== 'kept') this.storage.setIdentity(standing.identity, learnt)
@@ -378,7 +381,7 @@ export class SimNode {
   }
 
   #died(error: unknown): void {
-    const end = endNamed(error, this.diskFull)
+    const end = crashCause(error, this.diskFull)
     if (end === undefined) this.#world.fail(`the kernel of ${this.id} threw`, error)
     else this.#world.happened.add(end)
     if (error instanceof DamagedRow) this.damage = error

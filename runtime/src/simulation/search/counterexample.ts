@@ -6,7 +6,10 @@ import type { Move } from './moves.ts'
 type Formatter = (message: unknown) => string
 
 /** `format` prints a message in the notation of its protocol. */
-export function story<Ghost>(path: readonly Move<Ghost>[], format: Formatter = messageText): string[] {
+export function formatCounterexample<Ghost>(
+  path: readonly Move<Ghost>[],
+  format: Formatter = messageText,
+): string[] {
   return path.flatMap((move, at) => [
     `${String(at + 1).padStart(3)}  ${stepText(move.step, format)}`,
     ...effectLines(move, format),

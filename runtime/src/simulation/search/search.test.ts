@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { assert } from '../../actor.ts'
 import { address } from '../../address.ts'
-import { story } from './counterexample.ts'
+import { formatCounterexample } from './counterexample.ts'
 import { heardBy, hearing, modelOf, n1, n2, placed, said, seen } from './search.fixture.ts'
 import { search } from './search.ts'
 
@@ -119,7 +119,7 @@ test('[SE5] a broken rule is shown with a shortest path', () => {
   const inputs = ['c', 'a', 'b'].map(type => said(type, 'ear'))
   const { broken } = search(modelOf({ nodes: [listener], inputs, rules }), all)
   expect(broken).toMatchObject({ rule: 'never b after a', error: { message: 'b after a' } })
-  expect(story(broken?.way ?? [])).toEqual([
+  expect(formatCounterexample(broken?.way ?? [])).toEqual([
     '  1  n2 gets a from outside/client/x',
     '  2  n2 gets b from outside/client/x',
   ])
@@ -244,7 +244,7 @@ test('[SE10] a node that dies for good: who waits for its answer waits for ever'
   expect(settling(false).broken).toBeUndefined()
   const { broken } = settling(true)
   expect(broken?.error.message).toBe('no answer')
-  expect(story(broken?.way ?? [])).toContain('  2  n2 dies, and never returns')
+  expect(formatCounterexample(broken?.way ?? [])).toContain('  2  n2 dies, and never returns')
 })
 
 test('[SE3] `*` bounds each timer that is not listed', () => {

@@ -20,7 +20,7 @@ import type { ActorId } from '../../address.ts'
 import { hasFreeDescriptors, withSpareDescriptors } from '../../storage/descriptors.ts'
 import { restrictToOwner } from '../../storage/private-files.ts'
 import { syncFolder, syncFolders } from '../../storage/sync-folders.ts'
-import { holeOf, renewLog } from '../../storage/wal/rewrite.ts'
+import { holeOf, rewriteWal } from '../../storage/wal/rewrite.ts'
 import { InvalidData } from '../block.ts'
 import { BlockReader } from '../block-reader.ts'
 import { checkFreeList } from './pages.ts'
@@ -133,7 +133,7 @@ export function recoverFile(path: string): BlockReader {
   // [DF62] An interrupted copy.
   rmSync(`${path}-new`, { force: true })
   for (const suffix of suffixes) restrictToOwner(path + suffix)
-  const hasCommitsInWal = renewLog(path)
+  const hasCommitsInWal = rewriteWal(path)
   if (existsSync(holeOf(path))) throw new InvalidData('its write-ahead log is damaged')
   if (!isWal || existsSync(`${path}-journal`)) switchToWal(path)
   checkFreeList(path)

@@ -6,7 +6,7 @@ import { entryChecksum } from '../checksum.ts'
 import { DamagedRow } from '../corruption.ts'
 import { StorageError, type Write } from '../storage.ts'
 import { mergeWrites } from '../turn-writes.ts'
-import { damagedTurn } from './corrupt-entry.ts'
+import { corruptEntry } from './corrupt-entry.ts'
 import { decodeEntry, encodeEntry, type TurnEntry } from './entry.ts'
 
 const turn = 7
@@ -26,7 +26,7 @@ function entryOf(rows: number): Uint8Array {
 }
 
 function refusalOf(good: Uint8Array, bad: Uint8Array): StorageError {
-  return damagedTurn('node.db', turn, bad, entryChecksum(turn, good) ^ entryChecksum(turn, bad))
+  return corruptEntry('node.db', turn, bad, entryChecksum(turn, good) ^ entryChecksum(turn, bad))
 }
 
 /** The rows that read differently. Undefined if the entry cannot be read, or has other rows. */

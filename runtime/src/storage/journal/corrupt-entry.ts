@@ -16,14 +16,14 @@ import { decodeEntry, partAt } from './entry.ts'
 /** Keeps the message on one line. */
 const maxNamedActors = 5
 
-export function missingTurn(file: string, turn: number): StorageError {
+export function missingEntry(file: string, turn: number): StorageError {
   return new StorageError(
     `${file}: turn ${turn} is missing from the journal; ${corruptionRemedy(dirname(file))}`,
   )
 }
 
 /** `difference`: between the stored and the computed checksum. */
-export function damagedTurn(file: string, turn: number, entry: unknown, difference: number): StorageError {
+export function corruptEntry(file: string, turn: number, entry: unknown, difference: number): StorageError {
   if (!(entry instanceof Uint8Array)) return corrupt(file, turn, 'it is not a binary value')
   if (isOneBit(difference)) return corrupt(file, turn, 'a bit of its checksum is flipped')
   const flip = flippedBit(entry.byteLength, difference)

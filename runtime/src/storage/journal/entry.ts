@@ -5,7 +5,7 @@
 import type { KeyRange } from '../../actor.ts'
 import type { ActorId, NodeId } from '../../address.ts'
 import { decode, encode } from '../../codec.ts'
-import { fieldsOf, type SightingFields, sightingOf } from '../peer-progress-format.ts'
+import { decodeProgress, encodeProgress, type PeerProgressFields } from '../peer-progress-format.ts'
 import { originalKey, storedKey } from '../sqlite/stored-key.ts'
 import { type Sighting, StorageError } from '../storage.ts'
 import type { ActorWrites } from '../turn-writes.ts'
@@ -15,7 +15,7 @@ import type { ActorWrites } from '../turn-writes.ts'
  * Keys are encoded as in the table of rows, because MessagePack cannot hold a lone surrogate either.
  */
 type ActorPart = readonly [actor: string, ranges: string[], erased: string[], puts: unknown[]]
-type SightingPart = readonly [node: string, ...sighting: SightingFields]
+type SightingPart = readonly [node: string, ...sighting: PeerProgressFields]
 type Entry = readonly [actors: readonly ActorPart[], sightings: readonly SightingPart[]]
 
 export interface ActorEntry {
@@ -38,7 +38,9 @@ export function encodeEntry(
   for (const [actor, writes] of merged) {
     actors.push(partOf(actor, writes))
   }
-  const seen = [...(sightings ?? [])].map(([node, sighting]): SightingPart => [node, ...fieldsOf(sighting)])
+  const seen = [...(sightings ?? [])].map(
+    ([node, sighting]): SightingPart => [node, ...encodeProgress(sighting)],
+  )
   const entry: Entry = [actors, seen]
   return encode(entry)
 }
@@ -90,7 +92,7 @@ export function decodeEntry(bytes: Uint8Array): TurnEntry {
   const [actors, seen] = decode(bytes) as Entry
   return {
     actors: actors.map(actorEntry),
-    sightings: new Map(seen.map(([node, ...fields]) => [node as NodeId, sightingOf(fields)])),
+    sightings: new Map(seen.map(([node, ...fields]) => [node as NodeId, decodeProgress(fields)])),
   }
 }
 

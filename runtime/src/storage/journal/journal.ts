@@ -13,9 +13,9 @@ import { entryChecksum } from '../checksum.ts'
 import type { Sighting } from '../storage.ts'
 import type { StoreLimits } from '../store-limits.ts'
 import type { ActorWrites } from '../turn-writes.ts'
-import { damagedTurn, missingTurn } from './corrupt-entry.ts'
+import { corruptEntry, missingEntry } from './corrupt-entry.ts'
 import { type ActorEntry, decodeEntry, type TurnEntry } from './entry.ts'
-import { type Move, Moving, type RowWriter, writeStraight } from './merge.ts'
+import { JournalMerge, type MergedRow, type RowWriter, writeDirectly } from './merge.ts'
 import { type PendingActor, PendingRows, type Touched } from './pending-rows.ts'
 
 /** How much an open moves at a time: it has more time and memory than a commit. */
@@ -25,7 +25,7 @@ const moveAllBytes = 4 << 20
 const erasuresPerMove = 8
 
 /** The latest write to a key. Without `put`, the key is erased. */
-type Found = Pick<Move, 'key' | 'put' | 'value'>
+type Found = Pick<MergedRow, 'key' | 'put' | 'value'>
 
 interface Kept {
   readonly turn: number
@@ -49,7 +49,7 @@ export class Journal {
   readonly #turns: Kept[] = []
   #bytes = 0
   /** The oldest turns, while they are being moved. */
-  #moving: Moving | undefined
+  #moving: JournalMerge | undefined
   #begun: number
 
   /**
@@ -74,7 +74,7 @@ export class Journal {
     this.#begun = turn
     for (const [found, entry, crc] of this.#statements.all.iterate()) {
       const expected = (this.#turns.at(-1)?.turn ?? turn) + 1
-      if (found !== expected) throw missingTurn(this.#file, expected)
+      if (found !== expected) throw missingEntry(this.#file, expected)
       const { actors, sightings } = this.#verified(found, entry, crc)
       for (const actor of actors) this.#pending.note(found, touchedBy(actor))
       this.#keep(found, entry.byteLength, sightings)
@@ -158,7 +158,7 @@ export class Journal {
   /** Call inside a transaction. Moves everything, then writes the rows of a turn that bypasses the journal. */
   pass(turn: number, merged: ReadonlyMap<ActorId, ActorWrites>, rows: RowWriter): void {
     this.moveAll(rows)
-    writeStraight(merged, rows)
+    writeDirectly(merged, rows)
     this.#begun = turn
   }
 
@@ -195,7 +195,7 @@ export class Journal {
   #moveTurns(rows: RowWriter, bytes: number, most: number): number | undefined {
     this.#moving ??= this.#begin(bytes, rows)
     this.#begun = this.#moving.last
-    this.#moving.some(rows, most)
+    this.#moving.step(rows, most)
     if (!this.#moving.isDone) return undefined
     const { last } = this.#moving
     this.#moving = undefined
@@ -211,7 +211,7 @@ export class Journal {
    * Starts to move some of the oldest turns, at least one. Turns with no pending rows are not read, but their
    * sightings are kept.
    */
-  #begin(bytes: number, rows: RowWriter): Moving {
+  #begin(bytes: number, rows: RowWriter): JournalMerge {
     const found: (readonly [number, TurnEntry])[] = []
     let sum = 0
     let erasures = 0
@@ -231,18 +231,18 @@ export class Journal {
       rows.see(node, sighting)
       this.#seen.delete(node)
     }
-    return new Moving(last, found, this.#pending, rows)
+    return new JournalMerge(last, found, this.#pending, rows)
   }
 
   #read(turn: number): TurnEntry {
     const row = this.#statements.one.get(turn)
-    if (row === undefined) throw missingTurn(this.#file, turn)
+    if (row === undefined) throw missingEntry(this.#file, turn)
     return this.#verified(turn, ...row)
   }
 
   #verified(turn: number, entry: Uint8Array, crc: number): TurnEntry {
     const found = entry instanceof Uint8Array ? entryChecksum(turn, entry) : Number.NaN
-    if (found !== crc) throw damagedTurn(this.#file, turn, entry, found ^ crc)
+    if (found !== crc) throw corruptEntry(this.#file, turn, entry, found ^ crc)
     return decodeEntry(entry)
   }
 }

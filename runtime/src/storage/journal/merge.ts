@@ -14,7 +14,7 @@ export interface RowWriter {
 }
 
 /** Erased unless `put` is set. */
-export interface Move {
+export interface MergedRow {
   readonly turn: number
   readonly actor: ActorId
   readonly key: string
@@ -22,12 +22,12 @@ export interface Move {
   readonly value: unknown
 }
 
-export class Moving {
+export class JournalMerge {
   /** The last of the turns. */
   readonly last: number
   readonly #pending: PendingRows
   /** In reverse key order. */
-  readonly #remaining: Move[] = []
+  readonly #remaining: MergedRow[] = []
 
   /**
    * `turns`: in order, up to `last`, without those that have nothing pending. Erasing ranges at once is safe: earlier rows
@@ -50,7 +50,7 @@ export class Moving {
   }
 
   /** A row that a later turn has overwritten stays in the journal. */
-  some(rows: RowWriter, maxRows: number): void {
+  step(rows: RowWriter, maxRows: number): void {
     for (let left = maxRows; left > 0; left--) {
       const row = this.#remaining.pop()
       if (row === undefined) return
@@ -69,13 +69,13 @@ export class Moving {
     }
   }
 
-  #add(row: Move): void {
+  #add(row: MergedRow): void {
     if (this.#pending.of(row.actor)?.latest.get(row.key) === row.turn) this.#remaining.push(row)
   }
 }
 
 /** Writes the rows of a turn that bypasses the journal. */
-export function writeStraight(merged: ReadonlyMap<ActorId, ActorWrites>, rows: RowWriter): void {
+export function writeDirectly(merged: ReadonlyMap<ActorId, ActorWrites>, rows: RowWriter): void {
   for (const [actor, { ranges, keys }] of merged) {
     for (const range of ranges) rows.eraseRange(actor, range)
     for (const [key, write] of keys) {

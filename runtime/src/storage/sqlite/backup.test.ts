@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { afterEach, expect, it } from 'vitest'
 import { actorId } from '../../address.ts'
-import { newestLevel } from '../../cluster-version.ts'
+import { newestClusterVersion } from '../../cluster-version.ts'
 import { stateFilePath } from '../../state-files/sqlite/lifecycle.ts'
 import { batchOf, numbered, rowsOf, textOf } from '../../state-files/sqlite.fixture.ts'
 import { cleanUp, later, newFolder } from './sqlite.fixture.ts'
@@ -23,7 +23,7 @@ function open(folder: string, readOnly = false) {
 function filledFolder(): string {
   const folder = newFolder()
   const store = open(folder)
-  store.raise(newestLevel)
+  store.raise(newestClusterVersion)
   store.files(idle).create('1').writeSync(batchOf(rows))
   store.close()
   return folder

@@ -18,7 +18,7 @@ import { storedValue } from './large-rows.ts'
 import { originalKey } from './stored-key.ts'
 import { TableDigest } from './table-digest.ts'
 
-export class Damage {
+export class CorruptRows {
   readonly #rows: readonly DamagedRow[]
   readonly #intactActors: ReadonlySet<string>
 
@@ -27,19 +27,19 @@ export class Damage {
     this.#intactActors = intactActors
   }
 
-  get isNone(): boolean {
+  get isEmpty(): boolean {
     return this.#rows.length === 0
   }
 
   /** Whether a write by one of these actors could have repaired something. */
-  isOf(actors: Iterable<ActorId>): boolean {
-    if (this.isNone) return false
+  affectsAny(actors: Iterable<ActorId>): boolean {
+    if (this.isEmpty) return false
     const corrupt = new Set(this.#rows.map(row => row.actor))
     return [...actors].some(actor => corrupt.has(actor))
   }
 
   throwIfAny(): void {
-    if (!this.isNone) throw this.#rows[0]
+    if (!this.isEmpty) throw this.#rows[0]
   }
 
   /** Called before a row is reported as absent. */
@@ -51,7 +51,7 @@ export class Damage {
   }
 }
 
-export function refuseDamagedStructure(database: Database.Database, file: string): void {
+export function checkStructure(database: Database.Database, file: string): void {
   const report = database.pragma('quick_check(1)', { simple: true })
   if (report !== 'ok') {
     throw new StorageError(
@@ -60,14 +60,14 @@ export function refuseDamagedStructure(database: Database.Database, file: string
   }
 }
 
-export interface RowsFound {
-  readonly damage: Damage
+export interface RowScan {
+  readonly damage: CorruptRows
   /** The digest of the stored checksums, and the digest of the recomputed ones. */
   readonly stored: number
   readonly computed: number
 }
 
-export function findDamagedRows(database: Database.Database, file: string): RowsFound {
+export function findCorruptRows(database: Database.Database, file: string): RowScan {
   const all = database.prepare<[], [string, string, Uint8Array, number]>(
     `SELECT actor, key, ${storedValue}, crc FROM rows`,
   )
@@ -84,7 +84,7 @@ export function findDamagedRows(database: Database.Database, file: string): Rows
     if (found === crc) intact.add(actor)
     else corrupt.push(new DamagedRow(file, actor as ActorId, originalKey(key)))
   }
-  return { damage: new Damage(corrupt, intact), stored: stored.sum, computed: computed.sum }
+  return { damage: new CorruptRows(corrupt, intact), stored: stored.sum, computed: computed.sum }
 }
 
 /** Checks that scanned rows are where a lookup would search for them. */
@@ -122,7 +122,7 @@ class RowOrder {
  * Throws if `digest` is not that of these rows. One corrupt row passes: its checksum or its content is unchanged, so one sum
  * matches. Several rows with different corruption match neither.
  */
-export function refuseMixture({ stored, computed }: RowsFound, digest: number, file: string): void {
+export function checkTableDigest({ stored, computed }: RowScan, digest: number, file: string): void {
   if (stored === digest || computed === digest) return
   throw new StorageError(
     `${file}: corrupt (its rows are not all from the same time: some are missing, or older or newer than the node's turn); ${corruptionRemedy(dirname(file))}`,

@@ -4,7 +4,7 @@ import Database from 'better-sqlite3'
 import { Packr } from 'msgpackr'
 import { afterEach, describe, expect, it } from 'vitest'
 import { actorId, nodeId } from '../../address.ts'
-import { newestLevel, oldestLevel } from '../../cluster-version.ts'
+import { newestClusterVersion, oldestClusterVersion } from '../../cluster-version.ts'
 import { entryChecksum, rowChecksum } from '../checksum.ts'
 import { DamagedRow } from '../corruption.ts'
 import { StorageError } from '../storage.ts'
@@ -119,13 +119,13 @@ describe('foreign files', () => {
   it('[LV5] a store takes over a later format when it is told to, and not when it is opened', () => {
     const { folder } = written()
     const store = open(folder)
-    expect(store.level()).toBe(oldestLevel)
-    store.raise(newestLevel)
-    store.raise(oldestLevel)
+    expect(store.level()).toBe(oldestClusterVersion)
+    store.raise(newestClusterVersion)
+    store.raise(oldestClusterVersion)
     store.commit(2, [{ actor: a, key: 'k', value: 'later' }])
     store.close()
     const again = openSqlite(folder)
-    expect(again.level()).toBe(newestLevel)
+    expect(again.level()).toBe(newestClusterVersion)
     again.close()
     expect(open(folder, { readOnly: true }).rows(a).get('k')).toBe('later')
   })

@@ -6,7 +6,13 @@
 import { existsSync, mkdirSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import Database from 'better-sqlite3'
-import { fileOfLevel, levelOfFile, newestLevel, oldestLevel, supports } from '../../cluster-version.ts'
+import {
+  fileFormatOfVersion,
+  newestClusterVersion,
+  oldestClusterVersion,
+  supports,
+  versionOfFileFormat,
+} from '../../cluster-version.ts'
 import { errorMessage } from '../../errors.ts'
 import { corruptionRemedy } from '../../remedies.ts'
 import { makeRoomForStart } from '../ballast.ts'
@@ -17,10 +23,10 @@ import { restrictFolder, restrictToOwner } from '../private-files.ts'
 import { StorageError, type StoreSpace } from '../storage.ts'
 import { syncFolders } from '../sync-folders.ts'
 import { inspectWal, recoverWal, sizeOf, type WalRecovery } from '../wal/recovery.ts'
-import { renewLog } from '../wal/rewrite.ts'
+import { rewriteWal } from '../wal/rewrite.ts'
 import { reserveWal } from '../wal/space.ts'
 import { compactIfSparse } from './compaction.ts'
-import { findDamagedRows } from './corruption-check.ts'
+import { findCorruptRows } from './corruption-check.ts'
 import { isSqliteError } from './error.ts'
 import { largeSchema, setApart } from './large-rows.ts'
 
@@ -35,7 +41,7 @@ const applicationId = 0x53594e44
  * row for each key of a group's state. 5: no batches in a group's log that name their rules, and large rows among the
  * others.
  */
-const firstFormat = fileOfLevel(oldestLevel)
+const firstFormat = fileFormatOfVersion(oldestClusterVersion)
 /** How many pages the WAL may have before a commit also moves them into the file: about 16 MB. */
 export const checkpointPages = 4_096
 /** The checkpoint comes with the commit that passes the mark, so the log gets a little longer. */
@@ -160,7 +166,7 @@ function connect(file: string, options: OpenOptions): Database.Database {
 /** Must come before the first write, which would follow whatever the log lacks on the disk. */
 function renewed(file: string): boolean {
   try {
-    return renewLog(file)
+    return rewriteWal(file)
   } catch (cause) {
     const why = errorMessage(cause)
     throw new StorageError(
@@ -194,11 +200,11 @@ export function compact(database: Database.Database, file: string): void {
 
 /** The level whose format an opened store has. */
 export function levelOf(database: Database.Database): number {
-  return levelOfFile(version(database)) ?? oldestLevel
+  return versionOfFileFormat(version(database)) ?? oldestClusterVersion
 }
 
 export function setLevel(database: Database.Database, level: number): void {
-  database.pragma(`user_version = ${fileOfLevel(level)}`)
+  database.pragma(`user_version = ${fileFormatOfVersion(level)}`)
 }
 
 /** Never goes below the file's present size. */
@@ -252,7 +258,7 @@ function bringUp(database: Database.Database, file: string): void {
   if (from < 6) setApart(database)
   if (from < 2) database.exec(journalSchema)
   if (from >= 3) return
-  const table = JSON.stringify([findDamagedRows(database, file).stored, 0])
+  const table = JSON.stringify([findCorruptRows(database, file).stored, 0])
   database
     .prepare('INSERT OR REPLACE INTO meta VALUES (?, ?, ?)')
     .run('table', table, rowChecksum('meta', 'table', table))
@@ -266,8 +272,8 @@ function refuseForeign(database: Database.Database, file: string, { readOnly }: 
   if (pragmaNumber(database, 'application_id') !== applicationId) throw notOurs(file)
   const found = version(database)
   const older = found >= 1 && found < firstFormat
-  if (levelOfFile(found) !== undefined || (older && readOnly !== true)) return
-  const known = `${firstFormat} to ${fileOfLevel(newestLevel)}`
+  if (versionOfFileFormat(found) !== undefined || (older && readOnly !== true)) return
+  const known = `${firstFormat} to ${fileFormatOfVersion(newestClusterVersion)}`
   throw new StorageError(
     `${file}: its format is version ${found}, this program reads version ${known}; ` +
       (older

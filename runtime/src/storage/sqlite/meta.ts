@@ -4,7 +4,7 @@ import { dirname } from 'node:path'
 import type { NodeId } from '../../address.ts'
 import { corruptionRemedy } from '../../remedies.ts'
 import { rowChecksum } from '../checksum.ts'
-import { fieldsOf, type SightingFields, sightingOf } from '../peer-progress-format.ts'
+import { decodeProgress, encodeProgress, type PeerProgressFields } from '../peer-progress-format.ts'
 import { type Identity, type Sighting, StorageError } from '../storage.ts'
 import type { Statements } from './statements.ts'
 
@@ -46,7 +46,7 @@ export class Meta {
       // One bit distinguishes a text from a blob with the same bytes. A search by name would then not find it.
       const named = typeof node === 'string'
       if (!named || rowChecksum('sightings', node, value) !== crc) throw this.#damaged(`sighting of ${node}`)
-      sightings.set(node as NodeId, sightingOf(JSON.parse(value) as SightingFields))
+      sightings.set(node as NodeId, decodeProgress(JSON.parse(value) as PeerProgressFields))
     }
     return sightings
   }
@@ -64,7 +64,7 @@ export class Meta {
   }
 
   writeSighting(node: NodeId, sighting: Sighting): void {
-    const value = JSON.stringify(fieldsOf(sighting))
+    const value = JSON.stringify(encodeProgress(sighting))
     this.#statements.putSighting.run(node, value, rowChecksum('sightings', node, value))
   }
 

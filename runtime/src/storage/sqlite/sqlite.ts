@@ -21,14 +21,14 @@ import { throughJournal } from '../journal/overlay-rows.ts'
 import type { Touched } from '../journal/pending-rows.ts'
 import { LiveFiles } from '../live-files.ts'
 import { unpackState } from '../packed-state.ts'
-import { SpaceKeeper } from '../space-manager.ts'
+import { SpaceManager } from '../space-manager.ts'
 import type { Identity, Sighting, Storage, StoreSpace, Write } from '../storage.ts'
 import { type StoreLimits, storeLimits } from '../store-limits.ts'
 import { type ActorWrites, mergeWrites } from '../turn-writes.ts'
 import { commitMarkerPath } from '../wal/commit-marker.ts'
 import { holeOf, recordHole } from '../wal/rewrite.ts'
 import { writeBackup } from './backup.ts'
-import { refuseDamagedStructure } from './corruption-check.ts'
+import { checkStructure } from './corruption-check.ts'
 import {
   type ClaimedFolder,
   claimFolder,
@@ -86,7 +86,7 @@ export class SqliteStorage implements Storage {
   readonly #guard: Guard
   readonly #statements: Statements
   #table: Table
-  readonly #spaceManager: SpaceKeeper
+  readonly #spaceManager: SpaceManager
   /** A file that has reached its size limit gains nothing from free space. */
   #hasSizeLimit: boolean
   readonly #inTransaction: Database.Transaction<(work: () => void) => void>
@@ -127,7 +127,7 @@ export class SqliteStorage implements Storage {
       this.#statements = prepareStatements(database, crc => digest.take(crc))
       this.#inTransaction = database.transaction(work => work())
       this.#meta = new Meta(file, this.#statements)
-      refuseDamagedStructure(database, file)
+      checkStructure(database, file)
       this.#identity = this.#meta.identity()
       this.#level = levelOf(database)
       this.#state.level = this.#level
@@ -135,7 +135,7 @@ export class SqliteStorage implements Storage {
       this.#turn = this.#journal.lastTurn ?? this.#meta.turn()
       this.#sightings = new Map([...this.#meta.sightings(), ...this.#journal.sightings()])
       this.#table = this.#openTable(digest)
-      this.#spaceManager = new SpaceKeeper({
+      this.#spaceManager = new SpaceManager({
         file: resolve(file),
         database,
         journal: this.#journal,
@@ -150,7 +150,7 @@ export class SqliteStorage implements Storage {
       this.#holePath = hasLoss && readOnly ? commitMarkerPath(dirname(file)) : holeOf(file)
       if (hasLoss && readOnly !== true) recordHole(file)
       if (readOnly !== true) unlessDiskFull(() => this.#moveAll())
-      if (!this.#table.damage.isNone) this.#table.findDamage()
+      if (!this.#table.damage.isEmpty) this.#table.findDamage()
       else if (readOnly !== true) compact(database, file)
       if (readOnly !== true) this.#live = this.#watchFiles(spareDescriptors)
     } catch (error) {
@@ -273,7 +273,7 @@ export class SqliteStorage implements Storage {
   ): void {
     if (sightings) for (const [node, sighting] of sightings) this.#sightings.set(node, { ...sighting })
     this.#turn = turn
-    if (this.#table.damage.isOf(actors)) this.#repair()
+    if (this.#table.damage.affectsAny(actors)) this.#repair()
   }
 
   sightings(): ReadonlyMap<NodeId, Sighting> {
@@ -438,7 +438,7 @@ export class SqliteStorage implements Storage {
         this.#table = this.#openTable(digest)
         this.#table.damage = damage
         this.#journal.reload(this.#meta.turn())
-        if (!this.#spaceManager.makeRoom(attempt))
+        if (!this.#spaceManager.reclaimSpace(attempt))
           throw new DiskFull(`${this.file}: the disk is full; free some space (while ${doing})`, { cause })
       }
     }

@@ -8,9 +8,9 @@ import type { ActorId } from '../../address.ts'
 import { decode, encode } from '../../codec.ts'
 import { rowChecksum } from '../checksum.ts'
 import { DamagedRow } from '../corruption.ts'
-import { missingTurn } from '../journal/corrupt-entry.ts'
+import { missingEntry } from '../journal/corrupt-entry.ts'
 import type { RowWriter } from '../journal/merge.ts'
-import { Damage, findDamagedRows, refuseMixture } from './corruption-check.ts'
+import { CorruptRows, checkTableDigest, findCorruptRows } from './corruption-check.ts'
 import type { Guard } from './guard.ts'
 import { LargeRows } from './large-rows.ts'
 import type { Meta } from './meta.ts'
@@ -26,7 +26,7 @@ export class Table {
   /** Also updates the digest. Use it inside a transaction. */
   readonly writer: RowWriter
   readonly digest: TableDigest
-  damage = new Damage([], new Set())
+  damage = new CorruptRows([], new Set())
   readonly #database: Database.Database
   readonly #guard: Guard
   readonly #statements: Statements
@@ -53,16 +53,16 @@ export class Table {
   check(turn: number): void {
     const { digest, begun } = this.#meta.table()
     const { file } = this.#guard
-    if (turn < begun) throw missingTurn(file, turn + 1)
-    const found = findDamagedRows(this.#database, file)
-    refuseMixture(found, digest, file)
+    if (turn < begun) throw missingEntry(file, turn + 1)
+    const found = findCorruptRows(this.#database, file)
+    checkTableDigest(found, digest, file)
     this.digest.set(found.stored)
     this.damage = found.damage
   }
 
   /** Searches again for damaged rows. */
   findDamage(): void {
-    this.damage = findDamagedRows(this.#database, this.#guard.file).damage
+    this.damage = findCorruptRows(this.#database, this.#guard.file).damage
   }
 
   get(actor: ActorId, key: string): unknown {

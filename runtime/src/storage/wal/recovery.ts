@@ -9,7 +9,7 @@ import { syncFolder } from '../sync-folders.ts'
 import { commitMarkerPath, ownerOf, readCommitMarker, type StoredCommit } from './commit-marker.ts'
 import { readHeader } from './format.ts'
 import { repairWal } from './repair.ts'
-import { isDamagedLog } from './rewrite.ts'
+import { isCorruptWal } from './rewrite.ts'
 
 export interface WalRecovery {
   readonly repairs: readonly string[]
@@ -36,7 +36,7 @@ export function inspectWal(file: string): WalRecovery {
     marker?.state === 'open' &&
     marker.isCopy &&
     wal.mtimeMs <= marker.modifiedMs &&
-    !isDamagedLog(`${file}-wal`)
+    !isCorruptWal(`${file}-wal`)
   return {
     repairs: [],
     missingTurns(turn, identity): 'none' | 'lost' | 'copied' {

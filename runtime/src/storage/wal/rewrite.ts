@@ -36,7 +36,7 @@ export function recordHole(file: string): void {
  * Replaces the log with a copy of its complete transactions; false if there are none. This process must have locked the
  * store `file`. An open SQLite connection keeps the old log, and must be closed.
  */
-export function renewLog(file: string): boolean {
+export function rewriteWal(file: string): boolean {
   const log = `${file}-wal`
   rmSync(`${log}.copy`, { force: true })
   if (!existsSync(log)) return false
@@ -88,7 +88,7 @@ function copyPrefix(from: number, to: number, bytes: number): void {
 }
 
 /** Whether the log has corruption that neither a crash nor a copy of a running node explains. */
-export function isDamagedLog(path: string): boolean {
+export function isCorruptWal(path: string): boolean {
   const log = openSync(path, 'r')
   try {
     return !new Frames(readHeader(log)).isLog || scan(log).hasHole

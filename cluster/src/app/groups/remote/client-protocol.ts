@@ -1,24 +1,24 @@
 /** What a client sends on the client socket of a member, besides reads, scans and commits. */
 import type { SessionRequest, Shard } from '@synod/actors'
 import type { NodeId } from '@synod/runtime/protocol'
-import type { CallAnswer } from '../../../client/responses.ts'
+import type { CallResponse } from '../../../client/responses.ts'
 import type { Denied } from '../../../client/retry-decision.ts'
 import type { Change } from '../../model/actors/row.ts'
 import type { IdempotencyLimits } from '../../model/idempotency/records.ts'
 import type { DropReport } from '../../model/schedules/timer-pass.ts'
-import type { Asked, Portion } from './server.ts'
+import type { ResponseChunk, ServerRequest } from './server.ts'
 
 export type ClientRequest =
   | SessionRequest
   /** The handshake. It is repeated to follow leaders and membership. */
   | { readonly type: 'app.hello' }
   /** A query for the replica on the member `to`. */
-  | { readonly type: 'app.forward'; readonly to: NodeId; readonly message: Asked }
+  | { readonly type: 'app.forward'; readonly to: NodeId; readonly message: ServerRequest }
 
 export type MemberResponse =
-  | CallAnswer
+  | CallResponse
   | MemberInfo
-  | { readonly type: 'forwarded'; readonly portion: Portion | null }
+  | { readonly type: 'forwarded'; readonly portion: ResponseChunk | null }
   | Denied
 
 export interface MemberInfo {
@@ -45,7 +45,7 @@ export interface GroupInfo {
 }
 
 /** [CN6] A long poll for due rows of these actor and saga types. Only the leader of the group responds. */
-export interface WorkQuestion {
+export interface WorkQuery {
   readonly type: 'work'
   readonly types: readonly string[]
   /** With 0, no member responds, so each one learns that the types have a worker. */
@@ -56,6 +56,6 @@ export interface WorkQuestion {
   readonly wanted?: string
 }
 
-export interface WorkAnswer {
+export interface WorkResponse {
   readonly items: readonly Change[]
 }

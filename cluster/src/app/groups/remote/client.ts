@@ -6,21 +6,23 @@ import { ScanLog } from '../../replica/scan-reports.ts'
 import { CallQueue } from '../../store/call-queue.ts'
 import type { SessionEndpoint } from '../../store/session-client.ts'
 import type { Group } from '../groups.ts'
-import type { WorkAnswer } from './client-protocol.ts'
-import { answer } from './handlers.ts'
-import { type Answers, mostWaitMs, type NotReady } from './protocol.ts'
+import type { WorkResponse } from './client-protocol.ts'
+import { handleQuery } from './handlers.ts'
+import { maxQueryWaitMs, type NotReady, type QueryResponses } from './protocol.ts'
 import type { ResponderPorts } from './responder.ts'
-import { type AnyQuestion, type Asked, deskOf, maxPortionMs, type Portion } from './server.ts'
+import { type AnyQuery, maxChunkMs, type ResponseChunk, type ServerRequest, serverAddress } from './server.ts'
 
 /** A response, its sender, and when the query was sent, by the local clock. */
-export type Told<Query extends AnyQuestion> = (Answers & { readonly work: WorkAnswer })[Query['type']] & {
+export type Received<Query extends AnyQuery> = (QueryResponses & {
+  readonly work: WorkResponse
+})[Query['type']] & {
   readonly askedAt: number
   readonly member: NodeId
 }
 
-export interface RoundOptions<Query extends AnyQuestion> {
+export interface RoundOptions<Query extends AnyQuery> {
   /** If it returns false, the next member is queried. */
-  readonly isGood?: (response: Told<Query>) => boolean
+  readonly isGood?: (response: Received<Query>) => boolean
   /** Starts this many members after the one that responded last. */
   readonly turn?: number
   /** Queries this member first. */
@@ -47,64 +49,64 @@ export class RemoteClient {
   #failovers = 0
 
   /** The first node is that of this process. */
-  constructor(doors: readonly SessionNode[], ports: ResponderPorts) {
-    this.scans = new ScanLog(ports.log, ports.outside)
-    this.#sessionNodes = doors
+  constructor(sessionNodes: readonly SessionNode[], ports: ResponderPorts) {
+    this.scans = new ScanLog(ports.log, ports.environment)
+    this.#sessionNodes = sessionNodes
     this.#ports = ports
-    this.#longPolls = new CallQueue(ports.outside.nowMs, maxLongPolls)
+    this.#longPolls = new CallQueue(ports.environment.nowMs, maxLongPolls)
   }
 
   /** Throws `Unavailable` if no member responds in time. */
-  ask<Query extends AnyQuestion>(group: Group, query: Query, caller: Caller): Promise<Told<Query>> {
+  ask<Query extends AnyQuery>(group: Group, query: Query, caller: Caller): Promise<Received<Query>> {
     return this.until(group, caller, () => this.round(group, query, { dueAt: caller.dueAt }))
   }
 
   /** Repeats `round` until it has a result. */
   async until<Result>(group: Group, { dueAt }: Caller, round: () => Promise<Result | undefined>) {
-    const { outside } = this.#ports
+    const { environment } = this.#ports
     for (;;) {
       const result = await round()
       if (result !== undefined) return result
-      if (outside.nowMs() >= dueAt) {
+      if (environment.nowMs() >= dueAt) {
         const members = group.replica.members.join(', ')
         throw new Unavailable(
           `no member of ${group.name} (${members}) responded in time; no changes were applied`,
         )
       }
-      await outside.sleep(pauseMs)
+      await environment.sleep(pauseMs)
     }
   }
 
   /** Queries each member at most once. Returns the first acceptable response, or else the last one. */
-  async round<Query extends AnyQuestion>(
+  async round<Query extends AnyQuery>(
     group: Group,
     query: Query,
     { isGood = () => true, turn = 0, prefer, dueAt = Number.POSITIVE_INFINITY }: RoundOptions<Query> = {},
-  ): Promise<Told<Query> | undefined> {
-    const { outside } = this.#ports
-    const sent = { ...(query as AnyQuestion), acceptsNotReady: true } as const
-    let last: Told<Query> | undefined
+  ): Promise<Received<Query> | undefined> {
+    const { environment } = this.#ports
+    const sent = { ...(query as AnyQuery), acceptsNotReady: true } as const
+    let last: Received<Query> | undefined
     let notReady: string | undefined
     const order = this.#order(group, turn)
     for (const member of prefer === undefined ? order : new Set([prefer, ...order])) {
-      const askedAt = outside.nowMs()
+      const askedAt = environment.nowMs()
       if (askedAt > dueAt) break
       const response = await (member === group.replica.node && sent.type !== 'work'
-        ? answer(group, sent, this.#ports)
+        ? handleQuery(group, sent, this.#ports)
         : this.#queryRemote(member, group, sent, dueAt))
       if (response === undefined) continue
       if ('notReady' in response) {
         notReady = `${member}: ${(response as NotReady).notReady}`
         continue
       }
-      last = { ...response, askedAt, member } as Told<Query>
+      last = { ...response, askedAt, member } as Received<Query>
       if (!isGood(last)) continue
       this.#lastResponder.set(group, member)
       return last
     }
     this.#failovers += 1
     if (notReady === undefined) return last
-    if (outside.nowMs() + lastRoundMs >= dueAt) throw new Unavailable(notReady)
+    if (environment.nowMs() + lastRoundMs >= dueAt) throw new Unavailable(notReady)
     // The alternative to waiting for that index is a scan, which is slower than building it.
     return undefined
   }
@@ -114,17 +116,18 @@ export class RemoteClient {
     const others = members.filter(member => member !== node)
     const known = others.indexOf(this.#lastResponder.get(group) as NodeId)
     const first =
-      (turn + (known < 0 ? Math.floor(this.#ports.outside.random() * others.length) : known)) % others.length
+      (turn + (known < 0 ? Math.floor(this.#ports.environment.random() * others.length) : known)) %
+      others.length
     return [...(group.isHere ? [node] : []), ...others.slice(first), ...others.slice(0, first)]
   }
 
   async #queryRemote(
     member: NodeId,
     group: Group,
-    query: AnyQuestion,
+    query: AnyQuery,
     dueAt: number,
   ): Promise<object | undefined> {
-    const timeoutMs = travelMs + (query.type === 'time' ? 0 : mostWaitMs)
+    const timeoutMs = travelMs + (query.type === 'time' ? 0 : maxQueryWaitMs)
     // Calls wait for the time, and do not pass their deadline.
     const waitUntil = query.type === 'time' ? Number.NEGATIVE_INFINITY : dueAt
     const send = () =>
@@ -142,13 +145,15 @@ export class RemoteClient {
 
   async #send(
     member: NodeId,
-    request: Asked,
+    request: ServerRequest,
     timeoutMs: number,
     dueAt: number,
-  ): Promise<Portion | undefined> {
+  ): Promise<ResponseChunk | undefined> {
     const node = this.#sessionNodes[this.#failovers % this.#sessionNodes.length] as SessionEndpoint
-    const maxWaitMs = Math.min(maxPortionMs, dueAt - this.#ports.outside.nowMs())
-    const reply = await node.ask(deskOf(member), request, timeoutMs, undefined, undefined, { maxWaitMs })
-    return (reply.outcome === 'answered' && (reply.result as Portion | null)) || undefined
+    const maxWaitMs = Math.min(maxChunkMs, dueAt - this.#ports.environment.nowMs())
+    const reply = await node.ask(serverAddress(member), request, timeoutMs, undefined, undefined, {
+      maxWaitMs,
+    })
+    return (reply.outcome === 'answered' && (reply.result as ResponseChunk | null)) || undefined
   }
 }

@@ -6,7 +6,7 @@ import type { Actor } from '../../model/actors/definition.ts'
 import { actorIn, keyspace } from '../../model/actors/keys.ts'
 import type { Change } from '../../model/actors/row.ts'
 import { countersOf, rowsOf } from '../../model/actors/stored-actor.ts'
-import type { Outside, SessionNode } from '../../model/environment.ts'
+import type { Environment, SessionNode } from '../../model/environment.ts'
 import { identityOf, isSameIndex } from '../../model/index-identity/identity.ts'
 import type { ChangeFeed } from '../../replica/change-feed.ts'
 import { otherIn } from '../../replica/choices.ts'
@@ -18,18 +18,18 @@ import { catchUpMs } from '../catch-up.ts'
 import type { Group } from '../groups.ts'
 import { maxSnapshotBytes, type Range, rangeOf, snapshotRows } from '../range.ts'
 import {
-  type Answers,
-  type AnyAnswer,
+  type AnyResponse,
   type Barrier,
+  type GroupQuery,
   type IndexId,
   indexId,
-  mostWaitMs,
-  type Of,
-  type Question,
+  maxQueryWaitMs,
+  type QueryOf,
+  type QueryResponses,
 } from './protocol.ts'
 
-export interface AnswerPorts {
-  readonly outside: Outside
+export interface HandlerPorts {
+  readonly environment: Environment
   /** The node of this process. */
   readonly node: SessionNode
   /** Of idempotency keys. */
@@ -42,19 +42,19 @@ export interface AnswerPorts {
 const indexWaitMs = 50
 
 /** Undefined if another member must respond, as for an unknown query of a later release. */
-export async function answer(
+export async function handleQuery(
   group: Group,
-  query: Question,
-  ports: AnswerPorts,
-): Promise<AnyAnswer | undefined> {
+  query: GroupQuery,
+  ports: HandlerPorts,
+): Promise<AnyResponse | undefined> {
   const { feed } = group
-  if (query.type === 'changes') return changes(group, query, ports.outside)
+  if (query.type === 'changes') return changes(group, query, ports.environment)
   if (query.type === 'time') return time(group, ports)
   if (query.type === 'snapshot' && query.barrier) return afterBarrier(group, query.barrier, ports)
-  await awaitPosition(group, query.point, mostWaitMs, ports.outside)
+  await awaitPosition(group, query.point, maxQueryWaitMs, ports.environment)
   if (!group.isHere || feed.isRebuilding || feed.point < query.point) return undefined
-  const respond = (): AnyAnswer | undefined => read(group, query, ports)
-  const dueAt = ports.outside.nowMs() + indexWaitMs
+  const respond = (): AnyResponse | undefined => read(group, query, ports)
+  const dueAt = ports.environment.nowMs() + indexWaitMs
   try {
     if (query.type === 'snapshot' && (query.range.keys !== '' || query.maxBytes === 0)) return respond()
     // A reload may replace the definition meanwhile.
@@ -72,8 +72,8 @@ export async function answer(
 async function afterBarrier(
   group: Group,
   { prefix, maxAgeMs }: Barrier,
-  { node }: AnswerPorts,
-): Promise<Answers['snapshot'] | undefined> {
+  { node }: HandlerPorts,
+): Promise<QueryResponses['snapshot'] | undefined> {
   const { feed } = group
   const { contents } = feed
   if (typeof prefix !== 'string' || !(maxAgeMs >= 0)) return undefined
@@ -84,23 +84,23 @@ async function afterBarrier(
     after: `${prefix}\uffff`,
     limit: 1,
     maxAgeMs: Number(maxAgeMs),
-    deadlineMs: mostWaitMs,
+    deadlineMs: maxQueryWaitMs,
   }
-  const reply = await node.ask(node.session, request, mostWaitMs)
+  const reply = await node.ask(node.session, request, maxQueryWaitMs)
   const scanned = reply.outcome === 'answered' ? (reply.result as ScanAnswer) : undefined
   if (scanned?.status !== 'ok' || !scanned.local || !group.isHere || feed.contents !== contents)
     return undefined
   return { items: [], place: positionOf(feed), point: feed.point, ageMs: scanned.ageMs ?? 0 }
 }
 
-function indexFor(query: Question, ports: AnswerPorts): NamedIndex | undefined {
+function indexFor(query: GroupQuery, ports: HandlerPorts): NamedIndex | undefined {
   if (query.type !== 'page' && query.type !== 'choice') return undefined
   const id = query.type === 'page' ? (query.seek?.index ?? query.index) : query.index
   const actor = id && actorWith(id, ports)
   return id && actor && { actor, index: id.name }
 }
 
-function read(group: Group, query: Question, ports: AnswerPorts): AnyAnswer | undefined {
+function read(group: Group, query: GroupQuery, ports: HandlerPorts): AnyResponse | undefined {
   group.feed.notice()
   switch (query.type) {
     case 'snapshot':
@@ -114,7 +114,7 @@ function read(group: Group, query: Question, ports: AnswerPorts): AnyAnswer | un
   }
 }
 
-function snapshot(group: Group, { range, maxBytes }: Of<'snapshot'>): Answers['snapshot'] {
+function snapshot(group: Group, { range, maxBytes }: QueryOf<'snapshot'>): QueryResponses['snapshot'] {
   // 0.2.0 would take a rejection for an empty snapshot. While it runs, the data of a group fits in memory.
   const limit = maxBytes === undefined ? Number.POSITIVE_INFINITY : Math.min(maxBytes, maxSnapshotBytes())
   const items = snapshotRows(group, range, limit)
@@ -122,14 +122,20 @@ function snapshot(group: Group, { range, maxBytes }: Of<'snapshot'>): Answers['s
   return items === undefined ? { ...position, items: [], exceededBytes: limit } : { ...position, items }
 }
 
-function time(group: Group, { retentionMs }: AnswerPorts): Answers['time'] | undefined {
+function time(group: Group, { retentionMs }: HandlerPorts): QueryResponses['time'] | undefined {
   const now = group.isHere ? group.replica.time : undefined
   return now && { ...now, rememberMs: retentionMs, keyCount: group.records.keyCount }
 }
 
-async function awaitPosition(group: Group, point: number, waitMs: number, outside: Outside): Promise<void> {
-  const dueAt = outside.nowMs() + waitMs
-  while (group.isHere && group.feed.point < point && outside.nowMs() < dueAt) await outside.sleep(catchUpMs)
+async function awaitPosition(
+  group: Group,
+  point: number,
+  waitMs: number,
+  environment: Environment,
+): Promise<void> {
+  const dueAt = environment.nowMs() + waitMs
+  while (group.isHere && group.feed.point < point && environment.nowMs() < dueAt)
+    await environment.sleep(catchUpMs)
 }
 
 function positionOf({ place: { point, history } }: ChangeFeed): LogPosition {
@@ -138,14 +144,14 @@ function positionOf({ place: { point, history } }: ChangeFeed): LogPosition {
 
 async function changes(
   group: Group,
-  { range: name, after, waitMs }: Of<'changes'>,
-  outside: Outside,
-): Promise<Answers['changes'] | undefined> {
+  { range: name, after, waitMs }: QueryOf<'changes'>,
+  environment: Environment,
+): Promise<QueryResponses['changes'] | undefined> {
   const { feed } = group
   const range = rangeOf(name)
-  const dueAt = outside.nowMs() + Math.min(waitMs, mostWaitMs)
-  await awaitPosition(group, after.point, dueAt - outside.nowMs(), outside)
-  const since = (place: LogPosition): Answers['changes'] | undefined => {
+  const dueAt = environment.nowMs() + Math.min(waitMs, maxQueryWaitMs)
+  await awaitPosition(group, after.point, dueAt - environment.nowMs(), environment)
+  const since = (place: LogPosition): QueryResponses['changes'] | undefined => {
     if (!group.isHere) return undefined
     if (feed.point < place.point) return { status: 'behind' }
     feed.notice()
@@ -155,9 +161,9 @@ async function changes(
     return { status: 'ok', items, place: positionOf(feed) }
   }
   const now = since(after)
-  const leftMs = dueAt - outside.nowMs()
+  const leftMs = dueAt - environment.nowMs()
   if (now?.status !== 'ok' || now.items.length > 0 || leftMs <= 0) return now
-  return since({ point: await awaitChange(feed, range, outside.sleep(leftMs)), history: undefined })
+  return since({ point: await awaitChange(feed, range, environment.sleep(leftMs)), history: undefined })
 }
 
 /** Resolves to the position before the next change in the range, so that unrelated changes cannot expire the cursor. */
@@ -182,7 +188,7 @@ function awaitChange(feed: ChangeFeed, range: Range, timeout: Promise<void>): Pr
 }
 
 /** Undefined if this process lacks the index, or defines it differently. */
-function actorWith(id: IndexId, ports: AnswerPorts): Actor | undefined {
+function actorWith(id: IndexId, ports: HandlerPorts): Actor | undefined {
   const { name, identity, counters, code } = id
   const actor = definingActor(id, ports)
   if (actor === undefined) return undefined
@@ -192,21 +198,21 @@ function actorWith(id: IndexId, ports: AnswerPorts): Actor | undefined {
   return isSame ? actor : undefined
 }
 
-function definingActor({ type, name }: IndexId, { actors }: AnswerPorts): Actor | undefined {
+function definingActor({ type, name }: IndexId, { actors }: HandlerPorts): Actor | undefined {
   const actor = actors.get(type)
   return Object.hasOwn(actor?.definition.index ?? {}, name) ? actor : undefined
 }
 
-function mismatchOf(id: IndexId, ports: AnswerPorts): Mismatch {
+function mismatchOf(id: IndexId, ports: HandlerPorts): Mismatch {
   return definingActor(id, ports) === undefined ? 'index_missing' : 'index_differs'
 }
 
 /** Undefined if the request has no `seek`. */
 function orderedPage(
   { indexes }: Group,
-  { of, seek }: Of<'page'>,
-  ports: AnswerPorts,
-): Answers['page'] | undefined {
+  { of, seek }: QueryOf<'page'>,
+  ports: HandlerPorts,
+): QueryResponses['page'] | undefined {
   if (seek === undefined) return undefined
   const { index } = seek
   const actor = index && actorWith(index, ports)
@@ -217,9 +223,9 @@ function orderedPage(
 
 function page(
   group: Group,
-  { of, index, after, limit, scan }: Of<'page'>,
-  ports: AnswerPorts,
-): Answers['page'] {
+  { of, index, after, limit, scan }: QueryOf<'page'>,
+  ports: HandlerPorts,
+): QueryResponses['page'] {
   const actor = index && actorWith(index, ports)
   if (after === undefined && actor === undefined)
     group.scans.count(of, scan ?? { index: index?.name ?? '', cause: 'old_release' })
@@ -237,7 +243,11 @@ function page(
   return { items, more: false }
 }
 
-function choice(group: Group, { index, known, how }: Of<'choice'>, ports: AnswerPorts): Answers['choice'] {
+function choice(
+  group: Group,
+  { index, known, how }: QueryOf<'choice'>,
+  ports: HandlerPorts,
+): QueryResponses['choice'] {
   const { feed, indexes, choices } = group
   const actor = actorWith(index, ports)
   if (actor === undefined) return { status: 'otherCode', mismatch: mismatchOf(index, ports) }

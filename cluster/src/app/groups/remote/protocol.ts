@@ -50,7 +50,7 @@ export function indexName(actor: Actor, name: string, value: IndexKey): IndexNam
 }
 
 /** `point`: a log position. A member that does not reach it within `maxQueryWaitMs` does not respond. */
-export type Question = QueryBody & {
+export type GroupQuery = QueryBody & {
   /** The sender understands `NotReady`. 0.2.0 does not, and gets no response instead. */
   readonly acceptsNotReady?: true
 }
@@ -108,7 +108,7 @@ type QueryBody =
     }
 
 /** By query type. `items` are sent in chunks, and `place` is a log position with its history. */
-export interface Answers {
+export interface QueryResponses {
   /** 0.2.0 sends no `keyCount`, and takes the retention of idempotency keys from `rememberMs`. */
   readonly time: ClusterTime & { readonly rememberMs: number; readonly keyCount?: number }
   readonly snapshot: {
@@ -138,8 +138,8 @@ export interface Answers {
     | { readonly status: 'otherCode'; readonly mismatch?: Mismatch }
 }
 
-export type Of<Type extends Question['type']> = Extract<Question, { readonly type: Type }>
-export type AnyAnswer = Answers[Question['type']] | NotReady
+export type QueryOf<Type extends GroupQuery['type']> = Extract<GroupQuery, { readonly type: Type }>
+export type AnyResponse = QueryResponses[GroupQuery['type']] | NotReady
 
 /** How long a member waits for a log position, or for a change. */
-export const mostWaitMs = 1_000
+export const maxQueryWaitMs = 1_000

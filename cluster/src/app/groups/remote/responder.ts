@@ -3,10 +3,10 @@ import type { Request } from '@synod/runtime/protocol'
 import type { Log } from '../../../node/logging/log.ts'
 import type { DropReport } from '../../model/schedules/timer-pass.ts'
 import type { Group } from '../groups.ts'
-import { type AnswerPorts, answer } from './handlers.ts'
-import { type Answered, type AnyQuestion, deskOf } from './server.ts'
+import { type HandlerPorts, handleQuery } from './handlers.ts'
+import { type AnyQuery, type QueryCompletion, serverAddress } from './server.ts'
 
-export interface ResponderPorts extends AnswerPorts {
+export interface ResponderPorts extends HandlerPorts {
   readonly log: Log
   readonly drops?: { receive(report: DropReport): void }
   readonly onWorkerWanted?: (group: Group, type: string) => void
@@ -17,7 +17,7 @@ const replyTimeoutMs = 1_000
 /** Never rejects. If the response is lost, the sender retries. */
 export async function respond(
   group: Group,
-  query: AnyQuestion,
+  query: AnyQuery,
   request: Request,
   ports: ResponderPorts,
 ): Promise<void> {
@@ -25,20 +25,20 @@ export async function respond(
     ports.log('warn', 'a query of another process failed', { group: group.name, err: error })
     return undefined
   })
-  const completion: Answered = { type: 'app.answered', request, answer: response }
-  await ports.node.ask(deskOf(group.replica.node), completion, replyTimeoutMs)
+  const completion: QueryCompletion = { type: 'app.answered', request, answer: response }
+  await ports.node.ask(serverAddress(group.replica.node), completion, replyTimeoutMs)
 }
 
 async function responseTo(
   group: Group,
-  query: AnyQuestion,
+  query: AnyQuery,
   ports: ResponderPorts,
-): Promise<Answered['answer']> {
+): Promise<QueryCompletion['answer']> {
   const { feed, replica, offers } = group
   if (query.type === 'work' && query.wanted !== undefined) ports.onWorkerWanted?.(group, query.wanted)
   // Without `replicas`, `isHere` is true even before the replica has its rows.
   if (feed.point === 0 || !replica.members.includes(replica.node)) return undefined
-  if (query.type !== 'work') return await answer(group, query, ports)
+  if (query.type !== 'work') return await handleQuery(group, query, ports)
   if (replica.leads && 'dropped' in query) {
     ports.drops?.receive(query.dropped)
     return { items: [] }

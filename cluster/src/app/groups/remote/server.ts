@@ -12,20 +12,20 @@ import {
   type Placement,
   type Request,
 } from '@synod/runtime/protocol'
-import type { WorkAnswer, WorkQuestion } from './client-protocol.ts'
-import type { AnyAnswer, Question } from './protocol.ts'
+import type { WorkQuery, WorkResponse } from './client-protocol.ts'
+import type { AnyResponse, GroupQuery } from './protocol.ts'
 
-export type AnyQuestion = Question | WorkQuestion
+export type AnyQuery = GroupQuery | WorkQuery
 
-export type Asked =
-  | { readonly type: 'app.question'; readonly group: string; readonly question: AnyQuestion }
+export type ServerRequest =
+  | { readonly type: 'app.question'; readonly group: string; readonly question: AnyQuery }
   | ({ readonly type: 'app.more' } & Continuation)
 
 /** From the application to the server on its own node. Without `answer`, the sender must try another member. */
-export interface Answered {
+export interface QueryCompletion {
   readonly type: 'app.answered'
   readonly request: Request
-  readonly answer: AnyAnswer | WorkAnswer | undefined
+  readonly answer: AnyResponse | WorkResponse | undefined
 }
 
 interface Continuation {
@@ -34,34 +34,34 @@ interface Continuation {
 }
 
 /** The server replies with a chunk, or with null. */
-export interface Portion {
+export interface ResponseChunk {
   /** The response without its items. Only in the first chunk. */
   readonly answer?: object
   readonly items: readonly unknown[]
   readonly rest: Continuation | undefined
 }
 
-export type OnQuestion = (group: string, query: AnyQuestion, request: Request) => void
+export type OnQuery = (group: string, query: AnyQuery, request: Request) => void
 
 interface ServerState {
-  readonly onQuery: OnQuestion
+  readonly onQuery: OnQuery
   readonly pending: Map<number, readonly unknown[]>
 }
 
 const chunkBytes = 1 << 20
 /** [CN31] Enough for a chunk at 1 Mbit/s. */
-export const maxPortionMs = 15_000
+export const maxChunkMs = 15_000
 /** Responses that wait for the request for their next chunk. They share their rows with the replica. */
-const pendingLimits = { responses: 100, waitMs: maxPortionMs } as const
+const pendingLimits = { responses: 100, waitMs: maxChunkMs } as const
 
-const server: ActorType<ServerState, Asked | Answered, OnQuestion> = {
+const server: ActorType<ServerState, ServerRequest | QueryCompletion, OnQuery> = {
   type: 'questions',
   start: ({ config }) => ({ onQuery: config, pending: new Map() }),
   receive({ onQuery, pending }, event, out) {
     if (event.kind === 'timer') pending.delete(Number(event.name))
     if (event.kind !== 'request') return
     const { message, request } = event
-    const chunk = (items: readonly unknown[], { id, from }: Continuation): Portion | null => {
+    const chunk = (items: readonly unknown[], { id, from }: Continuation): ResponseChunk | null => {
       const to = endOfChunk(items, from)
       pending.delete(id)
       if (to === items.length) return { items: items.slice(from), rest: undefined }
@@ -92,10 +92,10 @@ function endOfChunk(items: readonly unknown[], from: number): number {
   return to
 }
 
-export function remoteServer(onQuery: OnQuestion): Placement {
+export function remoteServer(onQuery: OnQuery): Placement {
   return { type: server, name: 'main', config: onQuery }
 }
 
-export function deskOf(node: NodeId): Address {
+export function serverAddress(node: NodeId): Address {
   return address(node, server.type, 'main')
 }

@@ -26,11 +26,11 @@ import {
   foreignValue,
   isPresent,
   jsonOf,
-  type Kept,
   migratedState,
   missingIn,
   type Row,
   rowOf,
+  type StoredActor,
 } from './row.ts'
 import { checked, requireNoNewIssue, requireRepair } from './schema.ts'
 
@@ -79,7 +79,7 @@ export class Draft {
   /** Its key in the store. */
   readonly rowKey: string
   readonly key: string
-  readonly #kept: Kept
+  readonly #kept: StoredActor
   /** By the clock of the cluster. */
   readonly #now: () => ClusterTime
   /** In the form of this version of the actor. A state is migrated for good with its next change only. */
@@ -105,7 +105,7 @@ export class Draft {
   constructor(
     actor: Actor,
     key: string,
-    kept: Kept,
+    kept: StoredActor,
     now: () => ClusterTime,
     unique = (): string => crypto.randomUUID(),
     timerSpan?: CallSpan,
@@ -154,7 +154,7 @@ export class Draft {
         ? this.#call(method, span)
         : this.#recover(method, this.#failure, span)
     } catch (error) {
-      const scratch = (origin: Actor): Draft => new Draft(origin, this.key, this.keptAs(0), this.#now)
+      const scratch = (origin: Actor): Draft => new Draft(origin, this.key, this.storedAs(0), this.#now)
       throw errorForCaller(error, this.actor, method, scratch)
     }
   }
@@ -332,7 +332,7 @@ export class Draft {
   }
 
   /** The row once the change is committed as this version. */
-  keptAs(version: number): Kept {
+  storedAs(version: number): StoredActor {
     const counters = Object.fromEntries(
       Array.from(this.#sums, ([name, sum]) => [name, this.#writes(sum) ? totalOf(sum) : sum.kept]),
     )

@@ -27,7 +27,7 @@ export interface Row extends Scheduled {
 }
 
 /** A row as it was read. `version` 0: there is none. */
-export interface Kept {
+export interface StoredActor {
   readonly row: Row | undefined
   readonly version: number
   /** The values of the actor's counters; undefined where nothing was added yet. */

@@ -1,8 +1,13 @@
 /** Maps an actor to its rows in the store, and back. Each counter has a row of its own. */
-import { type Ahead, type Found, type OnKey, placeOf } from '../../../client/optimistic-retry.ts'
+import {
+  type Found,
+  type OnKey,
+  type PrefetchedRows,
+  qualifiedKey,
+} from '../../../client/optimistic-retry.ts'
 import type { Actor } from './definition.ts'
 import { keyspace, rowKey } from './keys.ts'
-import { firstState, type Kept, type Row } from './row.ts'
+import { firstState, type Row, type StoredActor } from './row.ts'
 
 const counterNames = new WeakMap<Actor, readonly string[]>()
 
@@ -21,7 +26,7 @@ export function rowsOf(actor: Actor, key: string): readonly OnKey[] {
 }
 
 /** Decodes the result of reading `rowsOf`. */
-export function keptOf(actor: Actor, [own, ...values]: readonly Found[]): Kept {
+export function storedActorOf(actor: Actor, [own, ...values]: readonly Found[]): StoredActor {
   const numbers = values.map(({ value, version }) => (version === 0 ? undefined : (value as number)))
   const names = countersOf(actor)
   return {
@@ -32,8 +37,8 @@ export function keptOf(actor: Actor, [own, ...values]: readonly Found[]): Kept {
 }
 
 /** Undefined unless all rows were prefetched. */
-export function foundIn(prefetched: Ahead, rows: readonly OnKey[]): readonly Found[] | undefined {
+export function foundIn(prefetched: PrefetchedRows, rows: readonly OnKey[]): readonly Found[] | undefined {
   if (prefetched.size === 0) return undefined
-  const found = rows.map(row => prefetched.get(placeOf(row))).filter(row => row !== undefined)
+  const found = rows.map(row => prefetched.get(qualifiedKey(row))).filter(row => row !== undefined)
   return found.length === rows.length ? found : undefined
 }

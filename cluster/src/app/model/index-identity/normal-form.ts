@@ -6,7 +6,7 @@
  * Digests of the form are stored and sent, so a change to it causes rebuilds, and scans during an upgrade.
  */
 
-import { errorMessage } from '@synod/runtime/protocol'
+import { errorMessage } from '@synod/runtime/errors'
 import { type AnyFunction, capturedScopes } from './captured.ts'
 import { describeConstant, digest, isPrimitive, standardGlobals } from './constants.ts'
 import { invoke } from './interpreter.ts'

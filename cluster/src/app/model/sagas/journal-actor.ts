@@ -103,7 +103,7 @@ export function journalActor(
     return isAccepted
   }
   const create = (state: object, request: StartRequest, context: Context): StoredJournal => {
-    if (needsLevel3(request)) requireVersion(type, settings)
+    if (needsLibraryRecords(request)) requireVersion(type, settings)
     const signals = bufferedSignals(state)
     if (signals === undefined) settings.requireCapacity(type, context.key)
     else context.cancelTimer(timerNames.expire)
@@ -207,7 +207,7 @@ function buffer(
   return 'buffered'
 }
 
-export function needsLevel3({ atMs, definition }: Start): boolean {
+export function needsLibraryRecords({ atMs, definition }: Start): boolean {
   return atMs !== undefined || !definition.every(spec => spec.retired || isPlain(spec))
 }
 

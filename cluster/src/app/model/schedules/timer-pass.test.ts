@@ -4,8 +4,8 @@ import { BacklogGate } from '../../calls/timer-backlog.ts'
 import { Renewal } from '../../timers/plans.fixture.ts'
 import { actor, type Context, type TimerContext } from '../actors/definition.ts'
 import { Draft } from '../actors/draft.ts'
-import type { Kept } from '../actors/row.ts'
-import type { Outside } from '../environment.ts'
+import type { StoredActor } from '../actors/row.ts'
+import type { Environment } from '../environment.ts'
 import type { TimerDue } from './agenda.ts'
 
 const startMs = Date.UTC(2020, 0)
@@ -30,7 +30,7 @@ function subject(timers: Record<string, TimerDue>, handlers: Record<string, Hand
     timers: Object.fromEntries([...names, 'far'].map(name => [name, handler(name)])),
     on: { apply: (_state, change: (context: Context) => void, context) => change(context) },
   })
-  let kept: Kept = { row: undefined, version: 0 }
+  let kept: StoredActor = { row: undefined, version: 0 }
   const dropped: string[] = []
   const commit = (seconds: number, change?: (context: Context) => void): Draft => {
     const ms = seconds * 1_000
@@ -40,7 +40,7 @@ function subject(timers: Record<string, TimerDue>, handlers: Record<string, Hand
       wallMs: startMs + ms,
     }))
     if (change !== undefined) draft.run({ name: 'apply', args: change })
-    kept = JSON.parse(JSON.stringify(draft.keptAs(kept.version + 1)))
+    kept = JSON.parse(JSON.stringify(draft.storedAs(kept.version + 1)))
     dropped.push(...draft.dropped.map(({ timer, reason, count }) => `${timer} ${reason} ${count}`))
     return draft
   }
@@ -178,7 +178,7 @@ function passGate(
     return sleep(commitMs)
   }
   return gate.run(
-    { nowMs: () => nowMs, sleep } as Outside,
+    { nowMs: () => nowMs, sleep } as Environment,
     { dueAt: nowMs + deadlineMs },
     attempt,
     () => undefined,

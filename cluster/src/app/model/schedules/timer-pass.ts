@@ -200,12 +200,12 @@ function mayBeLoop(timer: Timer): boolean {
   return aheadMs > -localNowMs.before && aheadMs < localNowMs.after
 }
 
-export interface Count extends Pick<DroppedRuns, 'reason' | 'count'> {
+export interface DropCount extends Pick<DroppedRuns, 'reason' | 'count'> {
   readonly type: string
 }
 
 export interface DropReport {
   /** The same in every retry. */
   readonly id: string
-  readonly counts: readonly Count[]
+  readonly counts: readonly DropCount[]
 }

@@ -59,7 +59,7 @@ export function dueTimers(row: Scheduled | undefined, clock: () => ClusterTime):
 }
 
 /** [WT7] Whether a stored value has fields that earlier releases would drop. Sagas check the version when they start (SG29). */
-export function needsLevelCheck(value: unknown): boolean {
+export function needsVersionCheck(value: unknown): boolean {
   const row = value as (Scheduled & { readonly state: object }) | null | undefined
   return (row?.dates !== undefined || row?.outbox !== undefined) && !isJournalState(row.state)
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { Access, type Audience, adminToken, type Caller, viewerToken } from './access.ts'
-import { cookieName, passFor, type Role } from './signed-sessions.ts'
+import { cookieName, type Role, signSession } from './signed-sessions.ts'
 
 const admin = adminToken('secret')
 const access = new Access({ admin, access: 'access-token', hosts: ['shop.example.org'] })
@@ -10,7 +10,7 @@ const closed = new Access({ admin, isClosed: true })
 
 const bearer = (token: string) => ({ authorization: `Bearer ${token}` })
 const cookie = (role: Role, key = admin) => ({
-  cookie: `other=1; ${cookieName(key)}=${passFor(key, 'cookie', role, Date.now())}`,
+  cookie: `other=1; ${cookieName(key)}=${signSession(key, 'cookie', role, Date.now())}`,
 })
 const here: Partial<Caller> = { remoteAddress: '127.0.0.1' }
 const host = '10.0.0.5:8001'
@@ -138,7 +138,7 @@ describe('[DB7] a browser with a cookie', () => {
 
   test('of another cluster, or with a link for a cookie, is not let in', () => {
     expect(answers(access, caller(cookie('operator', adminToken('other'))))[3]).toBe(401)
-    const link = `${cookieName(admin)}=${passFor(admin, 'link', 'operator', Date.now())}`
+    const link = `${cookieName(admin)}=${signSession(admin, 'link', 'operator', Date.now())}`
     expect(answers(access, caller({ cookie: link }))[3]).toBe(401)
   })
 })

@@ -5,7 +5,7 @@ import { exitCode, Failure } from '../../../process/failure.ts'
 const inFile = 'and in the configuration file: access: { tokenFile: token }'
 
 /** Throws `Failure`. `token`: the token or its file; undefined if there is none. `remedy`: the line that uses one. */
-export function refuseOpenDoor(host: string, token: string | undefined, remedy: string = inFile): void {
+export function checkListenAddress(host: string, token: string | undefined, remedy: string = inFile): void {
   if (isLoopback(host) || token !== undefined) return
   const lines = [
     `listening on ${host} allows remote connections, and no access token is set. Create and configure one:`,

@@ -10,16 +10,16 @@ export type Role = (typeof roles)[number]
 /** A link is not valid as a cookie: one that is found later, in a chat or a log, must not grant access. */
 type Use = 'link' | 'cookie'
 
-export const lifeMs: Readonly<Record<Use, number>> = { link: 600_000, cookie: 7 * 86_400_000 }
+export const sessionLifetimeMs: Readonly<Record<Use, number>> = { link: 600_000, cookie: 7 * 86_400_000 }
 
-export function passFor(adminToken: string, use: Use, role: Role, nowMs: number): string {
-  const text = `${role}.${Math.round(nowMs + lifeMs[use])}`
+export function signSession(adminToken: string, use: Use, role: Role, nowMs: number): string {
+  const text = `${role}.${Math.round(nowMs + sessionLifetimeMs[use])}`
   return `${text}.${signature(adminToken, use, text)}`
 }
 
 /** The login link for the dashboard at `url`. */
-export function linkTo(url: string, adminToken: string, role: Role): string {
-  return `${url}/enter?pass=${passFor(adminToken, 'link', role, Date.now())}`
+export function loginLink(url: string, adminToken: string, role: Role): string {
+  return `${url}/enter?pass=${signSession(adminToken, 'link', role, Date.now())}`
 }
 
 /** Undefined if the session is forged, expired, or for another use or cluster. */

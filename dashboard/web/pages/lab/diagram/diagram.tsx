@@ -29,7 +29,7 @@ interface Props {
   readonly steps: number
 }
 
-export function Picture(props: Props): ReactNode {
+export function Diagram(props: Props): ReactNode {
   const { lesson, scene, whole, harm, isOver, steps } = props
   const [follow, { width }] = useSize()
   const plot = useRef<HTMLDivElement>(null)

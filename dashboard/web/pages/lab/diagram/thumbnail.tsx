@@ -8,7 +8,7 @@ const laneHeight = 18
 const thickness = 5
 const top = 5
 
-export function SmallScore({ scene, width }: { readonly scene: Scene; readonly width: number }): ReactNode {
+export function Thumbnail({ scene, width }: { readonly scene: Scene; readonly width: number }): ReactNode {
   const column = Math.min(20, width / (scene.columns + 2))
   const yOf = (place: number) => top + place * laneHeight
   return (
@@ -73,7 +73,7 @@ export function SmallScore({ scene, width }: { readonly scene: Scene; readonly w
 }
 
 /** Shared by all arrows on the page. */
-export function Heads(): ReactNode {
+export function ArrowheadMarkers(): ReactNode {
   return (
     <svg width="0" height="0" className="absolute" aria-hidden="true">
       <defs>

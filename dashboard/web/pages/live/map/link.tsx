@@ -5,7 +5,7 @@ import { lookOf } from '../../../components/groups.tsx'
 import { Menu } from '../../../components/menu.tsx'
 import { digits, durationText } from '../../../components/numbers.ts'
 import { useWhyNoFault } from '../../../feed/access.ts'
-import { useCalm } from '../../../hooks/smoothed.ts'
+import { useSmoothed } from '../../../hooks/smoothed.ts'
 import { type Bundle, between, moved, type Point, strandWidth } from './geometry.ts'
 import { linkItems } from './items.ts'
 import { strandsOf } from './strands.ts'
@@ -153,8 +153,8 @@ function shift({ x, y }: Point): string {
 }
 
 function Rates({ link, isWide }: { readonly link: LinkView; readonly isWide: boolean }): ReactNode {
-  const rttMs = useCalm(link.rttMs ?? 0)
-  const messages = useCalm(link.messagesPerSecond)
+  const rttMs = useSmoothed(link.rttMs ?? 0)
+  const messages = useSmoothed(link.messagesPerSecond)
   return (
     <>
       {link.rttMs !== undefined && <span className="font-semibold">{durationText(rttMs)}</span>}

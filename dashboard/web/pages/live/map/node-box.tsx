@@ -5,7 +5,7 @@ import { GroupDot, type Role } from '../../../components/groups.tsx'
 import { Menu } from '../../../components/menu.tsx'
 import { counted, digits, durationText } from '../../../components/numbers.ts'
 import { useWhyNoFault } from '../../../feed/access.ts'
-import { useCalm } from '../../../hooks/smoothed.ts'
+import { useSmoothed } from '../../../hooks/smoothed.ts'
 import { compactSize, type Point, type Size } from './geometry.ts'
 import { isDown, nodeItems, useDetailsItem } from './items.ts'
 
@@ -128,7 +128,7 @@ function Clients({
   readonly isShort?: boolean
 }): ReactNode {
   const { overloaded = 0, unavailable = 0, unknown = 0, late = 0 } = node.clients ?? {}
-  const served = useCalm(node.clients?.served ?? 0)
+  const served = useSmoothed(node.clients?.served ?? 0)
   const refused = overloaded + unavailable + unknown
   const parts = [
     refused > 0 && (

@@ -1,6 +1,6 @@
 /** A request in words and messages, slow enough to be followed by eye, and still in the order of its causes. */
 import type { MessageMark } from '../../../../shared/request-trace/marks.ts'
-import type { Story } from '../../../../shared/request-trace/request-trace.ts'
+import type { RequestTrace } from '../../../../shared/request-trace/request-trace.ts'
 
 /** Milliseconds since the replay began. */
 export interface Shown {
@@ -51,7 +51,7 @@ const labels: Readonly<Record<string, string>> = {
 }
 
 /** Messages inside a node, and those that did not arrive, are left out. */
-export function slowMotion(messages: readonly Told[], lines: Story['lines']): Replay {
+export function slowMotion(messages: readonly Told[], lines: RequestTrace['lines']): Replay {
   const travels = messages.flatMap(
     ({ id, type, from, to, group, label = labels[type], sentMs, arrivedMs }) => {
       const ends = { from: nodeOf(from), to: nodeOf(to) }

@@ -1,4 +1,4 @@
-import type { ProofView } from '@synod/cluster/overview'
+import type { ChecksView } from '@synod/cluster/overview'
 import { expect, test } from 'vitest'
 import { closeTo, costWords, deathsIn, deathWords } from './deaths.ts'
 
@@ -38,7 +38,7 @@ test('nothing counts as not lost before it was proved', () => {
   const refused = [0, 0, 0, 0, 0, 3, 0, 9]
   const past = { chunks: { 0: { refused } }, chunkSteps: 32, stepMs: 1_000 } as never
   const cost = (atMs: number | undefined, unanswered?: number, fromMs = 5_000) => {
-    const proof = { ...(atMs !== undefined && { atMs }) } as ProofView
+    const proof = { ...(atMs !== undefined && { atMs }) } as ChecksView
     return costWords({ fromMs, toMs: fromMs + 15 }, past, proof, true, unanswered)
   }
   expect(cost(undefined)).toBe('3 requests failed. Consistency check pending.')

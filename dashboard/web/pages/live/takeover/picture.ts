@@ -5,7 +5,7 @@ import { durationText, exactTime } from '../../../components/numbers.ts'
 import { readView } from '../../../feed/index.ts'
 import { outlineIn, placedLanes, scaleFor } from '../../timeline/drawing.ts'
 import { type Colours, paintOn } from '../../timeline/paint.ts'
-import { notationOf, sceneOf } from '../../timeline/scene.ts'
+import { laneMarksOf, sceneOf } from '../../timeline/scene.ts'
 import { closeTo, type Death } from './deaths.ts'
 
 interface Told {
@@ -118,7 +118,7 @@ async function draw({ death, past, words, cost, cluster }: Told): Promise<HTMLCa
     paper: colour('var(--paper)'),
     bad: colour('var(--bad)'),
   }
-  paintOn(context, sceneOf(notationOf(closeup, placed), xOf, range), colours)
+  paintOn(context, sceneOf(laneMarksOf(closeup, placed), xOf, range), colours)
   context.restore()
 
   // Outside the clip region, because a marker can be at the edge of the plot.
