@@ -38,7 +38,7 @@ export const featureVersions = {
   /** [EO9, EO10] */
   fullRetention: 3,
   itemizedMoves: 3,
-  /** The current saga journal, waits, erasure, and idempotency records that outlive their results. */
+  /** The current saga journal, waits, erasure, and idempotency records that outlive their results (`writesLegacyFormat`). */
   libraryRecords: 3,
   readReplicas: 3,
   /** Dates, cron schedules and `context.run`. */

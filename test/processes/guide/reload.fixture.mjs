@@ -32,9 +32,9 @@ writeFileSync('seats.ts', source)
 
 // Second copies of the modules that must recognize the first.
 const library = process.argv[2]
-const { counter } = await vite.ssrLoadModule(`${library}/actors/counter.ts`)
-const { ownerOf } = await import(`${pathToFileURL(library)}/open-folders.ts?copy`)
-const { join } = await import(`${pathToFileURL(library)}/join.ts?copy`)
+const { counter } = await vite.ssrLoadModule(`${library}/model/actors/counter.ts`)
+const { ownerOf } = await import(`${pathToFileURL(library)}/join/open-folders.ts?copy`)
+const { join } = await import(`${pathToFileURL(library)}/join/join.ts?copy`)
 assert.ok(ownerOf(`${process.cwd()}/data/dev`))
 const Stock = actor({ type: 'stock', state: () => ({ left: counter(5) }), on: { look: stock => stock } })
 assert.equal(await join({ actors: [Stock], data: 'data/dev' }), app)

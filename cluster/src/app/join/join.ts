@@ -66,5 +66,5 @@ async function openMember(options: JoinOptions): Promise<Joined> {
   }
 }
 
-/** Resolves to undefined if the member failed to start. */
-type Owner = Promise<Member | undefined>
+/** Undefined if the member failed to start. Other releases in this process call `rejoin`, so its name is fixed. */
+type Owner = Promise<Pick<Member, 'rejoin'> | undefined>
