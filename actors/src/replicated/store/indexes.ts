@@ -32,6 +32,11 @@ export interface IndexDefinition<Row = unknown> {
   position?(name: string, row: Row): string | undefined
   /** The integers that the row adds to counters. */
   tally?(name: string, row: Row): Tally | undefined
+  /** In place of `position` and `tally`, for a pure index in which a row can have several positions. */
+  entries?(
+    name: string,
+    row: Row,
+  ): { readonly positions: readonly string[]; readonly tally: Tally } | undefined
 }
 
 /** A pass over a table, which has processed all names below `from`. */
@@ -195,6 +200,12 @@ export function updatePure(
   const old = evaluate(index.definition, name, before)
   const next = evaluate(index.definition, name, after)
   if (old.position !== next.position) moveEntry(store, index, old.position, next.position)
+  if (old.positions !== next.positions) {
+    const added = new Set(next.positions)
+    for (const position of old.positions ?? none)
+      if (!added.delete(position)) moveEntry(store, index, position, undefined)
+    for (const position of added) moveEntry(store, index, undefined, position)
+  }
   for (let at = 0; at < old.tally.length || at < next.tally.length; at++) {
     const removed = old.tally[at]
     const added = next.tally[at]
@@ -207,7 +218,8 @@ export function updatePure(
 }
 
 interface Evaluation {
-  readonly position: string | undefined
+  readonly position?: string | undefined
+  readonly positions?: readonly string[]
   readonly tally: Tally
 }
 
@@ -218,6 +230,7 @@ const failed: Evaluation = { position: undefined, tally: [[failedRows, 1]] }
 function evaluate(definition: IndexDefinition, name: string, row: unknown): Evaluation {
   if (row === undefined) return omitted
   try {
+    if (definition.entries !== undefined) return definition.entries(name, row) ?? omitted
     return { position: definition.position?.(name, row), tally: definition.tally?.(name, row) ?? none }
   } catch {
     return failed

@@ -12,12 +12,20 @@ export interface RowIndex {
   readonly byName?: boolean
   position?(row: string, kept: Row): string | undefined
   tally?(row: string, kept: Row): Tally | undefined
+  readonly entries?: IndexDefinition<Row>['entries']
 }
 
 /** Of the library's rows in the shard's table of values. */
 export const namePrefix = `${keyspace}/`
 
-export function rowIndex({ name, version, byName = false, position, tally }: RowIndex): IndexDefinition {
+export function rowIndex({
+  name,
+  version,
+  byName = false,
+  position,
+  tally,
+  entries,
+}: RowIndex): IndexDefinition {
   const definition: IndexDefinition<{ readonly value: Row }> = {
     name,
     table: 'v',
@@ -27,6 +35,7 @@ export function rowIndex({ name, version, byName = false, position, tally }: Row
     covers: item => item.startsWith(namePrefix),
     position: (item, { value }) => position?.(item.slice(namePrefix.length), value),
     tally: (item, { value }) => tally?.(item.slice(namePrefix.length), value),
+    ...(entries && { entries: (item, { value }) => entries(item.slice(namePrefix.length), value) }),
   }
   return definition
 }
